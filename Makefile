@@ -22,20 +22,24 @@ help: ## This list
 
 setup: ## Check the required programs, and install them on Debian and Ubuntu
 	@tools/setup.sh base
+	@tools/setup.sh openssl
 
 build: setup ## Build every binary (debug)
 	$(CARGO) build --workspace --bins
 
 # make demo BROKER=kafka KEEP=1
 BROKER ?= embedded
-demo: setup ## Place nine orders that finish in different ways, then audit [BROKER=kafka: on a real Kafka; KEEP=1: keeps running]
+demo: ## Place nine orders that finish in different ways, then audit [BROKER=kafka: on a real Kafka; KEEP=1: keeps running]
+	@tools/setup.sh base
 	@if [ "$(BROKER)" = kafka ]; then tools/setup.sh kafka; fi
-	$(CARGO) build --package tercet-cli
+	$(CARGO) build --package tercet-cli --no-default-features --features harness
 	@$(TARGET)/tercet demo --broker $(BROKER) $(if $(KEEP),--keep)
 
-up: ## Run the system in Docker, with Kafka and Jaeger; returns when it is ready
-	docker compose up -d --build --wait
-	@echo "orders: localhost:$${ORDER_GRPC_PORT:-50051}, traces: http://localhost:$${JAEGER_PORT:-16686}; first steps: README.md, With Docker"
+WITH_TLS := $(filter-out 0 no false,$(TLS))
+up: ## Run the system in Docker, with Kafka and Jaeger; returns when it is ready [TLS=1: with TLS and JWTs]
+	$(if $(WITH_TLS),tools/local-credentials.sh)
+	docker compose $(if $(WITH_TLS),-f docker-compose.yml -f docker-compose.tls.yml) up -d --build --wait
+	@echo "orders: localhost:$${ORDER_GRPC_PORT:-50051}, traces: http://localhost:$${JAEGER_PORT:-16686}; first steps: $(if $(WITH_TLS),docs/access.md,README.md (With Docker))"
 
 down: ## Stop the system in Docker [DATA=drop: also delete its data]
 	docker compose down $(if $(filter drop,$(DATA)),--volumes)
@@ -57,7 +61,9 @@ e2e: setup ## Only the end-to-end tests, with the services as real processes
 compose-e2e: up ## Test the system in Docker: README examples, and end-to-end tests that only place orders
 	@tools/setup.sh grpcurl
 	TERCET_E2E_OUTSIDE=yes PATH="$$PATH:$(TOOLS)" $(CARGO) test --workspace --test e2e -- --include-ignored \
-	  compose:: endings:: --skip expired_hold
+	  compose:: endings:: --skip expired_hold --skip compose::tls
+	$(MAKE) --no-print-directory down up TLS=1
+	PATH="$$PATH:$(TOOLS)" $(CARGO) test --workspace --test e2e -- --include-ignored compose::tls
 
 ORDERS ?= 5000
 bench: setup ## Measure orders per second, latencies, CPU time and the SQL baseline, in release [ORDERS=5000]
@@ -102,7 +108,7 @@ soak: setup ## Long tests: 200,000 random saga runs and simulations [TERCET_WORL
 
 # One program: it also runs the services, so the demo works wherever PostgreSQL is installed.
 DIST := tercet-$(shell uname -s | tr A-Z a-z)-$(shell uname -m)
-dist: ## Write an archive with the release build of `tercet`; unpacked anywhere, it runs the demo
+dist: setup ## Write an archive with the release build of `tercet`; unpacked anywhere, it runs the demo
 	$(CARGO) build --release --locked --package tercet-cli
 	@rm -rf $(RELEASE)/$(DIST) && mkdir $(RELEASE)/$(DIST)
 	@cp $(RELEASE)/tercet README.md LICENSE-APACHE LICENSE-MIT $(RELEASE)/$(DIST)/
@@ -112,10 +118,11 @@ dist: ## Write an archive with the release build of `tercet`; unpacked anywhere,
 package: ## Build each library from its package, and with each feature alone
 	$(CARGO) publish --dry-run --allow-dirty --workspace --target-dir $(dir $(TARGET))
 	$(CARGO) check --package tercet-crash-point --features enabled
+	for feature in clap grpc http kafka postgres rustls tls; do $(CARGO) check --package tercet-connect --features $$feature; done
 	$(CARGO) check --package tercet-saga --features testing
 	$(CARGO) check --package tercet-testbed --features containers
 
-lint: ## rustfmt, clippy and rustdoc with warnings denied, buf lint and breaking
+lint: setup ## rustfmt, clippy and rustdoc with warnings denied, buf lint and breaking
 	$(CARGO) fmt --all --check
 	$(CARGO) clippy --workspace --all-targets -- -D warnings
 	RUSTDOCFLAGS="-D warnings" $(CARGO) doc --workspace --no-deps --quiet

@@ -3,6 +3,7 @@
 # installs them.
 #
 #   setup.sh base    a Rust toolchain, a C compiler, PostgreSQL's server programs (15 or newer)
+#   setup.sh openssl OpenSSL's headers, for TLS to Kafka; the demo is built without
 #   setup.sh kafka   Java and Maven, for a real Kafka (its jars are fetched once, outside the checkout)
 #   setup.sh buf     buf, for `make proto`, built once by Go into Tercet's cache
 #   setup.sh jaeger  Jaeger, for traces, built once by Go into Tercet's cache (minutes)
@@ -46,6 +47,12 @@ base() {
   have make || install make "Install GNU make." make
   [ -n "$(postgres_dir)" ] || install "PostgreSQL's server" \
     "Install PostgreSQL 15 or newer (Debian: postgresql, macOS: brew install postgresql@17), or set TERCET_POSTGRES_BIN to the folder of initdb." postgresql
+}
+
+# On macOS the build finds Homebrew's OpenSSL without pkg-config.
+openssl_headers() {
+  if pkg-config --exists openssl 2>/dev/null || [ -n "${OPENSSL_DIR:-}" ] || [ "$(uname)" = Darwin ]; then return; fi
+  install "OpenSSL with its headers" "Install it and pkg-config (Debian: libssl-dev, Fedora: openssl-devel)." libssl-dev pkg-config
 }
 
 kafka() {
@@ -105,9 +112,10 @@ stripe_tools() {
 
 case "${1:-base}" in
   base | kafka) "${1:-base}" ;;
+  openssl) openssl_headers ;;
   buf) buf_tool ;;
   jaeger) jaeger_tool ;;
   stripe) stripe_tools ;;
   grpcurl) grpcurl_tool ;;
-  *) fail "unknown part: $1 (base, kafka, buf, jaeger, stripe or grpcurl)" ;;
+  *) fail "unknown part: $1 (base, openssl, kafka, buf, jaeger, stripe or grpcurl)" ;;
 esac

@@ -3,6 +3,7 @@
 //! The `serde` implementations of events are ProtoJSON: int64 as strings, times as RFC 3339 with `Z`.
 //! Readers ignore unknown fields and unknown enum values, so that old readers accept new events.
 
+pub mod access;
 pub mod command;
 pub mod wkt;
 

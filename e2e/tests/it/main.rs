@@ -10,6 +10,7 @@
 //! * [`cancel_timing`]: whenever a customer cancels, one saga undoes the order.
 //! * [`circuit_breaker`]: a participant that does not respond is not called.
 //! * [`commits`]: how often an order waits for the disk.
+//! * [`connect`]: TLS, credentials and roles, against real servers.
 //! * [`crash_matrix`]: services crash at every point where a process can.
 //! * [`database_trouble`]: the order service's database crashes, is read-only, is locked.
 //! * [`dead_letters`]: a message that can never take effect, and what operators do about it.
@@ -53,6 +54,7 @@ mod cancel_timing;
 mod circuit_breaker;
 mod commits;
 mod compose;
+mod connect;
 mod crash_matrix;
 mod database_trouble;
 mod dead_letters;

@@ -71,7 +71,7 @@ fn pause_before_commit_saves_nothing() {
         fixture.all_ended(FINISHES_WITHIN).await;
         fixture.stack.wake(STOPPED).unwrap();
         eventually("the service works again", FINISHES_WITHIN, async || {
-            (fixture.admin(STOPPED, "/readyz").await.0 == 200).then_some(())
+            (fixture.admin(STOPPED, "/readyz?all").await.0 == 200).then_some(())
         })
         .await;
         let steps: Vec<(i64, i64)> = sqlx::query_as(

@@ -168,7 +168,9 @@ async fn asked(fixture: &Fixture, part: Part) -> Option<(bool, BTreeMap<String, 
         .map(|check| (check["name"].to_string(), check["reason"].to_string()))
         .map(|(name, reason)| (name.replace('"', ""), reason))
         .collect();
-    assert_eq!(is_ready, missing.is_empty(), "{report}");
+    // Kafka and the card processor are reported, but requests are taken without them.
+    let takes_requests = !missing.contains_key("database") && !missing.contains_key("grpc");
+    assert_eq!(is_ready, takes_requests, "{report}");
     Some((alive.status().is_success(), missing))
 }
 
@@ -185,6 +187,8 @@ fn all_invalid_settings_are_reported_together() {
                 (format!("{prefix}_DATABASE_URL"), "mysql://root:sesame@db/x"),
                 (format!("{prefix}_MIGRATE"), "sometimes"),
                 ("KAFKA_BROKERS".to_owned(), "kafka"),
+                ("TOPIC_PREFIX".to_owned(), "my shop"),
+                ("AUTH_JWKS_FILE".to_owned(), "/missing"),
                 ("SHUTDOWN_GRACE_SECONDS".to_owned(), "0"),
             ];
             let (exit, said) = start(program, &wrong).await;
@@ -192,7 +196,7 @@ fn all_invalid_settings_are_reported_together() {
             for (name, _) in &wrong {
                 assert!(said.contains(name), "{name}: {said}");
             }
-            assert!(said.contains(": 5 settings are wrong"), "{said}");
+            assert!(said.contains(": 7 settings are wrong"), "{said}");
             assert!(!said.contains("sesame"), "{said}");
         }
     });

@@ -17,7 +17,7 @@ pub use envelope::Envelope;
 pub use error::Error;
 pub use handler::{BoxError, HandleError, Handled, Handler};
 pub use retention::purge;
-pub use retention_check::check_retention;
+pub use retention_check::{check_retention, check_retention_of};
 
 /// The tables of the inbox and its dead letters. Copy them into a migration of your service.
 pub const INBOX_SCHEMA: &str = include_str!("../schema/inbox.sql");

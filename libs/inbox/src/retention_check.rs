@@ -3,12 +3,11 @@
 use std::time::Duration;
 
 use rdkafka::{
-    ClientConfig,
     admin::{AdminClient, AdminOptions, ResourceSpecifier},
     client::DefaultClientContext,
 };
 
-use crate::Error;
+use crate::{ConsumerOptions, Error};
 
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
 
@@ -23,8 +22,20 @@ pub async fn check_retention(
     redrive_age_max: Duration,
     topic_retention: Option<Duration>,
 ) -> Result<(), Error> {
-    for topic in topics {
-        let retention = match topic_retention_from_broker(brokers, topic).await {
+    let mut options = ConsumerOptions::new(brokers, "", topics.to_vec(), "");
+    options.keep = inbox_keep;
+    check_retention_of(&options, redrive_age_max, topic_retention).await
+}
+
+/// [`check_retention`] with the brokers, credentials, topics and `keep` of a consumer.
+pub async fn check_retention_of(
+    options: &ConsumerOptions,
+    redrive_age_max: Duration,
+    topic_retention: Option<Duration>,
+) -> Result<(), Error> {
+    let inbox_keep = options.keep;
+    for topic in &options.topics {
+        let retention = match topic_retention_from_broker(options, topic).await {
             Ok(retention) => retention,
             Err(reason) => {
                 Retention::Limited(topic_retention.ok_or_else(|| Error::RetentionUnknown {
@@ -58,9 +69,13 @@ enum Retention {
     Unlimited,
 }
 
-async fn topic_retention_from_broker(brokers: &str, topic: &str) -> Result<Retention, String> {
-    let admin: AdminClient<DefaultClientContext> = ClientConfig::new()
-        .set("bootstrap.servers", brokers)
+async fn topic_retention_from_broker(
+    consumer: &ConsumerOptions,
+    topic: &str,
+) -> Result<Retention, String> {
+    let admin: AdminClient<DefaultClientContext> = consumer
+        .kafka
+        .client_config(&consumer.brokers)
         .create()
         .map_err(|error| error.to_string())?;
     let options = AdminOptions::new().request_timeout(Some(REQUEST_TIMEOUT));

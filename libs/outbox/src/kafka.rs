@@ -16,6 +16,7 @@ use rdkafka::{
     producer::{FutureProducer, FutureRecord, Producer, PurgeConfig},
     util::get_rdkafka_version,
 };
+use tercet_connect::kafka::{KafkaSettings, Version};
 
 use crate::{Error, PublishError, Publisher, Record, log_limit::LogLimit};
 
@@ -26,6 +27,9 @@ const METADATA_TIMEOUT: Duration = Duration::from_secs(2);
 /// Publishes to Kafka with an idempotent producer, which it can recreate.
 pub struct KafkaPublisher {
     config: ClientConfig,
+    settings: KafkaSettings,
+    /// Of the credentials that the producer was created with.
+    version: Mutex<Version>,
     delivery_timeout: Duration,
     producer: Mutex<FutureProducer<Log>>,
     log: Log,
@@ -35,29 +39,66 @@ impl KafkaPublisher {
     /// Creates the producer. The brokers may be down. `delivery_timeout` is how long a record may wait for
     /// its acknowledgement. It must be shorter than half of the relay's lease.
     pub fn new(brokers: &str, client_id: &str, delivery_timeout: Duration) -> Result<Self, Error> {
+        Self::with_settings(
+            brokers,
+            client_id,
+            delivery_timeout,
+            KafkaSettings::default(),
+        )
+    }
+
+    /// The same with TLS, SASL or compression. The producer is recreated when a credential's file changes.
+    pub fn with_settings(
+        brokers: &str,
+        client_id: &str,
+        delivery_timeout: Duration,
+        settings: KafkaSettings,
+    ) -> Result<Self, Error> {
         let mut config = ClientConfig::new();
         config
             .set("bootstrap.servers", brokers)
             .set("client.id", client_id);
-        Self::from_config(config, delivery_timeout)
+        Self::build(config, settings, delivery_timeout)
     }
 
-    /// The same with further librdkafka settings, for example for TLS and SASL. Settings that the relay's
+    /// The same with any librdkafka settings. Settings that the relay's
     /// guarantees depend on are replaced.
     pub fn from_config(config: ClientConfig, delivery_timeout: Duration) -> Result<Self, Error> {
+        Self::build(config, KafkaSettings::default(), delivery_timeout)
+    }
+
+    fn build(
+        config: ClientConfig,
+        settings: KafkaSettings,
+        delivery_timeout: Duration,
+    ) -> Result<Self, Error> {
         let (number, version) = get_rdkafka_version();
         if number < LIBRARY_MIN {
             return Err(Error::LibraryTooOld { version });
         }
         let config = with_guarantees(config, delivery_timeout);
         let log = Log::default();
-        let producer = create(&config, &log).map_err(Error::Producer)?;
+        let version = Mutex::new(settings.version());
+        let producer = create(&config, &settings, &log).map_err(Error::Producer)?;
         Ok(Self {
             config,
+            settings,
+            version,
             delivery_timeout,
             producer: Mutex::new(producer),
             log,
         })
+    }
+
+    async fn rebuild_if_rotated(&self) -> Result<(), PublishError> {
+        let in_use = || self.version.lock().unwrap_or_else(PoisonError::into_inner);
+        let version = self.settings.version();
+        if *in_use() != version {
+            self.rebuild().await?;
+            *in_use() = version;
+            self.log.connected.store(false, Ordering::Relaxed);
+        }
+        Ok(())
     }
 
     fn producer(&self) -> FutureProducer<Log> {
@@ -96,8 +137,14 @@ fn with_guarantees(mut config: ClientConfig, delivery_timeout: Duration) -> Clie
     config
 }
 
-fn create(config: &ClientConfig, log: &Log) -> Result<FutureProducer<Log>, KafkaError> {
-    FutureProducer::from_config_and_context(config, log.clone())
+fn create(
+    config: &ClientConfig,
+    settings: &KafkaSettings,
+    log: &Log,
+) -> Result<FutureProducer<Log>, KafkaError> {
+    let mut config = config.clone();
+    settings.configure_producer(&mut config);
+    FutureProducer::from_config_and_context(&config, log.clone())
 }
 
 impl Publisher for KafkaPublisher {
@@ -139,7 +186,7 @@ impl Publisher for KafkaPublisher {
     }
 
     async fn rebuild(&self) -> Result<(), PublishError> {
-        let fresh = create(&self.config, &self.log)
+        let fresh = create(&self.config, &self.settings, &self.log)
             .map_err(|error| PublishError::Fatal(error.to_string()))?;
         let mut current = self.producer.lock().unwrap_or_else(PoisonError::into_inner);
         let old = std::mem::replace(&mut *current, fresh);
@@ -151,20 +198,29 @@ impl Publisher for KafkaPublisher {
     }
 
     async fn reach(&self) -> Result<(), PublishError> {
+        self.rebuild_if_rotated().await?;
         if self.log.connected.load(Ordering::Relaxed) {
             return Ok(());
         }
         let producer = self.producer();
+        let settings = self.settings.clone();
+        let brokers = self
+            .config
+            .get("bootstrap.servers")
+            .unwrap_or_default()
+            .to_owned();
         // Blocks, and connects although nothing is published.
-        let metadata = tokio::task::spawn_blocking(move || {
+        let connected = tokio::task::spawn_blocking(move || {
             let metadata = producer.client().fetch_metadata(None, METADATA_TIMEOUT);
-            metadata.map(|_| ())
+            metadata.map(drop).map_err(|_| match settings.refusal(&brokers, METADATA_TIMEOUT) {
+                Some(refusal) => format!("cannot connect to Kafka at {brokers}: {refusal}"),
+                None => format!("cannot connect to Kafka at {brokers}; check KAFKA_BROKERS and KAFKA_SECURITY_PROTOCOL"),
+            })
         });
-        if !matches!(metadata.await, Ok(Ok(()))) {
-            let brokers = self.config.get("bootstrap.servers").unwrap_or_default();
-            let reason = format!("cannot connect to Kafka at {brokers}");
-            return Err(PublishError::Unavailable(reason));
-        }
+        let connected = connected
+            .await
+            .unwrap_or_else(|error| Err(error.to_string()));
+        connected.map_err(PublishError::Unavailable)?;
         self.log.connected.store(true, Ordering::Relaxed);
         Ok(())
     }
@@ -232,7 +288,11 @@ impl ClientContext for Log {
             Some(RDKafkaErrorCode::AllBrokersDown) => {
                 self.connected.store(false, Ordering::Relaxed);
             }
-            Some(RDKafkaErrorCode::BrokerTransportFailure) => {}
+            Some(
+                RDKafkaErrorCode::BrokerTransportFailure
+                | RDKafkaErrorCode::Authentication
+                | RDKafkaErrorCode::SSL,
+            ) => {}
             _ => tracing::warn!(%error, "kafka producer: {reason}"),
         }
     }

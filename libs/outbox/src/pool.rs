@@ -15,7 +15,16 @@ const CONNECTION_LIFETIME: Duration = Duration::from_mins(5);
 /// A pool for the database of `pool`, with settings for the relay's statements. It connects when it is
 /// first used.
 pub(crate) fn own_pool(pool: &PgPool) -> PgPool {
-    connect(pool.connect_options().as_ref().clone().options([
+    connect(own_options(pool))
+}
+
+/// New connections of `own` use the present options of `pool`, whose password may have been rotated.
+pub(crate) fn follow(own: &PgPool, pool: &PgPool) {
+    own.set_connect_options(own_options(pool));
+}
+
+fn own_options(pool: &PgPool) -> PgConnectOptions {
+    pool.connect_options().as_ref().clone().options([
         // If a crash of the database loses a deleted row, its event is published again, and consumers
         // deduplicate.
         ("synchronous_commit", "off"),
@@ -31,7 +40,7 @@ pub(crate) fn own_pool(pool: &PgPool) -> PgPool {
         ("jit", "off"),
         // If a host vanishes during a transaction, the server would keep its locks for hours.
         ("idle_in_transaction_session_timeout", "3s"),
-    ]))
+    ])
 }
 
 /// A pool with the same settings, and without the connections of `own`. Its options are copied and not

@@ -6,7 +6,7 @@ use std::process::ExitCode;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
-use axum::extract::State;
+use axum::extract::{RawQuery, State};
 use axum::http::{StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use axum::routing::get;
@@ -26,7 +26,7 @@ const DRAIN_TIMEOUT: Duration = Duration::from_secs(1);
 /// The service's readiness checks by name. All clones share them.
 #[derive(Debug, Clone)]
 pub struct Readiness {
-    checks: Arc<Mutex<BTreeMap<&'static str, Result<(), String>>>>,
+    checks: Arc<Mutex<BTreeMap<&'static str, Check>>>,
 }
 
 impl Readiness {
@@ -34,7 +34,7 @@ impl Readiness {
     pub fn new(names: impl IntoIterator<Item = &'static str>) -> Self {
         let starting = names
             .into_iter()
-            .map(|name| (name, Err("starting".to_owned())))
+            .map(|name| (name, Check::new(name, Err("starting".to_owned()), true)))
             .collect();
         Self {
             checks: Arc::new(Mutex::new(starting)),
@@ -43,37 +43,38 @@ impl Readiness {
 
     /// Sets a check, and logs a change.
     pub fn set(&self, name: &'static str, state: Result<(), String>) {
+        self.update(&Check::new(name, state, true));
+    }
+
+    /// Like [`set`](Self::set), for something without which the service can still take requests.
+    pub fn set_optional(&self, name: &'static str, state: Result<(), String>) {
+        self.update(&Check::new(name, state, false));
+    }
+
+    fn update(&self, check: &Check) {
         let mut checks = self.checks.lock().unwrap_or_else(PoisonError::into_inner);
-        let before = checks.insert(name, state.clone());
-        if before.as_ref() == Some(&state) {
+        if checks.insert(check.name, check.clone()).as_ref() == Some(check) {
             return;
         }
-        match state {
-            Ok(()) => tracing::info!(check = name, "ready"),
-            Err(reason) => tracing::warn!(check = name, reason, "not ready"),
+        match &check.reason {
+            None => tracing::info!(check = check.name, "ready"),
+            Some(reason) if check.required => {
+                tracing::warn!(check = check.name, reason, "not ready");
+            }
+            Some(reason) => tracing::warn!(check = check.name, reason, "degraded"),
         }
     }
 
-    /// Whether all checks are `Ok`.
+    /// Whether all checks are `Ok`, except the optional ones.
     pub fn is_ready(&self) -> bool {
-        self.checks
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner)
-            .values()
-            .all(Result::is_ok)
+        self.report().ready
     }
 
     fn report(&self) -> Report {
         let checks = self.checks.lock().unwrap_or_else(PoisonError::into_inner);
-        let check = |(name, state): (&&'static str, &Result<(), String>)| Check {
-            name,
-            ready: state.is_ok(),
-            reason: state.as_ref().err().cloned(),
-        };
-        let checks: Vec<Check> = checks.iter().map(check).collect();
         Report {
-            ready: checks.iter().all(|check| check.ready),
-            checks,
+            ready: checks.values().all(|check| check.ready || !check.required),
+            checks: checks.values().cloned().collect(),
         }
     }
 }
@@ -84,12 +85,24 @@ struct Report {
     checks: Vec<Check>,
 }
 
-#[derive(Serialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 struct Check {
     name: &'static str,
     ready: bool,
     #[serde(skip_serializing_if = "Option::is_none")]
     reason: Option<String>,
+    required: bool,
+}
+
+impl Check {
+    fn new(name: &'static str, state: Result<(), String>, required: bool) -> Self {
+        Self {
+            name,
+            ready: state.is_ok(),
+            reason: state.err(),
+            required,
+        }
+    }
 }
 
 /// Serves until [`Shutdown::workers`]. `/readyz` returns 503 as soon as the shutdown has begun.
@@ -126,9 +139,11 @@ pub async fn serve(
     }
 }
 
-async fn readyz(State(readiness): State<Readiness>) -> Response {
+/// `/readyz?all` also fails for an optional check.
+async fn readyz(State(readiness): State<Readiness>, RawQuery(query): RawQuery) -> Response {
     let report = readiness.report();
-    let status = if report.ready {
+    let is_degraded = report.checks.iter().any(|check| !check.ready);
+    let status = if report.ready && !(is_degraded && query.as_deref() == Some("all")) {
         StatusCode::OK
     } else {
         StatusCode::SERVICE_UNAVAILABLE

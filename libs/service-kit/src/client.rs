@@ -6,10 +6,12 @@ use std::time::Duration;
 
 use h2::Reason;
 use http::Uri;
+use tercet_connect::grpc::{self, Credentials, TOKEN, TlsFailure};
 use tercet_grpc_status::{Code, code_name};
 use tercet_telemetry::metrics::definitions::RPC_CLIENT_CALL_DURATION;
 use tercet_telemetry::propagation;
 use tercet_telemetry::spans::{self, KeyValue};
+use tokio::sync::watch;
 use tokio::time::Instant;
 use tonic::transport::{Channel, Endpoint};
 use tonic::{ConnectError, Request, Status};
@@ -37,6 +39,8 @@ const PROBE_PAUSE_MAX: Duration = Duration::from_secs(2);
 pub struct Peer {
     channel: Channel,
     breaker: Breaker,
+    credentials: Credentials,
+    refusal: watch::Sender<Result<(), String>>,
     host: String,
     port: u16,
 }
@@ -47,10 +51,21 @@ impl Peer {
     /// # Errors
     /// The URL is not valid.
     pub fn new(name: &'static str, url: &str) -> Result<Self, tonic::transport::Error> {
-        let channel = channel(url)?;
+        Self::with_credentials(name, url, Credentials::default())
+    }
+
+    /// The same with an own CA, a client certificate or a token.
+    pub fn with_credentials(
+        name: &'static str,
+        url: &str,
+        credentials: Credentials,
+    ) -> Result<Self, tonic::transport::Error> {
+        let channel = grpc::channel(url, &credentials.tls, configure)?;
         let url = url.parse::<Uri>().unwrap_or_default();
         Ok(Self {
             channel,
+            credentials,
+            refusal: watch::Sender::new(Ok(())),
             breaker: Breaker::new(name, PROBE_PAUSE_MAX),
             host: url.host().unwrap_or_default().to_owned(),
             port: url.port_u16().unwrap_or(match url.scheme_str() {
@@ -58,6 +73,18 @@ impl Peer {
                 _ => 80,
             }),
         })
+    }
+
+    /// A [`request`] with the token, if there is one.
+    pub fn request<T>(&self, message: T, deadline: Duration) -> Request<T> {
+        let mut request = request(message, deadline);
+        self.credentials.authorize(request.metadata_mut());
+        request
+    }
+
+    /// An error while calls fail because of a certificate or credential, for `/readyz`.
+    pub fn refusal(&self) -> watch::Receiver<Result<(), String>> {
+        self.refusal.subscribe()
     }
 
     /// For the generated client.
@@ -115,12 +142,30 @@ impl Peer {
     }
 
     fn record<T>(&self, answer: Result<T, Status>) -> Result<T, Status> {
+        let now = answer.as_ref().err().and_then(refusal).map_or(Ok(()), Err);
+        self.refusal
+            .send_if_modified(|it| std::mem::replace(it, now) != *it);
         match &answer {
             Err(status) if is_outage(status.code()) => self.breaker.record_failure(),
             _ => self.breaker.record_success(),
         }
         answer
     }
+}
+
+fn refusal(status: &Status) -> Option<String> {
+    if matches!(
+        status.code(),
+        Code::Unauthenticated | Code::PermissionDenied
+    ) {
+        return Some(format!(
+            "credentials refused: {}; check {TOKEN} or GRPC_TLS_CLIENT_CERT_FILE",
+            status.message()
+        ));
+    }
+    causes(status)
+        .find(|it| it.is::<TlsFailure>())
+        .map(ToString::to_string)
 }
 
 /// No connection, no response in time, or a server that cannot work now. Every other error is a response.
@@ -144,19 +189,22 @@ impl From<BreakerOpen> for Status {
     }
 }
 
-/// A channel to `url`, connected when first used and again whenever it breaks.
+/// A channel to `url`, connected when first used and again whenever it breaks. `https://` uses the system's CAs.
 ///
 /// # Errors
 /// The URL is not valid.
 pub fn channel(url: &str) -> Result<Channel, tonic::transport::Error> {
-    Ok(Endpoint::from_shared(url.to_owned())?
+    grpc::channel(url, &Credentials::default().tls, configure)
+}
+
+fn configure(endpoint: Endpoint) -> Endpoint {
+    endpoint
         .connect_timeout(CONNECT_TIMEOUT)
         .tcp_nodelay(true)
         .http2_keep_alive_interval(KEEPALIVE_INTERVAL)
         .keep_alive_timeout(KEEPALIVE_TIMEOUT)
         .keep_alive_while_idle(true)
         .concurrency_limit(CALLS_MAX)
-        .connect_lazy())
 }
 
 /// A request with a deadline that is sent to the server, and with the current trace context.

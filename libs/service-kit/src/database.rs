@@ -1,17 +1,20 @@
 //! PostgreSQL: connection pool, migrations, transient errors.
 
 mod health;
+mod login;
 mod probe;
+mod session;
 
-use std::str::FromStr;
 use std::time::Duration;
 
 use include_dir::Dir;
 use sqlx::migrate::{Migrate, MigrateError, Migration, MigrationType, Migrator};
 use sqlx::postgres::{PgConnectOptions, PgConnection, PgPool, PgPoolOptions};
 use sqlx::{AssertSqlSafe, ConnectOptions, Connection, Postgres, SqlStr, Transaction};
+use tercet_connect::postgres;
 
 pub(crate) use health::DatabaseHealth;
+pub(crate) use login::Login;
 pub(crate) use probe::DatabaseProbe;
 
 /// The kernel would wait minutes for an unreachable host.
@@ -85,6 +88,14 @@ pub enum Error {
         #[source]
         source: sqlx::Error,
     },
+    /// A certificate, a credential or a setting of the session was refused.
+    #[error("cannot connect to PostgreSQL at {address}: {reason}")]
+    Refused {
+        /// Host, port and database.
+        address: String,
+        /// What was refused, and what to check.
+        reason: String,
+    },
     /// A newer version of this program has migrated the database.
     #[error(
         "the schema of {address} is newer than this program: it has migration {version}, \
@@ -108,6 +119,19 @@ pub enum Error {
 }
 
 impl Error {
+    /// Names `variable` if a certificate or credential was refused.
+    pub(crate) fn explained(self, variable: &str) -> Self {
+        if let Self::Connect { address, source } = &self
+            && let Some(reason) = postgres::refusal(source, variable)
+        {
+            return Self::Refused {
+                address: address.clone(),
+                reason,
+            };
+        }
+        self
+    }
+
     /// Whether a retry may help, because the server may become available. It does not help against a wrong
     /// password, a missing database or a failed migration.
     pub fn is_transient(&self) -> bool {
@@ -117,7 +141,10 @@ impl Error {
                 source: MigrateError::Execute(source) | MigrateError::ExecuteMigration(source, _),
                 ..
             } => is_outage(source),
-            Self::Url(_) | Self::SchemaNewer { .. } | Self::Migrate { .. } => false,
+            Self::Url(_)
+            | Self::Refused { .. }
+            | Self::SchemaNewer { .. }
+            | Self::Migrate { .. } => false,
         }
     }
 }
@@ -134,16 +161,17 @@ fn is_outage(error: &sqlx::Error) -> bool {
     }
 }
 
-/// Checks that a connection can be made, and returns a pool.
+/// Checks that a connection can be made, and returns a pool. Its transactions are READ COMMITTED whatever the
+/// server's default is, and it stays below the connection limits of the role and the database.
 ///
 /// # Errors
 /// The URL is not valid, or no connection can be made.
 pub async fn connect(url: &str, settings: &PoolSettings) -> Result<PgPool, Error> {
     let options = options(url, &settings.application_name)?;
     // Not the pool's own: it would wait for a server that is down, without saying why.
-    disconnect(connect_once(&options).await?).await;
+    let session = session::negotiate(options).await?;
     Ok(PgPoolOptions::new()
-        .max_connections(settings.connections_max)
+        .max_connections(session.pool_size(settings.connections_max))
         .acquire_timeout(ACQUIRE_TIMEOUT)
         .max_lifetime(CONNECTION_LIFETIME)
         .test_before_acquire(false)
@@ -156,7 +184,7 @@ pub async fn connect(url: &str, settings: &PoolSettings) -> Result<PgPool, Error
                 Ok(matches!(ping, Ok(Ok(()))))
             })
         })
-        .connect_lazy_with(options))
+        .connect_lazy_with(session.options))
 }
 
 /// The migrations in a folder that is built into the program, each in a file `NNNN_description.sql`.
@@ -266,7 +294,7 @@ pub fn is_transient(error: &sqlx::Error) -> bool {
 }
 
 fn options(url: &str, application_name: &str) -> Result<PgConnectOptions, Error> {
-    let options = PgConnectOptions::from_str(url).map_err(Error::Url)?;
+    let options = postgres::options(url).map_err(|error| Error::Url(sqlx::Error::config(error)))?;
     Ok(options.application_name(application_name))
 }
 

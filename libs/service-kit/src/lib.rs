@@ -5,6 +5,7 @@
 //! | [`program`] | runs a service as a program, from its arguments to its exit code |
 //! | [`settings`] | parses command line and environment, and reports all invalid settings together |
 //! | [`server`] | a gRPC server with health checks, reflection, deadlines and limits |
+//! | [`access`] | authentication by JWT or client certificate, and the roles of each method |
 //! | [`client`] | channels that detect dead connections, requests with deadline and trace context |
 //! | [`breaker`] | a circuit breaker |
 //! | [`admin_http`] | `/metrics`, `/healthz`, `/readyz`, and the `healthcheck` command |
@@ -16,6 +17,7 @@
 
 #![warn(missing_docs)]
 
+pub mod access;
 pub mod admin_http;
 pub mod breaker;
 pub mod client;

@@ -4,7 +4,7 @@
 //! use std::{io::Error, process::ExitCode};
 //!
 //! use tercet_grpc_status::ErrorDomain;
-//! use tercet_service_kit::{program, server::Frame, shutdown::Shutdown, startup::{Application, Startup}};
+//! use tercet_service_kit::{program, server::Frame, shutdown::Shutdown, startup::Application};
 //!
 //! tercet_service_kit::service_settings! {
 //!     /// Returns what it is sent.
@@ -23,7 +23,7 @@
 //! }
 //!
 //! async fn build(settings: Settings, shutdown: Shutdown) -> Result<Option<Application>, Error> {
-//!     let startup = Startup::begin(settings.grpc_addr, settings.admin_addr, shutdown).await?;
+//!     let startup = settings.begin(shutdown).await?;
 //!     Ok(Some(startup.serve(Frame::new(ErrorDomain::new("example.com")))?))
 //! }
 //!
@@ -43,6 +43,9 @@ use crate::{admin_http, chain, settings, shutdown::Shutdown, startup::Applicatio
 pub trait ServiceSettings: clap::Parser {
     /// The service's name, for example `order-service`.
     const NAME: &'static str;
+
+    /// Sets the defaults that depend on other settings.
+    fn complete(&mut self) {}
 
     /// What every program needs of them.
     fn process(&self) -> Process<'_>;
@@ -80,10 +83,11 @@ pub async fn run<S: ServiceSettings, E: Error>(
     check: impl FnOnce(&S) -> Vec<String>,
     build: impl AsyncFnOnce(S, Shutdown) -> Result<Option<Application>, E>,
 ) -> ExitCode {
-    let settings = match settings::parse_from(arguments, check) {
+    let mut settings: S = match settings::parse_service(arguments, check) {
         Ok(settings) => settings,
         Err(exit_code) => return exit_code,
     };
+    settings.complete();
     let process = settings.process();
     if let Some(Command::Healthcheck) = process.command {
         return admin_http::healthcheck(process.admin_addr).await;

@@ -1,7 +1,8 @@
 //! The startup of every service: first the admin HTTP server, then the database, then the gRPC server.
 //!
-//! If a dependency is unavailable, at startup or later, the process waits for it: `/healthz` stays 200, `/readyz` is
-//! 503 and names the dependency, and the service continues as soon as it is available. Errors that waiting cannot
+//! If a dependency is unavailable, at startup or later, the process waits for it: `/healthz` stays 200, `/readyz`
+//! names the dependency, and the service continues as soon as it is available. `/readyz` is 503 only if the service
+//! cannot take requests without it. Errors that waiting cannot
 //! resolve end the startup: a wrong password, a schema that is newer than the program.
 
 use std::net::SocketAddr;
@@ -11,16 +12,20 @@ use backon::{ExponentialBuilder, Retryable};
 use secrecy::{ExposeSecret, SecretString};
 use sqlx::PgPool;
 use sqlx::migrate::Migrator;
+use tercet_connect::{Secret, Variables};
 use tokio::sync::watch;
 use tokio::time::sleep;
 
 use crate::admin_http::{self, Readiness};
 use crate::chain;
-use crate::database::{self, DatabaseHealth, DatabaseProbe, MigrateMode, PoolSettings};
+use crate::database::{self, DatabaseHealth, DatabaseProbe, Login, MigrateMode, PoolSettings};
 use crate::server::{Frame, Reserved, bind};
+use crate::settings::Security;
 use crate::shutdown::{Ended, Shutdown, Tasks};
 
 const DATABASE: &str = "database";
+/// In errors, if the prefix of the variables is not known.
+const ANY_PREFIX: &str = "*";
 const GRPC: &str = "grpc";
 const RETRY_PAUSE_MIN: Duration = Duration::from_millis(100);
 const RETRY_PAUSE_MAX: Duration = Duration::from_secs(2);
@@ -44,6 +49,8 @@ pub struct Database {
 pub trait Dependency: Send + 'static {
     /// The time between two checks while it is available.
     const EVERY: Duration;
+    /// Whether the service cannot take requests without it.
+    const IS_REQUIRED: bool = true;
 
     /// Checks once whether it is available, within its own timeout. The error is shown by `/readyz`.
     fn check(&mut self) -> impl Future<Output = Result<(), String>> + Send {
@@ -64,6 +71,9 @@ pub struct Startup {
     pub shutdown: Shutdown,
     /// The tasks of the process.
     pub tasks: Tasks,
+    /// Read from the environment. [`serve`](Self::serve) applies it.
+    pub security: Security,
+    prefix: &'static str,
     readiness: Readiness,
     grpc: Reserved,
     admin_addr: SocketAddr,
@@ -95,6 +105,8 @@ impl Startup {
         admin: SocketAddr,
         shutdown: Shutdown,
     ) -> std::io::Result<Self> {
+        let security = Security::read(&Variables::from_env())
+            .map_err(|problems| std::io::Error::other(problems.join("; ")))?;
         let grpc = Reserved::new(grpc)?;
         let (admin, admin_addr) = bind(admin).await?;
         let readiness = Readiness::new([DATABASE, GRPC]);
@@ -104,11 +116,21 @@ impl Startup {
         Ok(Self {
             shutdown,
             tasks,
+            security,
+            prefix: ANY_PREFIX,
             readiness,
             grpc,
             admin_addr,
             database: None,
         })
+    }
+
+    /// Sets the prefix of the service's variables. Errors then name them, and `{prefix}_DATABASE_URL_FILE` may be
+    /// rotated.
+    #[must_use]
+    pub fn with_prefix(mut self, prefix: &'static str) -> Self {
+        self.prefix = prefix;
+        self
     }
 
     /// Waits until the database is available and migrated, and returns the service's pool. `None` if the process was
@@ -123,17 +145,22 @@ impl Startup {
         database: &Database,
         migrator: &Migrator,
     ) -> Result<Option<PgPool>, database::Error> {
-        let (url, settings) = (database.url.expose_secret(), &database.pool);
+        let variable = format!("{}_DATABASE_URL", self.prefix);
+        let login = Login {
+            url: Secret::of_setting(&Variables::from_env(), &variable, &database.url),
+            variable,
+            settings: database.pool.clone(),
+        };
         let open = || async {
-            migrate(database, migrator).await?;
-            database::connect(url, settings).await
+            migrate(database, migrator, self.prefix).await?;
+            login.connect().await
         };
         let Some(pool) = wait_for(open, &self.readiness, &self.shutdown).await? else {
             return Ok(None);
         };
         self.readiness.set(DATABASE, Ok(()));
-        let (options, health) = (pool.connect_options(), DatabaseHealth::new(&pool));
-        let probe = DatabaseProbe::new(options.as_ref().clone(), health.clone());
+        let health = DatabaseHealth::new(&pool);
+        let probe = DatabaseProbe::new(pool.clone(), login, health.clone());
         self.watch(DATABASE, probe);
         self.database = Some(health);
         Ok(Some(pool))
@@ -146,7 +173,11 @@ impl Startup {
             loop {
                 let state = dependency.check().await;
                 let pause = if state.is_ok() { D::EVERY } else { CHECK_PAUSE };
-                readiness.set(name, state);
+                if D::IS_REQUIRED {
+                    readiness.set(name, state);
+                } else {
+                    readiness.set_optional(name, state);
+                }
                 sleep(pause).await;
             }
         });
@@ -156,14 +187,34 @@ impl Startup {
     pub fn follow<H: Send + Sync + 'static>(
         &mut self,
         name: &'static str,
-        mut health: watch::Receiver<H>,
+        health: watch::Receiver<H>,
         state: fn(&H) -> Result<(), String>,
     ) {
-        self.readiness.set(name, state(&health.borrow_and_update()));
+        self.on_change(health, move |readiness, it| readiness.set(name, state(it)));
+    }
+
+    /// Like [`follow`](Self::follow), for a part without which the service can still take requests.
+    pub fn follow_optional<H: Send + Sync + 'static>(
+        &mut self,
+        name: &'static str,
+        health: watch::Receiver<H>,
+        state: fn(&H) -> Result<(), String>,
+    ) {
+        self.on_change(health, move |readiness, it| {
+            readiness.set_optional(name, state(it));
+        });
+    }
+
+    fn on_change<H: Send + Sync + 'static>(
+        &mut self,
+        mut health: watch::Receiver<H>,
+        set: impl Fn(&Readiness, &H) + Send + 'static,
+    ) {
         let readiness = self.readiness.clone();
+        set(&readiness, &health.borrow_and_update());
         self.spawn_check(async move {
             while health.changed().await.is_ok() {
-                readiness.set(name, state(&health.borrow_and_update()));
+                set(&readiness, &health.borrow_and_update());
             }
             // The sender was dropped: that part has shut down.
         });
@@ -184,7 +235,7 @@ impl Startup {
     pub fn serve(mut self, frame: Frame) -> std::io::Result<Application> {
         let grpc_addr = self.grpc.address;
         let listener = self.grpc.listen()?;
-        let frame = frame.database(self.database);
+        let frame = frame.database(self.database).security(self.security);
         self.tasks
             .intake("grpc", frame.serve(listener, self.shutdown));
         self.readiness.set(GRPC, Ok(()));
@@ -216,14 +267,20 @@ pub async fn migrate_only(
     migrator: &Migrator,
     shutdown: &Shutdown,
 ) -> Result<(), database::Error> {
-    let migrated = || migrate(database, migrator);
+    let migrated = || migrate(database, migrator, ANY_PREFIX);
     wait_for(migrated, &Readiness::new([]), shutdown).await?;
     Ok(())
 }
 
-async fn migrate(database: &Database, migrator: &Migrator) -> Result<(), database::Error> {
+async fn migrate(
+    database: &Database,
+    migrator: &Migrator,
+    prefix: &str,
+) -> Result<(), database::Error> {
     let url = database.migrate_url.expose_secret();
-    database::migrate(url, migrator, database.migrate).await
+    database::migrate(url, migrator, database.migrate)
+        .await
+        .map_err(|error| error.explained(&format!("{prefix}_MIGRATE_URL")))
 }
 
 /// Retries until it succeeds, the process is asked to shut down (`None`), or a retry would not help.

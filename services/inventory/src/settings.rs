@@ -27,7 +27,8 @@ tercet_service_kit::service_settings! {
 
     /// Add demo stock.
     #[arg(long, env = "INVENTORY_SEED_DEMO", default_value_t = false,
-          action = clap::ArgAction::Set, num_args = 0..=1, default_missing_value = "true")]
+          action = clap::ArgAction::Set, num_args = 0..=1, default_missing_value = "true",
+          value_parser = clap::builder::BoolishValueParser::new())]
     pub seed_demo: bool,
 }
 

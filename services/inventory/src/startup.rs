@@ -5,7 +5,8 @@ use std::{sync::LazyLock, time::Duration};
 use include_dir::include_dir;
 use sqlx::{PgPool, migrate::Migrator};
 use tercet_contracts::{
-    ERRORS, FILE_DESCRIPTOR_SET, inventory::v1::inventory_service_server::InventoryServiceServer,
+    ERRORS, FILE_DESCRIPTOR_SET, access::METHODS,
+    inventory::v1::inventory_service_server::InventoryServiceServer,
 };
 use tercet_outbox::{Health, KafkaPublisher, Relay, RelayOptions};
 use tercet_service_kit::{
@@ -54,7 +55,7 @@ pub async fn build(
         migrate_only(&database, &MIGRATIONS, &shutdown).await?;
         return Ok(None);
     }
-    let mut startup = Startup::begin(settings.grpc_addr, settings.admin_addr, shutdown).await?;
+    let mut startup = settings.begin(shutdown).await?;
     let Some(pool) = startup.database(&database, &MIGRATIONS).await? else {
         return Ok(None);
     };
@@ -72,9 +73,11 @@ fn start_workers(
     startup: &mut Startup,
 ) -> Result<App, StartError> {
     let id = &settings.instance_id;
-    let publisher = KafkaPublisher::new(&settings.kafka_brokers, id, DELIVERY_TIMEOUT)?;
+    let kafka = startup.security.kafka.clone();
+    let publisher =
+        KafkaPublisher::with_settings(&settings.kafka_brokers, id, DELIVERY_TIMEOUT, kafka)?;
     let (relay, wake) = Relay::new(&pool, publisher, RelayOptions::new(id, SOURCE))?;
-    startup.follow(OUTBOX, relay.health(), Health::as_result);
+    startup.follow_optional(OUTBOX, relay.health(), Health::as_result);
     let (workers, intake) = (startup.shutdown.workers(), startup.shutdown.intake());
     startup.tasks.spawn(OUTBOX, relay.run(workers));
 
@@ -89,6 +92,7 @@ fn grpc_services(app: App) -> Frame {
         .max_decoding_message_size(MESSAGE_BYTES_MAX)
         .max_encoding_message_size(MESSAGE_BYTES_MAX);
     Frame::new(ERRORS)
+        .access(METHODS)
         .describe(FILE_DESCRIPTOR_SET)
         .service(service)
 }

@@ -4,5 +4,6 @@ use std::process::ExitCode;
 
 #[tokio::main]
 async fn main() -> ExitCode {
+    tercet_service_kit::settings::unquote_all(&["ORDER_", "PAYMENT_"]);
     tercet_order::run(std::env::args_os()).await
 }

@@ -3,13 +3,15 @@
 use std::time::Duration;
 
 use sqlx::PgPool;
+use tercet_connect::{Variables, grpc::Credentials};
 use tercet_contracts::{
-    ERRORS, FILE_DESCRIPTOR_SET, inbox::v1::inbox_admin_service_server::InboxAdminServiceServer,
+    ERRORS, FILE_DESCRIPTOR_SET, access::METHODS,
+    inbox::v1::inbox_admin_service_server::InboxAdminServiceServer,
     order::v1::order_service_server::OrderServiceServer,
     saga::v1::saga_admin_service_server::SagaAdminServiceServer,
 };
 use tercet_idempotency::SingleFlight;
-use tercet_inbox::{Consumer, ConsumerOptions, check_retention};
+use tercet_inbox::{Consumer, ConsumerOptions, check_retention_of};
 use tercet_outbox::{KafkaPublisher, Relay, RelayOptions};
 use tercet_saga::DefinitionError;
 use tercet_saga_postgres::EngineOptions;
@@ -77,7 +79,7 @@ pub async fn build(
             "a reservation may expire before its order is paid"
         );
     }
-    let mut startup = Startup::begin(settings.grpc_addr, settings.admin_addr, shutdown).await?;
+    let mut startup = settings.begin(shutdown).await?;
     let Some(pool) = startup.database(&database, &MIGRATOR).await? else {
         return Ok(None);
     };
@@ -99,13 +101,19 @@ async fn start_workers(
     let shutdown = startup.shutdown.clone();
     let topics = Topics::new(&settings.topic_prefix);
     let (brokers, owner) = (&settings.kafka_brokers, &settings.instance_id);
-    let publisher = KafkaPublisher::new(brokers, owner, DELIVERY_TIMEOUT)?;
+    let kafka = startup.security.kafka.clone();
+    let publisher = KafkaPublisher::with_settings(brokers, owner, DELIVERY_TIMEOUT, kafka)?;
     let (relay, wake) = Relay::new(&pool, publisher, RelayOptions::new(owner, SOURCE))?;
-    startup.follow(OUTBOX, relay.health(), tercet_outbox::Health::as_result);
+    startup.follow_optional(OUTBOX, relay.health(), tercet_outbox::Health::as_result);
     startup.tasks.spawn(OUTBOX, relay.run(shutdown.workers()));
 
-    let peer = |name, setting, url: &str| {
-        Peer::new(name, url).map_err(|source| StartError::Url { setting, source })
+    let mut peer = |name, setting, url: &str| {
+        let credentials =
+            Credentials::read(&Variables::from_env(), setting).map_err(std::io::Error::other)?;
+        let peer = Peer::with_credentials(name, url, credentials)
+            .map_err(|source| StartError::Url { setting, source })?;
+        startup.follow_optional(name, peer.refusal(), Clone::clone);
+        Ok::<_, StartError>(peer)
     };
     let services = Services::new(
         peer(
@@ -156,17 +164,19 @@ fn start_consumer(settings: &Settings, app: &App, startup: &mut Startup) {
     let mut options = ConsumerOptions::new(
         &settings.kafka_brokers,
         settings.consumer_group(),
-        topics.clone(),
+        topics,
         &settings.instance_id,
     );
     // More than there are connections, because outcomes that arrive together share a transaction: enough for the
     // batch that is being saved and the next one.
     options.concurrency_max = 256;
-    let check = check_inbox_retention(settings, topics, options.keep, startup.shutdown.clone());
+    options.kafka = startup.security.kafka.clone();
+    let fallback = Duration::from_hours(settings.topic_retention_hours.into());
+    let check = check_inbox_retention(options.clone(), fallback, startup.shutdown.clone());
     startup.tasks.intake("retention-check", check);
     let outcomes = Outcomes::new(app.engine.clone());
     let consumer = Consumer::new(options, app.pool.clone(), outcomes);
-    startup.follow(INBOX, consumer.health(), tercet_inbox::Health::as_result);
+    startup.follow_optional(INBOX, consumer.health(), tercet_inbox::Health::as_result);
     let intake = startup.shutdown.intake();
     startup.tasks.intake(INBOX, consumer.run(intake));
 }
@@ -182,35 +192,27 @@ fn grpc_services(app: App) -> Frame {
         .max_decoding_message_size(MESSAGE_BYTES_MAX)
         .max_encoding_message_size(MESSAGE_BYTES_MAX);
     Frame::new(ERRORS)
+        .access(METHODS)
         .describe(FILE_DESCRIPTOR_SET)
         .service(orders)
         .service(admin)
         .service(inbox)
 }
 
-/// Fails if inbox rows could be purged before the last duplicate of their message arrives. Runs in the
-/// background, because a broker that does not report the retention responds late.
-fn check_inbox_retention(
-    settings: &Settings,
-    topics: Vec<String>,
-    inbox_retention: Duration,
-    shutdown: Shutdown,
-) -> impl Future<Output = Result<(), tercet_inbox::Error>> + Send + 'static {
-    let brokers = settings.kafka_brokers.clone();
-    let fallback = Duration::from_hours(settings.topic_retention_hours.into());
-    async move {
-        let intake = shutdown.intake();
-        let check = check_retention(
-            &brokers,
-            &topics,
-            inbox_retention,
-            REDRIVE_AGE_MAX,
-            Some(fallback),
+/// Logs if a message can be delivered again after its inbox row was purged. That does no harm here: a saga applies
+/// only the outcome of its outstanding command. Runs in the background, because a broker may respond late.
+async fn check_inbox_retention(options: ConsumerOptions, fallback: Duration, shutdown: Shutdown) {
+    let intake = shutdown.intake();
+    let check = check_retention_of(&options, REDRIVE_AGE_MAX, Some(fallback));
+    if let Some(Err(tercet_inbox::Error::RetentionTooShort { topic, .. })) =
+        intake.run_until_cancelled(check).await
+    {
+        tracing::info!(
+            topic,
+            "topic retention exceeds inbox retention: replayed outcomes are logged as late"
         );
-        intake.run_until_cancelled(check).await.transpose()?;
-        intake.cancelled().await;
-        Ok(())
     }
+    intake.cancelled().await;
 }
 
 /// Saves disk space only: an expired key can be used again before it is purged.

@@ -4,10 +4,15 @@ use std::{ffi::OsString, process::ExitCode};
 
 use tercet_service_kit::program;
 
-use crate::startup::build;
+use crate::{
+    settings::Settings,
+    startup::{build, gateway},
+};
 
 /// Runs payment-service until it is asked to shut down. `arguments` are as from [`std::env::args_os`]: the first
 /// one is the program as the user typed it, for example `tercet serve payment`.
 pub async fn run(arguments: impl IntoIterator<Item = OsString>) -> ExitCode {
-    program::run(arguments, |_| Vec::new(), build).await
+    let problems =
+        |settings: &Settings| Vec::from_iter(gateway(settings).err().map(|it| it.to_string()));
+    program::run(arguments, problems, build).await
 }

@@ -17,7 +17,7 @@ tercet_service_kit::service_settings! {
         database_connections: 16 of 2..=200,
     }
 
-    /// URL of the card processor, which has Stripe's HTTP API.
+    /// URL of the card processor, which has Stripe's HTTP API. `PAYMENT_GATEWAY_CA_FILE` replaces the system's CAs.
     #[arg(
         long,
         env = "PAYMENT_GATEWAY_URL",

@@ -4,8 +4,10 @@ use std::{sync::LazyLock, time::Duration};
 
 use include_dir::include_dir;
 use sqlx::{PgPool, migrate::Migrator};
+use tercet_connect::{Invalid, Variables};
 use tercet_contracts::{
-    ERRORS, FILE_DESCRIPTOR_SET, payment::v1::payment_service_server::PaymentServiceServer,
+    ERRORS, FILE_DESCRIPTOR_SET, access::METHODS,
+    payment::v1::payment_service_server::PaymentServiceServer,
 };
 use tercet_outbox::{Health, KafkaPublisher, Relay, RelayOptions};
 use tercet_service_kit::{
@@ -59,7 +61,7 @@ pub async fn build(
         migrate_only(&database, &MIGRATIONS, &shutdown).await?;
         return Ok(None);
     }
-    let mut startup = Startup::begin(settings.grpc_addr, settings.admin_addr, shutdown).await?;
+    let mut startup = settings.begin(shutdown).await?;
     let Some(pool) = startup.database(&database, &MIGRATIONS).await? else {
         return Ok(None);
     };
@@ -75,14 +77,15 @@ fn start_workers(
     startup: &mut Startup,
 ) -> Result<App, StartError> {
     let id = &settings.instance_id;
-    let publisher = KafkaPublisher::new(&settings.kafka_brokers, id, DELIVERY_TIMEOUT)?;
+    let kafka = startup.security.kafka.clone();
+    let publisher =
+        KafkaPublisher::with_settings(&settings.kafka_brokers, id, DELIVERY_TIMEOUT, kafka)?;
     let (relay, wake) = Relay::new(&pool, publisher, RelayOptions::new(id, SOURCE))?;
-    startup.follow(OUTBOX, relay.health(), Health::as_result);
+    startup.follow_optional(OUTBOX, relay.health(), Health::as_result);
     let (workers, intake) = (startup.shutdown.workers(), startup.shutdown.intake());
     startup.tasks.spawn(OUTBOX, relay.run(workers));
 
-    let (url, key) = (&settings.gateway_url, settings.gateway_key.clone());
-    let gateway = HttpGateway::new(url, key, settings.gateway_timeout())?;
+    let gateway = gateway(settings).map_err(std::io::Error::other)?;
     startup.watch(GATEWAY, gateway.clone());
     let lease = Lease {
         owner: id.clone(),
@@ -97,11 +100,17 @@ fn start_workers(
     Ok(app)
 }
 
+pub(crate) fn gateway(settings: &Settings) -> Result<HttpGateway, Invalid> {
+    let (url, key) = (&settings.gateway_url, &settings.gateway_key);
+    HttpGateway::with_variables(url, key, settings.gateway_timeout(), &Variables::from_env())
+}
+
 fn grpc_services(app: App) -> Frame {
     let service = PaymentServiceServer::new(Server::new(app))
         .max_decoding_message_size(MESSAGE_BYTES_MAX)
         .max_encoding_message_size(MESSAGE_BYTES_MAX);
     Frame::new(ERRORS)
+        .access(METHODS)
         .describe(FILE_DESCRIPTOR_SET)
         .service(service)
 }

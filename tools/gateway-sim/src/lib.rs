@@ -18,6 +18,7 @@
 
 pub mod cards;
 mod http;
+mod https;
 mod model;
 mod run;
 pub mod settings;

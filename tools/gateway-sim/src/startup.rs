@@ -7,6 +7,7 @@ use tokio_util::sync::CancellationToken;
 
 use crate::{
     http::{App, router},
+    https,
     settings::Settings,
     store::{Store, StoreError, Writer},
 };
@@ -82,12 +83,14 @@ impl Application {
         let app = App::new(self.store, self.settings, shutdown.clone());
         let server = axum::serve(self.listener, router(app.clone()))
             .with_graceful_shutdown(shutdown.clone().cancelled_owned());
+        let https = https::serve(router(app.clone()), shutdown.clone());
+        let servers = async { tokio::try_join!(https, server.into_future()).map(drop) };
         let drain_timeout = async {
             shutdown.cancelled().await;
             tokio::time::sleep(DRAIN).await;
         };
         tokio::select! {
-            served = server.into_future() => served?,
+            served = servers => served?,
             // A client that keeps its connection open must not keep the process alive.
             () = drain_timeout => {}
         }

@@ -1,10 +1,9 @@
 //! Where the parts of a running system are: the services' own variables, with the same defaults.
 
-use std::{fmt, str::FromStr as _};
+use std::fmt;
 
 use clap::Args;
 use secrecy::SecretString;
-use sqlx::postgres::PgConnectOptions;
 
 use crate::service::{PerService, Service};
 
@@ -156,7 +155,7 @@ impl Endpoints {
 
 /// Nothing if the URL is not valid, or names a Unix socket.
 fn database_address(url: &str) -> Option<String> {
-    let options = PgConnectOptions::from_str(url).ok()?;
+    let options = crate::connect::database_options(url).ok()?;
     let is_tcp = options.get_socket().is_none();
     is_tcp.then(|| format!("{}:{}", options.get_host(), options.get_port()))
 }

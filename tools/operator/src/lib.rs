@@ -6,6 +6,7 @@
 pub mod audit;
 pub mod client;
 pub mod commands;
+pub mod connect;
 pub mod doctor;
 pub mod ending;
 pub mod endpoints;

@@ -19,6 +19,9 @@ Exit codes:
   4  refused by a service
   5  unreachable: no answer from a service
 
+Credentials: TERCET_TOKEN, GRPC_TLS_CA_FILE, GRPC_TLS_CLIENT_CERT_FILE, GRPC_TLS_CLIENT_KEY_FILE and
+KAFKA_…, as for the services (docs/connect.md). A secret X can come from the file X_FILE.
+
 Data goes to stdout, everything else to stderr. NO_COLOR is honoured.";
 
 /// Tercet: sagas over gRPC, Kafka and PostgreSQL. See it run, place orders, prove that they add up.
@@ -96,6 +99,13 @@ pub enum Colour {
     Always,
     /// Never
     Never,
+}
+
+/// The default of `--actor` where `USER` is not set. In a container the user may have no name.
+pub(crate) fn user_name() -> String {
+    let id = nix::unistd::getuid();
+    let user = nix::unistd::User::from_uid(id).ok().flatten();
+    user.map_or_else(|| format!("uid {id}"), |user| user.name)
 }
 
 /// Variables that clap cannot read as options: that they are set means something.

@@ -5,17 +5,18 @@ use std::time::Duration;
 use anyhow::{Context as _, bail};
 use backon::{ExponentialBuilder, Retryable as _};
 use rdkafka::{
-    ClientConfig,
     admin::{AdminClient, AdminOptions, NewTopic, TopicReplication},
     client::DefaultClientContext,
     types::RDKafkaErrorCode,
 };
 
-use crate::service::Service;
+use crate::{connect, service::Service};
 
 /// Partitions of every topic.
 pub const PARTITIONS: i32 = 12;
 
+/// As a replication factor: the broker's `default.replication.factor`.
+const BROKER_DEFAULT: i32 = -1;
 const ATTEMPTS_MAX: usize = 8;
 const OPERATION_TIMEOUT: Duration = Duration::from_secs(10);
 
@@ -32,8 +33,7 @@ pub fn service_of(topic: &str) -> Option<Service> {
 
 /// Creates the topics on a real Kafka, unless they exist.
 pub async fn create(brokers: &str, prefix: &str) -> anyhow::Result<()> {
-    let admin: AdminClient<DefaultClientContext> = ClientConfig::new()
-        .set("bootstrap.servers", brokers)
+    let admin: AdminClient<DefaultClientContext> = connect::kafka(brokers)?
         .create()
         .context("cannot create a Kafka admin client")?;
     let retry = ExponentialBuilder::default()
@@ -47,9 +47,7 @@ pub async fn create(brokers: &str, prefix: &str) -> anyhow::Result<()> {
 
 /// Deletes the topics, if they exist.
 pub async fn delete(brokers: &str, prefix: &str) -> anyhow::Result<()> {
-    let admin: AdminClient<DefaultClientContext> = ClientConfig::new()
-        .set("bootstrap.servers", brokers)
-        .create()?;
+    let admin: AdminClient<DefaultClientContext> = connect::kafka(brokers)?.create()?;
     let names = names(prefix);
     let names: Vec<&str> = names.iter().map(String::as_str).collect();
     for result in admin.delete_topics(&names, &options()).await? {
@@ -68,7 +66,7 @@ async fn create_once(
     let names = names(prefix);
     let topics: Vec<NewTopic<'_>> = names
         .iter()
-        .map(|name| NewTopic::new(name, PARTITIONS, TopicReplication::Fixed(1)))
+        .map(|name| NewTopic::new(name, PARTITIONS, TopicReplication::Fixed(BROKER_DEFAULT)))
         .collect();
     for result in admin.create_topics(&topics, &options()).await? {
         match result {

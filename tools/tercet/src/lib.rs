@@ -9,7 +9,8 @@ pub mod serve;
 
 use std::process::ExitCode;
 
-use clap::Parser as _;
+use clap::{CommandFactory as _, FromArgMatches as _, error::ErrorKind};
+use tercet_connect::{Variables, arguments::read_secret_files};
 #[cfg(feature = "harness")]
 #[doc(no_inline)]
 pub use tercet_harness::{broker, demo, history, load, stack, system};
@@ -27,7 +28,7 @@ use crate::{
 
 /// Parses the command line, runs the command, and returns its exit code.
 pub async fn run() -> ExitCode {
-    let arguments = Arguments::<Command>::parse();
+    let arguments = parse().unwrap_or_else(|error| error.exit());
     let screen = Screen::new(&arguments.global, &Environment::read());
     match arguments.command.run(&arguments.global, &screen).await {
         Ok(exit_code) => exit_code,
@@ -35,5 +36,16 @@ pub async fn run() -> ExitCode {
             screen.failure(&failure);
             ExitCode::from(failure.exit as u8)
         }
+    }
+}
+
+fn parse() -> Result<Arguments<Command>, clap::Error> {
+    let arguments: Vec<_> = std::env::args_os().collect();
+    let command = Arguments::<Command>::command();
+    let (mut command, unreadable) = read_secret_files(command, &arguments, &Variables::from_env());
+    let matches = command.try_get_matches_from_mut(arguments)?;
+    match unreadable.first() {
+        Some(problem) => Err(command.error(ErrorKind::Io, problem)),
+        None => Arguments::from_arg_matches(&matches),
     }
 }

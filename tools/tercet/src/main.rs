@@ -4,5 +4,6 @@ use std::process::ExitCode;
 
 #[tokio::main]
 async fn main() -> ExitCode {
+    tercet_connect::environment::unquote_all(&["ORDER_", "PAYMENT_", "INVENTORY_", "GATEWAY_"]);
     tercet_cli::run().await
 }

@@ -60,14 +60,11 @@ async fn becomes(fixture: &Fixture, places: &[(&str, &str)], is_right: impl Fn(&
 
 async fn topics_are_wrong(fixture: &Fixture, topic: &str) {
     kafka::delete_topic(topic).await;
-    let words = ["does not exist", "12 partitions", "TOPIC_PREFIX"];
+    let words = ["does not exist", "tercet topic create", "TOPIC_PREFIX"];
     becomes(fixture, &[], |answer| answer.has("PROBLEM", topic, &words)).await;
     kafka::create_topic(topic, 3).await;
-    let words = ["3 partitions instead of 12", "--alter"];
-    becomes(fixture, &[], |answer| {
-        answer.has("PROBLEM", topic, &words) && answer.exit == 1
-    })
-    .await;
+    let words = ["3 partitions"];
+    becomes(fixture, &[], |answer| answer.has("OK", topic, &words)).await;
     kafka::delete_topic(topic).await;
     let made = topics::create(fixture.stack.brokers(), fixture.stack.topic_prefix()).await;
     made.unwrap_or_else(|error| panic!("{error:#}"));

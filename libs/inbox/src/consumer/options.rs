@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use rdkafka::{ClientConfig, config::RDKafkaLogLevel};
+use tercet_connect::kafka::KafkaSettings;
 
 /// The settings of a [`Consumer`](crate::Consumer).
 #[derive(Debug, Clone)]
@@ -10,6 +11,8 @@ use rdkafka::{ClientConfig, config::RDKafkaLogLevel};
 pub struct ConsumerOptions {
     /// `host:port`, separated by commas.
     pub brokers: String,
+    /// TLS and SASL. The client is recreated when a credential's file changes. Default: none.
+    pub kafka: KafkaSettings,
     /// The consumer group, and the consumer's name in dead letters.
     pub group: String,
     /// The topics to read. They may be created later.
@@ -57,6 +60,7 @@ impl ConsumerOptions {
     ) -> Self {
         Self {
             brokers: brokers.into(),
+            kafka: KafkaSettings::default(),
             group: group.into(),
             topics,
             instance_id: instance_id.into(),
@@ -76,9 +80,8 @@ impl ConsumerOptions {
 
     /// All settings that the guarantees depend on. A test reads them back from librdkafka.
     pub(crate) fn client_config(&self) -> ClientConfig {
-        let mut config = ClientConfig::new();
+        let mut config = self.kafka.client_config(&self.brokers);
         config
-            .set("bootstrap.servers", &self.brokers)
             .set("group.id", &self.group)
             .set("group.instance.id", &self.instance_id)
             .set("client.id", &self.instance_id)

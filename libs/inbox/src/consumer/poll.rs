@@ -9,12 +9,13 @@ use std::{
 };
 
 use rdkafka::{
-    ClientConfig, Message, TopicPartitionList,
+    Message, TopicPartitionList,
     config::FromClientConfigAndContext,
     consumer::{BaseConsumer, CommitMode, Consumer as _},
     error::{KafkaError, RDKafkaErrorCode},
     message::{BorrowedMessage, Headers},
 };
+use tercet_connect::kafka::Version;
 use tercet_crash_point::around_blocking;
 use tokio::sync::{mpsc::error::TrySendError, watch};
 use tokio_util::sync::CancellationToken;
@@ -25,7 +26,7 @@ use super::{
     metrics::Metrics,
     options::ConsumerOptions,
     stall_detector::StallDetector,
-    watermarks::{Positions, WatermarkClient, Watermarks},
+    watermarks::{Positions, WatermarkClient, Watermarks, offsets},
 };
 use crate::Envelope;
 
@@ -39,7 +40,6 @@ const CLOSE_TIMEOUT: Duration = Duration::from_secs(5);
 
 pub(crate) struct Poller {
     pub(crate) options: ConsumerOptions,
-    pub(crate) config: ClientConfig,
     pub(crate) shutdown: CancellationToken,
     pub(crate) health: watch::Sender<Health>,
     pub(crate) metrics: Metrics,
@@ -56,8 +56,9 @@ enum Stop {
 impl Poller {
     /// Polls until the shutdown. Recreates the client when it fails.
     pub(crate) fn run(self) {
+        let mut stall_detector = StallDetector::default();
         while !self.shutdown.is_cancelled() {
-            let reason = match self.run_client() {
+            let reason = match self.run_client(&mut stall_detector) {
                 Stop::Shutdown => break,
                 Stop::Recreate(reason) => reason,
             };
@@ -71,9 +72,11 @@ impl Poller {
         }
     }
 
-    fn run_client(&self) -> Stop {
+    fn run_client(&self, stall_detector: &mut StallDetector) -> Stop {
+        let credentials = self.options.kafka.version();
+        let config = self.options.client_config();
         let context = (self.context)();
-        let consumer = match BaseConsumer::from_config_and_context(&self.config, context) {
+        let consumer = match BaseConsumer::from_config_and_context(&config, context) {
             Ok(consumer) => consumer,
             Err(error) => return Stop::Recreate(format!("cannot create the client: {error}")),
         };
@@ -81,7 +84,7 @@ impl Poller {
         if let Err(error) = consumer.subscribe(&topics) {
             return Stop::Recreate(format!("cannot subscribe: {error}"));
         }
-        let stop = self.poll(&consumer);
+        let stop = self.poll(&consumer, &credentials, stall_detector);
         let offsets = consumer.context().stop(None);
         if offsets.count() > 0
             && let Err(error) = consumer.commit(&offsets, CommitMode::Sync)
@@ -92,10 +95,14 @@ impl Poller {
         stop
     }
 
-    fn poll(&self, consumer: &BaseConsumer<Context>) -> Stop {
+    fn poll(
+        &self,
+        consumer: &BaseConsumer<Context>,
+        credentials: &Version,
+        stall_detector: &mut StallDetector,
+    ) -> Stop {
         let mut commit_at = Instant::now();
         let mut check_at = Instant::now() + CHECK_EVERY;
-        let mut stall_detector = StallDetector::default();
         let watermarks = match WatermarkClient::start(&self.options) {
             Ok(client) => client,
             Err(error) => return Stop::Recreate(format!("stall detection cannot start: {error}")),
@@ -117,10 +124,13 @@ impl Poller {
             }
             if now >= check_at {
                 check_at = now + CHECK_EVERY;
+                if self.options.kafka.version() != *credentials {
+                    return Stop::Recreate("the credentials were rotated".to_owned());
+                }
                 watermarks.request(positions(consumer));
             }
             if let Some(watermarks) = watermarks.response()
-                && let Some(stop) = self.check_progress(&watermarks, &mut stall_detector)
+                && let Some(stop) = self.check_progress(&watermarks, stall_detector)
             {
                 return stop;
             }
@@ -212,10 +222,18 @@ impl Poller {
 
 /// The offsets up to which the partitions were read, without those that are paused.
 fn positions(consumer: &BaseConsumer<Context>) -> Positions {
+    // Also past the markers of transactions, which are not delivered.
+    let fetched = consumer
+        .position()
+        .map(|list| offsets(&list))
+        .unwrap_or_default();
     let assigned = consumer.context().assigned();
     let reading = assigned.iter().filter(|(_, it)| it.overflow.is_empty());
     reading
-        .map(|(partition, it)| (partition.clone(), it.polled))
+        .map(|(partition, it)| {
+            let read_to = fetched.get(partition).copied().unwrap_or(it.polled);
+            (partition.clone(), read_to)
+        })
         .collect()
 }
 

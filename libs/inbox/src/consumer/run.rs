@@ -78,7 +78,6 @@ impl<H: Handler> Consumer<H> {
         // If this future is dropped, the polling thread must stop, too.
         let _stop_on_drop = stop.clone().drop_guard();
         let poller = Poller {
-            config: self.shared.options.client_config(),
             options: self.shared.options.clone(),
             shutdown: stop,
             health: self.health.clone(),
@@ -139,26 +138,30 @@ impl<H> std::fmt::Debug for Consumer<H> {
     }
 }
 
+fn attempts_options(pool: &PgPool) -> PgConnectOptions {
+    let options = pool.connect_options().as_ref().clone();
+    options.options([("synchronous_commit", "off")])
+}
+
 fn attempts_pool(pool: &PgPool) -> PgPool {
-    let options = pool
-        .connect_options()
-        .as_ref()
-        .clone()
-        .options([("synchronous_commit", "off")]);
     PgPoolOptions::new()
         .max_connections(2)
         .test_before_acquire(false)
-        .connect_lazy_with(options)
+        .connect_lazy_with(attempts_options(pool))
 }
 
 /// Counts the dead letters regularly. If the server does not respond, closes all connections of this process
 /// to it, so that handlers and the consumer get an error instead of waiting for the kernel to notice.
 async fn count_dead_letters<H>(shared: Arc<Shared<H>>) {
-    let options = shared.pool.connect_options().as_ref().clone();
-    let options = options.options([("statement_timeout", COUNT_TIMEOUT)]);
     let liveness = Liveness::new(&shared.pool, UNRESPONSIVE_AFTER);
     let mut connection = None;
     loop {
+        // The pool's password may have been rotated.
+        shared
+            .attempts_pool
+            .set_connect_options(attempts_options(&shared.pool));
+        let options = shared.pool.connect_options().as_ref().clone();
+        let options = options.options([("statement_timeout", COUNT_TIMEOUT)]);
         let count = count_once(&options, &mut connection, &shared.options.group);
         match liveness.watch(count).await {
             Ok(messages) => shared.metrics.dead_letters(messages),

@@ -20,6 +20,9 @@ pub(crate) struct Progress {
 #[derive(Debug, Default)]
 pub(crate) struct StallDetector {
     since: HashMap<TopicPartition, (i64, Instant)>,
+    /// The end of each partition at its last stall. If a new client gets nothing up to there either, compaction has
+    /// removed those messages.
+    reported: HashMap<TopicPartition, i64>,
 }
 
 impl StallDetector {
@@ -38,11 +41,16 @@ impl StallDetector {
         });
         let unread = observed.iter().filter(|(_, it)| it.end > it.read_to);
         for (partition, progress) in unread {
+            if self.reported.get(partition) == Some(&progress.end) {
+                continue;
+            }
             let (_, since) = self
                 .since
                 .entry(partition.clone())
                 .or_insert((progress.read_to, now));
             if now.saturating_duration_since(*since) >= stalled_after {
+                self.reported.insert(partition.clone(), progress.end);
+                self.since.clear();
                 return Some(partition.clone());
             }
         }
@@ -72,6 +80,18 @@ mod tests {
             detector.stalled(start + MINUTE, MINUTE, &progress(5, 30)),
             Some(("t".to_owned(), 0))
         );
+    }
+
+    #[test]
+    fn offsets_without_messages_are_a_stall_only_once() {
+        let (mut detector, start) = (StallDetector::default(), Instant::now());
+        let mut stalls = |minutes: std::ops::Range<u32>, end| {
+            minutes
+                .filter_map(|it| detector.stalled(start + MINUTE * it, MINUTE, &progress(5, end)))
+                .count()
+        };
+        assert_eq!(stalls(0..10, 9), 1);
+        assert_eq!(stalls(10..20, 10), 1);
     }
 
     #[test]

@@ -6,7 +6,7 @@
 use std::{collections::HashMap, sync::mpsc, time::Duration};
 
 use rdkafka::{
-    ClientConfig, Offset, TopicPartitionList,
+    Offset, TopicPartitionList,
     consumer::{BaseConsumer, Consumer as _},
     error::KafkaResult,
 };
@@ -34,9 +34,8 @@ pub(crate) struct WatermarkClient {
 
 impl WatermarkClient {
     pub(crate) fn start(options: &ConsumerOptions) -> Result<Self, Error> {
-        let mut config = ClientConfig::new();
+        let mut config = options.kafka.client_config(&options.brokers);
         config
-            .set("bootstrap.servers", &options.brokers)
             // It never joins the group. It reads the group's offsets.
             .set("group.id", &options.group)
             .set("client.id", format!("{}-watermarks", options.instance_id))
@@ -89,7 +88,11 @@ fn fetch(client: &BaseConsumer, positions: &Positions) -> KafkaResult<Watermarks
         first = offsets(&client.offsets_for_times(beginnings, REQUEST_TIMEOUT)?);
         let committed = list(unread, Offset::Invalid)?;
         if let Ok(committed) = client.committed_offsets(committed, REQUEST_TIMEOUT) {
-            first.extend(offsets(&committed));
+            for (partition, offset) in offsets(&committed) {
+                // Retention may have deleted more than was committed.
+                let first = first.entry(partition).or_insert(offset);
+                *first = offset.max(*first);
+            }
         }
     }
     if positions.is_empty() {
@@ -120,7 +123,7 @@ fn list<'a>(
 }
 
 /// The partitions for which the broker returned an offset.
-fn offsets(list: &TopicPartitionList) -> HashMap<TopicPartition, i64> {
+pub(crate) fn offsets(list: &TopicPartitionList) -> HashMap<TopicPartition, i64> {
     let elements = list.elements();
     let offsets = elements.iter().filter_map(|element| {
         let offset = element.offset().to_raw().filter(|offset| *offset >= 0)?;

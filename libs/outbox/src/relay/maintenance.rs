@@ -11,7 +11,7 @@ use tokio::{
 };
 
 use super::state::Relay;
-use crate::{Error, Publisher, pending, purge};
+use crate::{Error, Publisher, pending, pool, purge};
 
 /// How often the connection to the broker is checked.
 const CHECK_BROKER_EVERY: Duration = Duration::from_secs(1);
@@ -21,6 +21,7 @@ impl<P: Publisher> Relay<P> {
     /// Renews, shares and claims partitions. If a partition was lost while a record of it is in flight, the
     /// producer is recreated, which purges the record. The partition's new owner sends it.
     pub(super) async fn renew_leases(&mut self) -> Result<(), Error> {
+        pool::follow(&self.pool, &self.service_pool);
         let mut session = self.session().await?;
         let can_publish = self.connection_error.borrow().is_none();
         let queues = &self.queues;

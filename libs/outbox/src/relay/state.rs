@@ -27,6 +27,8 @@ const BROKER_ERROR_LASTS: Duration = Duration::from_secs(10);
 /// Publishes the events of one database's outbox. Create one per process. They share the work.
 pub struct Relay<P> {
     pub(super) pool: PgPool,
+    /// Only its options are used.
+    pub(super) service_pool: PgPool,
     /// See [`session`](Self::session).
     pub(super) session: Option<PoolConnection<Postgres>>,
     pub(super) publisher: Arc<P>,
@@ -74,6 +76,7 @@ impl<P: Publisher> Relay<P> {
         let wake = Wake::default();
         let relay = Self {
             pool: own_pool(pool),
+            service_pool: pool.clone(),
             session: None,
             publisher: Arc::new(publisher),
             leases: Leases::new(options.owner.clone(), options.lease, reserve),
@@ -133,7 +136,14 @@ impl<P: Publisher> Relay<P> {
             .take_if(|(_, at)| at.elapsed() > BROKER_ERROR_LASTS);
         let reason = match (&self.database_error, &self.broker_error) {
             (Some(error), _) => Some(error.clone()),
-            (None, Some((error, _))) => Some(format!("publishing failed: {error}")),
+            (None, Some((error, _))) => {
+                // A delivery only times out; the connection's error has the cause.
+                let cause = self.connection_error.borrow();
+                Some(format!(
+                    "publishing failed: {}",
+                    cause.as_ref().unwrap_or(error)
+                ))
+            }
             (None, None) if self.producer_failed => Some("recreating Kafka producer".to_owned()),
             (None, None) => self.connection_error.borrow().clone(),
         };

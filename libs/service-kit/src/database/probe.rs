@@ -1,14 +1,19 @@
 use std::pin::Pin;
+use std::sync::Arc;
 use std::time::Duration;
 
-use sqlx::postgres::{PgConnectOptions, PgConnection};
-use tokio::time::timeout;
+use secrecy::SecretString;
+use sqlx::postgres::{PgConnection, PgPool};
+use tokio::time::{Instant, timeout};
 
-use super::{DatabaseHealth, connect_once, disconnect};
+use super::{DatabaseHealth, Error, Login, connect_once, disconnect};
 use crate::chain;
 use crate::startup::Dependency;
 
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(2);
+/// Open connections keep working after a password has changed or a certificate has expired.
+const LOGIN_EVERY: Duration = Duration::from_secs(30);
+const TOO_MANY_CONNECTIONS: &str = "53300";
 /// True in a standby, too, and where the server or the database was made read-only.
 const IS_READ_ONLY: &str = "SELECT current_setting('transaction_read_only')::boolean";
 /// The sessions of this role, and so of this service.
@@ -18,7 +23,10 @@ const TERMINATE_OTHER_SESSIONS: &str = "SELECT count(pg_terminate_backend(pid)) 
 /// Checks that the database responds and accepts writes. It has a separate connection, because a pool whose connections
 /// are all in use must not look like a server that is down.
 pub(crate) struct DatabaseProbe {
-    options: PgConnectOptions,
+    pool: PgPool,
+    login: Login,
+    /// The URL and the time of the last login that was not refused.
+    logged_in: (Arc<SecretString>, Instant),
     health: DatabaseHealth,
     connection: Option<PgConnection>,
     /// A query that got no answer in the last check. It is awaited once more before the database counts as
@@ -29,13 +37,43 @@ pub(crate) struct DatabaseProbe {
 type Answer = Pin<Box<dyn Future<Output = (PgConnection, sqlx::Result<bool>)> + Send>>;
 
 impl DatabaseProbe {
-    pub(crate) fn new(options: PgConnectOptions, health: DatabaseHealth) -> Self {
+    pub(crate) fn new(pool: PgPool, login: Login, health: DatabaseHealth) -> Self {
         Self {
-            options,
+            pool,
+            logged_in: (login.url.get(), Instant::now()),
+            login,
             health,
             connection: None,
             unanswered: None,
         }
+    }
+
+    /// Logs in again when that is due or the URL was rotated. An error if new connections are refused.
+    async fn check_login(&mut self) -> Result<(), String> {
+        let url = self.login.url.get();
+        let is_rotated = !Arc::ptr_eq(&url, &self.logged_in.0);
+        // Without a connection, the check itself logs in.
+        let is_due = self.connection.is_some() && self.logged_in.1.elapsed() >= LOGIN_EVERY;
+        if !is_rotated && !is_due {
+            return Ok(());
+        }
+        match self.login.renew(&url, &self.pool).await {
+            Ok(()) => self.logged_in.0 = url,
+            Err(Error::Connect {
+                source: sqlx::Error::Database(error),
+                ..
+            }) if error.code().as_deref() == Some(TOO_MANY_CONNECTIONS) => {
+                tracing::warn!(
+                    error = error.message(),
+                    "PostgreSQL connection limit reached"
+                );
+            }
+            // The query on the open connection finds an outage.
+            Err(error) if error.is_transient() => {}
+            Err(error) => return Err(chain(&error)),
+        }
+        self.logged_in.1 = Instant::now();
+        Ok(())
     }
 
     /// Asks the server whether it is read-only.
@@ -44,7 +82,7 @@ impl DatabaseProbe {
         let mut answer = match (self.unanswered.take(), self.connection.take()) {
             (Some(answer), _) => answer,
             (None, Some(connection)) => ask(connection, IS_READ_ONLY),
-            (None, None) => ask(connect(&self.options).await?, IS_READ_ONLY),
+            (None, None) => ask(connect(&self.pool, &self.login).await?, IS_READ_ONLY),
         };
         if let Ok((connection, answer)) = timeout(ANSWER_TIMEOUT, &mut answer).await {
             let is_read_only = answer.map_err(failed)?;
@@ -62,7 +100,7 @@ impl DatabaseProbe {
     /// After a failover this server may be a standby, while its name already resolves to the new primary. Pools do not
     /// detect that, because their connections still work. Terminating the sessions makes them reconnect.
     async fn follow_failover(&mut self, old: PgConnection) -> Result<PgConnection, String> {
-        let new = connect(&self.options).await?;
+        let new = connect(&self.pool, &self.login).await?;
         let (new, is_read_only) = answer(ask(new, IS_READ_ONLY)).await?;
         if is_read_only {
             self.connection = Some(old);
@@ -79,17 +117,19 @@ impl Dependency for DatabaseProbe {
     const EVERY: Duration = Duration::from_secs(1);
 
     async fn check(&mut self) -> Result<(), String> {
+        let login = self.check_login().await;
         let (mut connection, is_read_only) = self.is_read_only().await?;
         if is_read_only {
             connection = self.follow_failover(connection).await?;
         }
         self.connection = Some(connection);
-        Ok(())
+        login
     }
 }
 
-async fn connect(options: &PgConnectOptions) -> Result<PgConnection, String> {
-    connect_once(options).await.map_err(|error| chain(&error))
+async fn connect(pool: &PgPool, login: &Login) -> Result<PgConnection, String> {
+    let connected = connect_once(&pool.connect_options()).await;
+    connected.map_err(|error| chain(&error.explained(&login.variable)))
 }
 
 /// Returns the connection with the answer only, so that a connection with an unfinished query is closed.

@@ -2,6 +2,7 @@ use std::convert::Infallible;
 use std::future::Future;
 use std::panic::AssertUnwindSafe;
 use std::pin::Pin;
+use std::sync::Arc;
 use std::task::{Context, Poll};
 
 use futures::FutureExt;
@@ -16,6 +17,8 @@ use tower::{Layer, Service};
 use tracing::{Instrument, Span};
 
 use super::CurrentCall;
+use super::admission::Admission;
+use super::connection::Client;
 use super::deadline::Deadline;
 use super::in_flight::InFlight;
 use super::limits::Limits;
@@ -30,6 +33,7 @@ const OTHER: &str = "_OTHER";
 #[derive(Debug, Clone)]
 pub(super) struct CallLayer {
     pub(super) domain: ErrorDomain,
+    pub(super) admission: Arc<Admission>,
     pub(super) limits: Limits,
     pub(super) in_flight: InFlight,
     pub(super) database: Option<DatabaseHealth>,
@@ -70,6 +74,7 @@ where
     fn call(&mut self, mut request: Request<Body>) -> ResponseFuture {
         let CallLayer {
             domain,
+            admission,
             limits,
             in_flight,
             database,
@@ -79,6 +84,21 @@ where
         if method.starts_with("grpc.health.") || method.starts_with("grpc.reflection.") {
             return Box::pin(self.inner.call(request));
         }
+        let client: Client = request.extensions_mut().remove().unwrap_or_default();
+        let caller = match admission.admit(domain, &method, request.headers(), &client) {
+            Ok(caller) => caller.map(Arc::new),
+            Err(status) => {
+                let is_known = !admission.roles_of(&method).is_empty();
+                record(
+                    if is_known { &method } else { OTHER },
+                    status.code(),
+                    Instant::now(),
+                );
+                return Box::pin(async move { Ok(status.into_http()) });
+            }
+        };
+        // For `Request::remote_addr`.
+        request.extensions_mut().insert(client.tcp);
         let Some(call) = in_flight.begin() else {
             RPC_SHED.add(1, &[]);
             return Box::pin(async move { Ok(responses::overloaded(domain)) });
@@ -96,6 +116,7 @@ where
         Box::pin(
             async move {
                 let current = CurrentCall {
+                    caller,
                     deadline,
                     database: database.clone(),
                     _permit: call.permit(),

@@ -1,7 +1,10 @@
+use std::sync::Arc;
+
 use tokio::task::futures::TaskLocalFuture;
 
 use super::deadline::Deadline;
 use super::in_flight::CallPermit;
+use crate::access::Caller;
 use crate::database::DatabaseHealth;
 
 tokio::task_local! {
@@ -11,6 +14,7 @@ tokio::task_local! {
 /// The call that a task works for. It is passed on to the tasks of [`owned`](crate::owned).
 #[derive(Debug, Clone)]
 pub(crate) struct CurrentCall {
+    pub(crate) caller: Option<Arc<Caller>>,
     pub(super) deadline: Deadline,
     pub(super) database: Option<DatabaseHealth>,
     /// The call counts towards the limit until its work is finished, also if the caller has gone: its transaction

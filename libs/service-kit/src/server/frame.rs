@@ -1,7 +1,8 @@
 use std::net::SocketAddr;
+use std::sync::Arc;
 use std::time::Duration;
 
-use futures::TryStreamExt as _;
+use tercet_connect::tls::ServerTls;
 use tercet_grpc_status::ErrorDomain;
 use tokio::net::{TcpListener, TcpSocket};
 use tokio_util::task::TaskTracker;
@@ -9,18 +10,20 @@ use tonic::body::Body;
 use tonic::server::NamedService;
 use tonic::service::RoutesBuilder;
 use tonic::transport::Server;
-use tonic::transport::server::TcpIncoming;
 use tonic_health::ServingStatus;
 use tonic_health::pb::health_server::HealthServer;
 use tonic_health::server::{HealthReporter, HealthService};
 use tonic_reflection::server::Builder;
 use tower::Service;
 
+use super::admission::{Admission, RateLimit};
 use super::call::CallLayer;
-use super::connection::Connection;
 use super::in_flight::InFlight;
+use super::incoming;
 use super::limits::Limits;
+use crate::access::Methods;
 use crate::database::DatabaseHealth;
+use crate::settings::Security;
 use crate::shutdown::Shutdown;
 
 const HEALTH: &str = "grpc.health.v1.Health";
@@ -106,6 +109,8 @@ fn with_address(address: SocketAddr, error: &std::io::Error) -> std::io::Error {
 pub struct Frame {
     domain: ErrorDomain,
     limits: Limits,
+    tls: Option<ServerTls>,
+    admission: Admission,
     routes: RoutesBuilder,
     services: Vec<&'static str>,
     descriptors: Vec<&'static [u8]>,
@@ -127,6 +132,8 @@ impl Frame {
         Self {
             domain,
             limits: Limits::default(),
+            tls: None,
+            admission: Admission::default(),
             routes: RoutesBuilder::default(),
             services: Vec::new(),
             descriptors: Vec::new(),
@@ -137,6 +144,23 @@ impl Frame {
     /// Replaces the default limits.
     pub fn limits(mut self, limits: Limits) -> Self {
         self.limits = limits;
+        self
+    }
+
+    /// Sets the roles of each method. They apply if authentication is on.
+    pub fn access(mut self, methods: Methods) -> Self {
+        self.admission.methods = methods;
+        self
+    }
+
+    /// Applies TLS, authentication and the limits on calls. [`Startup::serve`](crate::startup::Startup::serve) calls it.
+    pub fn security(mut self, security: Security) -> Self {
+        self.tls = security.server_tls;
+        self.admission.authenticator = security.authenticator;
+        self.admission.rate = security.calls_per_second_max.map(RateLimit::per_second);
+        if let Some(calls_max) = security.calls_max {
+            self.limits.calls_max = calls_max.get().into();
+        }
         self
     }
 
@@ -184,17 +208,14 @@ impl Frame {
         let in_flight = InFlight::new(self.limits.calls_max);
         let layer = CallLayer {
             domain: self.domain,
+            admission: Arc::new(self.admission),
             limits: self.limits,
             in_flight: in_flight.clone(),
             database: self.database,
         };
 
         let (intake, closing) = (shutdown.intake(), TaskTracker::new());
-        let accepted = TcpIncoming::from(listener).with_nodelay(Some(true));
-        let connections = accepted.map_ok({
-            let closing = closing.clone();
-            move |stream| Connection::new(stream, closing.clone())
-        });
+        let connections = incoming::connections(listener, self.tls, closing.clone());
         let serving = server(self.limits)
             .layer(layer)
             .serve_with_incoming_shutdown(

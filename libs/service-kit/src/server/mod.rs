@@ -3,6 +3,7 @@
 //! [`Frame`] adds health checks, reflection and limits to a service's own methods. Every call gets a deadline, a
 //! trace span and metrics, and counts towards the limit of concurrent calls. Failed calls are logged.
 
+mod admission;
 mod call;
 mod connection;
 mod current_call;
@@ -10,6 +11,7 @@ pub mod deadline;
 mod errors;
 mod frame;
 mod in_flight;
+mod incoming;
 mod limits;
 mod responses;
 
@@ -17,6 +19,7 @@ pub(crate) use current_call::CurrentCall;
 pub use errors::{internal, unavailable};
 pub(crate) use frame::Reserved;
 pub use frame::{Frame, ServeError, bind};
+pub use incoming::http_listener;
 pub use limits::{Limits, MESSAGE_BYTES_MAX};
 
 use tercet_grpc_status::Reason;
@@ -25,6 +28,12 @@ use tercet_grpc_status::Reason;
 pub const DEADLINE_EXCEEDED: Reason = Reason::new("DEADLINE_EXCEEDED");
 /// Too many calls are in progress.
 pub const OVERLOADED: Reason = Reason::new("OVERLOADED");
+/// The caller has made too many calls in the last second.
+pub const RATE_LIMITED: Reason = Reason::new("RATE_LIMITED");
+/// The call has no valid token or client certificate.
+pub const UNAUTHENTICATED: Reason = Reason::new("UNAUTHENTICATED");
+/// The caller may not make this call.
+pub const PERMISSION_DENIED: Reason = Reason::new("PERMISSION_DENIED");
 /// The request has no message, or one that is not valid protobuf.
 pub const MESSAGE_MALFORMED: Reason = Reason::new("MESSAGE_MALFORMED");
 /// The message has more than [`MESSAGE_BYTES_MAX`] bytes.

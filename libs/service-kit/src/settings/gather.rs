@@ -4,6 +4,7 @@ use std::ffi::OsString;
 use clap::builder::ValueParser;
 use clap::error::{ContextKind, ContextValue, ErrorKind};
 use clap::{Arg, ArgMatches, Command};
+use tercet_connect::postgres::InvalidUrl;
 
 pub(super) enum Failed {
     /// `--help` or `--version` was requested.
@@ -84,6 +85,9 @@ fn describe(arg: &Arg, error: &clap::Error) -> String {
         .map_or_else(|| allowed(error), |source| format!(": {source}"));
     match error.get(ContextKind::InvalidValue) {
         Some(ContextValue::String(value)) if value.is_empty() => format!("{name}: is empty"),
+        Some(_) if error.source().is_some_and(<dyn Error>::is::<InvalidUrl>) => {
+            format!("{name}: is not valid{why}")
+        }
         // The value and the parser's message are withheld, because they may contain the secret.
         Some(_) if arg.is_hide_env_values_set() => format!("{name}: is not valid"),
         Some(ContextValue::String(value)) => format!("{name}: \"{value}\" is not valid{why}"),

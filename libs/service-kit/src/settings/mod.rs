@@ -5,7 +5,7 @@
 //! `X_FILE` can name a file with the value of the variable `X`.
 
 mod gather;
-mod secret_file;
+mod security;
 mod service;
 mod values;
 
@@ -15,12 +15,16 @@ use std::path::Path;
 use std::process::ExitCode;
 
 use clap::{CommandFactory, Parser};
+use tercet_connect::{Variables, arguments::read_secret_files};
 
 #[doc(no_inline)]
 pub use secrecy::SecretString;
+pub use security::Security;
+#[doc(no_inline)]
+pub use tercet_connect::environment::unquote_all;
 #[doc(no_inline)]
 pub use tercet_telemetry::LogFormat;
-pub use values::{brokers, http_url, postgres_url};
+pub use values::{brokers, database_url, http_url, postgres_url, topic_prefix, unique_instance_id};
 
 /// The exit code for invalid settings (`EX_USAGE`). It means that a restart will not help.
 pub const EXIT_CODE: u8 = 64;
@@ -110,8 +114,29 @@ pub fn try_parse_from<T: Parser>(
     arguments: impl IntoIterator<Item = impl Into<OsString>>,
     check: impl FnOnce(&T) -> Vec<String>,
 ) -> Result<T, Stop> {
+    try_parse_with(arguments, check, Vec::new())
+}
+
+/// Like [`parse_from`]; the problems of [`Security`] are reported with the others.
+pub(crate) fn parse_service<T: Parser>(
+    arguments: impl IntoIterator<Item = OsString>,
+    check: impl FnOnce(&T) -> Vec<String>,
+) -> Result<T, ExitCode> {
+    let problems = Security::read(&Variables::from_env())
+        .err()
+        .unwrap_or_default();
+    try_parse_with(arguments, check, problems).map_err(|stop| print(&stop).into())
+}
+
+fn try_parse_with<T: Parser>(
+    arguments: impl IntoIterator<Item = impl Into<OsString>>,
+    check: impl FnOnce(&T) -> Vec<String>,
+    mut problems: Vec<String>,
+) -> Result<T, Stop> {
     let arguments: Vec<OsString> = arguments.into_iter().map(Into::into).collect();
-    let (command, mut problems) = secret_file::read_all(<T as CommandFactory>::command());
+    let command = <T as CommandFactory>::command();
+    let (command, unreadable) = read_secret_files(command, &arguments, &Variables::from_env());
+    problems.extend(unreadable.iter().map(ToString::to_string));
     let program = arguments.first().and_then(|it| Path::new(it).file_name());
     let program = program.map_or(command.get_name().into(), OsStr::to_string_lossy);
     let program = program.into_owned();

@@ -23,7 +23,7 @@ macro_rules! service_settings {
     ) => {
         $(#[$attribute])*
         #[derive(Debug, Clone, clap::Parser)]
-        #[command(name = $name, version)]
+        #[command(name = $name, version, after_help = $crate::settings::Security::HELP)]
         pub struct $settings {
             /// What to do instead of serving.
             #[command(subcommand)]
@@ -40,13 +40,13 @@ macro_rules! service_settings {
             /// URL of PostgreSQL, as the restricted role.
             #[arg(long, env = concat!($prefix, "_DATABASE_URL"), hide_env_values = true,
                   default_value = $database_url, hide_default_value = true,
-                  value_parser = $crate::settings::postgres_url)]
+                  value_parser = $crate::settings::database_url)]
             pub database_url: $crate::settings::SecretString,
 
             /// URL of PostgreSQL, as the owner role. Used for the migrations only.
             #[arg(long, env = concat!($prefix, "_MIGRATE_URL"), hide_env_values = true,
                   default_value = $migrate_url, hide_default_value = true,
-                  value_parser = $crate::settings::postgres_url)]
+                  value_parser = $crate::settings::database_url)]
             pub migrate_url: $crate::settings::SecretString,
 
             /// Whether to run the database migrations at start.
@@ -64,11 +64,13 @@ macro_rules! service_settings {
             pub kafka_brokers: String,
 
             /// Prefix of the names of topics and consumer groups.
-            #[arg(long, env = "TOPIC_PREFIX", default_value = "tercet")]
+            #[arg(long, env = "TOPIC_PREFIX", default_value = "tercet",
+                  value_parser = $crate::settings::topic_prefix)]
             pub topic_prefix: String,
 
             /// Name of this process; unique among running ones, and ideally the same after a restart.
-            #[arg(long, env = "INSTANCE_ID", default_value = $name)]
+            /// `auto` builds it from the host name and the gRPC address.
+            #[arg(long, env = "INSTANCE_ID", default_value = "auto")]
             pub instance_id: String,
 
             /// Log format: json or pretty.
@@ -100,6 +102,15 @@ macro_rules! service_settings {
                 }
             }
 
+            /// Begins the service's startup with its addresses.
+            pub async fn begin(
+                &self,
+                shutdown: $crate::shutdown::Shutdown,
+            ) -> std::io::Result<$crate::startup::Startup> {
+                let startup = $crate::startup::Startup::begin(self.grpc_addr, self.admin_addr, shutdown);
+                Ok(startup.await?.with_prefix($prefix))
+            }
+
             /// The time limit of a graceful shutdown.
             pub fn shutdown_grace(&self) -> std::time::Duration {
                 std::time::Duration::from_secs(self.shutdown_grace_seconds.into())
@@ -108,6 +119,12 @@ macro_rules! service_settings {
 
         impl $crate::program::ServiceSettings for $settings {
             const NAME: &'static str = $name;
+
+            fn complete(&mut self) {
+                if self.instance_id == "auto" {
+                    self.instance_id = $crate::settings::unique_instance_id($name, self.grpc_addr);
+                }
+            }
 
             fn process(&self) -> $crate::program::Process<'_> {
                 $crate::program::Process {

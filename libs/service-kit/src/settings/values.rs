@@ -1,23 +1,51 @@
 //! Parsers for settings that several services have. They report an invalid value at startup, together with the others,
 //! and not when it is first used.
 
-use std::str::FromStr as _;
+use std::{net::SocketAddr, str::FromStr as _};
 
 use http::Uri;
 use secrecy::SecretString;
-use sqlx::postgres::PgConnectOptions;
+use tercet_connect::postgres::{self, InvalidUrl};
+
+/// Kafka allows 249 characters in a name. The rest is for what follows the prefix.
+const NAME_LENGTH_MAX: usize = 200;
 
 /// Parses `postgres://user:password@host:port/database`.
 ///
 /// # Errors
 /// The text has another format.
 pub fn postgres_url(text: &str) -> Result<SecretString, String> {
-    let is_postgres = text.starts_with("postgres://") || text.starts_with("postgresql://");
-    if is_postgres && PgConnectOptions::from_str(text).is_ok() {
-        Ok(text.into())
+    database_url(text).map_err(|error| error.to_string())
+}
+
+/// Like [`postgres_url`]. Its error is shown although the setting is a secret.
+pub fn database_url(text: &str) -> Result<SecretString, InvalidUrl> {
+    postgres::options(text).map(|_| text.into())
+}
+
+/// Parses the first part of the names of topics and consumer groups.
+pub fn topic_prefix(text: &str) -> Result<String, String> {
+    if (1..=NAME_LENGTH_MAX).contains(&text.len()) && text.chars().all(is_allowed_by_kafka) {
+        Ok(text.to_owned())
     } else {
-        Err("must be postgres://user:password@host:port/database".to_owned())
+        Err(format!(
+            "must be 1 to {NAME_LENGTH_MAX} of the characters a-z A-Z 0-9 . _ -"
+        ))
     }
+}
+
+/// A name from the host and the gRPC address: no other running process has it, and it is the same after a restart,
+/// which then gets its partitions back immediately.
+pub fn unique_instance_id(service: &str, address: SocketAddr) -> String {
+    let name = match nix::unistd::gethostname() {
+        Ok(host) if address.port() > 0 => format!("{service}-{}-{address}", host.to_string_lossy()),
+        _ => format!("{service}-{}", uuid::Uuid::now_v7()),
+    };
+    name.replace(|it| !is_allowed_by_kafka(it), "-")
+}
+
+fn is_allowed_by_kafka(character: char) -> bool {
+    character.is_ascii_alphanumeric() || matches!(character, '.' | '_' | '-')
 }
 
 /// Parses `http://host:port`.
@@ -30,7 +58,7 @@ pub fn http_url(text: &str) -> Result<String, String> {
     if is_http && uri.host().is_some_and(|host| !host.is_empty()) {
         Ok(text.to_owned())
     } else {
-        Err("must be http://host:port".to_owned())
+        Err("must be http://host:port or https://host:port".to_owned())
     }
 }
 

@@ -1,8 +1,9 @@
 //! Sets up logs, traces and metrics for one program.
 
+mod collector;
+mod exporter;
 mod lines;
 mod resource;
-mod traces;
 
 use std::time::Duration;
 
@@ -11,6 +12,7 @@ use opentelemetry::trace::TracerProvider as _;
 use opentelemetry_otlp::ExporterBuildError;
 use opentelemetry_sdk::propagation::TraceContextPropagator;
 use opentelemetry_sdk::trace::SdkTracerProvider;
+use tercet_connect::{Invalid, Variables};
 use tracing::Metadata;
 use tracing::subscriber::SetGlobalDefaultError;
 use tracing_subscriber::filter::{FilterExt, LevelFilter, ParseError, filter_fn};
@@ -18,6 +20,7 @@ use tracing_subscriber::fmt::format::JsonFields;
 use tracing_subscriber::layer::SubscriberExt;
 use tracing_subscriber::{EnvFilter, Layer, fmt};
 
+use self::{collector::Collector, exporter::Exporter};
 use crate::metrics::definitions::BUILD_INFO;
 use crate::{metrics, spans};
 
@@ -43,12 +46,15 @@ pub enum InitError {
     /// `RUST_LOG` cannot be parsed.
     #[error("RUST_LOG is not a valid log filter")]
     Filter(#[source] ParseError),
-    /// The variable asks for another protocol than gRPC.
-    #[error("OTEL_EXPORTER_OTLP_PROTOCOL is {0}, but only grpc (port 4317) is supported")]
+    /// The variable asks for a protocol that is not supported.
+    #[error("OTEL_EXPORTER_OTLP_PROTOCOL is {0}, but only grpc and http/protobuf are supported")]
     Protocol(String),
     /// The `OTEL_EXPORTER_OTLP_*` variables are not valid.
     #[error("cannot set up the OTLP exporter")]
     Exporter(#[from] ExporterBuildError),
+    /// A variable, or the file that it names, is not valid.
+    #[error(transparent)]
+    Variable(#[from] Invalid),
     /// It was already set up in this process.
     #[error("telemetry is already set up")]
     Twice(#[from] SetGlobalDefaultError),
@@ -92,16 +98,13 @@ impl Drop for Guard {
 ///
 /// # Errors
 /// A variable is not valid, or telemetry is already set up.
-#[expect(
-    clippy::disallowed_methods,
-    reason = "OTEL_* and RUST_LOG belong to OpenTelemetry and tracing; they are not settings of a service"
-)]
 pub fn init(
     service: &'static str,
     instance_id: &str,
     format: LogFormat,
 ) -> Result<Guard, InitError> {
-    let variable = |name: &str| std::env::var(name).ok().filter(|value| !value.is_empty());
+    let variables = Variables::from_env();
+    let variable = |name: &str| variables.get(name).map(str::to_owned);
     let filter = match variable(EnvFilter::DEFAULT_ENV) {
         Some(given) => EnvFilter::builder()
             .parse(given)
@@ -111,8 +114,14 @@ pub fn init(
     let resource = resource::of(service, instance_id, variable);
     metrics::install(&resource);
     global::set_text_map_propagator(TraceContextPropagator::new());
-    let exports = traces::exports(variable)?;
-    let provider = traces::provider(resource, exports)?;
+    let collector = Collector::read(&variables)?;
+    let exports = collector.is_some();
+    // Without an exporter, spans still have ids for logs and stored contexts.
+    let mut provider = SdkTracerProvider::builder().with_resource(resource.clone());
+    if let Some(collector) = collector {
+        provider = provider.with_batch_exporter(Exporter::new(collector, resource)?);
+    }
+    let provider = provider.build();
     let tracer = provider.tracer(NAMESPACE);
     if exports {
         // Libraries use the global provider. Without this it is a no-op.
@@ -130,6 +139,8 @@ pub fn init(
             .event_format(lines::Pretty::default())
             .boxed(),
     };
+    // The SDK logs each failed export. `Exporter` logs the first one.
+    let is_not_repeated = filter_fn(|it| it.name() != "BatchSpanProcessor.ExportError");
     // RUST_LOG filters log lines only. Without the spans, the remaining lines would lose their ids, and the
     // callers' traces would end here.
     let kept = |what: fn(&Metadata<'_>) -> bool| {
@@ -147,7 +158,7 @@ pub fn init(
         .with_tracer(tracer);
     let subscriber = tracing_subscriber::registry()
         .with(traces.with_filter(kept(traced)))
-        .with(logs.with_filter(filter.or(kept(is_span))));
+        .with(logs.with_filter(filter.and(is_not_repeated).or(kept(is_span))));
     // Not `try_init`: it also subscribes to the `log` crate, and each of those records that is filtered out
     // disables the thread's next span, because the layers' filters keep the result.
     tracing::subscriber::set_global_default(subscriber)?;

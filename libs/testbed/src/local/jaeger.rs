@@ -38,13 +38,18 @@ impl LocalJaeger {
     /// # Errors
     /// It is not installed, or does not start; the error shows the end of its log.
     pub async fn start() -> anyhow::Result<Self> {
+        Self::start_with(|settings| settings).await
+    }
+
+    /// The same with a changed configuration file.
+    pub async fn start_with(adjust: impl FnOnce(String) -> String) -> anyhow::Result<Self> {
         let program = programs::jaeger()?;
         let folder = tempfile::Builder::new()
             .prefix("tercet-jaeger-")
             .tempdir()?;
         let (otlp, query, query_grpc) = (free_port(), free_port(), free_port());
         let config = folder.path().join("jaeger.yaml");
-        std::fs::write(&config, settings(otlp, query, query_grpc))?;
+        std::fs::write(&config, adjust(settings(otlp, query, query_grpc)))?;
 
         let mut command = Command::new(&program);
         command.arg("--config").arg(&config);

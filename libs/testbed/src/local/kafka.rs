@@ -45,6 +45,14 @@ impl LocalKafka {
     /// Java is missing, the jars cannot be downloaded, or the broker does not start; the error shows the end of its
     /// log.
     pub async fn start() -> anyhow::Result<Self> {
+        Self::start_with(|properties| properties, &[]).await
+    }
+
+    /// The same with a changed `server.properties`, and further arguments for `kafka-storage format`.
+    pub async fn start_with(
+        adjust: impl FnOnce(String) -> String,
+        format_arguments: &[&str],
+    ) -> anyhow::Result<Self> {
         let java = programs::java()?;
         let libs = jars::folder()?;
         if !jars::are_complete(&libs) {
@@ -59,10 +67,10 @@ impl LocalKafka {
             broker: None,
             folder,
         };
-        let properties = settings(broker, controller, kafka.folder.path());
+        let properties = adjust(settings(broker, controller, kafka.folder.path()));
         std::fs::write(kafka.properties(), properties)?;
         let log = kafka.folder.path().join("format.log");
-        format(kafka.program(), &kafka.properties(), &log).await?;
+        format(kafka.program(), &kafka.properties(), format_arguments, &log).await?;
         kafka.resume().await?;
         Ok(kafka)
     }
@@ -121,10 +129,16 @@ impl LocalKafka {
     }
 }
 
-async fn format(mut java: Command, properties: &Path, log: &Path) -> anyhow::Result<()> {
+async fn format(
+    mut java: Command,
+    properties: &Path,
+    arguments: &[&str],
+    log: &Path,
+) -> anyhow::Result<()> {
     let output = log::open(log)?;
     java.args(["kafka.tools.StorageTool", "format", "-t", CLUSTER_ID, "-c"])
         .arg(properties)
+        .args(arguments)
         .stdout(output.try_clone()?)
         .stderr(output);
     let status = tokio::process::Command::from(java)

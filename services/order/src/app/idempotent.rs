@@ -6,11 +6,12 @@ use sqlx::PgConnection;
 use tercet_idempotency::{
     Begin, Claim, Flight, Key, RequestHash, SingleFlight, begin, begin_all, complete, complete_all,
 };
+use tercet_service_kit::access::Caller;
 
 use super::{Error, Snapshot};
 
 const KEY_TTL: Duration = Duration::from_hours(24);
-/// Keys are scoped by tenant. There is one, because callers are not authenticated.
+/// The scope of all keys if authentication is off. Otherwise each caller has its own.
 const TENANT: &str = "default";
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -25,7 +26,8 @@ pub(super) type Claimed = Result<Option<Response>, Error>;
 
 pub(super) fn new_claim(method: &str, key: Key, fingerprint: RequestHash) -> Claim {
     Claim {
-        tenant: TENANT.to_owned(),
+        tenant: Caller::current()
+            .map_or_else(|| TENANT.to_owned(), |it| format!("caller:{}", it.name())),
         method: method.to_owned(),
         key,
         fingerprint,

@@ -2,6 +2,7 @@
 
 use tercet_contracts::inbox::v1::{self as pb, inbox_admin_service_server::InboxAdminService};
 use tercet_inbox::dead_letters::{DeadLetter, Entry};
+use tercet_service_kit::access;
 use tonic::{Request, Response, Status};
 
 use super::{convert, status};
@@ -82,7 +83,11 @@ fn list(request: &pb::ListDeadLettersRequest, filter: &str) -> Result<ListDeadLe
 
 fn redrive(request: &pb::RedriveDeadLetterRequest) -> Result<RedriveDeadLetter, Status> {
     let mut violations = Vec::new();
-    let actor = convert::take(&mut violations, "actor", Remark::parse(&request.actor));
+    let actor = convert::take(
+        &mut violations,
+        "actor",
+        Remark::parse(&access::actor(&request.actor)),
+    );
     let reason = convert::take(&mut violations, "reason", Remark::parse(&request.reason));
     match (actor, reason) {
         (Some(actor), Some(reason)) => Ok(RedriveDeadLetter {

@@ -1,6 +1,7 @@
 //! Interventions in sagas: protobuf → app request, or all field violations.
 
 use tercet_contracts::saga::v1::{Wish, close_saga_request::OrderEnd as PbOrderEnd};
+use tercet_service_kit::access;
 use tonic::Status;
 use uuid::Uuid;
 
@@ -40,7 +41,7 @@ fn parse(
     let mut violations: Vec<Violation> = Vec::new();
     let saga_id = Uuid::try_parse(saga_id).map_err(|_| "must be the UUID of a saga");
     let saga_id = take(&mut violations, "saga_id", saga_id);
-    let actor = Remark::parse(&wish.actor);
+    let actor = Remark::parse(&access::actor(&wish.actor));
     let actor = take(&mut violations, "wish.actor", actor);
     let reason = Remark::parse(&wish.reason);
     let reason = take(&mut violations, "wish.reason", reason);

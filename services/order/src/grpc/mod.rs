@@ -4,6 +4,7 @@ mod admin;
 mod convert;
 mod inbox_admin;
 mod intervene;
+mod ownership;
 mod server;
 mod status;
 

@@ -6,7 +6,7 @@ use futures::{Stream, StreamExt as _};
 use tercet_contracts::order::v1::{self as pb, order_service_server::OrderService};
 use tonic::{Request, Response, Status, metadata::MetadataValue};
 
-use super::convert;
+use super::{convert, ownership};
 use crate::app::App;
 
 /// Response metadata: an earlier call with this idempotency key did the work.
@@ -27,8 +27,9 @@ impl Orders {
 impl OrderService for Orders {
     async fn place_order(
         &self,
-        request: Request<pb::PlaceOrderRequest>,
+        mut request: Request<pb::PlaceOrderRequest>,
     ) -> Result<Response<pb::PlaceOrderResponse>, Status> {
+        ownership::restrict(&mut request.get_mut().customer_id)?;
         let request = convert::place_order(request);
         let placed = self.app.place_order(request).await?;
         let replayed = placed.is_replayed();
@@ -40,6 +41,7 @@ impl OrderService for Orders {
         request: Request<pb::GetOrderRequest>,
     ) -> Result<Response<pb::GetOrderResponse>, Status> {
         let id = convert::order_id(&request.into_inner().order_id)?;
+        ownership::check(&self.app, id).await?;
         let order = self.app.get_order(id).await?;
         Ok(Response::new(pb::GetOrderResponse {
             order: Some(convert::snapshot(order)),
@@ -50,7 +52,8 @@ impl OrderService for Orders {
         &self,
         request: Request<pb::ListOrdersRequest>,
     ) -> Result<Response<pb::ListOrdersResponse>, Status> {
-        let request = request.into_inner();
+        let mut request = request.into_inner();
+        ownership::restrict(&mut request.customer_id)?;
         let list = convert::list_orders(&request)?;
         let page = self.app.list_orders(list).await?;
         Ok(Response::new(convert::order_page(
@@ -64,6 +67,7 @@ impl OrderService for Orders {
         request: Request<pb::CancelOrderRequest>,
     ) -> Result<Response<pb::CancelOrderResponse>, Status> {
         let request = convert::cancel_order(request)?;
+        ownership::check(&self.app, request.order_id).await?;
         let cancelled = self.app.cancel_order(request).await?;
         let response = pb::CancelOrderResponse {
             order: Some(convert::snapshot(cancelled.snapshot)),
@@ -79,6 +83,7 @@ impl OrderService for Orders {
         request: Request<pb::WatchOrderRequest>,
     ) -> Result<Response<Self::WatchOrderStream>, Status> {
         let id = convert::order_id(&request.into_inner().order_id)?;
+        ownership::check(&self.app, id).await?;
         let watch = self.app.watch_order(id).await?;
         let states = watch.into_stream().map(|state| {
             let order = Some(convert::snapshot(state?));

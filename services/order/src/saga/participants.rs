@@ -11,10 +11,7 @@ use tercet_outbox::Wake;
 use tercet_saga_postgres::{
     Ack, BoxError, LocalStep, OutcomeEvent, Outgoing, Participants, ReadError, SagaRef, SendError,
 };
-use tercet_service_kit::{
-    client::{self, Peer},
-    server::MESSAGE_BYTES_MAX,
-};
+use tercet_service_kit::{client::Peer, server::MESSAGE_BYTES_MAX};
 use tercet_telemetry::propagation;
 use tokio::time::timeout;
 use tonic::{Status, transport::Channel};
@@ -80,12 +77,12 @@ impl Services {
         macro_rules! ack {
             ($client:ident.$rpc:ident($command:ident)) => {
                 $client
-                    .$rpc(client::request($command, DEADLINE))
+                    .$rpc(peer.request($command, DEADLINE))
                     .await
                     .map(|response| response.into_inner().ack)
             };
         }
-        // `client::request` adds the trace context of the current span, so it must run inside `call`.
+        // `Peer::request` adds the trace context of the current span, so it must run inside `call`.
         let call = async move {
             match request {
                 CommandRequest::Reserve(command) => ack!(inventory.reserve_stock(command)),

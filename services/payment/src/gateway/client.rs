@@ -1,9 +1,19 @@
 //! One HTTP call to the processor: limited in time and size, without redirects, and traced.
 
-use std::time::Duration;
+use std::{
+    sync::{
+        Arc,
+        atomic::{AtomicBool, Ordering},
+    },
+    time::Duration,
+};
 
 use reqwest::{Client, Request, RequestBuilder, StatusCode, Url, header, redirect};
 use secrecy::{ExposeSecret, SecretString};
+use tercet_connect::{
+    Invalid, Reloading, Secret, Variables, http,
+    tls::{ClientTls, Names},
+};
 use tercet_service_kit::breaker::{Breaker, Permit};
 use tercet_telemetry::{
     propagation,
@@ -19,6 +29,13 @@ const BODY_BYTES_MAX: usize = 1024 * 1024;
 /// The longest time for which the circuit breaker stays open. After an outage, charges wait for at most
 /// this time more.
 const OPEN_MAX: Duration = Duration::from_secs(5);
+const KEY: &str = "PAYMENT_GATEWAY_KEY";
+const TLS: Names<'static> = Names {
+    address: "PAYMENT_GATEWAY_URL",
+    ca: "PAYMENT_GATEWAY_CA_FILE",
+    certificate: "PAYMENT_GATEWAY_CLIENT_CERT_FILE",
+    key: "PAYMENT_GATEWAY_CLIENT_KEY_FILE",
+};
 
 /// The settings of the gateway are not valid.
 #[derive(Debug, thiserror::Error)]
@@ -32,9 +49,11 @@ pub enum InvalidGateway {
 /// Calls the processor at one URL.
 #[derive(Debug, Clone)]
 pub(super) struct HttpClient {
-    client: Client,
+    client: Reloading<Client>,
     base: Url,
-    key: SecretString,
+    key: Secret,
+    /// Whether the last call with the key was answered with another status than 401.
+    is_key_accepted: Arc<AtomicBool>,
     timeout: Duration,
     breaker: Breaker,
 }
@@ -59,39 +78,43 @@ impl HttpClient {
     /// `timeout` limits each call from its start to the end of its answer.
     pub(super) fn new(
         base: &str,
-        key: SecretString,
+        key: &SecretString,
         timeout: Duration,
-    ) -> Result<Self, InvalidGateway> {
-        let base = Url::parse(base).map_err(|_| InvalidGateway::Url)?;
-        if base.cannot_be_a_base() {
-            return Err(InvalidGateway::Url);
-        }
-        let client = Client::builder()
-            .timeout(timeout)
-            .connect_timeout(CONNECT_TIMEOUT.min(timeout))
-            // A charge must not be sent to another server than the configured one.
-            .redirect(redirect::Policy::none())
-            // Another crate may enable these features, and a small compressed answer can be huge.
-            .no_gzip()
-            .no_brotli()
-            .no_deflate()
-            .no_zstd()
-            .build()?;
+        variables: &Variables,
+    ) -> Result<Self, Invalid> {
+        let base = Url::parse(base).ok().filter(|url| !url.cannot_be_a_base());
+        let base =
+            base.ok_or_else(|| Invalid::new(TLS.address, "must be an http:// or https:// URL"))?;
+        let (tls, url) = (ClientTls::read(variables, TLS)?, base.clone());
+        let configure = move |builder: reqwest::ClientBuilder| {
+            builder
+                .timeout(timeout)
+                .connect_timeout(CONNECT_TIMEOUT.min(timeout))
+                // A charge must not be sent to another server than the configured one.
+                .redirect(redirect::Policy::none())
+                // Another crate may enable these features, and a small compressed answer can be huge.
+                .no_gzip()
+                .no_brotli()
+                .no_deflate()
+                .no_zstd()
+        };
+        let client = Reloading::new(tls.files(), move || http::client(&url, &tls, configure))?;
         Ok(Self {
             client,
             base,
-            key,
+            key: Secret::of_setting(variables, KEY, key),
+            is_key_accepted: Arc::default(),
             timeout,
             breaker: Breaker::new("card-processor", OPEN_MAX),
         })
     }
 
     pub(super) fn post(&self, path: &[&str]) -> Result<RequestBuilder, Failure> {
-        Ok(self.client.post(self.url(path)?))
+        Ok(self.client.get().post(self.url(path)?))
     }
 
     pub(super) fn get(&self, path: &[&str]) -> Result<RequestBuilder, Failure> {
-        Ok(self.client.get(self.url(path)?))
+        Ok(self.client.get().get(self.url(path)?))
     }
 
     /// Each element of `path` is escaped, so that an ID stays one segment.
@@ -117,7 +140,7 @@ impl HttpClient {
         call: &'static str,
         request: RequestBuilder,
     ) -> Result<Answer, Failure> {
-        let request = request.bearer_auth(self.key.expose_secret()).build();
+        let request = request.bearer_auth(self.key.get().expose_secret()).build();
         let request = request.map_err(|error| CallError::Http(error).into_failure())?;
         let span = tracing::info_span!("gateway", otel.kind = "client");
         spans::describe(&span, |span| {
@@ -148,17 +171,38 @@ impl HttpClient {
             Permit::Reject(wait) => return Err(CallError::BreakerOpen(wait)),
         }
         propagation::inject_http(request.headers_mut());
-        self.execute(request).await
+        let answer = self.execute(request).await?;
+        self.is_key_accepted
+            .store(answer.status != StatusCode::UNAUTHORIZED, Ordering::Relaxed);
+        Ok(answer)
     }
 
-    /// Checks whether the processor answers.
-    pub(super) async fn probe(&self) -> Result<(), Failure> {
-        self.send_probe().await.map_err(CallError::into_failure)
+    /// Checks whether the processor answers and accepts the key. Stripe limits the number of reads, so the key is
+    /// tried only until it was accepted.
+    pub(super) async fn probe(&self) -> Result<(), String> {
+        self.send_probe()
+            .await
+            .map_err(|error| error.into_failure().to_string())?;
+        if !self.is_key_accepted.load(Ordering::Relaxed) {
+            let list = async {
+                self.send(
+                    "GET /v1/refunds",
+                    self.get(&["refunds"])?.query(&[("limit", "1")]),
+                )
+                .await
+            };
+            if list.await.map_err(|it| it.to_string())?.status == StatusCode::UNAUTHORIZED {
+                return Err(format!(
+                    "the card processor refused the API key; check {KEY}"
+                ));
+            }
+        }
+        Ok(())
     }
 
     /// Any answer is good: there is no other call without an effect.
     async fn send_probe(&self) -> Result<(), CallError> {
-        let request = self.client.head(self.base.clone()).build();
+        let request = self.client.get().head(self.base.clone()).build();
         let answer = self.execute(request.map_err(CallError::Http)?).await;
         answer.map(drop)
     }
@@ -177,6 +221,7 @@ impl HttpClient {
     async fn read_answer(&self, request: Request) -> Result<Answer, CallError> {
         let mut response = self
             .client
+            .get()
             .execute(request)
             .await
             .map_err(CallError::Http)?;
@@ -220,9 +265,13 @@ impl CallError {
 
     fn into_failure(self) -> Failure {
         let (cause, detail) = self.describe();
+        let tls = match &self {
+            Self::Http(error) => TLS.explain(error),
+            _ => None,
+        };
         Failure::Unknown {
             cause,
-            detail: detail.to_owned(),
+            detail: tls.unwrap_or_else(|| detail.to_owned()),
         }
     }
 }

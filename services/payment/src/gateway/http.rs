@@ -5,6 +5,7 @@ use std::time::Duration;
 use reqwest::RequestBuilder;
 use secrecy::SecretString;
 use serde::{Deserialize, de::DeserializeOwned};
+use tercet_connect::{Invalid, Variables};
 use tercet_service_kit::startup::Dependency;
 
 use super::{
@@ -29,10 +30,21 @@ pub struct HttpGateway {
 
 impl HttpGateway {
     /// `timeout` limits each call from its start to the end of its answer.
+    #[expect(clippy::needless_pass_by_value, reason = "a released signature")]
     pub fn new(base: &str, key: SecretString, timeout: Duration) -> Result<Self, InvalidGateway> {
-        Ok(Self {
-            client: HttpClient::new(base, key, timeout)?,
-        })
+        Self::with_variables(base, &key, timeout, &Variables::default())
+            .map_err(|_| InvalidGateway::Url)
+    }
+
+    /// The same with the files that the variables `PAYMENT_GATEWAY_…_FILE` name. They may be rotated.
+    pub fn with_variables(
+        base: &str,
+        key: &SecretString,
+        timeout: Duration,
+        variables: &Variables,
+    ) -> Result<Self, Invalid> {
+        let client = HttpClient::new(base, key, timeout, variables)?;
+        Ok(Self { client })
     }
 
     /// Sends a call that returns an intent, which some errors contain, too. An intent that is not
@@ -209,10 +221,11 @@ impl Gateway for HttpGateway {
 
 impl Dependency for HttpGateway {
     const EVERY: Duration = Duration::from_secs(10);
+    /// A command is acknowledged before the processor is called.
+    const IS_REQUIRED: bool = false;
 
     async fn check(&mut self) -> Result<(), String> {
-        let answered = self.client.probe().await;
-        answered.map_err(|failure| failure.to_string())
+        self.client.probe().await
     }
 }
 

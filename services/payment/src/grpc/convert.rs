@@ -7,6 +7,7 @@ use tercet_contracts::{
     saga::v1::{CommandAck, CommandContext, DecidedOutcome, Direction},
 };
 use tercet_grpc_status::FieldViolations;
+use tercet_service_kit::access;
 use tercet_service_kit::{
     page_token::{self, TimePosition},
     server::deadline,
@@ -115,7 +116,7 @@ fn operator_action(
     reason: &str,
     violations: &mut FieldViolations,
 ) -> Option<OperatorAction> {
-    let actor = violations.take("actor", Remark::parse(actor));
+    let actor = violations.take("actor", Remark::parse(&access::actor(actor)));
     let reason = violations.take("reason", Remark::parse(reason));
     Some(OperatorAction {
         actor: actor?,

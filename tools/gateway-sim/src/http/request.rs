@@ -69,7 +69,7 @@ fn authorize(headers: &HeaderMap) -> Result<(), ApiResponse> {
         .get(header::AUTHORIZATION)
         .and_then(|value| value.to_str().ok());
     match authorization.and_then(|value| value.strip_prefix("Bearer ")) {
-        Some(key) if !key.trim().is_empty() => Ok(()),
+        Some(key) if !key.trim().is_empty() && !key.starts_with("sk_expired_") => Ok(()),
         _ => Err(ApiResponse::unauthorized()),
     }
 }

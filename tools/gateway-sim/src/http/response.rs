@@ -125,7 +125,7 @@ impl ApiResponse {
             StatusCode::UNAUTHORIZED,
             &json!({
                 "type": "invalid_request_error",
-                "message": "You did not provide an API key: send Authorization: Bearer sk_test_…",
+                "message": "You did not provide a valid API key: send Authorization: Bearer sk_test_…",
             }),
         )
     }

@@ -21,10 +21,27 @@ pub enum Command {
 impl Command {
     /// Runs the command.
     pub async fn run(self, screen: &Screen) -> Result<(), Failure> {
+        if !matches!(self, Self::Broker(_)) {
+            tercet_connect::environment::remove(is_for_another_system);
+        }
         match self {
             Self::Demo(demo) => demo.run(screen).await,
             Self::Load(load) => load.run(screen).await,
             Self::Broker(broker) => broker.run(screen).await,
         }
     }
+}
+
+/// The shell may have the settings of a deployment. The private servers have no TLS and their own passwords.
+fn is_for_another_system(variable: &str) -> bool {
+    let starts_with = |prefixes: &[&str]| prefixes.iter().any(|it| variable.starts_with(it));
+    starts_with(&[
+        "PG",
+        "AUTH_",
+        "GRPC_TLS_",
+        "KAFKA_SASL_",
+        "KAFKA_SSL_",
+        "KAFKA_SECURITY_",
+        "TERCET_TOKEN",
+    ]) || (starts_with(&["ORDER_", "PAYMENT_", "INVENTORY_"]) && variable.ends_with("_FILE"))
 }

@@ -69,7 +69,7 @@ impl<'a> Clients<'a> {
             inventory: stack.remote(Part::Inventory)?,
             order_database: pool(&order.admin_url)?,
             inventory_database: pool(&inventory.admin_url)?,
-            http: reqwest::Client::new(),
+            http: tercet_connect::http::clear_text().no_proxy().build()?,
             stack,
         })
     }

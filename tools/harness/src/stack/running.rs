@@ -132,7 +132,7 @@ impl Stack {
             },
             Part::Inventory | Part::Payment | Part::Order(_) => Ready::Http {
                 address: self.ports.admin_address(part),
-                path: "/readyz".to_owned(),
+                path: "/readyz?all".to_owned(),
             },
         };
         Ok(ProcessOptions {

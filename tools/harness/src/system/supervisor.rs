@@ -41,7 +41,7 @@ impl System {
                 supervised.push(match part {
                     Part::Broker | Part::Gateway => Supervised::Helper(*part, process),
                     Part::Inventory | Part::Payment | Part::Order(_) => {
-                        Supervised::Service(self.stack.remote(*part)?, process)
+                        Supervised::Service(Box::new(self.stack.remote(*part)?), process)
                     }
                 });
             }
@@ -62,7 +62,7 @@ impl System {
 
 /// A process that is restarted when it exits.
 enum Supervised<'a> {
-    Service(Remote, &'a mut Process),
+    Service(Box<Remote>, &'a mut Process),
     Helper(Part, &'a mut Process),
     Postgres(&'a mut LocalPostgres),
     Kafka(&'a mut LocalKafka),

@@ -143,7 +143,7 @@ impl Evidence {
     /// An order that has changed since it was read is in flight, however old it looked: what was read after
     /// it may already belong to the change.
     async fn find_changed_orders(&mut self, url: &str) -> sqlx::Result<()> {
-        let mut database = PgConnection::connect(url).await?;
+        let mut database = crate::connect::database(url).await?;
         let versions: Vec<(Uuid, i64)> = sqlx::query_as("SELECT id, version FROM orders")
             .fetch_all(&mut database)
             .await?;
@@ -175,7 +175,7 @@ impl Evidence {
 
 /// A read-only transaction that sees the database as it was when it began. It ends with its connection.
 async fn snapshot(url: &str) -> sqlx::Result<PgConnection> {
-    let mut connection = PgConnection::connect(url).await?;
+    let mut connection = crate::connect::database(url).await?;
     sqlx::raw_sql("BEGIN ISOLATION LEVEL REPEATABLE READ, READ ONLY")
         .execute(&mut connection)
         .await?;

@@ -7,7 +7,7 @@ use std::{
 
 use anyhow::{Context as _, ensure};
 use rdkafka::{
-    ClientConfig, Message as _,
+    Message as _,
     consumer::{BaseConsumer, Consumer as _},
     message::{BorrowedMessage, Headers as _},
     metadata::MetadataTopic,
@@ -15,7 +15,7 @@ use rdkafka::{
 };
 use uuid::Uuid;
 
-use crate::{service::Service, topics};
+use crate::{connect, service::Service, topics};
 
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
 /// While records are still to come.
@@ -111,8 +111,7 @@ async fn with_consumer<T: Send + 'static>(
 }
 
 fn consumer(brokers: &str) -> anyhow::Result<BaseConsumer> {
-    let consumer = ClientConfig::new()
-        .set("bootstrap.servers", brokers)
+    let consumer = connect::kafka(brokers)?
         // Required and never joined: partitions are assigned here, nothing is committed.
         .set("group.id", "tercet-audit")
         .set("enable.auto.commit", "false")
@@ -164,6 +163,11 @@ fn read_to(
             RECORD_TIMEOUT.as_secs()
         );
         let Some(message) = consumer.poll(POLL_TIMEOUT) else {
+            // A partition may end with the marker of a transaction, which is not delivered.
+            let positions = consumer.position()?.to_topic_map();
+            ends.retain(|partition, end| {
+                positions.get(partition).and_then(|it| it.to_raw()) < Some(*end)
+            });
             continue;
         };
         let message = message?;

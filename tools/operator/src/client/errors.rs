@@ -19,6 +19,17 @@ pub(super) fn explain(service: &str, url: &str, method: &str, status: &Status) -
     failure.endpoint = Some(format!("{service} at {url}, {method}: {answer}"));
     failure.details = parts(&details);
     failure.advice = advice(exit, service, &details);
+    if status.code() == Code::Unauthenticated {
+        failure.advice.insert(
+            0,
+            "set TERCET_TOKEN, or GRPC_TLS_CLIENT_CERT_FILE and GRPC_TLS_CLIENT_KEY_FILE"
+                .to_owned(),
+        );
+    } else if reason.is_none() && exit == Exit::Failed && url.starts_with("http://") {
+        failure.advice.push(format!(
+            "if {service} uses TLS, its URL must begin with https://"
+        ));
+    }
     failure
 }
 

@@ -4,6 +4,10 @@ mod errors;
 
 use std::time::Duration;
 
+use tercet_connect::{
+    Variables,
+    grpc::{self, Credentials},
+};
 use tercet_contracts::{
     IDEMPOTENCY_KEY, inbox::v1::inbox_admin_service_client::InboxAdminServiceClient,
     inventory::v1::inventory_service_client::InventoryServiceClient,
@@ -35,6 +39,7 @@ pub struct Remote {
     service: &'static str,
     url: String,
     channel: Channel,
+    credentials: Credentials,
     timeout: Duration,
 }
 
@@ -56,21 +61,40 @@ impl Remote {
 
     /// `service` at `url`, each call limited to `timeout`.
     pub fn new(service: &'static str, url: &str, timeout: Duration) -> Result<Self, Failure> {
-        let endpoint = Endpoint::from_shared(url.to_owned()).map_err(|error| {
+        let setting = match service {
+            "payment-service" => "TERCET_PAYMENT_URL",
+            "inventory-service" => "TERCET_INVENTORY_URL",
+            _ => "TERCET_ORDER_URL",
+        };
+        let credentials = Credentials::read(&Variables::from_env(), setting)
+            .map_err(|error| Failure::usage(error.to_string()))?;
+        Self::with_credentials(service, url, timeout, credentials)
+    }
+
+    /// The same with other credentials than those of the environment.
+    pub fn with_credentials(
+        service: &'static str,
+        url: &str,
+        timeout: Duration,
+        credentials: Credentials,
+    ) -> Result<Self, Failure> {
+        let configure = |endpoint: Endpoint| {
+            endpoint
+                .connect_timeout(CONNECT_TIMEOUT)
+                // Off by default: a half-open connection would block every call.
+                .http2_keep_alive_interval(KEEPALIVE_INTERVAL)
+                .keep_alive_timeout(KEEPALIVE_TIMEOUT)
+                .keep_alive_while_idle(true)
+        };
+        let channel = grpc::channel(url, &credentials.tls, configure).map_err(|error| {
             Failure::usage(format!("{url:?} is not the URL of a gRPC server: {error}"))
                 .advise("write it like http://127.0.0.1:50051")
         })?;
-        let channel = endpoint
-            .connect_timeout(CONNECT_TIMEOUT)
-            // Off by default: a half-open connection would block every call.
-            .http2_keep_alive_interval(KEEPALIVE_INTERVAL)
-            .keep_alive_timeout(KEEPALIVE_TIMEOUT)
-            .keep_alive_while_idle(true)
-            .connect_lazy();
         Ok(Self {
             service,
             url: url.to_owned(),
             channel,
+            credentials,
             timeout,
         })
     }
@@ -104,8 +128,15 @@ impl Remote {
 
     /// A request with a deadline that is sent along, unlike an endpoint's timeout.
     pub fn request<T>(&self, message: T) -> Request<T> {
-        let mut request = Request::new(message);
+        let mut request = self.stream_request(message);
         request.set_timeout(self.timeout);
+        request
+    }
+
+    /// A request with the token and without a deadline.
+    pub fn stream_request<T>(&self, message: T) -> Request<T> {
+        let mut request = Request::new(message);
+        self.credentials.authorize(request.metadata_mut());
         request
     }
 

@@ -20,7 +20,7 @@ pub struct Intervention {
     #[arg(long, value_name = "TEXT")]
     reason: String,
     /// Who you are; stored for good
-    #[arg(long, value_name = "NAME", env = "USER")]
+    #[arg(long, value_name = "NAME", env = "USER", default_value_t = crate::settings::user_name())]
     actor: String,
     /// The saga's version that you have seen: if it has changed, nothing is done [default: the present one]
     #[arg(long, value_name = "VERSION")]

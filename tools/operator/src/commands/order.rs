@@ -257,7 +257,10 @@ async fn follow(
     let order_id = order_id.to_owned();
     // Without a deadline: an order may wait minutes for a bank, and the server limits the stream.
     let message = pb::WatchOrderRequest { order_id };
-    let answer = remote.orders().watch_order(message).await;
+    let answer = remote
+        .orders()
+        .watch_order(remote.stream_request(message))
+        .await;
     let failure = |status| remote.failure("WatchOrder", &status);
     let mut changes = answer.map_err(failure)?.into_inner();
     while let Some(change) = changes.next().await {

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use clap::{Args, Subcommand, builder::NonEmptyStringValueParser};
 use prost::Name as _;
-use sqlx::{Connection as _, PgConnection};
+use sqlx::PgConnection;
 use tercet_contracts::events::v1::EventDiscarded;
 use tercet_error_chain::chain;
 use tercet_outbox::quarantine::{self, Decision};
@@ -53,7 +53,7 @@ pub struct Decide {
     #[arg(long, value_parser = NonEmptyStringValueParser::new())]
     reason: String,
     /// Who you are; stored with the event
-    #[arg(long, env = "USER", value_parser = NonEmptyStringValueParser::new())]
+    #[arg(long, env = "USER", default_value_t = crate::settings::user_name(), value_parser = NonEmptyStringValueParser::new())]
     actor: String,
     #[command(flatten)]
     databases: Databases,
@@ -147,7 +147,7 @@ async fn with_outbox<T>(
     work: impl AsyncFnOnce(&mut PgConnection) -> Result<T, tercet_outbox::Error>,
 ) -> Result<T, String> {
     let worked = async {
-        let mut outbox = PgConnection::connect(url).await?;
+        let mut outbox = crate::connect::database(url).await?;
         work(&mut outbox).await
     };
     let worked = async { worked.await.map_err(|error| chain(&error)) };

@@ -57,7 +57,7 @@ pub struct OperatorAction {
     #[arg(long)]
     pub(super) reason: String,
     /// Who you are
-    #[arg(long, env = "USER")]
+    #[arg(long, env = "USER", default_value_t = crate::settings::user_name())]
     pub(super) actor: String,
 }
 

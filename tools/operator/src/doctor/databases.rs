@@ -1,8 +1,8 @@
 //! A service's database: it answers, is new enough, has our schema, and its clock is right.
 
-use std::{str::FromStr as _, time::Duration};
+use std::time::Duration;
 
-use sqlx::{ConnectOptions as _, Connection as _, PgConnection, postgres::PgConnectOptions};
+use sqlx::{ConnectOptions as _, PgConnection, postgres::PgConnectOptions};
 use time::OffsetDateTime;
 use tokio::time::{Instant, timeout};
 
@@ -38,7 +38,7 @@ pub(super) struct State {
 impl Database {
     /// Connects as the service, and as the database's owner for the schema.
     pub(super) async fn query(service: Service, url: &str, owner_url: &str) -> Self {
-        let options = PgConnectOptions::from_str(url);
+        let options = crate::connect::database_options(url);
         let address = options.as_ref().map_or_else(
             |_| "an invalid URL".to_owned(),
             |options| {
@@ -76,7 +76,7 @@ async fn query(
     }
     let skew_ms = skew(&mut connection).await?;
     // The service itself may not read which migrations were applied.
-    let applied = match PgConnection::connect(owner_url).await {
+    let applied = match crate::connect::database(owner_url).await {
         Ok(mut owner) => schema::applied(&mut owner).await,
         Err(_) => schema::applied(&mut connection).await,
     };

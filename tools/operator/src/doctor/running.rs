@@ -123,28 +123,16 @@ fn kafka(endpoints: &Endpoints, broker: &Result<Broker, String>) -> Vec<Check> {
             return vec![Check::problem(purpose, "Kafka", found, remedy)];
         }
     };
-    let wanted = usize::try_from(topics::PARTITIONS).unwrap_or_default();
     let topics = topics::names(&endpoints.topic_prefix).map(|topic| {
         let count = broker.topics.get(&topic).copied().unwrap_or_default();
-        let found = format!("{count} partitions instead of {wanted}");
         match count {
             0 => Check::problem(
                 purpose,
                 topic,
                 "the topic does not exist",
-                format!(
-                    "create it: tercet topic create, with {wanted} partitions; or correct TOPIC_PREFIX"
-                ),
+                "create it: tercet topic create; or correct TOPIC_PREFIX",
             ),
-            count if count < wanted => {
-                let remedy = format!("kafka-topics --alter --topic … --partitions {wanted}");
-                Check::problem(purpose, topic, found, remedy)
-            }
-            // Kafka cannot remove partitions, and nothing of ours depends on their number.
-            count if count > wanted => {
-                let remedy = "it works; only a new topic can have fewer";
-                Check::warning(purpose, topic, found, remedy)
-            }
+            // Nothing depends on the number.
             count => Check::ok(purpose, topic, format!("{count} partitions")),
         }
     });

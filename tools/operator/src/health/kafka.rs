@@ -3,7 +3,7 @@
 use std::{collections::BTreeMap, time::Duration};
 
 use rdkafka::{
-    ClientConfig, TopicPartitionList,
+    TopicPartitionList,
     consumer::{BaseConsumer, Consumer as _},
     error::KafkaResult,
     groups::GroupInfo,
@@ -56,7 +56,7 @@ pub(super) async fn query(endpoints: &Endpoints, within: Duration) -> Result<Bro
     let thread = std::thread::Builder::new().name("kafka-query".to_owned());
     let thread = thread.spawn(move || {
         let done = Client::new(&addresses, &group, within, until)
-            .and_then(|client| client.query(&names, group, &answers));
+            .and_then(|client| Ok(client.query(&names, group, &answers)?));
         if let Err(error) = done {
             let _ = answers.blocking_send(Err(error));
         }
@@ -73,7 +73,7 @@ pub(super) async fn query(endpoints: &Endpoints, within: Duration) -> Result<Bro
     Ok(with_group.unwrap_or(broker))
 }
 
-type Answers = mpsc::Sender<KafkaResult<Broker>>;
+type Answers = mpsc::Sender<anyhow::Result<Broker>>;
 
 struct Client {
     consumer: BaseConsumer,
@@ -81,9 +81,8 @@ struct Client {
 }
 
 impl Client {
-    fn new(brokers: &str, group: &str, within: Duration, until: Instant) -> KafkaResult<Self> {
-        let consumer = ClientConfig::new()
-            .set("bootstrap.servers", brokers)
+    fn new(brokers: &str, group: &str, within: Duration, until: Instant) -> anyhow::Result<Self> {
+        let consumer = crate::connect::kafka(brokers)?
             // Queried, never joined.
             .set("group.id", group)
             .set("enable.auto.commit", "false")

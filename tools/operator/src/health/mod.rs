@@ -85,6 +85,11 @@ pub async fn connect(addresses: &str, within: Duration) -> Result<(), String> {
 
 /// Why a database did not do what it was asked, without the error's category.
 pub fn database_error(error: &sqlx::Error) -> String {
+    if let sqlx::Error::Io(_) | sqlx::Error::Tls(_) = error
+        && let Some(refusal) = tercet_connect::postgres::refusal(error, "the database URL")
+    {
+        return refusal;
+    }
     match error {
         sqlx::Error::Database(error) => error.message().to_owned(),
         sqlx::Error::Io(error) => io_error(error),
@@ -117,7 +122,9 @@ pub async fn get(
     url: &str,
     within: Duration,
 ) -> Result<reqwest::Result<reqwest::Response>, String> {
-    let client = reqwest::Client::builder().timeout(within).no_proxy();
+    let client = tercet_connect::http::clear_text()
+        .timeout(within)
+        .no_proxy();
     let client = client.build().map_err(|error| error.to_string())?;
     Ok(client.get(url).send().await)
 }

@@ -1,7 +1,7 @@
 //! What moved money, by our payments.
 
 use anyhow::Context as _;
-use sqlx::{Connection as _, PgConnection};
+use sqlx::Connection as _;
 use tercet_money::{Currency, Money};
 use time::OffsetDateTime;
 use uuid::Uuid;
@@ -51,7 +51,7 @@ const MOVEMENTS: &str = "
 
 /// One statement, so that it is one snapshot.
 pub async fn load(database: &str) -> anyhow::Result<Vec<Ours>> {
-    let mut connection = PgConnection::connect(database).await?;
+    let mut connection = crate::connect::database(database).await?;
     let rows: Vec<Row> = sqlx::query_as(MOVEMENTS).fetch_all(&mut connection).await?;
     connection.close().await?;
     let ours = rows.into_iter().map(|row| {

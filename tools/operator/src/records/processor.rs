@@ -80,9 +80,9 @@ impl Books {
     pub async fn fetch(gateway_url: &str) -> anyhow::Result<Self> {
         let url = format!("{}/sim/books", gateway_url.trim_end_matches('/'));
         let answer = async {
-            let client = reqwest::Client::builder().timeout(TIMEOUT).build()?;
+            let client = crate::connect::gateway(&url, TIMEOUT)?;
             let answer = client.get(&url).send().await?.error_for_status()?;
-            answer.json::<Pages>().await
+            anyhow::Ok(answer.json::<Pages>().await?)
         };
         let answer = answer.await;
         let pages = answer.with_context(|| format!("the card processor's records at {url}"))?;

@@ -32,6 +32,11 @@ impl Demo {
         let process = Command::new(words[0])
             .args(&words[1..])
             .env("TMPDIR", folder.path())
+            // The settings of another system must not affect it.
+            .env("PGSSLMODE", "verify-full")
+            .env("PGOPTIONS", "-c default_transaction_read_only=on")
+            .env("KAFKA_SECURITY_PROTOCOL", "SASL_SSL")
+            .env_remove("USER")
             .env_remove("TERCET_DEMO_POSTGRES_URL")
             .stdout(output.try_clone().unwrap())
             .stderr(output)

@@ -1,8 +1,6 @@
 //! A session that only reads, and never waits long for anything.
 
-use std::str::FromStr as _;
-
-use sqlx::{AssertSqlSafe, ConnectOptions as _, PgConnection, postgres::PgConnectOptions};
+use sqlx::{AssertSqlSafe, ConnectOptions as _, PgConnection};
 use uuid::Uuid;
 
 use crate::{
@@ -44,7 +42,7 @@ impl From<sqlx::Error> for Missing {
 
 /// Connects, and returns the locks on whole tables: while there is one, a read would wait for it.
 pub(super) async fn open(url: &str) -> sqlx::Result<(PgConnection, Vec<Lock>)> {
-    let options = PgConnectOptions::from_str(url)?.application_name("tercet why");
+    let options = crate::connect::database_options(url)?.application_name("tercet why");
     let options = options.options([
         ("default_transaction_read_only", "on"),
         ("statement_timeout", STATEMENT_MS),

@@ -7,6 +7,7 @@ use secrecy::ExposeSecret as _;
 use serde::Deserialize;
 
 use crate::{
+    connect,
     endpoints::Endpoints,
     why::id::{Id, Kind},
 };
@@ -22,8 +23,9 @@ struct Object {
 /// What the intent or the refund at `path` is called here.
 pub(super) async fn resolve(endpoints: &Endpoints, path: &str) -> Result<Id, String> {
     let url = format!("{}/v1/{path}", endpoints.gateway_url.trim_end_matches('/'));
-    let client = reqwest::Client::new().get(url).timeout(TIMEOUT);
+    let client = connect::gateway(&url, TIMEOUT).map_err(|error| error.to_string())?;
     let answer = client
+        .get(url)
         .bearer_auth(endpoints.gateway_key.expose_secret())
         .send()
         .await;

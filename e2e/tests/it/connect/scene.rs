@@ -1,0 +1,114 @@
+//! Restarts services with other variables, and waits for what they report.
+
+use tercet_contracts::order::v1::order::State;
+use tercet_harness::stack::Part;
+use tercet_testbed::eventually;
+use tokio::process::Command;
+
+use crate::fixture::{Fixture, SOON, program, say};
+
+pub(super) const ORDER: Part = Part::Order(0);
+pub(super) const SERVICES: [Part; 3] = [Part::Inventory, Part::Payment, ORDER];
+pub(super) const BASKET: [(&str, i64); 1] = [("TEA-GREEN-100G", 1)];
+
+impl Fixture {
+    /// Restarts a part with further variables and an empty log. An empty value removes a variable.
+    pub(super) async fn restart_with(
+        &mut self,
+        part: Part,
+        variables: &[(impl AsRef<str>, impl AsRef<str>)],
+    ) {
+        for (name, value) in variables {
+            let value = Some(value.as_ref()).filter(|it| !it.is_empty());
+            self.stack.set_variable(part, name.as_ref(), value).unwrap();
+        }
+        self.stack.kill9(part).await.unwrap();
+        std::fs::write(self.stack.log(part), "").unwrap();
+        self.stack.restart_unready(part).await.unwrap();
+    }
+
+    pub(super) fn log_of(&self, part: Part) -> String {
+        std::fs::read_to_string(self.stack.log(part)).unwrap()
+    }
+
+    /// Waits for a log line with these words.
+    pub(super) async fn logs(&self, part: Part, words: &str) {
+        eventually(&format!("{part} logs {words:?}"), SOON, async || {
+            self.log_of(part).contains(words).then_some(())
+        })
+        .await;
+        say(&format!("{part} logs: {words}"));
+    }
+
+    /// Waits until `/readyz` has these words, and returns its status.
+    pub(super) async fn reports(&self, part: Part, words: &str) -> u16 {
+        let status = eventually(&format!("{part} reports {words:?}"), SOON, async || {
+            let answer = self.readyz(part, "").await?;
+            let status = answer.status().as_u16();
+            answer.text().await.ok()?.contains(words).then_some(status)
+        })
+        .await;
+        say(&format!("{part} /readyz {status}: {words}"));
+        status
+    }
+
+    /// Waits until no check of `/readyz` fails.
+    pub(super) async fn is_healthy(&self, part: Part) {
+        eventually(&format!("{part} is healthy"), SOON, async || {
+            self.readyz(part, "?all")
+                .await?
+                .status()
+                .is_success()
+                .then_some(())
+        })
+        .await;
+    }
+
+    async fn readyz(&self, part: Part, query: &str) -> Option<reqwest::Response> {
+        let url = format!("http://{}/readyz{query}", self.stack.admin_address(part));
+        let client = tercet_connect::http::clear_text()
+            .no_proxy()
+            .build()
+            .unwrap();
+        client.get(url).send().await.ok()
+    }
+
+    /// All services are healthy, an order is confirmed, and its events are published.
+    pub(super) async fn confirms_an_order(&self) {
+        for part in SERVICES {
+            self.is_healthy(part).await;
+        }
+        let order = self.api.place("pm_card_visa", &BASKET).await;
+        assert_eq!(
+            self.api.ended(&order.order_id).await.state(),
+            State::Confirmed
+        );
+        self.published().await;
+    }
+
+    /// Runs `tercet` without `USER`, and returns its exit code and all its output in one line.
+    pub(super) async fn tercet(
+        &self,
+        arguments: &str,
+        variables: &[(impl AsRef<str>, impl AsRef<str>)],
+    ) -> (i32, String) {
+        let mut command = Command::new(program("tercet"));
+        command
+            .args(arguments.split(' '))
+            .env_remove("USER")
+            .envs(self.stack.endpoints());
+        command.env("TERCET_ORDER_URL", self.stack.url(ORDER));
+        command.env("TERCET_PAYMENT_URL", self.stack.url(Part::Payment));
+        command.envs(
+            variables
+                .iter()
+                .map(|(name, value)| (name.as_ref(), value.as_ref())),
+        );
+        let output = command.kill_on_drop(true).output().await.unwrap();
+        let text = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
+        (
+            output.status.code().unwrap(),
+            text.split_whitespace().collect::<Vec<_>>().join(" "),
+        )
+    }
+}

@@ -1,0 +1,207 @@
+//! From variables to librdkafka's properties.
+
+use std::sync::Arc;
+
+use rdkafka::{ClientConfig, config::RDKafkaLogLevel, producer::BaseProducer};
+
+use crate::{Invalid, NO_TLS, Reloading, Variables};
+
+pub(super) const PROTOCOL: &str = "KAFKA_SECURITY_PROTOCOL";
+pub(super) const MECHANISM: &str = "KAFKA_SASL_MECHANISM";
+pub(super) const USERNAME: &str = "KAFKA_SASL_USERNAME";
+pub(super) const PASSWORD: &str = "KAFKA_SASL_PASSWORD";
+pub(super) const CA: &str = "KAFKA_SSL_CA_LOCATION";
+pub(super) const CERTIFICATE: &str = "KAFKA_SSL_CERTIFICATE_LOCATION";
+pub(super) const KEY: &str = "KAFKA_SSL_KEY_LOCATION";
+const KEY_PASSWORD: &str = "KAFKA_SSL_KEY_PASSWORD";
+const HOST_CHECK: &str = "KAFKA_SSL_ENDPOINT_IDENTIFICATION_ALGORITHM";
+const COMPRESSION: &str = "KAFKA_COMPRESSION_TYPE";
+
+const FILES: [&str; 3] = [CA, CERTIFICATE, KEY];
+const SECRETS: [&str; 3] = [USERNAME, PASSWORD, KEY_PASSWORD];
+
+/// How to connect to a Kafka cluster. The default is clear text without credentials.
+#[derive(Debug, Clone)]
+pub struct KafkaSettings {
+    pub(super) variables: Variables,
+    security: Reloading<ClientConfig>,
+    compression: Option<&'static str>,
+}
+
+/// Differs after a file was rotated. librdkafka reads credentials once, so a client must be recreated then.
+#[derive(Clone)]
+pub struct Version(Arc<ClientConfig>);
+
+impl KafkaSettings {
+    /// Reads the variables, and checks them with their files.
+    pub fn read(variables: &Variables) -> Result<Self, Invalid> {
+        let files = FILES.map(|name| variables.file(name));
+        let secrets = SECRETS.map(|name| variables.secret_file(name));
+        let copy = variables.clone();
+        Ok(Self {
+            variables: variables.clone(),
+            security: Reloading::new(files.into_iter().chain(secrets).flatten(), move || {
+                security(&copy)
+            })?,
+            compression: variables
+                .choice(COMPRESSION, &["none", "gzip", "snappy", "lz4", "zstd"])?,
+        })
+    }
+
+    /// The configuration of any client of `brokers`, with the present credentials.
+    pub fn client_config(&self, brokers: &str) -> ClientConfig {
+        let mut config = ClientConfig::clone(&self.security.get());
+        config.set("bootstrap.servers", brokers);
+        config
+    }
+
+    /// Adds the present credentials and the compression to a producer's configuration.
+    pub fn configure_producer(&self, config: &mut ClientConfig) {
+        let security = self.security.get();
+        // The map has placeholders instead of the passwords.
+        for name in security.config_map().into_keys() {
+            config.set(name, security.get(name).unwrap_or_default());
+        }
+        if let Some(compression) = self.compression {
+            config.set(property(COMPRESSION), compression);
+        }
+    }
+
+    /// The version of the credentials. Take it before a client is created.
+    pub fn version(&self) -> Version {
+        Version(self.security.get())
+    }
+}
+
+impl Default for KafkaSettings {
+    fn default() -> Self {
+        Self {
+            variables: Variables::default(),
+            security: Reloading::fixed(ClientConfig::new()),
+            compression: None,
+        }
+    }
+}
+
+impl PartialEq for Version {
+    fn eq(&self, other: &Self) -> bool {
+        Arc::ptr_eq(&self.0, &other.0)
+    }
+}
+
+impl std::fmt::Debug for Version {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("Version").finish_non_exhaustive()
+    }
+}
+
+fn security(variables: &Variables) -> Result<ClientConfig, Invalid> {
+    let mut config = ClientConfig::new();
+    for (name, choices) in [
+        (
+            PROTOCOL,
+            ["PLAINTEXT", "SSL", "SASL_SSL", "SASL_PLAINTEXT"].as_slice(),
+        ),
+        (MECHANISM, &["PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512"]),
+        (HOST_CHECK, &["https", "none"]),
+    ] {
+        config.extend(
+            variables
+                .choice(name, choices)?
+                .map(|it| (property(name), it.to_owned())),
+        );
+    }
+    for name in SECRETS {
+        config.extend(variables.read_secret(name)?.map(|it| (property(name), it)));
+    }
+    variables.file_pair(CERTIFICATE, KEY)?;
+    for name in FILES {
+        variables
+            .file(name)
+            .map(|file| file.read_text())
+            .transpose()?;
+        config.extend(
+            variables
+                .get(name)
+                .map(|it| (property(name), it.to_owned())),
+        );
+    }
+    check(&config)?;
+    Ok(config)
+}
+
+fn check(config: &ClientConfig) -> Result<(), Invalid> {
+    let protocol = config.get(&property(PROTOCOL)).unwrap_or("PLAINTEXT");
+    let is_set = |name| config.get(&property(name)).is_some();
+    let unused = |name, needed| {
+        Invalid::new(
+            PROTOCOL,
+            format!("{protocol} would ignore {name}; set it to {needed}"),
+        )
+    };
+    for name in [MECHANISM, USERNAME, PASSWORD] {
+        match (protocol.starts_with("SASL"), is_set(name)) {
+            (true, false) => {
+                return Err(Invalid::new(
+                    name,
+                    format!("is missing; {protocol} needs it"),
+                ));
+            }
+            (false, true) => return Err(unused(name, "SASL_SSL")),
+            _ => {}
+        }
+    }
+    if !protocol.ends_with("SSL") {
+        let file = FILES.into_iter().find(|name| is_set(name));
+        return file.map_or(Ok(()), |name| Err(unused(name, "SSL or SASL_SSL")));
+    }
+    if !cfg!(feature = "tls") {
+        return Err(Invalid::new(PROTOCOL, NO_TLS));
+    }
+    // A client without brokers loads the files and connects to nothing.
+    let client = config
+        .clone()
+        .set_log_level(RDKafkaLogLevel::Emerg)
+        .create::<BaseProducer>();
+    client.map(drop).map_err(|error| {
+        let error = error.to_string();
+        let name = FILES
+            .into_iter()
+            .find(|name| error.contains(&property(name)));
+        Invalid::new(name.unwrap_or(KEY), error)
+    })
+}
+
+/// `KAFKA_SASL_USERNAME` is `sasl.username`.
+fn property(variable: &str) -> String {
+    variable
+        .trim_start_matches("KAFKA_")
+        .to_lowercase()
+        .replace('_', ".")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn incomplete_settings_name_the_variable_to_set() {
+        for (variables, error) in [
+            (
+                vec![(PASSWORD, "sesame")],
+                "KAFKA_SECURITY_PROTOCOL: PLAINTEXT would ignore KAFKA_SASL_PASSWORD; set it to SASL_SSL",
+            ),
+            (
+                vec![(PROTOCOL, "sasl_ssl"), (MECHANISM, "plain")],
+                "KAFKA_SASL_USERNAME: is missing; SASL_SSL needs it",
+            ),
+            (
+                vec![(PROTOCOL, "tls")],
+                "KAFKA_SECURITY_PROTOCOL: \"tls\" is not one of PLAINTEXT, SSL, SASL_SSL, SASL_PLAINTEXT",
+            ),
+        ] {
+            let settings = KafkaSettings::read(&Variables::from_iter(variables));
+            assert_eq!(settings.unwrap_err().to_string(), error);
+        }
+    }
+}

@@ -1,0 +1,24 @@
+#![doc = include_str!("../README.md")]
+#![warn(missing_docs)]
+
+#[cfg(feature = "clap")]
+pub mod arguments;
+pub mod environment;
+#[cfg(feature = "grpc")]
+pub mod grpc;
+#[cfg(feature = "http")]
+pub mod http;
+#[cfg(feature = "kafka")]
+pub mod kafka;
+#[cfg(feature = "postgres")]
+pub mod postgres;
+mod reloading;
+#[cfg(feature = "rustls")]
+pub mod tls;
+mod variables;
+
+pub use reloading::{Reloading, Secret};
+pub use variables::{File, Invalid, Variables};
+
+/// What to do in a build without the feature `tls`.
+pub const NO_TLS: &str = "this build has no TLS; build it with the feature `tls`";

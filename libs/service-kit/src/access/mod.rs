@@ -1,0 +1,16 @@
+//! Who may call what. A caller proves its name and roles by a JWT or a client certificate, and a table gives each
+//! method its roles. Without `AUTH_JWKS_FILE` and `AUTH_CERTIFICATE_ROLES`, every call is allowed.
+
+mod authenticator;
+mod caller;
+mod jwt;
+
+pub use authenticator::Authenticator;
+pub use caller::{Caller, actor};
+
+/// Each method, as `package.Service/Method`, with the roles that may call it. All other methods are denied.
+pub type Methods = &'static [(&'static str, &'static [&'static str])];
+
+/// The role of the one service that sends the commands of sagas. No credential grants it: it is the caller with the
+/// role `service` and the name `AUTH_ORCHESTRATOR`.
+pub const ORCHESTRATOR: &str = "orchestrator";

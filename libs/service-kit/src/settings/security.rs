@@ -1,0 +1,63 @@
+//! The settings for TLS, credentials and callers. They are variables only, and the same in every service.
+
+use std::num::{NonZeroU16, NonZeroU32};
+
+use tercet_connect::{Invalid, Variables, grpc::Credentials, kafka::KafkaSettings, tls::ServerTls};
+
+use crate::access::Authenticator;
+
+/// How a service protects its server and connects to Kafka.
+#[derive(Debug, Clone, Default)]
+pub struct Security {
+    /// For the service's Kafka clients.
+    pub kafka: KafkaSettings,
+    pub(crate) server_tls: Option<ServerTls>,
+    pub(crate) authenticator: Option<Authenticator>,
+    pub(crate) calls_max: Option<NonZeroU16>,
+    pub(crate) calls_per_second_max: Option<NonZeroU32>,
+}
+
+impl Security {
+    /// The variables, for `--help`.
+    pub const HELP: &str = "\
+TLS and credentials (variables only; see docs/connect.md and docs/access.md):
+  this server     GRPC_TLS_CERT_FILE, GRPC_TLS_KEY_FILE, GRPC_TLS_CLIENT_CA_FILE,
+                  GRPC_TLS_REQUIRE_CLIENT_CERT [default: true with a client CA]
+  its callers     AUTH_JWKS_FILE, AUTH_JWT_ISSUER and AUTH_JWT_AUDIENCE [default: tercet],
+                  AUTH_JWT_NAME_CLAIM [default: sub], AUTH_JWT_ROLES_CLAIM [default: roles],
+                  AUTH_JWT_CLOCK_SKEW_SECONDS [default: 60], AUTH_CERTIFICATE_ROLES,
+                  AUTH_ORCHESTRATOR [default: order-service]
+  limits          GRPC_CALLS_MAX [default: 256], GRPC_CALLS_PER_SECOND_MAX [default: none]
+  other services  GRPC_TLS_CA_FILE, GRPC_TLS_CLIENT_CERT_FILE, GRPC_TLS_CLIENT_KEY_FILE, TERCET_TOKEN
+  Kafka           KAFKA_SECURITY_PROTOCOL, KAFKA_SASL_MECHANISM, KAFKA_SASL_USERNAME,
+                  KAFKA_SASL_PASSWORD, KAFKA_SSL_CA_LOCATION, KAFKA_SSL_CERTIFICATE_LOCATION,
+                  KAFKA_SSL_KEY_LOCATION, KAFKA_SSL_KEY_PASSWORD, KAFKA_COMPRESSION_TYPE
+  traces          OTEL_EXPORTER_OTLP_ENDPOINT, _PROTOCOL, _HEADERS, _CERTIFICATE
+
+A secret X can come from the file X_FILE. Rotated files are used without a restart.";
+
+    /// Reads the variables and their files, and returns all problems together.
+    pub fn read(variables: &Variables) -> Result<Self, Vec<String>> {
+        fn take<T: Default>(read: Result<T, Invalid>, problems: &mut Vec<String>) -> T {
+            read.map_err(|it| problems.push(it.to_string()))
+                .unwrap_or_default()
+        }
+        let mut problems = Vec::new();
+        take(
+            Credentials::read(variables, "GRPC_TLS_CA_FILE"),
+            &mut problems,
+        );
+        let security = Self {
+            kafka: take(KafkaSettings::read(variables), &mut problems),
+            server_tls: take(ServerTls::read(variables, "GRPC_TLS", "h2"), &mut problems),
+            authenticator: take(Authenticator::read(variables), &mut problems),
+            calls_max: take(variables.parse("GRPC_CALLS_MAX"), &mut problems),
+            calls_per_second_max: take(variables.parse("GRPC_CALLS_PER_SECOND_MAX"), &mut problems),
+        };
+        if problems.is_empty() {
+            Ok(security)
+        } else {
+            Err(problems)
+        }
+    }
+}

@@ -1,0 +1,52 @@
+//! Who may call which method, if authentication is on. A test compares the table with the `.proto` files.
+
+/// Places and reads its own orders. Its name is their `customer_id`.
+pub const CUSTOMER: &str = "customer";
+/// Another program, such as a shop, that acts for any customer.
+pub const SERVICE: &str = "service";
+/// A person who runs the system.
+pub const OPERATOR: &str = "operator";
+/// The one service that sends the commands of sagas: order-service.
+pub const ORCHESTRATOR: &str = "orchestrator";
+
+/// The roles that see the data of all customers.
+pub const STAFF: &[&str] = &[SERVICE, OPERATOR];
+const ALL: &[&str] = &[CUSTOMER, SERVICE, OPERATOR];
+
+/// Each method with its roles. A method that is not listed is denied.
+#[rustfmt::skip]
+pub const METHODS: &[(&str, &[&str])] = &[
+    ("tercet.order.v1.OrderService/PlaceOrder", ALL),
+    ("tercet.order.v1.OrderService/GetOrder", ALL),
+    ("tercet.order.v1.OrderService/ListOrders", ALL),
+    ("tercet.order.v1.OrderService/CancelOrder", ALL),
+    ("tercet.order.v1.OrderService/WatchOrder", ALL),
+    ("tercet.order.v1.OrderService/ListProducts", ALL),
+
+    ("tercet.saga.v1.SagaAdminService/ListSagas", &[OPERATOR]),
+    ("tercet.saga.v1.SagaAdminService/GetSaga", &[OPERATOR]),
+    ("tercet.saga.v1.SagaAdminService/RetrySaga", &[OPERATOR]),
+    ("tercet.saga.v1.SagaAdminService/TurnBackSaga", &[OPERATOR]),
+    ("tercet.saga.v1.SagaAdminService/CloseSaga", &[OPERATOR]),
+
+    ("tercet.inbox.v1.InboxAdminService/ListDeadLetters", &[OPERATOR]),
+    ("tercet.inbox.v1.InboxAdminService/GetDeadLetter", &[OPERATOR]),
+    ("tercet.inbox.v1.InboxAdminService/RedriveDeadLetter", &[OPERATOR]),
+
+    ("tercet.payment.v1.PaymentService/ChargePayment", &[ORCHESTRATOR]),
+    ("tercet.payment.v1.PaymentService/RefundPayment", &[ORCHESTRATOR]),
+    ("tercet.payment.v1.PaymentService/GetPayment", STAFF),
+    ("tercet.payment.v1.PaymentService/ListPayments", STAFF),
+    ("tercet.payment.v1.PaymentService/RefundPart", &[OPERATOR]),
+    ("tercet.payment.v1.PaymentService/DoubtPayment", &[OPERATOR]),
+
+    ("tercet.inventory.v1.InventoryService/ReserveStock", &[ORCHESTRATOR]),
+    ("tercet.inventory.v1.InventoryService/CommitReservation", &[ORCHESTRATOR]),
+    ("tercet.inventory.v1.InventoryService/ReleaseReservation", &[ORCHESTRATOR]),
+    ("tercet.inventory.v1.InventoryService/ReturnStock", &[ORCHESTRATOR]),
+    ("tercet.inventory.v1.InventoryService/GetReservation", STAFF),
+    ("tercet.inventory.v1.InventoryService/GetStock", STAFF),
+    ("tercet.inventory.v1.InventoryService/ListStock", STAFF),
+    ("tercet.inventory.v1.InventoryService/AdjustStock", &[OPERATOR]),
+    ("tercet.inventory.v1.InventoryService/ShardStock", &[OPERATOR]),
+];
