@@ -2,7 +2,7 @@
 SHELL := /bin/bash
 .SHELLFLAGS := -euo pipefail -c
 .DEFAULT_GOAL := help
-.PHONY: help setup build demo up down test e2e compose-e2e bench kill mixed crash-matrix fuzz mutants soak dist package lint fmt proto samples
+.PHONY: help setup build demo up down test e2e compose-e2e bench bench-reconcile kill mixed crash-matrix fuzz mutants soak dist package lint fmt proto samples
 
 CARGO ?= cargo
 TARGET := $(or $(CARGO_TARGET_DIR),target)/debug
@@ -72,6 +72,12 @@ bench: setup ## Measure orders per second, latencies, CPU time and the SQL basel
 	$(RELEASE)/tercet load --concurrency 1 --orders 300
 	$(RELEASE)/tercet load --concurrency 32 --orders $(ORDERS) --sql-baseline
 	$(RELEASE)/tercet load --concurrency 128 --orders $(ORDERS) --sql-baseline
+
+ROWS ?= 1000000
+bench-reconcile: build ## Measure the time and peak memory of `tercet reconcile`, in release [ROWS=1000000]
+	@tools/setup.sh kafka
+	$(CARGO) build --release --package tercet-cli
+	$(TESTBED) tools/bench-reconcile.sh $(RELEASE)/tercet $(ROWS)
 
 kill: setup ## kill -9 random services while orders run [TERCET_KILL_SEED=N: repeats a run]
 	@tools/setup.sh kafka

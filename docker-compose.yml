@@ -197,6 +197,8 @@ services:
     <<: *ours
     profiles: [cli]
     entrypoint: [tercet]
+    # `reconcile` sorts large reports there. A tmpfs would count as memory.
+    volumes: [/tmp]
     environment:
       TERCET_ORDER_URL: http://order-service:50051
       TERCET_PAYMENT_URL: http://payment-service:50052

@@ -1,34 +1,41 @@
 //! `tercet reconcile`: the card processor's settlement report against the payments.
 
-use std::{ops::Range, path::PathBuf};
+use std::{
+    fs::File,
+    path::{Path, PathBuf},
+};
 
+use anyhow::Context as _;
 use clap::Args;
-use time::{Duration, OffsetDateTime, format_description::well_known::Rfc3339};
+use time::{OffsetDateTime, format_description::well_known::Rfc3339};
 
 use super::payment::{OperatorAction, doubt};
 use crate::{
     client::Remote,
     endpoints::local_database,
     failure::{Exit, Failure},
-    reconcile::{Report, compare, ours, settlement::Settlement},
+    reconcile::{
+        Reconciliation, Sides,
+        settlement::{Options, Problem},
+    },
     screen::Screen,
-    settings::Global,
+    settings::{Global, Output},
     textfile::MetricsFile,
 };
 
-/// Two clocks may differ by so much.
-const CLOCK_SKEW_MAX: Duration = Duration::minutes(1);
-
 #[derive(Debug, Args)]
 #[command(after_help = "\
-The report is Stripe's itemized balance report (balance_change_from_activity.itemized) as CSV, with the
-columns payment_metadata[payment_id] and refund_metadata[refund_id]; gateway-sim has one at
-/sim/settlement. Exit code 1 if anything differs.
+The report is Stripe's itemized balance report (balance_change_from_activity.itemized) as CSV, as it was
+downloaded or as a spreadsheet saved it; gateway-sim has one at /sim/settlement. Its columns:
+  balance_transaction_id, created_utc, currency, gross, reporting_category,
+  payment_metadata[payment_id], refund_metadata[refund_id]
+  for converted payments: customer_facing_amount, customer_facing_currency
+Exit code 1 if anything differs, or if a row cannot be read. More: docs/reconcile.md
 
 Nothing is corrected, with one exception: if the card processor captured money after its payment was closed,
 the payment is reopened (tercet payment doubt), and payment-service refunds the money.")]
 pub struct Reconcile {
-    /// The settlement report
+    /// The settlement report; - for standard input
     #[arg(long, value_name = "FILE")]
     report: PathBuf,
     /// The payment service's database
@@ -36,59 +43,115 @@ pub struct Reconcile {
           default_value = local_database!("payment_service", 15_433, "payment"),
           hide_default_value = true, hide_env_values = true)]
     payment_database: String,
-    /// From when on the report is complete, in RFC 3339 [default: its first line]
-    #[arg(long, value_name = "TIME", value_parser = rfc3339)]
+    /// From when on the report is complete: a day in UTC, or RFC 3339 [default: its first row]
+    #[arg(long, value_name = "TIME", value_parser = day_or_time)]
     from: Option<OffsetDateTime>,
-    /// Until when [default: its last line]
-    #[arg(long, value_name = "TIME", value_parser = rfc3339)]
+    /// Until when, exclusive [default: its last row]
+    #[arg(long, value_name = "TIME", value_parser = day_or_time)]
     until: Option<OffsetDateTime>,
     /// Only compare, and reopen no payment
     #[arg(long)]
     dry_run: bool,
+    /// Also write the differences to this file, for a spreadsheet
+    #[arg(long, value_name = "FILE")]
+    csv: Option<PathBuf>,
+    #[command(flatten)]
+    options: Options,
     #[command(flatten)]
     metrics: MetricsFile,
 }
 
 impl Reconcile {
     pub async fn run(self, global: &Global, screen: &Screen) -> Result<(), Failure> {
-        let settlement = Settlement::open(&self.report)?;
-        let ours = ours::load(&self.payment_database).await;
-        let ours = ours.map_err(|error| {
-            Failure::unreachable(error.context("cannot read the payment database"))
-        })?;
-        let report = compare(&settlement, &ours, &self.period(&settlement));
-        self.metrics.write(&report.metrics()?)?;
-        screen.one(&report, Report::draw);
+        self.check_arguments()?;
+        let result = self.compare(screen).await?;
+        if let Some(path) = &self.csv {
+            let write = || result.write_csv(File::create(path)?);
+            write().with_context(|| format!("cannot write {}", path.display()))?;
+        }
+        self.metrics.write(&result.tally.metrics()?)?;
+        if screen.output() == Output::Table {
+            screen.data(&result.draw(screen.ink())?);
+        } else {
+            screen
+                .large_json(&result.json())
+                .context("cannot print the result")?;
+        }
         if !self.dry_run {
-            refund_late_charges(&report, global, screen).await?;
+            refund_late_charges(&result, global, screen).await?;
         }
-        if report.clean {
-            return Ok(());
+        let mut failure = match result.tally.differences() {
+            0 => return Ok(()),
+            count => Failure::new(Exit::Failed, format!("{count} differences")),
+        };
+        if result.has_other_currency {
+            failure = failure.advise("converted payments need the columns customer_facing_amount and customer_facing_currency");
         }
-        let what = format!("{} differences", report.differences.len());
-        let advice = "tercet why PAYMENT_ID says what happened to a payment";
-        Err(Failure::new(Exit::Failed, what).advise(advice))
+        Err(failure.advise("tercet why PAYMENT_ID says what happened to a payment"))
     }
 
-    /// Movements near the first or the last line may be on either side of it.
-    fn period(&self, settlement: &Settlement) -> Range<OffsetDateTime> {
-        let times = || settlement.lines.iter().map(|line| line.created);
-        let never = OffsetDateTime::UNIX_EPOCH;
-        let first = times().min().map_or(never, |first| first + CLOCK_SKEW_MAX);
-        let last = times().max().map_or(never, |last| last - CLOCK_SKEW_MAX);
-        self.from.unwrap_or(first)..self.until.unwrap_or(last)
+    fn check_arguments(&self) -> Result<(), Failure> {
+        if self
+            .from
+            .zip(self.until)
+            .is_some_and(|(from, until)| from > until)
+        {
+            return Err(Failure::usage("--from is after --until"));
+        }
+        let csv = self.csv.as_ref().and_then(|path| path.canonicalize().ok());
+        if csv.is_some() && csv == self.report.canonicalize().ok() {
+            return Err(
+                Failure::usage("--csv would overwrite the report").advise("give it another file")
+            );
+        }
+        Ok(())
+    }
+
+    async fn compare(&self, screen: &Screen) -> Result<Reconciliation, Failure> {
+        let mut sides = self.read_report(screen)?;
+        let progress = screen.progress("reading the payments");
+        let read = sides.read_payments(&self.payment_database, &progress).await;
+        drop(progress);
+        read.map_err(|error| {
+            if error.is::<sqlx::Error>() {
+                return Failure::unreachable(error.context("cannot read the payment database"));
+            }
+            error.into()
+        })?;
+        let of_rows = sides.contents.period();
+        let period = self.from.unwrap_or(of_rows.start)..self.until.unwrap_or(of_rows.end);
+        let progress = screen.progress_of("comparing", sides.count);
+        Ok(sides.compare(period, &progress)?)
+    }
+
+    fn read_report(&self, screen: &Screen) -> Result<Sides, Failure> {
+        let (name, progress) = (self.report.display(), screen.progress("reading the report"));
+        let sides = if self.report == Path::new("-") {
+            Sides::read_report(std::io::stdin(), &self.options, &progress)
+        } else {
+            let file = File::open(&self.report).with_context(|| format!("cannot open {name}"))?;
+            Sides::read_report(file, &self.options, &progress)
+        };
+        sides.map_err(|error| match error.downcast::<Problem>() {
+            Ok(problem) => problem.into_failure(name),
+            Err(error) => error.context(format!("cannot read {name}")).into(),
+        })
     }
 }
 
 /// Reopens the payments of late charges. Payment-service asks the card processor before it refunds anything:
 /// the report alone is no proof.
 async fn refund_late_charges(
-    report: &Report,
+    result: &Reconciliation,
     global: &Global,
     screen: &Screen,
 ) -> Result<(), Failure> {
     let remote = Remote::payment(global)?;
-    for late in report.late_charges() {
+    for finding in result.findings() {
+        let finding = finding?;
+        let Some(late) = finding.late_charge() else {
+            continue;
+        };
         let action = OperatorAction {
             actor: "tercet reconcile".to_owned(),
             reason: format!("the settlement report has {}", late.transaction),
@@ -103,6 +166,8 @@ async fn refund_late_charges(
     Ok(())
 }
 
-fn rfc3339(text: &str) -> Result<OffsetDateTime, time::error::Parse> {
+fn day_or_time(text: &str) -> Result<OffsetDateTime, &'static str> {
     OffsetDateTime::parse(text, &Rfc3339)
+        .or_else(|_| OffsetDateTime::parse(&format!("{text}T00:00:00Z"), &Rfc3339))
+        .map_err(|_| "write 2026-01-31 or 2026-01-31T14:05:00Z")
 }

@@ -1,23 +1,21 @@
 //! Compares the card processor's settlement report with the payments, movement by movement.
 //!
-//! [`settlement`] reads the report, [`ours`] the payment database; [`compare`] is a pure function of both, and
-//! the [`Report`] says what it found. Nothing is corrected here.
+//! [`settlement`] reads the report and [`ours`] the payment database. Both sides are sorted together on disk,
+//! so that memory does not grow with them, and compared in one pass. Nothing is corrected here.
+//!
+//! [`compare()`] and [`Report`] do the same in memory, for programs that have the charges and refunds as values.
 
+mod category;
 mod compare;
+mod finding;
+mod in_memory;
 pub mod ours;
-mod report;
+mod output;
+mod run;
 pub mod settlement;
+mod sorter;
+mod tally;
 
-use uuid::Uuid;
-
-pub use compare::{Difference, Kind, compare};
-pub use report::Report;
-
-/// What moved money, by the id that both sides have.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Movement {
-    /// By our payment's id.
-    Charge(Uuid),
-    /// By our refund's id.
-    Refund(Uuid),
-}
+pub use finding::{Difference, Kind};
+pub use in_memory::{Movement, Report, compare};
+pub(crate) use run::{Reconciliation, Sides};

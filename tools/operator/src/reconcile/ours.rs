@@ -1,19 +1,25 @@
 //! What moved money, by our payments.
 
+use std::ops::Range;
+
 use anyhow::Context as _;
-use sqlx::Connection as _;
+use futures::TryStreamExt as _;
+use serde::{Deserialize, Serialize};
+use sqlx::{Connection as _, Row as _, postgres::PgRow};
 use tercet_money::{Currency, Money};
 use time::OffsetDateTime;
 use uuid::Uuid;
 
-use super::Movement;
-use crate::records::row;
+use super::category::Category;
+pub use super::in_memory::{Ours, load};
 
-/// A charge or a refund as payment-service stores it.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Ours {
-    pub movement: Movement,
+/// A movement as payment-service stores it.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub(super) struct Recorded {
+    pub category: Category,
     pub payment_id: Uuid,
+    /// Only of a refund and of its failure.
+    pub refund_id: Option<Uuid>,
     /// The payment's.
     pub state: String,
     /// Zero if the card was declined, or the refund is still open.
@@ -24,50 +30,59 @@ pub struct Ours {
     pub known_at: OffsetDateTime,
 }
 
-row! {
-    struct Row {
-        payment_id: Uuid,
-        refund_id: Option<Uuid>,
-        status: String,
-        currency: String,
-        moved_minor: i64,
-        asked_at: OffsetDateTime,
-        known_at: OffsetDateTime,
-    }
-}
-
-/// All charges, declined ones too, and all refunds. Payments are never deleted.
+/// All charges, declined ones too, and all refunds. One statement, so that it is one snapshot.
 const MOVEMENTS: &str = "
-    SELECT payment_id, NULL::uuid AS refund_id, status, currency, captured_minor AS moved_minor,
-           created_at AS asked_at,
-           coalesce((SELECT min(recorded_at) FROM ledger_entries AS entry
-                      WHERE entry.payment_id = payments.payment_id), updated_at) AS known_at
+    SELECT 'charge' AS category, payment_id, NULL::uuid AS refund_id, status, currency,
+           captured_minor AS moved_minor, created_at AS asked_at,
+           coalesce(first_entry_at, updated_at) AS known_at
       FROM payments
+      LEFT JOIN (SELECT payment_id, min(recorded_at) AS first_entry_at
+                   FROM ledger_entries GROUP BY payment_id) AS entries USING (payment_id)
      UNION ALL
-    SELECT payment_id, refund_id, payments.status, currency,
+    SELECT 'refund', payment_id, refund_id, payments.status, currency,
            CASE refunds.status WHEN 'SUCCEEDED' THEN -refunds.amount_minor ELSE 0 END,
            refunds.created_at, refunds.updated_at
       FROM refunds JOIN payments USING (payment_id)";
 
-/// One statement, so that it is one snapshot.
-pub async fn load(database: &str) -> anyhow::Result<Vec<Ours>> {
+/// The role's timeouts are meant for the service's short statements.
+const BEGIN: &str = "BEGIN READ ONLY; SET LOCAL statement_timeout = '1h';
+                     SET LOCAL idle_in_transaction_session_timeout = '1min'";
+
+/// Passes every movement to `each`.
+pub(super) async fn read(
+    database: &str,
+    mut each: impl FnMut(Recorded) -> anyhow::Result<()>,
+) -> anyhow::Result<()> {
     let mut connection = crate::connect::database(database).await?;
-    let rows: Vec<Row> = sqlx::query_as(MOVEMENTS).fetch_all(&mut connection).await?;
-    connection.close().await?;
-    let ours = rows.into_iter().map(|row| {
-        let currency = Currency::parse(&row.currency).context("a payment's currency")?;
-        let charge = Movement::Charge(row.payment_id);
-        Ok(Ours {
-            movement: row.refund_id.map_or(charge, Movement::Refund),
-            payment_id: row.payment_id,
-            state: row.status,
+    let mut transaction = connection.begin_with(BEGIN).await?;
+    let mut rows = sqlx::query(MOVEMENTS).fetch(&mut *transaction);
+    while let Some(row) = rows.try_next().await? {
+        each(Recorded::from_row(&row)?)?;
+    }
+    drop(rows);
+    transaction.commit().await?;
+    Ok(connection.close().await?)
+}
+
+impl Recorded {
+    fn from_row(row: &PgRow) -> anyhow::Result<Self> {
+        Ok(Self {
+            category: Category::parse(row.try_get("category")?).context("a movement's category")?,
+            payment_id: row.try_get("payment_id")?,
+            refund_id: row.try_get("refund_id")?,
+            state: row.try_get("status")?,
             money: Money {
-                minor: row.moved_minor,
-                currency,
+                minor: row.try_get("moved_minor")?,
+                currency: Currency::parse(row.try_get("currency")?)
+                    .context("a payment's currency")?,
             },
-            asked_at: row.asked_at,
-            known_at: row.known_at,
+            asked_at: row.try_get("asked_at")?,
+            known_at: row.try_get("known_at")?,
         })
-    });
-    ours.collect()
+    }
+
+    /// Whether a report of this period must have it.
+    pub(super) fn is_due_in(&self, period: &Range<OffsetDateTime>) -> bool {
+        self.money.minor != 0 && self.asked_at >= period.start && self.known_at < period.end
+    }
 }

@@ -1,6 +1,7 @@
 //! Everything that the command prints goes through one [`Screen`]: data to stdout, messages to stderr.
 
 mod ink;
+mod large;
 mod output;
 mod progress;
 mod table;

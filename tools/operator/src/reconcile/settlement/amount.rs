@@ -1,0 +1,148 @@
+//! Amounts as spreadsheets format them. Only digits are moved: nothing is rounded.
+
+use clap::ValueEnum;
+use tercet_money::Currency;
+
+use super::notation::Notation;
+
+/// The decimal separator.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, ValueEnum)]
+pub(crate) enum Decimal {
+    /// 1,234.50
+    #[default]
+    Point,
+    /// 1.234,50
+    Comma,
+}
+
+impl Decimal {
+    pub(crate) fn character(self) -> char {
+        match self {
+            Self::Point => '.',
+            Self::Comma => ',',
+        }
+    }
+}
+
+impl Notation for Decimal {
+    const BOTH: [Self; 2] = [Self::Point, Self::Comma];
+    const OPTION: &'static str = "--decimal";
+    const EXPECTED: (&'static str, &'static str) =
+        ("is not an amount", "write a number such as -1234.50");
+    const AMBIGUOUS: (&'static str, &'static str) = (
+        "may have a decimal or a thousands separator",
+        "add --decimal point or --decimal comma",
+    );
+
+    fn describe(self) -> &'static str {
+        match self {
+            Self::Point => "a decimal point",
+            Self::Comma => "a decimal comma",
+        }
+    }
+}
+
+/// `(€ 1.234,50)` in its parts.
+#[derive(Debug)]
+pub(super) struct Written<'a> {
+    /// `-` or nothing; `None` if the signs contradict each other.
+    sign: Option<&'static str>,
+    number: &'a str,
+    /// Everything else around the number.
+    unit: String,
+}
+
+impl<'a> Written<'a> {
+    pub(super) fn split(text: &'a str) -> Self {
+        let is_no_digit = |it: char| !it.is_ascii_digit();
+        let (to_end, after) = text.split_at(text.trim_end_matches(is_no_digit).len());
+        let before = to_end
+            .split(|it: char| it.is_ascii_digit())
+            .next()
+            .unwrap_or_default();
+        // The point of `.50` is the number's, that of `Fr.50` is not.
+        let shorter = before
+            .strip_suffix(['.', ','])
+            .filter(|it| !it.ends_with(char::is_alphabetic));
+        let (before, number) = to_end.split_at(shorter.unwrap_or(before).len());
+        let around = before.chars().chain(after.chars()).filter(|it| *it != ' ');
+        let (signs, unit): (String, String) = around.partition(|it| "+-()".contains(*it));
+        let sign = match signs.as_str() {
+            "" | "+" => Some(""),
+            "-" => Some("-"),
+            "()" if before.contains('(') && after.contains(')') => Some("-"),
+            _ => None,
+        };
+        Self { sign, number, unit }
+    }
+
+    /// Whether it has no unit, or the code or sign of this currency.
+    pub(super) fn is_in(&self, currency: Currency) -> bool {
+        if self.unit.is_empty() {
+            return true;
+        }
+        let code = currency.code();
+        let iso = iso_currency::Currency::from_code(code);
+        let symbol = iso.map(|it| it.symbol().symbol).unwrap_or_default();
+        let unit = self.unit.trim_end_matches('.');
+        // As in `US$` and `CN¥`.
+        let has_country = |sign| {
+            symbol.contains(sign)
+                && unit
+                    .strip_suffix(sign)
+                    .is_some_and(|it| code.starts_with(it))
+        };
+        unit.eq_ignore_ascii_case(code)
+            || unit == symbol.trim_end_matches('.')
+            || ['$', '¥', '£'].into_iter().any(has_country)
+            || matches!((code, unit), ("CHF", "Fr") | ("JPY", "円") | ("CNY", "元"))
+    }
+
+    /// As `-1234.50`, if it is a number in this notation.
+    pub(super) fn plain(&self, decimal: Decimal) -> Option<String> {
+        let (number, exponent) = match self.number.split_once(['e', 'E']) {
+            Some((number, exponent)) => (number, Some(exponent.parse::<i8>().ok()?)),
+            None => (self.number, None),
+        };
+        let (whole, fraction) = number
+            .split_once(decimal.character())
+            .unwrap_or((number, ""));
+        let whole = match whole.chars().find(|it| ".,' ".contains(*it)) {
+            Some(separator) if exponent.is_none() && is_grouped(whole, separator) => {
+                whole.replace(separator, "")
+            }
+            _ => whole.to_owned(),
+        };
+        let exponent = isize::from(exponent.unwrap_or_default());
+        let zeros = "0".repeat(exponent.unsigned_abs() + 1);
+        let digits = [&zeros, &whole, fraction, &zeros].concat();
+        if number.is_empty() || !digits.bytes().all(|it| it.is_ascii_digit()) {
+            return None;
+        }
+        let (whole, fraction) =
+            digits.split_at((zeros.len() + whole.len()).checked_add_signed(exponent)?);
+        Some([self.sign?, whole, ".", fraction].concat())
+    }
+
+    /// The notation of `1.234` or `1,234` by its currency, for a report in which no amount decides.
+    pub(super) fn notation_in(&self, currency: Currency, delimiter: u8) -> Option<Decimal> {
+        match (currency.exponent(), self.number.contains('.'), delimiter) {
+            // Yen have no decimals, and dinars are as Stripe writes them.
+            (0, false, _) | (3, true, b',') => Some(Decimal::Point),
+            (0, true, _) => Some(Decimal::Comma),
+            _ => None,
+        }
+    }
+}
+
+/// In groups of three, or as in India: `12,34,567`.
+fn is_grouped(whole: &str, separator: char) -> bool {
+    let lengths: Vec<_> = whole.split(separator).map(str::len).collect();
+    let [1..=3, middle @ .., 3] = lengths.as_slice() else {
+        return false;
+    };
+    !whole.starts_with('0')
+        && [2, 3]
+            .iter()
+            .any(|length| middle.iter().all(|it| it == length))
+}

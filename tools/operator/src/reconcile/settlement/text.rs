@@ -1,0 +1,99 @@
+//! Encodings, and the spelling of cells.
+
+use std::{
+    borrow::Cow,
+    io::{self, Cursor, Read},
+};
+
+use encoding_rs::{UTF_16BE, UTF_16LE, WINDOWS_1252};
+use encoding_rs_io::DecodeReaderBytesBuilder;
+
+use super::Problem;
+
+/// Without its byte order mark, and as UTF-8 if it was UTF-16.
+pub(super) fn decode(mut file: impl Read) -> anyhow::Result<impl Read> {
+    let start = read_start(&mut file, 4)?;
+    let refuse = |what: &str, remedy| Err(Problem::new(format!("it is {what}"), remedy).into());
+    let encoding = match start.as_slice() {
+        b"PK\x03\x04" | b"\xd0\xcf\x11\xe0" => {
+            return refuse("a workbook or a ZIP archive", "save the sheet as CSV");
+        }
+        [0x1f, 0x8b, ..] => return refuse("compressed", "unpack it with gunzip"),
+        b"%PDF" => return refuse("a PDF", "download the report as CSV"),
+        [0xff, 0xfe, 0, 0] | [0, 0, 0xfe, 0xff] => return refuse("in UTF-32", "save it as UTF-8"),
+        [1..=255, 0, _, 0] => Some(UTF_16LE),
+        [0, 1..=255, 0, _] => Some(UTF_16BE),
+        _ => None,
+    };
+    Ok(DecodeReaderBytesBuilder::new()
+        .encoding(encoding)
+        .utf8_passthru(true)
+        .strip_bom(true)
+        .build(Cursor::new(start).chain(file)))
+}
+
+pub(super) fn read_start(file: impl Read, bytes: u64) -> io::Result<Vec<u8>> {
+    let mut start = Vec::new();
+    file.take(bytes).read_to_end(&mut start)?;
+    Ok(start)
+}
+
+/// A cell without padding, in the usual forms of its characters. What is not UTF-8 is in Excel's Western encoding.
+pub(super) fn cell(bytes: &[u8]) -> String {
+    let mut text = str::from_utf8(bytes).map_or_else(
+        |_| WINDOWS_1252.decode_without_bom_handling(bytes).0,
+        Cow::Borrowed,
+    );
+    if !text.is_ascii() {
+        text = text.chars().filter_map(usual_form).collect();
+    }
+    let text = text.trim_matches(|it: char| it.is_whitespace() || it == '\0');
+    // Spreadsheets mark text as ="…" or '…. Plain quotes remain where a blank follows the delimiter.
+    let quoted = text.strip_prefix('=').unwrap_or(text).strip_prefix('"');
+    let unmarked = quoted
+        .and_then(|it| it.strip_suffix('"'))
+        .or(text.strip_prefix('\''));
+    unmarked.unwrap_or(text).trim().to_owned()
+}
+
+fn usual_form(character: char) -> Option<char> {
+    const FULL_WIDTH_OFFSET: u32 = 0xfee0;
+    match character {
+        '！'..='～' => char::from_u32(u32::from(character) - FULL_WIDTH_OFFSET),
+        '￥' => Some('¥'),
+        '−' | '–' => Some('-'),
+        '’' => Some('\''),
+        // Invisible: byte order and direction marks.
+        '\u{feff}'
+        | '\u{200b}'..='\u{200f}'
+        | '\u{202a}'..='\u{202e}'
+        | '\u{2066}'..='\u{2069}' => None,
+        _ if character.is_whitespace() => Some(' '),
+        _ => Some(character),
+    }
+}
+
+/// `Refund Failure` as `refund_failure`.
+pub(super) fn keyword(text: &str) -> String {
+    let words = text.split(|it: char| !it.is_alphanumeric());
+    let words: Vec<_> = words.filter(|word| !word.is_empty()).collect();
+    words.join("_").to_lowercase()
+}
+
+/// Text that is no command to a terminal and no formula to a spreadsheet, at whichever delimiter that splits it.
+pub(super) fn escaped(text: &str) -> String {
+    let mut escaped = String::with_capacity(text.len());
+    let mut may_start_cell = true;
+    for character in text.chars() {
+        if may_start_cell && matches!(character, '=' | '+' | '-' | '@') {
+            escaped.push('\'');
+        }
+        if character.is_control() {
+            escaped.extend(character.escape_default());
+        } else {
+            escaped.push(character);
+        }
+        may_start_cell = matches!(character, ',' | ';' | '|' | ' ' | '"');
+    }
+    escaped
+}
