@@ -7,6 +7,7 @@ use prost::Message;
 
 const PROTOS: &[&str] = &[
     "tercet/order/v1/order_service.proto",
+    "tercet/order/v1/order_history.proto",
     "tercet/payment/v1/payment_service.proto",
     "tercet/inventory/v1/inventory_service.proto",
     "tercet/inbox/v1/inbox_admin.proto",

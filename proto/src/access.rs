@@ -23,6 +23,10 @@ pub const METHODS: &[(&str, &[&str])] = &[
     ("tercet.order.v1.OrderService/WatchOrder", ALL),
     ("tercet.order.v1.OrderService/ListProducts", ALL),
 
+    ("tercet.order.v1.OrderHistoryService/GetOrderHistory", STAFF),
+    ("tercet.order.v1.OrderHistoryService/RebuildOrderHistory", &[OPERATOR]),
+    ("tercet.order.v1.OrderHistoryService/ListActivity", &[OPERATOR]),
+
     ("tercet.saga.v1.SagaAdminService/ListSagas", &[OPERATOR]),
     ("tercet.saga.v1.SagaAdminService/GetSaga", &[OPERATOR]),
     ("tercet.saga.v1.SagaAdminService/RetrySaga", &[OPERATOR]),

@@ -14,7 +14,7 @@ use crate::fixture::{self, Fixture};
 const SKU: &str = "E2E-COMMITS";
 
 /// Records every transaction that writes a row, and whether its commit waits for the disk. Excludes
-/// the relays' leases, which are renewed without any order.
+/// the relays' leases, which are renewed without any order, and the history, which no order waits for.
 const NOTE_COMMITS: &str = "
     CREATE TABLE noted (transaction xid8 PRIMARY KEY, waits boolean NOT NULL);
     CREATE FUNCTION note() RETURNS trigger LANGUAGE plpgsql SECURITY DEFINER AS $$
@@ -30,6 +30,7 @@ const NOTE_COMMITS: &str = "
         FOR name IN SELECT tablename FROM pg_tables
                      WHERE schemaname = 'public'
                        AND tablename NOT IN ('noted', 'outbox_partitions', 'outbox_relays')
+                       AND tablename NOT LIKE 'order_history%'
         LOOP
             EXECUTE format('CREATE TRIGGER note AFTER INSERT OR UPDATE OR DELETE ON %I
                             FOR EACH ROW EXECUTE FUNCTION note()', name);
@@ -117,7 +118,7 @@ async fn counted(fixture: &Fixture) -> BTreeMap<String, f64> {
         }
     }
     // Only transactions that belong to an order are recorded.
-    counted.remove("outbox.lease");
+    counted.retain(|name, _| name != "outbox.lease" && !name.starts_with("history."));
     counted
 }
 

@@ -1,5 +1,5 @@
 //! A message that can never take effect: the service moves it to the dead letters, and an operator
-//! finds and redrives it. Also what must hold before a service may rely on its inbox.
+//! finds and redrives it. Also a message that outlives its inbox row.
 
 use rdkafka::{
     ClientConfig,
@@ -21,8 +21,6 @@ use crate::fixture::{self, Fixture, SOON, program};
 
 const SKU: &str = "E2E-ASIDE";
 const REFUSED: i32 = 4;
-/// How long a topic keeps its messages, in milliseconds.
-const KEPT: &str = "retention.ms";
 
 #[test]
 fn dead_letter_is_listed_and_redriven_under_its_id() {
@@ -76,27 +74,28 @@ fn dead_letter_is_listed_and_redriven_under_its_id() {
     });
 }
 
-/// A message that arrives after its inbox row was deleted would take effect twice.
+/// That is why order-service accepts topics with any retention.
 #[test]
-fn inbox_retention_shorter_than_topic_retention_is_refused() {
+fn outcome_replayed_after_inbox_purge_changes_nothing() {
     fixture::run(async {
-        let part = Part::Order(0);
-        let mut fixture = Fixture::start("outlived", |options| options).await;
-        fixture.stack.terminate(part).await.unwrap();
-        let [_, payment, _] = topics::names(fixture.stack.topic_prefix());
-        fixture.set_topic(&payment, KEPT, "2592000000").await; // 30 days
-        fixture.stack.restart_unready(part).await.unwrap();
-        let ended = fixture.stack.wait_ended(part, SOON).await.unwrap();
-        assert!(!ended.success());
-        let log = std::fs::read_to_string(fixture.stack.log(part)).unwrap();
-        let why = format!(
-            "inbox rows are kept for 1209600s, which must be longer than 2592000s (retention of topic \
-             {payment}) + 518400s (age up to which dead letters are redriven)"
-        );
-        assert!(log.contains(&why), "{log}");
-
-        fixture.set_topic(&payment, KEPT, "604800000").await; // 7 days
-        fixture.stack.restart(part).await.unwrap();
+        let fixture = Fixture::start("outlived", |options| options).await;
+        let order = fixture.api.place("pm_card_visa", &[("MUG-STONE", 1)]).await;
+        let confirmed = fixture.api.ended(&order.order_id).await;
+        fixture.published().await;
+        let (outcome, pool) = (first_outcome(&fixture, &order).await, &fixture.pools.order);
+        let id = &outcome.headers["ce_id"];
+        sqlx::query("DELETE FROM inbox_messages")
+            .execute(pool)
+            .await
+            .unwrap();
+        send(&fixture, &outcome, id, &outcome.payload).await;
+        eventually("it is handled again", SOON, async || {
+            let row =
+                sqlx::query("SELECT FROM inbox_messages WHERE message_id = $1::uuid").bind(id);
+            row.fetch_optional(pool).await.unwrap()
+        })
+        .await;
+        assert_eq!(fixture.api.order(&order.order_id).await.unwrap(), confirmed);
         fixture.close().await;
     });
 }

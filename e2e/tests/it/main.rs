@@ -24,6 +24,7 @@
 //! * [`logs_and_metrics`]: what the services report about an order.
 //! * [`lost_replies`]: the topics are deleted with the replies on them.
 //! * [`mixed`]: orders of all kinds while payment-service is killed.
+//! * [`order_history`]: the read model of all events, and `tercet tail`.
 //! * [`paused_service`]: an order service is paused while its orders continue, and resumes.
 //! * [`recovery`]: how soon every order advances after `kill -9`.
 //! * [`refund_crash`]: the payment service crashes between a refund and saving or publishing it.
@@ -72,6 +73,7 @@ mod load;
 mod logs_and_metrics;
 mod lost_replies;
 mod mixed;
+mod order_history;
 mod paused_service;
 mod readme;
 mod recovery;

@@ -9,7 +9,7 @@ use std::{env, process::Command};
 use crate::variables::unquote;
 
 /// The variables of this crate, of the clients that it configures, and of `tercet-service-kit`.
-const PREFIXES: [&str; 11] = [
+const PREFIXES: [&str; 12] = [
     "AUTH_",
     "GRPC_",
     "INSTANCE_ID",
@@ -17,6 +17,7 @@ const PREFIXES: [&str; 11] = [
     "LOG_FORMAT",
     "OTEL_",
     "PG",
+    "RETENTION_",
     "RUST_LOG",
     "SHUTDOWN_",
     "TERCET_",

@@ -20,7 +20,7 @@ use crate::admin_http::{self, Readiness};
 use crate::chain;
 use crate::database::{self, DatabaseHealth, DatabaseProbe, Login, MigrateMode, PoolSettings};
 use crate::server::{Frame, Reserved, bind};
-use crate::settings::Security;
+use crate::settings::{Retention, Security};
 use crate::shutdown::{Ended, Shutdown, Tasks};
 
 const DATABASE: &str = "database";
@@ -73,6 +73,8 @@ pub struct Startup {
     pub tasks: Tasks,
     /// Read from the environment. [`serve`](Self::serve) applies it.
     pub security: Security,
+    /// Read from the environment.
+    pub retention: Retention,
     prefix: &'static str,
     readiness: Readiness,
     grpc: Reserved,
@@ -105,8 +107,10 @@ impl Startup {
         admin: SocketAddr,
         shutdown: Shutdown,
     ) -> std::io::Result<Self> {
-        let security = Security::read(&Variables::from_env())
-            .map_err(|problems| std::io::Error::other(problems.join("; ")))?;
+        let variables = Variables::from_env();
+        let invalid = |problems: Vec<String>| std::io::Error::other(problems.join("; "));
+        let security = Security::read(&variables).map_err(invalid)?;
+        let retention = Retention::read(&variables).map_err(invalid)?;
         let grpc = Reserved::new(grpc)?;
         let (admin, admin_addr) = bind(admin).await?;
         let readiness = Readiness::new([DATABASE, GRPC]);
@@ -117,6 +121,7 @@ impl Startup {
             shutdown,
             tasks,
             security,
+            retention,
             prefix: ANY_PREFIX,
             readiness,
             grpc,

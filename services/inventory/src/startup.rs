@@ -76,7 +76,9 @@ fn start_workers(
     let kafka = startup.security.kafka.clone();
     let publisher =
         KafkaPublisher::with_settings(&settings.kafka_brokers, id, DELIVERY_TIMEOUT, kafka)?;
-    let (relay, wake) = Relay::new(&pool, publisher, RelayOptions::new(id, SOURCE))?;
+    let mut options = RelayOptions::new(id, SOURCE);
+    options.keep = startup.retention.outbox;
+    let (relay, wake) = Relay::new(&pool, publisher, options)?;
     startup.follow_optional(OUTBOX, relay.health(), Health::as_result);
     let (workers, intake) = (startup.shutdown.workers(), startup.shutdown.intake());
     startup.tasks.spawn(OUTBOX, relay.run(workers));

@@ -5,9 +5,13 @@ use std::time::Duration;
 use sqlx::PgPool;
 use tercet_connect::{Variables, grpc::Credentials};
 use tercet_contracts::{
-    ERRORS, FILE_DESCRIPTOR_SET, access::METHODS,
+    ERRORS, FILE_DESCRIPTOR_SET,
+    access::METHODS,
     inbox::v1::inbox_admin_service_server::InboxAdminServiceServer,
-    order::v1::order_service_server::OrderServiceServer,
+    order::v1::{
+        order_history_service_server::OrderHistoryServiceServer,
+        order_service_server::OrderServiceServer,
+    },
     saga::v1::saga_admin_service_server::SagaAdminServiceServer,
 };
 use tercet_idempotency::SingleFlight;
@@ -26,9 +30,9 @@ use tercet_service_kit::{
 
 use crate::{
     MIGRATOR, Settings,
-    app::{self, App, REDRIVE_AGE_MAX, WatchOptions, Watchers},
-    grpc::{InboxAdmin, Orders, SagaAdmin},
-    messaging::Topics,
+    app::{self, App, HistoryProjector, REDRIVE_AGE_MAX, WatchOptions, Watchers},
+    grpc::{InboxAdmin, OrderHistory, Orders, SagaAdmin},
+    messaging::{Topics, topic_reader::TopicReader},
     saga::{self, Outcomes, Services},
 };
 
@@ -89,6 +93,7 @@ pub async fn build(
     }
     let app = start_workers(settings, pool, &mut startup).await?;
     start_consumer(settings, &app, &mut startup);
+    start_history(settings, &app, &mut startup);
     Ok(Some(startup.serve(grpc_services(app))?))
 }
 
@@ -103,7 +108,9 @@ async fn start_workers(
     let (brokers, owner) = (&settings.kafka_brokers, &settings.instance_id);
     let kafka = startup.security.kafka.clone();
     let publisher = KafkaPublisher::with_settings(brokers, owner, DELIVERY_TIMEOUT, kafka)?;
-    let (relay, wake) = Relay::new(&pool, publisher, RelayOptions::new(owner, SOURCE))?;
+    let mut options = RelayOptions::new(owner, SOURCE);
+    options.keep = startup.retention.outbox;
+    let (relay, wake) = Relay::new(&pool, publisher, options)?;
     startup.follow_optional(OUTBOX, relay.health(), tercet_outbox::Health::as_result);
     startup.tasks.spawn(OUTBOX, relay.run(shutdown.workers()));
 
@@ -147,7 +154,7 @@ async fn start_workers(
     let purging = purge_keys(pool.clone(), shutdown);
     startup.tasks.spawn("keys", purging);
 
-    Ok(App::new(app::Inner {
+    let inner = app::Inner {
         pool,
         engine,
         wake,
@@ -156,7 +163,8 @@ async fn start_workers(
         watchers,
         place_flights: SingleFlight::new(),
         cancel_flights: SingleFlight::new(),
-    }))
+    };
+    Ok(App::with_key_ttl(inner, startup.retention.idempotency_keys))
 }
 
 fn start_consumer(settings: &Settings, app: &App, startup: &mut Startup) {
@@ -170,6 +178,7 @@ fn start_consumer(settings: &Settings, app: &App, startup: &mut Startup) {
     // More than there are connections, because outcomes that arrive together share a transaction: enough for the
     // batch that is being saved and the next one.
     options.concurrency_max = 256;
+    options.keep = startup.retention.inbox;
     options.kafka = startup.security.kafka.clone();
     let fallback = Duration::from_hours(settings.topic_retention_hours.into());
     let check = check_inbox_retention(options.clone(), fallback, startup.shutdown.clone());
@@ -181,8 +190,28 @@ fn start_consumer(settings: &Settings, app: &App, startup: &mut Startup) {
     startup.tasks.intake(INBOX, consumer.run(intake));
 }
 
+fn start_history(settings: &Settings, app: &App, startup: &mut Startup) {
+    let projector = HistoryProjector {
+        pool: app.pool.clone(),
+        reader: TopicReader {
+            kafka: startup.security.kafka.clone(),
+            brokers: settings.kafka_brokers.clone(),
+            group: settings.consumer_group(),
+            topics: Topics::new(&settings.topic_prefix),
+        },
+        owner: settings.instance_id.clone(),
+        keep: startup.retention.history,
+    };
+    startup
+        .tasks
+        .intake("history", projector.run(startup.shutdown.intake()));
+}
+
 fn grpc_services(app: App) -> Frame {
     let orders = OrderServiceServer::new(Orders::new(app.clone()))
+        .max_decoding_message_size(MESSAGE_BYTES_MAX)
+        .max_encoding_message_size(MESSAGE_BYTES_MAX);
+    let history = OrderHistoryServiceServer::new(OrderHistory(app.clone()))
         .max_decoding_message_size(MESSAGE_BYTES_MAX)
         .max_encoding_message_size(MESSAGE_BYTES_MAX);
     let admin = SagaAdminServiceServer::new(SagaAdmin::new(app.clone()))
@@ -195,6 +224,7 @@ fn grpc_services(app: App) -> Frame {
         .access(METHODS)
         .describe(FILE_DESCRIPTOR_SET)
         .service(orders)
+        .service(history)
         .service(admin)
         .service(inbox)
 }

@@ -6,8 +6,10 @@ use sqlx::{AssertSqlSafe, PgPool};
 
 use crate::fixture::DatabasePools;
 
-/// Leases and counters of the relays and the consumer. They change independently of any request.
-const OWN: [&str; 4] = [
+/// Leases and counters of the relays and the consumer, and the read model. They change independently of any request.
+const OWN: [&str; 6] = [
+    "order_history",
+    "order_history_reader",
     "outbox_partitions",
     "outbox_relays",
     "inbox_partitions",

@@ -8,6 +8,7 @@ mod command;
 mod digest;
 mod every_method;
 mod fuzz;
+mod history;
 mod inbox;
 mod inventory;
 mod known;
@@ -75,6 +76,7 @@ fn bad_input_reports_every_error_and_changes_nothing() {
 fn tables(known: &KnownData) -> Vec<MethodTable> {
     let services = [
         order::tables,
+        history::tables,
         sagas::tables,
         inbox::tables,
         payment::tables,

@@ -87,7 +87,7 @@ impl Fixture {
     }
 
     /// Runs `tercet` without `USER`, and returns its exit code and all its output in one line.
-    pub(super) async fn tercet(
+    pub(crate) async fn tercet(
         &self,
         arguments: &str,
         variables: &[(impl AsRef<str>, impl AsRef<str>)],

@@ -1,6 +1,7 @@
 //! What happens while a process crashes. Each journey uses public APIs that may be unavailable for
 //! a moment, and describes its result in the same words every time.
 
+mod history;
 mod invalid_events;
 mod sagas;
 
@@ -54,6 +55,8 @@ pub(super) enum Journey {
     Cancelled,
     /// The same, but the processor refuses the refund: the order stays confirmed.
     Kept,
+    /// The order history is built again.
+    History,
 }
 
 /// The reservation outlasts every restart, and the processor's timeout is long enough for a
@@ -92,7 +95,8 @@ pub(super) async fn prepare(system: &System) {
 }
 
 impl Journey {
-    pub(super) const OF_ORDERS: [Self; 13] = [
+    pub(super) const OF_ORDERS: [Self; 14] = [
+        Self::History,
         Self::Forward,
         Self::Back,
         Self::StoredError,
@@ -109,9 +113,10 @@ impl Journey {
     ];
     pub(super) const OF_ODD_EVENTS: [Self; 3] = [Self::Poison, Self::Refused, Self::Discarded];
 
-    /// Timers fire only where the machine is slow; one journey waits for them.
+    /// Timers fire only where the machine is slow; one journey waits for them. The history has its own journey.
     pub(super) fn may_not_pass(self, point: &str) -> bool {
-        point.starts_with("saga.timer.") && !matches!(self, Self::Unsavable)
+        (point.starts_with("saga.timer.") && !matches!(self, Self::Unsavable))
+            || (point.starts_with("history.") != (self == Self::History))
     }
 
     /// Whether to crash at this point on this journey although another journey has survived it. The
@@ -132,6 +137,7 @@ impl Journey {
                 let order = place(system, "pm_card_visa").await;
                 ended(system, &order).await
             }
+            Self::History => history::rebuild(system).await,
             Self::Back => back(system).await,
             Self::StoredError => {
                 let order = place(system, "pm_sim_500_stored_acts").await;

@@ -5,6 +5,7 @@
 //! `X_FILE` can name a file with the value of the variable `X`.
 
 mod gather;
+mod retention;
 mod security;
 mod service;
 mod values;
@@ -17,6 +18,7 @@ use std::process::ExitCode;
 use clap::{CommandFactory, Parser};
 use tercet_connect::{Variables, arguments::read_secret_files};
 
+pub use retention::Retention;
 #[doc(no_inline)]
 pub use secrecy::SecretString;
 pub use security::Security;
@@ -117,14 +119,14 @@ pub fn try_parse_from<T: Parser>(
     try_parse_with(arguments, check, Vec::new())
 }
 
-/// Like [`parse_from`]; the problems of [`Security`] are reported with the others.
+/// Like [`parse_from`]; the problems of [`Security`] and [`Retention`] are reported with the others.
 pub(crate) fn parse_service<T: Parser>(
     arguments: impl IntoIterator<Item = OsString>,
     check: impl FnOnce(&T) -> Vec<String>,
 ) -> Result<T, ExitCode> {
-    let problems = Security::read(&Variables::from_env())
-        .err()
-        .unwrap_or_default();
+    let variables = Variables::from_env();
+    let mut problems = Security::read(&variables).err().unwrap_or_default();
+    problems.extend(Retention::read(&variables).err().unwrap_or_default());
     try_parse_with(arguments, check, problems).map_err(|stop| print(&stop).into())
 }
 

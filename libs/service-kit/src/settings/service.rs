@@ -23,7 +23,8 @@ macro_rules! service_settings {
     ) => {
         $(#[$attribute])*
         #[derive(Debug, Clone, clap::Parser)]
-        #[command(name = $name, version, after_help = $crate::settings::Security::HELP)]
+        #[command(name = $name, version,
+                  after_help = [$crate::settings::Security::HELP, $crate::settings::Retention::HELP].join("\n\n"))]
         pub struct $settings {
             /// What to do instead of serving.
             #[command(subcommand)]

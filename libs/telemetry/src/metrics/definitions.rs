@@ -38,3 +38,16 @@ pub static BREAKER: Gauge = Gauge::new(
 
 /// `tercet_build_info{service_name, version}`
 pub static BUILD_INFO: Gauge = Gauge::new("tercet.build_info", "", "Always 1");
+
+/// `tercet_order_history_events_total{result}`
+pub static ORDER_HISTORY_EVENTS: Counter = Counter::new(
+    "tercet.order_history.events",
+    "Records read for the order history: applied, late, duplicate or invalid",
+);
+
+/// `tercet_order_history_gaps`
+pub static ORDER_HISTORY_GAPS: Gauge = Gauge::new(
+    "tercet.order_history.gaps",
+    "",
+    "Events of the last day whose previous version did not arrive within a minute",
+);

@@ -38,7 +38,7 @@ impl App {
     /// An error rolls everything back, including the key, so that the same call can be repeated.
     async fn cancel(&self, claim: &Claim, id: OrderId) -> Result<Response, Error> {
         let mut tx = self.pool.begin().await?;
-        if let Some(earlier) = idempotent::claim_or_replay(&mut tx, claim).await? {
+        if let Some(earlier) = idempotent::claim_or_replay(&mut tx, claim, self.key_ttl).await? {
             return Ok(earlier);
         }
         let compensating = self.compensate(&mut tx, id).await?;

@@ -10,7 +10,6 @@ use tercet_service_kit::access::Caller;
 
 use super::{Error, Snapshot};
 
-const KEY_TTL: Duration = Duration::from_hours(24);
 /// The scope of all keys if authentication is off. Otherwise each caller has its own.
 const TENANT: &str = "default";
 
@@ -35,16 +34,21 @@ pub(super) fn new_claim(method: &str, key: Key, fingerprint: RequestHash) -> Cla
 }
 
 /// Claims the key in the caller's transaction, or returns the response of the call that has it.
-pub(super) async fn claim_or_replay(conn: &mut PgConnection, claim: &Claim) -> Claimed {
-    replay(begin(conn, claim, KEY_TTL).await?)
+pub(super) async fn claim_or_replay(
+    conn: &mut PgConnection,
+    claim: &Claim,
+    ttl: Duration,
+) -> Claimed {
+    replay(begin(conn, claim, ttl).await?)
 }
 
 /// [`claim_or_replay`] for calls that share a transaction.
 pub(super) async fn claim_or_replay_all(
     conn: &mut PgConnection,
     claims: &[&Claim],
+    ttl: Duration,
 ) -> Result<Vec<Claimed>, Error> {
-    let begun = begin_all(conn, claims, KEY_TTL).await?;
+    let begun = begin_all(conn, claims, ttl).await?;
     Ok(begun.into_iter().map(replay).collect())
 }
 

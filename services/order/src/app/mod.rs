@@ -10,13 +10,15 @@ mod intervene;
 mod list_orders;
 mod list_products;
 mod list_sagas;
+mod order_history;
 mod place_order;
 mod placing;
+mod project_history;
 mod seed_demo;
 mod stage;
 mod watch_order;
 
-use std::sync::Arc;
+use std::{sync::Arc, time::Duration};
 
 use sqlx::PgPool;
 use tercet_batching::{Batcher, Limits};
@@ -36,6 +38,7 @@ pub use list_orders::{ListOrders, OrderPage};
 pub use list_products::{ListProducts, ProductPage};
 pub use list_sagas::{ListSagas, SagaPage, SagaTimeline};
 pub use place_order::{PlaceOrder, Placed};
+pub(crate) use project_history::HistoryProjector;
 pub use seed_demo::seed_demo;
 pub use stage::Snapshot;
 pub use watch_order::{Watch, WatchOptions, Watchers};
@@ -47,6 +50,7 @@ use placing::Placing;
 pub struct App {
     inner: Arc<Inner>,
     placing: Batcher<Placing>,
+    key_ttl: Duration,
 }
 
 /// What the use cases need.
@@ -69,11 +73,17 @@ pub struct Inner {
 
 impl App {
     pub fn new(inner: Inner) -> Self {
+        Self::with_key_ttl(inner, Duration::from_hours(24))
+    }
+
+    /// Idempotency keys expire after `key_ttl`.
+    pub fn with_key_ttl(inner: Inner, key_ttl: Duration) -> Self {
         let inner = Arc::new(inner);
-        let placing = Placing::new(Arc::clone(&inner));
+        let placing = Placing::new(Arc::clone(&inner), key_ttl);
         Self {
             inner,
             placing: Batcher::new(placing, Limits::default()),
+            key_ttl,
         }
     }
 

@@ -1,6 +1,6 @@
 //! The transaction that places orders. Calls that arrive together share it.
 
-use std::{collections::BTreeSet, fmt, sync::Arc};
+use std::{collections::BTreeSet, fmt, sync::Arc, time::Duration};
 
 use sqlx::PgConnection;
 use tercet_batching::{Batch, Job};
@@ -38,11 +38,12 @@ pub struct Call {
 /// Places the orders of different keys in one transaction.
 pub struct Placing {
     app: Arc<Inner>,
+    key_ttl: Duration,
 }
 
 impl Placing {
-    pub(super) fn new(app: Arc<Inner>) -> Self {
-        Self { app }
+    pub(super) fn new(app: Arc<Inner>, key_ttl: Duration) -> Self {
+        Self { app, key_ttl }
     }
 }
 
@@ -59,7 +60,7 @@ impl Batch for Placing {
     async fn run(&self, jobs: &[Job<Call>]) -> Result<Vec<Self::Output>, Error> {
         let calls: Vec<_> = jobs.iter().map(|job| (&job.item, &job.span)).collect();
         let begin = if jobs.len() > 1 { BEGIN_BATCH } else { BEGIN };
-        self.app.place(&calls, begin).await
+        self.app.place(&calls, begin, self.key_ttl).await
     }
 }
 
@@ -82,9 +83,10 @@ impl Inner {
         &self,
         calls: &[(&Call, &Span)],
         begin: &'static str,
+        key_ttl: Duration,
     ) -> Result<Vec<Result<Response, Error>>, Error> {
         let mut tx = self.pool.begin_with(begin).await?;
-        let placed = self.claim_and_place(&mut tx, calls).await;
+        let placed = self.claim_and_place(&mut tx, calls, key_ttl).await;
         let (results, (started, events)) = match placed {
             // Repeated and invalid calls change nothing.
             Ok((results, (started, _))) if started.is_empty() => {
@@ -104,9 +106,10 @@ impl Inner {
         &self,
         conn: &mut PgConnection,
         calls: &[(&Call, &Span)],
+        key_ttl: Duration,
     ) -> Result<Placed, Error> {
         let claims: Vec<&Claim> = calls.iter().map(|(call, _)| &call.claim).collect();
-        let mut results = idempotent::claim_or_replay_all(conn, &claims).await?;
+        let mut results = idempotent::claim_or_replay_all(conn, &claims, key_ttl).await?;
         let fresh = calls.iter().copied().zip(&mut results);
         let fresh: Vec<_> = fresh
             .filter(|(_, result)| matches!(result, Ok(None)))

@@ -1,6 +1,7 @@
 //! Orders, products and pricing: types and rules without IO or clock.
 
 mod draft;
+pub(crate) mod history;
 mod ids;
 mod order;
 mod product;

@@ -2,6 +2,7 @@
 
 mod admin;
 mod convert;
+mod history;
 mod inbox_admin;
 mod intervene;
 mod ownership;
@@ -9,5 +10,6 @@ mod server;
 mod status;
 
 pub use admin::SagaAdmin;
+pub(crate) use history::OrderHistory;
 pub use inbox_admin::InboxAdmin;
 pub use server::Orders;

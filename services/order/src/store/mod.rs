@@ -1,6 +1,8 @@
 //! SQL, one file per table. Functions take a connection, because the caller owns the transaction.
 
+pub(crate) mod activity;
 mod error;
+pub(crate) mod history;
 pub mod orders;
 pub mod products;
 

@@ -9,9 +9,13 @@ use tercet_connect::{
     grpc::{self, Credentials},
 };
 use tercet_contracts::{
-    IDEMPOTENCY_KEY, inbox::v1::inbox_admin_service_client::InboxAdminServiceClient,
+    IDEMPOTENCY_KEY,
+    inbox::v1::inbox_admin_service_client::InboxAdminServiceClient,
     inventory::v1::inventory_service_client::InventoryServiceClient,
-    order::v1::order_service_client::OrderServiceClient,
+    order::v1::{
+        order_history_service_client::OrderHistoryServiceClient,
+        order_service_client::OrderServiceClient,
+    },
     payment::v1::payment_service_client::PaymentServiceClient,
     saga::v1::saga_admin_service_client::SagaAdminServiceClient,
 };
@@ -101,6 +105,10 @@ impl Remote {
 
     pub fn orders(&self) -> OrderServiceClient<Channel> {
         OrderServiceClient::new(self.channel.clone())
+    }
+
+    pub fn history(&self) -> OrderHistoryServiceClient<Channel> {
+        OrderHistoryServiceClient::new(self.channel.clone())
     }
 
     pub fn sagas(&self) -> SagaAdminServiceClient<Channel> {

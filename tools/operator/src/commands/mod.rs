@@ -2,6 +2,7 @@
 
 mod audit;
 mod doctor;
+mod history;
 mod inbox;
 mod intervene;
 mod order;
@@ -12,6 +13,7 @@ mod product;
 mod reconcile;
 mod saga;
 mod stock;
+mod tail;
 mod topic;
 mod trace;
 mod why;
@@ -56,6 +58,8 @@ pub enum Command {
     Outbox(outbox::Outbox),
     /// Say why an order is where it is: one sentence, the evidence, and what happens next
     Why(Box<why::Why>),
+    /// Follow events and saga steps as they happen
+    Tail(tail::Tail),
     /// Print the address of an order's trace in Jaeger
     Trace(Box<trace::Trace>),
     /// Say what is wrong with a setup, and the remedy
@@ -84,6 +88,7 @@ impl Command {
             Self::Inbox(inbox) => inbox.run(global, screen).await,
             Self::Outbox(outbox) => outbox.run(screen).await,
             Self::Why(why) => why.run(screen).await,
+            Self::Tail(tail) => tail.run(global, screen).await,
             Self::Trace(trace) => trace.run(global, screen).await,
             Self::Doctor(doctor) => doctor.run(screen, programs).await,
             Self::Audit(audit) => audit.run(screen).await,

@@ -9,7 +9,10 @@ use tokio_stream::StreamExt as _;
 
 use crate::{
     client::{Remote, required},
-    commands::pages::{self, Limit},
+    commands::{
+        history,
+        pages::{self, Limit},
+    },
     failure::{Exit, Failure},
     ids,
     screen::{Ink, Screen},
@@ -37,6 +40,10 @@ Example:
     Watch(OrderId),
     /// Cancel an order; if it is confirmed, its money is refunded and its stock returned
     Cancel(Cancel),
+    /// Show the events of all three services for one order
+    History(OrderId),
+    /// Delete the history of all orders, and build it again from the topics
+    RebuildHistory(history::Rebuild),
 }
 
 #[derive(Debug, Args)]
@@ -125,6 +132,8 @@ impl Order {
             Self::Get(OrderId { order_id }) => get(&remote, screen, order_id).await,
             Self::List(args) => args.run(&remote, screen).await,
             Self::Watch(OrderId { order_id }) => watch(&remote, screen, &order_id).await,
+            Self::History(OrderId { order_id }) => history::show(&remote, screen, order_id).await,
+            Self::RebuildHistory(args) => args.run(&remote, screen).await,
             Self::Cancel(args) => args.run(&remote, screen).await,
         }
     }

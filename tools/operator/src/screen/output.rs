@@ -1,6 +1,12 @@
 //! The screen: two streams, and one form of data.
 
-use std::io::{self, IsTerminal as _, Write as _};
+use std::{
+    io::{self, IsTerminal as _, Write as _},
+    sync::{
+        Arc,
+        atomic::{AtomicBool, Ordering},
+    },
+};
 
 use console::Term;
 use indicatif::MultiProgress;
@@ -19,6 +25,7 @@ pub struct Screen {
     data_ink: Ink,
     message_ink: Ink,
     live: bool,
+    is_closed: Arc<AtomicBool>,
     /// Hidden while a message is printed.
     bars: MultiProgress,
 }
@@ -37,6 +44,7 @@ impl Screen {
             data_ink: ink(&Term::stdout()),
             message_ink: ink(&Term::stderr()),
             live: io::stderr().is_terminal() && !environment.is_dumb(),
+            is_closed: Arc::default(),
             bars: MultiProgress::new(),
         }
     }
@@ -68,7 +76,13 @@ impl Screen {
 
     /// Prints data. A closed pipe is not an error: the reader has seen enough.
     pub fn data(&self, text: &str) {
-        let _ = writeln!(io::stdout().lock(), "{text}");
+        let written = writeln!(io::stdout().lock(), "{text}");
+        self.is_closed.store(written.is_err(), Ordering::Relaxed);
+    }
+
+    /// Whether the reader of the data has gone, as after `| head`.
+    pub fn is_closed(&self) -> bool {
+        self.is_closed.load(Ordering::Relaxed)
     }
 
     /// Prints a message.

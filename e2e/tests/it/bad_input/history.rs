@@ -1,0 +1,50 @@
+//! What `OrderHistoryService` rejects.
+
+use tercet_contracts::{
+    order::v1::{GetOrderHistoryRequest, ListActivityRequest, RebuildOrderHistoryRequest},
+    wkt::Timestamp,
+};
+use tercet_grpc_status::Code;
+
+use super::{
+    known::KnownData,
+    table::{Due, MethodTable, NOT_IDS, Table, UNKNOWN_ID},
+};
+
+pub(super) fn tables(known: &KnownData) -> Vec<MethodTable> {
+    let get = GetOrderHistoryRequest {
+        order_id: known.order.order_id.clone(),
+    };
+    let rebuild = RebuildOrderHistoryRequest {
+        actor: "ann".to_owned(),
+        reason: "a gap".to_owned(),
+    };
+    vec![
+        Table::new("tercet.order.v1.OrderHistoryService/GetOrderHistory", get)
+            .none_of("order_id", NOT_IDS, |it, bad| it.order_id = bad.into())
+            .refused(
+                "an unknown order",
+                Due(Code::NotFound, "ORDER_NOT_FOUND"),
+                &[],
+                |it| it.order_id = UNKNOWN_ID.into(),
+            )
+            .done(),
+        Table::new(
+            "tercet.order.v1.OrderHistoryService/RebuildOrderHistory",
+            rebuild,
+        )
+        .bad("all fields at once", ["actor", "reason"], |it| {
+            *it = RebuildOrderHistoryRequest::default();
+        })
+        .done(),
+        Table::new(
+            "tercet.order.v1.OrderHistoryService/ListActivity",
+            ListActivityRequest::default(),
+        )
+        .bad("no id", ["order_id"], |it| it.order_id = "7".into())
+        .none_of("cursor_time", [-1, i64::MAX], |it, seconds| {
+            it.cursor_time = Some(Timestamp { seconds, nanos: 0 });
+        })
+        .done(),
+    ]
+}

@@ -1,0 +1,247 @@
+//! The order history and `tercet tail`.
+
+use std::process::Stdio;
+
+use futures::future::join_all;
+use rdkafka::{
+    ClientConfig,
+    message::{Header, OwnedHeaders},
+    producer::{FutureProducer, FutureRecord},
+};
+use serde_json::{Value, json};
+use tercet_harness::stack::Part;
+use tercet_testbed::eventually;
+use tokio::{
+    io::{AsyncBufReadExt as _, BufReader},
+    process::Command,
+    time::timeout,
+};
+use uuid::Uuid;
+
+use crate::fixture::{self, Fixture, SOON};
+
+const ORDER: Part = Part::Order(0);
+const JSON: [(&str, &str); 1] = [("TERCET_OUTPUT", "json")];
+const CONFIRMED: &str =
+    "OrderPlaced StockReserved PaymentCharged ReservationCommitted OrderConfirmed";
+
+#[test]
+fn history_survives_a_takeover_and_a_rebuild() {
+    fixture::run(async {
+        let mut fixture =
+            Fixture::start("history", |options| options.with_order_instances(2)).await;
+        // So the other instance is the reader.
+        fixture.stack.kill9(ORDER).await.unwrap();
+        let first = fixture
+            .api
+            .at_instance(1)
+            .place("pm_card_visa", &[("MUG-STONE", 1)])
+            .await;
+        rows_become(&fixture, 5).await;
+        fixture.stack.kill9(Part::Order(1)).await.unwrap();
+        fixture.stack.restart(ORDER).await.unwrap();
+        let second = fixture
+            .api
+            .at_instance(0)
+            .place("pm_card_visa", &[("MUG-STONE", 1)])
+            .await;
+        becomes(&fixture, &second.order_id, CONFIRMED).await;
+
+        run(&fixture, "UPDATE order_history SET event_type = 'Damaged'").await;
+        assert_eq!(
+            fixture
+                .tercet("order rebuild-history --reason damaged", &JSON)
+                .await
+                .0,
+            2
+        );
+        becomes(&fixture, &first.order_id, &["Damaged"; 5].join(" ")).await;
+        assert_eq!(
+            fixture
+                .tercet("order rebuild-history --reason damaged --yes", &JSON)
+                .await
+                .0,
+            0
+        );
+        becomes(&fixture, &first.order_id, CONFIRMED).await;
+        fixture.close().await;
+    });
+}
+
+#[test]
+fn gaps_wait_repeats_drop_and_late_events_count() {
+    fixture::run(async {
+        let mut fixture = Fixture::start("gaps", |options| options).await;
+        let order = Uuid::now_v7().to_string();
+        publish(&fixture, &order, &["1", "not a version", "1", "3"]).await;
+        rows_become(&fixture, 2).await;
+        becomes(&fixture, &order, "V1").await;
+        counts(&fixture, "events_total", &[("result", "duplicate")]).await;
+        counts(&fixture, "events_total", &[("result", "invalid")]).await;
+
+        run(
+            &fixture,
+            "UPDATE order_history SET received_at = now() - interval '61 s'",
+        )
+        .await;
+        assert_eq!(
+            becomes(&fixture, &order, "V1 V3").await[1]["missing_before"],
+            1
+        );
+        // It counts the gaps when it starts.
+        fixture.stack.restart(ORDER).await.unwrap();
+        counts(&fixture, "gaps", &[]).await;
+        publish(&fixture, &order, &["2"]).await;
+        assert_eq!(becomes(&fixture, &order, "V1 V2 V3").await[1]["late"], true);
+        counts(&fixture, "events_total", &[("result", "late")]).await;
+        fixture.remove().await;
+    });
+}
+
+#[test]
+fn tail_prints_everything_once_across_a_restart() {
+    fixture::run(async {
+        let mut fixture = Fixture::start("tail", |options| options).await;
+        fixture.api.offer("TAIL", 100).await;
+        let mut command = Command::new(fixture::program("tercet"));
+        command
+            .args(["tail", "--json", "--since", "600"])
+            .env("TERCET_ORDER_URL", fixture.stack.url(ORDER));
+        let mut tail = command
+            .stdout(Stdio::piped())
+            .kill_on_drop(true)
+            .spawn()
+            .unwrap();
+        let mut lines = BufReader::new(tail.stdout.take().unwrap()).lines();
+        let mut next = async || {
+            timeout(SOON, lines.next_line())
+                .await
+                .unwrap()
+                .unwrap()
+                .unwrap()
+        };
+        let orders =
+            join_all((0..60).map(|_| fixture.api.place("pm_card_visa", &[("TAIL", 1)]))).await;
+        let mut printed = vec![next().await];
+        fixture.stack.restart(ORDER).await.unwrap();
+        rows_become(&fixture, 300).await;
+
+        let steps = sqlx::query_scalar::<_, i64>("SELECT count(*) FROM saga_log")
+            .fetch_one(&fixture.pools.order);
+        let total = 300 + usize::try_from(steps.await.unwrap()).unwrap();
+        while printed.len() < total {
+            printed.push(next().await);
+        }
+        printed.sort();
+        printed.dedup();
+        assert_eq!(printed.len(), total);
+        // More than one page, and one order.
+        for (filter, count) in [
+            (String::new(), 60),
+            (format!(" --order {}", orders[0].order_id), 1),
+        ] {
+            let (_, output) = fixture
+                .tercet(&format!("tail --no-follow --since 600{filter}"), &JSON)
+                .await;
+            assert_eq!(output.matches("\"OrderConfirmed\"").count(), count);
+        }
+
+        drop(lines);
+        let last = fixture.api.place("pm_card_visa", &[("TAIL", 1)]).await;
+        assert!(
+            timeout(SOON, tail.wait())
+                .await
+                .expect("it exits with its reader")
+                .unwrap()
+                .success()
+        );
+        fixture.api.ended(&last.order_id).await;
+        fixture.close().await;
+    });
+}
+
+/// Waits until `tercet order history` lists events of these types.
+async fn becomes(fixture: &Fixture, order: &str, types: &str) -> Vec<Value> {
+    eventually(types, SOON, async || {
+        let (_, output) = fixture
+            .tercet(&format!("order history {order}"), &JSON)
+            .await;
+        let events: Vec<Value> = serde_json::Deserializer::from_str(&output)
+            .into_iter()
+            .next()?
+            .ok()?;
+        let is_equal = events
+            .iter()
+            .map(|it| it["event_type"].as_str().unwrap())
+            .eq(types.split(' '));
+        is_equal.then_some(events)
+    })
+    .await
+}
+
+async fn rows_become(fixture: &Fixture, rows: i64) {
+    eventually(
+        &format!("the history has {rows} events"),
+        SOON,
+        async || {
+            let count = sqlx::query_scalar::<_, i64>("SELECT count(*) FROM order_history")
+                .fetch_one(&fixture.pools.order);
+            (count.await.unwrap() == rows).then_some(())
+        },
+    )
+    .await;
+}
+
+async fn counts(fixture: &Fixture, metric: &str, labels: &[(&str, &str)]) {
+    let metric = format!("tercet_order_history_{metric}");
+    eventually(&format!("{metric} {labels:?} is 1"), SOON, async || {
+        (fixture.measured_as(ORDER, &metric, labels).await == Some(1.0)).then_some(())
+    })
+    .await;
+}
+
+async fn run(fixture: &Fixture, sql: &'static str) {
+    sqlx::query(sql)
+        .execute(&fixture.pools.order)
+        .await
+        .unwrap();
+}
+
+async fn publish(fixture: &Fixture, order: &str, versions: &[&str]) {
+    let producer: FutureProducer = ClientConfig::new()
+        .set("bootstrap.servers", fixture.stack.brokers())
+        .create()
+        .unwrap();
+    let (topic, payload) = (
+        format!("{}.order.events.v1", fixture.stack.topic_prefix()),
+        json!({ "orderId": order }).to_string(),
+    );
+    for version in versions {
+        let name = format!("V{version}");
+        let headers = [
+            ("ce_id", order),
+            ("ce_subject", order),
+            ("ce_type", &name),
+            ("ce_aggregateversion", version),
+            ("ce_time", "2026-01-01T00:00:00Z"),
+        ];
+        let headers = headers
+            .into_iter()
+            .fold(OwnedHeaders::new(), |all, (key, value)| {
+                all.insert(Header {
+                    key,
+                    value: Some(value),
+                })
+            });
+        producer
+            .send(
+                FutureRecord::to(&topic)
+                    .key(order)
+                    .payload(&payload)
+                    .headers(headers),
+                SOON,
+            )
+            .await
+            .unwrap();
+    }
+}

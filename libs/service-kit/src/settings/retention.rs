@@ -1,0 +1,62 @@
+//! How long rows are kept. These are variables only, and the same in every service.
+
+use std::time::Duration;
+
+use tercet_connect::Variables;
+
+/// A hundred years.
+const DAYS_MAX: u64 = 36_500;
+
+/// The age at which a service deletes the rows of each table that it has.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Retention {
+    /// Published events.
+    pub outbox: Duration,
+    /// The ids of consumed messages.
+    pub inbox: Duration,
+    /// Idempotency keys with their responses.
+    pub idempotency_keys: Duration,
+    /// Read models of events.
+    pub history: Duration,
+}
+
+impl Retention {
+    /// The variables, for `--help`.
+    pub const HELP: &str = "\
+Retention (variables only; see docs/retention.md):
+  RETENTION_OUTBOX_DAYS [default: 7], RETENTION_INBOX_DAYS [default: 14],
+  RETENTION_IDEMPOTENCY_KEYS_DAYS [default: 1], RETENTION_HISTORY_DAYS [default: 90]";
+
+    /// Reads the variables, and returns all problems together.
+    pub fn read(variables: &Variables) -> Result<Self, Vec<String>> {
+        let mut problems = Vec::new();
+        let mut days = |table: &str, default: u64, min: u64| {
+            let name = format!("RETENTION_{table}_DAYS");
+            let days = variables
+                .get(&name)
+                .map_or(Some(default), |it| it.parse().ok());
+            let days = days
+                .filter(|it| (min..=DAYS_MAX).contains(it))
+                .unwrap_or_else(|| {
+                    problems.push(format!(
+                        "{name}: must be a number of days from {min} to {DAYS_MAX}"
+                    ));
+                    default
+                });
+            Duration::from_hours(24 * days)
+        };
+        let retention = Self {
+            outbox: days("OUTBOX", 7, 1),
+            // Longer than a dead letter can be redriven.
+            inbox: days("INBOX", 14, 7),
+            idempotency_keys: days("IDEMPOTENCY_KEYS", 1, 1),
+            history: days("HISTORY", 90, 1),
+        };
+        if problems.is_empty() {
+            Ok(retention)
+        } else {
+            Err(problems)
+        }
+    }
+}
