@@ -36,6 +36,16 @@ Each has its own options and variables: tercet serve order --help",
     /// For any system.
     #[command(flatten)]
     Operator(Operator),
+    /// Print a script that completes commands and options in a shell
+    #[command(after_help = "\
+Examples:
+  source <(tercet completions bash)    # in ~/.bashrc
+  source <(tercet completions zsh)     # in ~/.zshrc, after compinit
+  tercet completions fish > ~/.config/fish/completions/tercet.fish")]
+    Completions {
+        /// The shell
+        shell: clap_complete::Shell,
+    },
 }
 
 impl Command {
@@ -47,6 +57,7 @@ impl Command {
             #[cfg(feature = "harness")]
             Self::Serve { service } => return service.run().await,
             Self::Operator(command) => command.run(global, screen, programs).await?,
+            Self::Completions { shell } => crate::completions::print(shell, global, screen),
         }
         Ok(ExitCode::SUCCESS)
     }

@@ -4,10 +4,12 @@
 #![warn(missing_docs)]
 
 pub mod commands;
+mod completions;
 #[cfg(feature = "harness")]
 pub mod serve;
+mod usage;
 
-use std::process::ExitCode;
+use std::{ffi::OsString, process::ExitCode};
 
 use clap::{CommandFactory as _, FromArgMatches as _, error::ErrorKind};
 use tercet_connect::{Variables, arguments::read_secret_files};
@@ -28,7 +30,8 @@ use crate::{
 
 /// Parses the command line, runs the command, and returns its exit code.
 pub async fn run() -> ExitCode {
-    let arguments = parse().unwrap_or_else(|error| error.exit());
+    let words: Vec<_> = std::env::args_os().collect();
+    let arguments = parse(&words).unwrap_or_else(|error| usage::exit(error, &words));
     let screen = Screen::new(&arguments.global, &Environment::read());
     match arguments.command.run(&arguments.global, &screen).await {
         Ok(exit_code) => exit_code,
@@ -39,10 +42,9 @@ pub async fn run() -> ExitCode {
     }
 }
 
-fn parse() -> Result<Arguments<Command>, clap::Error> {
-    let arguments: Vec<_> = std::env::args_os().collect();
+fn parse(arguments: &[OsString]) -> Result<Arguments<Command>, clap::Error> {
     let command = Arguments::<Command>::command();
-    let (mut command, unreadable) = read_secret_files(command, &arguments, &Variables::from_env());
+    let (mut command, unreadable) = read_secret_files(command, arguments, &Variables::from_env());
     let matches = command.try_get_matches_from_mut(arguments)?;
     match unreadable.first() {
         Some(problem) => Err(command.error(ErrorKind::Io, problem)),

@@ -19,6 +19,14 @@ pub(super) fn explain(service: &str, url: &str, method: &str, status: &Status) -
     failure.endpoint = Some(format!("{service} at {url}, {method}: {answer}"));
     failure.details = parts(&details);
     failure.advice = advice(exit, service, &details);
+    let is_sku = |field: &str| field.ends_with("].sku");
+    if reason.as_deref() == Some("STOCK_NOT_FOUND")
+        || failure.details.iter().any(|(field, _)| is_sku(field))
+    {
+        failure
+            .advice
+            .insert(0, "tercet product list shows the SKUs".to_owned());
+    }
     if status.code() == Code::Unauthenticated {
         failure.advice.insert(
             0,

@@ -1,5 +1,8 @@
 //! `tercet topic`: create.
 
+use std::time::Duration;
+
+use anyhow::anyhow;
 use clap::Subcommand;
 use serde::Serialize;
 
@@ -17,6 +20,10 @@ pub enum Topic {
         #[arg(long, value_name = "PREFIX")]
         #[arg(env = "TOPIC_PREFIX", default_value = "tercet")]
         topic_prefix: String,
+        /// How long to wait for Kafka at most
+        #[arg(long, value_name = "SECONDS", default_value_t = 600)]
+        #[arg(value_parser = clap::value_parser!(u64).range(1..=600))]
+        wait: u64,
     },
 }
 
@@ -30,8 +37,20 @@ impl Topic {
         let Self::Create {
             brokers,
             topic_prefix,
+            wait,
         } = self;
-        let created = topics::create(&brokers, &topic_prefix).await;
+        let progress = screen.progress(&format!("waiting for Kafka at {brokers}"));
+        let created = tokio::time::timeout(
+            Duration::from_secs(wait),
+            topics::create(&brokers, &topic_prefix),
+        )
+        .await
+        .unwrap_or_else(|_| {
+            Err(anyhow!(
+                "Kafka at {brokers} did not create the topics within {wait} s"
+            ))
+        });
+        drop(progress);
         created.map_err(Failure::unreachable)?;
         let created = Created {
             topics: topics::names(&topic_prefix),

@@ -93,7 +93,8 @@ impl Trace {
         let report = why::why(&self.endpoints, &self.id).await;
         let found = match report.diagnosis.order_id {
             Some(order_id) => saga(remote, order_id).await?,
-            None => None,
+            None if report.diagnosis.cause == why::Cause::UnknownId => None,
+            None => return Err(Failure::new(Exit::Unreachable, report.diagnosis.sentence)),
         };
         found.ok_or_else(|| {
             let what = format!("no order was found by {}", self.id);

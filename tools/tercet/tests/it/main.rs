@@ -8,6 +8,7 @@
     reason = "a panic reports a failed expectation"
 )]
 
+mod command_line;
 mod demo;
 mod reconcile;
 mod stopped;
