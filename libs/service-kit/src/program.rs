@@ -100,6 +100,7 @@ pub async fn run<S: ServiceSettings, E: Error>(
             return ExitCode::FAILURE;
         }
     };
+    tercet_telemetry::log_panics();
     let grace = process.shutdown_grace;
     match serve(settings, grace, build).await {
         Ok(()) => ExitCode::SUCCESS,

@@ -13,10 +13,12 @@
 
 mod init;
 pub mod metrics;
+mod panics;
 pub mod propagation;
 pub mod spans;
 
 pub use init::{Guard, InitError, LogFormat, init};
+pub use panics::log_panics;
 
 #[cfg(doctest)]
 #[doc = include_str!("../README.md")]

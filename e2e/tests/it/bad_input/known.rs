@@ -12,7 +12,7 @@ use tercet_harness::stack::Part;
 use uuid::Uuid;
 
 use super::table::UNKNOWN_ID;
-use crate::fixture::{Basket, Fixture};
+use crate::fixture::{Basket, Fixture, canaries::CUSTOMER};
 
 /// Enough for every order of these tests.
 pub(super) const SKU: &str = "BAD-INPUT";
@@ -90,7 +90,7 @@ impl KnownData {
                     &order.reservation_id,
                 ]
             });
-        let others = [SKU, DEAR, "EUR", "ada"].map(str::to_owned);
+        let others = [SKU, DEAR, "EUR", CUSTOMER].map(str::to_owned);
         ids.chain(pages).cloned().chain(others).collect()
     }
 }
@@ -152,7 +152,7 @@ impl Pages {
         let stock = inventory_service.stock().list_stock(stock).await.unwrap();
         Self {
             orders: orders("").await,
-            orders_of_ada: orders("ada").await,
+            orders_of_ada: orders(CUSTOMER).await,
             products: second(products.into_inner().next_page_token),
             sagas: second(sagas.into_inner().next_page_token),
             payments: second(payments.into_inner().next_page_token),

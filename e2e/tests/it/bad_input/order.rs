@@ -11,6 +11,7 @@ use super::{
     known::{DEAR, KnownData, SKU, at, forged},
     table::{Due, INVALID, MethodTable, NOT_IDS, Table, UNKNOWN_ID, long},
 };
+use crate::fixture::canaries::CUSTOMER;
 
 const NOT_FOUND: Due = Due(Code::NotFound, "ORDER_NOT_FOUND");
 const LINES_MAX: usize = 50;
@@ -37,7 +38,7 @@ fn line(sku: &str, quantity: i64) -> OrderLine {
 
 fn place_order(known: &KnownData) -> MethodTable {
     let valid = PlaceOrderRequest {
-        customer_id: "ada".to_owned(),
+        customer_id: CUSTOMER.to_owned(),
         currency: "EUR".to_owned(),
         payment_method: "pm_card_visa".to_owned(),
         lines: vec![line(SKU, 1)],

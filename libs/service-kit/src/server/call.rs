@@ -22,7 +22,7 @@ use super::connection::Client;
 use super::deadline::Deadline;
 use super::in_flight::InFlight;
 use super::limits::Limits;
-use super::responses;
+use super::{errors, responses};
 use crate::code;
 use crate::database::DatabaseHealth;
 
@@ -114,7 +114,7 @@ where
         let started = Instant::now();
         let work = AssertUnwindSafe(span.in_scope(|| self.inner.call(request))).catch_unwind();
         Box::pin(
-            async move {
+            errors::track_logging(async move {
                 let current = CurrentCall {
                     caller,
                     deadline,
@@ -128,13 +128,16 @@ where
                     result = work => match result {
                         Ok(Ok(Ok(response))) => responses::with_details(domain, response),
                         // Logged by the panic hook. Other calls on this connection continue.
-                        Ok(Err(_panic)) => responses::panicked(domain),
+                        Ok(Err(_panic)) => {
+                            errors::set_logged();
+                            responses::panicked(domain)
+                        }
                         Err(_elapsed) => responses::deadline_exceeded(domain),
                     },
                 };
                 record(&method, responses::code(response.headers()), started);
                 Ok(responses::count_until_sent(response, call.response_begun()))
-            }
+            })
             .instrument(span),
         )
     }
@@ -171,7 +174,7 @@ fn record(method: &str, code: Code, started: Instant) {
     RPC_SERVER_CALL_DURATION.record(elapsed.as_secs_f64(), &labels);
 
     let is_failure = match code {
-        // Errors of the server. The handler has logged the cause.
+        Code::Internal | Code::Unavailable if errors::is_logged() => true,
         Code::Unknown | Code::Internal | Code::DataLoss => {
             tracing::error!(code = name, ?elapsed, "call failed");
             true

@@ -1,6 +1,6 @@
 //! Errors without internal details for the caller. The log has the whole error.
 
-use std::{error::Error, time::Duration};
+use std::{cell::Cell, error::Error, time::Duration};
 
 use tercet_grpc_status::{Code, ErrorDomain, Problem};
 
@@ -9,12 +9,31 @@ use crate::chain;
 
 const RETRY_AFTER: Duration = Duration::from_secs(1);
 
+tokio::task_local! {
+    /// Whether the failure of the current call is in the log.
+    static IS_LOGGED: Cell<bool>;
+}
+
+/// Within `call`, [`is_logged`] reports whether its failure was logged.
+pub(super) fn track_logging<F: Future>(call: F) -> impl Future<Output = F::Output> {
+    IS_LOGGED.scope(Cell::new(false), call)
+}
+
+pub(super) fn is_logged() -> bool {
+    IS_LOGGED.try_with(Cell::get).unwrap_or_default()
+}
+
+pub(super) fn set_logged() {
+    let _ = IS_LOGGED.try_with(|it| it.set(true)); // fails outside a call
+}
+
 /// `UNAVAILABLE`: the same call may succeed later.
 pub fn unavailable(domain: ErrorDomain, error: &(dyn Error + 'static)) -> Problem {
     tracing::warn!(
         error = chain(error),
         "call rejected: dependency unavailable"
     );
+    set_logged();
     let message = "temporarily unavailable; retry later";
     Problem::new(domain, Code::Unavailable, TEMPORARILY_UNAVAILABLE, message)
         .retry_after(RETRY_AFTER)
@@ -23,5 +42,6 @@ pub fn unavailable(domain: ErrorDomain, error: &(dyn Error + 'static)) -> Proble
 /// `INTERNAL`: a retry would not help.
 pub fn internal(domain: ErrorDomain, error: &(dyn Error + 'static)) -> Problem {
     tracing::error!(error = chain(error), "internal error");
+    set_logged();
     Problem::new(domain, Code::Internal, INTERNAL, "internal error")
 }

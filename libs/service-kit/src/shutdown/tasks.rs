@@ -121,8 +121,9 @@ impl Tasks {
             (task, result) = self.intake.next() => stopped_early(task, result),
             (task, result) = self.workers.next() => stopped_early(task, result),
         };
-        if let Err(error) = &result {
-            tracing::error!(%error, "shutting down");
+        if result.is_err() {
+            // The caller logs the error.
+            tracing::info!("a task stopped early: shutting down");
         }
         self.shutdown.begin(); // a task may have stopped early
 

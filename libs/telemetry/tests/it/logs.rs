@@ -74,3 +74,10 @@ fn metrics_name_the_service_instance() {
         assert!(target.contains(attribute), "{attribute} in {target}");
     }
 }
+
+#[test]
+fn a_panic_is_one_line_with_the_fields_of_its_spans() {
+    let line = run_as("program::panics", &[]).line_with_message("thread panicked");
+    assert_eq!(line["error"], "two\nlines");
+    assert_eq!(line["tercet.order.id"], "o-1");
+}

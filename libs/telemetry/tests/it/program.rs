@@ -20,6 +20,15 @@ async fn pretty() {
     program(LogFormat::Pretty);
 }
 
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "a program that other tests start"]
+async fn panics() {
+    let _guard = init("order-service", "order-1", LogFormat::Json).unwrap();
+    tercet_telemetry::log_panics();
+    tracing::info!("started");
+    tracing::info_span!("place_order", tercet.order.id = "o-1").in_scope(|| panic!("two\nlines"));
+}
+
 #[expect(clippy::print_stdout, reason = "the tests check its output")]
 fn program(format: LogFormat) {
     let guard = match init("order-service", "order-1", format) {
