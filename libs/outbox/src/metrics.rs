@@ -22,6 +22,8 @@ pub(crate) struct Metrics {
     published: Counter<u64>,
     failed: Counter<u64>,
     publish_duration: Histogram<f64>,
+    sent: Counter<u64>,
+    send_duration: Histogram<f64>,
 }
 
 impl Metrics {
@@ -59,16 +61,36 @@ impl Metrics {
                 .with_boundaries(SECONDS.to_vec())
                 .with_description("Time from queueing a record to its delivery report")
                 .build(),
+            sent: meter
+                .u64_counter("messaging.client.sent.messages")
+                .with_description("Attempts to publish an event")
+                .build(),
+            send_duration: meter
+                .f64_histogram("messaging.client.operation.duration")
+                .with_unit("s")
+                .with_boundaries(SECONDS.to_vec())
+                .with_description("One attempt to publish an event")
+                .build(),
         }
     }
 
-    pub(crate) fn published(&self, seconds: f64) {
-        self.published.add(1, &[]);
-        self.publish_duration.record(seconds, &[]);
-    }
-
-    pub(crate) fn failed(&self, kind: &'static str) {
-        self.failed.add(1, &[KeyValue::new("kind", kind)]);
+    /// One delivery report, with the kind of its error.
+    pub(crate) fn reported(&self, topic: String, seconds: f64, error: Option<&'static str>) {
+        let mut labels = vec![
+            KeyValue::new("messaging.system", "kafka"),
+            KeyValue::new("messaging.operation.name", "send"),
+            KeyValue::new("messaging.operation.type", "send"),
+            KeyValue::new("messaging.destination.name", topic),
+        ];
+        if let Some(kind) = error {
+            self.failed.add(1, &[KeyValue::new("kind", kind)]);
+            labels.push(KeyValue::new("error.type", kind));
+        } else {
+            self.published.add(1, &[]);
+            self.publish_duration.record(seconds, &[]);
+        }
+        self.sent.add(1, &labels);
+        self.send_duration.record(seconds, &labels);
     }
 
     pub(crate) fn backlog(&self, backlog: &Backlog) {

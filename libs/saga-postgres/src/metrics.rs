@@ -8,6 +8,8 @@ use opentelemetry::{
 };
 use tercet_saga::{Direction, Status};
 
+use crate::store::Live;
+
 /// From a saga without delays to one that waits half an hour for a participant.
 const SECONDS: [f64; 13] = [
     0.01, 0.02, 0.05, 0.1, 0.2, 0.5, 1.0, 2.0, 5.0, 15.0, 60.0, 300.0, 1_800.0,
@@ -17,6 +19,7 @@ const SECONDS: [f64; 13] = [
 #[derive(Debug)]
 pub(crate) struct Metrics {
     live: Gauge<i64>,
+    oldest: Gauge<f64>,
     duration: Histogram<f64>,
     attempts: Counter<u64>,
 }
@@ -31,6 +34,11 @@ impl Metrics {
                     "Live sagas by status; STUCK are those that an operator must act on",
                 )
                 .build(),
+            oldest: meter
+                .f64_gauge("tercet.saga.oldest_live")
+                .with_unit("s")
+                .with_description("Age of the oldest live saga that is not stuck")
+                .build(),
             duration: meter
                 .f64_histogram("tercet.saga.duration")
                 .with_unit("s")
@@ -44,9 +52,13 @@ impl Metrics {
         }
     }
 
-    pub(crate) fn live(&self, kind: String, status: &'static str, count: i64) {
-        let labels = [KeyValue::new("kind", kind), KeyValue::new("status", status)];
-        self.live.record(count, &labels);
+    pub(crate) fn live(&self, live: Live) {
+        let kind = KeyValue::new("kind", live.kind);
+        for (status, count) in live.counts {
+            self.live
+                .record(count, &[kind.clone(), KeyValue::new("status", status)]);
+        }
+        self.oldest.record(live.oldest_seconds, &[kind]);
     }
 
     pub(crate) fn finished(&self, kind: &str, outcome: Status, age: Duration) {

@@ -166,16 +166,24 @@ pub(crate) async fn make_due(
     Ok(())
 }
 
-/// A number of live sagas, by kind and status. A stuck saga counts as `STUCK` only.
-pub(crate) type LiveCount = (String, &'static str, i64);
+/// The live sagas of one kind.
+pub(crate) struct Live {
+    pub(crate) kind: String,
+    /// By status. A stuck saga counts as `STUCK` only.
+    pub(crate) counts: [(&'static str, i64); 3],
+    /// Of those that are not stuck.
+    pub(crate) oldest_seconds: f64,
+}
 
 /// How many sagas of these kinds are live, zeros too.
-pub(crate) async fn live(conn: &mut PgConnection, kinds: &[&str]) -> Result<Vec<LiveCount>, Error> {
-    let rows: Vec<(String, i64, i64, i64)> = sqlx::query_as(
+pub(crate) async fn live(conn: &mut PgConnection, kinds: &[&str]) -> Result<Vec<Live>, Error> {
+    let rows: Vec<(String, i64, i64, i64, f64)> = sqlx::query_as(
         "SELECT wanted.kind,
                 count(*) FILTER (WHERE status = 'RUNNING' AND stuck_reason IS NULL),
                 count(*) FILTER (WHERE status = 'COMPENSATING' AND stuck_reason IS NULL),
-                count(*) FILTER (WHERE stuck_reason IS NOT NULL)
+                count(*) FILTER (WHERE stuck_reason IS NOT NULL),
+                coalesce(extract(epoch FROM now() - min(started_at) FILTER (WHERE stuck_reason IS NULL)),
+                         0)::float8
            FROM unnest($1::text[]) AS wanted (kind)
            LEFT JOIN sagas ON sagas.kind = wanted.kind AND status IN ('RUNNING', 'COMPENSATING')
           GROUP BY wanted.kind",
@@ -183,16 +191,16 @@ pub(crate) async fn live(conn: &mut PgConnection, kinds: &[&str]) -> Result<Vec<
     .bind(kinds)
     .fetch_all(conn)
     .await?;
-    let counts = rows
-        .into_iter()
-        .flat_map(|(kind, running, compensating, stuck)| {
-            [
-                (kind.clone(), "RUNNING", running),
-                (kind.clone(), "COMPENSATING", compensating),
-                (kind, "STUCK", stuck),
-            ]
-        });
-    Ok(counts.collect())
+    let live = |(kind, running, compensating, stuck, oldest_seconds)| Live {
+        kind,
+        counts: [
+            ("RUNNING", running),
+            ("COMPENSATING", compensating),
+            ("STUCK", stuck),
+        ],
+        oldest_seconds,
+    };
+    Ok(rows.into_iter().map(live).collect())
 }
 
 #[cfg(test)]

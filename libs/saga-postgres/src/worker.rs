@@ -62,8 +62,8 @@ impl Shared {
 
     async fn measure(&self) -> Result<(), Error> {
         let mut conn = self.pool.acquire().await?;
-        for (kind, status, count) in store::live(&mut conn, &self.kind_names()).await? {
-            self.metrics.live(kind, status, count);
+        for live in store::live(&mut conn, &self.kind_names()).await? {
+            self.metrics.live(live);
         }
         Ok(())
     }

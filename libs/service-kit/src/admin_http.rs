@@ -12,6 +12,7 @@ use axum::response::{IntoResponse, Response};
 use axum::routing::get;
 use axum::{Json, Router};
 use serde::Serialize;
+use tercet_telemetry::metrics::Gauge;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
 
@@ -22,6 +23,12 @@ const PROBE_TIMEOUT: Duration = Duration::from_secs(3);
 const PROBE_BYTES_MAX: u64 = 4096;
 /// The time for running requests to finish at shutdown. An idle connection must not delay it for longer.
 const DRAIN_TIMEOUT: Duration = Duration::from_secs(1);
+
+static READINESS_CHECK: Gauge = Gauge::new(
+    "tercet.readiness_check",
+    "",
+    "A check of /readyz: 1 if it passes",
+);
 
 /// The service's readiness checks by name. All clones share them.
 #[derive(Debug, Clone)]
@@ -151,7 +158,10 @@ async fn readyz(State(readiness): State<Readiness>, RawQuery(query): RawQuery) -
     (status, Json(report)).into_response()
 }
 
-async fn metrics() -> Response {
+async fn metrics(State(readiness): State<Readiness>) -> Response {
+    for check in readiness.report().checks {
+        READINESS_CHECK.record(f64::from(check.ready), &[("check", check.name)]);
+    }
     match tercet_telemetry::metrics::render() {
         Ok((text, content_type)) => ([(header::CONTENT_TYPE, content_type)], text).into_response(),
         Err(error) => {

@@ -13,6 +13,9 @@ const SECONDS: [f64; 12] = [
 #[derive(Debug)]
 pub(crate) struct Metrics {
     consumer: KeyValue,
+    group: KeyValue,
+    consumed: Counter<u64>,
+    attempt_duration: Histogram<f64>,
     messages: Counter<u64>,
     failures: Counter<u64>,
     parked: Counter<u64>,
@@ -26,8 +29,19 @@ pub(crate) struct Metrics {
 impl Metrics {
     pub(crate) fn new(consumer: &str) -> Self {
         let meter = global::meter("tercet-inbox");
-        Self {
+        let metrics = Self {
             consumer: KeyValue::new("consumer", consumer.to_owned()),
+            group: KeyValue::new("messaging.consumer.group.name", consumer.to_owned()),
+            consumed: meter
+                .u64_counter("messaging.client.consumed.messages")
+                .with_description("Messages passed to the handler, without retries")
+                .build(),
+            attempt_duration: meter
+                .f64_histogram("messaging.process.duration")
+                .with_unit("s")
+                .with_boundaries(SECONDS.to_vec())
+                .with_description("One attempt of the handler, also a failed one")
+                .build(),
             messages: meter
                 .u64_counter("tercet.inbox.messages")
                 .with_description("Processed messages, by result")
@@ -64,7 +78,28 @@ impl Metrics {
                 .with_boundaries(SECONDS.to_vec())
                 .with_description("One attempt of the handler")
                 .build(),
-        }
+        };
+        metrics.blocked(0); // exported from the start
+        metrics
+    }
+
+    pub(crate) fn consumed(&self, topic: &str) {
+        self.consumed.add(1, &self.messaging_labels(topic));
+    }
+
+    pub(crate) fn attempted(&self, topic: &str, seconds: f64, error: Option<&'static str>) {
+        let mut labels = self.messaging_labels(topic);
+        labels.extend(error.map(|kind| KeyValue::new("error.type", kind)));
+        self.attempt_duration.record(seconds, &labels);
+    }
+
+    fn messaging_labels(&self, topic: &str) -> Vec<KeyValue> {
+        vec![
+            KeyValue::new("messaging.system", "kafka"),
+            KeyValue::new("messaging.operation.name", "process"),
+            KeyValue::new("messaging.destination.name", topic.to_owned()),
+            self.group.clone(),
+        ]
     }
 
     pub(crate) fn handled(&self, result: &'static str, seconds: f64) {

@@ -156,6 +156,7 @@ impl<H: Handler> Worker<H> {
     async fn process(&self, envelope: &Envelope, attempts: Attempts) -> Result<(), Stopped> {
         let mut delays = delays(&self.shared.options);
         let mut failures = Failures::new(&self.shared.metrics, envelope);
+        self.shared.metrics.consumed(&envelope.topic);
         let mut panics = 0_u32;
         loop {
             if self.stop.is_cancelled() {
@@ -248,6 +249,15 @@ impl<H: Handler> Worker<H> {
             }
         };
         let seconds = started.elapsed().as_secs_f64();
+        let error = match &result {
+            Ok(Ok(_)) => None,
+            Ok(Err(HandleError::Poison(_))) => Some("poison"),
+            Ok(Err(HandleError::Transient(_))) => Some("transient"),
+            Err(_) => Some("aborted"),
+        };
+        self.shared
+            .metrics
+            .attempted(&envelope.topic, seconds, error);
         match result {
             Ok(Ok(handled)) => {
                 let result = match handled {

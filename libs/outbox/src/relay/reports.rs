@@ -32,6 +32,7 @@ impl<P: Publisher> Relay<P> {
         let aggregate = row.aggregate();
         let span = self.spans.add(batch, &row);
         let record = row.into_record(&self.options.source, &self.options.schema_base);
+        let topic = record.topic.clone();
         let publisher = Arc::clone(&self.publisher);
         let queued_at = Instant::now();
         self.in_flight.push(
@@ -48,6 +49,7 @@ impl<P: Publisher> Relay<P> {
                     attempts,
                     is_retry,
                     aggregate,
+                    topic,
                     seconds,
                     result,
                 }
@@ -61,9 +63,10 @@ impl<P: Publisher> Relay<P> {
         if report.is_retry {
             self.retries.reported();
         }
+        let kind = report.result.as_ref().err().map(PublishError::kind);
+        self.metrics.reported(report.topic, report.seconds, kind);
         let error = match report.result {
             Ok(()) => {
-                self.metrics.published(report.seconds);
                 self.published.push(report.id);
                 if report.is_retry {
                     // Other failed events may succeed now, too, and there is room for one more.
@@ -78,7 +81,6 @@ impl<P: Publisher> Relay<P> {
             Err(error) => error,
         };
         self.queues.remove(&report.aggregate);
-        self.metrics.failed(error.kind());
         tracing::debug!(outbox.id = report.id, %error, "event not acknowledged");
         let counted = matches!(error, PublishError::Refused(_));
         if !counted {

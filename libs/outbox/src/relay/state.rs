@@ -64,6 +64,7 @@ pub(super) struct Report {
     pub(super) attempts: i32,
     pub(super) is_retry: bool,
     pub(super) aggregate: Aggregate,
+    pub(super) topic: String,
     pub(super) seconds: f64,
     pub(super) result: Result<(), PublishError>,
 }

@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use secrecy::SecretString;
 use sqlx::postgres::{PgConnection, PgPool};
+use tercet_telemetry::metrics::Gauge;
 use tokio::time::{Instant, timeout};
 
 use super::{DatabaseHealth, Error, Login, connect_once, disconnect};
@@ -19,6 +20,14 @@ const IS_READ_ONLY: &str = "SELECT current_setting('transaction_read_only')::boo
 /// The sessions of this role, and so of this service.
 const TERMINATE_OTHER_SESSIONS: &str = "SELECT count(pg_terminate_backend(pid)) > 0
     FROM pg_stat_activity WHERE usename = current_user AND pid <> pg_backend_pid()";
+
+static DB_CONNECTIONS: Gauge = Gauge::new(
+    "db.client.connection.count",
+    "",
+    "Connections of the pool, idle or used",
+);
+static DB_CONNECTIONS_MAX: Gauge =
+    Gauge::new("db.client.connection.max", "", "The limit of the pool");
 
 /// Checks that the database responds and accepts writes. It has a separate connection, because a pool whose connections
 /// are all in use must not look like a server that is down.
@@ -46,6 +55,16 @@ impl DatabaseProbe {
             connection: None,
             unanswered: None,
         }
+    }
+
+    fn measure_pool(&self) {
+        let pool = ("db.client.connection.pool.name", "service");
+        let size = self.pool.size();
+        let idle = u32::try_from(self.pool.num_idle()).unwrap_or(size);
+        for (state, count) in [("idle", idle), ("used", size.saturating_sub(idle))] {
+            DB_CONNECTIONS.record(count.into(), &[pool, ("db.client.connection.state", state)]);
+        }
+        DB_CONNECTIONS_MAX.record(self.pool.options().get_max_connections().into(), &[pool]);
     }
 
     /// Logs in again when that is due or the URL was rotated. An error if new connections are refused.
@@ -117,6 +136,7 @@ impl Dependency for DatabaseProbe {
     const EVERY: Duration = Duration::from_secs(1);
 
     async fn check(&mut self) -> Result<(), String> {
+        self.measure_pool();
         let login = self.check_login().await;
         let (mut connection, is_read_only) = self.is_read_only().await?;
         if is_read_only {

@@ -1,6 +1,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use tercet_telemetry::metrics::definitions::RPC_SHED;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, watch};
 use tokio::time::timeout;
 
@@ -35,6 +36,7 @@ pub(super) struct Unsent {
 
 impl InFlight {
     pub(super) fn new(max: usize) -> Self {
+        RPC_SHED.add(0, &[]); // `rate` misses the first increase of a counter that was not exported before
         Self {
             permits: Arc::new(Semaphore::new(max)),
             unsent: watch::Sender::new(0),
