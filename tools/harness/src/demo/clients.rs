@@ -103,14 +103,14 @@ impl<'a> Clients<'a> {
         &self.inventory_database
     }
 
-    /// Lets the card processor answer a charge that it holds back.
-    pub(super) async fn release_charge(&self, payment_id: &str) -> anyhow::Result<()> {
+    /// Lets the card processor answer a charge that it holds back. `false`: it has not received the charge.
+    pub(super) async fn release_charge(&self, payment_id: &str) -> anyhow::Result<bool> {
         let url = format!("{}/sim/release/{payment_id}", self.stack.url(Part::Gateway));
         let answer = self.http.post(&url).send().await;
-        answer
-            .and_then(reqwest::Response::error_for_status)
-            .with_context(|| format!("POST {url}"))?;
-        Ok(())
+        match answer.and_then(reqwest::Response::error_for_status) {
+            Err(error) if error.status() == Some(reqwest::StatusCode::NOT_FOUND) => Ok(false),
+            answer => answer.map(|_| true).with_context(|| format!("POST {url}")),
+        }
     }
 
     /// The database's time, which the timelines use.

@@ -220,7 +220,14 @@ impl<'a> ScenarioRun<'a> {
     /// Lets the card processor answer the charge that it holds back.
     pub(super) async fn release_charge(&self, order: &OrderView) -> anyhow::Result<()> {
         self.record_action("lets the card processor answer").await?;
-        retry(async || self.clients.release_charge(&order.payment_id).await).await
+        // A payment is CHARGING before the card processor is called, and a cancelled one may never call it.
+        until("the charge is released", STATE_WITHIN, async || {
+            let is_released =
+                retry(async || self.clients.release_charge(&order.payment_id).await).await?;
+            let paid = facts::paid(self.clients, &order.payment_id).await?;
+            Ok((is_released || paid.is_some_and(|it| it.state == "VOIDED")).then_some(()))
+        })
+        .await
     }
 
     /// Adds an action to the timeline.
