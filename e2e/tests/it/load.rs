@@ -15,7 +15,20 @@ const HANGS_AFTER: Duration = Duration::from_mins(3);
 #[test]
 fn load_reports_its_cost_and_audits() {
     fixture::run(async {
-        let output = load(&kafka::brokers(), &["--orders", "40", "--concurrency", "8"]).await;
+        let output = load(
+            &kafka::brokers(),
+            &[
+                "--orders",
+                "40",
+                "--concurrency",
+                "8",
+                "--old-orders",
+                "100",
+                "--backlog",
+                "100",
+            ],
+        )
+        .await;
         let said = String::from_utf8_lossy(&output.stderr);
         assert!(output.status.success(), "{said}");
         assert!(said.contains("audit"), "{said}");
@@ -26,6 +39,8 @@ fn load_reports_its_cost_and_audits() {
                 .unwrap_or_else(|| panic!("{report:#}"))
         };
         assert_eq!((number("orders"), number("concurrency")), (40.0, 8.0));
+        assert!(number("orders_per_second_with_old_orders") > 0.0);
+        assert!(number("backlog_events_per_second") > 0.0);
         let rate = 40.0 / number("seconds");
         assert!(
             (number("orders_per_second") - rate).abs() < 0.1,

@@ -1,9 +1,11 @@
 //! `tercet load`: throughput, latencies and cost of an order.
 
+use std::path::PathBuf;
+
 use clap::{Args, value_parser};
 
 use crate::{
-    load::{self, Round},
+    load::{self, Comparisons, Round},
     system::{BrokerKind, ServerOptions},
 };
 use tercet_operator::{failure::Failure, screen::Screen};
@@ -31,6 +33,15 @@ pub struct Load {
     /// Also measure plain SQL clients that write the same rows, for comparison
     #[arg(long, visible_alias = "floor")]
     sql_baseline: bool,
+    /// Measure again after storing so many old orders, with about 2 kB of disk each
+    #[arg(long, value_name = "N", value_parser = value_parser!(u32).range(1..=100_000_000))]
+    old_orders: Option<u32>,
+    /// Also measure how fast so many pending events are published
+    #[arg(long, value_name = "N", value_parser = value_parser!(u32).range(1..=10_000_000))]
+    backlog: Option<u32>,
+    /// Also run `PROGRAM POSTGRES_URL ORDERS CONCURRENCY`, which prints its orders per second
+    #[arg(long, value_name = "PROGRAM", conflicts_with = "postgres_url")]
+    peer: Option<PathBuf>,
     /// A running Kafka to use instead of a private one; its CPU time is not measured
     #[arg(long, value_name = "HOST:PORT", env = "TERCET_LOAD_KAFKA_BROKERS")]
     kafka_brokers: Option<String>,
@@ -59,6 +70,17 @@ impl Load {
             concurrency: count(self.concurrency),
             floor: self.sql_baseline,
         };
-        load::run(servers, round, screen).await
+        if let Some(peer) = self.peer.as_ref().filter(|it| !it.is_file()) {
+            return Err(Failure::usage(format!(
+                "--peer: {} is not a file",
+                peer.display()
+            )));
+        }
+        let more = Comparisons {
+            old_orders: self.old_orders.map(count),
+            backlog: self.backlog.map(count),
+            peer: self.peer,
+        };
+        load::run_with(servers, round, more, screen).await
     }
 }

@@ -4,6 +4,7 @@
 //! when an order is finished. `cpu_time` and `database` read what the system used, `report` has the result for each
 //! order, and `sql_baseline` measures plain SQL clients that write the same rows.
 
+mod comparisons;
 mod cpu_time;
 mod customers;
 mod database;
@@ -13,9 +14,11 @@ mod report;
 mod run;
 mod sql_baseline;
 
+pub(crate) use comparisons::Comparisons;
 pub use database::Writes;
 pub use percentiles::Percentiles;
 pub use report::{Cost, Report};
+pub(crate) use run::run_with;
 pub use run::{Round, run};
 #[expect(deprecated, reason = "for programs that use the former name")]
 pub use sql_baseline::Floor;

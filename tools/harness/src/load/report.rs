@@ -50,9 +50,7 @@ impl Report {
     pub fn draw(&self, ink: Ink) -> String {
         let mut text = String::new();
         let mut line = |what: &str, value: &str, note: &str| {
-            let value = ink.bold(&format!("{value:>9}"));
-            let line = format!("{what:<28}{value}  {}", ink.dim(note));
-            let _ = writeln!(text, "{}", line.trim_end());
+            let _ = writeln!(text, "{}", line(ink, what, value, note));
         };
         let ms = |p: &Percentiles| {
             let others = format!("p95 {:.1}, p99 {:.1}", p.p95, p.p99);
@@ -107,15 +105,22 @@ impl Report {
                 "SQL baseline",
                 &format!("{:.0}", floor.orders_per_second),
                 &format!(
-                    "orders per second, {:.1} times as many",
-                    floor.orders_per_second / self.orders_per_second
+                    "orders per second; Tercet: {:.2}×",
+                    self.orders_per_second / floor.orders_per_second
                 ),
             );
             if let Some(ms) = floor.cpu_ms {
-                let times = format!("CPU time per order, {:.1} times less", self.cpu_ms() / ms);
+                let times = format!("CPU time per order; Tercet: {:.2}×", self.cpu_ms() / ms);
                 line("", &format!("{ms:.2} ms"), &times);
             }
         }
         text.trim_end().to_owned()
     }
+}
+
+pub(super) fn line(ink: Ink, what: &str, value: &str, note: &str) -> String {
+    let value = ink.bold(&format!("{value:>9}"));
+    format!("{what:<28}{value}  {}", ink.dim(note))
+        .trim_end()
+        .to_owned()
 }

@@ -8,8 +8,13 @@ use std::{
 use anyhow::Context as _;
 
 use super::{
-    Percentiles, Report, SqlBaseline, cpu_time::cpu_time, customers::Shop, database::Counters,
-    report::Cost, sql_baseline,
+    Percentiles, Report,
+    comparisons::{self, Comparisons, Results},
+    cpu_time::cpu_time,
+    customers::Shop,
+    database::Counters,
+    report::Cost,
+    sql_baseline,
 };
 use crate::{
     broker::is_embedded,
@@ -39,6 +44,15 @@ pub struct Round {
 
 /// Starts a system, measures it, and prints the result.
 pub async fn run(servers: ServerOptions, round: Round, screen: &Screen) -> Result<(), Failure> {
+    run_with(servers, round, Comparisons::default(), screen).await
+}
+
+pub(crate) async fn run_with(
+    servers: ServerOptions,
+    round: Round,
+    more: Comparisons,
+    screen: &Screen,
+) -> Result<(), Failure> {
     reject_embedded(servers.kafka_brokers.clone()).await?;
     let plan = Plan {
         name: "load",
@@ -46,10 +60,10 @@ pub async fn run(servers: ServerOptions, round: Round, screen: &Screen) -> Resul
         adjust,
     };
     let report = system::run(plan, screen, async |system| {
-        signals::unless_stopped(measure_all(system, round, screen)).await?
+        signals::unless_stopped(measure_all(system, round, more, screen)).await?
     });
     let report = report.await?;
-    screen.one(&report, Report::draw);
+    screen.one(&report, Results::draw);
     Ok(())
 }
 
@@ -82,36 +96,62 @@ fn adjust(mut options: StackOptions) -> StackOptions {
 async fn measure_all(
     system: &mut System,
     round: Round,
+    more: Comparisons,
     screen: &Screen,
-) -> Result<Report, Failure> {
-    let mut report = measure(system, round, screen).await?;
-    if round.floor {
-        report.floor = Some(measure_baseline(system, round, screen).await?);
+) -> Result<Results, Failure> {
+    let progress = screen.progress("products and stock");
+    let shop = Shop::open(&system.stack, WARM_UP_MAX + round.orders).await?;
+    progress.done("");
+    let mut results = Results {
+        report: measure(system, &shop, round, screen).await?,
+        orders_per_second_with_old_orders: None,
+        backlog_events_per_second: None,
+        peer_orders_per_second: None,
+    };
+    // What follows leaves rows that no audit accepts.
+    audit(system, screen).await?;
+    if let Some(count) = more.old_orders {
+        let progress = screen.progress_of("old orders", count);
+        comparisons::store_old_orders(&system.stack, count, &progress).await?;
+        progress.done("");
+        results.orders_per_second_with_old_orders = Some(
+            measure(system, &shop, round, screen)
+                .await?
+                .orders_per_second,
+        );
     }
-    Ok(report)
+    drop(shop);
+    if let Some(events) = more.backlog {
+        let progress = screen.progress("backlog");
+        results.backlog_events_per_second =
+            Some(comparisons::publish_backlog(&mut system.stack, events).await?);
+        progress.done("");
+    }
+    system.stack.stop_all().await?;
+    if round.floor {
+        let progress = screen.progress("SQL baseline");
+        results.report.floor = Some(sql_baseline::measure(system, round).await?);
+        progress.done("");
+    }
+    if let Some(program) = more.peer {
+        let progress = screen.progress("peer");
+        results.peer_orders_per_second =
+            Some(comparisons::run_peer(&program, &system.stack, round).await?);
+        progress.done("");
+    }
+    Ok(results)
 }
 
-async fn measure_baseline(
-    system: &mut System,
+async fn measure(
+    system: &System,
+    shop: &Shop,
     round: Round,
     screen: &Screen,
-) -> anyhow::Result<SqlBaseline> {
-    let progress = screen.progress("SQL baseline");
-    system.stack.stop_all().await?;
-    let baseline = sql_baseline::measure(system, round).await?;
-    progress.done("");
-    Ok(baseline)
-}
-
-async fn measure(system: &System, round: Round, screen: &Screen) -> Result<Report, Failure> {
+) -> Result<Report, Failure> {
     let warm_up = Round {
         orders: round.orders.min(WARM_UP_MAX),
         ..round
     };
-    let progress = screen.progress("products and stock");
-    let shop = Shop::open(&system.stack, warm_up.orders + round.orders).await?;
-    progress.done("");
-
     let progress = screen.progress_of("warm-up", warm_up.orders);
     shop.serve(warm_up, &progress).await?;
     system::all_published(&system.stack).await?;
@@ -126,8 +166,6 @@ async fn measure(system: &System, round: Round, screen: &Screen) -> Result<Repor
     let after = used(system);
     let database = Counters::read(system).await?.since(&counted, round.orders);
     progress.done(&format!("{} orders confirmed", round.orders));
-
-    audit(system, screen).await?;
 
     let cost = |(process, after): (String, Option<Duration>)| {
         let before = before.get(&process).copied().flatten();
@@ -182,7 +220,7 @@ fn used(system: &System) -> BTreeMap<String, Option<Duration>> {
         .collect()
 }
 
-#[expect(clippy::cast_precision_loss, reason = "at most 100,000")]
+#[expect(clippy::cast_precision_loss, reason = "at most 100 million")]
 pub(super) fn rate(orders: usize, seconds: f64) -> f64 {
     orders as f64 / seconds
 }

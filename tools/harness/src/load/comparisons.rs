@@ -1,0 +1,170 @@
+//! Optional measurements after the main one, each reported as a ratio or a rate.
+
+use std::{
+    path::{Path, PathBuf},
+    time::{Duration, Instant},
+};
+
+use anyhow::{Context as _, ensure};
+use serde::Serialize;
+use sqlx::{AssertSqlSafe, Connection as _, PgConnection};
+use tercet_operator::screen::{Ink, Progress};
+
+use super::{Report, Round, report::line, run::rate};
+use crate::{
+    stack::{Part, Stack},
+    wait::until,
+};
+
+const OLD_ORDERS_PER_STATEMENT: usize = 50_000;
+const BACKLOG_WITHIN: Duration = Duration::from_mins(30);
+
+/// Which of them to make.
+#[derive(Debug, Default)]
+pub(crate) struct Comparisons {
+    pub(crate) old_orders: Option<usize>,
+    pub(crate) backlog: Option<usize>,
+    pub(crate) peer: Option<PathBuf>,
+}
+
+#[derive(Debug, Serialize)]
+pub(super) struct Results {
+    #[serde(flatten)]
+    pub(super) report: Report,
+    pub(super) orders_per_second_with_old_orders: Option<f64>,
+    pub(super) backlog_events_per_second: Option<f64>,
+    pub(super) peer_orders_per_second: Option<f64>,
+}
+
+impl Results {
+    pub(super) fn draw(&self, ink: Ink) -> String {
+        let ours = self.report.orders_per_second;
+        let rates = [
+            self.peer_orders_per_second.map(|it| {
+                (
+                    "peer",
+                    it,
+                    format!("orders per second; Tercet: {:.2}×", ours / it),
+                )
+            }),
+            self.orders_per_second_with_old_orders.map(|it| {
+                (
+                    "with old orders",
+                    it,
+                    format!("orders per second, {:.2}×", it / ours),
+                )
+            }),
+            self.backlog_events_per_second
+                .map(|it| ("backlog", it, "events published per second".to_owned())),
+        ];
+        let lines = rates
+            .into_iter()
+            .flatten()
+            .map(|(what, rate, note)| line(ink, what, &format!("{rate:.0}"), &note));
+        [self.report.draw(ink)]
+            .into_iter()
+            .chain(lines)
+            .collect::<Vec<_>>()
+            .join("\n")
+    }
+}
+
+/// Copies a finished order, with its saga, payment and reservation, under ids and times of the past.
+pub(super) async fn store_old_orders(
+    stack: &Stack,
+    count: usize,
+    progress: &Progress,
+) -> anyhow::Result<()> {
+    let databases = stack.databases();
+    let tables = [
+        (&databases.order, "orders"),
+        (&databases.order, "sagas"),
+        (&databases.payment, "payments"),
+        (&databases.inventory, "reservations"),
+    ];
+    for (done, (database, table)) in tables.into_iter().enumerate() {
+        let mut connection = PgConnection::connect(&database.admin_url).await?;
+        let copy = format!(
+            "INSERT INTO {table} SELECT copy.*
+               FROM (SELECT it FROM {table} it LIMIT 1) sample, generate_series($1::bigint, $2 - 1) n,
+                    lpad(to_hex(n), 32, '0') id, to_timestamp(1.6e9::float8 + n) at,
+                    jsonb_populate_record(sample.it, jsonb_build_object(
+                        'id', id, 'order_id', id, 'subject_id', id, 'saga_id', id, 'payment_id', id,
+                        'reservation_id', id, 'gateway_intent_id', id, 'customer_id', n % 100000,
+                        'created_at', at, 'started_at', at, 'updated_at', at)) copy"
+        );
+        for from in (0..count).step_by(OLD_ORDERS_PER_STATEMENT) {
+            let to = count.min(from + OLD_ORDERS_PER_STATEMENT);
+            let copy = sqlx::query(AssertSqlSafe(copy.as_str()))
+                .bind(i64::try_from(from)?)
+                .bind(i64::try_from(to)?);
+            copy.execute(&mut connection)
+                .await
+                .with_context(|| format!("cannot fill {table}"))?;
+            progress.at((done * count + to) / tables.len());
+        }
+        for statement in ["VACUUM ANALYZE", "CHECKPOINT"] {
+            sqlx::raw_sql(statement).execute(&mut connection).await?;
+        }
+    }
+    Ok(())
+}
+
+/// The events per second with which inventory-service publishes copies of a real event, two for each aggregate,
+/// that are pending when it starts. No consumer runs.
+pub(super) async fn publish_backlog(stack: &mut Stack, events: usize) -> anyhow::Result<f64> {
+    for part in [Part::Order(0), Part::Inventory] {
+        stack.terminate(part).await?;
+    }
+    let mut connection = PgConnection::connect(&stack.databases().inventory.admin_url).await?;
+    let fill = sqlx::query(
+        "WITH written AS (
+             INSERT INTO outbox_events (event_id, aggregate_type, aggregate_id, aggregate_version, topic,
+                                        event_type, payload, headers, created_at)
+             SELECT gen_random_uuid(), aggregate_type, lpad(to_hex(n / 2), 32, '0')::uuid, 1 + n % 2, topic,
+                    event_type, payload, headers, now()
+               FROM (SELECT * FROM outbox_events LIMIT 1) sample, generate_series(0, $1 - 1) n
+             RETURNING id, aggregate_type, aggregate_id, aggregate_version)
+         INSERT INTO outbox_pending (id, aggregate_type, aggregate_id, aggregate_version, partition)
+         SELECT *, outbox_partition(aggregate_id) FROM written",
+    );
+    fill.bind(i64::try_from(events)?)
+        .execute(&mut connection)
+        .await?;
+    let started = Instant::now();
+    stack.restart(Part::Inventory).await?;
+    until("the backlog is published", BACKLOG_WITHIN, async || {
+        let last = sqlx::query_scalar::<_, Option<i64>>("SELECT max(id) FROM outbox_pending");
+        Ok(last
+            .fetch_one(&mut connection)
+            .await?
+            .is_none()
+            .then_some(()))
+    })
+    .await?;
+    Ok(rate(events, started.elapsed().as_secs_f64()))
+}
+
+/// Runs `program POSTGRES_URL ORDERS CONCURRENCY`, whose last line of output is its orders per second.
+pub(super) async fn run_peer(program: &Path, stack: &Stack, round: Round) -> anyhow::Result<f64> {
+    let mut command = tokio::process::Command::new(program);
+    command
+        .arg(&stack.options().postgres_url)
+        .args([round.orders, round.concurrency].map(|it| it.to_string()));
+    let name = program.display();
+    let output = command
+        .kill_on_drop(true)
+        .output()
+        .await
+        .with_context(|| format!("cannot start {name}"))?;
+    ensure!(
+        output.status.success(),
+        "{name} failed: {}",
+        String::from_utf8_lossy(&output.stderr)
+    );
+    let rate = String::from_utf8_lossy(&output.stdout)
+        .lines()
+        .last()
+        .and_then(|it| it.parse().ok());
+    rate.with_context(|| format!("the last line of {name} is not a number"))
+}
