@@ -16,6 +16,7 @@ TOOLS := $(or $(TERCET_CACHE),$(or $(XDG_CACHE_HOME),$(HOME)/.cache)/tercet)/bin
 # Without Go, the tests that need Jaeger are skipped. CI requires them.
 JAEGER := tools/setup.sh jaeger || echo "setup: without Jaeger, the tests of traces are skipped"
 STRIPE := tools/setup.sh stripe || echo "setup: without it, the tests against Stripe's mock and library are skipped"
+PROMETHEUS := tools/setup.sh prometheus || echo "setup: without Prometheus, the tests of alerts and the dashboard are skipped"
 
 help: ## This list
 	@grep -hE '^[a-z0-9-]+:.*## ' $(MAKEFILE_LIST) | awk -F ':.*## ' '{ printf "  make %-12s %s\n", $$1, $$2 }'
@@ -42,11 +43,12 @@ up: ## Run the system in Docker, with Kafka and Jaeger; returns when it is ready
 	@echo "orders: localhost:$${ORDER_GRPC_PORT:-50051}, traces: http://localhost:$${JAEGER_PORT:-16686}; first steps: $(if $(WITH_TLS),docs/access.md,README.md (With Docker))"
 
 down: ## Stop the system in Docker [DATA=drop: also delete its data]
-	docker compose down $(if $(filter drop,$(DATA)),--volumes)
+	docker compose --profile observability down $(if $(filter drop,$(DATA)),--volumes)
 
 test: setup ## Everything: unit, integration on real PostgreSQL and Kafka, e2e
 	@tools/setup.sh kafka
 	@$(JAEGER)
+	@$(PROMETHEUS)
 	@$(STRIPE)
 	@$(MAKE) --no-print-directory build-tests
 	$(TESTBED) $(MAKE) --no-print-directory unit-and-integration e2e-tests
@@ -54,6 +56,7 @@ test: setup ## Everything: unit, integration on real PostgreSQL and Kafka, e2e
 e2e: setup ## Only the end-to-end tests, with the services as real processes
 	@tools/setup.sh kafka
 	@$(JAEGER)
+	@$(PROMETHEUS)
 	@$(MAKE) --no-print-directory build-tests
 	$(TESTBED) $(MAKE) --no-print-directory e2e-tests
 

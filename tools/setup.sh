@@ -9,6 +9,7 @@
 #   setup.sh jaeger  Jaeger, for traces, built once by Go into Tercet's cache (minutes)
 #   setup.sh stripe  Stripe's own mock, and a client that uses Stripe's library, built once by Go into Tercet's cache
 #   setup.sh grpcurl grpcurl, for the README's examples, built once by Go into Tercet's cache
+#   setup.sh prometheus  Prometheus, promtool and the node exporter, unpacked from apt's packages into Tercet's cache
 set -euo pipefail
 
 home=~ # also where HOME is not set
@@ -110,12 +111,34 @@ stripe_tools() {
   go build -C "$(dirname "$0")/gateway-sim/tests/stripe" -o "$cache/bin/stripe-client" .
 }
 
+# Unpacked and not installed: an installation would start their servers.
+prometheus_tools() {
+  [ -x "$cache/bin/promtool" ] && return
+  have promtool && have prometheus && have node_exporter && return
+  have apt-get || fail "Prometheus is missing. Put prometheus, promtool and node_exporter on PATH (https://prometheus.io/download)."
+  echo "setup: unpacking Prometheus, once"
+  mkdir -p "$cache/bin"
+  (
+    folder=$(mktemp -d "$cache/prometheus.XXXXXX")
+    trap 'rm -rf "$folder"' EXIT
+    cd "$folder"
+    packages=(prometheus prometheus-node-exporter)
+    apt-get download -qq "${packages[@]}" 2>/dev/null || { apt-get update -qq && apt-get download -qq "${packages[@]}"; }
+    for package in *.deb; do dpkg -x "$package" .; done
+    # Where promtool is a package of its own.
+    [ -x usr/bin/promtool ] || { apt-get download -qq promtool && dpkg -x promtool_*.deb .; }
+    mv usr/bin/prometheus-node-exporter "$cache/bin/node_exporter"
+    mv usr/bin/prometheus usr/bin/promtool "$cache/bin/"
+  )
+}
+
 case "${1:-base}" in
   base | kafka) "${1:-base}" ;;
   openssl) openssl_headers ;;
   buf) buf_tool ;;
   jaeger) jaeger_tool ;;
   stripe) stripe_tools ;;
+  prometheus) prometheus_tools ;;
   grpcurl) grpcurl_tool ;;
-  *) fail "unknown part: $1 (base, openssl, kafka, buf, jaeger, stripe or grpcurl)" ;;
+  *) fail "unknown part: $1 (base, openssl, kafka, buf, jaeger, stripe, prometheus or grpcurl)" ;;
 esac

@@ -18,12 +18,14 @@
 //! * [`demo_keep`]: the demo stays up, and another shell can use it.
 //! * [`doctor`]: `tercet doctor` names what is wrong with a setup.
 //! * [`endings`]: every way in which an order can finish.
+//! * [`every_command`]: exit codes and JSON of the `tercet` command.
 //! * [`graceful_shutdown`]: SIGTERM while orders are placed.
 //! * [`kill`]: services are killed at random while orders run.
 //! * [`load`]: the measurement under load.
 //! * [`logs_and_metrics`]: what the services report about an order.
 //! * [`lost_replies`]: the topics are deleted with the replies on them.
 //! * [`mixed`]: orders of all kinds while payment-service is killed.
+//! * [`observability`]: alerts, runbooks and the dashboard on a real Prometheus; failures in the logs.
 //! * [`order_history`]: the read model of all events, and `tercet tail`.
 //! * [`paused_service`]: an order service is paused while its orders continue, and resumes.
 //! * [`recovery`]: how soon every order advances after `kill -9`.
@@ -63,6 +65,7 @@ mod demo;
 mod demo_keep;
 mod doctor;
 mod endings;
+mod every_command;
 mod evidence;
 mod examples;
 mod fixture;
@@ -73,6 +76,7 @@ mod load;
 mod logs_and_metrics;
 mod lost_replies;
 mod mixed;
+mod observability;
 mod order_history;
 mod paused_service;
 mod readme;

@@ -5,7 +5,7 @@ use tercet_harness::stack::Part;
 use tercet_testbed::eventually;
 use tokio::process::Command;
 
-use crate::fixture::{Fixture, SOON, program, say};
+use crate::fixture::{Fixture, SOON, canaries, program, say};
 
 pub(super) const ORDER: Part = Part::Order(0);
 pub(super) const SERVICES: [Part; 3] = [Part::Inventory, Part::Payment, ORDER];
@@ -23,6 +23,7 @@ impl Fixture {
             self.stack.set_variable(part, name.as_ref(), value).unwrap();
         }
         self.stack.kill9(part).await.unwrap();
+        canaries::assert_none_in(&part.to_string(), &self.log_of(part));
         std::fs::write(self.stack.log(part), "").unwrap();
         self.stack.restart_unready(part).await.unwrap();
     }

@@ -1,0 +1,254 @@
+//! The exit codes and the JSON output of every `tercet` command.
+
+use std::process::Stdio;
+
+use serde_json::{Deserializer, Value};
+use tercet_harness::stack::Part;
+use tercet_testbed::local::free_port;
+use tokio::{
+    io::{AsyncBufReadExt as _, BufReader},
+    process::Command,
+    time::timeout,
+};
+use uuid::Uuid;
+
+use crate::fixture::{self, Fixture, SOON, canaries::CUSTOMER, program};
+
+/// By exit code.
+const KINDS: [&str; 6] = ["", "FAILED", "USAGE", "NOT_FOUND", "REFUSED", "UNREACHABLE"];
+
+/// In this order, with their exit codes. Without a system, each exits with 5. The JSON of `inbox` and `outbox`
+/// after a success is tested where they have something to work on: in `dead_letters` and `why::rejected_event`.
+const WITH_SYSTEM: &[(&str, usize)] = &[
+    ("product list", 0),
+    ("stock list", 0),
+    ("stock adjust E2E-CLI 1 --reason found", 0),
+    ("stock adjust E2E-CLI -999 --reason lost", 4),
+    ("stock shard E2E-CLI 2", 0),
+    ("stock shard NO-SUCH-SKU 2", 3),
+    ("topic create --wait {wait}", 0),
+    ("audit --skip-topics", 0),
+    ("reconcile --report {report} --dry-run", 0),
+    (
+        "reconcile --report {report} --dry-run --from 2000-01-01 --until 2999-01-01",
+        1,
+    ),
+    ("order place --customer {customer} --watch E2E-CLI=1", 0),
+    ("order place --customer {customer} NO-SUCH-SKU=1", 4),
+    ("order list", 0),
+    ("order get {order}", 0),
+    ("order get {unknown}", 3),
+    ("order watch {order}", 0),
+    ("order watch {unknown}", 3),
+    ("order history {order}", 0),
+    ("order history {unknown}", 3),
+    ("tail --since 600 --no-follow", 0),
+    ("order rebuild-history --reason test --yes", 0),
+    ("payment get {payment}", 0),
+    ("payment get {unknown}", 3),
+    ("payment refund {payment} 999 --reason broken", 4),
+    ("payment refund {payment} 1 --reason broken", 0),
+    ("payment refund {unknown} 1 --reason broken", 3),
+    ("payment doubt {declined} --reason asked", 0),
+    ("payment doubt {payment} --reason asked", 4),
+    ("payment doubt {unknown} --reason asked", 3),
+    ("saga list", 0),
+    ("saga show {order}", 0),
+    ("saga show {unknown}", 3),
+    ("saga retry {order} --reason late", 4),
+    ("saga turn-back {order} --reason late", 4),
+    ("saga close {order} --order cancelled --reason late", 4),
+    ("order cancel {order} --watch", 0),
+    ("order cancel {unknown}", 3),
+    ("inbox list", 0),
+    ("inbox show 9", 3),
+    ("inbox redrive 9 --reason fixed", 3),
+    ("outbox list", 0),
+    ("outbox requeue {unknown} --reason fixed", 3),
+    ("outbox discard {unknown} --reason broken", 3),
+    ("why {order}", 0),
+    ("why {unknown}", 3),
+    ("trace {order}", 0),
+    ("trace keys/unknown", 3),
+];
+
+/// The reports of `demo` and `load` are read as JSON by their own tests.
+const WITHOUT_SYSTEM: &[(&str, usize)] = &[
+    ("completions bash", 0),
+    ("doctor --for running", 1),
+    ("demo --kafka-brokers {closed}", 2),
+    ("load --orders 0", 2),
+    ("serve nothing", 2),
+];
+
+/// These print lines until they are stopped.
+const ENDLESS: &[&str] = &["broker --port 0", "tail --since 600"];
+
+/// Variables, and the values of a line's placeholders.
+#[derive(Clone)]
+struct Shell {
+    variables: Vec<(String, String)>,
+    values: Vec<(&'static str, String)>,
+}
+
+#[test]
+fn every_command_is_in_a_table() {
+    let lines = WITH_SYSTEM
+        .iter()
+        .chain(WITHOUT_SYSTEM)
+        .map(|(line, _)| line)
+        .chain(ENDLESS);
+    let lines: Vec<_> = lines.map(|line| format!("{line} ")).collect();
+    let (mut commands, mut count) = (vec![String::new()], 0);
+    while let Some(words) = commands.pop() {
+        assert!(
+            lines.iter().any(|line| line.starts_with(&words)),
+            "add `{words}` to {}",
+            file!()
+        );
+        let help = std::process::Command::new(program("tercet"))
+            .args(words.split_whitespace())
+            .arg("-h")
+            .output();
+        let help = String::from_utf8(help.unwrap().stdout).unwrap();
+        let listed = help.lines().skip_while(|line| *line != "Commands:").skip(1);
+        let names = listed.map_while(|line| line.strip_prefix("  ")?.split(' ').next());
+        commands.extend(
+            names
+                .filter(|name| !["", "help"].contains(name))
+                .map(|name| format!("{words}{name} ")),
+        );
+        count += 1;
+    }
+    assert!(count > 30, "the help was not understood");
+}
+
+#[test]
+fn every_command_prints_json_and_has_its_exit_code() {
+    fixture::run(async {
+        let fixture = Fixture::start("commands", |options| options).await;
+        let closed = format!("127.0.0.1:{}", free_port());
+        let shell = Shell::of(&fixture, &closed).await;
+        let disconnected = shell.clone().with_every_server_at(&closed);
+        for (line, exit) in WITH_SYSTEM {
+            let error = shell.check(line, *exit).await;
+            if line.contains("NO-SUCH-SKU") {
+                assert_eq!(error["advice"][0], "tercet product list shows the SKUs");
+            }
+            disconnected.check(line, 5).await;
+        }
+        for (line, exit) in WITHOUT_SYSTEM {
+            disconnected.check(line, *exit).await;
+        }
+        for line in ENDLESS {
+            let mut child = shell.command(line).stdout(Stdio::piped()).spawn().unwrap();
+            let mut lines = BufReader::new(child.stdout.take().unwrap()).lines();
+            let first = timeout(SOON, lines.next_line())
+                .await
+                .expect(line)
+                .unwrap()
+                .expect(line);
+            assert!(
+                serde_json::from_str::<Value>(&first)
+                    .expect(line)
+                    .is_object()
+            );
+        }
+        fixture.remove().await;
+    });
+}
+
+impl Shell {
+    async fn of(fixture: &Fixture, closed: &str) -> Self {
+        fixture.api.offer("E2E-CLI", 9).await;
+        let finished = async |card| {
+            let order = fixture.api.place(card, &[("E2E-CLI", 1)]).await;
+            fixture.api.ended(&order.order_id).await
+        };
+        let (order, declined) = (
+            finished("pm_card_visa").await,
+            finished("pm_card_chargeDeclined").await,
+        );
+        let report = fixture.stack.directory().join("report.csv");
+        std::fs::write(
+            &report,
+            "balance_transaction_id,created_utc,currency,gross,reporting_category",
+        )
+        .unwrap();
+        let mut variables = fixture.stack.endpoints();
+        for (name, part) in [
+            ("ORDER", Part::Order(0)),
+            ("PAYMENT", Part::Payment),
+            ("INVENTORY", Part::Inventory),
+        ] {
+            variables.push((format!("TERCET_{name}_URL"), fixture.stack.url(part)));
+        }
+        variables.push(("TERCET_JAEGER_URL".to_owned(), format!("http://{closed}")));
+        let values = vec![
+            ("{order}", order.order_id),
+            ("{payment}", order.payment_id),
+            ("{declined}", declined.payment_id),
+            ("{unknown}", Uuid::now_v7().to_string()),
+            ("{customer}", CUSTOMER.to_owned()),
+            ("{report}", report.display().to_string()),
+            ("{closed}", closed.to_owned()),
+            ("{wait}", "60".to_owned()),
+        ];
+        Self { variables, values }
+    }
+
+    fn with_every_server_at(mut self, address: &str) -> Self {
+        for (_, value) in self
+            .variables
+            .iter_mut()
+            .filter(|(_, value)| value.contains(':'))
+        {
+            let scheme = value.find("://").map_or("", |at| &value[..at + 3]);
+            *value = format!("{scheme}{address}");
+        }
+        self.values.insert(0, ("{wait}", "1".to_owned()));
+        self
+    }
+
+    fn command(&self, line: &str) -> Command {
+        let words = line.split(' ').map(|word| {
+            let value = self.values.iter().find(|(name, _)| *name == word);
+            value.map_or(word, |(_, value)| value)
+        });
+        let mut command = Command::new(program("tercet"));
+        command
+            .arg("--json")
+            .args(words)
+            .envs(self.variables.clone())
+            .kill_on_drop(true);
+        command
+    }
+
+    /// stdout has nothing but JSON, and after a failure the last line of stderr is the error. Returns that.
+    async fn check(&self, line: &str, exit: usize) -> Value {
+        // `why` and `trace` wait less than a second for a database, which a busy machine may exceed.
+        let output =
+            tercet_testbed::eventually(&format!("`{line}` reaches the system"), SOON, async || {
+                let output = self.command(line).output().await.unwrap();
+                (exit == 5 || output.status.code() != Some(5)).then_some(output)
+            })
+            .await;
+        assert_eq!(
+            output.status.code(),
+            exit.try_into().ok(),
+            "{line}: {output:?}"
+        );
+        let documents: Result<Vec<Value>, _> = Deserializer::from_slice(&output.stdout)
+            .into_iter()
+            .collect();
+        let documents = documents.expect(line);
+        if exit == 0 {
+            assert!(!documents.is_empty(), "{line}");
+            return Value::Null;
+        }
+        let stderr = String::from_utf8(output.stderr).unwrap();
+        let mut last: Value = serde_json::from_str(stderr.lines().last().unwrap()).expect(line);
+        assert_eq!(last["error"]["kind"], KINDS[exit], "{line}");
+        last["error"].take()
+    }
+}

@@ -1,0 +1,137 @@
+//! The dashboard, the alerts and the list of metrics against what a running system exports.
+
+use serde_json::Value;
+use tercet_harness::stack::Part;
+
+use super::{
+    alerts,
+    logs::fail_two_calls,
+    prometheus::{self, Prometheus, TARGETS},
+    read,
+};
+use crate::fixture::{self, Fixture, canaries};
+
+const SKU: &str = "E2E-DASHBOARD";
+
+#[test]
+fn dashboard_and_alerts_select_metrics_that_are_exported() {
+    if !prometheus::is_installed() {
+        return;
+    }
+    fixture::run(async {
+        let mut fixture = Fixture::start("dashboard", |options| options).await;
+        let folder = tempfile::tempdir().unwrap();
+        let prometheus = Prometheus::start(&fixture, folder.path()).await;
+        fixture.api.offer(SKU, 5).await;
+        for card in ["pm_card_visa", "pm_card_chargeDeclined"] {
+            let order = fixture.api.place(card, &[(SKU, 1)]).await;
+            fixture.api.ended(&order.order_id).await;
+        }
+        fail_two_calls(&fixture, SKU).await;
+        let path = folder.path().display();
+        let without_rows = "balance_transaction_id,created_utc,currency,gross,reporting_category";
+        std::fs::write(format!("{path}/report"), without_rows).unwrap();
+        let reconcile =
+            format!("reconcile --report {path}/report --from 2000-01-01 --until 2999-01-01");
+        for (name, line, exit) in [
+            ("audit", "audit --skip-topics", 0),
+            ("reconcile", &reconcile, 1),
+        ] {
+            let line = format!("{line} --metrics {path}/tercet-{name}.prom");
+            let (code, output) = fixture.tercet(&line, &[("NO_COLOR", "1")]).await;
+            assert_eq!(code, exit, "{output}");
+        }
+
+        check_dashboard(&prometheus).await;
+        for rule in alerts::rules() {
+            let selectors = selectors(rule["expr"].as_str().unwrap());
+            assert!(!selectors.is_empty(), "{rule}");
+            for selector in selectors {
+                prometheus.labels_of(selector).await;
+            }
+        }
+        check_documented(&fixture).await;
+
+        let firing = prometheus.labels_of(r#"ALERTS{alertstate="firing"}"#).await;
+        assert_eq!(firing["result"], "missing_there", "{firing}");
+        fixture.audit().await;
+        let down = r#"ALERTS{alertname="ServiceDown",job="inventory-service"}"#;
+        prometheus.labels_of(&format!("absent({down})")).await;
+        fixture.stack.kill9(Part::Inventory).await.unwrap();
+        prometheus.labels_of(down).await;
+        fixture.remove().await;
+    });
+}
+
+/// Every query has a result, with the labels that its legend shows.
+async fn check_dashboard(prometheus: &Prometheus) {
+    let dashboard: Value =
+        serde_json::from_str(&read("observability/grafana/tercet.json")).unwrap();
+    let panels = dashboard["panels"]
+        .as_array()
+        .unwrap()
+        .iter()
+        .filter(|it| it["type"] != "row");
+    for target in panels.flat_map(|panel| panel["targets"].as_array().unwrap()) {
+        let query = target["expr"]
+            .as_str()
+            .unwrap()
+            .replace("$__rate_interval", "1m");
+        let labels = prometheus.labels_of(&query).await;
+        for rest in target["legendFormat"]
+            .as_str()
+            .unwrap_or_default()
+            .split("{{")
+            .skip(1)
+        {
+            let (label, _) = rest.split_once("}}").unwrap();
+            assert!(
+                labels[label].is_string(),
+                "{query} has no {label}: {labels}"
+            );
+        }
+    }
+}
+
+async fn check_documented(fixture: &Fixture) {
+    let page = read("docs/observability.md");
+    for (part, _) in TARGETS {
+        let (_, metrics) = fixture.admin(part, "/metrics").await;
+        canaries::assert_none_in("/metrics", &metrics);
+        for line in metrics
+            .lines()
+            .filter_map(|line| line.strip_prefix("# TYPE "))
+        {
+            let (name, _) = line.split_once(' ').unwrap();
+            assert!(
+                page.split(['`', '{']).any(|it| it == name),
+                "docs/observability.md lacks {name}"
+            );
+        }
+    }
+}
+
+/// The metrics of a rule with their matchers. Each is the argument of a function or an aggregation.
+fn selectors(expression: &str) -> Vec<&str> {
+    let arguments = expression
+        .match_indices('(')
+        .map(|(at, _)| expression.split_at(at + 1));
+    arguments
+        .filter(|(before, _)| !before.ends_with("by (") && !before.ends_with("\"("))
+        .filter_map(|(_, argument)| {
+            let argument = argument.trim_start();
+            let end = argument.find(|it: char| !it.is_ascii_lowercase() && it != '_')?;
+            match argument.as_bytes()[end] {
+                b'{' => argument.split_inclusive('}').next(),
+                b')' | b'[' if end > 0 => Some(&argument[..end]),
+                _ => None,
+            }
+        })
+        .collect()
+}
+
+#[test]
+fn selectors_are_found_with_their_matchers() {
+    let rule = r#"time() - sum by (job) (rate(a_b{c=~"(d|e)"}[5m])) / max( f) or rate(g[1m])"#;
+    assert_eq!(selectors(rule), [r#"a_b{c=~"(d|e)"}"#, "f", "g"]);
+}

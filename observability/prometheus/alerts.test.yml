@@ -1,0 +1,230 @@
+# For `promtool test rules`. Each input is healthy for 20 minutes, bad for 20, and healthy again. Each alert is
+# checked just before it may fire, when it must fire, and after the recovery.
+rule_files: [alerts.yml]
+evaluation_interval: 1m
+
+tests:
+  - name: ServiceDown
+    interval: 1m
+    input_series:
+      - { series: 'up{job="order-service"}', values: 1x19 0x19 1x19 }
+      - { series: 'up{job="payment-service",instance="a"}', values: 0x59 }
+      - { series: 'up{job="payment-service",instance="b"}', values: 1x59 }
+      - { series: 'up{job="inventory-service"}', values: 1x19 stale _x19 1x19 }
+    alert_rule_test: [{ alertname: ServiceDown, eval_time: 21m }, { alertname: ServiceDown, eval_time: 40m }]
+    promql_expr_test:
+      - expr: sum without (alertname, alertstate) (ALERTS{alertname="ServiceDown",alertstate="firing"})
+        eval_time: 22m
+        exp_samples:
+          - { labels: '{job="order-service",severity="page"}', value: 1 }
+          - { labels: '{job="inventory-service",severity="page"}', value: 1 }
+
+  - name: DatabaseUnavailable
+    interval: 1m
+    input_series:
+      - { series: 'tercet_readiness_check{job="payment-service",check="database"}', values: 1x19 0x19 1x19 }
+      - { series: 'tercet_readiness_check{job="order-service",check="outbox"}', values: 0x59 }
+    alert_rule_test: [{ alertname: DatabaseUnavailable, eval_time: 21m }, { alertname: DatabaseUnavailable, eval_time: 40m }]
+    promql_expr_test:
+      - expr: sum without (alertname, alertstate) (ALERTS{alertname="DatabaseUnavailable",alertstate="firing"})
+        eval_time: 22m
+        exp_samples:
+          - { labels: '{job="payment-service",severity="page"}', value: 1 }
+
+  - name: DependencyUnavailable
+    interval: 1m
+    input_series:
+      - { series: 'tercet_readiness_check{job="order-service",check="outbox"}', values: 1x19 0x19 1x19 }
+      - { series: 'tercet_readiness_check{job="payment-service",check="database"}', values: 0x59 }
+    alert_rule_test: [{ alertname: DependencyUnavailable, eval_time: 24m }, { alertname: DependencyUnavailable, eval_time: 40m }]
+    promql_expr_test:
+      - expr: sum without (alertname, alertstate) (ALERTS{alertname="DependencyUnavailable",alertstate="firing"})
+        eval_time: 25m
+        exp_samples:
+          - { labels: '{job="order-service",check="outbox",severity="ticket"}', value: 1 }
+
+  - name: CircuitBreakerOpen
+    interval: 1m
+    input_series:
+      - { series: 'tercet_breaker{job="payment-service",peer="card-processor",state="closed"}', values: 1x19 0x19 1x19 }
+      - { series: 'tercet_breaker{job="payment-service",peer="card-processor",state="open"}', values: 0x19 1x19 0x19 }
+    alert_rule_test: [{ alertname: CircuitBreakerOpen, eval_time: 22m }, { alertname: CircuitBreakerOpen, eval_time: 40m }]
+    promql_expr_test:
+      - expr: sum without (alertname, alertstate) (ALERTS{alertname="CircuitBreakerOpen",alertstate="firing"})
+        eval_time: 23m
+        exp_samples:
+          - { labels: '{job="payment-service",peer="card-processor",severity="page"}', value: 1 }
+
+  - name: CallsFailing
+    interval: 1m
+    input_series:
+      - { series: 'rpc_server_call_duration_seconds_count{job="order-service",rpc_status_code="INTERNAL"}', values: 0+4x19 86+10x19 276x19 }
+      - { series: 'rpc_server_call_duration_seconds_count{job="order-service",rpc_status_code="NOT_FOUND"}', values: 0+100x59 }
+    alert_rule_test: [{ alertname: CallsFailing, eval_time: 24m }, { alertname: CallsFailing, eval_time: 45m }]
+    promql_expr_test:
+      - expr: sum without (alertname, alertstate) (ALERTS{alertname="CallsFailing",alertstate="firing"})
+        eval_time: 30m
+        exp_samples:
+          - { labels: '{job="order-service",severity="page"}', value: 1 }
+
+  - name: CallsShed
+    interval: 1m
+    input_series:
+      - { series: 'tercet_rpc_shed_total{job="order-service"}', values: 0x19 9+9x19 180x19 }
+    alert_rule_test: [{ alertname: CallsShed, eval_time: 29m }, { alertname: CallsShed, eval_time: 43m }]
+    promql_expr_test:
+      - expr: sum without (alertname, alertstate) (ALERTS{alertname="CallsShed",alertstate="firing"})
+        eval_time: 30m
+        exp_samples:
+          - { labels: '{job="order-service",severity="ticket"}', value: 1 }
+
+  - name: SagasStuck
+    interval: 1m
+    input_series:
+      - { series: 'tercet_sagas{kind="place-order",status="STUCK"}', values: 0x19 1x19 0x19 }
+      - { series: 'tercet_sagas{kind="place-order",status="RUNNING"}', values: 9x59 }
+    alert_rule_test: [{ alertname: SagasStuck, eval_time: 24m }, { alertname: SagasStuck, eval_time: 40m }]
+    promql_expr_test:
+      - expr: sum without (alertname, alertstate) (ALERTS{alertname="SagasStuck",alertstate="firing"})
+        eval_time: 25m
+        exp_samples:
+          - { labels: '{kind="place-order",severity="page"}', value: 1 }
+
+  - name: SagaOverdue
+    interval: 1m
+    input_series:
+      - { series: 'tercet_saga_oldest_live_seconds{kind="place-order"}', values: 900x19 901x19 900x19 }
+    alert_rule_test: [{ alertname: SagaOverdue, eval_time: 24m }, { alertname: SagaOverdue, eval_time: 40m }]
+    promql_expr_test:
+      - expr: sum without (alertname, alertstate) (ALERTS{alertname="SagaOverdue",alertstate="firing"})
+        eval_time: 25m
+        exp_samples:
+          - { labels: '{kind="place-order",severity="ticket"}', value: 1 }
+
+  - name: OrdersSlow
+    interval: 1m
+    input_series:
+      - { series: 'tercet_saga_duration_seconds_bucket{kind="place-order",outcome="COMPLETED",le="15"}', values: 0+100x19 1950+50x19 3000+100x19 }
+      - { series: 'tercet_saga_duration_seconds_bucket{kind="place-order",outcome="COMPLETED",le="60"}', values: 0+100x59 }
+      - { series: 'tercet_saga_duration_seconds_bucket{kind="place-order",outcome="COMPLETED",le="+Inf"}', values: 0+100x59 }
+    alert_rule_test: [{ alertname: OrdersSlow, eval_time: 29m }, { alertname: OrdersSlow, eval_time: 45m }]
+    promql_expr_test:
+      - expr: sum without (alertname, alertstate) (ALERTS{alertname="OrdersSlow",alertstate="firing"})
+        eval_time: 30m
+        exp_samples:
+          - { labels: '{severity="ticket"}', value: 1 }
+
+  - name: OrdersFailing
+    interval: 1m
+    input_series:
+      - { series: 'tercet_saga_duration_seconds_count{kind="place-order",outcome="COMPENSATED"}', values: 0+2x19 138+100x19 2048+10x19 }
+      - { series: 'tercet_saga_duration_seconds_count{kind="place-order",outcome="COMPLETED"}', values: 0x39 20+20x19 }
+    alert_rule_test: [{ alertname: OrdersFailing, eval_time: 29m }, { alertname: OrdersFailing, eval_time: 46m }]
+    promql_expr_test:
+      - expr: sum without (alertname, alertstate) (ALERTS{alertname="OrdersFailing",alertstate="firing"})
+        eval_time: 30m
+        exp_samples:
+          - { labels: '{severity="page"}', value: 1 }
+
+  - name: OutboxBacklog
+    interval: 1m
+    input_series:
+      - { series: 'tercet_outbox_oldest_pending_seconds{job="payment-service"}', values: 300x19 301x19 300x19 }
+    alert_rule_test: [{ alertname: OutboxBacklog, eval_time: 21m }, { alertname: OutboxBacklog, eval_time: 40m }]
+    promql_expr_test:
+      - expr: sum without (alertname, alertstate) (ALERTS{alertname="OutboxBacklog",alertstate="firing"})
+        eval_time: 22m
+        exp_samples:
+          - { labels: '{job="payment-service",severity="ticket"}', value: 1 }
+
+  - name: EventsQuarantined
+    interval: 1m
+    input_series:
+      - { series: 'tercet_outbox_quarantined{job="payment-service"}', values: 0x19 1x19 0x19 }
+    alert_rule_test: [{ alertname: EventsQuarantined, eval_time: 19m }, { alertname: EventsQuarantined, eval_time: 40m }]
+    promql_expr_test:
+      - expr: sum without (alertname, alertstate) (ALERTS{alertname="EventsQuarantined",alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - { labels: '{job="payment-service",severity="ticket"}', value: 1 }
+
+  - name: DeadLetters
+    interval: 1m
+    input_series:
+      - { series: 'tercet_dead_letters{consumer="sagas"}', values: 0x19 1x19 0x19 }
+    alert_rule_test: [{ alertname: DeadLetters, eval_time: 19m }, { alertname: DeadLetters, eval_time: 40m }]
+    promql_expr_test:
+      - expr: sum without (alertname, alertstate) (ALERTS{alertname="DeadLetters",alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - { labels: '{consumer="sagas",severity="ticket"}', value: 1 }
+
+  - name: ConsumerBehind
+    interval: 1m
+    input_series:
+      - { series: 'tercet_inbox_lag{consumer="sagas"}', values: 1000x19 1001x19 1000x19 }
+      - { series: 'tercet_inbox_held_messages{consumer="blocked"}', values: 0x19 1x19 0x19 }
+    alert_rule_test: [{ alertname: ConsumerBehind, eval_time: 24m }, { alertname: ConsumerBehind, eval_time: 40m }]
+    promql_expr_test:
+      - expr: sum without (alertname, alertstate) (ALERTS{alertname="ConsumerBehind",alertstate="firing"})
+        eval_time: 25m
+        exp_samples:
+          - { labels: '{consumer="sagas",severity="ticket"}', value: 1 }
+          - { labels: '{consumer="blocked",severity="ticket"}', value: 1 }
+
+  - name: PaymentOutcomeUnknown
+    interval: 1m
+    input_series:
+      - { series: 'tercet_payment_outcome_unknown_oldest_seconds', values: 600x19 601x19 600x19 }
+    alert_rule_test: [{ alertname: PaymentOutcomeUnknown, eval_time: 21m }, { alertname: PaymentOutcomeUnknown, eval_time: 40m }]
+    promql_expr_test:
+      - expr: sum without (alertname, alertstate) (ALERTS{alertname="PaymentOutcomeUnknown",alertstate="firing"})
+        eval_time: 22m
+        exp_samples:
+          - { labels: '{severity="page"}', value: 1 }
+
+  - name: OrderHistoryGaps
+    interval: 1m
+    input_series:
+      - { series: 'tercet_order_history_gaps', values: 0x19 1x19 0x19 }
+    alert_rule_test: [{ alertname: OrderHistoryGaps, eval_time: 24m }, { alertname: OrderHistoryGaps, eval_time: 40m }]
+    promql_expr_test:
+      - expr: sum without (alertname, alertstate) (ALERTS{alertname="OrderHistoryGaps",alertstate="firing"})
+        eval_time: 25m
+        exp_samples:
+          - { labels: '{severity="ticket"}', value: 1 }
+
+  - name: AuditViolations
+    interval: 1m
+    input_series:
+      - { series: 'tercet_audit_violations{invariant="LEDGER_SUMS_TO_ZERO"}', values: 0x19 1x19 0x19 }
+    alert_rule_test: [{ alertname: AuditViolations, eval_time: 19m }, { alertname: AuditViolations, eval_time: 40m }]
+    promql_expr_test:
+      - expr: sum without (alertname, alertstate) (ALERTS{alertname="AuditViolations",alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - { labels: '{invariant="LEDGER_SUMS_TO_ZERO",severity="page"}', value: 1 }
+
+  - name: SettlementDiffers
+    interval: 1m
+    input_series:
+      - { series: 'tercet_settlement_movements{result="duplicate"}', values: 0x19 1x19 0x19 }
+      - { series: 'tercet_settlement_movements{result="matched"}', values: 9x59 }
+    alert_rule_test: [{ alertname: SettlementDiffers, eval_time: 19m }, { alertname: SettlementDiffers, eval_time: 40m }]
+    promql_expr_test:
+      - expr: sum without (alertname, alertstate) (ALERTS{alertname="SettlementDiffers",alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - { labels: '{result="duplicate",severity="ticket"}', value: 1 }
+
+  - name: ScheduledCheckOverdue
+    interval: 1m
+    input_series:
+      - { series: 'node_textfile_mtime_seconds{file="/metrics/tercet-audit.prom"}', values: -92430x39 2400x19 }
+      - { series: 'node_textfile_mtime_seconds{file="/metrics/apt.prom"}', values: -999999x59 }
+    alert_rule_test: [{ alertname: ScheduledCheckOverdue, eval_time: 19m }, { alertname: ScheduledCheckOverdue, eval_time: 40m }]
+    promql_expr_test:
+      - expr: sum without (alertname, alertstate) (ALERTS{alertname="ScheduledCheckOverdue",alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - { labels: '{file="/metrics/tercet-audit.prom",severity="ticket"}', value: 1 }

@@ -1,0 +1,183 @@
+# `page`: customers or their money are affected now. `ticket`: it can wait for the next working day.
+# Every instance of a service reports the same counts from its database, so those are combined with `max`.
+groups:
+  - name: tercet
+    rules:
+      - alert: ServiceDown
+        expr: |
+          (absent(up{job="order-service"}) or max by (job) (up{job="order-service"}) == 0)
+          or (absent(up{job="payment-service"}) or max by (job) (up{job="payment-service"}) == 0)
+          or (absent(up{job="inventory-service"}) or max by (job) (up{job="inventory-service"}) == 0)
+        for: 2m
+        labels: { severity: page }
+        annotations:
+          summary: A service is down
+          description: "No instance of {{ $labels.job }} can be scraped."
+          runbook_url: docs/runbooks/ServiceDown.md
+
+      - alert: DatabaseUnavailable
+        expr: min by (job) (tercet_readiness_check{check="database"}) == 0
+        for: 2m
+        labels: { severity: page }
+        annotations:
+          summary: A service cannot use its database
+          description: "{{ $labels.job }} rejects calls."
+          runbook_url: docs/runbooks/DatabaseUnavailable.md
+
+      - alert: DependencyUnavailable
+        expr: min by (job, check) (tercet_readiness_check{check!~"database|grpc|shutdown"}) == 0
+        for: 5m
+        labels: { severity: ticket }
+        annotations:
+          summary: A service runs without a dependency
+          description: "The check {{ $labels.check }} of {{ $labels.job }} fails."
+          runbook_url: docs/runbooks/DependencyUnavailable.md
+
+      - alert: CircuitBreakerOpen
+        expr: min by (job, peer) (tercet_breaker{state="closed"}) == 0
+        for: 3m
+        labels: { severity: page }
+        annotations:
+          summary: A circuit breaker is open
+          description: "{{ $labels.job }} does not reach {{ $labels.peer }}."
+          runbook_url: docs/runbooks/CircuitBreakerOpen.md
+
+      - alert: CallsFailing
+        expr: |
+          sum by (job) (rate(rpc_server_call_duration_seconds_count{job=~"(order|payment|inventory)-service",
+            rpc_status_code=~"INTERNAL|UNKNOWN|DATA_LOSS|UNAVAILABLE|DEADLINE_EXCEEDED"}[5m]))
+          / sum by (job) (rate(rpc_server_call_duration_seconds_count[5m])) > 0.05
+        for: 5m
+        labels: { severity: page }
+        annotations:
+          summary: Calls fail
+          description: "{{ $value | humanizePercentage }} of the calls to {{ $labels.job }} fail."
+          runbook_url: docs/runbooks/CallsFailing.md
+
+      - alert: CallsShed
+        expr: sum by (job) (rate(tercet_rpc_shed_total[2m])) > 0
+        for: 10m
+        labels: { severity: ticket }
+        annotations:
+          summary: Calls are rejected under load
+          description: "{{ $labels.job }} rejects {{ $value | humanize }} calls per second."
+          runbook_url: docs/runbooks/CallsShed.md
+
+      - alert: SagasStuck
+        expr: max by (kind) (tercet_sagas{status="STUCK"}) > 0
+        for: 5m
+        labels: { severity: page }
+        annotations:
+          summary: Sagas need an operator
+          description: "{{ $value }} sagas of the kind {{ $labels.kind }} are stuck."
+          runbook_url: docs/runbooks/SagasStuck.md
+
+      - alert: SagaOverdue
+        expr: max by (kind) (tercet_saga_oldest_live_seconds) > 900
+        for: 5m
+        labels: { severity: ticket }
+        annotations:
+          summary: A saga does not finish
+          description: "A saga of the kind {{ $labels.kind }} has run for {{ $value | humanizeDuration }}."
+          runbook_url: docs/runbooks/SagaOverdue.md
+
+      - alert: OrdersSlow
+        expr: |
+          histogram_quantile(0.95, sum by (le) (
+            rate(tercet_saga_duration_seconds_bucket{kind="place-order",outcome="COMPLETED"}[5m]))) > 15
+        for: 10m
+        labels: { severity: ticket }
+        annotations:
+          summary: Orders are slow
+          description: "The p95 from placed to confirmed is {{ $value | humanizeDuration }}."
+          runbook_url: docs/runbooks/OrdersSlow.md
+
+      - alert: OrdersFailing
+        expr: |
+          sum(rate(tercet_saga_duration_seconds_count{kind="place-order",outcome="COMPENSATED"}[5m]))
+          / sum(rate(tercet_saga_duration_seconds_count{kind="place-order"}[5m])) > 0.5
+          and sum(increase(tercet_saga_duration_seconds_count{kind="place-order"}[5m])) >= 20
+        for: 10m
+        labels: { severity: page }
+        annotations:
+          summary: Most orders are cancelled
+          description: "{{ $value | humanizePercentage }} of the orders are cancelled before they are confirmed."
+          runbook_url: docs/runbooks/OrdersFailing.md
+
+      - alert: OutboxBacklog
+        expr: max by (job) (tercet_outbox_oldest_pending_seconds) > 300
+        for: 2m
+        labels: { severity: ticket }
+        annotations:
+          summary: Events are not published
+          description: "An event of {{ $labels.job }} has waited for {{ $value | humanizeDuration }}."
+          runbook_url: docs/runbooks/OutboxBacklog.md
+
+      - alert: EventsQuarantined
+        expr: max by (job) (tercet_outbox_quarantined) > 0
+        labels: { severity: ticket }
+        annotations:
+          summary: Kafka rejects events
+          description: "{{ $value }} events of {{ $labels.job }} are quarantined."
+          runbook_url: docs/runbooks/EventsQuarantined.md
+
+      - alert: DeadLetters
+        expr: max by (consumer) (tercet_dead_letters) > 0
+        labels: { severity: ticket }
+        annotations:
+          summary: Messages cannot be processed
+          description: "{{ $labels.consumer }} has {{ $value }} dead letters."
+          runbook_url: docs/runbooks/DeadLetters.md
+
+      - alert: ConsumerBehind
+        expr: |
+          sum by (consumer) (tercet_inbox_lag) > 1000
+          or sum by (consumer) (tercet_inbox_held_messages) > 0
+        for: 5m
+        labels: { severity: ticket }
+        annotations:
+          summary: Outcomes are not consumed
+          description: "{{ $labels.consumer }} lags, or a failing message blocks a partition."
+          runbook_url: docs/runbooks/ConsumerBehind.md
+
+      - alert: PaymentOutcomeUnknown
+        expr: max(tercet_payment_outcome_unknown_oldest_seconds) > 600
+        for: 2m
+        labels: { severity: page }
+        annotations:
+          summary: The result of a charge is unknown
+          description: "A charge has had no result for {{ $value | humanizeDuration }}."
+          runbook_url: docs/runbooks/PaymentOutcomeUnknown.md
+
+      - alert: OrderHistoryGaps
+        expr: max(tercet_order_history_gaps) > 0
+        for: 5m
+        labels: { severity: ticket }
+        annotations:
+          summary: The order history lacks events
+          description: "{{ $value }} events follow a missing version."
+          runbook_url: docs/runbooks/OrderHistoryGaps.md
+
+      - alert: AuditViolations
+        expr: max by (invariant) (tercet_audit_violations) > 0
+        labels: { severity: page }
+        annotations:
+          summary: A guarantee is violated
+          description: "The audit has {{ $value }} findings for {{ $labels.invariant }}."
+          runbook_url: docs/runbooks/AuditViolations.md
+
+      - alert: SettlementDiffers
+        expr: max by (result) (tercet_settlement_movements{result!="matched"}) > 0
+        labels: { severity: ticket }
+        annotations:
+          summary: The settlement report differs from the payments
+          description: "{{ $value }} movements have the result {{ $labels.result }}."
+          runbook_url: docs/runbooks/SettlementDiffers.md
+
+      - alert: ScheduledCheckOverdue
+        expr: time() - max by (file) (node_textfile_mtime_seconds{file=~".*tercet-[a-z]+[.]prom"}) > 26 * 3600
+        labels: { severity: ticket }
+        annotations:
+          summary: The audit or the reconciliation does not run
+          description: "{{ $labels.file }} is {{ $value | humanizeDuration }} old."
+          runbook_url: docs/runbooks/ScheduledCheckOverdue.md
