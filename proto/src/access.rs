@@ -28,10 +28,25 @@ pub const METHODS: &[(&str, &[&str])] = &[
     ("tercet.order.v1.OrderHistoryService/ListActivity", &[OPERATOR]),
 
     ("tercet.saga.v1.SagaAdminService/ListSagas", &[OPERATOR]),
+    ("tercet.saga.v1.SagaAdminService/SearchSagas", &[OPERATOR]),
+    ("tercet.saga.v1.SagaAdminService/ListStuckGroups", &[OPERATOR]),
     ("tercet.saga.v1.SagaAdminService/GetSaga", &[OPERATOR]),
     ("tercet.saga.v1.SagaAdminService/RetrySaga", &[OPERATOR]),
     ("tercet.saga.v1.SagaAdminService/TurnBackSaga", &[OPERATOR]),
     ("tercet.saga.v1.SagaAdminService/CloseSaga", &[OPERATOR]),
+
+    ("tercet.bulk.v1.BulkJobService/PrepareBulkJob", &[OPERATOR]),
+    ("tercet.bulk.v1.BulkJobService/StartBulkJob", &[OPERATOR]),
+    ("tercet.bulk.v1.BulkJobService/CancelBulkJob", &[OPERATOR]),
+    ("tercet.bulk.v1.BulkJobService/GetBulkJob", &[OPERATOR]),
+    ("tercet.bulk.v1.BulkJobService/ListBulkJobs", &[OPERATOR]),
+
+    ("tercet.admin.v1.AdminService/GetOverview", &[OPERATOR]),
+    ("tercet.admin.v1.AdminService/FindId", &[OPERATOR]),
+    ("tercet.admin.v1.AdminService/ListAuditEntries", &[OPERATOR]),
+    ("tercet.admin.v1.AdminService/ListQuarantinedEvents", &[OPERATOR]),
+    ("tercet.admin.v1.AdminService/RequeueEvent", &[OPERATOR]),
+    ("tercet.admin.v1.AdminService/DiscardEvent", &[OPERATOR]),
 
     ("tercet.inbox.v1.InboxAdminService/ListDeadLetters", &[OPERATOR]),
     ("tercet.inbox.v1.InboxAdminService/GetDeadLetter", &[OPERATOR]),

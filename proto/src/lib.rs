@@ -37,6 +37,20 @@ pub mod inbox {
     }
 }
 
+/// Overview, search, audit log and quarantined events of each service, for operators.
+pub mod admin {
+    pub mod v1 {
+        tonic::include_proto!("tercet.admin.v1");
+    }
+}
+
+/// Actions on many sagas or dead letters, for operators.
+pub mod bulk {
+    pub mod v1 {
+        tonic::include_proto!("tercet.bulk.v1");
+    }
+}
+
 /// Commands and acks of sagas, and the admin API for operators.
 pub mod saga {
     pub mod v1 {
@@ -60,6 +74,12 @@ pub const ERROR_DOMAIN: &str = "tercet.dev";
 
 /// The metadata key of the idempotency key.
 pub const IDEMPOTENCY_KEY: &str = "idempotency-key";
+
+/// The metadata key of an operator's name, for requests without such a field. Its value is percent-encoded.
+pub const ACTOR: &str = "tercet-actor";
+
+/// The same for the operator's reason.
+pub const REASON: &str = "tercet-reason";
 
 /// The page of an `ErrorInfo.reason` is this path in the repository, followed by the reason and `.md`.
 pub const ERROR_PAGES: &str = "docs/errors/";

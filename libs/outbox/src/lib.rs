@@ -4,6 +4,7 @@
 mod enqueue;
 mod error;
 mod event;
+mod find;
 mod kafka;
 mod last_published;
 mod leases;
@@ -26,8 +27,10 @@ mod wake;
 pub use enqueue::{enqueue, enqueue_all};
 pub use error::Error;
 pub use event::{Appended, NewEvent};
+pub use find::{StoredEvent, find_event};
 pub use kafka::KafkaPublisher;
 pub use options::RelayOptions;
+pub use pending::{Backlog, backlog};
 pub use publisher::{PublishError, Publisher, Record};
 pub use relay::{Health, Pass, Relay};
 pub use retention::purge;

@@ -247,16 +247,19 @@ pub(crate) async fn release_held(
 }
 
 /// The unpublished events.
-pub(crate) struct Backlog {
-    /// Their number, up to a limit.
-    pub(crate) pending: i64,
+#[derive(Debug, Clone, Copy, PartialEq)]
+#[non_exhaustive]
+pub struct Backlog {
+    /// Their number, up to 100,000.
+    pub pending: i64,
     /// The age of the oldest one.
-    pub(crate) oldest_seconds: f64,
+    pub oldest_seconds: f64,
     /// The number of quarantined ones, up to the same limit.
-    pub(crate) quarantined: i64,
+    pub quarantined: i64,
 }
 
-pub(crate) async fn backlog(conn: &mut PgConnection) -> Result<Backlog, Error> {
+/// Counts the unpublished events.
+pub async fn backlog(conn: &mut PgConnection) -> Result<Backlog, Error> {
     let row = sqlx::query(
         "SELECT (SELECT count(*) FROM (SELECT FROM outbox_pending LIMIT 100000) AS counted) AS pending,
                 (SELECT count(*) FROM (SELECT FROM outbox_pending

@@ -1,11 +1,15 @@
 //! Sagas as operators see them. Reads only; to change one, see [`Intervention`](crate::Intervention).
 
+mod search;
+
 use std::fmt;
 
 use sqlx::{PgConnection, Row as _, postgres::PgRow};
 use tercet_saga::Status;
 use time::OffsetDateTime;
 use uuid::Uuid;
+
+pub use search::{Selection, Sort, StuckGroup, count, lock, search, stuck_groups};
 
 /// A saga. Names of states are as they are stored.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -117,26 +121,14 @@ pub async fn list(
     filter: &Filter,
     limit: i64,
 ) -> sqlx::Result<Vec<SagaView>> {
-    let sql = format!(
-        "SELECT {VIEW} FROM sagas
-          WHERE ($1::text IS NULL OR status = $1)
-            AND (NOT $2 OR stuck_reason IS NOT NULL)
-            AND ($3::timestamptz IS NULL OR (started_at, id) < ($3, $4::uuid))
-            AND ($6::text IS NULL OR stuck_reason = $6)
-            AND ($7::text IS NULL OR step = $7)
-          ORDER BY started_at DESC, id DESC LIMIT $5"
-    );
-    let rows = sqlx::query(sqlx::AssertSqlSafe(sql))
-        .bind(filter.status.map(Status::as_str))
-        .bind(filter.stuck_only)
-        .bind(filter.after.map(|(at, _)| at))
-        .bind(filter.after.map(|(_, id)| id))
-        .bind(limit)
-        .bind(&filter.stuck_reason)
-        .bind(&filter.step)
-        .fetch_all(conn)
-        .await?;
-    rows.iter().map(view).collect()
+    let selection = Selection {
+        status: filter.status,
+        stuck_only: filter.stuck_only,
+        stuck_reason: filter.stuck_reason.clone(),
+        step: filter.step.clone(),
+        ..Selection::default()
+    };
+    search(conn, &selection, Sort::NewestFirst, filter.after, limit).await
 }
 
 /// The saga of this id, or the latest one about the subject of this id.

@@ -272,6 +272,19 @@ impl<S, P> Engine<S, P> {
         self.shared.intervene(intervention).await
     }
 
+    /// [`intervene`](Self::intervene) in the caller's transaction, which must not commit after an error.
+    ///
+    /// # Errors
+    /// Those of [`intervene`](Self::intervene).
+    pub async fn intervene_in(
+        &self,
+        conn: &mut PgConnection,
+        intervention: Intervention,
+    ) -> Result<FollowUp<S>, Error> {
+        let applied = self.shared.apply_intervention(conn, intervention).await;
+        applied.map(FollowUp::new)
+    }
+
     /// Fires the timers that are due, a page at a time, and returns how many it read. If two engines
     /// fire the same timer, the second has no effect: it finds the row locked, or the timer moved.
     ///

@@ -30,7 +30,7 @@ impl Shared {
         self.tasks.transaction(transaction).await
     }
 
-    async fn apply_intervention(
+    pub(crate) async fn apply_intervention(
         &self,
         conn: &mut PgConnection,
         intervention: Intervention,

@@ -77,6 +77,13 @@ impl Readiness {
         self.report().ready
     }
 
+    /// The checks that are not `Ok`, as `name: reason`.
+    pub fn failed_checks(&self) -> Vec<String> {
+        let describe = |check: Check| Some(format!("{}: {}", check.name, check.reason?));
+        let checks = self.report().checks.into_iter();
+        checks.filter_map(describe).collect()
+    }
+
     fn report(&self) -> Report {
         let checks = self.checks.lock().unwrap_or_else(PoisonError::into_inner);
         Report {

@@ -171,6 +171,11 @@ impl Startup {
         Ok(Some(pool))
     }
 
+    /// The checks of `/readyz`.
+    pub fn readiness(&self) -> Readiness {
+        self.readiness.clone()
+    }
+
     /// Checks a dependency regularly for `/readyz`.
     pub fn watch<D: Dependency>(&mut self, name: &'static str, mut dependency: D) {
         let readiness = self.readiness.clone();

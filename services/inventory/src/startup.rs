@@ -20,6 +20,7 @@ use crate::{
     app::{App, run_sweeper},
     grpc::Server,
     settings::Settings,
+    store::admin::QUERIES,
 };
 
 /// The schema of the service's own database.
@@ -59,11 +60,12 @@ pub async fn build(
     let Some(pool) = startup.database(&database, &MIGRATIONS).await? else {
         return Ok(None);
     };
+    let admin = tercet_admin::service(pool.clone(), QUERIES, startup.readiness());
     let app = start_workers(&settings, pool, &mut startup)?;
     if settings.seed_demo {
         app.seed_demo().await?;
     }
-    Ok(Some(startup.serve(grpc_services(app))?))
+    Ok(Some(startup.serve(grpc_services(app).service(admin))?))
 }
 
 /// Starts the outbox relay and the sweeper.

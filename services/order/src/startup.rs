@@ -7,6 +7,7 @@ use tercet_connect::{Variables, grpc::Credentials};
 use tercet_contracts::{
     ERRORS, FILE_DESCRIPTOR_SET,
     access::METHODS,
+    bulk::v1::bulk_job_service_server::BulkJobServiceServer,
     inbox::v1::inbox_admin_service_server::InboxAdminServiceServer,
     order::v1::{
         order_history_service_server::OrderHistoryServiceServer,
@@ -31,9 +32,10 @@ use tercet_service_kit::{
 use crate::{
     MIGRATOR, Settings,
     app::{self, App, HistoryProjector, REDRIVE_AGE_MAX, WatchOptions, Watchers},
-    grpc::{InboxAdmin, OrderHistory, Orders, SagaAdmin},
+    grpc::{BulkJobs, InboxAdmin, OrderHistory, Orders, SagaAdmin},
     messaging::{Topics, topic_reader::TopicReader},
     saga::{self, Outcomes, Services},
+    store::admin::QUERIES,
 };
 
 const SOURCE: &str = "//tercet/order";
@@ -94,7 +96,12 @@ pub async fn build(
     let app = start_workers(settings, pool, &mut startup).await?;
     start_consumer(settings, &app, &mut startup);
     start_history(settings, &app, &mut startup);
-    Ok(Some(startup.serve(grpc_services(app))?))
+    let (keep, intake) = (startup.retention.bulk_jobs, startup.shutdown.intake());
+    startup
+        .tasks
+        .intake("bulk-jobs", app.clone().run_bulk_jobs(keep, intake));
+    let admin = tercet_admin::service(app.pool.clone(), QUERIES, startup.readiness());
+    Ok(Some(startup.serve(grpc_services(app).service(admin))?))
 }
 
 /// Starts the outbox relay, the saga engine, the polling for watchers, and the purge of old keys.
@@ -217,6 +224,9 @@ fn grpc_services(app: App) -> Frame {
     let admin = SagaAdminServiceServer::new(SagaAdmin::new(app.clone()))
         .max_decoding_message_size(MESSAGE_BYTES_MAX)
         .max_encoding_message_size(MESSAGE_BYTES_MAX);
+    let bulk_jobs = BulkJobServiceServer::new(BulkJobs(app.clone()))
+        .max_decoding_message_size(MESSAGE_BYTES_MAX)
+        .max_encoding_message_size(MESSAGE_BYTES_MAX);
     let inbox = InboxAdminServiceServer::new(InboxAdmin::new(app))
         .max_decoding_message_size(MESSAGE_BYTES_MAX)
         .max_encoding_message_size(MESSAGE_BYTES_MAX);
@@ -226,6 +236,7 @@ fn grpc_services(app: App) -> Frame {
         .service(orders)
         .service(history)
         .service(admin)
+        .service(bulk_jobs)
         .service(inbox)
 }
 

@@ -22,7 +22,7 @@ use crate::{
     gateway::{HttpGateway, InvalidGateway},
     grpc::Server,
     settings::Settings,
-    store::payments::Lease,
+    store::{admin::QUERIES, payments::Lease},
 };
 
 /// The schema of the service's own database.
@@ -65,8 +65,9 @@ pub async fn build(
     let Some(pool) = startup.database(&database, &MIGRATIONS).await? else {
         return Ok(None);
     };
+    let admin = tercet_admin::service(pool.clone(), QUERIES, startup.readiness());
     let app = start_workers(&settings, pool, &mut startup)?;
-    Ok(Some(startup.serve(grpc_services(app))?))
+    Ok(Some(startup.serve(grpc_services(app).service(admin))?))
 }
 
 /// Starts the outbox relay and the payment worker. The worker stops first, so that its last events are

@@ -78,6 +78,15 @@ impl Failure {
         }
     }
 
+    /// Whether a service answered with this `ErrorInfo.reason`.
+    pub fn has_reason(&self, reason: &str) -> bool {
+        let answer = self
+            .endpoint
+            .as_deref()
+            .and_then(|it| it.rsplit(' ').next());
+        answer == Some(reason)
+    }
+
     /// For people.
     pub fn draw(&self, ink: Ink) -> String {
         let mut text = format!("{} {}", ink.bad("error:"), self.what);

@@ -3,6 +3,7 @@
 //!
 //! Data goes to stdout, everything else to stderr, both through one [`screen::Screen`].
 
+pub mod admin;
 pub mod audit;
 pub mod client;
 pub mod commands;

@@ -37,7 +37,12 @@ pub(super) fn add(sheet: &mut MethodTable) {
             TOO_LARGE,
         ),
     ];
+    let has_fields = super::requests()[sheet.method].fields().len() > 0;
     for (what, body, due) in bodies {
+        // An unknown field is skipped.
+        if !has_fields && what.starts_with("text") {
+            continue;
+        }
         let body = body.to_vec().into();
         sheet.add(
             what,

@@ -4,6 +4,7 @@
 //! A [`table`] contains a valid request and the ways to spoil it. They are sent to real services
 //! byte by byte ([`wire`]), and all three databases are compared before and after ([`digest`]).
 
+mod admin;
 mod command;
 mod digest;
 mod every_method;
@@ -75,6 +76,8 @@ fn bad_input_reports_every_error_and_changes_nothing() {
 
 fn tables(known: &KnownData) -> Vec<MethodTable> {
     let services = [
+        admin::tables,
+        admin::bulk_tables,
         order::tables,
         history::tables,
         sagas::tables,
@@ -103,7 +106,7 @@ fn requests() -> BTreeMap<String, MessageDescriptor> {
 /// The service that implements a method.
 fn part_of(method: &str) -> Part {
     match method.split('.').nth(1) {
-        Some("order" | "saga" | "inbox") => Part::Order(0),
+        Some("order" | "saga" | "inbox" | "bulk" | "admin") => Part::Order(0),
         Some("payment") => Part::Payment,
         Some("inventory") => Part::Inventory,
         _ => panic!("whose is {method}?"),

@@ -3,8 +3,8 @@
 use prost::Message;
 use serde_json::json;
 use tercet_contracts::saga::v1::{
-    CloseSagaRequest, GetSagaRequest, ListSagasRequest, RetrySagaRequest, TurnBackSagaRequest,
-    Wish, close_saga_request::OrderEnd,
+    CloseSagaRequest, GetSagaRequest, ListSagasRequest, RetrySagaRequest, SagaFilter,
+    SearchSagasRequest, TurnBackSagaRequest, Wish, close_saga_request::OrderEnd,
 };
 use tercet_grpc_status::Code;
 
@@ -16,6 +16,8 @@ use super::{
 pub(super) fn tables(known: &KnownData) -> Vec<MethodTable> {
     vec![
         list_sagas(known),
+        search_sagas(known),
+        Table::new("tercet.saga.v1.SagaAdminService/ListStuckGroups", ()).done(),
         get_saga(known),
         retry_saga(known),
         turn_back_saga(known),
@@ -60,6 +62,44 @@ fn list_sagas(known: &KnownData) -> MethodTable {
             };
         },
     )
+    .done()
+}
+
+fn search_sagas(known: &KnownData) -> MethodTable {
+    let age = |seconds, nanos| Some(pbjson_types::Duration { seconds, nanos });
+    let fields = [
+        "filter.status",
+        "filter.waiting_reason",
+        "filter.kind",
+        "filter.direction",
+        "filter.newer_than",
+    ];
+    Table::new(
+        "tercet.saga.v1.SagaAdminService/SearchSagas",
+        SearchSagasRequest::default(),
+    )
+    .pages(
+        [&known.pages.sagas],
+        |it| &mut it.page_size,
+        |it| &mut it.page_token,
+    )
+    .none_of(
+        "filter.older_than",
+        [age(-1, 0), age(1, 5), age(i64::MAX, 0)],
+        |it, bad| {
+            it.filter.get_or_insert_default().older_than = bad;
+        },
+    )
+    .bad("all fields at once", fields, |it| {
+        it.filter = Some(SagaFilter {
+            status: 99,
+            waiting_reason: "\0".to_owned(),
+            kind: long(501),
+            direction: 3,
+            newer_than: age(-1, 0),
+            ..SagaFilter::default()
+        });
+    })
     .done()
 }
 

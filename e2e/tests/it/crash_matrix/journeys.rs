@@ -1,6 +1,7 @@
 //! What happens while a process crashes. Each journey uses public APIs that may be unavailable for
 //! a moment, and describes its result in the same words every time.
 
+mod admin;
 mod history;
 mod invalid_events;
 mod sagas;
@@ -47,6 +48,10 @@ pub(super) enum Journey {
     Unsavable,
     /// An operator retries a saga.
     Intervention,
+    /// An operator retries a saga in a bulk job, and cancels another job.
+    BulkJobs,
+    /// An operator requeues one quarantined event and discards another.
+    Quarantine,
     /// An operator refunds a part.
     PartGivenBack,
     /// An operator reopens a declined payment.
@@ -95,7 +100,7 @@ pub(super) async fn prepare(system: &System) {
 }
 
 impl Journey {
-    pub(super) const OF_ORDERS: [Self; 14] = [
+    pub(super) const OF_ORDERS: [Self; 15] = [
         Self::History,
         Self::Forward,
         Self::Back,
@@ -106,12 +111,18 @@ impl Journey {
         Self::Unreadable,
         Self::Unsavable,
         Self::Intervention,
+        Self::BulkJobs,
         Self::PartGivenBack,
         Self::Doubt,
         Self::Cancelled,
         Self::Kept,
     ];
-    pub(super) const OF_ODD_EVENTS: [Self; 3] = [Self::Poison, Self::Refused, Self::Discarded];
+    pub(super) const OF_ODD_EVENTS: [Self; 4] = [
+        Self::Poison,
+        Self::Refused,
+        Self::Discarded,
+        Self::Quarantine,
+    ];
 
     /// Timers fire only where the machine is slow; one journey waits for them. The history has its own journey.
     pub(super) fn may_not_pass(self, point: &str) -> bool {
@@ -152,6 +163,8 @@ impl Journey {
             Self::Unreadable => sagas::unreadable(system).await,
             Self::Unsavable => sagas::unsavable(system).await,
             Self::Intervention => sagas::intervention(system).await,
+            Self::BulkJobs => admin::bulk_jobs(system).await,
+            Self::Quarantine => admin::quarantine(system).await,
             Self::PartGivenBack => part_given_back(system).await,
             Self::Doubt => doubt(system).await,
             Self::Cancelled => cancelled(system, CANCELLED).await,

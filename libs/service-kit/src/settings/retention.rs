@@ -19,6 +19,8 @@ pub struct Retention {
     pub idempotency_keys: Duration,
     /// Read models of events.
     pub history: Duration,
+    /// Bulk jobs with the results of their items.
+    pub bulk_jobs: Duration,
 }
 
 impl Retention {
@@ -26,7 +28,8 @@ impl Retention {
     pub const HELP: &str = "\
 Retention (variables only; see docs/retention.md):
   RETENTION_OUTBOX_DAYS [default: 7], RETENTION_INBOX_DAYS [default: 14],
-  RETENTION_IDEMPOTENCY_KEYS_DAYS [default: 1], RETENTION_HISTORY_DAYS [default: 90]";
+  RETENTION_IDEMPOTENCY_KEYS_DAYS [default: 1], RETENTION_HISTORY_DAYS [default: 90],
+  RETENTION_BULK_JOBS_DAYS [default: 30]";
 
     /// Reads the variables, and returns all problems together.
     pub fn read(variables: &Variables) -> Result<Self, Vec<String>> {
@@ -52,6 +55,7 @@ Retention (variables only; see docs/retention.md):
             inbox: days("INBOX", 14, 7),
             idempotency_keys: days("IDEMPOTENCY_KEYS", 1, 1),
             history: days("HISTORY", 90, 1),
+            bulk_jobs: days("BULK_JOBS", 30, 1),
         };
         if problems.is_empty() {
             Ok(retention)

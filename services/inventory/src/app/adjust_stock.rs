@@ -1,6 +1,7 @@
 //! Change the stock on hand. Repeating an adjustment has no further effect.
 
 use sqlx::PgConnection;
+use tercet_admin::OperatorAction;
 use tercet_crash_point::close;
 use tercet_service_kit::owned;
 
@@ -12,10 +13,19 @@ use crate::{
 
 impl App {
     pub async fn adjust_stock(&self, adjustment: Adjustment) -> Result<StockLevel, Error> {
+        self.adjust_stock_by(adjustment, None).await
+    }
+
+    /// With an `actor`, the adjustment is written to the audit log.
+    pub(crate) async fn adjust_stock_by(
+        &self,
+        adjustment: Adjustment,
+        actor: Option<String>,
+    ) -> Result<StockLevel, Error> {
         let app = self.clone();
         owned(async move {
             let mut tx = app.inner.begin(1).await?;
-            let level = adjust(&mut tx, &adjustment).await;
+            let level = adjust(&mut tx, &adjustment, actor).await;
             close("inventory.adjust", tx, level).await
         })
         .await?
@@ -23,9 +33,23 @@ impl App {
 }
 
 /// A refusal is an error, so that the journal row is rolled back too.
-async fn adjust(conn: &mut PgConnection, adjustment: &Adjustment) -> Result<StockLevel, Error> {
+async fn adjust(
+    conn: &mut PgConnection,
+    adjustment: &Adjustment,
+    actor: Option<String>,
+) -> Result<StockLevel, Error> {
     match stock::adjust(conn, adjustment).await? {
-        AdjustResult::Done(level) => Ok(level),
+        AdjustResult::Done(level) => {
+            if let Some(actor) = actor {
+                let (reason, sku) = (adjustment.reason.clone(), adjustment.sku.as_str());
+                let before = level.on_hand - adjustment.delta.get();
+                let detail = format!("on hand: {before} → {}", level.on_hand);
+                let action = OperatorAction { actor, reason };
+                action.record(conn, "ADJUST_STOCK", sku, &detail).await?;
+            }
+            Ok(level)
+        }
+        AdjustResult::Repeated(level) => Ok(level),
         AdjustResult::BelowReserved(Some(level)) => Err(Error::BelowReserved(level)),
         AdjustResult::BelowReserved(None) => Err(Error::StockNotFound(adjustment.sku.clone())),
         AdjustResult::IdReused => Err(Error::AdjustmentReused),

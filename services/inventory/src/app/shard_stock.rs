@@ -1,6 +1,7 @@
 //! Change the number of shards of a hot SKU, while it is being sold.
 
 use sqlx::PgConnection;
+use tercet_admin::OperatorAction;
 use tercet_crash_point::close;
 use tercet_service_kit::owned;
 
@@ -12,17 +13,33 @@ use crate::{
 
 impl App {
     pub async fn shard_stock(&self, sku: Sku, count: ShardCount) -> Result<StockLevel, Error> {
+        self.shard_stock_by(sku, count, OperatorAction::default())
+            .await
+    }
+
+    /// A change of the number is written to the audit log.
+    pub(crate) async fn shard_stock_by(
+        &self,
+        sku: Sku,
+        count: ShardCount,
+        by: OperatorAction,
+    ) -> Result<StockLevel, Error> {
         let app = self.clone();
         owned(async move {
             let mut tx = app.inner.begin(1).await?;
-            let level = shard(&mut tx, sku, count).await;
+            let level = shard(&mut tx, sku, count, &by).await;
             close("inventory.shard", tx, level).await
         })
         .await?
     }
 }
 
-async fn shard(conn: &mut PgConnection, sku: Sku, count: ShardCount) -> Result<StockLevel, Error> {
+async fn shard(
+    conn: &mut PgConnection,
+    sku: Sku,
+    count: ShardCount,
+    by: &OperatorAction,
+) -> Result<StockLevel, Error> {
     shards::gather(conn, &[sku.as_str()]).await?;
     let Some(level) = stock::find(conn, &sku).await? else {
         return Err(Error::StockNotFound(sku));
@@ -31,5 +48,10 @@ async fn shard(conn: &mut PgConnection, sku: Sku, count: ShardCount) -> Result<S
     shards::distribute(conn, &[sku.as_str()]).await?;
     // The totals are the same: only the distribution has changed.
     let shards = count.get().into();
+    if shards != level.shards {
+        let detail = format!("shards: {} → {shards}", level.shards);
+        by.record(conn, "SHARD_STOCK", sku.as_str(), &detail)
+            .await?;
+    }
     Ok(StockLevel { shards, ..level })
 }

@@ -1,5 +1,6 @@
 //! One short function per RPC: parse the request, call the use case, build the response.
 
+use tercet_admin::OperatorAction;
 use tercet_contracts::inventory::v1::{self as pb, inventory_service_server::InventoryService};
 use tonic::{Request, Response, Status};
 
@@ -94,7 +95,8 @@ impl InventoryService for Server {
         request: Request<pb::AdjustStockRequest>,
     ) -> Result<Response<pb::AdjustStockResponse>, Status> {
         let adjustment = convert::adjust_stock(request.get_ref())?;
-        let stock = self.app.adjust_stock(adjustment).await?;
+        let by = OperatorAction::from_metadata(request.metadata())?.unwrap_or_default();
+        let stock = self.app.adjust_stock_by(adjustment, Some(by.actor)).await?;
         let stock = Some(convert::stock(&stock));
         Ok(Response::new(pb::AdjustStockResponse { stock }))
     }
@@ -104,7 +106,8 @@ impl InventoryService for Server {
         request: Request<pb::ShardStockRequest>,
     ) -> Result<Response<pb::ShardStockResponse>, Status> {
         let (sku, shards) = convert::shard_stock(request.get_ref())?;
-        let stock = self.app.shard_stock(sku, shards).await?;
+        let by = OperatorAction::from_metadata(request.metadata())?.unwrap_or_default();
+        let stock = self.app.shard_stock_by(sku, shards, by).await?;
         let stock = Some(convert::stock(&stock));
         Ok(Response::new(pb::ShardStockResponse { stock }))
     }

@@ -8,8 +8,10 @@ use crate::domain::{Adjustment, Sku, StockLevel};
 /// The result of [`adjust`].
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum AdjustResult {
-    /// The current stock. Changed by this call, or by an earlier one with the same id.
+    /// The stock after this call.
     Done(StockLevel),
+    /// The current stock. An earlier call with the same id has changed it.
+    Repeated(StockLevel),
     /// Refused: it would leave less stock than is reserved. `None`: the SKU is unknown.
     BelowReserved(Option<StockLevel>),
     /// The id was used for a different adjustment.
@@ -107,7 +109,7 @@ async fn compare_with_journal(
     .fetch_one(&mut *conn)
     .await?;
     match find(conn, &adjustment.sku).await? {
-        Some(level) if same => Ok(AdjustResult::Done(level)),
+        Some(level) if same => Ok(AdjustResult::Repeated(level)),
         _ => Ok(AdjustResult::IdReused),
     }
 }

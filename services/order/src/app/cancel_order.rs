@@ -2,6 +2,7 @@
 //! confirmed, a second saga refunds the payment and returns the stock.
 
 use sqlx::PgConnection;
+use tercet_admin::OperatorAction;
 use tercet_crash_point::durable;
 use tercet_idempotency::{Claim, Fingerprint, Key};
 use tercet_saga::{Failure, Judgement};
@@ -25,18 +26,34 @@ pub struct CancelOrder {
 
 impl App {
     pub async fn cancel_order(&self, request: CancelOrder) -> Result<Response, Error> {
+        self.cancel_order_by(request, None).await
+    }
+
+    /// An operator's cancellation is written to the audit log.
+    pub(crate) async fn cancel_order_by(
+        &self,
+        request: CancelOrder,
+        operator: Option<OperatorAction>,
+    ) -> Result<Response, Error> {
         let CancelOrder { order_id, key } = request;
         let fingerprint = Fingerprint::new().field("order_id", order_id.to_string());
         let claim = idempotent::new_claim(METHOD, key, fingerprint.finish());
         let work = || {
-            let claim = claim.clone();
-            self.run_to_completion(move |app| async move { app.cancel(&claim, order_id).await })
+            let (claim, operator) = (claim.clone(), operator.clone());
+            self.run_to_completion(move |app| async move {
+                app.cancel(&claim, order_id, operator).await
+            })
         };
         idempotent::run_once(&self.cancel_flights, &claim, work).await
     }
 
     /// An error rolls everything back, including the key, so that the same call can be repeated.
-    async fn cancel(&self, claim: &Claim, id: OrderId) -> Result<Response, Error> {
+    async fn cancel(
+        &self,
+        claim: &Claim,
+        id: OrderId,
+        operator: Option<OperatorAction>,
+    ) -> Result<Response, Error> {
         let mut tx = self.pool.begin().await?;
         if let Some(earlier) = idempotent::claim_or_replay(&mut tx, claim, self.key_ttl).await? {
             return Ok(earlier);
@@ -44,6 +61,12 @@ impl App {
         let compensating = self.compensate(&mut tx, id).await?;
         // The state may have changed since it was read; from here on the row is locked.
         let mut order = lock(&mut tx, id).await?;
+        if let Some(operator) = operator {
+            let detail = format!("the order was {}", order.order.state.as_str());
+            operator
+                .record(&mut tx, "CANCEL_ORDER", &id.to_string(), &detail)
+                .await?;
+        }
         let started = if order.order.state == OrderState::Confirmed {
             let started = self.start_cancel(&mut tx, &order.order).await?;
             order = lock(&mut tx, id).await?;

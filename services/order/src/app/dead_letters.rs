@@ -82,17 +82,20 @@ impl App {
         request: RedriveDeadLetter,
     ) -> Result<DeadLetter, Error> {
         let id = request.id;
-        let redriven = self.run_to_completion(move |app| async move {
-            let outcomes = Outcomes::new(app.engine.clone());
-            let action = OperatorAction {
-                actor: request.actor.as_str(),
-                reason: request.reason.as_str(),
-            };
-            Ok(dead_letters::redrive(&app.pool, &outcomes, id, REDRIVE_AGE_MAX, action).await?)
-        });
-        match redriven.await? {
+        self.run_to_completion(move |app| async move {
+            app.redrive(id, request.actor.as_str(), request.reason.as_str())
+                .await
+        })
+        .await?;
+        Ok(self.get_dead_letter(id).await?.0)
+    }
+
+    pub(super) async fn redrive(&self, id: i64, actor: &str, reason: &str) -> Result<(), Error> {
+        let outcomes = Outcomes::new(self.engine.clone());
+        let action = OperatorAction { actor, reason };
+        match dead_letters::redrive(&self.pool, &outcomes, id, REDRIVE_AGE_MAX, action).await? {
             Redriven::Poison(why) => Err(DeadLetterError::StillPoison { id, why }.into()),
-            _ => Ok(self.get_dead_letter(id).await?.0),
+            _ => Ok(()),
         }
     }
 }

@@ -2,7 +2,7 @@
 
 use tercet_service_kit::{Aborted, database};
 
-use super::{DeadLetterError, SagaError};
+use super::{BulkJobError, DeadLetterError, SagaError};
 use crate::{
     domain::{OrderId, Violation},
     store::{BoxError, StoreError},
@@ -18,6 +18,8 @@ pub enum Error {
     Saga(#[from] SagaError),
     #[error(transparent)]
     DeadLetter(#[from] DeadLetterError),
+    #[error(transparent)]
+    BulkJob(#[from] BulkJobError),
     #[error("the idempotency key was used for another request")]
     KeyReused,
     #[error("another call with this idempotency key is in progress")]

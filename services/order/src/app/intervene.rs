@@ -102,6 +102,6 @@ impl App {
 }
 
 /// What the customer sees. The operator's reason is only shown to operators.
-fn failure() -> Failure {
+pub(super) fn failure() -> Failure {
     Failure::new("CANCELLED_BY_OPERATOR", "cancelled by the shop")
 }

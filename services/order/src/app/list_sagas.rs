@@ -1,7 +1,9 @@
 //! List sagas, and show one with its timeline.
 
 use tercet_saga::Status;
-use tercet_saga_postgres::admin::{self, Filter, InterventionView, LogLine, SagaView};
+use tercet_saga_postgres::admin::{
+    self, InterventionView, LogLine, SagaView, Selection, Sort, StuckGroup,
+};
 use tercet_service_kit::page_token::TimePosition;
 use uuid::Uuid;
 
@@ -9,6 +11,7 @@ use super::{App, Error, SagaError, list_orders::split_page};
 
 /// A saga that waits for days adds an entry every 30 s.
 const LOG_ENTRIES_MAX: i64 = 1_000;
+const GROUPS_MAX: i64 = 100;
 
 #[derive(Clone, Debug)]
 pub struct ListSagas {
@@ -38,18 +41,24 @@ pub struct SagaTimeline {
 
 impl App {
     pub async fn list_sagas(&self, request: ListSagas) -> Result<SagaPage, Error> {
+        let mut selection = Selection::default();
+        (selection.status, selection.step) = (request.status, request.step);
+        (selection.stuck_only, selection.stuck_reason) = (request.stuck_only, request.stuck_reason);
+        let page = (request.page_size, request.after);
+        self.search_sagas(selection, Sort::NewestFirst, page).await
+    }
+
+    pub(crate) async fn search_sagas(
+        &self,
+        selection: Selection,
+        sort: Sort,
+        (page_size, after): (u32, Option<TimePosition>),
+    ) -> Result<SagaPage, Error> {
         self.run_to_completion(|app| async move {
             let mut conn = app.pool.acquire().await?;
-            let filter = Filter {
-                status: request.status,
-                stuck_only: request.stuck_only,
-                stuck_reason: request.stuck_reason,
-                step: request.step,
-                after: request.after.map(|after| (after.at, after.id)),
-            };
-            let limit = i64::from(request.page_size) + 1;
-            let sagas = admin::list(&mut conn, &filter, limit).await?;
-            let (sagas, has_more) = split_page(sagas, request.page_size);
+            let (after, limit) = (after.map(|it| (it.at, it.id)), i64::from(page_size) + 1);
+            let sagas = admin::search(&mut conn, &selection, sort, after, limit).await?;
+            let (sagas, has_more) = split_page(sagas, page_size);
             let last = sagas.last().filter(|_| has_more);
             let position = |saga: &SagaView| TimePosition {
                 at: saga.started_at,
@@ -59,6 +68,13 @@ impl App {
                 next: last.map(position),
                 sagas,
             })
+        })
+        .await
+    }
+
+    pub(crate) async fn list_stuck_groups(&self) -> Result<Vec<StuckGroup>, Error> {
+        self.run_to_completion(|app| async move {
+            Ok(admin::stuck_groups(&mut *app.pool.acquire().await?, GROUPS_MAX).await?)
         })
         .await
     }

@@ -1,6 +1,7 @@
 //! Use cases, one per file. Each runs its transaction in a task of its own, so that a client that
 //! disconnects never interrupts it.
 
+mod bulk_jobs;
 mod cancel_order;
 mod dead_letters;
 mod error;
@@ -14,6 +15,7 @@ mod order_history;
 mod place_order;
 mod placing;
 mod project_history;
+mod run_bulk_jobs;
 mod seed_demo;
 mod stage;
 mod watch_order;
@@ -27,6 +29,8 @@ use tercet_outbox::Wake;
 use tercet_saga_postgres::Engine;
 use tercet_service_kit::owned;
 
+pub use bulk_jobs::BulkJobError;
+pub(crate) use bulk_jobs::{BulkAction, PrepareBulkJob};
 pub use cancel_order::CancelOrder;
 pub use dead_letters::{
     DeadLetterError, DeadLetterPage, ListDeadLetters, REDRIVE_AGE_MAX, RedriveDeadLetter,

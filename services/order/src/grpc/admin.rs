@@ -1,12 +1,13 @@
 //! `SagaAdminService`: operators list, inspect and change sagas.
 
 use tercet_contracts::saga::v1::{self as pb, saga, saga_admin_service_server::SagaAdminService};
+use tercet_grpc_status::FieldViolations;
 use tercet_saga::Status as SagaStatus;
-use tercet_saga_postgres::admin::{InterventionView, LogLine, SagaView};
+use tercet_saga_postgres::admin::{InterventionView, LogLine, SagaView, Sort, StuckGroup};
 use tonic::{Request, Response, Status};
 use uuid::Uuid;
 
-use super::{convert, intervene, status};
+use super::{convert, filters::FilterParser, intervene, status};
 use crate::{
     app::{App, Intervene, ListSagas},
     domain::{Remark, Violation},
@@ -37,6 +38,42 @@ impl SagaAdminService for SagaAdmin {
             next_page_token: convert::next_page_token(&filter, page.next.as_ref()),
             sagas: page.sagas.into_iter().map(view).collect(),
         }))
+    }
+
+    async fn search_sagas(
+        &self,
+        request: Request<pb::SearchSagasRequest>,
+    ) -> Result<Response<pb::SearchSagasResponse>, Status> {
+        let (request, mut violations) = (request.into_inner(), FieldViolations::default());
+        let (selection, text) =
+            FilterParser::new(&mut violations, "filter").sagas(&request.filter.unwrap_or_default());
+        let sort = if request.oldest_first {
+            Sort::OldestFirst
+        } else {
+            Sort::NewestFirst
+        };
+        let filter = format!("SearchSagas/{sort:?}/{text}");
+        let page = convert::page_of(
+            &mut violations,
+            &filter,
+            request.page_size,
+            &request.page_token,
+        );
+        let page = status::complete(page, violations)?;
+        let page = self.app.search_sagas(selection, sort, page).await?;
+        Ok(Response::new(pb::SearchSagasResponse {
+            next_page_token: convert::next_page_token(&filter, page.next.as_ref()),
+            sagas: page.sagas.into_iter().map(view).collect(),
+        }))
+    }
+
+    async fn list_stuck_groups(
+        &self,
+        _: Request<pb::ListStuckGroupsRequest>,
+    ) -> Result<Response<pb::ListStuckGroupsResponse>, Status> {
+        let groups = self.app.list_stuck_groups().await?;
+        let groups = groups.into_iter().map(group).collect();
+        Ok(Response::new(pb::ListStuckGroupsResponse { groups }))
     }
 
     async fn get_saga(
@@ -176,6 +213,19 @@ fn view(saga: SagaView) -> pb::Saga {
         update_time: Some(saga.updated_at.into()),
         next_action_time: saga.next_action_at.map(Into::into),
         trace_id: trace_id.unwrap_or_default().to_owned(),
+        waiting_reason: saga.waiting_reason.unwrap_or_default(),
+    }
+}
+
+fn group(group: StuckGroup) -> pb::StuckGroup {
+    pb::StuckGroup {
+        direction: direction(&group.direction).into(),
+        kind: group.kind,
+        step: group.step,
+        stuck_reason: group.stuck_reason,
+        count: group.count,
+        oldest_time: Some(group.oldest.into()),
+        newest_time: Some(group.newest.into()),
     }
 }
 

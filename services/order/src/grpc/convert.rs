@@ -2,6 +2,7 @@
 
 use serde::{Serialize, de::DeserializeOwned};
 use tercet_contracts::{IDEMPOTENCY_KEY, order::v1 as pb};
+use tercet_grpc_status::FieldViolations;
 use tercet_idempotency::Key;
 use tercet_service_kit::page_token;
 use tonic::{Request, Status, metadata::MetadataMap};
@@ -107,6 +108,17 @@ pub(super) fn page<P: DeserializeOwned>(
     );
     let after = take(violations, "page_token", page_token::decode(filter, token));
     Some((size?, after?))
+}
+
+/// [`page`] for [`FieldViolations`].
+pub(super) fn page_of<P: DeserializeOwned>(
+    violations: &mut FieldViolations,
+    filter: &str,
+    size: i32,
+    token: &str,
+) -> Option<(u32, Option<P>)> {
+    let size = violations.take("page_size", page_token::size(size, PAGE_DEFAULT, PAGE_MAX));
+    size.zip(violations.take("page_token", page_token::decode(filter, token)))
 }
 
 /// Empty on the last page.

@@ -1,7 +1,9 @@
 //! gRPC services: convert requests, call the app, convert responses and errors.
 
 mod admin;
+mod bulk_jobs;
 mod convert;
+mod filters;
 mod history;
 mod inbox_admin;
 mod intervene;
@@ -10,6 +12,7 @@ mod server;
 mod status;
 
 pub use admin::SagaAdmin;
+pub use bulk_jobs::BulkJobs;
 pub(crate) use history::OrderHistory;
 pub use inbox_admin::InboxAdmin;
 pub use server::Orders;

@@ -3,6 +3,7 @@
 use std::pin::Pin;
 
 use futures::{Stream, StreamExt as _};
+use tercet_admin::OperatorAction;
 use tercet_contracts::order::v1::{self as pb, order_service_server::OrderService};
 use tonic::{Request, Response, Status, metadata::MetadataValue};
 
@@ -66,9 +67,10 @@ impl OrderService for Orders {
         &self,
         request: Request<pb::CancelOrderRequest>,
     ) -> Result<Response<pb::CancelOrderResponse>, Status> {
+        let operator = OperatorAction::from_metadata(request.metadata())?;
         let request = convert::cancel_order(request)?;
         ownership::check(&self.app, request.order_id).await?;
-        let cancelled = self.app.cancel_order(request).await?;
+        let cancelled = self.app.cancel_order_by(request, operator).await?;
         let response = pb::CancelOrderResponse {
             order: Some(convert::snapshot(cancelled.snapshot)),
         };

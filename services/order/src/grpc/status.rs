@@ -8,7 +8,7 @@ use tercet_saga_postgres::Refusal;
 use tercet_service_kit::server::{internal, unavailable};
 use tonic::Status;
 
-use crate::app::{DeadLetterError, Error, SagaError};
+use crate::app::{BulkJobError, DeadLetterError, Error, SagaError};
 
 const INVALID_REQUEST: Reason = Reason::new("INVALID_REQUEST");
 const ORDER_NOT_FOUND: Reason = Reason::new("ORDER_NOT_FOUND");
@@ -20,6 +20,9 @@ const SAGA_CHANGED: Reason = Reason::new("SAGA_CHANGED");
 const SAGA_PAST_PIVOT: Reason = Reason::new("SAGA_PAST_PIVOT");
 const SAGA_STATE: Reason = Reason::new("SAGA_STATE");
 const SAGA_UNRUNNABLE: Reason = Reason::new("SAGA_UNRUNNABLE");
+const BULK_JOB_NOT_FOUND: Reason = Reason::new("BULK_JOB_NOT_FOUND");
+const BULK_JOB_ID_REUSED: Reason = Reason::new("BULK_JOB_ID_REUSED");
+const BULK_JOB_NOT_STARTABLE: Reason = Reason::new("BULK_JOB_NOT_STARTABLE");
 const IDEMPOTENCY_KEY_REUSED: Reason = Reason::new("IDEMPOTENCY_KEY_REUSED");
 const IDEMPOTENCY_KEY_IN_FLIGHT: Reason = Reason::new("IDEMPOTENCY_KEY_IN_FLIGHT");
 const ORDER_CONFIRMING: Reason = Reason::new("ORDER_CONFIRMING");
@@ -44,6 +47,7 @@ impl From<Error> for Status {
             }
             Error::Saga(error) => saga_problem(error),
             Error::DeadLetter(error) => dead_letter_problem(&error),
+            Error::BulkJob(error) => bulk_job_problem(error),
             Error::KeyReused => problem(
                 Code::InvalidArgument,
                 IDEMPOTENCY_KEY_REUSED,
@@ -112,6 +116,33 @@ pub fn invalid(violations: Vec<crate::domain::Violation>) -> Status {
         fields.add(violation.field, violation.description);
     }
     fields.into_problem(ERRORS, INVALID_REQUEST).into_status()
+}
+
+/// The parsed request, or `InvalidArgument` with all field violations.
+pub(super) fn complete<T>(parsed: Option<T>, violations: FieldViolations) -> Result<T, Status> {
+    let parsed = parsed.filter(|_| violations.is_empty());
+    parsed.ok_or_else(|| {
+        violations
+            .into_problem(ERRORS, INVALID_REQUEST)
+            .into_status()
+    })
+}
+
+fn bulk_job_problem(error: BulkJobError) -> Problem {
+    let of = |code, reason, id: String| problem(code, reason, error.to_string()).with("job_id", id);
+    match error {
+        BulkJobError::NotFound(id) => {
+            of(Code::NotFound, BULK_JOB_NOT_FOUND, id.into()).resource("BulkJob", id)
+        }
+        BulkJobError::IdReused(id) => of(Code::InvalidArgument, BULK_JOB_ID_REUSED, id.into())
+            .bad_field("job_id", "was used for a different bulk job"),
+        BulkJobError::NotStartable(id) => of(
+            Code::FailedPrecondition,
+            BULK_JOB_NOT_STARTABLE,
+            id.into(),
+        )
+        .precondition("STATE", format!("bulk_jobs/{id}"), "must be PREPARED"),
+    }
 }
 
 fn dead_letter_problem(error: &DeadLetterError) -> Problem {

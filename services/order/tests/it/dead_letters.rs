@@ -7,7 +7,7 @@ use tonic::Code;
 use crate::fixture::{Fixture, error, fields, outcome};
 
 /// Inserts a dead letter as if an older version of the service had not understood the message.
-async fn insert_dead_letter(fixture: &Fixture, message: &Envelope) -> i64 {
+pub async fn insert_dead_letter(fixture: &Fixture, message: &Envelope) -> i64 {
     sqlx::query_scalar(
         "INSERT INTO dead_letters
              (consumer, topic, partition, kafka_offset, message_id, payload, headers, error)
@@ -22,7 +22,7 @@ async fn insert_dead_letter(fixture: &Fixture, message: &Envelope) -> i64 {
     .unwrap()
 }
 
-fn reserved(order: &Order) -> Envelope {
+pub fn reserved(order: &Order) -> Envelope {
     let event = events::StockReserved::default();
     outcome(order, "reserve-stock:forward", &event)
 }

@@ -9,7 +9,8 @@ use std::{
 use tercet_contracts::command::{STALE_EPOCH, STEP_ALREADY_UNDONE};
 
 /// Where reasons are defined, besides the two in `tercet_contracts::command`.
-const SOURCES: [&str; 4] = [
+const SOURCES: [&str; 5] = [
+    "services/admin/src",
     "services/order/src",
     "services/payment/src",
     "services/inventory/src",

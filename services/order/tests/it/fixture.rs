@@ -8,6 +8,7 @@ use serde::Serialize;
 use sqlx::PgPool;
 use tercet_contracts::{
     ERRORS, FILE_DESCRIPTOR_SET,
+    bulk::v1::bulk_job_service_server::BulkJobServiceServer,
     events::v1 as events,
     inbox::v1::{
         inbox_admin_service_client::InboxAdminServiceClient,
@@ -28,7 +29,7 @@ use tercet_inbox::{Envelope, HandleError, Handled, Handler};
 use tercet_order::{
     MIGRATOR,
     app::{self, App, WatchOptions, Watchers},
-    grpc::{InboxAdmin, Orders, SagaAdmin},
+    grpc::{BulkJobs, InboxAdmin, Orders, SagaAdmin},
     saga::{self, Outcomes, Services},
 };
 use tercet_outbox::Wake;
@@ -259,6 +260,7 @@ impl Instance {
             .describe(FILE_DESCRIPTOR_SET)
             .service(OrderServiceServer::new(Orders::new(app.clone())))
             .service(SagaAdminServiceServer::new(SagaAdmin::new(app.clone())))
+            .service(BulkJobServiceServer::new(BulkJobs(app.clone())))
             .service(InboxAdminServiceServer::new(InboxAdmin::new(app.clone())));
         tasks.intake("grpc", frame.serve(listener, shutdown.clone()));
         let running = tokio::spawn(tasks.run());

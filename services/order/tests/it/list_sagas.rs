@@ -101,3 +101,75 @@ async fn filtered_sagas_are_paged_without_gaps_or_duplicates() {
     assert_eq!(sizes, [2, 2, 1]);
     assert_eq!(listed, placed, "newest first");
 }
+
+#[tokio::test]
+async fn search_pages_oldest_first_and_groups_the_stuck() {
+    let fixture = Fixture::new().await;
+    let mut ids = Vec::new();
+    for step in std::iter::once("reserve-stock").chain(["charge-payment"; 3]) {
+        ids.push(fixture.order_at(step).await.saga_id);
+    }
+    let stuck =
+        "UPDATE sagas SET stuck_reason = 'NO_ACK', started_at = started_at - interval '1 hour'
+                  WHERE id::text = ANY($1)";
+    sqlx::query(stuck)
+        .bind(&ids[..3])
+        .execute(fixture.database.pool())
+        .await
+        .unwrap();
+    let mut sagas = fixture.service.sagas.clone();
+    let mut search = async |change: fn(&mut pb::SagaFilter)| {
+        let mut request = pb::SearchSagasRequest {
+            page_size: 1,
+            oldest_first: true,
+            ..Default::default()
+        };
+        change(request.filter.get_or_insert_default());
+        let mut found = Vec::new();
+        loop {
+            let page = sagas
+                .search_sagas(request.clone())
+                .await
+                .unwrap()
+                .into_inner();
+            found.extend(page.sagas.into_iter().map(|it| it.saga_id));
+            request.page_token = page.next_page_token;
+            if request.page_token.is_empty() {
+                return found;
+            }
+        }
+    };
+    assert_eq!(search(|_| ()).await, ids);
+    assert_eq!(search(|it| it.stuck_only = true).await, ids[..3]);
+    assert_eq!(
+        search(|it| it.step = "charge-payment".into()).await,
+        ids[1..]
+    );
+    assert_eq!(
+        search(|it| it.older_than.get_or_insert_default().seconds = 3_000).await,
+        ids[..3]
+    );
+    assert_eq!(
+        search(|it| it.newer_than.get_or_insert_default().seconds = 3_000).await,
+        ids[3..]
+    );
+    assert_eq!(search(|it| it.kind = "cancel-order".into()).await, [""; 0]);
+    assert_eq!(
+        search(|it| it.set_direction(pb::Direction::Backward)).await,
+        [""; 0]
+    );
+
+    let groups = sagas.list_stuck_groups(pb::ListStuckGroupsRequest {}).await;
+    let groups = groups.unwrap().into_inner().groups;
+    let groups: Vec<_> = groups
+        .iter()
+        .map(|it| (&*it.step, &*it.stuck_reason, it.count))
+        .collect();
+    assert_eq!(
+        groups,
+        [
+            ("charge-payment", "NO_ACK", 2),
+            ("reserve-stock", "NO_ACK", 1)
+        ]
+    );
+}

@@ -9,6 +9,7 @@
 )]
 
 mod acks;
+mod bulk_jobs;
 mod cancel_confirmed;
 mod cancel_order;
 mod cost;

@@ -17,6 +17,8 @@ async fn service_role_cannot_change_logs_or_schema() {
         "TRUNCATE saga_log",
         "UPDATE saga_interventions SET actor = 'other'",
         "DELETE FROM saga_interventions",
+        "UPDATE audit_entries SET actor = 'other'",
+        "DELETE FROM audit_entries",
         "UPDATE saga_definitions SET hash = 'any'",
         "DELETE FROM sagas",
         "DELETE FROM orders",

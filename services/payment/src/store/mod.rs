@@ -1,5 +1,6 @@
 //! SQL, as functions over the caller's connection: the use case owns the transaction.
 
+pub(crate) mod admin;
 mod error;
 pub mod gateway_attempts;
 pub mod operator_actions;

@@ -4,12 +4,15 @@ mod errors;
 
 use std::time::Duration;
 
+use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 use tercet_connect::{
-    Variables,
+    Secret, Variables,
     grpc::{self, Credentials},
 };
 use tercet_contracts::{
-    IDEMPOTENCY_KEY,
+    ACTOR, IDEMPOTENCY_KEY, REASON,
+    admin::v1::admin_service_client::AdminServiceClient,
+    bulk::v1::bulk_job_service_client::BulkJobServiceClient,
     inbox::v1::inbox_admin_service_client::InboxAdminServiceClient,
     inventory::v1::inventory_service_client::InventoryServiceClient,
     order::v1::{
@@ -36,6 +39,29 @@ use crate::{
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(3);
 const KEEPALIVE_INTERVAL: Duration = Duration::from_secs(10);
 const KEEPALIVE_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// Calls a method, and explains a failure: `call!(remote, sagas.get_saga, message).await`.
+#[macro_export]
+macro_rules! call {
+    ($remote:expr, $client:ident.$method:ident, $message:expr) => {
+        async { $crate::send!($remote, $client.$method, $remote.request($message)).await }
+    };
+}
+
+/// [`call!`] with a request that has metadata of its own.
+#[macro_export]
+macro_rules! send {
+    ($remote:expr, $client:ident.$method:ident, $request:expr) => {
+        async {
+            let request = $request;
+            let method = $crate::client::method_of(&request);
+            let answer = $remote.$client().$method(request).await;
+            answer
+                .map(|it| it.into_inner())
+                .map_err(|status| $remote.failure(method, &status))
+        }
+    };
+}
 
 /// A service. Connects with the first call.
 #[derive(Debug, Clone)]
@@ -101,6 +127,24 @@ impl Remote {
             credentials,
             timeout,
         })
+    }
+
+    /// The same connection with another caller's token and another deadline.
+    #[must_use]
+    pub fn for_caller(&self, token: Secret, timeout: Duration) -> Self {
+        Self {
+            credentials: self.credentials.clone().with_token(token),
+            timeout,
+            ..self.clone()
+        }
+    }
+
+    pub fn admin(&self) -> AdminServiceClient<Channel> {
+        AdminServiceClient::new(self.channel.clone())
+    }
+
+    pub fn bulk_jobs(&self) -> BulkJobServiceClient<Channel> {
+        BulkJobServiceClient::new(self.channel.clone())
     }
 
     pub fn orders(&self) -> OrderServiceClient<Channel> {
@@ -174,6 +218,23 @@ impl Remote {
     pub fn failure(&self, method: &str, status: &Status) -> Failure {
         errors::explain(self.service, &self.url, method, status)
     }
+}
+
+/// Adds who does it and why, for the methods that take both from the metadata.
+pub fn with_operator<T>(mut request: Request<T>, actor: &str, reason: &str) -> Request<T> {
+    for (key, text) in [(ACTOR, actor), (REASON, reason)] {
+        let encoded = utf8_percent_encode(text, NON_ALPHANUMERIC).to_string();
+        // Percent-encoded text is always a valid value.
+        if let Ok(value) = encoded.parse() {
+            request.metadata_mut().insert(key, value);
+        }
+    }
+    request
+}
+
+/// The name of the method that takes this request.
+pub fn method_of<T: prost::Name>(_: &Request<T>) -> &'static str {
+    T::NAME.trim_end_matches("Request")
 }
 
 /// A part of an answer that no service leaves out.

@@ -1,12 +1,14 @@
 //! The commands: one file for each noun, with its arguments and what each verb does.
 
 mod audit;
+mod bulk;
 mod doctor;
 mod history;
 mod inbox;
 mod intervene;
 mod order;
 mod outbox;
+mod overview;
 mod pages;
 mod payment;
 mod product;
@@ -19,6 +21,8 @@ mod trace;
 mod why;
 
 use clap::Subcommand;
+
+pub use overview::AuditLog;
 
 #[doc(hidden)]
 pub use crate::endpoints::Endpoints as Places;
@@ -56,6 +60,13 @@ pub enum Command {
     /// Read the quarantined events, and requeue or discard them
     #[command(subcommand)]
     Outbox(outbox::Outbox),
+    /// Retry or compensate many sagas, or redrive many dead letters
+    #[command(subcommand)]
+    Bulk(Box<bulk::Bulk>),
+    /// Show the health and the current figures of each service
+    Overview,
+    /// List what operators did, the newest first
+    AuditLog(AuditLog),
     /// Say why an order is where it is: one sentence, the evidence, and what happens next
     Why(Box<why::Why>),
     /// Follow events and saga steps as they happen
@@ -87,6 +98,9 @@ impl Command {
             Self::Saga(saga) => saga.run(global, screen).await,
             Self::Inbox(inbox) => inbox.run(global, screen).await,
             Self::Outbox(outbox) => outbox.run(screen).await,
+            Self::Bulk(bulk) => bulk.run(global, screen).await,
+            Self::Overview => overview::run(global, screen).await,
+            Self::AuditLog(log) => log.run(global, screen).await,
             Self::Why(why) => why.run(screen).await,
             Self::Tail(tail) => tail.run(global, screen).await,
             Self::Trace(trace) => trace.run(global, screen).await,

@@ -8,7 +8,7 @@ use tokio::time::{Instant, sleep};
 use tokio_stream::StreamExt as _;
 
 use crate::{
-    client::{Remote, required},
+    client::{Remote, required, with_operator},
     commands::{
         history,
         pages::{self, Limit},
@@ -92,6 +92,12 @@ pub struct Cancel {
     /// The order's id
     #[arg(value_name = "ORDER_ID")]
     order_id: String,
+    /// Why an operator does it; with it, the cancellation is written to the audit log
+    #[arg(long)]
+    reason: Option<String>,
+    /// Who you are
+    #[arg(long, env = "USER", default_value_t = crate::settings::user_name())]
+    actor: String,
     /// The idempotency key; created and printed if not given
     #[arg(long, value_name = "KEY")]
     key: Option<String>,
@@ -184,7 +190,10 @@ impl Cancel {
     async fn run(self, remote: &Remote, screen: &Screen) -> Result<(), Failure> {
         let key = key(self.key, screen);
         let order_id = self.order_id.clone();
-        let request = remote.keyed(pb::CancelOrderRequest { order_id }, &key)?;
+        let mut request = remote.keyed(pb::CancelOrderRequest { order_id }, &key)?;
+        if let Some(reason) = &self.reason {
+            request = with_operator(request, &self.actor, reason);
+        }
         let answer = remote.orders().cancel_order(request).await;
         let answer = answer.map_err(|it| with_key(remote.failure("CancelOrder", &it), &key))?;
         let order = OrderView::from(required(answer.into_inner().order, "order")?);

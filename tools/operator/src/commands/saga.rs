@@ -1,9 +1,11 @@
-//! `tercet saga`: list, show; what changes a saga is in [`intervene`](super::intervene).
+//! `tercet saga`: list, groups, show; what changes a saga is in [`intervene`](super::intervene).
 
-use clap::{Args, Subcommand, ValueEnum};
+use clap::{Args, Subcommand};
 use tercet_contracts::saga::v1 as pb;
 
 use crate::{
+    admin::SagaFilter,
+    call,
     client::{Remote, required},
     commands::{
         intervene::{Close, Intervention},
@@ -12,13 +14,15 @@ use crate::{
     failure::Failure,
     screen::Screen,
     settings::Global,
-    view::{InterventionView, SagaLogView, SagaView, SagaWithLog},
+    view::{InterventionView, SagaLogView, SagaView, SagaWithLog, StuckGroupView},
 };
 
 #[derive(Debug, Subcommand)]
 pub enum Saga {
     /// List sagas, the newest first
     List(List),
+    /// Count the stuck sagas by step and reason
+    Groups,
     /// Show one saga with its timeline
     Show {
         /// The saga's id, or its order's
@@ -35,48 +39,13 @@ pub enum Saga {
 
 #[derive(Debug, Args)]
 pub struct List {
-    /// Only those in this status
-    #[arg(long, value_enum)]
-    status: Option<Status>,
-    /// Only those that wait for an operator
+    #[command(flatten)]
+    filter: SagaFilter,
+    /// Begin with the oldest
     #[arg(long)]
-    stuck: bool,
-    /// Only those that wait for an operator for this reason, for example RESTORED
-    #[arg(long, value_name = "REASON")]
-    #[arg(default_value = "", hide_default_value = true)]
-    stuck_reason: String,
-    /// Only those at this step, for example charge-payment
-    #[arg(long, value_name = "STEP")]
-    #[arg(default_value = "", hide_default_value = true)]
-    step: String,
+    oldest_first: bool,
     #[command(flatten)]
     limit: Limit,
-}
-
-#[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
-pub enum Status {
-    /// In progress
-    Running,
-    /// Being undone
-    Compensating,
-    /// Finished, every step done
-    Completed,
-    /// Finished, every step undone
-    Compensated,
-    /// Closed by an operator
-    Failed,
-}
-
-impl From<Status> for pb::saga::Status {
-    fn from(status: Status) -> Self {
-        match status {
-            Status::Running => Self::Running,
-            Status::Compensating => Self::Compensating,
-            Status::Completed => Self::Completed,
-            Status::Compensated => Self::Compensated,
-            Status::Failed => Self::Failed,
-        }
-    }
 }
 
 impl Saga {
@@ -84,6 +53,17 @@ impl Saga {
         let remote = Remote::order(global)?;
         match self {
             Self::List(args) => args.run(&remote, screen).await,
+            Self::Groups => {
+                let answer = call!(
+                    remote,
+                    sagas.list_stuck_groups,
+                    pb::ListStuckGroupsRequest {}
+                );
+                let groups = answer.await?.groups.into_iter().map(StuckGroupView::from);
+                screen.list(&groups.collect::<Vec<_>>());
+                screen.suggest("tercet bulk retry --stuck-reason REASON --dry-run");
+                Ok(())
+            }
             Self::Show { saga_id } => {
                 screen.one(&fetch(&remote, saga_id).await?, SagaWithLog::draw);
                 Ok(())
@@ -97,20 +77,14 @@ impl Saga {
 
 impl List {
     async fn run(self, remote: &Remote, screen: &Screen) -> Result<(), Failure> {
-        let status = self
-            .status
-            .map_or(pb::saga::Status::Unspecified, Into::into);
         let sagas = pages::collect::<_, SagaView>(self.limit, async |page_size, page_token| {
-            let message = pb::ListSagasRequest {
+            let message = pb::SearchSagasRequest {
                 page_size,
                 page_token,
-                status: status.into(),
-                stuck_only: self.stuck,
-                stuck_reason: self.stuck_reason.clone(),
-                step: self.step.clone(),
+                filter: Some(self.filter.clone().into()),
+                oldest_first: self.oldest_first,
             };
-            let list = async |request| remote.sagas().list_sagas(request).await;
-            let page = remote.call("ListSagas", message, list).await?;
+            let page = call!(remote, sagas.search_sagas, message).await?;
             Ok((page.sagas, page.next_page_token))
         })
         .await?;

@@ -5,12 +5,13 @@ use tercet_contracts::inventory::v1 as pb;
 use uuid::Uuid;
 
 use crate::{
-    client::{Remote, required},
+    client::{Remote, required, with_operator},
     commands::pages::{self, Limit},
     failure::Failure,
     ids,
     screen::Screen,
-    settings::Global,
+    send,
+    settings::{Global, user_name},
     view::StockView,
 };
 
@@ -36,6 +37,12 @@ Example:
         sku: String,
         /// How many, 1 to 64
         shards: i32,
+        /// Why, for the audit log
+        #[arg(long)]
+        reason: Option<String>,
+        /// Who you are
+        #[arg(long, env = "USER", default_value_t = user_name())]
+        actor: String,
     },
 }
 
@@ -49,6 +56,9 @@ pub struct Adjust {
     /// Why, for the journal
     #[arg(long)]
     reason: String,
+    /// Who you are
+    #[arg(long, env = "USER", default_value_t = user_name())]
+    actor: String,
     /// The adjustment's id; sent again, it has no second effect. Created and printed if not given
     #[arg(long, value_name = "UUID")]
     id: Option<Uuid>,
@@ -60,10 +70,15 @@ impl Stock {
         let stock = match self {
             Self::List { limit } => return list(&remote, screen, limit).await,
             Self::Adjust(args) => args.run(&remote, screen).await?,
-            Self::Shard { sku, shards } => {
-                let message = pb::ShardStockRequest { sku, shards };
-                let shard = async |request| remote.stock().shard_stock(request).await;
-                remote.call("ShardStock", message, shard).await?.stock
+            Self::Shard {
+                sku,
+                shards,
+                reason,
+                actor,
+            } => {
+                let request = remote.request(pb::ShardStockRequest { sku, shards });
+                let request = with_operator(request, &actor, &reason.unwrap_or_default());
+                send!(remote, stock.shard_stock, request).await?.stock
             }
         };
         screen.list(&[StockView::from(required(stock, "stock")?)]);
@@ -81,8 +96,8 @@ impl Adjust {
             reason: self.reason,
             adjustment_id: id.to_string(),
         };
-        let adjust = async |request| remote.stock().adjust_stock(request).await;
-        let answer = remote.call("AdjustStock", message, adjust).await;
+        let request = with_operator(remote.request(message), &self.actor, "");
+        let answer = send!(remote, stock.adjust_stock, request).await;
         let answer = answer.map_err(|failure| failure.advise_retry(&format!("--id {id}")))?;
         Ok(answer.stock)
     }

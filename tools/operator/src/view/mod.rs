@@ -1,5 +1,7 @@
 //! What services answer, as JSON and for people. The JSON's fields are never removed or renamed.
 
+mod admin;
+mod bulk;
 mod dead_letter;
 mod declare;
 mod order;
@@ -9,10 +11,12 @@ mod saga;
 mod stock;
 mod text;
 
+pub use admin::{AuditEntryView, OverviewView, figure};
+pub use bulk::{BulkItemView, BulkJobView, BulkTotalView, WholeBulkJobView};
 pub use dead_letter::{DeadLetterLogView, DeadLetterView, WholeDeadLetterView};
 pub use order::{CancelView, LineView, MissingView, OrderView, ProductView};
 pub use outbox::{DecisionView, QuarantinedView};
 pub use payment::{PaymentView, RefundView};
-pub use saga::{InterventionView, SagaLogView, SagaView, SagaWithLog};
+pub use saga::{InterventionView, SagaLogView, SagaView, SagaWithLog, StuckGroupView};
 pub use stock::StockView;
-pub use text::{basket, clock, money, shortage, state, timestamp};
+pub use text::{basket, clock, money, shortage, span, state, timestamp};

@@ -40,6 +40,23 @@ view! {
         next_action_time: Option<String> = timestamp(saga.next_action_time),
         /// Empty if the order was placed without a trace.
         trace_id: String,
+        /// Why its participant has no outcome yet; empty if it gave no reason.
+        waiting_reason: String,
+    }
+}
+
+view! {
+    /// The stuck sagas of one kind at one step, for one reason.
+    pub struct StuckGroupView from group: pb::StuckGroup {
+        kind: String,
+        step: String,
+        /// `FORWARD` or `BACKWARD`.
+        direction: String = direction(group.direction()),
+        stuck_reason: String,
+        count: i64,
+        /// When the first of them started.
+        oldest_time: Option<String> = timestamp(group.oldest_time),
+        newest_time: Option<String> = timestamp(group.newest_time),
     }
 }
 
@@ -120,6 +137,7 @@ impl SagaView {
                 ),
                 ("status", ink.paint(self.tone(), &self.standing())),
                 ("stuck", self.stuck_reason.clone()),
+                ("waits for", self.waiting_reason.clone()),
                 ("because", self.failure_reason.clone()),
                 ("step", step.trim().to_owned()),
                 ("command", self.command_id.clone()),
@@ -168,6 +186,29 @@ impl Record for SagaView {
             (self.step.clone(), Tone::Plain),
             (because.clone(), Tone::Plain),
             (clock(self.update_time.as_deref()), Tone::Dim),
+        ]
+    }
+}
+
+impl Record for StuckGroupView {
+    const HEADINGS: &'static [&'static str] = &[
+        "STUCK REASON",
+        "KIND",
+        "STEP",
+        "DIRECTION",
+        "SAGAS",
+        "OLDEST",
+    ];
+    const EMPTY: &'static str = "no stuck sagas";
+
+    fn cells(&self) -> Vec<(String, Tone)> {
+        vec![
+            (self.stuck_reason.clone(), Tone::Bad),
+            (self.kind.clone(), Tone::Plain),
+            (self.step.clone(), Tone::Plain),
+            (self.direction.to_lowercase(), Tone::Plain),
+            (self.count.to_string(), Tone::Number),
+            (clock(self.oldest_time.as_deref()), Tone::Dim),
         ]
     }
 }

@@ -1,6 +1,6 @@
 //! Small pieces of text.
 
-use std::fmt::Display;
+use std::{fmt::Display, time::Duration};
 
 use tercet_contracts::wkt::Timestamp;
 use tercet_money::{Currency, Money};
@@ -42,6 +42,11 @@ pub fn clock(time: Option<&str>) -> String {
     let time = time.and_then(|text| OffsetDateTime::parse(text, &Rfc3339).ok());
     let text = time.and_then(|time| time.format(&format).ok());
     text.unwrap_or_default()
+}
+
+/// `41 s`, `9 min`.
+pub fn span(span: Duration) -> String {
+    crate::why::words::span(span)
 }
 
 #[cfg(test)]

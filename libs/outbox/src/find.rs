@@ -1,0 +1,50 @@
+//! Finds a stored event by its id.
+
+use sqlx::PgConnection;
+use uuid::Uuid;
+
+use crate::Error;
+
+/// The clocks of a service and of its database are closer than this.
+const CLOCK_SKEW_SECONDS: u64 = 10;
+
+/// An event that was found.
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct StoredEvent {
+    /// As it is published.
+    pub payload: serde_json::Value,
+    /// The headers that were enqueued with it.
+    pub headers: serde_json::Value,
+}
+
+/// Finds an event whose id is a `UUIDv7` that was created with it. `None` for any other id.
+///
+/// No index leads from an event's id to its row. But the id contains its time, and rows are sorted by time: so the
+/// first row of that time is found by bisection, and a few seconds of events are read.
+pub async fn find_event(conn: &mut PgConnection, id: Uuid) -> Result<Option<StoredEvent>, Error> {
+    let Some((seconds, _)) = id.get_timestamp().map(|it| it.to_unix()) else {
+        return Ok(None);
+    };
+    let row = sqlx::query_as(
+        "WITH RECURSIVE search (low, high) AS (
+             SELECT min(id), max(id) FROM outbox_events
+             UNION ALL
+             SELECT CASE WHEN probe.is_earlier THEN probe.id + 1 ELSE low END,
+                    CASE WHEN probe.is_earlier THEN high ELSE (low + high) / 2 END
+               FROM search CROSS JOIN LATERAL (
+                    SELECT id, extract(epoch FROM created_at) < $2 AS is_earlier FROM outbox_events
+                     WHERE id >= (low + high) / 2 ORDER BY id LIMIT 1) AS probe
+              WHERE low < high
+         )
+         SELECT payload, headers
+           FROM (SELECT * FROM outbox_events
+                  WHERE id >= (SELECT max(low) FROM search) ORDER BY id LIMIT 50000) AS near
+          WHERE near.event_id = $1 LIMIT 1",
+    )
+    .bind(id)
+    .bind(seconds.saturating_sub(CLOCK_SKEW_SECONDS).cast_signed())
+    .fetch_optional(conn)
+    .await?;
+    Ok(row.map(|(payload, headers)| StoredEvent { payload, headers }))
+}

@@ -1,0 +1,90 @@
+//! Who does something and why, and its row in the audit log.
+
+use percent_encoding::percent_decode;
+use sqlx::PgConnection;
+use tercet_contracts::{ACTOR, REASON, access::OPERATOR};
+use tercet_grpc_status::FieldViolations;
+use tercet_service_kit::access::{self, Caller};
+use tonic::{Status, metadata::MetadataMap};
+
+use crate::server::invalid;
+
+const CHARS_MAX: usize = 500;
+
+/// Who does something, and why. If authentication is on, the actor is the name in the credential.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct OperatorAction {
+    /// Empty if the call named nobody.
+    pub actor: String,
+    /// Empty if the call gave none.
+    pub reason: String,
+}
+
+impl OperatorAction {
+    /// From a request's fields `actor` and `reason`, which are required.
+    pub fn parse(violations: &mut FieldViolations, actor: &str, reason: &str) -> Self {
+        let mut required = |field, text: &str| {
+            violations.check(!text.trim().is_empty(), field, "must not be empty");
+            check_text(violations, field, text, CHARS_MAX)
+        };
+        Self {
+            actor: required("actor", &access::actor(actor)),
+            reason: required("reason", reason),
+        }
+    }
+
+    /// From the metadata of a request without these fields. `None` if it is not an operator's call: the
+    /// credential lacks that role, or there is neither a credential nor this metadata.
+    pub fn from_metadata(metadata: &MetadataMap) -> Result<Option<Self>, Status> {
+        let mut violations = FieldViolations::default();
+        let [actor, reason] = [ACTOR, REASON].map(|key| {
+            let text = percent_decode(metadata.get(key)?.as_encoded_bytes()).decode_utf8();
+            let text = violations.take(key, text.map_err(|_| "must be percent-encoded UTF-8"))?;
+            Some(check_text(&mut violations, key, &text, CHARS_MAX))
+        });
+        violations.into_result().map_err(invalid)?;
+        let is_named = actor.is_some() || reason.is_some();
+        let is_operator = Caller::current().map_or(is_named, |it| it.has_any(&[OPERATOR]));
+        Ok(is_operator.then(|| Self {
+            actor: access::actor(&actor.unwrap_or_default()),
+            reason: reason.unwrap_or_default(),
+        }))
+    }
+
+    /// Inserts a row into `audit_entries`, in the transaction of the change. For actions that have no table of
+    /// their own.
+    pub async fn record(
+        &self,
+        conn: &mut PgConnection,
+        action: &str,
+        target: &str,
+        detail: &str,
+    ) -> sqlx::Result<()> {
+        sqlx::query(
+            "INSERT INTO audit_entries (actor, action, target, reason, detail) VALUES ($1, $2, $3, $4, $5)",
+        )
+        .bind(&self.actor)
+        .bind(action)
+        .bind(target)
+        .bind(&self.reason)
+        .bind(detail)
+        .execute(conn)
+        .await?;
+        Ok(())
+    }
+}
+
+/// Returns `text`. PostgreSQL rejects NUL, and other control characters make logs unreadable.
+pub(crate) fn check_text(
+    violations: &mut FieldViolations,
+    field: &str,
+    text: &str,
+    chars_max: usize,
+) -> String {
+    if text.chars().count() > chars_max {
+        violations.add(field, format!("must have at most {chars_max} characters"));
+    } else if text.contains(char::is_control) {
+        violations.add(field, "must not contain control characters");
+    }
+    text.to_owned()
+}

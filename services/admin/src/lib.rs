@@ -1,0 +1,25 @@
+//! `tercet.admin.v1.AdminService`, which each of the three services serves over its own database. It is not a
+//! service of its own, and not under `libs/`, because it depends on Tercet's contracts.
+//!
+//! What concerns the outbox is here. A service adds the SQL for its other tables as [`Queries`].
+
+#![warn(missing_docs)]
+
+mod action;
+mod server;
+mod store;
+
+pub use action::OperatorAction;
+pub use server::service;
+
+/// A service's own part of each answer.
+#[derive(Debug, Clone, Copy)]
+pub struct Queries {
+    /// One row of numbers. The names of the columns are the names of the figures.
+    pub figures: &'static str,
+    /// Rows of two texts, kind and id, as in `FindIdResponse`; the first row counts. `$1` is the id as text, `$2`
+    /// the same as a UUID, or null.
+    pub find_id: &'static str,
+    /// Rows of time, actor, action, target, reason and detail, as in `AuditEntry`.
+    pub audit_log: &'static str,
+}

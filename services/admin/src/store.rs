@@ -1,0 +1,98 @@
+//! A service's own queries, combined with those of its outbox.
+
+use std::collections::HashMap;
+
+use sqlx::{AssertSqlSafe, PgPool, Row as _, postgres::PgRow};
+use tercet_contracts::admin::v1::AuditEntry;
+use tercet_outbox::Error;
+use time::OffsetDateTime;
+use uuid::Uuid;
+
+use crate::Queries;
+
+pub(crate) struct AuditFilter {
+    pub(crate) size: u32,
+    pub(crate) before: Option<OffsetDateTime>,
+    /// Empty means all.
+    pub(crate) target: String,
+    /// Empty means all.
+    pub(crate) actor: String,
+}
+
+pub(crate) async fn figures(pool: PgPool, queries: Queries) -> Result<HashMap<String, f64>, Error> {
+    let mut conn = pool.acquire().await?;
+    let sql = format!(
+        "SELECT key, value::float8 FROM ({}) AS own, json_each_text(to_json(own)) WHERE value IS NOT NULL",
+        queries.figures
+    );
+    let own = sqlx::query_as(AssertSqlSafe(sql)).fetch_all(&mut *conn);
+    let mut figures: HashMap<String, f64> = own.await?.into_iter().collect();
+    let backlog = tercet_outbox::backlog(&mut conn).await?;
+    #[expect(clippy::cast_precision_loss, reason = "counted up to 100,000")]
+    let outbox = [
+        ("outbox_pending", backlog.pending as f64),
+        ("outbox_oldest_seconds", backlog.oldest_seconds),
+        ("quarantined_events", backlog.quarantined as f64),
+    ];
+    figures.extend(outbox.map(|(name, value)| (name.to_owned(), value)));
+    Ok(figures)
+}
+
+/// The kind and the id of what `id` belongs to.
+pub(crate) async fn find_id(
+    pool: PgPool,
+    queries: Queries,
+    id: String,
+) -> Result<Option<(String, String)>, Error> {
+    let (mut conn, uuid) = (pool.acquire().await?, Uuid::try_parse(&id).ok());
+    let sql = format!(
+        "SELECT 'QUARANTINED_EVENT', event_id::text FROM outbox_pending JOIN outbox_events USING (id)
+          WHERE quarantined_at IS NOT NULL AND event_id = $2
+          UNION ALL ({}) LIMIT 1",
+        queries.find_id
+    );
+    // Planned for its values, so that the parts for other forms of ids are left out.
+    let find = sqlx::query_as(AssertSqlSafe(sql)).persistent(false);
+    let found = find.bind(id).bind(uuid).fetch_optional(&mut *conn).await?;
+    let (None, Some(uuid)) = (&found, uuid) else {
+        return Ok(found);
+    };
+    let event = tercet_outbox::find_event(&mut conn, uuid).await?;
+    let order = event.and_then(|it| Some(it.payload.get("orderId")?.as_str()?.to_owned()));
+    Ok(order.map(|order| ("ORDER".to_owned(), order)))
+}
+
+pub(crate) async fn audit_log(
+    pool: PgPool,
+    queries: Queries,
+    filter: AuditFilter,
+) -> Result<Vec<AuditEntry>, Error> {
+    let sql = format!(
+        "SELECT * FROM (
+             SELECT decided_at, actor, CASE decision WHEN 'REQUEUED' THEN 'REQUEUE' ELSE 'DISCARD' END,
+                    event_id::text, reason, coalesce(left(last_error, 500), '')
+               FROM outbox_decisions
+              UNION ALL ({})) AS log (at, actor, action, target, reason, detail)
+          WHERE ($1::timestamptz IS NULL OR at < $1) AND $2 IN ('', target) AND $3 IN ('', actor)
+          ORDER BY at DESC FETCH FIRST $4 ROWS WITH TIES",
+        queries.audit_log
+    );
+    let entry = |row: PgRow| {
+        Ok(AuditEntry {
+            time: Some(row.try_get::<OffsetDateTime, _>("at")?.into()),
+            actor: row.try_get("actor")?,
+            action: row.try_get("action")?,
+            target: row.try_get("target")?,
+            reason: row.try_get("reason")?,
+            detail: row.try_get("detail")?,
+        })
+    };
+    let entries = sqlx::query(AssertSqlSafe(sql))
+        .persistent(false)
+        .bind(filter.before)
+        .bind(filter.target)
+        .bind(filter.actor)
+        .bind(i64::from(filter.size))
+        .try_map(entry);
+    Ok(entries.fetch_all(&pool).await?)
+}

@@ -1,0 +1,131 @@
+//! The options that select sagas and dead letters. The web console's addresses have the same names.
+
+use clap::{Args, ValueEnum};
+use tercet_contracts::{bulk::v1 as bulk, saga::v1 as pb};
+
+#[derive(Debug, Clone, Args)]
+pub struct SagaFilter {
+    /// Only sagas in this status
+    #[arg(long, value_enum)]
+    status: Option<Status>,
+    /// Only those that wait for an operator
+    #[arg(long)]
+    stuck: bool,
+    /// Only those that wait for an operator for this reason, for example RESTORED
+    #[arg(long, value_name = "REASON")]
+    stuck_reason: Option<String>,
+    /// Only those whose participant reports this reason for its delay
+    #[arg(long, value_name = "REASON")]
+    waiting_reason: Option<String>,
+    /// Only those of this kind: place-order or cancel-order
+    #[arg(long)]
+    kind: Option<String>,
+    /// Only those at this step, for example charge-payment
+    #[arg(long)]
+    step: Option<String>,
+    /// Only those that go in this direction
+    #[arg(long, value_enum)]
+    direction: Option<Direction>,
+    /// Only those that started at least so long ago: 90s, 15m, 2h or 3d
+    #[arg(long, value_name = "AGE", value_parser = age)]
+    older_than: Option<pbjson_types::Duration>,
+    /// Only those that started at most so long ago
+    #[arg(long, value_name = "AGE", value_parser = age)]
+    newer_than: Option<pbjson_types::Duration>,
+}
+
+#[derive(Debug, Clone, Args)]
+pub struct DeadLetterFilter {
+    /// Only dead letters of this event type
+    #[arg(long, value_name = "TYPE")]
+    message_type: Option<String>,
+    /// Only those with this text in their error
+    #[arg(long, value_name = "TEXT")]
+    error_contains: Option<String>,
+    /// Only those that are at least so old: 90s, 15m, 2h or 3d
+    #[arg(long, value_name = "AGE", value_parser = age)]
+    older_than: Option<pbjson_types::Duration>,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
+enum Status {
+    /// In progress
+    Running,
+    /// Being undone
+    Compensating,
+    /// Finished, every step done
+    Completed,
+    /// Finished, every step undone
+    Compensated,
+    /// Closed by an operator
+    Failed,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
+enum Direction {
+    /// Doing its steps
+    Forward,
+    /// Undoing them
+    Backward,
+}
+
+impl From<SagaFilter> for pb::SagaFilter {
+    fn from(filter: SagaFilter) -> Self {
+        let status = filter.status.map(|status| match status {
+            Status::Running => pb::saga::Status::Running,
+            Status::Compensating => pb::saga::Status::Compensating,
+            Status::Completed => pb::saga::Status::Completed,
+            Status::Compensated => pb::saga::Status::Compensated,
+            Status::Failed => pb::saga::Status::Failed,
+        });
+        let direction = filter.direction.map(|direction| match direction {
+            Direction::Forward => pb::Direction::Forward,
+            Direction::Backward => pb::Direction::Backward,
+        });
+        Self {
+            status: status.unwrap_or_default().into(),
+            stuck_only: filter.stuck,
+            stuck_reason: filter.stuck_reason.unwrap_or_default(),
+            waiting_reason: filter.waiting_reason.unwrap_or_default(),
+            kind: filter.kind.unwrap_or_default(),
+            step: filter.step.unwrap_or_default(),
+            direction: direction.unwrap_or_default().into(),
+            older_than: filter.older_than,
+            newer_than: filter.newer_than,
+        }
+    }
+}
+
+impl From<DeadLetterFilter> for bulk::DeadLetterFilter {
+    fn from(filter: DeadLetterFilter) -> Self {
+        Self {
+            message_type: filter.message_type.unwrap_or_default(),
+            error_contains: filter.error_contains.unwrap_or_default(),
+            older_than: filter.older_than,
+        }
+    }
+}
+
+fn age(text: &str) -> Result<pbjson_types::Duration, &'static str> {
+    let in_unit = |(unit, seconds): (char, i64)| {
+        let count: u32 = text.strip_suffix(unit)?.trim().parse().ok()?;
+        Some(i64::from(count) * seconds)
+    };
+    let units = [('s', 1), ('m', 60), ('h', 3_600), ('d', 86_400)];
+    let seconds = units.into_iter().find_map(in_unit);
+    let seconds = seconds.ok_or("write a whole number and its unit: 90s, 15m, 2h or 3d")?;
+    Ok(pbjson_types::Duration { seconds, nanos: 0 })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn age_needs_a_whole_number_and_a_unit() {
+        let seconds = |text| age(text).ok().map(|it| it.seconds);
+        let valid = ["90s", "15m", "2 h", "3d"].map(seconds);
+        assert_eq!(valid, [90, 900, 7_200, 259_200].map(Some));
+        assert_eq!(["", "5", "m", "-1s", "1.5h", "5ms"].map(seconds), [None; 6]);
+    }
+}
