@@ -70,6 +70,8 @@ services:
       PAYMENT_DATABASE_URL: postgres://payment_service:payment_service@payment-db/payment
       PAYMENT_MIGRATE_URL: postgres://payment_owner:payment_owner@payment-db/payment
       PAYMENT_GATEWAY_URL: http://gateway-sim:8090
+      PAYMENT_WEBHOOK_ADDR: 0.0.0.0:8091
+      PAYMENT_WEBHOOK_SECRET: whsec_tercet
       KAFKA_BROKERS: kafka:9092
       OTEL_EXPORTER_OTLP_ENDPOINT: http://jaeger:4317
     ports:
@@ -108,6 +110,8 @@ services:
     environment:
       GATEWAY_ADDR: 0.0.0.0:8090
       GATEWAY_DATA_DIR: /var/lib/gateway-sim
+      GATEWAY_WEBHOOK_URL: http://payment-service:8091/webhooks/card-processor
+      GATEWAY_WEBHOOK_SECRET: whsec_tercet
       OTEL_EXPORTER_OTLP_ENDPOINT: http://jaeger:4317
     ports:
       - 127.0.0.1:${PAYMENT_GATEWAY_PORT:-8090}:8090

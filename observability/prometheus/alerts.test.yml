@@ -183,6 +183,39 @@ tests:
         exp_samples:
           - { labels: '{severity="page"}', value: 1 }
 
+  - name: RefundsFailed
+    interval: 1m
+    input_series:
+      - { series: 'tercet_payment_refunds_failed', values: 0x19 1x19 0x19 }
+    alert_rule_test: [{ alertname: RefundsFailed, eval_time: 21m }, { alertname: RefundsFailed, eval_time: 40m }]
+    promql_expr_test:
+      - expr: sum without (alertname, alertstate) (ALERTS{alertname="RefundsFailed",alertstate="firing"})
+        eval_time: 22m
+        exp_samples:
+          - { labels: '{severity="ticket"}', value: 1 }
+
+  - name: DisputesOpen
+    interval: 1m
+    input_series:
+      - { series: 'tercet_payment_disputes_open', values: 0x19 1x19 0x19 }
+    alert_rule_test: [{ alertname: DisputesOpen, eval_time: 21m }, { alertname: DisputesOpen, eval_time: 40m }]
+    promql_expr_test:
+      - expr: sum without (alertname, alertstate) (ALERTS{alertname="DisputesOpen",alertstate="firing"})
+        eval_time: 22m
+        exp_samples:
+          - { labels: '{severity="ticket"}', value: 1 }
+
+  - name: ProcessorEventsLate
+    interval: 1m
+    input_series:
+      - { series: 'tercet_payment_processor_events_lag_seconds', values: 7200x19 7201x19 7200x19 }
+    alert_rule_test: [{ alertname: ProcessorEventsLate, eval_time: 21m }, { alertname: ProcessorEventsLate, eval_time: 40m }]
+    promql_expr_test:
+      - expr: sum without (alertname, alertstate) (ALERTS{alertname="ProcessorEventsLate",alertstate="firing"})
+        eval_time: 22m
+        exp_samples:
+          - { labels: '{severity="ticket"}', value: 1 }
+
   - name: OrderHistoryGaps
     interval: 1m
     input_series:

@@ -149,6 +149,33 @@ groups:
           description: "A charge has had no result for {{ $value | humanizeDuration }}."
           runbook_url: docs/runbooks/PaymentOutcomeUnknown.md
 
+      - alert: RefundsFailed
+        expr: max(tercet_payment_refunds_failed) > 0
+        for: 2m
+        labels: { severity: ticket }
+        annotations:
+          summary: A customer waits for the money of a failed refund
+          description: "{{ $value }} payments have a refund that failed after it had succeeded."
+          runbook_url: docs/runbooks/RefundsFailed.md
+
+      - alert: DisputesOpen
+        expr: max(tercet_payment_disputes_open) > 0
+        for: 2m
+        labels: { severity: ticket }
+        annotations:
+          summary: A cardholder disputes a charge
+          description: "{{ $value }} disputes are open."
+          runbook_url: docs/runbooks/DisputesOpen.md
+
+      - alert: ProcessorEventsLate
+        expr: max(tercet_payment_processor_events_lag_seconds) > 7200
+        for: 2m
+        labels: { severity: ticket }
+        annotations:
+          summary: Failed refunds and disputes are not found
+          description: "The card processor's events are {{ $value | humanizeDuration }} behind."
+          runbook_url: docs/runbooks/ProcessorEventsLate.md
+
       - alert: OrderHistoryGaps
         expr: max(tercet_order_history_gaps) > 0
         for: 5m

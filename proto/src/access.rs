@@ -56,8 +56,10 @@ pub const METHODS: &[(&str, &[&str])] = &[
     ("tercet.payment.v1.PaymentService/RefundPayment", &[ORCHESTRATOR]),
     ("tercet.payment.v1.PaymentService/GetPayment", STAFF),
     ("tercet.payment.v1.PaymentService/ListPayments", STAFF),
+    ("tercet.payment.v1.PaymentService/ListFailedRefunds", STAFF),
     ("tercet.payment.v1.PaymentService/RefundPart", &[OPERATOR]),
     ("tercet.payment.v1.PaymentService/DoubtPayment", &[OPERATOR]),
+    ("tercet.payment.v1.PaymentService/RecordRepayment", &[OPERATOR]),
 
     ("tercet.inventory.v1.InventoryService/ReserveStock", &[ORCHESTRATOR]),
     ("tercet.inventory.v1.InventoryService/CommitReservation", &[ORCHESTRATOR]),

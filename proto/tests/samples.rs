@@ -232,12 +232,63 @@ fn payment_events() -> Vec<&'static str> {
     ]
 }
 
+/// What happens to a payment after its saga.
+fn later_events() -> Vec<&'static str> {
+    let (payment_id, order_id) = (PAYMENT.to_owned(), ORDER.to_owned());
+    vec![
+        check(RefundFailed {
+            payment_id: payment_id.clone(),
+            occurred_at: at(0),
+            order_id: order_id.clone(),
+            amount_minor: 3_680,
+            currency: "EUR".into(),
+            reason: "EXPIRED_OR_CANCELED_CARD".into(),
+            owed_minor: 3_680,
+        }),
+        check(FailedRefundResolved {
+            payment_id: payment_id.clone(),
+            occurred_at: at(0),
+            order_id: order_id.clone(),
+            repaid_minor: 3_680,
+            currency: "EUR".into(),
+        }),
+        check(DisputeOpened {
+            payment_id: payment_id.clone(),
+            occurred_at: at(0),
+            order_id: order_id.clone(),
+            dispute_id: "du_1".into(),
+            amount_minor: 3_680,
+            currency: "EUR".into(),
+            reason: "PRODUCT_NOT_RECEIVED".into(),
+        }),
+        check(DisputeClosed {
+            payment_id,
+            occurred_at: at(0),
+            order_id: order_id.clone(),
+            dispute_id: "du_1".into(),
+            amount_minor: 3_680,
+            currency: "EUR".into(),
+            won: true,
+        }),
+        check(OrderRefundFailed {
+            order_id: order_id.clone(),
+            occurred_at: at(0),
+            reason: "EXPIRED_OR_CANCELED_CARD".into(),
+        }),
+        check(OrderRefundResolved {
+            order_id,
+            occurred_at: at(0),
+        }),
+    ]
+}
+
 #[test]
 fn every_event_matches_its_golden_sample() {
     let mut names: BTreeSet<&str> = BTreeSet::new();
     names.extend(order_events());
     names.extend(inventory_events());
     names.extend(payment_events());
+    names.extend(later_events());
     names.insert(check(EventDiscarded {
         event_id: EVENT.into(),
         occurred_at: at(0),

@@ -8,6 +8,7 @@
 //! * [`bad_input`]: a response lists everything that is wrong with a call, and nothing is stored.
 //! * [`broker_outage`]: Kafka is down while orders are placed.
 //! * [`cancel_timing`]: whenever a customer cancels, one saga undoes the order.
+//! * [`card_processor`]: refunds that fail, disputes and 3-D Secure, from the processor to the operator.
 //! * [`circuit_breaker`]: a participant that does not respond is not called.
 //! * [`commits`]: how often an order waits for the disk.
 //! * [`connect`]: TLS, credentials and roles, against real servers.
@@ -54,6 +55,7 @@ mod audit_without_system;
 mod bad_input;
 mod broker_outage;
 mod cancel_timing;
+mod card_processor;
 mod circuit_breaker;
 mod commits;
 mod compose;

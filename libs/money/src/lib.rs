@@ -2,6 +2,7 @@
 #![warn(missing_docs, clippy::arithmetic_side_effects, clippy::as_conversions)]
 
 mod amount;
+pub mod card;
 mod currency;
 
 pub use amount::{Error, Money};

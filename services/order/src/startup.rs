@@ -34,7 +34,7 @@ use crate::{
     app::{self, App, HistoryProjector, REDRIVE_AGE_MAX, WatchOptions, Watchers},
     grpc::{BulkJobs, InboxAdmin, OrderHistory, Orders, SagaAdmin},
     messaging::{Topics, topic_reader::TopicReader},
-    saga::{self, Outcomes, Services},
+    saga::{self, Services},
     store::admin::QUERIES,
 };
 
@@ -190,7 +190,7 @@ fn start_consumer(settings: &Settings, app: &App, startup: &mut Startup) {
     let fallback = Duration::from_hours(settings.topic_retention_hours.into());
     let check = check_inbox_retention(options.clone(), fallback, startup.shutdown.clone());
     startup.tasks.intake("retention-check", check);
-    let outcomes = Outcomes::new(app.engine.clone());
+    let outcomes = app.outcomes();
     let consumer = Consumer::new(options, app.pool.clone(), outcomes);
     startup.follow_optional(INBOX, consumer.health(), tercet_inbox::Health::as_result);
     let intake = startup.shutdown.intake();

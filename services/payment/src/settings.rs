@@ -1,6 +1,6 @@
 //! The settings: flags and environment variables.
 
-use std::time::Duration;
+use std::{net::SocketAddr, time::Duration};
 
 use tercet_service_kit::settings::{self, SecretString};
 
@@ -45,6 +45,21 @@ tercet_service_kit::service_settings! {
     #[arg(long, env = "PAYMENT_RESOLVE_AFTER_MS", default_value_t = 30_000,
           value_parser = clap::value_parser!(u64).range(10..=3_600_000))]
     pub resolve_after_ms: u64,
+
+    /// Time between two polls of the card processor's events, in milliseconds. Without a webhook, a failed refund
+    /// or a dispute is found this late.
+    #[arg(long, env = "PAYMENT_EVENT_POLL_MS", default_value_t = 300_000,
+          value_parser = clap::value_parser!(u64).range(100..=3_600_000))]
+    pub event_poll_ms: u64,
+
+    /// Address for the card processor's webhooks; without it, none are received. `PAYMENT_WEBHOOK_TLS_CERT_FILE`
+    /// and `PAYMENT_WEBHOOK_TLS_KEY_FILE` turn on TLS.
+    #[arg(long, env = "PAYMENT_WEBHOOK_ADDR")]
+    pub webhook_addr: Option<SocketAddr>,
+
+    /// Signing secret of the webhooks; during a rotation several, separated by commas.
+    #[arg(long, env = "PAYMENT_WEBHOOK_SECRET", hide_env_values = true)]
+    pub webhook_secret: Option<SecretString>,
 }
 
 impl Settings {

@@ -3,8 +3,9 @@
 use std::{sync::LazyLock, time::Duration};
 
 use include_dir::include_dir;
+use secrecy::ExposeSecret as _;
 use sqlx::{PgPool, migrate::Migrator};
-use tercet_connect::{Invalid, Variables};
+use tercet_connect::{Invalid, Secret, Variables, tls::ServerTls};
 use tercet_contracts::{
     ERRORS, FILE_DESCRIPTOR_SET, access::METHODS,
     payment::v1::payment_service_server::PaymentServiceServer,
@@ -12,17 +13,18 @@ use tercet_contracts::{
 use tercet_outbox::{Health, KafkaPublisher, Relay, RelayOptions};
 use tercet_service_kit::{
     database::{self, MigrateMode, embedded_migrations},
-    server::{Frame, MESSAGE_BYTES_MAX},
+    server::{Frame, MESSAGE_BYTES_MAX, bind},
     shutdown::Shutdown,
     startup::{Application, Startup, migrate_only},
 };
 
 use crate::{
-    app::{App, Worker, worker_queue},
+    app::{App, EventOptions, Worker, worker_queue},
     gateway::{HttpGateway, InvalidGateway},
     grpc::Server,
     settings::Settings,
     store::{admin::QUERIES, payments::Lease},
+    webhooks::Webhooks,
 };
 
 /// The schema of the service's own database.
@@ -67,6 +69,7 @@ pub async fn build(
     };
     let admin = tercet_admin::service(pool.clone(), QUERIES, startup.readiness());
     let app = start_workers(&settings, pool, &mut startup)?;
+    start_webhooks(&settings, &app, &mut startup).await?;
     Ok(Some(startup.serve(grpc_services(app).service(admin))?))
 }
 
@@ -95,10 +98,54 @@ fn start_workers(
     let (sender, receiver) = worker_queue();
     let app = App::new(pool, wake, settings.topic(), lease, sender);
     let worker = Worker::new(app.clone(), gateway, settings.resolve_after());
+    let options = EventOptions {
+        poll_every: Duration::from_millis(settings.event_poll_ms),
+        keep: startup.retention.processor_events,
+    };
+    let events = worker.clone().run_events(options, intake.clone());
+    startup.tasks.intake("processor-events", events);
     startup
         .tasks
         .intake("payments", worker.run(receiver, intake));
     Ok(app)
+}
+
+async fn start_webhooks(
+    settings: &Settings,
+    app: &App,
+    startup: &mut Startup,
+) -> std::io::Result<()> {
+    let credentials = webhook_credentials(settings).map_err(std::io::Error::other)?;
+    let Some((address, (secrets, tls))) = settings.webhook_addr.zip(credentials) else {
+        return Ok(());
+    };
+    let (listener, address) = bind(address).await?;
+    tracing::info!(%address, "receiving webhooks");
+    let webhooks = Webhooks {
+        listener,
+        tls,
+        secrets,
+    };
+    let serving = webhooks.serve(app.clone(), startup.shutdown.intake());
+    startup.tasks.intake("webhooks", serving);
+    Ok(())
+}
+
+/// `None` if no webhooks are received.
+pub(crate) fn webhook_credentials(
+    settings: &Settings,
+) -> Result<Option<(Secret, Option<ServerTls>)>, Invalid> {
+    const SECRET: &str = "PAYMENT_WEBHOOK_SECRET";
+    if settings.webhook_addr.is_none() {
+        return Ok(None);
+    }
+    let secret = settings.webhook_secret.as_ref();
+    let secret = secret.filter(|it| it.expose_secret().contains(char::is_alphanumeric));
+    let missing = || Invalid::new(SECRET, "is missing; PAYMENT_WEBHOOK_ADDR needs it");
+    let variables = Variables::from_env();
+    let secret = Secret::of_setting(&variables, SECRET, secret.ok_or_else(missing)?);
+    let tls = ServerTls::read(&variables, "PAYMENT_WEBHOOK_TLS", "http/1.1")?;
+    Ok(Some((secret, tls)))
 }
 
 pub(crate) fn gateway(settings: &Settings) -> Result<HttpGateway, Invalid> {

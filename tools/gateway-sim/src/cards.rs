@@ -11,6 +11,8 @@ pub struct Card {
     pub on_refund: OnRefund,
     /// Whether a cancelled intent stays cancelled. If not, money may be captured after the cancel.
     pub keeps_cancel: bool,
+    /// So many of a payment's first creates leave an intent, and store a 500 under their keys.
+    pub failing_creates: usize,
 }
 
 /// What a confirm does.
@@ -38,8 +40,14 @@ pub enum OnConfirm {
         /// Whether the money was captured before the failure.
         captures: bool,
     },
+    /// The first confirm captures nothing and stores a 500; one with another key captures.
+    FailFirst,
     /// Captures after a delay, and then responds.
     Slow,
+    /// Needs 3-D Secure.
+    RequireAction,
+    /// Captures, and the cardholder disputes the charge immediately.
+    CaptureThenDispute,
 }
 
 /// What a refund does.
@@ -57,6 +65,13 @@ pub enum OnRefund {
     Pend,
     /// The first refund is `pending` for some time, then `failed`; one with another key succeeds.
     PendThenFailFirst,
+    /// `succeeded` for some time, then `failed`.
+    SucceedThenFail,
+    /// The first refund responds with a 500, which is stored under the key.
+    StoreErrorFirst {
+        /// Whether the money was refunded before the failure.
+        refunds: bool,
+    },
 }
 
 /// All cards, in the order of the README.
@@ -74,6 +89,9 @@ pub const CARDS: &[Card] = &[
             decline_code: "insufficient_funds",
         },
     ),
+    confirming("pm_card_authenticationRequired", OnConfirm::RequireAction),
+    confirming("pm_card_createDispute", OnConfirm::CaptureThenDispute),
+    refunding("pm_card_refundFail", OnRefund::SucceedThenFail),
     confirming(
         "pm_sim_confirm_acts_then_times_out",
         OnConfirm::CaptureThenTimeOut,
@@ -91,6 +109,15 @@ pub const CARDS: &[Card] = &[
     },
     confirming("pm_sim_500_stored", OnConfirm::Fail { captures: false }),
     confirming("pm_sim_500_stored_acts", OnConfirm::Fail { captures: true }),
+    confirming("pm_sim_500_stored_once", OnConfirm::FailFirst),
+    Card {
+        failing_creates: 1,
+        ..confirming("pm_sim_create_500_stored_once", OnConfirm::Approve)
+    },
+    Card {
+        failing_creates: usize::MAX,
+        ..confirming("pm_sim_create_500_stored", OnConfirm::Approve)
+    },
     confirming("pm_sim_slow", OnConfirm::Slow),
     Card {
         on_refund: OnRefund::RefundThenTimeOut,
@@ -104,6 +131,14 @@ pub const CARDS: &[Card] = &[
     refunding("pm_sim_refund_refused", OnRefund::Refuse),
     refunding("pm_sim_refund_pending", OnRefund::Pend),
     refunding("pm_sim_refund_fails_late", OnRefund::PendThenFailFirst),
+    refunding(
+        "pm_sim_refund_500_stored_once",
+        OnRefund::StoreErrorFirst { refunds: false },
+    ),
+    refunding(
+        "pm_sim_refund_500_stored_acts",
+        OnRefund::StoreErrorFirst { refunds: true },
+    ),
 ];
 
 const fn confirming(token: &'static str, on_confirm: OnConfirm) -> Card {
@@ -112,15 +147,14 @@ const fn confirming(token: &'static str, on_confirm: OnConfirm) -> Card {
         on_confirm,
         on_refund: OnRefund::Succeed,
         keeps_cancel: true,
+        failing_creates: 0,
     }
 }
 
 const fn refunding(token: &'static str, on_refund: OnRefund) -> Card {
     Card {
-        token,
-        on_confirm: OnConfirm::Approve,
         on_refund,
-        keeps_cancel: true,
+        ..confirming(token, OnConfirm::Approve)
     }
 }
 

@@ -14,7 +14,7 @@
 //! simulator.
 //!
 //! Reading order: [`settings`], [`startup`], `http` (one file per resource), [`cards`], `model` (resources
-//! and their states), `store` (one writer thread, one commit per batch).
+//! and their states), `store` (one writer thread, one commit per batch), `webhooks`.
 
 pub mod cards;
 mod http;
@@ -24,6 +24,7 @@ mod run;
 pub mod settings;
 pub mod startup;
 mod store;
+mod webhooks;
 
 pub use run::run;
 pub use settings::Settings;

@@ -8,17 +8,27 @@ use tercet_service_kit::admin_http::healthcheck;
 use tokio_util::sync::CancellationToken;
 
 use crate::{
-    settings::{Command, Settings},
+    settings::{Command, Settings, WebhookSettings},
     startup::build,
 };
+
+/// A card processor simulator: a subset of Stripe's HTTP API, with test cards that misbehave on purpose.
+#[derive(clap::Parser)]
+#[command(name = "gateway-sim", version)]
+struct Arguments {
+    #[command(flatten)]
+    settings: Settings,
+    #[command(flatten)]
+    webhooks: WebhookSettings,
+}
 
 /// Runs the simulator until its process is stopped.
 ///
 /// `arguments` are as from [`std::env::args_os`]. The first one is the program's name as the user
 /// typed it, for example `tercet serve gateway-sim`; `--help` and wrong settings show it.
 pub async fn run(arguments: impl IntoIterator<Item = OsString>) -> ExitCode {
-    let settings = match Settings::try_parse_from(arguments) {
-        Ok(settings) => settings,
+    let Arguments { settings, webhooks } = match Arguments::try_parse_from(arguments) {
+        Ok(arguments) => arguments,
         Err(answer) => {
             // Fails only if the output is closed.
             drop(answer.print());
@@ -28,7 +38,7 @@ pub async fn run(arguments: impl IntoIterator<Item = OsString>) -> ExitCode {
     if let Some(Command::Healthcheck) = settings.command {
         return healthcheck(settings.addr).await;
     }
-    match serve(settings).await {
+    match serve(settings, webhooks).await {
         Ok(()) => ExitCode::SUCCESS,
         Err(error) => {
             eprintln!("gateway-sim: {error:#}");
@@ -37,10 +47,11 @@ pub async fn run(arguments: impl IntoIterator<Item = OsString>) -> ExitCode {
     }
 }
 
-async fn serve(settings: Settings) -> anyhow::Result<()> {
+async fn serve(settings: Settings, webhooks: WebhookSettings) -> anyhow::Result<()> {
     let (id, format) = (&settings.instance_id, settings.log_format);
     let _flushed_on_drop = tercet_telemetry::init("gateway-sim", id, format)?;
     let application = build(settings).await.context("cannot start")?;
+    let application = application.with_webhooks(webhooks);
     tracing::info!(addr = %application.addr(), "gateway-sim listening");
     application.run(CancellationToken::new()).await?;
     Ok(())

@@ -39,7 +39,8 @@ pub struct Settings {
           value_parser = clap::value_parser!(u32).range(..=60_000))]
     pub late_ms: u32,
 
-    /// Card `pm_sim_refund_pending`: how long a refund stays pending, in milliseconds.
+    /// Cards `pm_sim_refund_pending` and `pm_card_refundFail`: time until a refund changes its status, in
+    /// milliseconds.
     #[arg(long, env = "GATEWAY_PENDING_MS", default_value_t = 3_000,
           value_parser = clap::value_parser!(u32).range(..=3_600_000))]
     pub pending_ms: u32,
@@ -52,6 +53,48 @@ pub struct Settings {
 
     #[command(subcommand)]
     pub command: Option<Command>,
+}
+
+/// Where events are sent.
+#[derive(Debug, Clone, Default, clap::Args)]
+pub struct WebhookSettings {
+    /// The http:// URL to which the events of refunds and disputes are sent. Without it, none are sent.
+    #[arg(long, env = "GATEWAY_WEBHOOK_URL", value_parser = clear_text_url)]
+    pub webhook_url: Option<String>,
+
+    /// The secret with which webhooks are signed.
+    #[arg(
+        long,
+        env = "GATEWAY_WEBHOOK_SECRET",
+        default_value = "whsec_tercet",
+        hide_env_values = true
+    )]
+    pub webhook_secret: String,
+
+    /// What happens to the webhooks, in turn. For example, `none,lose` loses every second one.
+    #[arg(long, env = "GATEWAY_WEBHOOK_FAULTS", value_delimiter = ',')]
+    pub webhook_faults: Vec<WebhookFault>,
+}
+
+/// What happens to one webhook.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, clap::ValueEnum)]
+pub enum WebhookFault {
+    /// It is sent once.
+    None,
+    /// It is never sent.
+    Lose,
+    /// It is sent twice.
+    Double,
+    /// It gets another turn a second later, after newer ones.
+    Reorder,
+    /// It is signed with another secret.
+    WrongSignature,
+}
+
+fn clear_text_url(text: &str) -> Result<String, &'static str> {
+    let url = reqwest::Url::parse(text).ok();
+    let url = url.filter(|url| url.scheme() == "http");
+    url.map(String::from).ok_or("must be an http:// URL")
 }
 
 /// What to do instead of serving.

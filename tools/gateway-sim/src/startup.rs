@@ -8,8 +8,9 @@ use tokio_util::sync::CancellationToken;
 use crate::{
     http::{App, router},
     https,
-    settings::Settings,
+    settings::{Settings, WebhookSettings},
     store::{Store, StoreError, Writer},
+    webhooks,
 };
 
 /// Time limit for running requests after a shutdown began.
@@ -46,6 +47,7 @@ pub struct Application {
     store: Store,
     writer: Writer,
     settings: Settings,
+    webhooks: WebhookSettings,
 }
 
 /// Opens the store and the port.
@@ -69,6 +71,7 @@ pub async fn build(settings: Settings) -> Result<Application, StartError> {
         store,
         writer,
         settings,
+        webhooks: WebhookSettings::default(),
     })
 }
 
@@ -76,6 +79,12 @@ impl Application {
     /// The address it listens on, with the actual port if the settings have port 0.
     pub fn addr(&self) -> SocketAddr {
         self.addr
+    }
+
+    /// Makes it send its events as webhooks.
+    #[must_use]
+    pub fn with_webhooks(self, webhooks: WebhookSettings) -> Self {
+        Self { webhooks, ..self }
     }
 
     /// Serves until `shutdown`, and then finishes running requests within a time limit.
@@ -91,6 +100,7 @@ impl Application {
         };
         tokio::select! {
             served = servers => served?,
+            sent = webhooks::send_all(self.webhooks, app.store.clone()) => sent?,
             // A client that keeps its connection open must not keep the process alive.
             () = drain_timeout => {}
         }

@@ -238,6 +238,7 @@ mod tests {
                 operation: "CONFIRM".to_owned(),
                 result: "SUCCEEDED".to_owned(),
                 detail: None,
+                request_id: None,
                 attempt,
                 finished: at(0),
             };

@@ -2,8 +2,8 @@
 
 use tercet_contracts::{
     payment::v1::{
-        ChargePaymentRequest, DoubtPaymentRequest, GetPaymentRequest, ListPaymentsRequest,
-        RefundPartRequest, RefundPaymentRequest,
+        ChargePaymentRequest, DoubtPaymentRequest, GetPaymentRequest, ListFailedRefundsRequest,
+        ListPaymentsRequest, RecordRepaymentRequest, RefundPartRequest, RefundPaymentRequest,
     },
     saga::v1::Direction,
 };
@@ -27,6 +27,8 @@ pub(super) fn tables(known: &KnownData) -> Vec<MethodTable> {
         refund_payment(known),
         refund_part(known),
         doubt_payment(known),
+        record_repayment(known),
+        list_failed_refunds(known),
         get_payment(known),
         list_payments(known),
     ]
@@ -145,6 +147,9 @@ fn refund_part(known: &KnownData) -> MethodTable {
         .refused("no payment", NOT_FOUND, &[], |it| {
             it.payment_id = UNKNOWN_ID.into();
         })
+        .bad("a third decimal", ["amount_minor"], |it| {
+            (it.amount_minor, it.currency) = (5_124, "KWD".to_owned());
+        })
         .refused("more than is left", too_large, &[], |_| {})
         .done()
 }
@@ -171,6 +176,39 @@ fn doubt_payment(known: &KnownData) -> MethodTable {
             it.payment_id = UNKNOWN_ID.into();
         })
         .refused("one that was charged", state, &[], |_| {})
+        .done()
+}
+
+fn record_repayment(known: &KnownData) -> MethodTable {
+    let valid = RecordRepaymentRequest {
+        payment_id: known.order.payment_id.clone(),
+        amount_minor: 1,
+        currency: "EUR".to_owned(),
+        actor: "me".to_owned(),
+        reason: "a bank transfer".to_owned(),
+    };
+    let all = ["payment_id", "currency", "amount_minor", "actor", "reason"];
+    let not_owed = Due(Code::FailedPrecondition, "REPAYMENT_NOT_OWED");
+    Table::new("tercet.payment.v1.PaymentService/RecordRepayment", valid)
+        .none_of("payment_id", NOT_IDS, |it, bad| it.payment_id = bad.into())
+        .none_of("amount_minor", AMOUNTS, |it, bad| it.amount_minor = bad)
+        .none_of("currency", CURRENCIES, |it, bad| it.currency = bad.into())
+        .none_of("reason", NOT_REMARKS, |it, bad| it.reason = bad.into())
+        .bad("all fields at once", all, |it| {
+            *it = RecordRepaymentRequest::default();
+        })
+        .refused("no payment", NOT_FOUND, &[], |it| {
+            it.payment_id = UNKNOWN_ID.into();
+        })
+        .refused("nothing is owed", not_owed, &[], |_| {})
+        .done()
+}
+
+fn list_failed_refunds(known: &KnownData) -> MethodTable {
+    let tokens = [&known.pages.orders, &known.pages.payments];
+    let method = "tercet.payment.v1.PaymentService/ListFailedRefunds";
+    Table::new(method, ListFailedRefundsRequest::default())
+        .pages(tokens, |it| &mut it.page_size, |it| &mut it.page_token)
         .done()
 }
 

@@ -46,6 +46,21 @@ fn certificates_and_key_work_or_are_named() {
             .restart_with(Payment, &[("SSL_CERT_FILE", files.pem("ca"))])
             .await;
         fixture.confirms_an_order().await;
+
+        // Its webhooks, too.
+        let address = format!("127.0.0.1:{}", free_port());
+        let variables = [
+            ("PAYMENT_WEBHOOK_ADDR", &address),
+            ("PAYMENT_WEBHOOK_TLS_CERT_FILE", &served),
+            ("PAYMENT_WEBHOOK_TLS_KEY_FILE", &served),
+        ];
+        fixture.restart_with(Payment, &variables).await;
+        fixture.confirms_an_order().await;
+        let ca = reqwest::Certificate::from_pem(&std::fs::read(files.pem("ca")).unwrap());
+        let client = reqwest::Client::builder().tls_certs_only(ca).no_proxy();
+        let url = format!("https://{address}/webhooks/card-processor");
+        let unsigned = client.build().unwrap().post(url).send().await.unwrap();
+        assert_eq!(unsigned.status(), 400);
         fixture.close().await;
     });
 }

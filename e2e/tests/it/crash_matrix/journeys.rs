@@ -9,7 +9,7 @@ mod sagas;
 use std::time::Duration;
 
 use tercet_contracts::{order::v1::Order, payment::v1::DoubtPaymentRequest};
-use tercet_harness::stack::{StackOptions, Timings};
+use tercet_harness::stack::{Part, StackOptions, Timings};
 use tercet_testbed::eventually;
 use uuid::Uuid;
 
@@ -54,6 +54,8 @@ pub(super) enum Journey {
     Quarantine,
     /// An operator refunds a part.
     PartGivenBack,
+    /// A refund fails after it has succeeded, and an operator repays it.
+    FailedRefund,
     /// An operator reopens a declined payment.
     Doubt,
     /// A confirmed order is cancelled.
@@ -67,6 +69,7 @@ pub(super) enum Journey {
 /// The reservation outlasts every restart, and the processor's timeout is long enough for a
 /// payment's lease to be renewed.
 pub(super) fn adjust(options: StackOptions) -> StackOptions {
+    let options = options.with_variable(Part::Payment, "PAYMENT_EVENT_POLL_MS", "500");
     options.with_timings(Timings {
         gateway_timeout: Duration::from_secs(2),
         ..patient()
@@ -85,6 +88,11 @@ const STEPS_OF_A_CANCEL: [&str; 7] = [
     "gateway.refund.",
     "inventory.return.",
 ];
+const AFTER_AN_EVENT: [&str; 3] = [
+    "processor_event.",
+    "payment.check.",
+    "gateway.list_disputes.",
+];
 /// For each crash on those journeys.
 const CONFIRMED_BEFORE: usize = 30;
 
@@ -100,7 +108,7 @@ pub(super) async fn prepare(system: &System) {
 }
 
 impl Journey {
-    pub(super) const OF_ORDERS: [Self; 15] = [
+    pub(super) const OF_ORDERS: [Self; 16] = [
         Self::History,
         Self::Forward,
         Self::Back,
@@ -113,6 +121,7 @@ impl Journey {
         Self::Intervention,
         Self::BulkJobs,
         Self::PartGivenBack,
+        Self::FailedRefund,
         Self::Doubt,
         Self::Cancelled,
         Self::Kept,
@@ -124,10 +133,12 @@ impl Journey {
         Self::Quarantine,
     ];
 
-    /// Timers fire only where the machine is slow; one journey waits for them. The history has its own journey.
+    /// Timers fire only where the machine is slow; one journey waits for them. The history has its own journey, and
+    /// so have the processor's events, which follow every refund.
     pub(super) fn may_not_pass(self, point: &str) -> bool {
         (point.starts_with("saga.timer.") && !matches!(self, Self::Unsavable))
             || (point.starts_with("history.") != (self == Self::History))
+            || (AFTER_AN_EVENT.iter().any(|it| point.starts_with(it)) && self != Self::FailedRefund)
     }
 
     /// Whether to crash at this point on this journey although another journey has survived it. The
@@ -166,6 +177,7 @@ impl Journey {
             Self::BulkJobs => admin::bulk_jobs(system).await,
             Self::Quarantine => admin::quarantine(system).await,
             Self::PartGivenBack => part_given_back(system).await,
+            Self::FailedRefund => failed_refund(system).await,
             Self::Doubt => doubt(system).await,
             Self::Cancelled => cancelled(system, CANCELLED).await,
             Self::Kept => cancelled(system, KEPT).await,
@@ -273,6 +285,28 @@ async fn part_given_back(system: &System) -> Vec<String> {
     let order = place(system, "pm_card_visa").await;
     system.api.ended(&order.order_id).await;
     system.refund_part(&order, 1).await;
+    ended(system, &order).await
+}
+
+async fn failed_refund(system: &System) -> Vec<String> {
+    let order = place(system, "pm_card_visa").await;
+    system.api.ended(&order.order_id).await;
+    system.refund_part(&order, order.total_minor).await;
+    system.fail_refunds(&order).await;
+    system.shows_failed_refund(&order, true).await;
+    system.repay(&order).await;
+    system.shows_failed_refund(&order, false).await;
+    // Polling finds the events again, so the journey passes its points too.
+    let (pool, id) = (&system.pools.payment, &order.payment_id);
+    let forget = sqlx::query("DELETE FROM processor_events WHERE payment_id = $1::uuid");
+    forget.bind(id).execute(pool).await.unwrap();
+    eventually("the events are polled", FINISHES_WITHIN, async || {
+        let done = "SELECT count(*) FROM processor_events
+                     WHERE payment_id = $1::uuid AND next_attempt_at IS NULL";
+        let done = sqlx::query_scalar::<_, i64>(done).bind(id).fetch_one(pool);
+        (done.await.ok()? == 2).then_some(())
+    })
+    .await;
     ended(system, &order).await
 }
 

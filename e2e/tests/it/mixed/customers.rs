@@ -25,17 +25,35 @@ pub(super) enum Kind {
     Cancelled,
     /// Sent three times concurrently.
     Repeated,
+    /// The processor stores a 500 for the create or the confirm.
+    StoredError,
+    /// The same for the refund of a cancelled order.
+    RefundWithStoredError,
+    /// The card needs 3-D Secure.
+    NeedsAuthentication,
+    /// The refund of a cancelled order fails later. An operator refunds again, or repays.
+    RefundFails,
+    /// A dispute prevents a cancel, and is won or lost. Then the order is cancelled.
+    Disputed,
+    /// A part is refunded on the processor's page, and the order is cancelled.
+    RefundedOutside,
 }
 
 /// Out of a hundred orders.
-const SHARES: [(Kind, usize); 7] = [
-    (Kind::Paid, 42),
+const SHARES: [(Kind, usize); 13] = [
+    (Kind::Paid, 25),
     (Kind::Declined, 30),
     (Kind::Unanswered, 10),
     (Kind::HeldAnew, 5),
     (Kind::SoldMeanwhile, 5),
     (Kind::Cancelled, 5),
     (Kind::Repeated, 3),
+    (Kind::StoredError, 4),
+    (Kind::RefundWithStoredError, 2),
+    (Kind::NeedsAuthentication, 3),
+    (Kind::RefundFails, 3),
+    (Kind::Disputed, 3),
+    (Kind::RefundedOutside, 2),
 ];
 /// Without a common divisor with a hundred, so that all kinds come up in turn.
 const STEP: usize = 37;
@@ -46,9 +64,20 @@ const UNANSWERED: [&str; 3] = [
     "pm_sim_confirm_acts_late",
 ];
 
+const STORED_ERROR: [&str; 3] = [
+    "pm_sim_create_500_stored_once",
+    "pm_sim_500_stored_once",
+    "pm_sim_500_stored_acts",
+];
+const REFUND_WITH_STORED_ERROR: [&str; 2] = [
+    "pm_sim_refund_500_stored_once",
+    "pm_sim_refund_500_stored_acts",
+];
+
 /// `CONFIRMED`, or why it was cancelled.
 pub(super) type Ending = String;
 const CONFIRMED: &str = "CONFIRMED";
+const CANCELLED: &str = "CANCELLED_BY_CUSTOMER";
 
 /// Enough products that concurrent orders rarely wait for each other.
 const PRODUCTS: usize = 50;
@@ -69,8 +98,20 @@ impl<'a> Customers<'a> {
         let kind = Kind::of(number);
         let (api, sku) = (&self.0.api, product(number));
         let lines = [(sku.as_str(), 1)];
+        // Each kind has the same numbers in every hundred, so its variants take turns by hundreds too.
+        let turn = number + number / 100;
         let order = match kind {
-            Kind::Paid => api.place("pm_card_visa", &lines).await,
+            Kind::StoredError => api.place(STORED_ERROR[turn % 3], &lines).await,
+            Kind::RefundWithStoredError => {
+                api.place(REFUND_WITH_STORED_ERROR[turn % 2], &lines).await
+            }
+            Kind::NeedsAuthentication => api.place("pm_card_authenticationRequired", &lines).await,
+            Kind::RefundFails if turn.is_multiple_of(2) => {
+                api.place("pm_card_refundFail", &lines).await
+            }
+            Kind::Paid | Kind::RefundFails | Kind::Disputed | Kind::RefundedOutside => {
+                api.place("pm_card_visa", &lines).await
+            }
             Kind::Declined => api.place("pm_card_chargeDeclined", &lines).await,
             Kind::Unanswered => {
                 let card = UNANSWERED[number % UNANSWERED.len()];
@@ -92,9 +133,45 @@ impl<'a> Customers<'a> {
             Kind::Repeated => self.repeat(&Basket::new("pm_card_visa", &lines)).await,
         };
         let ended = self.watch(&order.order_id).await;
+        let ended = self.afterwards(kind, turn.is_multiple_of(2), ended).await;
         let ending = ending(&ended);
         assert!(kind.may_end(&ending), "{kind:?}: {ended:?}");
         (kind, ending)
+    }
+
+    /// What happens after the order was confirmed. Returns the order at its end.
+    async fn afterwards(&self, kind: Kind, is_even_turn: bool, order: Order) -> Order {
+        let system = self.0;
+        match kind {
+            Kind::RefundWithStoredError => {}
+            Kind::RefundedOutside => system.refund_outside(&order, "300").await,
+            Kind::Disputed => {
+                system.dispute(&order, "needs_response").await;
+                assert_eq!(ending(&self.cancel(&order).await), CONFIRMED);
+                let end = if is_even_turn { "won" } else { "lost" };
+                system.dispute(&order, end).await;
+            }
+            Kind::RefundFails => {
+                self.cancel(&order).await;
+                if is_even_turn {
+                    // Every refund to this card fails.
+                    system.shows_failed_refund(&order, true).await;
+                    system.repay(&order).await;
+                } else {
+                    system.fail_refunds(&order).await;
+                    system.shows_failed_refund(&order, true).await;
+                    system.refund_part(&order, order.total_minor).await;
+                }
+                return system.shows_failed_refund(&order, false).await;
+            }
+            _ => return order,
+        }
+        self.cancel(&order).await
+    }
+
+    async fn cancel(&self, order: &Order) -> Order {
+        self.0.api.cancel(&order.order_id).await.unwrap();
+        self.watch(&order.order_id).await
     }
 
     /// The processor charges the card only after the reservation has expired and `meanwhile` has
@@ -154,10 +231,17 @@ impl Kind {
 
     fn may_end(self, ending: &str) -> bool {
         match self {
-            Self::Paid | Self::Unanswered | Self::HeldAnew | Self::Repeated => ending == CONFIRMED,
+            Self::Paid | Self::Unanswered | Self::HeldAnew | Self::Repeated | Self::StoredError => {
+                ending == CONFIRMED
+            }
+            Self::NeedsAuthentication => ending == "AUTHENTICATION_REQUIRED",
+            Self::RefundWithStoredError
+            | Self::RefundFails
+            | Self::Disputed
+            | Self::RefundedOutside => ending == CANCELLED,
             Self::Declined => ending == "CARD_DECLINED",
             Self::SoldMeanwhile => ending == "HOLD_EXPIRED",
-            Self::Cancelled => [CONFIRMED, "CANCELLED_BY_CUSTOMER"].contains(&ending),
+            Self::Cancelled => [CONFIRMED, CANCELLED].contains(&ending),
         }
     }
 }

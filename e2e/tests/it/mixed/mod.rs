@@ -1,4 +1,5 @@
-//! Orders of all kinds at the same time while payment-service is killed repeatedly. Each finishes
+//! Orders of all kinds at the same time while payment-service is killed repeatedly, and the processor's
+//! webhooks are lost, doubled, reordered and wrongly signed. Each order finishes
 //! as its kind must, the audit has no findings during and after the run, and the processor's report
 //! has no differences.
 
@@ -30,6 +31,8 @@ const HOLD_TTL: Duration = Duration::from_secs(2);
 /// Longer than any order here is idle.
 const SETTLE: Duration = Duration::from_secs(30);
 
+const WEBHOOK_FAULTS: &str = "none,lose,double,reorder,wrong-signature";
+
 /// The number of finished orders.
 type Progress = watch::Receiver<usize>;
 
@@ -38,6 +41,9 @@ fn mixed_orders_finish_while_payment_is_killed() {
     fixture::run(async {
         let (orders, kills) = short_or_long((200, 2), (5_000, 10));
         let mut fixture = Fixture::start("mixed", |options| {
+            let options = options
+                .with_variable(Part::Gateway, "GATEWAY_WEBHOOK_FAULTS", WEBHOOK_FAULTS)
+                .with_variable(Part::Payment, "PAYMENT_EVENT_POLL_MS", "3000");
             without_waiting_for_disks(options).with_timings(Timings {
                 hold_ttl: HOLD_TTL,
                 ..patient()
@@ -69,11 +75,19 @@ fn mixed_orders_finish_while_payment_is_killed() {
             .await
             .unwrap();
         assert_eq!(usize::try_from(there).unwrap(), orders);
+        for result in ["accepted", "duplicate", "invalid_signature"] {
+            let count = fixture.webhooks(result).await;
+            say(&format!(
+                "mixed: webhooks since the last kill: {count} {result}"
+            ));
+            assert!(count > 0.0, "{result}");
+        }
         let movements = settlement::agreed(&fixture).await;
         say(&format!(
-            "mixed: {movements} charges and refunds, the same in the settlement report"
+            "mixed: {movements} movements of money, the same in the settlement report"
         ));
         fixture.close().await;
+        say("mixed: the audit at the end is clean");
     });
 }
 

@@ -36,6 +36,24 @@ impl DatabaseChange {
 
 pub(super) const ALL: &[DatabaseChange] = &[
     DatabaseChange {
+        what: "a customer is owed money, and the order does not show it",
+        service: "payment",
+        sql: "UPDATE payments SET owed_minor = 1 WHERE payment_id = '{paid.payment}'",
+        found: &[
+            "FAILED_REFUNDS_ARE_RESOLVED payment {paid.payment}",
+            "ORDERS_SHOW_FAILED_REFUNDS order {paid.order}",
+        ],
+    },
+    DatabaseChange {
+        what: "a payment has a dispute that neither the ledger nor the processor has",
+        service: "payment",
+        sql: "UPDATE payments SET disputed_minor = 1 WHERE payment_id = '{paid.payment}'",
+        found: &[
+            "LEDGER_EQUALS_THE_PAYMENTS payment {paid.payment}",
+            "PAYMENTS_EQUAL_THE_BOOKS payment {paid.payment}",
+        ],
+    },
+    DatabaseChange {
         what: "a running saga has no timer",
         service: "order",
         sql: "UPDATE orders SET state = 'PENDING' WHERE id = '{paid.order}';

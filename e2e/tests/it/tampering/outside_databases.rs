@@ -145,6 +145,7 @@ async fn charge(fixture: &Fixture, payment: &str, key: &str, refunds: &[(i64, &s
         let refund = [
             ("payment_intent", intent.to_owned()),
             ("amount", amount.to_string()),
+            ("metadata[refund_id]", Uuid::now_v7().to_string()),
         ];
         let refunded = post(fixture, "refunds", key, &refund).await;
         assert_eq!(refunded["status"], "succeeded", "{refunded}");

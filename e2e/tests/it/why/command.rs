@@ -17,7 +17,7 @@ const RETRY_AFTER: Duration = Duration::from_millis(100);
 
 /// Its output.
 #[derive(Debug)]
-pub(super) struct Answer {
+pub(crate) struct Answer {
     pub(super) exit: i32,
     json: Value,
     wall: Duration,
@@ -104,7 +104,7 @@ impl Fixture {
     }
 
     /// Repeats it until the output contains these words.
-    pub(super) async fn why_becomes(&self, id: &str, cause: &str, words: &[&str]) -> Answer {
+    pub(crate) async fn why_becomes(&self, id: &str, cause: &str, words: &[&str]) -> Answer {
         self.why_becomes_with(id, cause, words, &[]).await
     }
 

@@ -21,6 +21,8 @@ pub struct Retention {
     pub history: Duration,
     /// Bulk jobs with the results of their items.
     pub bulk_jobs: Duration,
+    /// The ids of the card processor's events.
+    pub processor_events: Duration,
 }
 
 impl Retention {
@@ -29,7 +31,7 @@ impl Retention {
 Retention (variables only; see docs/retention.md):
   RETENTION_OUTBOX_DAYS [default: 7], RETENTION_INBOX_DAYS [default: 14],
   RETENTION_IDEMPOTENCY_KEYS_DAYS [default: 1], RETENTION_HISTORY_DAYS [default: 90],
-  RETENTION_BULK_JOBS_DAYS [default: 30]";
+  RETENTION_BULK_JOBS_DAYS [default: 30], RETENTION_PROCESSOR_EVENTS_DAYS [default: 30]";
 
     /// Reads the variables, and returns all problems together.
     pub fn read(variables: &Variables) -> Result<Self, Vec<String>> {
@@ -56,6 +58,7 @@ Retention (variables only; see docs/retention.md):
             idempotency_keys: days("IDEMPOTENCY_KEYS", 1, 1),
             history: days("HISTORY", 90, 1),
             bulk_jobs: days("BULK_JOBS", 30, 1),
+            processor_events: days("PROCESSOR_EVENTS", 30, 1),
         };
         if problems.is_empty() {
             Ok(retention)

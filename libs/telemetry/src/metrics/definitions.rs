@@ -29,6 +29,28 @@ pub static PAYMENT_OUTCOME_UNKNOWN_OLDEST: Gauge = Gauge::new(
     "Age of the oldest charge whose outcome is not known",
 );
 
+/// `tercet_payment_refunds_failed`
+pub static PAYMENT_REFUNDS_FAILED: Gauge = Gauge::new(
+    "tercet.payment.refunds.failed",
+    "",
+    "Payments whose customer waits for the money of a refund that failed",
+);
+
+/// `tercet_payment_disputes_open`
+pub static PAYMENT_DISPUTES_OPEN: Gauge =
+    Gauge::new("tercet.payment.disputes.open", "", "Disputes that are open");
+
+/// `tercet_payment_processor_events_lag_seconds`
+pub static PAYMENT_PROCESSOR_EVENTS_LAG: Gauge = Gauge::new(
+    "tercet.payment.processor_events.lag",
+    "s",
+    "For how long polling the card processor, or the check of one of its events, has not succeeded",
+);
+
+/// `tercet_payment_webhooks_total{result}`
+pub static PAYMENT_WEBHOOKS: Counter =
+    Counter::new("tercet.payment.webhooks", "Webhooks of the card processor");
+
 /// `tercet_breaker{peer, state}`
 pub static BREAKER: Gauge = Gauge::new(
     "tercet.breaker",

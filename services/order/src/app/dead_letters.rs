@@ -5,7 +5,7 @@ use std::time::Duration;
 use tercet_inbox::dead_letters::{self, DeadLetter, Entry, OperatorAction, Redriven};
 
 use super::{App, Error, list_orders::split_page};
-use crate::{domain::Remark, saga::Outcomes};
+use crate::domain::Remark;
 
 /// Older ones cannot be redriven: the inbox rows that detect duplicates may have been purged.
 pub const REDRIVE_AGE_MAX: Duration = Duration::from_hours(6 * 24);
@@ -91,7 +91,7 @@ impl App {
     }
 
     pub(super) async fn redrive(&self, id: i64, actor: &str, reason: &str) -> Result<(), Error> {
-        let outcomes = Outcomes::new(self.engine.clone());
+        let outcomes = self.outcomes();
         let action = OperatorAction { actor, reason };
         match dead_letters::redrive(&self.pool, &outcomes, id, REDRIVE_AGE_MAX, action).await? {
             Redriven::Poison(why) => Err(DeadLetterError::StillPoison { id, why }.into()),

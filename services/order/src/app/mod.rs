@@ -47,6 +47,7 @@ pub use seed_demo::seed_demo;
 pub use stage::Snapshot;
 pub use watch_order::{Watch, WatchOptions, Watchers};
 
+use crate::saga::{FailedRefunds, Outcomes};
 use placing::Placing;
 
 /// Runs the use cases. Cheap to clone.
@@ -89,6 +90,16 @@ impl App {
             placing: Batcher::new(placing, Limits::default()),
             key_ttl,
         }
+    }
+
+    /// The handler of the participants' events.
+    pub fn outcomes(&self) -> Outcomes {
+        let failed_refunds = FailedRefunds {
+            pool: self.pool.clone(),
+            order_topic: self.order_topic.clone(),
+            wake: self.wake.clone(),
+        };
+        Outcomes::new(self.engine.clone(), failed_refunds)
     }
 
     /// Finishes `work` even if the caller is dropped.

@@ -30,7 +30,12 @@ impl Snapshot {
 
 impl From<TrackedOrder> for Snapshot {
     fn from(tracked: TrackedOrder) -> Self {
-        Self::new(tracked.order, tracked.progress.as_ref())
+        let Self { order, stage } = Self::new(tracked.order, tracked.progress.as_ref());
+        let stage = match tracked.refund_failure {
+            Some(reason) => format!("{stage}; a refund failed, an operator must act ({reason})"),
+            None => stage,
+        };
+        Self { order, stage }
     }
 }
 

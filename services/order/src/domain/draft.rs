@@ -5,6 +5,8 @@
 
 use std::collections::{BTreeSet, HashMap};
 
+use tercet_money::card;
+
 use crate::domain::{
     Currency, CustomerId, Money, NewOrder, PaymentMethod, PricedLine, Product, Sku,
 };
@@ -51,10 +53,21 @@ impl Draft {
         let currency = violations.take("currency", Currency::parse(&self.currency));
         let payment_method =
             violations.take("payment_method", PaymentMethod::parse(&self.payment_method));
+        // Here, and not by payment-service: by then the stock is reserved.
+        let currency = currency.filter(|currency| {
+            let checked = violations.take("currency", card::check_currency(*currency));
+            checked.is_some()
+        });
+        let before = violations.0.len();
         let lines = self.price_lines(currency, products, &mut violations);
         let total = currency.and_then(|currency| {
             let total = total(&lines, currency).map_err(|error| error.to_string());
-            violations.take("lines", total)
+            let total = violations.take("lines", total)?;
+            // Without the invalid lines, it is not the order's total.
+            if violations.0.len() == before {
+                violations.take("lines", card::check_charge(total))?;
+            }
+            Some(total)
         });
         match (customer_id, payment_method, total, violations.0) {
             (Some(customer_id), Some(payment_method), Some(total), violations)

@@ -6,7 +6,7 @@ use tercet_contracts::{
     command::{CORRELATION_ID_HEADER, SAGA_ID_HEADER},
     events::v1::{
         MissingLine, OrderCancelRefused, OrderCancelled, OrderCancelling, OrderConfirmed,
-        OrderPlaced, PricedLine,
+        OrderPlaced, OrderRefundFailed, OrderRefundResolved, PricedLine,
     },
 };
 use tercet_outbox::NewEvent;
@@ -87,6 +87,34 @@ pub fn cancelled(
             .collect(),
     };
     new_event(order, topic, &event)
+}
+
+/// A refund failed for this `reason`, or, without one, the customer has its money.
+pub fn refund_failure(
+    order: &Order,
+    reason: Option<String>,
+    topic: &str,
+) -> Result<NewEvent, serde_json::Error> {
+    let (order_id, occurred_at) = (order.id.to_string(), None);
+    let Some(reason) = reason else {
+        return new_event(
+            order,
+            topic,
+            &OrderRefundResolved {
+                order_id,
+                occurred_at,
+            },
+        );
+    };
+    new_event(
+        order,
+        topic,
+        &OrderRefundFailed {
+            order_id,
+            occurred_at,
+            reason,
+        },
+    )
 }
 
 /// The database sets `occurred_at` when the event is inserted.

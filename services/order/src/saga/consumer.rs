@@ -14,12 +14,13 @@ use tercet_telemetry::{
 use tracing::Instrument as _;
 use uuid::Uuid;
 
-use super::replies;
+use super::{FailedRefunds, replies};
 
-/// Applies each outcome to its saga.
+/// Applies each outcome to its saga, and each failed refund to its order.
 #[derive(Clone, Debug)]
 pub struct Outcomes {
     engine: Engine,
+    failed_refunds: FailedRefunds,
 }
 
 /// Why a message can never be processed.
@@ -32,8 +33,11 @@ enum Poison {
 }
 
 impl Outcomes {
-    pub fn new(engine: Engine) -> Self {
-        Self { engine }
+    pub fn new(engine: Engine, failed_refunds: FailedRefunds) -> Self {
+        Self {
+            engine,
+            failed_refunds,
+        }
     }
 
     async fn apply(&self, outcome: OutcomeEvent) -> Result<Handled, HandleError> {
@@ -63,9 +67,9 @@ impl Outcomes {
 
 impl Handler for Outcomes {
     async fn handle(&self, envelope: Envelope) -> Result<Handled, HandleError> {
-        // Skip events that are not outcomes of a command.
         let (Some(saga_id), Some(command_id)) = (envelope.saga_id(), envelope.command_id()) else {
-            return Ok(Handled::Skipped);
+            // Not the outcome of a command.
+            return self.failed_refunds.handle(&envelope).await;
         };
         if replies::is_discarded(envelope.ce_type()) {
             let resent = self.engine.ask_now(saga_id, command_id).await;

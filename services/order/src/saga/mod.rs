@@ -7,6 +7,7 @@ pub mod cancel_order;
 mod commands;
 mod consumer;
 mod engine;
+mod failed_refunds;
 mod local_steps;
 mod participants;
 pub mod place_order;
@@ -14,4 +15,5 @@ mod replies;
 
 pub use consumer::Outcomes;
 pub use engine::engine;
+pub use failed_refunds::FailedRefunds;
 pub use participants::Services;

@@ -224,6 +224,11 @@ impl tercet_saga::Reply for Reply {
                     &[],
                 ))
             }
+            Reply::PaymentDeclined { reason } if reason == "AUTHENTICATION_REQUIRED" => {
+                let message =
+                    "the card needs an authentication (3-D Secure), which is not supported";
+                Verdict::Refused(refused(reason, message, &[]))
+            }
             Reply::PaymentDeclined { reason } => {
                 Verdict::Refused(refused(reason, "the payment was declined", &[]))
             }

@@ -53,7 +53,7 @@ pub fn granted_hold(outcome: &OutcomeEvent) -> Option<Duration> {
 }
 
 /// Whether this is the full name of the event `E`. Compares without building the name.
-fn is<E: Name>(event_type: &str) -> bool {
+pub(super) fn is<E: Name>(event_type: &str) -> bool {
     let name = event_type.strip_prefix(E::PACKAGE);
     name.and_then(|name| name.strip_prefix('.')) == Some(E::NAME)
 }
@@ -118,7 +118,7 @@ fn find<R, const N: usize>(
     readers.find_map(|(is, reader)| is(event_type).then_some(reader))
 }
 
-fn decode<E: DeserializeOwned>(payload: &[u8]) -> Result<E, BoxError> {
+pub(super) fn decode<E: DeserializeOwned>(payload: &[u8]) -> Result<E, BoxError> {
     Ok(serde_json::from_slice(payload)?)
 }
 

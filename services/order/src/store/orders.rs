@@ -9,7 +9,7 @@ use uuid::Uuid;
 
 use super::{BoxError, StoreError};
 use crate::domain::{
-    CancelReason, Currency, CustomerId, NewOrder, Order, OrderId, OrderIds, OrderState,
+    CancelReason, Currency, CustomerId, NewOrder, Order, OrderId, OrderIds, OrderState, PaymentId,
     PaymentMethod, PricedLine, SagaId,
 };
 
@@ -19,6 +19,18 @@ pub struct TrackedOrder {
     pub order: Order,
     pub progress: Option<Progress>,
     pub revision: Revision,
+    /// Why a refund failed, while the customer waits for its money.
+    pub refund_failure: Option<String>,
+}
+
+/// What an event of a payment says about its failed refunds.
+#[derive(Clone, Debug)]
+pub struct RefundFailure {
+    pub order_id: OrderId,
+    pub payment_id: PaymentId,
+    pub payment_version: i64,
+    /// `None`: the customer has the money.
+    pub reason: Option<String>,
 }
 
 /// The current step of a saga.
@@ -47,7 +59,8 @@ macro_rules! select {
             "SELECT o.id, o.customer_id, o.state, o.currency, o.total_minor, o.payment_method,
                     o.lines, o.cancel_reason, o.saga_id, o.cancel_saga_id, o.payment_id,
                     o.reservation_id, o.version, o.created_at, o.updated_at, s.step, s.direction,
-                    s.stuck_reason, s.failure->>'reason' AS failure_reason, s.version AS saga_version
+                    s.stuck_reason, s.failure->>'reason' AS failure_reason, s.version AS saga_version,
+                    o.refund_failure
                FROM orders o LEFT JOIN sagas s ON s.id = coalesce(o.cancel_saga_id, o.saga_id) ",
             $rest
         )
@@ -270,6 +283,26 @@ pub async fn raise_version(conn: &mut PgConnection, id: OrderId) -> Result<Order
     order(&changed).map_err(|source| corrupt(id, source))
 }
 
+/// Returns the order, unless it has this event or a later one already, or does not exist.
+pub async fn set_refund_failure(
+    conn: &mut PgConnection,
+    failure: &RefundFailure,
+) -> Result<Option<Order>, StoreError> {
+    let changed = sqlx::query(returning!(
+        "UPDATE orders SET refund_failure = $4, payment_version = $3, version = version + 1,
+                           updated_at = now()
+          WHERE id = $1 AND payment_id = $2 AND payment_version < $3"
+    ))
+    .bind(failure.order_id.uuid())
+    .bind(failure.payment_id.uuid())
+    .bind(failure.payment_version)
+    .bind(&failure.reason)
+    .fetch_optional(conn)
+    .await?;
+    let changed = changed.as_ref().map(order).transpose();
+    changed.map_err(|source| corrupt(failure.order_id, source))
+}
+
 /// PENDING or CANCELLING becomes CANCELLED.
 pub async fn cancel(
     conn: &mut PgConnection,
@@ -331,6 +364,7 @@ fn tracked(row: &PgRow) -> Result<TrackedOrder, StoreError> {
         order,
         progress,
         revision,
+        refund_failure: row.try_get("refund_failure")?,
     })
 }
 

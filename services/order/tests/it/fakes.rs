@@ -244,6 +244,20 @@ impl PaymentService for Fakes {
         Err(Status::unimplemented("not a command"))
     }
 
+    async fn record_repayment(
+        &self,
+        _: Request<payment::RecordRepaymentRequest>,
+    ) -> Result<Response<payment::RecordRepaymentResponse>, Status> {
+        Err(Status::unimplemented("not a command"))
+    }
+
+    async fn list_failed_refunds(
+        &self,
+        _: Request<payment::ListFailedRefundsRequest>,
+    ) -> Result<Response<payment::ListFailedRefundsResponse>, Status> {
+        Err(Status::unimplemented("not a command"))
+    }
+
     async fn get_payment(
         &self,
         _: Request<payment::GetPaymentRequest>,

@@ -247,7 +247,7 @@ impl Instance {
         );
         let app = App::new(app::Inner {
             pool,
-            engine: engine.clone(),
+            engine,
             wake,
             order_topic: TOPIC.to_owned(),
             hold_ttl_seconds: 900,
@@ -268,11 +268,11 @@ impl Instance {
         let url = format!("http://{address}");
         let channel = client::channel(&url).unwrap();
         Self {
+            outcomes: app.outcomes(),
             app,
             orders: OrderServiceClient::new(channel.clone()),
             sagas: SagaAdminServiceClient::new(channel.clone()),
             inbox: InboxAdminServiceClient::new(channel),
-            outcomes: Outcomes::new(engine),
             shutdown,
             running,
             url,

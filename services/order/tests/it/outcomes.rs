@@ -242,3 +242,40 @@ async fn unknown_definition_version_does_not_block_the_partition() {
     // No inbox row, because the outcome comes again when the command is resent.
     assert_eq!(fixture.count(INBOX_ROWS).await, 0);
 }
+
+/// The payment's events arrive twice and out of order.
+#[tokio::test]
+async fn order_shows_the_latest_event_about_a_failed_refund() {
+    let fixture = Fixture::new().await;
+    let order = fixture.confirmed_order().await;
+    let failed = events::RefundFailed {
+        order_id: order.order_id.clone(),
+        payment_id: order.payment_id.clone(),
+        reason: "DECLINED".to_owned(),
+        owed_minor: 1,
+        ..Default::default()
+    };
+    let resolved = events::FailedRefundResolved {
+        order_id: order.order_id.clone(),
+        payment_id: order.payment_id.clone(),
+        ..Default::default()
+    };
+    let (failed, resolved) = (outcome(&order, "", &failed), outcome(&order, "", &resolved));
+    let marked = "confirmed; a refund failed, an operator must act (DECLINED)";
+    for (event, version, stage) in [
+        (&failed, "3", marked),
+        (&failed, "3", marked),
+        (&resolved, "5", "confirmed"),
+        (&failed, "4", "confirmed"),
+    ] {
+        let mut event = event.clone();
+        event.headers.remove("ce_commandid");
+        (event.headers).insert("ce_aggregateversion".to_owned(), version.to_owned());
+        fixture.service.outcomes.handle(event).await.unwrap();
+        assert_eq!(fixture.service.get(&order.order_id).await.stage, stage);
+    }
+    assert_eq!(
+        fixture.events(&order).await[2..],
+        ["OrderRefundFailed", "OrderRefundResolved"]
+    );
+}

@@ -230,3 +230,31 @@ async fn another_instance_resumes_an_order_after_a_crash() {
     })
     .await;
 }
+
+#[tokio::test]
+async fn amounts_that_the_processor_refuses_start_no_saga() {
+    let fixture = Fixture::new().await;
+    for (currency, price, field, problem) in [
+        ("EUR", 49, "lines", "minimum of 0.50 EUR"),
+        ("JPY", 49, "lines", "minimum of 50 JPY"),
+        ("USD", 100_000_000, "lines", "maximum of 999999.99 USD"),
+        ("KWD", 5_124, "lines", "5.124 KWD must end in 0"),
+        ("ISK", 500, "currency", "ISK is not supported"),
+    ] {
+        sqlx::query("INSERT INTO products VALUES ($1, 'a product', $1, $2)")
+            .bind(currency)
+            .bind(price)
+            .execute(fixture.database.pool())
+            .await
+            .unwrap();
+        let mut basket = a_basket();
+        (basket.currency, basket.lines) = (currency.to_owned(), vec![line(currency, 1)]);
+        let error = error(fixture.service.place_as(basket, &fresh_key()).await);
+        assert_eq!(fields(&error), [field]);
+        assert!(
+            error.violations[0].description.contains(problem),
+            "{error:?}"
+        );
+    }
+    assert_eq!(fixture.count("SELECT count(*) FROM sagas").await, 0);
+}

@@ -32,7 +32,7 @@ const STEPS_MAX: usize = 8;
 #[derive(Debug)]
 pub struct Worker<G> {
     pub(super) app: App,
-    gateway: Arc<G>,
+    pub(super) gateway: Arc<G>,
     retry_max: Duration,
 }
 
@@ -102,7 +102,7 @@ impl<G: Gateway> Worker<G> {
             }
             (Status::Refunding, _) => match self.find_open_refund(&record).await? {
                 Some(refund) => {
-                    let refunding = attempt.refund(&record, refund);
+                    let refunding = self.refund(&mut attempt, &record, refund);
                     self.keep_lease(&record, refunding).await
                 }
                 None => return Ok(None),
@@ -115,12 +115,26 @@ impl<G: Gateway> Worker<G> {
         let finished = FinishedAttempt {
             claim: record,
             result,
-            calls: attempt.calls,
+            calls: attempt.calls.0,
             intent_id: attempt.intent_id,
             retry_max: self.retry_max,
         };
         let app = self.app.clone();
         owned(async move { Ok(app.results.submit(finished).await?) }).await?
+    }
+
+    async fn refund(
+        &self,
+        attempt: &mut Attempt<G>,
+        record: &Record,
+        refund: Refund,
+    ) -> AttemptResult {
+        match attempt.refund(record, refund).await {
+            AttemptResult::RefundRefused { refund, reason } => {
+                (self.check_refusal(attempt, &record.payment, refund, reason)).await
+            }
+            result => result,
+        }
     }
 
     /// The refund to request; `None` if this worker has lost its claim. Checked before the call, not
@@ -191,20 +205,24 @@ impl<G: Gateway> Worker<G> {
 
 /// Logs what an operator may have to act on. Nothing is logged for a payment without problems.
 fn log_result<G>(payment: &Payment, result: &AttemptResult, attempt: &Attempt<G>) {
-    let last = attempt.calls.last();
+    let last = attempt.calls.0.last();
     let call = last.map(|call| call.operation.as_str());
     let detail = last.and_then(|call| call.detail.as_deref());
+    let request_id = last.and_then(|call| call.request_id.as_deref());
     let status = payment.status.as_str();
     match result {
-        AttemptResult::Charge(_) | AttemptResult::Refunded(_) | AttemptResult::KeyTooOld(_) => {}
+        AttemptResult::Charge(_)
+        | AttemptResult::Refunded(_)
+        | AttemptResult::RefundTooLarge(_)
+        | AttemptResult::KeyTooOld(_) => {}
         AttemptResult::Undecided { reason, .. } => {
-            tracing::warn!(%reason, status, call, detail, "card processor gave no result, will retry");
+            tracing::warn!(%reason, status, call, detail, request_id, "card processor gave no result, will retry");
         }
-        AttemptResult::RefundFailed { reason, .. } => {
-            tracing::warn!(%reason, status, call, detail, "refund failed, will retry with a new key");
+        AttemptResult::KeySpent { reason, .. } => {
+            tracing::warn!(%reason, status, call, detail, request_id, "refund not made, will retry with a new key");
         }
         AttemptResult::RefundRefused { reason, .. } => {
-            tracing::error!(%reason, status, call, detail, "card processor refused the refund");
+            tracing::error!(%reason, status, call, detail, request_id, "card processor refused the refund");
         }
     }
 }

@@ -3,7 +3,7 @@
 use tercet_service_kit::Aborted;
 
 use crate::{
-    domain::{InvalidTransition, PaymentId, RefundRejected},
+    domain::{InvalidTransition, PaymentId, RefundRejected, RepaymentRejected},
     store::StoreError,
 };
 
@@ -25,6 +25,8 @@ pub enum Error {
     PaymentNotFound(PaymentId),
     #[error(transparent)]
     RefundRejected(#[from] RefundRejected),
+    #[error(transparent)]
+    RepaymentRejected(#[from] RepaymentRejected),
     #[error(transparent)]
     InvalidTransition(#[from] InvalidTransition),
     /// Another saga's undo must finish first.
@@ -61,11 +63,13 @@ impl Error {
             Self::Aborted(_)
             | Self::BatchAborted
             | Self::RefundInProgress(_)
-            | Self::RefundRejected(RefundRejected::InProgress) => true,
+            | Self::RefundRejected(RefundRejected::InProgress)
+            | Self::RepaymentRejected(RepaymentRejected::RefundInProgress) => true,
             Self::AlreadyUndone
             | Self::StaleEpoch { .. }
             | Self::PaymentNotFound(_)
             | Self::RefundRejected(_)
+            | Self::RepaymentRejected(_)
             | Self::InvalidTransition(_) => false,
         }
     }

@@ -4,19 +4,36 @@ use tercet_service_kit::owned;
 
 use super::{App, Error};
 use crate::{
-    domain::{Payment, PaymentId},
-    store::payments,
+    domain::{Dispute, Payment, PaymentId},
+    store::{
+        checks,
+        gateway_attempts::{self, StoredCall},
+        payments,
+    },
 };
 
+const CALLS_MAX: i64 = 20;
+
+/// A payment, with what is needed to discuss it with the processor's support.
+#[derive(Debug, Clone)]
+pub struct PaymentDetails {
+    pub payment: Payment,
+    pub disputes: Vec<Dispute>,
+    /// The latest, oldest first.
+    pub calls: Vec<StoredCall>,
+}
+
 impl App {
-    pub async fn get_payment(&self, id: PaymentId) -> Result<Payment, Error> {
+    pub async fn get_payment(&self, id: PaymentId) -> Result<PaymentDetails, Error> {
         let app = self.clone();
         owned(async move {
             let mut conn = app.inner.pool.acquire().await?;
             let found = payments::find(&mut conn, id).await?;
-            found
-                .map(|record| record.payment)
-                .ok_or(Error::PaymentNotFound(id))
+            Ok(PaymentDetails {
+                payment: found.ok_or(Error::PaymentNotFound(id))?.payment,
+                disputes: checks::disputes(&mut conn, id).await?,
+                calls: gateway_attempts::latest(&mut conn, id, CALLS_MAX).await?,
+            })
         })
         .await?
     }

@@ -145,6 +145,7 @@ fn final_state(result: &AttemptResult) -> Option<(RefundId, PartialRefundState)>
         AttemptResult::RefundRefused { refund, .. } if refund.origin != Origin::Undo => {
             Some((refund.id, PartialRefundState::Refused))
         }
+        AttemptResult::RefundTooLarge(refund) => Some((refund.id, PartialRefundState::Refused)),
         _ => None,
     }
 }
@@ -162,7 +163,8 @@ async fn update_refund(
         AttemptResult::Charge(_) => true,
         AttemptResult::Refunded(refund)
         | AttemptResult::RefundRefused { refund, .. }
-        | AttemptResult::RefundFailed { refund, .. }
+        | AttemptResult::RefundTooLarge(refund)
+        | AttemptResult::KeySpent { refund, .. }
         | AttemptResult::KeyTooOld(refund) => match final_state(result) {
             Some(_) => closed.contains(&refund.id),
             None => return Ok(refunds::use_next_key(conn, refund).await?),
@@ -222,7 +224,8 @@ fn decide(now: &Record, attempt: &FinishedAttempt) -> Option<(Decision, Work)> {
                 Origin::Cancel | Origin::Operator => continue_if_open(decision),
             })
         }
-        AttemptResult::RefundFailed { refund, reason } => {
+        AttemptResult::RefundTooLarge(_) => Some(continue_if_open(now.payment.drop_refund()?)),
+        AttemptResult::KeySpent { refund, reason } => {
             let decision = now.payment.delay(reason.clone())?;
             let wait = backoff::after_no_answer(keys_spent(refund), retry_max);
             Some((decision, Work::RetryAfter(wait)))

@@ -9,7 +9,8 @@ use super::{App, Error, state::lock_payment};
 use crate::{
     domain::{Money, OperatorAction, Origin, PaymentId, RefundId},
     store::{
-        StoreError, operator_actions,
+        StoreError,
+        operator_actions::{self, Action},
         payments::Record,
         refunds::{self, NewRefund, PartialRefund},
     },
@@ -69,7 +70,7 @@ impl App {
         refunds::insert_all(conn, &[new]).await?;
         let undo = record.undo.as_ref();
         let leased = self.save_and_lease(conn, &record, &after, undo).await?;
-        operator_actions::record(conn, payment_id, Some(id), &request.action).await?;
+        operator_actions::record(conn, payment_id, Action::Refund(id), &request.action).await?;
         let refund = refunds::find(conn, id).await?;
         let refund = refund.ok_or(StoreError::NoOpenRefund(payment_id))?;
         Ok((refund, Some(Box::new(leased))))

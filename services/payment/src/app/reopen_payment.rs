@@ -9,7 +9,10 @@ use tercet_service_kit::owned;
 use super::{App, Error, state::lock_payment};
 use crate::{
     domain::{OperatorAction, Payment, PaymentId},
-    store::{operator_actions, payments::Record},
+    store::{
+        operator_actions::{self, Action},
+        payments::Record,
+    },
 };
 
 impl App {
@@ -40,7 +43,7 @@ impl App {
     ) -> Result<Record, Error> {
         let record = lock_payment(conn, id).await?;
         let after = record.payment.reopen()?;
-        operator_actions::record(conn, id, None, action).await?;
+        operator_actions::record(conn, id, Action::Reopen, action).await?;
         let undo = record.undo.as_ref();
         self.save_and_lease(conn, &record, &after, undo).await
     }

@@ -6,7 +6,9 @@ use std::time::Duration;
 use tercet_crash_point::durable;
 use tercet_error_chain::chain;
 use tercet_service_kit::owned;
-use tercet_telemetry::metrics::definitions::PAYMENT_OUTCOME_UNKNOWN_OLDEST;
+use tercet_telemetry::metrics::definitions::{
+    PAYMENT_DISPUTES_OPEN, PAYMENT_OUTCOME_UNKNOWN_OLDEST, PAYMENT_REFUNDS_FAILED,
+};
 use tokio::{
     task::{JoinError, JoinSet},
     time::{MissedTickBehavior, interval},
@@ -109,16 +111,19 @@ impl<G: Gateway> Worker<G> {
 
     async fn measure(&self) {
         let app = self.app.clone();
-        let oldest = owned(async move {
+        let measured = owned(async move {
             let mut conn = app.inner.pool.acquire().await?;
-            Ok(payments::oldest_unknown_seconds(&mut conn).await?)
+            Ok(payments::measure(&mut conn).await?)
         });
-        match oldest.await.unwrap_or_else(|error| Err(error.into())) {
-            Ok(seconds) => PAYMENT_OUTCOME_UNKNOWN_OLDEST.record(seconds, &[]),
-            Err::<_, Error>(error) => tracing::debug!(
-                error = chain(&error),
-                "cannot measure the oldest unknown outcome"
-            ),
+        match measured.await.unwrap_or_else(|error| Err(error.into())) {
+            Ok((unknown_seconds, failed_refunds, open_disputes)) => {
+                PAYMENT_OUTCOME_UNKNOWN_OLDEST.record(unknown_seconds, &[]);
+                PAYMENT_REFUNDS_FAILED.record(failed_refunds, &[]);
+                PAYMENT_DISPUTES_OPEN.record(open_disputes, &[]);
+            }
+            Err::<_, Error>(error) => {
+                tracing::debug!(error = chain(&error), "cannot measure the payments");
+            }
         }
     }
 }

@@ -4,17 +4,21 @@ use std::{sync::Arc, time::Duration};
 
 use sqlx::{PgConnection, PgPool, Postgres, Transaction};
 use tercet_batching::{Batcher, Limits};
-use tercet_outbox::Wake;
+use tercet_outbox::{Appended, Wake};
 use tercet_service_kit::database::begin_for;
 use tercet_telemetry::propagation::current_headers;
+use tokio::sync::Notify;
 
 use super::{
     charge_payment::Charges, error::Error, record_attempt::Results, refund_payment::Refunds,
     worker_queue::QueueSender,
 };
 use crate::{
-    domain::{CommandRef, Origin, Payment, PaymentId},
-    store::payments::{self, Change, Lease, Record, Work},
+    domain::{CommandRef, Decision, Origin, Payment, PaymentId},
+    store::{
+        outbox::{self, Commands, Decided},
+        payments::{self, Change, Lease, Record, Work},
+    },
 };
 
 /// The use cases are its methods. Cheap to clone.
@@ -35,6 +39,8 @@ pub(super) struct Inner {
     pub(super) topic: String,
     pub(super) lease: Lease,
     pub(super) queue: QueueSender,
+    /// An event of the processor waits for its check.
+    pub(super) event_stored: Notify,
 }
 
 /// For a batch of several: one locked row must not delay the others for long.
@@ -56,6 +62,7 @@ impl App {
             topic,
             lease,
             queue,
+            event_stored: Notify::new(),
         });
         let refunds = |origin| {
             let inner = Arc::clone(&inner);
@@ -86,6 +93,28 @@ impl App {
             trace_context: Some(&current_headers()),
         };
         Ok(payments::update(conn, change, &self.inner.lease).await?)
+    }
+
+    /// Saves changes of a locked payment that no command waits for. One statement each: the ledger has a
+    /// transaction for every statement.
+    pub(super) async fn save_amounts(
+        &self,
+        conn: &mut PgConnection,
+        before: &Payment,
+        decisions: &[Decision],
+    ) -> Result<Vec<Appended>, Error> {
+        let (mut from, mut events) = (before.status, Vec::new());
+        for decision in decisions {
+            payments::update_amounts(conn, from, &decision.payment).await?;
+            from = decision.payment.status;
+            events.extend_from_slice(&decision.events);
+        }
+        let decided = Decided {
+            events: &events,
+            commands: Commands::default(),
+            span: &tracing::Span::current(),
+        };
+        Ok(outbox::write_events(conn, &self.inner.topic, &[decided]).await?)
     }
 }
 

@@ -8,6 +8,8 @@ pub struct Call {
     pub result: &'static str,
     /// The processor's own text, where it says more.
     pub detail: Option<String>,
+    /// By which the processor's support finds the call. `None` without an answer.
+    pub request_id: Option<String>,
 }
 
 /// The operations of the processor's API.
@@ -20,6 +22,7 @@ pub enum Operation {
     FindIntents,
     Refund,
     ListRefunds,
+    ListDisputes,
 }
 
 impl Operation {
@@ -32,6 +35,7 @@ impl Operation {
             Self::FindIntents => "FIND_INTENTS",
             Self::Refund => "REFUND",
             Self::ListRefunds => "LIST_REFUNDS",
+            Self::ListDisputes => "LIST_DISPUTES",
         }
     }
 }

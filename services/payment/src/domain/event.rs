@@ -1,6 +1,6 @@
 //! Events of a payment.
 
-use crate::domain::{Money, OrderId, PaymentId, Reason};
+use crate::domain::{Dispute, Money, OrderId, PaymentId, Reason};
 
 /// One event. Its `version` was taken under the payment's row lock.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -33,7 +33,7 @@ pub enum EventKind {
     CapturedLate {
         amount: Money,
     },
-    /// A refund that no saga waits for: an operator's, or that of a late capture.
+    /// A refund that no saga waits for: an operator's, that of a late capture, or one outside Tercet.
     RefundedWithoutSaga {
         amount: Money,
     },
@@ -47,6 +47,19 @@ pub enum EventKind {
         /// False for the undo of a charge, which is retried.
         is_final: bool,
     },
+    /// A refund failed after it had succeeded.
+    RefundFailed {
+        amount: Money,
+        reason: Reason,
+        /// What all failed refunds owe the customer now.
+        owed_minor: i64,
+    },
+    /// Nothing is owed any more.
+    FailedRefundResolved {
+        /// What an operator paid without the processor.
+        repaid: Option<Money>,
+    },
+    DisputeChanged(Dispute),
 }
 
 /// The command that an event replies to.
@@ -69,7 +82,11 @@ impl EventKind {
             Self::Voided { .. }
             | Self::Refunded { .. }
             | Self::RefundRefused { is_final: true, .. } => ReplyTo::Undo,
-            Self::CapturedLate { .. } | Self::RefundedWithoutSaga { .. } => ReplyTo::Nothing,
+            Self::CapturedLate { .. }
+            | Self::RefundedWithoutSaga { .. }
+            | Self::RefundFailed { .. }
+            | Self::FailedRefundResolved { .. }
+            | Self::DisputeChanged(_) => ReplyTo::Nothing,
             Self::RefundDelayed { .. } | Self::RefundRefused { .. } => ReplyTo::UndoProgress,
         }
     }

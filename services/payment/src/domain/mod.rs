@@ -2,24 +2,30 @@
 
 pub mod backoff;
 mod call;
+mod check;
 mod command;
+mod dispute;
 mod event;
 mod ids;
 mod money;
 mod operator_action;
 mod payment;
+mod processor_event;
 mod refund;
 mod status;
 mod text;
 
 pub use call::{Call, Operation};
+pub use check::{Differences, Listed, Recorded, RepaymentRejected};
 pub use command::CommandRef;
+pub use dispute::{Dispute, DisputeState};
 pub use event::{EventKind, PaymentEvent, ReplyTo};
 pub use ids::{EventId, OrderId, PaymentId, RefundId};
 pub use money::{Money, NotPositive};
 pub use operator_action::OperatorAction;
 pub use payment::{ChargeOutcome, Decision, Payment, RefundRejected, Undo};
-pub use refund::{ListedRefund, NextStep, Origin, Refund, RefundState, refunded_minor};
+pub use processor_event::ProcessorEvent;
+pub use refund::{ListedRefund, NextStep, Origin, Refund, RefundState};
 pub use status::{InvalidTransition, Status, UnknownStatus};
 pub use tercet_money::{Currency, UnknownCurrency};
 pub use tercet_typed_id::InvalidId;

@@ -21,6 +21,16 @@ pub struct Payment {
     pub amount: Money,
     pub captured_minor: i64,
     pub refunded_minor: i64,
+    /// What refunds that failed after they had succeeded owe the customer.
+    pub owed_minor: i64,
+    /// Why the latest of them failed.
+    pub refund_failure: Option<Reason>,
+    /// What an operator paid the customer without the processor.
+    pub repaid_minor: i64,
+    /// Withdrawn by disputes that are open.
+    pub disputed_minor: i64,
+    /// Withdrawn by disputes that were lost.
+    pub charged_back_minor: i64,
     pub decline_reason: Option<Reason>,
     /// The processor's ID of the charge, once it is known.
     pub gateway_intent_id: Option<String>,
@@ -164,9 +174,25 @@ impl Payment {
         }
     }
 
-    /// What was captured and not refunded.
-    pub const fn remaining_minor(&self) -> i64 {
+    /// What was captured and not refunded: the processor's limit for further refunds.
+    pub const fn refundable_minor(&self) -> i64 {
         self.captured_minor.saturating_sub(self.refunded_minor)
+    }
+
+    /// What the customer has paid and not got back in any way.
+    pub fn remaining_minor(&self) -> i64 {
+        let otherwise = self.repaid_minor.saturating_add(self.charged_back_minor);
+        self.refundable_minor().saturating_sub(otherwise).max(0)
+    }
+
+    /// The customer got `minor` for failed refunds. Returns the event if that ends the debt.
+    pub(super) fn reduce_owed(&mut self, minor: i64) -> Option<EventKind> {
+        let before = self.owed_minor;
+        self.owed_minor = before
+            .saturating_sub(minor)
+            .clamp(0, self.remaining_minor());
+        let is_resolved = before > 0 && self.owed_minor == 0;
+        is_resolved.then_some(EventKind::FailedRefundResolved { repaid: None })
     }
 
     /// Starts an operator's refund of a part or of the remainder.
@@ -226,31 +252,48 @@ impl Payment {
         let mut after = self.clone();
         after.refunded_minor = self.refunded_minor.saturating_add(amount.minor());
         after.status = after.status_without_refund();
-        let events = match refund.origin {
-            Origin::Undo | Origin::Cancel if !self.is_reopened => {
+        let is_by_operator = refund.origin == Origin::Operator;
+        // A saga's refund is for the remainder when it began, without a refund that has failed since.
+        let resolved = after.reduce_owed(if is_by_operator { amount.minor() } else { 0 });
+        let mut events = Vec::from_iter(resolved);
+        match after.undo_outcome() {
+            Some(_) if !is_by_operator => {
                 let changed = true;
-                vec![EventKind::Refunded { amount, changed }]
+                events.push(EventKind::Refunded { amount, changed });
             }
-            // An undo that arrived during the refund of everything has nothing left to refund.
-            Origin::Operator if after.undo.is_some() && after.status == Status::Refunded => vec![
-                EventKind::RefundedWithoutSaga { amount },
-                EventKind::Refunded {
-                    amount: self.amount,
-                    changed: false,
-                },
-            ],
-            _ => vec![EventKind::RefundedWithoutSaga { amount }],
-        };
+            outcome => {
+                events.push(EventKind::RefundedWithoutSaga { amount });
+                events.extend(outcome);
+            }
+        }
         Some(after.with_events(events))
+    }
+
+    /// Ends the open refund without an effect. A waiting undo continues with the remainder, if there is one.
+    #[must_use]
+    pub fn drop_refund(&self) -> Option<Decision> {
+        (self.status == Status::Refunding).then(|| {
+            let mut after = self.clone();
+            after.status = self.status_without_refund();
+            let outcome = after.undo_outcome();
+            after.with_events(outcome)
+        })
     }
 
     /// The state after a refund. An undo that arrived during it refunds the remainder.
     fn status_without_refund(&self) -> Status {
         match self.remaining_minor() {
             0 => Status::Refunded,
-            _ if self.undo.is_some() => Status::Refunding,
+            _ if self.must_be_undone() => Status::Refunding,
             _ => Status::Charged,
         }
+    }
+
+    /// The outcome for a waiting undo that has nothing left to refund.
+    fn undo_outcome(&self) -> Option<EventKind> {
+        let is_done = self.status == Status::Refunded && self.undo.is_some() && !self.is_reopened;
+        let (amount, changed) = (self.amount, false);
+        is_done.then_some(EventKind::Refunded { amount, changed })
     }
 
     /// Applies a call without a definite answer. Each new reason is reported once to a waiting undo.
@@ -278,16 +321,13 @@ impl Payment {
                 reason,
                 is_final: false,
             }),
-            Origin::Cancel => {
+            Origin::Cancel if self.remaining_minor() > 0 => {
                 after.status = Status::Charged;
                 (after.undo, after.reported_reason) = (None, None);
                 let is_final = true;
                 after.with_events([EventKind::RefundRefused { reason, is_final }])
             }
-            Origin::Operator => {
-                after.status = after.status_without_refund();
-                after.with_events([])
-            }
+            Origin::Cancel | Origin::Operator => return self.drop_refund(),
         })
     }
 
@@ -303,7 +343,7 @@ impl Payment {
     }
 
     /// Each event takes the next version.
-    fn with_events(mut self, kinds: impl IntoIterator<Item = EventKind>) -> Decision {
+    pub(super) fn with_events(mut self, kinds: impl IntoIterator<Item = EventKind>) -> Decision {
         let mut events = Vec::new();
         for kind in kinds {
             self.version = self.version.saturating_add(1);

@@ -2,9 +2,11 @@
 //!
 //! A refund requested by a saga has the payment's ID as its `Idempotency-Key`; an operator's refund has
 //! its own ID. The next key is used only after the processor's list shows none of our refunds and the
-//! key before it is spent: the processor stored a refusal under it, or may have forgotten it.
+//! key before it is spent: the processor stored a refusal or a 500 under it, or may have forgotten it.
 
-use crate::domain::{Money, PaymentId, RefundId};
+use time::OffsetDateTime;
+
+use crate::domain::{Money, PaymentId, Reason, RefundId};
 
 /// An open refund.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -37,6 +39,11 @@ pub struct ListedRefund {
     pub refund_id: Option<RefundId>,
     pub amount_minor: i64,
     pub state: RefundState,
+    pub failure_reason: Option<Reason>,
+    /// It failed after its money had left the account, and that money came back.
+    pub is_reversed: bool,
+    /// By the processor's clock.
+    pub created_at: OffsetDateTime,
 }
 
 /// The processor's state of a refund.
@@ -92,12 +99,14 @@ impl Refund {
     }
 }
 
-/// The sum of all refunds of a charge that succeeded, including those that Tercet did not request.
-pub fn refunded_minor(listed: &[ListedRefund]) -> i64 {
-    let succeeded = listed
-        .iter()
-        .filter(|listed| listed.state == RefundState::Succeeded);
-    succeeded.fold(0, |sum, listed| sum.saturating_add(listed.amount_minor))
+impl RefundState {
+    pub const fn as_str(self) -> &'static str {
+        match self {
+            Self::Succeeded => "SUCCEEDED",
+            Self::Pending => "PENDING",
+            Self::Failed => "FAILED",
+        }
+    }
 }
 
 #[cfg(test)]
@@ -123,6 +132,9 @@ mod tests {
             refund_id: Some(Uuid::from_u128(id).into()),
             amount_minor: 100,
             state,
+            failure_reason: None,
+            is_reversed: false,
+            created_at: OffsetDateTime::UNIX_EPOCH,
         }
     }
 
@@ -148,10 +160,8 @@ mod tests {
         let others = [
             listed(8, RefundState::Succeeded),
             ListedRefund {
-                id: "re_manual".to_owned(),
                 refund_id: None,
-                amount_minor: 100,
-                state: RefundState::Succeeded,
+                ..listed(9, RefundState::Succeeded)
             },
         ];
         assert_eq!(refund(0, false).next_step(&others), NextStep::Request);

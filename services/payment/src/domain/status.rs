@@ -4,6 +4,8 @@
 //! CHARGING ──▶ CHARGED | DECLINED | VOIDED | REFUNDING      CHARGED ◀──▶ REFUNDING ──▶ REFUNDED
 //!     └──▶ OUTCOME_UNKNOWN ──▶ the same four
 //!               ▲── DECLINED | VOIDED, if an operator reopens them
+//!
+//! CHARGED ◀──▶ REFUNDED, if a check finds a refund, its failure or a dispute at the processor
 //! ```
 
 use std::fmt;
@@ -23,7 +25,7 @@ pub enum Status {
     Voided,
     /// A refund is in progress.
     Refunding,
-    /// Everything was refunded.
+    /// The customer has everything back: by refunds, by a lost dispute, or from an operator.
     Refunded,
 }
 
@@ -33,7 +35,7 @@ pub enum Status {
 pub struct UnknownStatus(pub String);
 
 /// Every allowed transition, with its name.
-pub const TRANSITIONS: [(&str, Status, Status); 14] = {
+pub const TRANSITIONS: [(&str, Status, Status); 16] = {
     use Status::{Charged, Charging, Declined, OutcomeUnknown, Refunded, Refunding, Voided};
     [
         ("lose the outcome", Charging, OutcomeUnknown),
@@ -50,6 +52,12 @@ pub const TRANSITIONS: [(&str, Status, Status); 14] = {
         ("refund everything", Refunding, Refunded),
         // A partial refund succeeded or was refused.
         ("keep the remainder", Refunding, Charged),
+        (
+            "return everything without a refund of ours",
+            Charged,
+            Refunded,
+        ),
+        ("take back a failed refund", Refunded, Charged),
         ("reopen", Declined, OutcomeUnknown),
         ("reopen", Voided, OutcomeUnknown),
     ]
@@ -147,11 +155,11 @@ mod tests {
     }
 
     #[test]
-    fn refunded_is_a_final_state() {
+    fn refunded_payment_is_never_open_again() {
         for to in Status::ALL {
             assert_eq!(
                 Status::Refunded.check_transition(to).is_ok(),
-                to == Status::Refunded
+                matches!(to, Status::Refunded | Status::Charged)
             );
         }
     }

@@ -1,6 +1,7 @@
 //! One HTTP call to the processor: limited in time and size, without redirects, and traced.
 
 use std::{
+    cell::Cell,
     sync::{
         Arc,
         atomic::{AtomicBool, Ordering},
@@ -21,8 +22,13 @@ use tercet_telemetry::{
 };
 use tracing::Instrument as _;
 
-use super::port::{Failure, UnknownCause};
+use super::{
+    events::is_id,
+    port::{Failure, UnknownCause},
+};
 
+/// Sent with every call, so that a change of the account's default version changes no answer.
+pub const API_VERSION: &str = "2026-08-26.dahlia";
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
 /// Several times the largest expected answer, a page of a hundred objects.
 const BODY_BYTES_MAX: usize = 1024 * 1024;
@@ -36,6 +42,16 @@ const TLS: Names<'static> = Names {
     certificate: "PAYMENT_GATEWAY_CLIENT_CERT_FILE",
     key: "PAYMENT_GATEWAY_CLIENT_KEY_FILE",
 };
+
+tokio::task_local! {
+    static REQUEST_ID: Cell<Option<String>>;
+}
+
+/// Awaits a call of the gateway. Also returns the processor's ID of its last request, if that was answered.
+pub async fn with_request_id<T>(call: impl Future<Output = T>) -> (T, Option<String>) {
+    let call = async { (call.await, REQUEST_ID.with(Cell::take)) };
+    REQUEST_ID.scope(Cell::default(), call).await
+}
 
 /// The settings of the gateway are not valid.
 #[derive(Debug, thiserror::Error)]
@@ -63,6 +79,9 @@ pub(super) struct HttpClient {
 pub(super) struct Answer {
     pub(super) status: StatusCode,
     pub(super) retry_after: Option<Duration>,
+    /// A 500 that is stored under the request's idempotency key.
+    pub(super) is_stored_error: bool,
+    request_id: Option<String>,
     pub(super) body: Vec<u8>,
 }
 
@@ -140,6 +159,7 @@ impl HttpClient {
         call: &'static str,
         request: RequestBuilder,
     ) -> Result<Answer, Failure> {
+        let request = request.header("stripe-version", API_VERSION);
         let request = request.bearer_auth(self.key.get().expose_secret()).build();
         let request = request.map_err(|error| CallError::Http(error).into_failure())?;
         let span = tracing::info_span!("gateway", otel.kind = "client");
@@ -157,6 +177,8 @@ impl HttpClient {
             ));
         });
         let answer = self.exchange(request).instrument(span.clone()).await;
+        let request_id = answer.as_ref().ok().and_then(|it| it.request_id.clone());
+        let _ = REQUEST_ID.try_with(|last| last.set(request_id));
         match &answer {
             Ok(answer) => spans::answered(&span, answer.status),
             Err(error) => spans::failed(&span, error.describe().1),
@@ -211,6 +233,8 @@ impl HttpClient {
     async fn execute(&self, request: Request) -> Result<Answer, CallError> {
         let answer = self.read_answer(request).await;
         match &answer {
+            // It says nothing about the processor's present state.
+            Ok(answer) if answer.is_stored_error => {}
             Ok(answer) if answer.status.is_server_error() => self.breaker.record_failure(),
             Err(CallError::Http(_)) => self.breaker.record_failure(),
             Ok(_) | Err(_) => self.breaker.record_success(),
@@ -232,8 +256,13 @@ impl HttpClient {
             }
             body.extend_from_slice(&chunk);
         }
+        let header = |name| response.headers().get(name)?.to_str().ok();
+        let (status, request_id) = (response.status(), header("request-id"));
         Ok(Answer {
-            status: response.status(),
+            status,
+            is_stored_error: status.is_server_error()
+                && header("idempotent-replayed") == Some("true"),
+            request_id: request_id.filter(|id| is_id(id, "req_")).map(str::to_owned),
             retry_after: retry_after(response.headers()),
             body,
         })

@@ -1,26 +1,29 @@
 //! The port over Stripe's HTTP API: form-encoded POST, JSON answers, `Idempotency-Key`.
 
-use std::time::Duration;
+use std::{ops::Range, time::Duration};
 
 use reqwest::RequestBuilder;
 use secrecy::SecretString;
 use serde::{Deserialize, de::DeserializeOwned};
 use tercet_connect::{Invalid, Variables};
 use tercet_service_kit::startup::Dependency;
+use time::OffsetDateTime;
 
 use super::{
     client::{Answer, HttpClient, InvalidGateway},
+    events::{EVENT_TYPES, Event},
     port::{CreatedRefund, Failure, Gateway, Intent, IntentId, NewIntent, NewRefund, UnknownCause},
     wire,
 };
-use crate::domain::{ListedRefund, PaymentId, Reason};
+use crate::domain::{Dispute, ListedRefund, PaymentId, ProcessorEvent, Reason};
 
 /// Stripe's limit.
 const PAGE_MAX: &str = "100";
-/// A charge has one refund of ours that succeeds, and perhaps a few that were created manually.
-const PAGES_MAX: usize = 10;
+/// A million objects: a day's intents, or a month's events.
+const PAGES_MAX: usize = 10_000;
 /// Stripe requires the content type of a form even for a POST without fields.
 const NO_FIELDS: [(&str, &str); 0] = [];
+const RETRIEVE_INTENT: &str = "GET /v1/payment_intents/{id}";
 
 /// The processor at one URL.
 #[derive(Debug, Clone)]
@@ -67,7 +70,7 @@ impl HttpGateway {
         let error = parse_error(&answer, expected)?;
         match error.as_ref().and_then(wire::Error::final_intent) {
             Some(intent) => Ok(intent),
-            None => Err(wire::failure(answer.status, answer.retry_after, error)),
+            None => Err(failure(&answer, error)),
         }
     }
 
@@ -85,36 +88,66 @@ impl HttpGateway {
         let error = parse_error(&answer, |received| {
             intent.is_none_or(|intent| received.id == intent.0)
         })?;
-        Err(wire::failure(answer.status, answer.retry_after, error))
+        Err(failure(&answer, error))
+    }
+
+    /// Reads all pages of a list. `select` returns an object's ID, and the object if it is wanted.
+    async fn list<T: DeserializeOwned + Send, U: Send>(
+        &self,
+        call: &'static str,
+        filter: &[(&str, String)],
+        select: impl Fn(T) -> Result<(String, Option<U>), Failure> + Send,
+    ) -> Result<Vec<U>, Failure> {
+        let path = call.trim_start_matches("GET /v1/");
+        let (mut selected, mut after) = (Vec::new(), None);
+        for _ in 0..PAGES_MAX {
+            let request = self.client.get(&[path])?.query(filter);
+            let request = request.query(&[("limit", PAGE_MAX)]);
+            let request = request.query(&[("starting_after", &after)]);
+            let page: Page<T> = self.send_for(call, request, None).await?;
+            let before = after.clone();
+            for object in page.data {
+                let (id, wanted) = select(object)?;
+                after = Some(id);
+                selected.extend(wanted);
+            }
+            if !page.has_more {
+                return Ok(selected);
+            }
+            if after == before {
+                break;
+            }
+        }
+        // What we look for may be on a later page.
+        Err(unreadable("the end of the list"))
     }
 }
 
 impl Gateway for HttpGateway {
     async fn create_intent(&self, intent: &NewIntent) -> Result<Intent, Failure> {
-        if !wire::has_iso_minor_units(intent.amount) {
+        // The processor would not refuse it, but charge another amount.
+        if let Err(error) = tercet_money::card::check_currency(intent.amount.currency()) {
             return Err(Failure::Refused {
                 reason: Reason::from_code("CURRENCY_NOT_SUPPORTED"),
-                detail: format!(
-                    "not sent: {} has other minor units there",
-                    intent.amount.currency()
-                ),
+                detail: format!("not sent: {error}"),
             });
         }
-        let payment_id = intent.payment_id.to_string();
+        let payment_id = intent.payment_id;
+        let key = key("create", payment_id, intent.key_number);
         let request = self
             .client
             .post(&["payment_intents"])?
-            .header("idempotency-key", format!("create:{payment_id}"))
+            .header("idempotency-key", key)
             .form(&[
                 ("amount", intent.amount.minor().to_string().as_str()),
                 ("currency", &wire::currency(intent.amount)),
                 ("payment_method", intent.payment_method.as_str()),
                 ("payment_method_types[]", "card"),
-                ("metadata[payment_id]", &payment_id),
+                ("metadata[payment_id]", &payment_id.to_string()),
             ]);
         let amount = intent.amount;
         self.send_for_intent("POST /v1/payment_intents", request, |received| {
-            received.metadata.has_payment_id(&payment_id) && received.has_amount(amount)
+            received.metadata.payment_id() == Some(payment_id) && received.has_amount(amount)
         })
         .await
     }
@@ -123,12 +156,14 @@ impl Gateway for HttpGateway {
         &self,
         intent: &IntentId,
         payment_id: PaymentId,
+        key_number: u32,
     ) -> Result<Intent, Failure> {
         let request = self
             .client
             .post(&["payment_intents", &intent.0, "confirm"])?
-            .form(&NO_FIELDS)
-            .header("idempotency-key", format!("charge:{payment_id}"));
+            // No customer is there to authenticate: such a card must be declined, not wait.
+            .form(&[("error_on_requires_action", "true")])
+            .header("idempotency-key", key("charge", payment_id, key_number));
         let call = "POST /v1/payment_intents/{id}/confirm";
         self.send_for_intent(call, request, |received| received.id == intent.0)
             .await
@@ -148,26 +183,38 @@ impl Gateway for HttpGateway {
 
     async fn retrieve_intent(&self, intent: &IntentId) -> Result<Intent, Failure> {
         let request = self.client.get(&["payment_intents", &intent.0])?;
-        let call = "GET /v1/payment_intents/{id}";
-        self.send_for_intent(call, request, |received| received.id == intent.0)
+        self.send_for_intent(RETRIEVE_INTENT, request, |received| received.id == intent.0)
             .await
     }
 
-    async fn find_intents(&self, payment_id: PaymentId) -> Result<Vec<Intent>, Failure> {
-        let query = format!("metadata['payment_id']:'{payment_id}'");
-        let request = self
-            .client
-            .get(&["payment_intents", "search"])?
-            .query(&[("query", query.as_str()), ("limit", PAGE_MAX)]);
-        let page: Page<wire::Intent> = self
-            .send_for("GET /v1/payment_intents/search", request, None)
-            .await?;
-        let payment_id = payment_id.to_string();
-        let mut received = page.data.iter();
-        if !received.all(|intent| intent.metadata.has_payment_id(&payment_id)) {
-            return Err(wrong_object());
+    async fn find_intents(
+        &self,
+        payment_id: PaymentId,
+        created: Range<OffsetDateTime>,
+    ) -> Result<Vec<Intent>, Failure> {
+        let filter = [
+            ("created[gte]", seconds(created.start)),
+            ("created[lt]", seconds(created.end)),
+        ];
+        let select = |intent: wire::Intent| {
+            let is_wanted = intent.metadata.payment_id() == Some(payment_id);
+            Ok((intent.id.clone(), is_wanted.then(|| intent.into())))
+        };
+        self.list("GET /v1/payment_intents", &filter, select).await
+    }
+
+    async fn find_payment(&self, intent: &IntentId) -> Result<Option<PaymentId>, Failure> {
+        let request = self.client.get(&["payment_intents", &intent.0])?;
+        let answer = self.client.send(RETRIEVE_INTENT, request).await?;
+        if answer.status.is_success() {
+            let received: wire::Intent = parse(&answer.body)?;
+            let payment_id = (received.id == intent.0).then(|| received.metadata.payment_id());
+            return payment_id.ok_or_else(wrong_object);
         }
-        Ok(page.data.into_iter().map(Intent::from).collect())
+        match wire::parse_error(&answer.body) {
+            Some(error) if error.code.as_deref() == Some("resource_missing") => Ok(None),
+            error => Err(failure(&answer, error)),
+        }
     }
 
     async fn create_refund(&self, refund: &NewRefund) -> Result<CreatedRefund, Failure> {
@@ -193,29 +240,37 @@ impl Gateway for HttpGateway {
     }
 
     async fn list_refunds(&self, intent: &IntentId) -> Result<Vec<ListedRefund>, Failure> {
-        let mut refunds = Vec::new();
-        let mut after: Option<String> = None;
-        for _ in 0..PAGES_MAX {
-            let mut query = vec![("payment_intent", intent.0.clone())];
-            query.push(("limit", PAGE_MAX.to_owned()));
-            query.extend(after.map(|id| ("starting_after", id)));
-            let request = self.client.get(&["refunds"])?.query(&query);
-            let page: Page<wire::Refund> = self
-                .send_for("GET /v1/refunds", request, Some(intent))
-                .await?;
+        let select = |refund: wire::Refund| match &refund.payment_intent {
+            Some(id) if *id == intent.0 => Ok((refund.id.clone(), Some(refund.listed()))),
             // The list of another charge contains none of our refunds, so we would refund again.
-            let mut received = page.data.iter();
-            if !received.all(|refund| refund.payment_intent.as_ref() == Some(&intent.0)) {
-                return Err(wrong_object());
+            _ => Err(wrong_object()),
+        };
+        let filter = [("payment_intent", intent.0.clone())];
+        self.list("GET /v1/refunds", &filter, select).await
+    }
+
+    async fn list_disputes(&self, intent: &IntentId) -> Result<Vec<Dispute>, Failure> {
+        let select = |dispute: wire::Dispute| match &dispute.payment_intent {
+            Some(id) if *id == intent.0 && dispute.is_inquiry() => Ok((dispute.id, None)),
+            Some(id) if *id == intent.0 => {
+                let dispute = dispute.listed().ok_or_else(|| unreadable("a dispute"))?;
+                Ok((dispute.id.clone(), Some(dispute)))
             }
-            after = page.data.last().map(|refund| refund.id.clone());
-            refunds.extend(page.data.iter().map(wire::Refund::listed));
-            if !page.has_more {
-                return Ok(refunds);
-            }
-        }
-        // Our refund may be on a later page.
-        Err(unreadable("the end of the list of refunds"))
+            _ => Err(wrong_object()),
+        };
+        let filter = [("payment_intent", intent.0.clone())];
+        self.list("GET /v1/disputes", &filter, select).await
+    }
+
+    async fn list_events(&self, since: OffsetDateTime) -> Result<Vec<ProcessorEvent>, Failure> {
+        let names: Vec<_> = (0..EVENT_TYPES.len())
+            .map(|at| format!("types[{at}]"))
+            .collect();
+        let types = names.iter().zip(EVENT_TYPES);
+        let types = types.map(|(name, kind)| (name.as_str(), kind.to_owned()));
+        let filter: Vec<_> = types.chain([("created[gte]", seconds(since))]).collect();
+        let select = |event: Event| Ok((event.id.clone(), event.relevant()));
+        self.list("GET /v1/events", &filter, select).await
     }
 }
 
@@ -234,6 +289,27 @@ struct Page<T> {
     data: Vec<T>,
     #[serde(default)]
     has_more: bool,
+}
+
+fn key(call: &str, payment_id: PaymentId, number: u32) -> String {
+    match number {
+        0 => format!("{call}:{payment_id}"),
+        n => format!("{call}:{payment_id}:r{n}"),
+    }
+}
+
+/// Stripe rejects times before the epoch.
+fn seconds(at: OffsetDateTime) -> String {
+    at.unix_timestamp().max(0).to_string()
+}
+
+fn failure(answer: &Answer, error: Option<wire::Error>) -> Failure {
+    wire::failure(
+        answer.status,
+        answer.retry_after,
+        answer.is_stored_error,
+        error,
+    )
 }
 
 fn parse<T: DeserializeOwned>(body: &[u8]) -> Result<T, Failure> {

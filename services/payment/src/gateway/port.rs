@@ -4,9 +4,14 @@
 //! refusal that says that nothing was done. A timeout, a 5xx, a key in use or a "not found" does not show
 //! what was done, so nothing is concluded from it.
 
-use std::time::Duration;
+use std::{ops::Range, time::Duration};
 
-use crate::domain::{ListedRefund, Money, PaymentId, PaymentMethod, Reason, RefundId, RefundState};
+use time::OffsetDateTime;
+
+use crate::domain::{
+    Dispute, ListedRefund, Money, PaymentId, PaymentMethod, ProcessorEvent, Reason, RefundId,
+    RefundState,
+};
 
 /// The processor's ID of a charge.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -18,6 +23,8 @@ pub struct NewIntent {
     pub payment_id: PaymentId,
     pub amount: Money,
     pub payment_method: PaymentMethod,
+    /// Zero, unless the keys before it have a stored 500.
+    pub key_number: u32,
 }
 
 /// A charge at the processor.
@@ -33,13 +40,15 @@ pub enum IntentState {
     Declined(Reason),
     /// Nothing can be captured any more.
     Canceled,
+    /// The cardholder must authenticate (3-D Secure). Waiting does not change it.
+    RequiresAction,
     /// Nothing was captured yet. A confirm that is in progress may still capture.
     Open,
 }
 
 impl IntentState {
     pub const fn is_final(&self) -> bool {
-        !matches!(self, Self::Open)
+        !matches!(self, Self::Open | Self::RequiresAction)
     }
 }
 
@@ -81,6 +90,8 @@ pub enum UnknownCause {
     TimedOut,
     /// The answer does not show the effect.
     Inconclusive,
+    /// The processor replayed a 500: it is the answer to every call under this key.
+    StoredError,
     /// Rate limit or open circuit breaker: the call did nothing.
     Busy { retry_after: Duration },
 }
@@ -90,8 +101,17 @@ impl Failure {
     pub fn is_finished(&self) -> bool {
         match self {
             Self::Refused { .. } => true,
-            Self::Unknown { cause, .. } => *cause == UnknownCause::Inconclusive,
+            Self::Unknown { cause, .. } => {
+                matches!(
+                    cause,
+                    UnknownCause::Inconclusive | UnknownCause::StoredError
+                )
+            }
         }
+    }
+
+    pub fn is_stored_error(&self) -> bool {
+        matches!(self, Self::Unknown { cause, .. } if *cause == UnknownCause::StoredError)
     }
 
     /// For how long the processor must not be called.
@@ -108,17 +128,18 @@ impl Failure {
 
 /// The card processor. Every call may be repeated; the adapter's timeout limits its duration.
 pub trait Gateway: Send + Sync + 'static {
-    /// Idempotency key `create:{payment_id}`: a repetition returns the same intent.
+    /// Idempotency key `create:{payment_id}`, later ones end in `:r{n}`: a repetition returns the same intent.
     fn create_intent(
         &self,
         intent: &NewIntent,
     ) -> impl Future<Output = Result<Intent, Failure>> + Send;
 
-    /// Captures the money. Idempotency key `charge:{payment_id}`, never another one.
+    /// Captures the money. Idempotency key `charge:{payment_id}`, later ones end in `:r{n}`.
     fn confirm_intent(
         &self,
         intent: &IntentId,
         payment_id: PaymentId,
+        key_number: u32,
     ) -> impl Future<Output = Result<Intent, Failure>> + Send;
 
     /// After the answer [`IntentState::Canceled`], a late confirm captures nothing.
@@ -132,11 +153,19 @@ pub trait Gateway: Send + Sync + 'static {
         intent: &IntentId,
     ) -> impl Future<Output = Result<Intent, Failure>> + Send;
 
-    /// All intents of a payment in the processor's search index, which may be behind.
+    /// The intents of a payment among all that were `created` in a period. Unlike the processor's search, its
+    /// list is never behind.
     fn find_intents(
         &self,
         payment_id: PaymentId,
+        created: Range<OffsetDateTime>,
     ) -> impl Future<Output = Result<Vec<Intent>, Failure>> + Send;
+
+    /// The payment that an intent belongs to; `None` if Tercet did not create it.
+    fn find_payment(
+        &self,
+        intent: &IntentId,
+    ) -> impl Future<Output = Result<Option<PaymentId>, Failure>> + Send;
 
     /// A repetition returns the first answer, even if the refund has changed its state since. Only
     /// [`list_refunds`](Self::list_refunds) shows the current state.
@@ -150,4 +179,16 @@ pub trait Gateway: Send + Sync + 'static {
         &self,
         intent: &IntentId,
     ) -> impl Future<Output = Result<Vec<ListedRefund>, Failure>> + Send;
+
+    /// The disputes of a charge, without inquiries.
+    fn list_disputes(
+        &self,
+        intent: &IntentId,
+    ) -> impl Future<Output = Result<Vec<Dispute>, Failure>> + Send;
+
+    /// The events of all refunds and disputes from `since` on. The processor keeps them for 30 days.
+    fn list_events(
+        &self,
+        since: OffsetDateTime,
+    ) -> impl Future<Output = Result<Vec<ProcessorEvent>, Failure>> + Send;
 }

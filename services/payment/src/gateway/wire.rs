@@ -4,9 +4,12 @@ use std::time::Duration;
 
 use reqwest::StatusCode;
 use serde::Deserialize;
+use time::OffsetDateTime;
 
 use super::port::{self, Failure, IntentId, IntentState, NewRefund, UnknownCause};
-use crate::domain::{ListedRefund, Money, Reason, RefundId, RefundState};
+use crate::domain::{
+    self, Currency, DisputeState, ListedRefund, Money, PaymentId, Reason, RefundId, RefundState,
+};
 
 #[derive(Deserialize)]
 pub(super) struct Intent {
@@ -36,6 +39,21 @@ pub(super) struct Refund {
     pub(super) payment_intent: Option<String>,
     #[serde(default)]
     metadata: Metadata,
+    failure_reason: Option<String>,
+    failure_balance_transaction: Option<String>,
+    #[serde(default)]
+    created: i64,
+}
+
+#[derive(Deserialize)]
+pub(super) struct Dispute {
+    pub(super) id: String,
+    status: String,
+    amount: i64,
+    currency: String,
+    reason: String,
+    pub(super) payment_intent: Option<String>,
+    created: i64,
 }
 
 /// Our IDs, which we set when we create an object.
@@ -54,17 +72,9 @@ struct Envelope {
 pub(super) struct Error {
     #[serde(rename = "type")]
     kind: String,
-    code: Option<String>,
+    pub(super) code: Option<String>,
     decline_code: Option<String>,
     pub(super) payment_intent: Option<Intent>,
-}
-
-/// Currencies for which Stripe does not use the minor units of ISO 4217: an amount would be wrong by a
-/// factor of a hundred. See <https://docs.stripe.com/currencies#special-cases>.
-const OTHER_MINOR_UNITS: [&str; 3] = ["ISK", "MGA", "UGX"];
-
-pub(super) fn has_iso_minor_units(amount: Money) -> bool {
-    !OTHER_MINOR_UNITS.contains(&amount.currency().code())
 }
 
 /// Lower case, as Stripe writes them.
@@ -78,8 +88,8 @@ pub(super) fn parse_error(body: &[u8]) -> Option<Error> {
 }
 
 impl Metadata {
-    pub(super) fn has_payment_id(&self, payment_id: &str) -> bool {
-        self.payment_id.as_deref() == Some(payment_id)
+    pub(super) fn payment_id(&self) -> Option<PaymentId> {
+        PaymentId::parse(self.payment_id.as_deref()?).ok()
     }
 }
 
@@ -96,7 +106,8 @@ impl Intent {
                 let code = error.code.as_deref();
                 IntentState::Declined(declined(code, error.decline_code.as_deref()))
             }
-            // processing, requires_action, and any state that Stripe may add.
+            ("requires_action", _) => IntentState::RequiresAction,
+            // processing, and any state that Stripe may add.
             _ => IntentState::Open,
         }
     }
@@ -135,8 +146,39 @@ impl Refund {
             refund_id: refund_id.and_then(|id| RefundId::parse(id).ok()),
             amount_minor: self.amount,
             state: self.state().unwrap_or(RefundState::Pending),
+            failure_reason: self.failure_reason.as_deref().map(Reason::from_code),
+            is_reversed: self.failure_balance_transaction.is_some(),
+            created_at: time(self.created),
         }
     }
+}
+
+impl Dispute {
+    /// An inquiry, or a dispute that was prevented: neither moves money.
+    pub(super) fn is_inquiry(&self) -> bool {
+        self.status.starts_with("warning_") || self.status == "prevented"
+    }
+
+    /// `None` for a state, amount or currency that we do not know.
+    pub(super) fn listed(self) -> Option<domain::Dispute> {
+        let currency = Currency::parse(&self.currency.to_ascii_uppercase()).ok()?;
+        Some(domain::Dispute {
+            state: match self.status.as_str() {
+                "needs_response" | "under_review" => DisputeState::Open,
+                "won" => DisputeState::Won,
+                "lost" => DisputeState::Lost,
+                _ => return None,
+            },
+            id: self.id,
+            amount: Money::new(self.amount, currency).ok()?,
+            reason: Reason::from_code(&self.reason),
+            created_at: time(self.created),
+        })
+    }
+}
+
+fn time(seconds: i64) -> OffsetDateTime {
+    OffsetDateTime::from_unix_timestamp(seconds).unwrap_or(OffsetDateTime::UNIX_EPOCH)
 }
 
 impl Error {
@@ -161,7 +203,8 @@ impl Error {
 /// The decline reason that the customer may see. Issuers require that the others (lost card, stolen card,
 /// suspected fraud) are withheld from the cardholder.
 fn declined(code: Option<&str>, decline_code: Option<&str>) -> Reason {
-    const VISIBLE: [&str; 5] = [
+    const VISIBLE: [&str; 6] = [
+        "authentication_required",
         "insufficient_funds",
         "expired_card",
         "incorrect_cvc",
@@ -177,6 +220,7 @@ fn declined(code: Option<&str>, decline_code: Option<&str>) -> Reason {
 pub(super) fn failure(
     status: StatusCode,
     retry_after: Option<Duration>,
+    is_stored_error: bool,
     error: Option<Error>,
 ) -> Failure {
     let (kind, code) = error
@@ -196,6 +240,7 @@ pub(super) fn failure(
         return Failure::Refused { reason, detail };
     }
     let cause = match status {
+        _ if is_stored_error => UnknownCause::StoredError,
         StatusCode::TOO_MANY_REQUESTS => UnknownCause::Busy {
             retry_after: retry_after.unwrap_or_default(),
         },
@@ -215,6 +260,7 @@ mod tests {
         failure(
             StatusCode::from_u16(status).unwrap(),
             None,
+            false,
             parse_error(&body),
         )
     }
@@ -287,7 +333,7 @@ mod tests {
 
     #[test]
     fn unknown_states_are_not_final() {
-        for status in ["processing", "requires_action", "requires_capture", "new"] {
+        for status in ["processing", "requires_capture", "new"] {
             let intent = Intent {
                 id: "pi_1".into(),
                 status: status.into(),

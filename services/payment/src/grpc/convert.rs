@@ -16,12 +16,15 @@ use tonic::{Request, Status as GrpcStatus};
 
 use super::status::bad_request;
 use crate::{
-    app::{Ack, ChargePayment, RefundPart, RefundPayment},
+    app::{Ack, ChargePayment, PaymentDetails, RecordRepayment, RefundPart, RefundPayment},
     domain::{
-        Currency, Money, OperatorAction, OrderId, Payment, PaymentId, PaymentMethod, RefundId,
-        Remark, Status,
+        Currency, DisputeState, Money, OperatorAction, OrderId, Payment, PaymentId, PaymentMethod,
+        RefundId, Remark, Status,
     },
-    store::refunds::{PartialRefund, PartialRefundState},
+    store::{
+        payments::Filter,
+        refunds::{PartialRefund, PartialRefundState},
+    },
 };
 
 const PAGE_DEFAULT: u32 = 50;
@@ -129,10 +132,32 @@ pub fn refund_part(request: &pb::RefundPartRequest) -> Result<RefundPart, GrpcSt
     let id = violations.take("refund_id", RefundId::parse(&request.refund_id));
     let payment_id = violations.take("payment_id", PaymentId::parse(&request.payment_id));
     let amount = money(request.amount_minor, &request.currency, &mut violations);
+    if let Some(amount) = amount {
+        let (minor, currency) = (amount.minor(), amount.currency());
+        let checked = tercet_money::card::check_refund(tercet_money::Money { minor, currency });
+        violations.take("amount_minor", checked);
+    }
     let action = operator_action(&request.actor, &request.reason, &mut violations);
     let parsed = (|| {
         Some(RefundPart {
             id: id?,
+            payment_id: payment_id?,
+            amount: amount?,
+            action: action?,
+        })
+    })();
+    finish(parsed, violations)
+}
+
+pub fn record_repayment(
+    request: &pb::RecordRepaymentRequest,
+) -> Result<RecordRepayment, GrpcStatus> {
+    let mut violations = FieldViolations::default();
+    let payment_id = violations.take("payment_id", PaymentId::parse(&request.payment_id));
+    let amount = money(request.amount_minor, &request.currency, &mut violations);
+    let action = operator_action(&request.actor, &request.reason, &mut violations);
+    let parsed = (|| {
+        Some(RecordRepayment {
             payment_id: payment_id?,
             amount: amount?,
             action: action?,
@@ -159,23 +184,39 @@ pub fn get_payment(request: &pb::GetPaymentRequest) -> Result<PaymentId, GrpcSta
 /// One page of the list.
 #[derive(Debug)]
 pub struct Query {
-    pub status: Option<Status>,
+    pub filter: Filter,
     pub after: Option<TimePosition>,
     pub limit: u32,
 }
 
 pub fn list_payments(request: &pb::ListPaymentsRequest) -> Result<Query, GrpcStatus> {
+    query(request, false)
+}
+
+pub fn list_failed_refunds(request: pb::ListFailedRefundsRequest) -> Result<Query, GrpcStatus> {
+    let request = pb::ListPaymentsRequest {
+        page_size: request.page_size,
+        page_token: request.page_token,
+        state: State::Unspecified.into(),
+    };
+    query(&request, true)
+}
+
+fn query(request: &pb::ListPaymentsRequest, refund_failed: bool) -> Result<Query, GrpcStatus> {
     let mut violations = FieldViolations::default();
     let size = page_token::size(request.page_size, PAGE_DEFAULT, PAGE_MAX);
     let limit = violations.take("page_size", size);
     let known = State::try_from(request.state).map_err(|_| "is not a state of a payment");
-    let status = violations.take("state", known).map(status_of);
-    let filter = filter(status.flatten());
-    let after = page_token::decode(&filter, &request.page_token);
+    let status = violations.take("state", known).and_then(status_of);
+    let filter = Filter {
+        status,
+        refund_failed,
+    };
+    let after = page_token::decode(&token_scope(filter), &request.page_token);
     let after = violations.take("page_token", after);
     let parsed = (|| {
         Some(Query {
-            status: status?,
+            filter,
             after: after?,
             limit: limit?,
         })
@@ -183,19 +224,17 @@ pub fn list_payments(request: &pb::ListPaymentsRequest) -> Result<Query, GrpcSta
     finish(parsed, violations)
 }
 
-fn filter(status: Option<Status>) -> String {
-    format!("payments state={}", status.map_or("", Status::as_str))
+fn token_scope(filter: Filter) -> String {
+    let failed = if filter.refund_failed { " failed" } else { "" };
+    let state = filter.status.map_or("", Status::as_str);
+    format!("payments state={state}{failed}")
 }
 
-pub fn page(
-    payments: Vec<Payment>,
-    more: bool,
-    status: Option<Status>,
-) -> pb::ListPaymentsResponse {
+pub fn page(payments: Vec<Payment>, more: bool, filter: Filter) -> pb::ListPaymentsResponse {
     let last = payments.last().filter(|_| more);
     let next_page_token = last.map(|last| {
         let (at, id) = (last.created_at, last.id.uuid());
-        page_token::encode(&filter(status), &TimePosition { at, id })
+        page_token::encode(&token_scope(filter), &TimePosition { at, id })
     });
     pb::ListPaymentsResponse {
         next_page_token: next_page_token.unwrap_or_default(),
@@ -233,6 +272,43 @@ pub fn payment(payment: Payment) -> pb::Payment {
         create_time: Some(payment.created_at.into()),
         update_time: Some(payment.updated_at.into()),
         version: payment.version,
+        owed_minor: payment.owed_minor,
+        refund_failure_reason: (payment.refund_failure)
+            .filter(|_| payment.owed_minor > 0)
+            .map(|reason| reason.to_string())
+            .unwrap_or_default(),
+        repaid_minor: payment.repaid_minor,
+        disputed_minor: payment.disputed_minor,
+        charged_back_minor: payment.charged_back_minor,
+    }
+}
+
+pub fn details(details: PaymentDetails) -> pb::GetPaymentResponse {
+    let disputes = details.disputes.into_iter().map(|dispute| {
+        let state = match dispute.state {
+            DisputeState::Open => pb::dispute::State::Open,
+            DisputeState::Won => pb::dispute::State::Won,
+            DisputeState::Lost => pb::dispute::State::Lost,
+        };
+        pb::Dispute {
+            dispute_id: dispute.id,
+            state: state.into(),
+            amount_minor: dispute.amount.minor(),
+            reason: dispute.reason.to_string(),
+            create_time: Some(dispute.created_at.into()),
+        }
+    });
+    let calls = details.calls.into_iter().map(|call| pb::GatewayCall {
+        operation: call.operation,
+        result: call.result,
+        detail: call.detail.unwrap_or_default(),
+        request_id: call.request_id.unwrap_or_default(),
+        record_time: Some(call.recorded_at.into()),
+    });
+    pb::GetPaymentResponse {
+        payment: Some(payment(details.payment)),
+        disputes: disputes.collect(),
+        gateway_calls: calls.collect(),
     }
 }
 
@@ -241,6 +317,7 @@ pub fn refund(refund: &PartialRefund) -> pb::Refund {
         PartialRefundState::Open => pb::refund::State::Open,
         PartialRefundState::Succeeded => pb::refund::State::Succeeded,
         PartialRefundState::Refused => pb::refund::State::Refused,
+        PartialRefundState::Failed => pb::refund::State::Failed,
     };
     pb::Refund {
         refund_id: refund.id.to_string(),

@@ -15,6 +15,14 @@ impl Server {
     pub fn new(app: App) -> Self {
         Self { app }
     }
+
+    async fn page(&self, query: convert::Query) -> Result<pb::ListPaymentsResponse, Status> {
+        let listed = self
+            .app
+            .list_payments(query.filter, query.after, query.limit);
+        let (payments, more) = listed.await?;
+        Ok(convert::page(payments, more, query.filter))
+    }
 }
 
 #[tonic::async_trait]
@@ -59,14 +67,23 @@ impl PaymentService for Server {
         Ok(Response::new(pb::DoubtPaymentResponse { payment }))
     }
 
+    async fn record_repayment(
+        &self,
+        request: Request<pb::RecordRepaymentRequest>,
+    ) -> Result<Response<pb::RecordRepaymentResponse>, Status> {
+        let request = convert::record_repayment(request.get_ref())?;
+        let payment = self.app.record_repayment(request).await?;
+        let payment = Some(convert::payment(payment));
+        Ok(Response::new(pb::RecordRepaymentResponse { payment }))
+    }
+
     async fn get_payment(
         &self,
         request: Request<pb::GetPaymentRequest>,
     ) -> Result<Response<pb::GetPaymentResponse>, Status> {
         let id = convert::get_payment(request.get_ref())?;
-        let payment = self.app.get_payment(id).await?;
-        let payment = Some(convert::payment(payment));
-        Ok(Response::new(pb::GetPaymentResponse { payment }))
+        let details = self.app.get_payment(id).await?;
+        Ok(Response::new(convert::details(details)))
     }
 
     async fn list_payments(
@@ -74,10 +91,18 @@ impl PaymentService for Server {
         request: Request<pb::ListPaymentsRequest>,
     ) -> Result<Response<pb::ListPaymentsResponse>, Status> {
         let query = convert::list_payments(request.get_ref())?;
-        let (payments, more) = self
-            .app
-            .list_payments(query.status, query.after, query.limit)
-            .await?;
-        Ok(Response::new(convert::page(payments, more, query.status)))
+        Ok(Response::new(self.page(query).await?))
+    }
+
+    async fn list_failed_refunds(
+        &self,
+        request: Request<pb::ListFailedRefundsRequest>,
+    ) -> Result<Response<pb::ListFailedRefundsResponse>, Status> {
+        let query = convert::list_failed_refunds(request.into_inner())?;
+        let page = self.page(query).await?;
+        Ok(Response::new(pb::ListFailedRefundsResponse {
+            payments: page.payments,
+            next_page_token: page.next_page_token,
+        }))
     }
 }

@@ -12,7 +12,7 @@ use tonic::Status;
 
 use crate::{
     app::Error,
-    domain::{InvalidTransition, RefundRejected},
+    domain::{InvalidTransition, RefundRejected, RepaymentRejected},
     store::StoreError,
 };
 
@@ -23,6 +23,7 @@ const PAYMENT_STATE: Reason = Reason::new("PAYMENT_STATE");
 const REFUND_IN_PROGRESS: Reason = Reason::new("REFUND_IN_PROGRESS");
 const REFUND_ID_REUSED: Reason = Reason::new("REFUND_ID_REUSED");
 const REFUND_TOO_LARGE: Reason = Reason::new("REFUND_TOO_LARGE");
+const REPAYMENT_NOT_OWED: Reason = Reason::new("REPAYMENT_NOT_OWED");
 
 const RETRY_AFTER: Duration = Duration::from_secs(1);
 
@@ -65,7 +66,9 @@ fn problem(error: &Error) -> Problem {
                 .resource("Payment", id.to_string())
                 .with("payment_id", id.to_string())
         }
-        Error::RefundInProgress(_) | Error::RefundRejected(RefundRejected::InProgress) => {
+        Error::RefundInProgress(_)
+        | Error::RefundRejected(RefundRejected::InProgress)
+        | Error::RepaymentRejected(RepaymentRejected::RefundInProgress) => {
             Problem::new(ERRORS, Code::Aborted, REFUND_IN_PROGRESS, error.to_string())
                 .retry_after(RETRY_AFTER)
         }
@@ -75,6 +78,11 @@ fn problem(error: &Error) -> Problem {
                 .with("state", state.as_str())
                 .precondition("STATE", "payment", "its state does not allow this")
         }
+        Error::RepaymentRejected(_) => refused(REPAYMENT_NOT_OWED, error).precondition(
+            "AMOUNT",
+            "payment",
+            "the customer is not owed this amount",
+        ),
         Error::RefundRejected(RefundRejected::TooLarge { remaining }) => {
             refused(REFUND_TOO_LARGE, error)
                 .with("left_minor", remaining.minor.to_string())

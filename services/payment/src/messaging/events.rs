@@ -9,7 +9,9 @@ use tercet_contracts::{
 use tercet_outbox::NewEvent;
 use tercet_telemetry::spans;
 
-use crate::domain::{CommandRef, EventId, EventKind, PaymentEvent, ReplyTo};
+use crate::domain::{
+    CommandRef, Dispute, DisputeState, EventId, EventKind, Money, PaymentEvent, ReplyTo,
+};
 
 const AGGREGATE: &str = "payment";
 
@@ -96,6 +98,56 @@ fn body(event: &PaymentEvent) -> Result<(String, serde_json::Value), serde_json:
             occurred_at,
             order_id,
             reason: reason.to_string(),
+        }),
+        EventKind::RefundFailed {
+            amount,
+            reason,
+            owed_minor,
+        } => to_json(&pb::RefundFailed {
+            payment_id,
+            occurred_at,
+            order_id,
+            amount_minor: amount.minor(),
+            currency: amount.currency().to_string(),
+            reason: reason.to_string(),
+            owed_minor: *owed_minor,
+        }),
+        EventKind::FailedRefundResolved { repaid } => to_json(&pb::FailedRefundResolved {
+            payment_id,
+            occurred_at,
+            order_id,
+            repaid_minor: repaid.map_or(0, Money::minor),
+            currency: repaid.map_or(String::new(), |it| it.currency().to_string()),
+        }),
+        EventKind::DisputeChanged(dispute) => dispute_body(payment_id, order_id, dispute),
+    }
+}
+
+fn dispute_body(
+    payment_id: String,
+    order_id: String,
+    dispute: &Dispute,
+) -> Result<(String, serde_json::Value), serde_json::Error> {
+    let (dispute_id, occurred_at) = (dispute.id.clone(), None);
+    let (amount_minor, currency) = (dispute.amount.minor(), dispute.amount.currency());
+    match dispute.state {
+        DisputeState::Open => to_json(&pb::DisputeOpened {
+            payment_id,
+            occurred_at,
+            order_id,
+            dispute_id,
+            amount_minor,
+            currency: currency.to_string(),
+            reason: dispute.reason.to_string(),
+        }),
+        DisputeState::Won | DisputeState::Lost => to_json(&pb::DisputeClosed {
+            payment_id,
+            occurred_at,
+            order_id,
+            dispute_id,
+            amount_minor,
+            currency: currency.to_string(),
+            won: dispute.state == DisputeState::Won,
         }),
     }
 }

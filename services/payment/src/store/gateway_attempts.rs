@@ -1,6 +1,7 @@
 //! A log of the calls to the card processor, for operators.
 
-use sqlx::PgConnection;
+use sqlx::{PgConnection, Row as _, postgres::PgRow};
+use time::OffsetDateTime;
 
 use crate::{
     domain::{Call, PaymentId},
@@ -21,15 +22,49 @@ pub async fn record(conn: &mut PgConnection, calls: &[LoggedCall<'_>]) -> Result
         return Ok(());
     }
     sqlx::query(
-        "INSERT INTO gateway_attempts (payment_id, attempt, operation, result, detail)
-         SELECT * FROM unnest($1::uuid[], $2::int[], $3::text[], $4::text[], $5::text[])",
+        "INSERT INTO gateway_attempts (payment_id, attempt, operation, result, detail, request_id)
+         SELECT * FROM unnest($1::uuid[], $2::int[], $3::text[], $4::text[], $5::text[], $6::text[])",
     )
     .bind(column(calls, |it| it.payment_id.uuid()))
     .bind(column(calls, |it| it.attempt.max(1)))
     .bind(column(calls, |it| it.call.operation.as_str()))
     .bind(column(calls, |it| it.call.result))
     .bind(column(calls, |it| it.call.detail.as_deref()))
+    .bind(column(calls, |it| it.call.request_id.as_deref()))
     .execute(conn)
     .await?;
     Ok(())
+}
+
+/// A call as it is stored.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct StoredCall {
+    pub operation: String,
+    pub result: String,
+    pub detail: Option<String>,
+    pub request_id: Option<String>,
+    pub recorded_at: OffsetDateTime,
+}
+
+/// The latest calls for a payment, oldest first.
+pub async fn latest(
+    conn: &mut PgConnection,
+    id: PaymentId,
+    limit: i64,
+) -> Result<Vec<StoredCall>, StoreError> {
+    let rows = sqlx::query(
+        "SELECT operation, result, detail, request_id, recorded_at FROM gateway_attempts
+          WHERE payment_id = $1 ORDER BY id DESC LIMIT $2",
+    );
+    let rows = rows.bind(id.uuid()).bind(limit).fetch_all(conn).await?;
+    let call = |row: &PgRow| {
+        Ok(StoredCall {
+            operation: row.try_get("operation")?,
+            result: row.try_get("result")?,
+            detail: row.try_get("detail")?,
+            request_id: row.try_get("request_id")?,
+            recorded_at: row.try_get("recorded_at")?,
+        })
+    };
+    rows.iter().rev().map(call).collect()
 }

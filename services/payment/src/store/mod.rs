@@ -1,11 +1,13 @@
 //! SQL, as functions over the caller's connection: the use case owns the transaction.
 
 pub(crate) mod admin;
+pub mod checks;
 mod error;
 pub mod gateway_attempts;
 pub mod operator_actions;
 pub mod outbox;
 pub mod payments;
+pub mod processor_events;
 pub mod refunds;
 
 pub use error::StoreError;

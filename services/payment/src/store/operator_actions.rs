@@ -7,20 +7,33 @@ use crate::{
     store::StoreError,
 };
 
-/// Inserts `action`, in the transaction of the change: the start of a refund, or, without a
-/// `refund_id`, the reopening of the payment.
+/// What an operator did.
+#[derive(Debug, Clone, Copy)]
+pub enum Action {
+    Refund(RefundId),
+    Reopen,
+    Repayment,
+}
+
+/// Inserts `action`, in the transaction of the change.
 pub async fn record(
     conn: &mut PgConnection,
     payment_id: PaymentId,
-    refund_id: Option<RefundId>,
+    kind: Action,
     action: &OperatorAction,
 ) -> Result<(), StoreError> {
+    let (kind, refund_id) = match kind {
+        Action::Refund(id) => ("REFUND_PART", Some(id.uuid())),
+        Action::Reopen => ("DOUBT", None),
+        Action::Repayment => ("REPAYMENT", None),
+    };
     sqlx::query(
         "INSERT INTO operator_actions (payment_id, refund_id, action, actor, reason)
-         VALUES ($1, $2, CASE WHEN $2 IS NULL THEN 'DOUBT' ELSE 'REFUND_PART' END, $3, $4)",
+         VALUES ($1, $2, $3, $4, $5)",
     )
     .bind(payment_id.uuid())
-    .bind(refund_id.map(RefundId::uuid))
+    .bind(refund_id)
+    .bind(kind)
     .bind(action.actor.as_str())
     .bind(action.reason.as_str())
     .execute(conn)

@@ -1,4 +1,4 @@
-//! Payments: the row, its lease, and the one guarded update that changes its state.
+//! Payments: the row, its lease, and the guarded updates that change its state.
 
 mod row;
 mod update;
@@ -8,13 +8,15 @@ use std::{
     time::Duration,
 };
 
-use sqlx::{PgConnection, postgres::PgRow, types::Json};
+use sqlx::{PgConnection, Row as _, postgres::PgRow, types::Json};
+use tercet_error_chain::chain;
 use tercet_service_kit::page_token::TimePosition;
+use uuid::Uuid;
 
 use self::row::{columns, record};
 pub use self::{
     row::Record,
-    update::{Change, Work, update, update_all},
+    update::{Change, Work, update, update_all, update_amounts},
 };
 use crate::{
     domain::{CommandRef, Money, OrderId, Payment, PaymentId, PaymentMethod, Status},
@@ -158,10 +160,18 @@ pub async fn find(conn: &mut PgConnection, id: PaymentId) -> Result<Option<Recor
     row.as_ref().map(record).transpose()
 }
 
+/// Which payments to list.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub struct Filter {
+    pub status: Option<Status>,
+    /// Only those whose customer waits for the money of a failed refund.
+    pub refund_failed: bool,
+}
+
 /// At most `limit` payments after the position `after`, newest first.
 pub async fn list(
     conn: &mut PgConnection,
-    status: Option<Status>,
+    filter: Filter,
     after: Option<TimePosition>,
     limit: i64,
 ) -> Result<Vec<Payment>, StoreError> {
@@ -169,14 +179,17 @@ pub async fn list(
         "SELECT ",
         columns!(),
         " FROM payments
-          WHERE ($1::text IS NULL OR status = $1)
+          WHERE ($1::text IS NULL OR status = $1) AND (NOT $5 OR owed_minor > 0)
             AND ($2::timestamptz IS NULL OR (created_at, payment_id) < ($2, $3))
           ORDER BY created_at DESC, payment_id DESC LIMIT $4"
     ))
-    .bind(status.map(Status::as_str))
+    .bind(filter.status.map(Status::as_str))
     .bind(after.map(|position| position.at))
     .bind(after.map(|position| position.id))
     .bind(limit)
+    .bind(filter.refund_failed)
+    // A plan for any filter would not use the index of the failed refunds.
+    .persistent(false)
     .fetch_all(conn)
     .await?;
     rows.iter()
@@ -224,7 +237,7 @@ pub async fn retry_now(conn: &mut PgConnection, id: PaymentId) -> Result<(), Sto
 }
 
 /// Leases open payments that are due and not leased, including those of a process that died. Rows that
-/// another worker is claiming are skipped.
+/// another worker is claiming are skipped. A row that cannot be read is logged, and claimed again after a minute.
 pub async fn claim_due(
     conn: &mut PgConnection,
     lease: &Lease,
@@ -246,9 +259,22 @@ pub async fn claim_due(
     .bind(limit)
     .bind(&lease.owner)
     .bind(lease.length.as_secs_f64())
-    .fetch_all(conn)
+    .fetch_all(&mut *conn)
     .await?;
-    rows.iter().map(record).collect()
+    let mut records = Vec::with_capacity(rows.len());
+    for row in &rows {
+        match record(row) {
+            Ok(record) => records.push(record),
+            Err(error) => {
+                let id: Uuid = row.try_get("payment_id")?;
+                tracing::error!(tercet.payment.id = %id, error = chain(&error), "payment skipped");
+                let postpone = "UPDATE payments SET lease_until = now() + interval '1 minute'
+                                 WHERE payment_id = $1";
+                sqlx::query(postpone).bind(id).execute(&mut *conn).await?;
+            }
+        }
+    }
+    Ok(records)
 }
 
 /// Renews the lease of this claim. `false`: another worker has the payment, or it is closed.
@@ -273,11 +299,14 @@ pub async fn renew_lease(
     Ok(renewed == 1)
 }
 
-/// The age of the oldest charge without a known outcome; zero if there is none.
-pub async fn oldest_unknown_seconds(conn: &mut PgConnection) -> Result<f64, StoreError> {
-    Ok(sqlx::query_scalar(
-        "SELECT coalesce(extract(epoch FROM now() - min(created_at)), 0)::float8 FROM payments
-          WHERE status = 'OUTCOME_UNKNOWN' AND next_attempt_at IS NOT NULL",
+/// The age in seconds of the oldest charge without a known outcome, the number of payments with a failed refund,
+/// and that of the open disputes.
+pub async fn measure(conn: &mut PgConnection) -> Result<(f64, f64, f64), StoreError> {
+    Ok(sqlx::query_as(
+        "SELECT coalesce(extract(epoch FROM now() - min(created_at)), 0)::float8,
+                (SELECT count(*) FROM payments WHERE owed_minor > 0)::float8,
+                (SELECT count(*) FROM disputes WHERE status = 'OPEN')::float8
+           FROM payments WHERE status = 'OUTCOME_UNKNOWN' AND next_attempt_at IS NOT NULL",
     )
     .fetch_one(conn)
     .await?)

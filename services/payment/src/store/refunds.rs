@@ -27,6 +27,8 @@ pub enum PartialRefundState {
     Open,
     Succeeded,
     Refused,
+    /// After it had succeeded.
+    Failed,
 }
 
 impl PartialRefundState {
@@ -35,6 +37,7 @@ impl PartialRefundState {
             Self::Open => "OPEN",
             Self::Succeeded => "SUCCEEDED",
             Self::Refused => "REFUSED",
+            Self::Failed => "FAILED",
         }
     }
 }
@@ -59,25 +62,23 @@ impl<'a> NewRefund<'a> {
         }
     }
 
-    /// Whether an earlier cancel may have been refused. Its event was not the payment's first.
-    fn may_follow_a_refusal(&self) -> bool {
+    /// Whether an earlier refund of a saga may have spent keys. Only the charge has an event before that.
+    fn may_follow_another(&self) -> bool {
         self.origin != Origin::Operator && self.payment.version > 1
     }
 }
 
-/// Inserts open refunds of different payments. Their keys follow those that refused refunds of earlier cancels
-/// have spent.
+/// Inserts open refunds of different payments. Their keys follow those that earlier refunds of sagas have spent.
 pub async fn insert_all(conn: &mut PgConnection, new: &[NewRefund<'_>]) -> Result<(), StoreError> {
     let Some(first) = new.first() else {
         return Ok(());
     };
-    // The search reads the whole table.
     sqlx::query(
         "INSERT INTO refunds (refund_id, payment_id, amount_minor, origin, status, key_number)
          SELECT id, payment, amount, reason, 'OPEN',
                 CASE WHEN search THEN
                     (SELECT coalesce(max(key_number) + 1, 0) FROM refunds
-                      WHERE payment_id = payment AND status = 'REFUSED' AND origin = 'CANCEL')
+                      WHERE payment_id = payment AND origin <> 'PERSON')
                 ELSE 0 END
            FROM unnest($1::uuid[], $2::uuid[], $3::bigint[], $4::text[], $5::bool[])
                 AS new (id, payment, amount, reason, search)",
@@ -90,7 +91,7 @@ pub async fn insert_all(conn: &mut PgConnection, new: &[NewRefund<'_>]) -> Resul
         Origin::Cancel => "CANCEL",
         Origin::Operator => "PERSON",
     }))
-    .bind(column(new, NewRefund::may_follow_a_refusal))
+    .bind(column(new, NewRefund::may_follow_another))
     .execute(conn)
     .await
     // Exact for one refund; several are inserted one by one after an error.
@@ -117,7 +118,7 @@ pub async fn find_open(
     let Some(row) = row else { return Ok(None) };
     Ok(Some(Refund {
         id: row.try_get::<Uuid, _>("refund_id")?.into(),
-        amount: amount(&row)?,
+        amount: amount(&row, "refunds")?,
         origin: match row.try_get("origin")? {
             "CANCEL" => Origin::Cancel,
             "PERSON" => Origin::Operator,
@@ -145,10 +146,11 @@ pub async fn find(
     Ok(Some(PartialRefund {
         id,
         payment_id: row.try_get::<Uuid, _>("payment_id")?.into(),
-        amount: amount(&row)?,
+        amount: amount(&row, "refunds")?,
         state: match row.try_get("status")? {
             "SUCCEEDED" => PartialRefundState::Succeeded,
             "REFUSED" => PartialRefundState::Refused,
+            "FAILED" => PartialRefundState::Failed,
             _ => PartialRefundState::Open,
         },
         created_at: row.try_get("created_at")?,
@@ -156,9 +158,9 @@ pub async fn find(
     }))
 }
 
-fn amount(row: &PgRow) -> Result<Money, StoreError> {
+pub(super) fn amount(row: &PgRow, table: &'static str) -> Result<Money, StoreError> {
     let corrupt = |error: &dyn std::error::Error| StoreError::Corrupt {
-        table: "refunds",
+        table,
         reason: error.to_string(),
     };
     let currency = Currency::parse(row.try_get("currency")?).map_err(|error| corrupt(&error))?;

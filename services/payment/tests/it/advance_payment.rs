@@ -2,9 +2,7 @@
 
 use std::time::Instant;
 
-use tercet_testbed::eventually;
-
-use crate::fixture::{ClosedPort, Fixture, LEASE, Saga, WITHIN};
+use crate::fixture::{ClosedPort, Fixture, LEASE, Saga};
 
 #[tokio::test]
 async fn charge_with_a_lost_answer_is_captured_once() {
@@ -34,28 +32,6 @@ async fn charge_that_timed_out_before_its_effect_is_repeated() {
         fixture.wait_for(saga, "CHARGED").await;
         fixture.assert_charged_once(saga).await;
     }
-}
-
-#[tokio::test]
-async fn stored_500_is_resolved_by_querying_the_intent() {
-    let (fixture, app) = Fixture::running().await;
-    let captured = Saga::new();
-    captured.send_charge(&app, "pm_sim_500_stored_acts").await;
-    fixture.wait_for(captured, "CHARGED").await;
-    fixture.assert_charged_once(captured).await;
-
-    // Nothing was captured, which the stored answer does not show: it stays open until its undo.
-    let open = Saga::new();
-    open.send_charge(&app, "pm_sim_500_stored").await;
-    fixture.wait_for(open, "OUTCOME_UNKNOWN").await;
-    eventually("the attempt is repeated", WITHIN, async || {
-        (fixture.calls(open).await.len() > 6).then_some(())
-    })
-    .await;
-    fixture.assert_status(open, "OUTCOME_UNKNOWN").await;
-    open.send_refund(&app).await;
-    fixture.wait_for(open, "VOIDED").await;
-    fixture.assert_untouched(open).await;
 }
 
 #[tokio::test]
@@ -227,33 +203,19 @@ async fn refunded_payment_is_not_refunded_by_a_stale_worker() {
 }
 
 #[tokio::test]
-async fn charge_older_than_23_hours_is_searched_and_not_created() {
+async fn unreadable_payment_does_not_block_the_others() {
     let fixture = Fixture::new().await;
     let instance = fixture.instance("a");
-    let (known, unknown) = (Saga::new(), Saga::new());
-    known
-        .send_charge(&instance.app, "pm_sim_confirm_times_out")
-        .await;
-    fixture.make_due(known).await;
-    let impatient = fixture.instance_with_short_timeout("impatient");
-    impatient.worker.advance_due().await.unwrap();
-    unknown.send_charge(&instance.app, "pm_card_visa").await;
-    for saga in [known, unknown] {
-        let sql = "UPDATE payments SET created_at = now() - interval '23 hours 1 minute',
-                          gateway_intent_id = NULL WHERE payment_id = $1";
-        fixture.execute(sql, saga).await;
+    let (unreadable, other) = (Saga::new(), Saga::new());
+    for saga in [unreadable, other] {
+        saga.send_charge(&instance.app, "pm_card_visa").await;
         fixture.make_due(saga).await;
     }
-    assert_eq!(instance.worker.advance_due().await.unwrap(), 2);
-    fixture.assert_status(known, "CHARGED").await;
-    fixture.assert_charged_once(known).await;
-
-    // "Not found" proves nothing, so the payment stays open even with an undo.
-    unknown.send_refund(&instance.app).await;
-    instance.worker.advance_due().await.unwrap();
-    fixture.assert_status(unknown, "OUTCOME_UNKNOWN").await;
-    let account = fixture.account(unknown).await;
-    assert!(account.intents.is_empty());
+    let damage = "UPDATE payments SET currency = '???' WHERE payment_id = $1";
+    fixture.execute(damage, unreadable).await;
+    assert_eq!(instance.worker.advance_due().await.unwrap(), 1);
+    fixture.assert_status(other, "CHARGED").await;
+    fixture.assert_status(unreadable, "CHARGING").await;
 }
 
 #[tokio::test]

@@ -98,6 +98,7 @@ struct Proxy {
     payments: Mutex<HashMap<String, Uuid>>,
     redirects_followed: AtomicUsize,
     endless_sent: Mutex<Option<usize>>,
+    requests: Mutex<Vec<String>>,
 }
 
 struct Planned {
@@ -122,6 +123,7 @@ impl FaultyGateway {
             payments: Mutex::default(),
             redirects_followed: AtomicUsize::new(0),
             endless_sent: Mutex::default(),
+            requests: Mutex::default(),
         });
         let mut tasks = JoinSet::new();
         let serving = Arc::clone(&proxy);
@@ -158,6 +160,11 @@ impl FaultyGateway {
         plans.map(|it| it.plan).collect()
     }
 
+    /// Every request as it was sent.
+    pub(crate) fn requests(&self) -> Vec<String> {
+        self.proxy.requests.lock().unwrap().clone()
+    }
+
     pub(crate) fn redirects_followed(&self) -> usize {
         self.proxy.redirects_followed.load(Ordering::Relaxed)
     }
@@ -178,6 +185,8 @@ impl Proxy {
             self.redirects_followed.fetch_add(1, Ordering::Relaxed);
             return;
         }
+        let text = String::from_utf8_lossy(&request.bytes).into_owned();
+        self.requests.lock().unwrap().push(text);
         let plan = self.planned(&request);
         if plan.is_none_or(|plan| plan.is_executed) {
             let answer = self.forward(&request).await;

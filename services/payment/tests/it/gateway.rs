@@ -1,6 +1,6 @@
 //! The HTTP adapter with the simulator: how each answer is interpreted.
 
-use std::time::Duration;
+use std::{ops::Range, time::Duration};
 
 use secrecy::SecretString;
 use tercet_payment::{
@@ -10,6 +10,7 @@ use tercet_payment::{
         UnknownCause,
     },
 };
+use time::OffsetDateTime;
 use uuid::Uuid;
 
 use crate::{
@@ -26,7 +27,12 @@ pub(crate) fn new_intent(payment_id: PaymentId) -> NewIntent {
         payment_id,
         amount: amount(),
         payment_method: PaymentMethod::parse("pm_card_visa").unwrap(),
+        key_number: 0,
     }
+}
+
+pub(crate) fn any_time() -> Range<OffsetDateTime> {
+    OffsetDateTime::UNIX_EPOCH..OffsetDateTime::now_utc() + Duration::from_hours(1)
 }
 
 /// A new payment, and its intent.
@@ -45,7 +51,7 @@ async fn repeated_create_returns_the_same_intent_and_captures_nothing() {
     let first = gateway.create_intent(&new).await.unwrap();
     assert_eq!(first.state, IntentState::Open);
     assert_eq!(gateway.create_intent(&new).await.unwrap(), first);
-    let found = gateway.find_intents(payment).await.unwrap();
+    let found = gateway.find_intents(payment, any_time()).await.unwrap();
     assert_eq!(found, [first]);
     sim.account(payment.uuid()).await.assert_untouched();
 }
@@ -73,7 +79,7 @@ async fn cancel_after_a_capture_returns_the_captured_intent() {
     let sim = Sim::start().await;
     let gateway = gateway(&sim.url(), TIMEOUT);
     let (payment, id) = create(&gateway).await;
-    gateway.confirm_intent(&id, payment).await.unwrap();
+    gateway.confirm_intent(&id, payment, 0).await.unwrap();
     let cancelled = gateway.cancel_intent(&id).await.unwrap();
     assert_eq!(cancelled.state, IntentState::Succeeded);
 
@@ -82,7 +88,7 @@ async fn cancel_after_a_capture_returns_the_captured_intent() {
         let cancelled = gateway.cancel_intent(&id).await.unwrap();
         assert_eq!(cancelled.state, IntentState::Canceled);
     }
-    let late = gateway.confirm_intent(&id, other).await.unwrap();
+    let late = gateway.confirm_intent(&id, other, 0).await.unwrap();
     assert_eq!(late.state, IntentState::Canceled);
 }
 
@@ -93,7 +99,7 @@ async fn not_found_and_refused_connections_are_unknown_outcomes() {
     let payment = PaymentId::from(Uuid::now_v7());
     let connected = gateway(&sim.url(), TIMEOUT);
     let answers = [
-        connected.confirm_intent(&missing, payment).await,
+        connected.confirm_intent(&missing, payment, 0).await,
         connected.cancel_intent(&missing).await,
         connected.retrieve_intent(&missing).await,
     ];
@@ -120,7 +126,7 @@ async fn refund_is_listed_with_our_id() {
     let sim = Sim::start().await;
     let gateway = gateway(&sim.url(), TIMEOUT);
     let (payment, id) = create(&gateway).await;
-    gateway.confirm_intent(&id, payment).await.unwrap();
+    gateway.confirm_intent(&id, payment, 0).await.unwrap();
     let refund = NewRefund {
         payment_id: payment,
         intent: id.clone(),

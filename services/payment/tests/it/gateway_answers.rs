@@ -66,7 +66,7 @@ async fn malformed_answers_are_unknown_outcomes_in_bounded_time_and_memory() {
             _ => &patient,
         };
         let started = Instant::now();
-        let answer = gateway.confirm_intent(&intent, payment).await;
+        let answer = gateway.confirm_intent(&intent, payment, 0).await;
         let Err(Failure::Unknown { cause, detail }) = answer else {
             panic!("{fault:?} was interpreted as {answer:?}")
         };

@@ -3,6 +3,13 @@ use tercet_service_kit::page_token::TimePosition;
 
 use crate::fixture::{Fixture, Saga};
 
+fn only(status: Status) -> tercet_payment::Filter {
+    tercet_payment::Filter {
+        status: Some(status),
+        refund_failed: false,
+    }
+}
+
 #[tokio::test]
 async fn pages_list_all_payments_newest_first() {
     let (fixture, app) = Fixture::running().await;
@@ -15,7 +22,7 @@ async fn pages_list_all_payments_newest_first() {
     let mut after = None;
     loop {
         let (page, more) = app
-            .list_payments(Some(Status::Charged), after, 2)
+            .list_payments(only(Status::Charged), after, 2)
             .await
             .unwrap();
         assert!(page.len() <= 2);
@@ -31,7 +38,7 @@ async fn pages_list_all_payments_newest_first() {
     let newest_first: Vec<_> = sagas.iter().map(|saga| saga.payment).collect();
     assert_eq!(seen, newest_first);
     let (none, more) = app
-        .list_payments(Some(Status::Refunded), None, 10)
+        .list_payments(only(Status::Refunded), None, 10)
         .await
         .unwrap();
     assert!(none.is_empty() && !more);

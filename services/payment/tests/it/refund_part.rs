@@ -22,7 +22,7 @@ pub(crate) fn partial_refund(saga: Saga, minor: i64) -> RefundPart {
 }
 
 /// Repeats the request until the refund is closed: a repetition returns its current state.
-async fn wait_for_result(app: &App, request: &RefundPart) -> State {
+pub(crate) async fn wait_for_result(app: &App, request: &RefundPart) -> State {
     eventually("the refund is closed", WITHIN, async || {
         let PartialRefund { state, .. } = app.refund_part(request.clone()).await.unwrap();
         (state != State::Open).then_some(state)

@@ -254,13 +254,15 @@ async fn refund_after_a_reversed_refusal_uses_the_next_key() {
 async fn charge_refunded_outside_tercet_is_not_refunded_again() {
     let (fixture, app) = Fixture::running().await;
     let saga = Saga::new().charged(&fixture, &app, "pm_card_visa").await;
-    fixture.sim.refund_manually(saga.payment).await;
+    fixture.sim.refund_manually(saga.payment, AMOUNT).await;
     saga.send_refund(&app).await;
     fixture.wait_for(saga, "REFUNDED").await;
     let account = fixture.account(saga).await;
     assert_eq!(account.refunds.len(), 1, "{account:?}");
-    let names = fixture.event_names(saga).await;
-    assert_eq!(names, ["PaymentCharged", "PaymentRefunded"]);
+    let outcome = fixture.events(saga).await.pop().unwrap();
+    assert_eq!(outcome.name, "PaymentRefunded");
+    assert_eq!(outcome.headers["ce_outcome"], "final");
+    assert!(outcome.payload.get("changed").is_none(), "{outcome:?}");
 }
 
 /// For a cancel, a refusal is final. "Already refunded" is none while that refund is pending.
@@ -270,7 +272,7 @@ async fn pending_refund_outside_tercet_is_awaited() {
     let saga = Saga::new()
         .charged(&fixture, &app, "pm_sim_refund_pending")
         .await;
-    fixture.sim.refund_manually(saga.payment).await;
+    fixture.sim.refund_manually(saga.payment, AMOUNT).await;
     assert_accepted(app.refund_payment(saga.cancel()).await);
     fixture.wait_for(saga, "REFUNDED").await;
     let account = fixture.account(saga).await;

@@ -82,15 +82,15 @@ async fn reopening_a_settled_payment_charges_nothing() {
     }
 }
 
-/// The processor's search index may be behind. The intent that is stored with the payment is cancelled anyway.
+/// The intent that is stored with the payment is cancelled, too.
 #[tokio::test]
-async fn charge_missing_in_the_search_is_refunded_by_its_intent() {
+async fn charge_missing_in_the_list_is_refunded_by_its_intent() {
     let (fixture, app) = Fixture::running().await;
     let other = Saga::new().charged(&fixture, &app, "pm_card_visa").await;
     let saga = Saga::new();
     saga.send_refund(&app).await;
     fixture.wait_for(saga, "VOIDED").await;
-    // The search does not find a charge that has another payment's ID.
+    // The list does not show a charge that has another payment's ID.
     let set_intent = "UPDATE payments SET gateway_intent_id =
             (SELECT gateway_intent_id FROM payments WHERE status = 'CHARGED')
           WHERE payment_id = $1";

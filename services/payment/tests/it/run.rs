@@ -35,3 +35,14 @@ fn invalid_settings_exit_with_code_64() {
         assert!(text.contains("PAYMENT_GRPC_ADDR (--grpc-addr)"), "{text}");
     }
 }
+
+#[test]
+fn webhooks_without_a_secret_are_an_invalid_setting() {
+    let invalid = run_as("payment-service", "--webhook-addr=127.0.0.1:0");
+    let text = String::from_utf8(invalid.stderr).unwrap();
+    assert_eq!(invalid.status.code(), Some(64));
+    assert!(
+        text.contains("PAYMENT_WEBHOOK_SECRET: is missing"),
+        "{text}"
+    );
+}

@@ -21,6 +21,8 @@ async fn service_role_cannot_change_logs_and_events() {
     for forbidden in [
         "DELETE FROM payments",
         "DELETE FROM refunds",
+        "DELETE FROM processor_refunds",
+        "DELETE FROM disputes",
         "UPDATE gateway_attempts SET result = 'SUCCEEDED'",
         "DELETE FROM gateway_attempts",
         "UPDATE operator_actions SET reason = ''",

@@ -57,29 +57,45 @@ impl Sim {
 
     /// Waits for the first call of this kind for the payment: `confirm` or `refund`.
     pub(crate) async fn wait_for_call(&self, call: &str, payment: Uuid) {
+        self.wait_for_calls(call, payment, 1).await;
+    }
+
+    pub(crate) async fn wait_for_calls(&self, call: &str, payment: Uuid, wanted: u64) {
         let calls = format!("{call}_calls");
         eventually(&calls, WITHIN, async || {
             let account = self.account(payment).await;
             let count = account.intents.first()?[&calls].as_u64()?;
-            (count > 0).then_some(())
+            (count >= wanted).then_some(())
         })
         .await;
     }
 
-    pub(crate) async fn release(&self, payment: Uuid) {
-        let url = format!("{}/sim/release/{payment}", self.url());
-        let answer = reqwest::Client::new().post(url).send().await.unwrap();
-        assert!(answer.status().is_success());
+    /// A call that Tercet does not make.
+    pub(crate) async fn post(&self, path: &str, key: &str, form: &[(&str, &str)]) -> Value {
+        let request = reqwest::Client::new().post(format!("{}/{path}", self.url()));
+        let request = request.bearer_auth("sk_test_operator");
+        let answer = request.header("idempotency-key", key).form(form).send();
+        let answer = answer.await.unwrap().error_for_status().unwrap();
+        answer.json().await.unwrap()
     }
 
-    /// Refunds everything without Tercet, as on the processor's own web site.
-    pub(crate) async fn refund_manually(&self, payment: Uuid) {
+    pub(crate) async fn release(&self, payment: Uuid) {
+        self.post(&format!("sim/release/{payment}"), "none", &[])
+            .await;
+    }
+
+    pub(crate) async fn fail_refunds(&self, payment: Uuid) {
+        self.post(&format!("sim/fail_refunds/{payment}"), "none", &[])
+            .await;
+    }
+
+    /// Refunds without Tercet, as on the processor's own web site.
+    pub(crate) async fn refund_manually(&self, payment: Uuid, minor: i64) {
         let intent = self.account(payment).await.intents[0]["id"].clone();
-        let request = reqwest::Client::new()
-            .post(format!("{}/v1/refunds", self.url()))
-            .bearer_auth("sk_test_operator")
-            .form(&[("payment_intent", intent.as_str().unwrap())]);
-        assert!(request.send().await.unwrap().status().is_success());
+        let (intent, amount) = (intent.as_str().unwrap(), minor.to_string());
+        let form = [("payment_intent", intent), ("amount", &amount)];
+        self.post("v1/refunds", &Uuid::now_v7().to_string(), &form)
+            .await;
     }
 
     async fn books(&self) -> Value {

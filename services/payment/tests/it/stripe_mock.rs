@@ -15,7 +15,7 @@ use uuid::Uuid;
 
 use crate::{
     fixture::{AMOUNT, TIMEOUT},
-    gateway::{gateway, new_intent},
+    gateway::{any_time, gateway, new_intent},
 };
 
 /// The mock runs until the value is dropped. `None`: it is not installed and not required.
@@ -30,6 +30,8 @@ async fn start() -> Option<(Child, String)> {
     let (http, https) = (address(free_port()), address(free_port()));
     let mut mock = Command::new(program);
     mock.args(["-http-addr", &http, "-https-addr", &https]);
+    // It then rejects another version than that of its description.
+    mock.arg("-strict-version-check");
     mock.stdout(Stdio::null()).kill_on_drop(true);
     let mock = mock.spawn().unwrap();
     let url = format!("http://{http}");
@@ -59,10 +61,16 @@ async fn calls_match_stripes_api_description() {
     let (intent, payment_id) = (IntentId("pi_1".into()), PaymentId::from(Uuid::now_v7()));
     let new = new_intent(payment_id);
     assert_allowed("create", gateway.create_intent(&new).await);
-    assert_allowed("confirm", gateway.confirm_intent(&intent, payment_id).await);
+    assert_allowed(
+        "confirm",
+        gateway.confirm_intent(&intent, payment_id, 0).await,
+    );
     assert_allowed("cancel", gateway.cancel_intent(&intent).await);
     assert_allowed("retrieve", gateway.retrieve_intent(&intent).await);
-    assert_allowed("search", gateway.find_intents(payment_id).await);
+    assert_allowed("list", gateway.find_intents(payment_id, any_time()).await);
+    assert_allowed("find payment", gateway.find_payment(&intent).await);
+    assert_allowed("list disputes", gateway.list_disputes(&intent).await);
+    assert_allowed("list events", gateway.list_events(any_time().start).await);
     assert_allowed("list refunds", gateway.list_refunds(&intent).await);
     let refund = NewRefund {
         payment_id,

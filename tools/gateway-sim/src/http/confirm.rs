@@ -14,15 +14,22 @@ use uuid::Uuid;
 
 use super::{
     app::{self, App},
+    disputes,
     idempotency::{IdempotentRequest, KeyLock},
     request::PostRequest,
     response::{ApiResponse, HandlerResult},
 };
 use crate::{
     cards::{self, OnConfirm},
-    model::{Charge, Decline, Intent, IntentStatus},
+    model::{Charge, Decline, DisputeStatus, Intent, IntentStatus},
     store::Tables,
 };
+
+struct ConfirmParams {
+    payment_method: Option<String>,
+    /// `error_on_requires_action`.
+    fails_on_action: bool,
+}
 
 /// What a confirm does after its first transaction.
 enum NextStep {
@@ -39,10 +46,14 @@ pub(crate) async fn confirm(
 ) -> HandlerResult {
     // For redirects in a browser: accepted and ignored.
     request.params.take("return_url");
-    let payment_method = request.params.take("payment_method");
+    let fails_on_action = request.params.take("error_on_requires_action");
+    let params = ConfirmParams {
+        payment_method: request.params.take("payment_method"),
+        fails_on_action: fails_on_action.as_deref() == Some("true"),
+    };
     std::mem::take(&mut request.params).finish()?;
     app.run(request, |app, request, key_lock| {
-        run(app, id, payment_method, request, key_lock)
+        run(app, id, params, request, key_lock)
     })
     .await
 }
@@ -50,7 +61,7 @@ pub(crate) async fn confirm(
 async fn run(
     app: App,
     id: String,
-    payment_method: Option<String>,
+    params: ConfirmParams,
     request: IdempotentRequest,
     key_lock: KeyLock,
 ) -> HandlerResult {
@@ -58,7 +69,7 @@ async fn run(
     let begun = {
         let (id, request) = (id.clone(), request.clone());
         app.store
-            .write(move |tables| begin(tables, &request, &id, payment_method, slow, late))
+            .write(move |tables| begin(tables, &request, &id, params, slow, late))
             .await?
     };
     match begun {
@@ -94,7 +105,7 @@ fn begin(
     tables: &mut Tables<'_>,
     request: &IdempotentRequest,
     id: &str,
-    payment_method: Option<String>,
+    params: ConfirmParams,
     slow: Duration,
     late: Duration,
 ) -> Result<NextStep, redb::Error> {
@@ -114,7 +125,7 @@ fn begin(
         let response = ApiResponse::not_found("payment_intent", id);
         return Ok(NextStep::Respond(response));
     };
-    if let Some(token) = payment_method
+    if let Some(token) = params.payment_method
         && let Err(error) = set_card(&mut intent, token)
     {
         return Ok(NextStep::Respond(error));
@@ -141,6 +152,11 @@ fn begin(
         OnConfirm::CaptureThenTimeOut | OnConfirm::CaptureWithoutResponse if is_first => {
             process(tables, request, &mut intent)?;
             NextStep::TimeOut
+        }
+        OnConfirm::RequireAction if !params.fails_on_action => {
+            intent.status = IntentStatus::RequiresAction;
+            let response = ApiResponse::ok(intent.render());
+            NextStep::Respond(request.store_response(tables, response, app::now_seconds())?)
         }
         _ => NextStep::Respond(process(tables, request, &mut intent)?),
     };
@@ -190,17 +206,24 @@ fn process(
     let response = match behavior_of(intent) {
         OnConfirm::Decline { decline_code } => decline(intent, decline_code),
         OnConfirm::Fail { captures } => fail(intent, captures.then_some(charge)),
+        OnConfirm::FailFirst if intent.confirm_calls == 1 => fail(intent, None),
+        OnConfirm::RequireAction => decline(intent, Decline::AUTHENTICATION_NOT_HANDLED),
         _ => match intent.capture(charge) {
             Ok(()) => ApiResponse::ok(intent.render()),
             Err(_) => ApiResponse::unexpected_state("confirm", intent),
         },
     };
+    if behavior_of(intent) == OnConfirm::CaptureThenDispute && response.status.is_success() {
+        let (status, amount) = (DisputeStatus::NeedsResponse, None);
+        disputes::save(tables, intent, disputes::Change { status, amount })?;
+    }
     request.store_response(tables, response, now)
 }
 
 fn decline(intent: &mut Intent, decline_code: &str) -> ApiResponse {
     let message = match decline_code {
         "insufficient_funds" => "Your card has insufficient funds.",
+        Decline::AUTHENTICATION_NOT_HANDLED => "Your card needs an authentication.",
         _ => "Your card was declined.",
     };
     let decline = Decline {
@@ -220,10 +243,7 @@ fn fail(intent: &mut Intent, charge: Option<Charge>) -> ApiResponse {
         None => intent.check_confirmable(),
     };
     match result {
-        Ok(()) => {
-            let status = StatusCode::INTERNAL_SERVER_ERROR;
-            ApiResponse::api_error(status, "An unknown error occurred.")
-        }
+        Ok(()) => ApiResponse::server_error(),
         Err(_) => ApiResponse::unexpected_state("confirm", intent),
     }
 }

@@ -1,17 +1,19 @@
 //! Payment intents: create, retrieve, list, search, cancel.
 
 use axum::extract::{Path, State};
-use serde_json::{Value, json};
+use serde_json::json;
+use tercet_money::card;
 use uuid::Uuid;
 
 use super::{
     app::{self, App},
-    request::{Params, PostRequest, QueryParams},
+    request::{Params, PostRequest, QueryParams, check_amount},
     response::{ApiResponse, HandlerResult},
 };
 use crate::{
     cards,
     model::{Intent, IntentStatus},
+    store::Tables,
 };
 
 pub(crate) async fn create(State(app): State<App>, mut request: PostRequest) -> HandlerResult {
@@ -22,26 +24,33 @@ pub(crate) async fn create(State(app): State<App>, mut request: PostRequest) -> 
             if let Some(response) = request.stored_response(tables, now)? {
                 return Ok(response);
             }
+            let response = if create_fails(tables, &intent)? {
+                ApiResponse::server_error()
+            } else {
+                ApiResponse::ok(intent.render())
+            };
             tables.put_intent(&intent)?;
-            request.store_response(tables, ApiResponse::ok(intent.render()), now)
+            request.store_response(tables, response, now)
         });
         Ok(created.await?)
     })
     .await
 }
 
+fn create_fails(tables: &Tables<'_>, intent: &Intent) -> Result<bool, redb::Error> {
+    let card = intent.card.as_deref().and_then(cards::find);
+    let failing = card.map_or(0, |card| card.failing_creates);
+    let payment = intent.metadata.get("payment_id").filter(|_| failing > 0);
+    payment.map_or(Ok(false), |payment| {
+        Ok(tables.intents_of_payment(payment)?.len() < failing)
+    })
+}
+
 fn parse_create(mut params: Params) -> Result<Intent, ApiResponse> {
     let amount = params.take_amount()?;
     let amount = amount.ok_or_else(|| ApiResponse::missing("amount"))?;
     let currency = params.require("currency")?.to_ascii_lowercase();
-    if currency.len() != 3 || !currency.bytes().all(|byte| byte.is_ascii_lowercase()) {
-        let message = format!("Invalid currency: {currency}.");
-        return Err(ApiResponse::invalid(
-            "parameter_invalid",
-            "currency",
-            &message,
-        ));
-    }
+    check_amount(amount, &currency, card::check_charge)?;
     let payment_method = params.take("payment_method");
     if let Some(token) = &payment_method
         && cards::find(token).is_none()
@@ -110,14 +119,14 @@ pub(crate) async fn list(
     State(app): State<App>,
     QueryParams(mut params): QueryParams,
 ) -> HandlerResult {
-    let limit = params.take_limit()?;
+    let (limit, created) = (params.take_limit()?, params.take_created()?);
     let after = params.take("starting_after");
     params.finish()?;
     let records = app.store.read()?;
-    let intents = records.intents(after.as_deref(), limit.saturating_add(1))?;
-    let page: Vec<Value> = intents.iter().take(limit).map(Intent::render).collect();
-    let has_more = intents.len() > limit;
-    Ok(ApiResponse::list("/v1/payment_intents", &page, has_more))
+    let is_wanted = |intent: &Intent| created.contains(&intent.created);
+    let intents = records.intents(after.as_deref(), limit.saturating_add(1), is_wanted)?;
+    let intents = intents.iter().map(Intent::render);
+    Ok(ApiResponse::list("/v1/payment_intents", intents, limit))
 }
 
 /// Supports one query of Stripe's search language: `metadata['payment_id']:'…'`. Unlike Stripe's, this

@@ -2,6 +2,8 @@
 
 mod app;
 mod confirm;
+mod disputes;
+mod events;
 mod idempotency;
 mod intents;
 mod refunds;
@@ -18,7 +20,7 @@ use axum::{
     routing::{get, post},
 };
 
-pub(crate) use app::App;
+pub(crate) use app::{App, now_ms, now_seconds};
 
 /// A form of this API has a few hundred bytes.
 const BODY_BYTES_MAX: usize = 64 * 1024;
@@ -35,11 +37,16 @@ pub(crate) fn router(app: App) -> Router {
         .route("/v1/payment_intents/{id}/cancel", post(intents::cancel))
         .route("/v1/refunds", post(refunds::create).get(refunds::list))
         .route("/v1/refunds/{id}", get(refunds::retrieve))
+        .route("/v1/disputes", get(disputes::list))
+        .route("/v1/events", get(events::list))
         .route_layer(middleware::from_fn(trace_layer::trace))
+        .route_layer(middleware::map_response(response::identify))
         // The following paths are for tests and audits, and not traced.
         .route("/sim/books", get(sim::records))
         .route("/sim/settlement", get(settlement::report))
         .route("/sim/release/{payment_id}", post(sim::release))
+        .route("/sim/fail_refunds/{payment_id}", post(refunds::fail))
+        .route("/sim/dispute/{payment_id}", post(disputes::change))
         .route("/healthz", get(sim::healthz))
         // The simulator has no dependencies: it is ready as soon as it runs.
         .route("/readyz", get(sim::healthz))

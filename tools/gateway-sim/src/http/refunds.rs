@@ -1,20 +1,21 @@
-//! Refunds: create, retrieve, list by payment intent.
+//! Refunds: create, retrieve, list by payment intent, and the simulator's own path that lets them fail.
 
 use std::collections::BTreeMap;
 
 use axum::extract::{Path, State};
-use serde_json::Value;
+use serde_json::json;
+use tercet_money::card;
 use uuid::Uuid;
 
 use super::{
     app::{self, App},
     idempotency::IdempotentRequest,
-    request::{Params, PostRequest, QueryParams},
+    request::{Params, PostRequest, QueryParams, check_amount},
     response::{ApiResponse, HandlerResult},
 };
 use crate::{
     cards::{self, OnRefund},
-    model::{Intent, Refund, RefundStatus},
+    model::{Event, Intent, Refund, RefundStatus},
     store::Tables,
 };
 
@@ -85,11 +86,21 @@ fn refund(
     let remaining = intent.captured().saturating_sub(refunded);
     let amount = params.amount.unwrap_or(remaining);
     let behavior = behavior_of(&intent);
-    if let Err(error) = check_refund(&intent, behavior, amount, remaining) {
+    let dispute = tables.dispute_of(&intent.id)?;
+    let is_disputed = dispute.is_some_and(|dispute| dispute.is_withdrawn())
+        || (behavior == OnRefund::Refuse && !intent.released);
+    let is_first = intent.refund_calls == 1;
+    let checked = match behavior {
+        OnRefund::StoreErrorFirst { refunds: false } if is_first => {
+            Err(ApiResponse::server_error())
+        }
+        _ => check_refund(&intent, is_disputed, amount, remaining),
+    };
+    if let Err(error) = checked {
         return Ok((request.store_response(tables, error, now)?, true));
     }
 
-    let is_first = intent.refund_calls == 1;
+    let changes_at_ms = now_ms.saturating_add(params.pending_ms);
     let status = match behavior {
         OnRefund::FailFirst if is_first => RefundStatus::Failed,
         OnRefund::Pend => RefundStatus::Pending,
@@ -105,20 +116,28 @@ fn refund(
         metadata: params.metadata.clone(),
         idempotency_key: request.key.clone(),
         created: now,
-        settles_at_ms: (status == RefundStatus::Pending)
-            .then(|| now_ms.saturating_add(params.pending_ms)),
+        settles_at_ms: (status == RefundStatus::Pending).then_some(changes_at_ms),
         fails_late: behavior == OnRefund::PendThenFailFirst,
+        fails_at_ms: (behavior == OnRefund::SucceedThenFail).then_some(changes_at_ms),
     };
     tables.put_refund(&refund)?;
-    let response = request.store_response(tables, ApiResponse::ok(refund.render()), now)?;
+    tables.put_event(&Event::new("refund.created", refund.render(), now_ms))?;
+    if let Some(at_ms) = refund.settles_at_ms.or(refund.fails_at_ms) {
+        tables.put_event(&refund.event(at_ms))?;
+    }
+    let response = match behavior {
+        OnRefund::StoreErrorFirst { .. } if is_first => ApiResponse::server_error(),
+        _ => ApiResponse::ok(refund.render()),
+    };
+    let response = request.store_response(tables, response, now)?;
     let is_sent = !(behavior == OnRefund::RefundThenTimeOut && is_first);
     Ok((response, is_sent))
 }
 
-/// Refunds never exceed what was captured, and one card refuses all refunds.
+/// Refunds never exceed what was captured, and a disputed charge has none.
 fn check_refund(
     intent: &Intent,
-    behavior: OnRefund,
+    is_disputed: bool,
     amount: i64,
     remaining: i64,
 ) -> Result<(), ApiResponse> {
@@ -129,7 +148,7 @@ fn check_refund(
             "This PaymentIntent does not have a successful charge to refund.",
         );
     }
-    if behavior == OnRefund::Refuse && !intent.released {
+    if is_disputed {
         return invalid_intent(
             "charge_disputed",
             "The charge is disputed and cannot be refunded.",
@@ -147,7 +166,7 @@ fn check_refund(
         );
         return Err(ApiResponse::invalid("amount_too_large", "amount", &message));
     }
-    Ok(())
+    check_amount(amount, &intent.currency, card::check_refund)
 }
 
 fn behavior_of(intent: &Intent) -> OnRefund {
@@ -180,12 +199,30 @@ pub(crate) async fn list(
     } else {
         records.refunds(after.as_deref(), limit.saturating_add(1))?
     };
-    let has_more = refunds.len() > limit;
     let now_ms = app::now_ms();
-    let page: Vec<Value> = refunds
-        .into_iter()
-        .take(limit)
-        .map(|refund| refund.at(now_ms).render())
-        .collect();
-    Ok(ApiResponse::list("/v1/refunds", &page, has_more))
+    let refunds = refunds.into_iter().map(|it| it.at(now_ms).render());
+    Ok(ApiResponse::list("/v1/refunds", refunds, limit))
+}
+
+/// Lets every refund of a payment that has succeeded fail now, as when the bank returns the money.
+pub(crate) async fn fail(State(app): State<App>, Path(payment_id): Path<String>) -> HandlerResult {
+    let failed = app.store.write(move |tables| {
+        let (now_ms, mut failed) = (app::now_ms(), 0);
+        for intent in tables.intents_of_payment(&payment_id)? {
+            for refund in tables.refunds_of(&intent.id)? {
+                let mut refund = refund.at(now_ms);
+                if refund.status == RefundStatus::Succeeded {
+                    refund.fails_at_ms = Some(now_ms);
+                    tables.put_refund(&refund)?;
+                    tables.put_event(&refund.event(now_ms))?;
+                    failed += 1;
+                }
+            }
+        }
+        Ok(match failed {
+            0 => ApiResponse::not_found("succeeded refund of payment", &payment_id),
+            _ => ApiResponse::ok(json!({ "failed": failed })),
+        })
+    });
+    Ok(failed.await?)
 }

@@ -1,12 +1,13 @@
 //! Extractors: check the API key, and read the idempotency key and the parameters.
 
-use std::collections::BTreeMap;
+use std::{collections::BTreeMap, ops::Range};
 
 use axum::{
     Form,
     extract::{FromRequest, FromRequestParts, Query, Request},
     http::{HeaderMap, header, request::Parts},
 };
+use tercet_money::{Currency, Money, card::Unsupported};
 
 use super::response::ApiResponse;
 
@@ -135,6 +136,19 @@ impl Params {
         }
     }
 
+    /// `created[gte]` and `created[lt]`, in seconds since the epoch.
+    pub(crate) fn take_created(&mut self) -> Result<Range<i64>, ApiResponse> {
+        let mut take = |name, default| {
+            let invalid = |_| {
+                let message = "A time is a whole number of seconds.";
+                ApiResponse::invalid("parameter_invalid_integer", name, message)
+            };
+            let text = self.take(name);
+            text.map_or(Ok(default), |text| text.parse().map_err(invalid))
+        };
+        Ok(take("created[gte]", i64::MIN)?..take("created[lt]", i64::MAX)?)
+    }
+
     /// `metadata[name]=value` pairs.
     pub(crate) fn take_metadata(&mut self) -> BTreeMap<String, String> {
         let mut metadata = BTreeMap::new();
@@ -160,4 +174,28 @@ impl Params {
             }
         }
     }
+}
+
+/// Applies one of Stripe's rules for amounts. `currency` is in lower case.
+pub(super) fn check_amount(
+    minor: i64,
+    currency: &str,
+    rule: fn(Money) -> Result<(), Unsupported>,
+) -> Result<(), ApiResponse> {
+    let Ok(currency) = Currency::parse(&currency.to_ascii_uppercase()) else {
+        let message = format!("Invalid currency: {currency}.");
+        return Err(ApiResponse::invalid(
+            "parameter_invalid",
+            "currency",
+            &message,
+        ));
+    };
+    let (code, error) = match rule(Money { minor, currency }) {
+        // Stripe has its own decimals for such a currency.
+        Ok(()) | Err(Unsupported::Currency(_)) => return Ok(()),
+        Err(error @ Unsupported::TooSmall { .. }) => ("amount_too_small", error),
+        Err(error @ Unsupported::TooLarge { .. }) => ("amount_too_large", error),
+        Err(error) => ("parameter_invalid_integer", error),
+    };
+    Err(ApiResponse::invalid(code, "amount", &error.to_string()))
 }

@@ -6,9 +6,10 @@ use axum::{
     response::{IntoResponse, Response},
 };
 use serde_json::{Value, json};
+use uuid::Uuid;
 
 use crate::{
-    model::{Decline, Intent},
+    model::{API_VERSION, Decline, Intent},
     store::{StoreError, StoredResponse},
 };
 
@@ -42,8 +43,10 @@ impl ApiResponse {
         }
     }
 
-    /// A page of a list.
-    pub(crate) fn list(url: &str, data: &[Value], has_more: bool) -> Self {
+    /// The first `limit` of `objects`, as a page of a list.
+    pub(crate) fn list(url: &str, mut objects: impl Iterator<Item = Value>, limit: usize) -> Self {
+        let data: Vec<Value> = objects.by_ref().take(limit).collect();
+        let has_more = objects.next().is_some();
         Self::ok(json!({"object": "list", "url": url, "has_more": has_more, "data": data}))
     }
 
@@ -87,16 +90,11 @@ impl ApiResponse {
     }
 
     pub(crate) fn declined(decline: &Decline, intent: &Intent) -> Self {
-        Self::error(
-            StatusCode::PAYMENT_REQUIRED,
-            &json!({
-                "type": "card_error",
-                "code": "card_declined",
-                "decline_code": decline.decline_code,
-                "message": decline.message,
-                "payment_intent": intent.render(),
-            }),
-        )
+        let mut error = decline.render();
+        if let Some(fields) = error.as_object_mut() {
+            fields.insert("payment_intent".to_owned(), intent.render());
+        }
+        Self::error(StatusCode::PAYMENT_REQUIRED, &error)
     }
 
     pub(crate) fn key_reused() -> Self {
@@ -128,6 +126,12 @@ impl ApiResponse {
                 "message": "You did not provide a valid API key: send Authorization: Bearer sk_test_…",
             }),
         )
+    }
+
+    /// The 500 of the cards that store one.
+    pub(crate) fn server_error() -> Self {
+        let status = StatusCode::INTERNAL_SERVER_ERROR;
+        Self::api_error(status, "An unknown error occurred.")
     }
 
     /// An error of the processor itself.
@@ -169,4 +173,11 @@ impl IntoResponse for ApiResponse {
         }
         response
     }
+}
+
+/// Adds the headers that every response of Stripe's API has.
+pub(super) async fn identify(response: Response) -> impl IntoResponse {
+    let id = format!("req_{}", Uuid::now_v7().simple());
+    let version = API_VERSION.to_owned();
+    ([("request-id", id), ("stripe-version", version)], response)
 }

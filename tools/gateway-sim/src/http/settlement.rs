@@ -1,4 +1,4 @@
-//! The settlement report: one line per charge or refund, with the columns of Stripe's itemized balance
+//! The settlement report: one line per movement of money, with the columns of Stripe's itemized balance
 //! report.
 
 use axum::{
@@ -15,7 +15,7 @@ use super::{
     response::ApiResponse,
 };
 use crate::{
-    model::{Intent, Refund, RefundStatus},
+    model::{DisputeStatus, Intent, RefundStatus, reversal_id, transaction_id},
     store::Reader,
 };
 
@@ -47,7 +47,7 @@ struct Line {
     created_utc: String,
     /// In lower case, as in Stripe's reports.
     currency: String,
-    /// With a decimal point; negative for refunds.
+    /// With a decimal point; negative for refunds and disputes.
     gross: String,
     reporting_category: &'static str,
     source_id: String,
@@ -79,13 +79,35 @@ pub(crate) async fn report(
 /// Oldest first.
 fn lines(records: &Reader, interval: &Interval) -> Result<Vec<Line>, redb::Error> {
     let now_ms = app::now_ms();
-    let intents = records.intents(None, usize::MAX)?;
-    let mut lines: Vec<Line> = intents.iter().filter_map(charge_line).collect();
-    for refund in records.refunds(None, usize::MAX)? {
-        let refund = refund.at(now_ms);
-        if refund.status == RefundStatus::Succeeded {
-            let intent = records.intent(&refund.intent)?;
-            lines.push(refund_line(&refund, intent.as_ref()));
+    let mut lines = Vec::new();
+    for intent in records.intents(None, usize::MAX, |_| true)? {
+        let Some(charge) = &intent.charge else {
+            continue;
+        };
+        let line = |category, source: &str, minor, created| {
+            Line::new(&intent, category, source, minor, created)
+        };
+        let reversal = |category, source: &str, minor, at_ms: i64| Line {
+            balance_transaction_id: reversal_id(source),
+            ..line(category, source, minor, at_ms / 1_000)
+        };
+        lines.push(line("charge", &charge.id, intent.amount, charge.created));
+        for refund in records.refunds_of(&intent.id)? {
+            let refund = refund.at(now_ms);
+            let (id, amount, returned) = (&refund.id, refund.amount, refund.returned_at_ms());
+            let moved = refund.status == RefundStatus::Succeeded || returned.is_some();
+            let out = moved.then(|| line("refund", id, -amount, refund.created));
+            let back = returned.map(|at_ms| reversal("refund_failure", id, amount, at_ms));
+            lines.extend(out.into_iter().chain(back).map(|line| Line {
+                refund_id: refund.metadata.get("refund_id").cloned(),
+                ..line
+            }));
+        }
+        let dispute = records.dispute_of(&intent.id)?;
+        if let Some(it) = dispute.filter(|it| it.status != DisputeStatus::WarningNeedsResponse) {
+            lines.push(line("dispute", &it.id, -it.amount, it.created));
+            let back = || reversal("dispute_reversal", &it.id, it.amount, it.changed_at_ms);
+            lines.extend((it.status == DisputeStatus::Won).then(back));
         }
     }
     let end = interval.interval_end.unwrap_or(i64::MAX);
@@ -94,47 +116,27 @@ fn lines(records: &Reader, interval: &Interval) -> Result<Vec<Line>, redb::Error
     Ok(lines)
 }
 
-fn charge_line(intent: &Intent) -> Option<Line> {
-    let charge = intent.charge.as_ref()?;
-    Some(Line {
-        balance_transaction_id: transaction_id(&charge.id),
-        created_utc: utc(charge.created),
-        currency: intent.currency.clone(),
-        gross: gross(intent.amount, &intent.currency),
-        reporting_category: "charge",
-        source_id: charge.id.clone(),
-        payment_intent_id: intent.id.clone(),
-        payment_id: intent.metadata.get("payment_id").cloned(),
-        refund_id: None,
-        created: charge.created,
-    })
-}
-
-fn refund_line(refund: &Refund, intent: Option<&Intent>) -> Line {
-    Line {
-        balance_transaction_id: transaction_id(&refund.id),
-        created_utc: utc(refund.created),
-        currency: refund.currency.clone(),
-        gross: gross(refund.amount.saturating_neg(), &refund.currency),
-        reporting_category: "refund",
-        source_id: refund.id.clone(),
-        payment_intent_id: refund.intent.clone(),
-        payment_id: intent.and_then(|intent| intent.metadata.get("payment_id").cloned()),
-        refund_id: refund.metadata.get("refund_id").cloned(),
-        created: refund.created,
+impl Line {
+    fn new(intent: &Intent, category: &'static str, source: &str, minor: i64, at: i64) -> Self {
+        Self {
+            balance_transaction_id: transaction_id(source),
+            created_utc: utc(at),
+            currency: intent.currency.clone(),
+            gross: gross(minor, &intent.currency),
+            reporting_category: category,
+            source_id: source.to_owned(),
+            payment_intent_id: intent.id.clone(),
+            payment_id: intent.metadata.get("payment_id").cloned(),
+            refund_id: None,
+            created: at,
+        }
     }
-}
-
-/// The id of a charge's or refund's balance transaction: `txn_7` for `ch_7`.
-fn transaction_id(source: &str) -> String {
-    let (_, id) = source.split_once('_').unwrap_or(("", source));
-    format!("txn_{id}")
 }
 
 fn gross(minor: i64, currency: &str) -> String {
     match Currency::parse(&currency.to_ascii_uppercase()) {
         Ok(currency) => Money { minor, currency }.decimal(),
-        // The API accepts any three letters.
+        // Only in a store of an earlier version.
         Err(_) => minor.to_string(),
     }
 }

@@ -13,7 +13,7 @@ use super::{
     response::{ApiResponse, HandlerResult},
 };
 use crate::{
-    model::{Intent, Refund, RefundStatus},
+    model::{Dispute, Intent, Refund, RefundStatus},
     store::Reader,
 };
 
@@ -46,13 +46,13 @@ pub(crate) async fn release(
     Ok(response?)
 }
 
-/// All intents, charges and refunds, in one consistent view.
+/// All intents, charges, refunds and disputes, in one consistent view.
 pub(crate) async fn records(State(app): State<App>) -> HandlerResult {
     Ok(ApiResponse::ok(render(&app.store.read()?)?))
 }
 
 fn render(records: &Reader) -> Result<Value, redb::Error> {
-    let mut intents = records.intents(None, usize::MAX)?;
+    let mut intents = records.intents(None, usize::MAX, |_| true)?;
     let mut refunds = records.refunds(None, usize::MAX)?;
     // Oldest first.
     intents.reverse();
@@ -63,6 +63,7 @@ fn render(records: &Reader) -> Result<Value, redb::Error> {
         .map(|refund| refund.at(now_ms))
         .collect();
     let charges: Vec<Value> = intents.iter().filter_map(render_charge).collect();
+    let disputes = records.disputes()?;
 
     let mut captured = BTreeMap::<&str, i64>::new();
     for intent in &intents {
@@ -82,7 +83,8 @@ fn render(records: &Reader) -> Result<Value, redb::Error> {
         // One per confirm call that captured money.
         "captures": charges.len(),
         "charges": charges,
-        "refunds": refunds.iter().map(render_refund).collect::<Vec<_>>(),
+        "refunds": refunds.iter().map(|it| render_refund(it, now_ms)).collect::<Vec<_>>(),
+        "disputes": disputes.iter().map(|it| render_dispute(it, now_ms)).collect::<Vec<_>>(),
         "captured": captured,
         "refunded": refunded,
     }))
@@ -116,7 +118,19 @@ fn render_charge(intent: &Intent) -> Option<Value> {
     }))
 }
 
-fn render_refund(refund: &Refund) -> Value {
+fn render_dispute(dispute: &Dispute, now_ms: i64) -> Value {
+    json!({
+        "id": dispute.id,
+        "intent": dispute.intent,
+        "amount": dispute.amount,
+        "status": dispute.status,
+        "unchanged_for_ms": (now_ms - dispute.changed_at_ms).max(0),
+    })
+}
+
+fn render_refund(refund: &Refund, now_ms: i64) -> Value {
+    let changes = [refund.fails_at_ms, refund.settles_at_ms].into_iter();
+    let changed_at_ms = changes.flatten().find(|at| *at <= now_ms);
     json!({
         "id": refund.id,
         "intent": refund.intent,
@@ -126,5 +140,6 @@ fn render_refund(refund: &Refund) -> Value {
         "refund_id": refund.metadata.get("refund_id"),
         "idempotency_key": refund.idempotency_key,
         "created": refund.created,
+        "unchanged_for_ms": (now_ms - changed_at_ms.unwrap_or(refund.created * 1_000)).max(0),
     })
 }

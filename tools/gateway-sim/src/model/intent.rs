@@ -10,6 +10,8 @@ use serde_json::{Value, json};
 pub(crate) enum IntentStatus {
     RequiresPaymentMethod,
     RequiresConfirmation,
+    /// Waits for the cardholder's authentication, without end.
+    RequiresAction,
     Succeeded,
     Canceled,
 }
@@ -19,6 +21,7 @@ impl IntentStatus {
         match self {
             Self::RequiresPaymentMethod => "requires_payment_method",
             Self::RequiresConfirmation => "requires_confirmation",
+            Self::RequiresAction => "requires_action",
             Self::Succeeded => "succeeded",
             Self::Canceled => "canceled",
         }
@@ -38,6 +41,24 @@ pub(crate) struct Charge {
 pub(crate) struct Decline {
     pub(crate) decline_code: String,
     pub(crate) message: String,
+}
+
+impl Decline {
+    pub(crate) const AUTHENTICATION_NOT_HANDLED: &str = "authentication_not_handled";
+
+    /// The error in Stripe's format.
+    pub(crate) fn render(&self) -> Value {
+        let code = match self.decline_code.as_str() {
+            Self::AUTHENTICATION_NOT_HANDLED => "authentication_required",
+            _ => "card_declined",
+        };
+        json!({
+            "type": "card_error",
+            "code": code,
+            "decline_code": self.decline_code,
+            "message": self.message,
+        })
+    }
 }
 
 #[derive(Debug, Clone, Serialize, Deserialize)]
@@ -95,7 +116,9 @@ impl Intent {
     /// Prevents any capture. Fails for an intent that was captured or cancelled before.
     pub(crate) fn cancel(&mut self, now: i64) -> Result<(), UnexpectedState> {
         match self.status {
-            IntentStatus::RequiresPaymentMethod | IntentStatus::RequiresConfirmation => {
+            IntentStatus::RequiresPaymentMethod
+            | IntentStatus::RequiresConfirmation
+            | IntentStatus::RequiresAction => {
                 self.status = IntentStatus::Canceled;
                 self.canceled_at = Some(now);
                 Ok(())
@@ -119,12 +142,7 @@ impl Intent {
             "capture_method": "automatic",
             "created": self.created,
             "currency": self.currency,
-            "last_payment_error": self.last_decline.as_ref().map(|decline| json!({
-                "type": "card_error",
-                "code": "card_declined",
-                "decline_code": decline.decline_code,
-                "message": decline.message,
-            })),
+            "last_payment_error": self.last_decline.as_ref().map(Decline::render),
             "latest_charge": self.charge.as_ref().map(|charge| &charge.id),
             "livemode": false,
             "metadata": self.metadata,

@@ -5,7 +5,7 @@ use redb::{
 };
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
 
-use crate::model::{Intent, Refund};
+use crate::model::{Dispute, Event, Intent, Refund};
 
 type Records = TableDefinition<'static, &'static str, &'static [u8]>;
 
@@ -16,6 +16,11 @@ const REFUNDS_BY_INTENT: Records = TableDefinition::new("refunds_by_intent");
 /// The keys are `{metadata.payment_id}/{intent}`, for the search.
 const INTENTS_BY_PAYMENT: Records = TableDefinition::new("intents_by_payment");
 const KEYS: Records = TableDefinition::new("idempotency_keys");
+/// By intent: a charge is disputed once at most.
+const DISPUTES: Records = TableDefinition::new("disputes");
+const EVENTS: Records = TableDefinition::new("events");
+/// The queue of the webhooks. The keys sort by the time at which they are due.
+const UNSENT: Records = TableDefinition::new("unsent_events");
 
 /// Sorts after every character of an id.
 const AFTER_IDS: char = '\u{10FFFF}';
@@ -37,6 +42,8 @@ pub(crate) struct Tables<'txn> {
     refunds_by_intent: Table<'txn, &'static str, &'static [u8]>,
     intents_by_payment: Table<'txn, &'static str, &'static [u8]>,
     keys: Table<'txn, &'static str, &'static [u8]>,
+    /// For the tables that a charge does not need: each table that is opened slows every commit.
+    transaction: &'txn WriteTransaction,
 }
 
 impl<'txn> Tables<'txn> {
@@ -47,7 +54,16 @@ impl<'txn> Tables<'txn> {
             refunds_by_intent: transaction.open_table(REFUNDS_BY_INTENT)?,
             intents_by_payment: transaction.open_table(INTENTS_BY_PAYMENT)?,
             keys: transaction.open_table(KEYS)?,
+            transaction,
         })
+    }
+
+    /// Creates the tables that do not exist.
+    pub(super) fn create(transaction: &WriteTransaction) -> Result<(), redb::Error> {
+        for table in [DISPUTES, EVENTS, UNSENT] {
+            transaction.open_table(table)?;
+        }
+        Tables::open(transaction).map(drop)
     }
 
     pub(crate) fn intent(&self, id: &str) -> Result<Option<Intent>, redb::Error> {
@@ -78,6 +94,30 @@ impl<'txn> Tables<'txn> {
         put(&mut self.refunds, &refund.id, refund)
     }
 
+    pub(crate) fn dispute_of(&self, intent: &str) -> Result<Option<Dispute>, redb::Error> {
+        get(&self.transaction.open_table(DISPUTES)?, intent)
+    }
+
+    pub(crate) fn put_dispute(&mut self, dispute: &Dispute) -> Result<(), redb::Error> {
+        let mut disputes = self.transaction.open_table(DISPUTES)?;
+        put(&mut disputes, &dispute.intent, dispute)
+    }
+
+    /// Also queues its webhook.
+    pub(crate) fn put_event(&mut self, event: &Event) -> Result<(), redb::Error> {
+        put(&mut self.transaction.open_table(EVENTS)?, &event.id, event)?;
+        self.put_unsent(&event.id, event)
+    }
+
+    pub(crate) fn put_unsent(&mut self, position: &str, event: &Event) -> Result<(), redb::Error> {
+        put(&mut self.transaction.open_table(UNSENT)?, position, event)
+    }
+
+    pub(crate) fn remove_unsent(&mut self, position: &str) -> Result<(), redb::Error> {
+        self.transaction.open_table(UNSENT)?.remove(position)?;
+        Ok(())
+    }
+
     pub(crate) fn response(&self, key: &str) -> Result<Option<StoredResponse>, redb::Error> {
         get(&self.keys, key)
     }
@@ -97,15 +137,17 @@ pub(crate) struct Reader {
     refunds: ReadOnlyTable<&'static str, &'static [u8]>,
     refunds_by_intent: ReadOnlyTable<&'static str, &'static [u8]>,
     intents_by_payment: ReadOnlyTable<&'static str, &'static [u8]>,
+    transaction: ReadTransaction,
 }
 
 impl Reader {
-    pub(super) fn open(transaction: &ReadTransaction) -> Result<Self, redb::Error> {
+    pub(super) fn open(transaction: ReadTransaction) -> Result<Self, redb::Error> {
         Ok(Self {
             intents: transaction.open_table(INTENTS)?,
             refunds: transaction.open_table(REFUNDS)?,
             refunds_by_intent: transaction.open_table(REFUNDS_BY_INTENT)?,
             intents_by_payment: transaction.open_table(INTENTS_BY_PAYMENT)?,
+            transaction,
         })
     }
 
@@ -125,13 +167,48 @@ impl Reader {
         refunds_of(&self.refunds_by_intent, &self.refunds, intent)
     }
 
-    /// Newest first: at most `limit` records older than `before`.
+    pub(crate) fn dispute_of(&self, intent: &str) -> Result<Option<Dispute>, redb::Error> {
+        get(&self.transaction.open_table(DISPUTES)?, intent)
+    }
+
+    pub(crate) fn disputes(&self) -> Result<Vec<Dispute>, redb::Error> {
+        let disputes = self.transaction.open_table(DISPUTES)?;
+        newest_first(&disputes, None, usize::MAX, |_| true)
+    }
+
+    /// Newest first: at most `limit` wanted records older than `before`.
+    pub(crate) fn events(
+        &self,
+        before: &str,
+        limit: usize,
+        is_wanted: impl Fn(&Event) -> bool,
+    ) -> Result<Vec<Event>, redb::Error> {
+        let events = self.transaction.open_table(EVENTS)?;
+        newest_first(&events, Some(before), limit, is_wanted)
+    }
+
+    /// The first webhooks in the queue that are due before `until`, with their positions.
+    pub(crate) fn unsent_events(
+        &self,
+        until: &str,
+        limit: usize,
+    ) -> Result<Vec<(String, Event)>, redb::Error> {
+        let unsent = self.transaction.open_table(UNSENT)?;
+        let due = unsent.range(..until)?.take(limit).map(|entry| {
+            let (position, event) = entry?;
+            Ok((position.value().to_owned(), decode(event.value())?))
+        });
+        due.collect()
+    }
+
+    /// Newest first: at most `limit` wanted records older than `before`.
     pub(crate) fn intents(
         &self,
         before: Option<&str>,
         limit: usize,
+        is_wanted: impl Fn(&Intent) -> bool,
     ) -> Result<Vec<Intent>, redb::Error> {
-        newest_first(&self.intents, before, limit)
+        newest_first(&self.intents, before, limit, is_wanted)
     }
 
     /// Newest first: at most `limit` records older than `before`.
@@ -140,7 +217,7 @@ impl Reader {
         before: Option<&str>,
         limit: usize,
     ) -> Result<Vec<Refund>, redb::Error> {
-        newest_first(&self.refunds, before, limit)
+        newest_first(&self.refunds, before, limit, |_| true)
     }
 }
 
@@ -192,16 +269,18 @@ fn newest_first<T: DeserializeOwned>(
     table: &impl ReadableTable<&'static str, &'static [u8]>,
     before: Option<&str>,
     limit: usize,
+    is_wanted: impl Fn(&T) -> bool,
 ) -> Result<Vec<T>, redb::Error> {
     let end = before.map_or_else(|| AFTER_IDS.to_string(), str::to_owned);
     table
         .range(..end.as_str())?
         .rev()
-        .take(limit)
         .map(|entry| {
             let (_, record) = entry?;
             decode(record.value())
         })
+        .filter(|record| record.as_ref().map_or(true, &is_wanted))
+        .take(limit)
         .collect()
 }
 

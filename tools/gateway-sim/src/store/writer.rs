@@ -66,7 +66,7 @@ impl Store {
         let database = Database::builder().create_with_backend(file);
         let database = Arc::new(database.map_err(redb::Error::from)?);
         let setup = database.begin_write().map_err(redb::Error::from)?;
-        Tables::open(&setup)?;
+        Tables::create(&setup)?;
         setup.commit().map_err(redb::Error::from)?;
 
         let (jobs, queue) = mpsc::channel(QUEUE_MAX);
@@ -98,7 +98,7 @@ impl Store {
     /// A consistent view as of the last commit.
     pub(crate) fn read(&self) -> Result<Reader, StoreError> {
         let transaction = self.database.begin_read().map_err(redb::Error::from)?;
-        Ok(Reader::open(&transaction)?)
+        Ok(Reader::open(transaction)?)
     }
 }
 

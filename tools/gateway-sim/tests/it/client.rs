@@ -5,7 +5,7 @@ use std::{net::SocketAddr, time::Duration};
 use reqwest::{Method, StatusCode};
 use serde_json::Value;
 use tempfile::{TempDir, tempdir};
-use tercet_gateway_sim::{Settings, build};
+use tercet_gateway_sim::{Settings, build, settings::WebhookSettings};
 use tercet_telemetry::LogFormat;
 use tercet_testbed::eventually;
 use tokio::{task::JoinSet, time::sleep};
@@ -43,10 +43,14 @@ impl ApiResponse {
 
 impl Sim {
     pub(crate) async fn start() -> Self {
-        Self::start_in(tempdir().unwrap()).await
+        Self::start_with(WebhookSettings::default()).await
     }
 
-    async fn start_in(folder: TempDir) -> Self {
+    pub(crate) async fn start_with(webhooks: WebhookSettings) -> Self {
+        Self::start_in(tempdir().unwrap(), webhooks).await
+    }
+
+    async fn start_in(folder: TempDir, webhooks: WebhookSettings) -> Self {
         let settings = Settings {
             addr: "127.0.0.1:0".parse().unwrap(),
             data_dir: folder.path().to_owned(),
@@ -59,7 +63,7 @@ impl Sim {
             hang_ms: 60_000,
             command: None,
         };
-        let application = build(settings).await.unwrap();
+        let application = build(settings).await.unwrap().with_webhooks(webhooks);
         let addr = application.addr();
         let shutdown = CancellationToken::new();
         let mut tasks = JoinSet::new();
@@ -84,7 +88,7 @@ impl Sim {
         } = self;
         drop((client, shutdown));
         tasks.join_next().await.unwrap().unwrap().unwrap();
-        Self::start_in(folder).await
+        Self::start_in(folder, WebhookSettings::default()).await
     }
 
     pub(crate) async fn get(&self, path: &str) -> ApiResponse {

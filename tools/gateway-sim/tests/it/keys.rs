@@ -70,20 +70,20 @@ async fn invalid_requests_are_rejected_and_do_not_use_up_the_key() {
     let wrong: [&[(&str, &str)]; 5] = [
         &[("currency", "eur")],
         &[("amount", "0"), ("currency", "eur")],
-        &[("amount", "1"), ("currency", "euro")],
+        &[("amount", "50"), ("currency", "euro")],
         &[
-            ("amount", "1"),
+            ("amount", "50"),
             ("currency", "eur"),
             ("payment_method", "pm_unknown"),
         ],
-        &[("amount", "1"), ("currency", "eur"), ("ammount", "1")],
+        &[("amount", "50"), ("currency", "eur"), ("ammount", "1")],
     ];
     for form in wrong {
         let refused = sim.post("/v1/payment_intents", "k", form).await;
         assert_eq!(refused.status, StatusCode::BAD_REQUEST, "{form:?}");
         assert_eq!(refused.text("/error/type"), "invalid_request_error");
     }
-    let right = [("amount", "1"), ("currency", "eur")];
+    let right = [("amount", "50"), ("currency", "eur")];
     let created = sim.post("/v1/payment_intents", "k", &right).await;
     assert_eq!(created.text("/status"), "requires_payment_method");
 
@@ -100,4 +100,18 @@ async fn invalid_requests_are_rejected_and_do_not_use_up_the_key() {
         reqwest::get(url).await.unwrap().status(),
         StatusCode::UNAUTHORIZED
     );
+}
+
+#[tokio::test]
+async fn amounts_outside_stripes_limits_are_rejected() {
+    let sim = Sim::start().await;
+    for (amount, currency, code) in [
+        ("49", "eur", "amount_too_small"),
+        ("100000000", "eur", "amount_too_large"),
+        ("5124", "kwd", "parameter_invalid_integer"),
+    ] {
+        let form = [("amount", amount), ("currency", currency)];
+        let created = sim.post("/v1/payment_intents", "key", &form).await;
+        assert_eq!(created.text("/error/code"), code);
+    }
 }

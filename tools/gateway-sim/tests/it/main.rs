@@ -14,3 +14,4 @@ mod program;
 mod refunds;
 mod settlement;
 mod stripe_library;
+mod webhooks;

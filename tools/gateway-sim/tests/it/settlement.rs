@@ -50,3 +50,23 @@ async fn report_lists_each_charge_and_refund_once() {
     let before = sim.text("/sim/settlement?interval_end=1000").await;
     assert_eq!(before, empty, "nothing was charged in 1970");
 }
+
+#[tokio::test]
+async fn report_lists_failed_refunds_and_won_disputes_twice() {
+    let sim = Sim::start().await;
+    let intent = sim.charged("p1", "pm_card_visa").await;
+    let form = [("payment_intent", intent.as_str()), ("amount", "250")];
+    sim.post("/v1/refunds", "p1", &form).await;
+    sim.post("/sim/fail_refunds/p1", "1", &[]).await;
+    sim.post("/sim/dispute/p1?status=won&amount=700", "2", &[])
+        .await;
+    let report = sim.text("/sim/settlement").await;
+    for line in [
+        "-2.50,refund,",
+        ",2.50,refund_failure,",
+        "-7.00,dispute,",
+        ",7.00,dispute_reversal,",
+    ] {
+        assert_eq!(report.matches(line).count(), 1, "{line}: {report}");
+    }
+}

@@ -1,6 +1,7 @@
 //! Stripe's own client library works with the simulator.
 
-use tercet_testbed::local::built;
+use tercet_gateway_sim::settings::WebhookSettings;
+use tercet_testbed::local::{built, free_port};
 use tokio::process::Command;
 
 use crate::client::Sim;
@@ -15,9 +16,19 @@ async fn stripe_library_gets_the_expected_responses() {
         );
         return;
     };
-    let sim = Sim::start().await;
+    let receiver = format!("127.0.0.1:{}", free_port());
+    let sim = Sim::start_with(WebhookSettings {
+        webhook_url: Some(format!("http://{receiver}/")),
+        webhook_secret: "whsec_library".to_owned(),
+        webhook_faults: Vec::new(),
+    })
+    .await;
     let url = format!("http://{}", sim.addr);
-    let output = Command::new(program).arg(url).output().await.unwrap();
+    let output = Command::new(program)
+        .args([url, receiver])
+        .output()
+        .await
+        .unwrap();
     let stderr = String::from_utf8_lossy(&output.stderr);
     assert!(output.status.success(), "{stderr}");
 }

@@ -6,9 +6,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
+	"net/http"
 	"os"
+	"time"
 
 	"github.com/stripe/stripe-go/v85"
+	"github.com/stripe/stripe-go/v85/webhook"
 )
 
 var (
@@ -17,8 +21,8 @@ var (
 )
 
 func main() {
-	if len(os.Args) != 2 {
-		fail("usage: stripe-client URL")
+	if len(os.Args) != 3 {
+		fail("usage: stripe-client URL WEBHOOK_ADDRESS")
 	}
 	backends := stripe.NewBackendsWithConfig(&stripe.BackendConfig{
 		URL:               stripe.String(os.Args[1]),
@@ -30,6 +34,9 @@ func main() {
 	refund(charged)
 	declined()
 	canceled()
+	needsAuthentication()
+	disputed()
+	failedRefund(os.Args[2])
 	fmt.Println("Stripe's library", stripe.ClientVersion, "got the expected responses")
 }
 
@@ -117,6 +124,62 @@ func canceled() {
 	equal("status", canceled.Status, stripe.PaymentIntentStatusCanceled)
 	_, err = client.V1PaymentIntents.Confirm(ctx, created.ID, nil)
 	equal("error of a confirm after the cancel", code(err), stripe.ErrorCodePaymentIntentUnexpectedState)
+}
+
+func needsAuthentication() {
+	created := create("library-3ds", "pm_card_authenticationRequired")
+	params := &stripe.PaymentIntentConfirmParams{ErrorOnRequiresAction: stripe.Bool(true)}
+	_, err := client.V1PaymentIntents.Confirm(ctx, created.ID, params)
+	equal("error of a card with 3-D Secure", code(err), stripe.ErrorCodeAuthenticationRequired)
+}
+
+func disputed() {
+	created := create("library-disputed", "pm_card_createDispute")
+	confirmed, err := client.V1PaymentIntents.Confirm(ctx, created.ID, nil)
+	must(err)
+	equal("has a request ID", confirmed.LastResponse.RequestID != "", true)
+	var statuses string
+	list := &stripe.DisputeListParams{PaymentIntent: stripe.String(created.ID)}
+	for dispute, err := range client.V1Disputes.List(ctx, list).All(ctx) {
+		must(err)
+		statuses += string(dispute.Status)
+	}
+	equal("disputes", statuses, string(stripe.DisputeStatusNeedsResponse))
+	_, err = client.V1Refunds.Create(ctx, &stripe.RefundCreateParams{PaymentIntent: list.PaymentIntent})
+	equal("error of a disputed refund", code(err), stripe.ErrorCodeChargeDisputed)
+}
+
+// Its event comes as a webhook with a valid signature, and is in the list.
+func failedRefund(address string) {
+	failures := make(chan string, 1)
+	receive := func(_ http.ResponseWriter, request *http.Request) {
+		body, err := io.ReadAll(request.Body)
+		must(err)
+		event, err := webhook.ConstructEvent(body, request.Header.Get("Stripe-Signature"), "whsec_library")
+		must(err)
+		if event.Type == stripe.EventTypeRefundFailed {
+			failures <- event.ID
+		}
+	}
+	go func() { must(http.ListenAndServe(address, http.HandlerFunc(receive))) }()
+	time.AfterFunc(time.Minute, func() { fail("no webhook of the failed refund") })
+
+	created := create("library-refund-fails", "pm_card_refundFail")
+	_, err := client.V1PaymentIntents.Confirm(ctx, created.ID, nil)
+	must(err)
+	refund, err := client.V1Refunds.Create(ctx, &stripe.RefundCreateParams{PaymentIntent: &created.ID})
+	must(err)
+	equal("first status", refund.Status, stripe.RefundStatusSucceeded)
+	sent, listed := <-failures, ""
+	list := &stripe.EventListParams{Types: stripe.StringSlice([]string{"refund.failed"})}
+	for event, err := range client.V1Events.List(ctx, list).All(ctx) {
+		must(err)
+		listed += event.ID
+	}
+	equal("events of failed refunds", listed, sent)
+	refund, err = client.V1Refunds.Retrieve(ctx, refund.ID, nil)
+	must(err)
+	equal("reason", refund.FailureReason, stripe.RefundFailureReasonExpiredOrCanceledCard)
 }
 
 func code(err error) stripe.ErrorCode {

@@ -4,6 +4,8 @@ use std::{fmt::Display, time::Duration};
 
 use super::{Databases, Part, StackOptions, Timings, ports::Ports};
 
+const WEBHOOK_SECRET: &str = "whsec_tercet";
+
 /// Everything that the processes' settings are made of.
 pub(super) struct Wiring<'a> {
     pub(super) options: &'a StackOptions,
@@ -34,7 +36,13 @@ impl Wiring<'_> {
     }
 
     fn gateway(&self) -> Vec<(String, String)> {
+        let webhooks = self.ports.webhook_address();
         vec![
+            set(
+                "GATEWAY_WEBHOOK_URL",
+                format!("http://{webhooks}/webhooks/card-processor"),
+            ),
+            set("GATEWAY_WEBHOOK_SECRET", WEBHOOK_SECRET),
             set("GATEWAY_ADDR", self.ports.address(Part::Gateway)),
             set(
                 "GATEWAY_DATA_DIR",
@@ -60,6 +68,8 @@ impl Wiring<'_> {
         let mut variables = self.shared("PAYMENT", Part::Payment);
         variables.push(set("PAYMENT_GATEWAY_URL", self.ports.url(Part::Gateway)));
         variables.push(set("PAYMENT_GATEWAY_KEY", "sk_test_tercet"));
+        variables.push(set("PAYMENT_WEBHOOK_ADDR", self.ports.webhook_address()));
+        variables.push(set("PAYMENT_WEBHOOK_SECRET", WEBHOOK_SECRET));
         variables.extend(self.charge_answer());
         variables
     }

@@ -9,6 +9,7 @@ use super::Part;
 pub(super) struct Ports {
     pub(super) broker: u16,
     gateway: u16,
+    webhooks: u16,
     inventory: Service,
     payment: Service,
     orders: Vec<Service>,
@@ -34,6 +35,7 @@ impl Ports {
             orders,
             broker: free(),
             gateway: free(),
+            webhooks: free(),
         }
     }
 
@@ -52,6 +54,11 @@ impl Ports {
             Part::Broker | Part::Gateway => self.gateway,
             Part::Inventory | Part::Payment | Part::Order(_) => self.service(part).admin,
         })
+    }
+
+    /// Where payment-service receives webhooks.
+    pub(super) fn webhook_address(&self) -> SocketAddr {
+        loopback(self.webhooks)
     }
 
     pub(super) fn url(&self, part: Part) -> String {

@@ -5,7 +5,7 @@
 //! records, then the participants. The topics are read last, because they must hold everything that the
 //! databases call published; and the databases must know what was on the topics at the very beginning.
 
-use std::collections::BTreeMap;
+use std::{collections::BTreeMap, time::Duration};
 
 use anyhow::Context as _;
 use sqlx::{Connection as _, PgConnection};
@@ -159,6 +159,14 @@ impl Evidence {
     /// The latest saga of `order`: the one that decides how it ends.
     pub fn saga_of(&self, order: &Order) -> Option<&Saga> {
         self.sagas.get(&order.latest_saga_id())
+    }
+
+    /// Whether a refund or dispute of the payment changed less than `settle` ago, here or at the card processor:
+    /// the other side may not have it yet.
+    pub fn is_changing(&self, payment_id: Uuid, settle: Duration) -> bool {
+        let here = self.payments.get(&payment_id).map(|it| it.changed.age());
+        let there = self.books.of(payment_id).unchanged_for;
+        there.is_some_and(|there| there < settle || here.is_some_and(|here| here < settle))
     }
 
     /// The version of an order, a payment or a reservation: that of its latest event. Callers choose the

@@ -1,22 +1,23 @@
-//! `tercet payment`: get, refund, doubt.
+//! `tercet payment`: get, refund, doubt, failed-refunds, repaid.
 
 use clap::{Args, Subcommand};
 use tercet_contracts::payment::v1 as pb;
 use tercet_money::{Currency, Money};
 use uuid::Uuid;
 
+use super::pages::{self, Limit};
 use crate::{
     client::Remote,
     failure::{Exit, Failure},
     ids,
     screen::Screen,
-    settings::Global,
-    view::{PaymentView, RefundView},
+    settings::{Global, Output},
+    view::{FailedRefundView, PaymentDetails, PaymentView, RefundView},
 };
 
 #[derive(Debug, Subcommand)]
 pub enum Payment {
-    /// Show one payment: what was captured and what was refunded
+    /// Show one payment: what was captured, refunded and disputed, and the card processor's request ids
     Get {
         /// The payment's id
         payment_id: Uuid,
@@ -31,6 +32,20 @@ Example:
     Doubt {
         /// The payment's id
         payment_id: Uuid,
+        #[command(flatten)]
+        action: OperatorAction,
+    },
+    /// List the payments whose customers wait for the money of a refund that failed
+    FailedRefunds(Limit),
+    /// Record that you paid the money of a failed refund without the card processor
+    #[command(after_help = "\
+Example:
+  tercet payment repaid PAYMENT_ID 36.80 --reason \"bank transfer 4711\"")]
+    Repaid {
+        /// The payment's id
+        payment_id: Uuid,
+        /// All that is owed, in the payment's currency: 36.80
+        amount: String,
         #[command(flatten)]
         action: OperatorAction,
     },
@@ -65,7 +80,13 @@ impl Payment {
     pub async fn run(self, global: &Global, screen: &Screen) -> Result<(), Failure> {
         let remote = Remote::payment(global)?;
         let payment = match self {
-            Self::Get { payment_id } => get(&remote, payment_id).await?.into(),
+            Self::Get { payment_id } => return show(&remote, screen, payment_id).await,
+            Self::FailedRefunds(limit) => return failed_refunds(&remote, screen, limit).await,
+            Self::Repaid {
+                payment_id,
+                amount,
+                action,
+            } => repaid(&remote, payment_id, &amount, action).await?,
             Self::Refund(refund) => return refund.run(&remote, screen).await,
             Self::Doubt { payment_id, action } => doubt(&remote, payment_id, action).await?,
         };
@@ -76,20 +97,14 @@ impl Payment {
 
 impl Refund {
     async fn run(self, remote: &Remote, screen: &Screen) -> Result<(), Failure> {
-        let currency = get(remote, self.payment_id).await?.currency;
-        let parsed = Currency::parse(&currency);
-        let parsed =
-            parsed.map_err(|_| Failure::new(Exit::Failed, "the payment has no currency"))?;
-        let amount = Money::parse(&self.amount, parsed);
-        let amount = amount.map_err(|error| Failure::usage(error.to_string()))?;
-
+        let amount = parse_amount(remote, self.payment_id, &self.amount).await?;
         let id = self.id.unwrap_or_else(ids::fresh);
         screen.note(&format!("refund: {id}"));
         let message = pb::RefundPartRequest {
             refund_id: id.to_string(),
             payment_id: self.payment_id.to_string(),
             amount_minor: amount.minor,
-            currency,
+            currency: amount.currency.to_string(),
             actor: self.action.actor,
             reason: self.action.reason,
         };
@@ -102,13 +117,66 @@ impl Refund {
     }
 }
 
-async fn get(remote: &Remote, payment_id: Uuid) -> Result<pb::Payment, Failure> {
+async fn get(remote: &Remote, payment_id: Uuid) -> Result<PaymentDetails, Failure> {
     let message = pb::GetPaymentRequest {
         payment_id: payment_id.to_string(),
     };
     let get = async |request| remote.payments().get_payment(request).await;
-    let answer = remote.call("GetPayment", message, get).await?;
-    Ok(answer.payment.unwrap_or_default())
+    Ok(remote.call("GetPayment", message, get).await?.into())
+}
+
+/// In the payment's currency.
+async fn parse_amount(remote: &Remote, payment_id: Uuid, text: &str) -> Result<Money, Failure> {
+    let currency = Currency::parse(&get(remote, payment_id).await?.payment.currency);
+    let currency =
+        currency.map_err(|_| Failure::new(Exit::Failed, "the payment has no currency"))?;
+    Money::parse(text, currency).map_err(|error| Failure::usage(error.to_string()))
+}
+
+async fn show(remote: &Remote, screen: &Screen, payment_id: Uuid) -> Result<(), Failure> {
+    let details = get(remote, payment_id).await?;
+    screen.list(std::slice::from_ref(&details));
+    if screen.output() == Output::Table {
+        screen.data(&format!("\n{}", details.draw_rest(screen.ink())));
+    }
+    Ok(())
+}
+
+async fn failed_refunds(remote: &Remote, screen: &Screen, limit: Limit) -> Result<(), Failure> {
+    let failed = pages::collect::<_, FailedRefundView>(limit, async |page_size, page_token| {
+        let message = pb::ListFailedRefundsRequest {
+            page_size,
+            page_token,
+        };
+        let list = async |request| remote.payments().list_failed_refunds(request).await;
+        let page = remote.call("ListFailedRefunds", message, list).await?;
+        Ok((page.payments, page.next_page_token))
+    })
+    .await?;
+    screen.list(&failed.rows);
+    if failed.more {
+        screen.suggest("there are more: --limit ROWS");
+    }
+    Ok(())
+}
+
+async fn repaid(
+    remote: &Remote,
+    payment_id: Uuid,
+    amount: &str,
+    OperatorAction { reason, actor }: OperatorAction,
+) -> Result<PaymentView, Failure> {
+    let amount = parse_amount(remote, payment_id, amount).await?;
+    let message = pb::RecordRepaymentRequest {
+        payment_id: payment_id.to_string(),
+        amount_minor: amount.minor,
+        currency: amount.currency.to_string(),
+        actor,
+        reason,
+    };
+    let record = async |request| remote.payments().record_repayment(request).await;
+    let answer = remote.call("RecordRepayment", message, record).await?;
+    Ok(answer.payment.unwrap_or_default().into())
 }
 
 /// Reopens a payment that was closed without money.

@@ -13,7 +13,7 @@ pub enum Money {
     Kept,
     /// Never captured.
     Untouched,
-    /// Captured once, and all of it refunded.
+    /// Captured once, and the customer has all of it back.
     Back,
     /// One of the last two: a race decides.
     UntouchedOrBack,
@@ -59,7 +59,11 @@ impl Ended<'_> {
             [charge] if charge.amount == total && is_exact(&charge.currency));
         let refunds = account.succeeded_refunds();
         let by_saga = refunds.filter(|refund| !refund.is_by_operator()).count();
-        let is_back = is_paid && account.refunded() == total && by_saga <= 1;
+        let repaid = self.payment.map_or(0, |payment| payment.repaid_minor);
+        let missing = total - account.refunded();
+        let is_back = is_paid
+            && (0..=repaid + account.disputed("lost")).contains(&missing)
+            && by_saga <= account.saga_refunds_max();
         let is_untouched = account.captured() == 0 && account.refunded() == 0;
         let holds = match expected {
             Money::Kept => is_paid && by_saga == 0,
@@ -121,16 +125,28 @@ fn stock(moved: &[StockMovement]) -> String {
 
 /// The payment says of the money what the card processor's records say.
 pub fn ledger(payment: &Payment, account: &Account) -> Check {
-    let sums = |captured, refunded| {
+    let sums = |captured, refunded, disputed, lost| {
         let sum = |minor| money(minor, &payment.currency);
-        format!("{} captured, {} refunded", sum(captured), sum(refunded))
+        let sums = format!("{} captured, {} refunded", sum(captured), sum(refunded));
+        match (disputed, lost) {
+            (0, 0) => sums,
+            _ => format!(
+                "{sums}, {} disputed, {} charged back",
+                sum(disputed),
+                sum(lost)
+            ),
+        }
     };
-    let expected = sums(account.captured(), account.refunded());
-    Check::equal(
-        "ledger",
-        expected,
-        sums(payment.captured_minor, payment.refunded_minor),
-    )
+    let (disputed, lost) = (account.disputed("needs_response"), account.disputed("lost"));
+    let expected = sums(account.captured(), account.refunded(), disputed, lost);
+    let (disputed, lost) = (payment.disputed_minor, payment.charged_back_minor);
+    let found = sums(
+        payment.captured_minor,
+        payment.refunded_minor,
+        disputed,
+        lost,
+    );
+    Check::equal("ledger", expected, found)
 }
 
 /// Of charges and of refunds, how many there are and their sum.

@@ -185,6 +185,7 @@ mod tests {
             amount: 500,
             status: "succeeded".into(),
             idempotency_key: None,
+            refund_id: Some("ours".into()),
         }];
         let refunded = Payment {
             refunded_minor: 500,

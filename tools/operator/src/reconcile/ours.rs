@@ -18,7 +18,7 @@ pub use super::in_memory::{Ours, load};
 pub(super) struct Recorded {
     pub category: Category,
     pub payment_id: Uuid,
-    /// Only of a refund and of its failure.
+    /// Only of a refund that Tercet requested, and of its failure.
     pub refund_id: Option<Uuid>,
     /// The payment's.
     pub state: String,
@@ -30,7 +30,8 @@ pub(super) struct Recorded {
     pub known_at: OffsetDateTime,
 }
 
-/// All charges, declined ones too, and all refunds. One statement, so that it is one snapshot.
+/// All charges, declined ones too, refunds and disputes. A refund that failed is one of `processor_refunds`, with two
+/// movements. One statement, so that it is one snapshot.
 const MOVEMENTS: &str = "
     SELECT 'charge' AS category, payment_id, NULL::uuid AS refund_id, status, currency,
            captured_minor AS moved_minor, created_at AS asked_at,
@@ -42,7 +43,21 @@ const MOVEMENTS: &str = "
     SELECT 'refund', payment_id, refund_id, payments.status, currency,
            CASE refunds.status WHEN 'SUCCEEDED' THEN -refunds.amount_minor ELSE 0 END,
            refunds.created_at, refunds.updated_at
-      FROM refunds JOIN payments USING (payment_id)";
+      FROM refunds JOIN payments USING (payment_id) WHERE refunds.status <> 'FAILED'
+     UNION ALL
+    SELECT category, payment_id, refund_id, payments.status, currency, moved_minor, later.created_at,
+           known_at
+      FROM (SELECT 'refund' AS category, payment_id, refund_id, -amount_minor AS moved_minor,
+                   created_at, recorded_at AS known_at FROM processor_refunds
+             UNION ALL
+            SELECT 'refund_failure', payment_id, refund_id, amount_minor, created_at, updated_at
+              FROM processor_refunds WHERE status = 'FAILED'
+             UNION ALL
+            SELECT 'dispute', payment_id, NULL, -amount_minor, created_at, recorded_at FROM disputes
+             UNION ALL
+            SELECT 'dispute_reversal', payment_id, NULL, amount_minor, created_at, updated_at
+              FROM disputes WHERE status = 'WON') AS later
+      JOIN payments USING (payment_id)";
 
 /// The role's timeouts are meant for the service's short statements.
 const BEGIN: &str = "BEGIN READ ONLY; SET LOCAL statement_timeout = '1h';

@@ -18,7 +18,7 @@ pub use event::{DeadLetter, Event, Guard, Pending};
 pub use inventory::{Reservation, Shard, Stock, StockMovement};
 pub use order::{CancelReason, MissingLine, Order, Saga};
 pub use payment::{GatewayCall, LedgerEntry, Payment, Refund};
-pub use processor::{Account, Books, Charge, GatewayRefund};
+pub use processor::{Account, Books, Charge, Dispute, GatewayRefund};
 pub use when::When;
 
 /// Declares a row. Each field is the column of its name; `= function` reads it in another way.

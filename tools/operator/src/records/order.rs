@@ -19,6 +19,8 @@ row! {
         /// Quantity by SKU.
         pub lines: BTreeMap<String, i64> = super::json,
         pub cancel_reason: Option<CancelReason> = super::optional_json,
+        /// Why a refund failed, while the customer waits for its money.
+        pub refund_failure: Option<String>,
         /// The saga that places it.
         pub saga_id: Uuid,
         /// The latest saga that cancels it after it was confirmed.
@@ -56,7 +58,7 @@ pub struct MissingLine {
 impl Stored for Order {
     const SELECT: &'static str = "
         SELECT id, state, currency, total_minor, cancel_reason, saga_id, cancel_saga_id, payment_id,
-               reservation_id, version,
+               reservation_id, version, refund_failure,
                coalesce((SELECT jsonb_object_agg(line->>'sku', line->'quantity')
                            FROM jsonb_array_elements(lines) AS line), '{}') AS lines,
                ARRAY[created_at, now()] AS placed, ARRAY[updated_at, now()] AS changed

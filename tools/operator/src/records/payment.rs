@@ -17,6 +17,16 @@ row! {
         pub currency: String,
         pub captured_minor: i64,
         pub refunded_minor: i64,
+        /// What refunds that failed after they had succeeded owe the customer.
+        pub owed_minor: i64,
+        /// Why the latest of them failed.
+        pub refund_failure: Option<String>,
+        /// Paid to the customer without the card processor.
+        pub repaid_minor: i64,
+        /// Withdrawn by open disputes.
+        pub disputed_minor: i64,
+        /// Withdrawn by lost disputes.
+        pub charged_back_minor: i64,
         /// The version of its latest event; 0 before the first.
         pub version: i64,
         /// Tries in this phase.
@@ -30,7 +40,8 @@ row! {
 impl Stored for Payment {
     const SELECT: &'static str = "
         SELECT payment_id AS id, order_id, status AS state, amount_minor, currency, captured_minor,
-               refunded_minor, version, attempts, ARRAY[updated_at, now()] AS changed,
+               refunded_minor, owed_minor, refund_failure, repaid_minor, disputed_minor,
+               charged_back_minor, version, attempts, ARRAY[updated_at, now()] AS changed,
                CASE WHEN next_attempt_at IS NOT NULL THEN ARRAY[next_attempt_at, now()] END
                    AS next_attempt
           FROM payments WHERE $1::uuid IS NULL OR payment_id = $1";
@@ -52,7 +63,7 @@ row! {
     pub struct Refund {
         pub id: Uuid,
         pub amount_minor: i64,
-        /// `OPEN`, `SUCCEEDED` or `REFUSED`.
+        /// `OPEN`, `SUCCEEDED`, `REFUSED` or `FAILED`.
         pub state: String,
         pub changed: When,
     }
@@ -74,6 +85,8 @@ row! {
         pub result: String,
         /// The card processor's own words.
         pub detail: Option<String>,
+        /// By which the card processor's support finds the call.
+        pub request_id: Option<String>,
         /// Which try of its phase it belonged to, from 1.
         pub attempt: i32,
         pub finished: When,
@@ -82,7 +95,7 @@ row! {
 
 impl Stored for GatewayCall {
     const SELECT: &'static str = "
-        SELECT operation, result, detail, attempt, ARRAY[recorded_at, now()] AS finished
+        SELECT operation, result, detail, request_id, attempt, ARRAY[recorded_at, now()] AS finished
           FROM (SELECT * FROM gateway_attempts WHERE $1::uuid IS NULL OR payment_id = $1
                  ORDER BY id DESC LIMIT 200) AS latest
          ORDER BY id";
@@ -95,7 +108,7 @@ row! {
         pub payment_id: Uuid,
         /// The version of the payment's event; with the payment it names the transaction.
         pub version: i64,
-        /// `PROCESSOR` or `ORDERS`.
+        /// `PROCESSOR`, `ORDERS`, `DISPUTES`, `CHARGEBACKS` or `BANK`.
         pub account: String,
         /// Debits are positive, credits negative.
         pub amount_minor: i64,

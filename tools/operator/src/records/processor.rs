@@ -25,6 +25,17 @@ pub struct Account {
     pub charges: Vec<Charge>,
     /// Failed ones included.
     pub refunds: Vec<GatewayRefund>,
+    pub disputes: Vec<Dispute>,
+    /// Since the latest change of a refund or dispute, by the processor's clock.
+    pub unchanged_for: Option<Duration>,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Deserialize)]
+pub struct Dispute {
+    /// In minor units.
+    pub amount: i64,
+    /// `needs_response`, `won`, `lost`, …
+    pub status: String,
 }
 
 /// Captured money.
@@ -49,13 +60,15 @@ pub struct GatewayRefund {
     /// `succeeded`, `pending` or `failed`.
     pub status: String,
     pub idempotency_key: Option<String>,
+    /// Ours; a refund on the processor's own page has none.
+    pub refund_id: Option<String>,
 }
 
 impl GatewayRefund {
-    /// Whether an operator asked for it; else it is a saga's.
+    /// Whether an operator asked for it, here or at the processor; else it is a saga's.
     pub fn is_by_operator(&self) -> bool {
         let key = self.idempotency_key.as_deref();
-        key.is_some_and(|key| key.starts_with("refund:"))
+        self.refund_id.is_none() || key.is_some_and(|key| key.starts_with("refund:"))
     }
 }
 
@@ -66,6 +79,23 @@ impl Account {
 
     pub fn refunded(&self) -> i64 {
         self.succeeded_refunds().map(|refund| refund.amount).sum()
+    }
+
+    /// What the disputes in `status` have withdrawn.
+    pub fn disputed(&self, status: &str) -> i64 {
+        let disputes = self.disputes.iter().filter(|it| it.status == status);
+        disputes.map(|dispute| dispute.amount).sum()
+    }
+
+    /// A saga refunds once, and once more for each refund of an operator that fails meanwhile.
+    pub fn saga_refunds_max(&self) -> usize {
+        let by_operator = self.refunds.iter().filter(|it| it.is_by_operator());
+        1 + by_operator.filter(|it| it.status == "failed").count()
+    }
+
+    fn changed(&mut self, ms_ago: u64) {
+        let ago = Duration::from_millis(ms_ago);
+        self.unchanged_for = Some(self.unchanged_for.map_or(ago, |other| other.min(ago)));
     }
 
     /// The refunds that moved money.
@@ -95,6 +125,8 @@ impl Books {
             intents: BTreeMap::new(),
             charges: Vec::new(),
             refunds: Vec::new(),
+            disputes: Vec::new(),
+            unchanged_for: None,
         };
         self.payments.get(&payment_id).unwrap_or(NOTHING)
     }
@@ -105,7 +137,9 @@ impl Books {
 struct Pages {
     intents: Vec<IntentLine>,
     charges: Vec<ChargeLine>,
-    refunds: Vec<RefundLine>,
+    refunds: Vec<Line<GatewayRefund>>,
+    #[serde(default)]
+    disputes: Vec<Line<Dispute>>,
 }
 
 #[derive(Debug, Deserialize)]
@@ -123,10 +157,11 @@ struct ChargeLine {
 }
 
 #[derive(Debug, Deserialize)]
-struct RefundLine {
+struct Line<T> {
     intent: String,
+    unchanged_for_ms: Option<u64>,
     #[serde(flatten)]
-    refund: GatewayRefund,
+    object: T,
 }
 
 impl From<Pages> for Books {
@@ -147,10 +182,18 @@ impl From<Pages> for Books {
                 None => strays.push(charge.id),
             }
         }
-        for RefundLine { intent, refund } in pages.refunds {
-            match owners.get(&intent) {
-                Some(payment) => payments.entry(*payment).or_default().refunds.push(refund),
-                None => strays.push(refund.id),
+        for line in pages.refunds {
+            let Some(account) = owners.get(&line.intent).and_then(|id| payments.get_mut(id)) else {
+                strays.push(line.object.id);
+                continue;
+            };
+            account.refunds.push(line.object);
+            account.changed(line.unchanged_for_ms.unwrap_or(u64::MAX));
+        }
+        for line in pages.disputes {
+            if let Some(account) = owners.get(&line.intent).and_then(|id| payments.get_mut(id)) {
+                account.disputes.push(line.object);
+                account.changed(line.unchanged_for_ms.unwrap_or(u64::MAX));
             }
         }
         Self { payments, strays }

@@ -16,7 +16,9 @@ pub use bulk::{BulkItemView, BulkJobView, BulkTotalView, WholeBulkJobView};
 pub use dead_letter::{DeadLetterLogView, DeadLetterView, WholeDeadLetterView};
 pub use order::{CancelView, LineView, MissingView, OrderView, ProductView};
 pub use outbox::{DecisionView, QuarantinedView};
-pub use payment::{PaymentView, RefundView};
+pub use payment::{
+    DisputeView, FailedRefundView, GatewayCallView, PaymentDetails, PaymentView, RefundView,
+};
 pub use saga::{InterventionView, SagaLogView, SagaView, SagaWithLog, StuckGroupView};
 pub use stock::StockView;
 pub use text::{basket, clock, money, shortage, span, state, timestamp};

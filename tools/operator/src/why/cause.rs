@@ -52,6 +52,10 @@ pub enum Cause {
     NoAck,
     /// Order-service runs, and a timer of the saga is overdue.
     EngineStalled,
+    /// A refund failed after it had succeeded, and the customer waits for the money.
+    RefundFailed,
+    /// The cardholder disputes the charge.
+    Disputed,
     /// Finished: paid, and its stock is sold.
     Confirmed,
     /// Finished without stock and without money.

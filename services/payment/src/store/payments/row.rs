@@ -26,8 +26,6 @@ pub struct Record {
     pub attempts: i32,
     /// The processor may have forgotten the idempotency key under which the intent was created.
     pub create_key_is_old: bool,
-    /// The payment is so old that the processor's search index has caught up.
-    pub search_is_settled: bool,
 }
 
 // The processor keeps a key for at least 24 hours. The margin of an hour is longer than any call.
@@ -37,9 +35,9 @@ macro_rules! columns {
          payment_method, decline_reason, gateway_intent_id, version, told_reason,
          charge_saga_id, charge_step, charge_command_id,
          refund_saga_id, refund_step, refund_command_id, is_doubted, trace_context, attempts,
+         owed_minor, refund_failure, repaid_minor, disputed_minor, charged_back_minor,
          created_at, updated_at,
-         created_at < now() - interval '23 hours' AS create_key_is_old,
-         created_at < now() - interval '10 minutes' AS search_is_settled"
+         created_at < now() - interval '23 hours' AS create_key_is_old"
     };
 }
 pub(super) use columns;
@@ -58,7 +56,6 @@ pub(super) fn record(row: &PgRow) -> Result<Record, StoreError> {
         trace_context,
         attempts: row.try_get("attempts")?,
         create_key_is_old: row.try_get("create_key_is_old")?,
-        search_is_settled: row.try_get("search_is_settled")?,
     })
 }
 
@@ -78,6 +75,11 @@ fn payment(row: &PgRow, undo: Option<Origin>) -> Result<Payment, StoreError> {
         amount: amount.map_err(|error| corrupt(&error))?,
         captured_minor: row.try_get("captured_minor")?,
         refunded_minor: row.try_get("refunded_minor")?,
+        owed_minor: row.try_get("owed_minor")?,
+        refund_failure: reason("refund_failure")?,
+        repaid_minor: row.try_get("repaid_minor")?,
+        disputed_minor: row.try_get("disputed_minor")?,
+        charged_back_minor: row.try_get("charged_back_minor")?,
         decline_reason: reason("decline_reason")?,
         gateway_intent_id: row.try_get("gateway_intent_id")?,
         undo,

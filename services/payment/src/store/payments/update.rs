@@ -1,4 +1,4 @@
-//! The one guarded update that changes a payment's state.
+//! The guarded updates that change a payment's state.
 
 use std::{collections::BTreeMap, time::Duration};
 
@@ -96,13 +96,14 @@ pub async fn update_all(
                 lease_until = CASE WHEN keeps_lease THEN now() + make_interval(secs => $19)
                                    ELSE '-infinity' END,
                 trace_context = coalesce(trace, trace_context), is_doubted = is_reopened,
-                updated_at = now()
+                owed_minor = owed, updated_at = now()
            FROM unnest($1::uuid[], $2::text[], $3::text[], $4::bigint[], $5::bigint[], $6::text[],
                        $7::text[], $8::bigint[], $9::text[], $10::uuid[], $11::text[], $12::text[],
-                       $13::bool[], $14::float8[], $15::bool[], $16::jsonb[], $17::bool[])
+                       $13::bool[], $14::float8[], $15::bool[], $16::jsonb[], $17::bool[],
+                       $20::bigint[])
                 AS change (id, was, becomes, captured, refunded, declined, intent, event, reported,
                            undo_saga, undo_step, undo_command, is_open, wait, keeps_lease, trace,
-                           is_reopened)
+                           is_reopened, owed)
           WHERE payment_id = id AND status = was
          RETURNING ",
         columns!()
@@ -132,6 +133,7 @@ pub async fn update_all(
     .bind(column(changes, |it| it.after.is_reopened))
     .bind(&lease.owner)
     .bind(lease.length.as_secs_f64())
+    .bind(column(changes, |it| it.after.owed_minor))
     .fetch_all(conn)
     .await?;
     let mut saved = by_id(&rows)?;
@@ -139,4 +141,51 @@ pub async fn update_all(
         .iter()
         .map(|it| saved.remove(&it.after.id).ok_or_else(|| it.outdated()));
     saved.collect()
+}
+
+/// Saves a change that no worker made. The lease stays, and an open refund becomes due: what prevented it may
+/// have ended.
+pub async fn update_amounts(
+    conn: &mut PgConnection,
+    from: Status,
+    after: &Payment,
+) -> Result<(), StoreError> {
+    let change = Change {
+        from,
+        after,
+        undo: None,
+        work: Work::Done,
+        trace_context: None,
+    };
+    change.check()?;
+    let changed = sqlx::query(
+        "UPDATE payments
+            SET status = $3, version = $4, refunded_minor = $5, owed_minor = $6, refund_failure = $7,
+                repaid_minor = $8, disputed_minor = $9, charged_back_minor = $10, is_doubted = $11,
+                told_reason = $12, refund_saga_id = CASE WHEN $13 THEN refund_saga_id END,
+                refund_step = CASE WHEN $13 THEN refund_step END,
+                refund_command_id = CASE WHEN $13 THEN refund_command_id END,
+                next_attempt_at = CASE WHEN next_attempt_at IS NOT NULL THEN now() END,
+                updated_at = now()
+          WHERE payment_id = $1 AND status = $2",
+    )
+    .bind(after.id.uuid())
+    .bind(from.as_str())
+    .bind(after.status.as_str())
+    .bind(after.version)
+    .bind(after.refunded_minor)
+    .bind(after.owed_minor)
+    .bind(after.refund_failure.as_ref().map(Reason::as_str))
+    .bind(after.repaid_minor)
+    .bind(after.disputed_minor)
+    .bind(after.charged_back_minor)
+    .bind(after.is_reopened)
+    .bind(after.reported_reason.as_ref().map(Reason::as_str))
+    .bind(after.undo.is_some())
+    .execute(conn)
+    .await?;
+    match changed.rows_affected() {
+        1 => Ok(()),
+        _ => Err(change.outdated()),
+    }
 }

@@ -19,7 +19,13 @@ pub(super) fn has_its_goods(evidence: &Evidence, settle: Duration) -> Vec<Findin
 
 pub(super) fn money_back(evidence: &Evidence, settle: Duration) -> Vec<Finding> {
     const CLOSED: [&str; 4] = ["none", "DECLINED", "VOIDED", "REFUNDED"];
-    let rules = |it: &Ended<'_>| vec![it.processor(Money::UntouchedOrBack), it.payment(&CLOSED)];
+    let rules = |it: &Ended<'_>| match it.payment {
+        // A failed refund has an invariant of its own.
+        Some(payment) if payment.owed_minor > 0 || evidence.is_changing(payment.id, settle) => {
+            Vec::new()
+        }
+        _ => vec![it.processor(Money::UntouchedOrBack), it.payment(&CLOSED)],
+    };
     broken(evidence, settle, "CANCELLED", rules)
 }
 

@@ -30,8 +30,20 @@ pub(super) fn equals_payments(evidence: &Evidence, _settle: Duration) -> Vec<Fin
     }
     for payment in evidence.payments.values() {
         let kept = i128::from(payment.captured_minor) - i128::from(payment.refunded_minor);
+        let [repaid, disputed, lost] = [
+            payment.repaid_minor,
+            payment.disputed_minor,
+            payment.charged_back_minor,
+        ]
+        .map(i128::from);
         let accounts = balances.entry(payment.id).or_default();
-        for (account, expected) in [("PROCESSOR", kept), ("ORDERS", -kept)] {
+        for (account, expected) in [
+            ("PROCESSOR", kept - disputed - lost),
+            ("ORDERS", repaid - kept),
+            ("DISPUTES", disputed),
+            ("CHARGEBACKS", lost),
+            ("BANK", -repaid),
+        ] {
             let account = (account, payment.currency.as_str());
             *accounts.entry(account).or_default() -= expected;
         }

@@ -56,23 +56,27 @@ invariants! {
     CONFIRMED_HAS_ITS_GOODS: endings::has_its_goods,
         "CONFIRMED means a COMMITTED reservation of exactly the basket";
     CANCELLED_GAVE_MONEY_BACK: endings::money_back,
-        "CANCELLED means that all captured money was refunded, and that nothing can be captured any more";
+        "CANCELLED means that the customer has all captured money back, and that nothing can be captured any more";
     CANCELLED_HOLDS_NOTHING: endings::holds_nothing,
         "CANCELLED means that no stock is reserved or sold for it";
     CAPTURED_IS_CONFIRMED: money::captured_is_confirmed,
         "money that was captured and not refunded belongs to a confirmed order, or its saga is still live";
     PAYMENT_CHARGED_ONCE: money::charged_once,
-        "the card processor charged a payment at most once, under the charge's own key";
+        "the card processor charged a payment at most once, under the charge's own keys";
     PAYMENT_REFUNDED_ONCE: money::refunded_once,
         "a saga refunded a payment at most once, and never more was refunded than was captured";
     REFUND_UNDER_THE_PAYMENT_ID: money::refund_key,
-        "a saga's refund is sent under the payment's id, and under another key only after a refusal";
+        "a saga's refund is sent under the payment's id, and under another key only after a refusal or an error";
+    FAILED_REFUNDS_ARE_RESOLVED: money::nothing_is_owed,
+        "the customer of a refund that failed has got the money in another way";
+    ORDERS_SHOW_FAILED_REFUNDS: money::order_shows_failure,
+        "an order shows a failed refund for as long as its payment owes the customer money";
     PAYMENTS_EQUAL_THE_BOOKS: money::books_agree,
-        "a payment says the same of captured and refunded money as the card processor's records";
+        "a payment says the same of captured, refunded and disputed money as the card processor's records";
     LEDGER_SUMS_TO_ZERO: ledger::sums_to_zero,
         "every transaction of the ledger sums to zero in each currency";
     LEDGER_EQUALS_THE_PAYMENTS: ledger::equals_payments,
-        "the ledger has for each payment what was captured and not refunded";
+        "the ledger has for each payment what was captured and not refunded, disputed and repaid";
     STOCK_EQUALS_ITS_JOURNAL: stock::equals_journal,
         "on_hand and reserved are the sums of the journal";
     RESERVED_EQUALS_THE_HOLDS: stock::equals_holds,

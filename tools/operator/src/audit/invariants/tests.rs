@@ -171,6 +171,18 @@ fn refund_must_happen_once_and_under_the_payment_id() {
 }
 
 #[test]
+fn refund_that_has_just_failed_is_in_flight() {
+    let failed = |ago| {
+        broken_by(|it| {
+            account(it, CANCELLED).refunds[0].status = "failed".into();
+            account(it, CANCELLED).unchanged_for = Some(ago);
+        })
+    };
+    assert_eq!(failed(YOUNG), NONE);
+    assert!(failed(OLD).contains(&"PAYMENTS_EQUAL_THE_BOOKS"));
+}
+
+#[test]
 fn operator_may_refund_no_more_than_was_captured() {
     let refund_part = |minor: i64| {
         broken_by(|it| {

@@ -61,7 +61,8 @@ impl Reported {
     /// Nothing if the row names no payment or refund of ours.
     pub(crate) fn id(&self) -> Option<Uuid> {
         if self.category.is_of_refund() {
-            self.refund_id
+            // A refund on the processor's own page has only its payment's id.
+            self.refund_id.or(self.payment_id)
         } else {
             self.payment_id
         }

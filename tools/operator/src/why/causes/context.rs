@@ -19,6 +19,7 @@ pub(super) fn evidence(facts: &Facts) -> Vec<Evidence> {
         saga(facts),
         payment(facts),
         refund(facts),
+        requests(facts),
         reservation(facts),
     ];
     rows.into_iter().flatten().chain(no_answer(facts)).collect()
@@ -81,7 +82,16 @@ fn payment(facts: &Facts) -> Option<Evidence> {
         "whether money was captured is not known yet".to_owned()
     } else {
         let (captured, refunded) = (payment.captured_minor, payment.refunded_minor);
-        format!("captured {}, refunded {}", sum(captured), sum(refunded))
+        let mut moved = format!("captured {}, refunded {}", sum(captured), sum(refunded));
+        let later = [
+            ("disputed", payment.disputed_minor),
+            ("charged back", payment.charged_back_minor),
+            ("repaid", payment.repaid_minor),
+        ];
+        for (what, minor) in later.into_iter().filter(|(_, minor)| *minor > 0) {
+            let _ = write!(moved, ", {what} {}", sum(minor));
+        }
+        moved
     };
     let (id, amount, state) = (payment.id, sum(payment.amount_minor), &payment.state);
     let since = moment(payment.changed);
@@ -96,6 +106,15 @@ fn refund(facts: &Facts) -> Option<Evidence> {
     let (id, state, since) = (refund.id, &refund.state, moment(refund.changed));
     let fact = format!("refund {id}: {amount} {state} since {since}");
     Some(super::evidence(fact, "payment database, refunds"))
+}
+
+/// The latest calls, as the card processor's support finds them.
+fn requests(facts: &Facts) -> Option<Evidence> {
+    let calls = facts.rows(Service::Payment)?.calls.iter().rev();
+    let ids = calls.filter_map(|it| Some(format!("{} {}", it.operation, it.request_id.as_ref()?)));
+    let ids: Vec<String> = ids.take(4).collect();
+    let fact = format!("latest requests to the card processor: {}", ids.join(", "));
+    (!ids.is_empty()).then(|| super::evidence(fact, "payment database, gateway_attempts"))
 }
 
 fn reservation(facts: &Facts) -> Option<Evidence> {

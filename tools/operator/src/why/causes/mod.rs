@@ -29,7 +29,7 @@ use crate::{
     service::Service,
 };
 
-const RULES: [fn(&Facts) -> Option<Finding>; 14] = [
+const RULES: [fn(&Facts) -> Option<Finding>; 16] = [
     databases::lock_held,
     databases::unknown_id,
     databases::down,
@@ -42,6 +42,8 @@ const RULES: [fn(&Facts) -> Option<Finding>; 14] = [
     services::hold_expired,
     services::no_ack,
     services::engine_stalled,
+    payment::refund_failed,
+    payment::disputed,
     events::unpublished,
     normal::state,
 ];

@@ -20,13 +20,15 @@ const CHARGE: [&str; 5] = [
     "RETRIEVE_INTENT",
     "FIND_INTENTS",
 ];
-const REFUND: [&str; 2] = ["REFUND", "LIST_REFUNDS"];
+const REFUND: [&str; 3] = ["REFUND", "LIST_REFUNDS", "LIST_DISPUTES"];
 
 /// A charge or a refund that is open, and that the latest call did not settle.
 pub(super) fn open(facts: &Facts) -> Option<Finding> {
     let live = Live::of(facts).filter(|live| live.service == Service::Payment);
     // An operator's refund has no saga: it matters to those who ask about it.
-    let refund = facts.refund().filter(|refund| refund.state != "SUCCEEDED");
+    let refund = facts
+        .refund()
+        .filter(|refund| matches!(&*refund.state, "OPEN" | "REFUSED"));
     let (waits, since) = match (live, refund) {
         (Some(live), _) => (live.waits(), live.saga.step_since),
         (None, Some(refund)) => ("waits for an operator's refund".to_owned(), refund.changed),
@@ -74,7 +76,7 @@ pub(super) fn open(facts: &Facts) -> Option<Finding> {
         finding = finding.because(describe(call), "payment database, gateway_attempts");
     }
     let tries = times(payment.attempts);
-    let fact = format!("tried {tries} so far; every try has the same key, so it has one effect");
+    let fact = format!("tried {tries} so far; all tries together have one effect");
     finding = finding.because(fact, "payment database, payments");
     if let Some(next) = payment.next_attempt {
         let next = due(next);
@@ -93,11 +95,46 @@ pub(super) fn open(facts: &Facts) -> Option<Finding> {
     }))
 }
 
+pub(super) fn refund_failed(facts: &Facts) -> Option<Finding> {
+    let payment = facts.payment().filter(|payment| payment.owed_minor > 0)?;
+    let (order, id) = (order_name(facts), payment.id);
+    let owed = money(payment.owed_minor, &payment.currency);
+    let reason = payment.refund_failure.as_deref().unwrap_or("no reason");
+    let sentence = format!(
+        "{order} had a refund that failed after it had succeeded ({reason}): the customer waits for {owed}."
+    );
+    let finding = Finding::new(Cause::RefundFailed, sentence);
+    if payment.is_open() {
+        return Some(finding.next("payment-service is making another refund"));
+    }
+    let amount = owed.split(' ').next().unwrap_or_default();
+    let again = format!("if the card works: tercet payment refund {id} {amount} --reason WHY");
+    let otherwise = format!(
+        "or pay the customer in another way, then: tercet payment repaid {id} {amount} --reason HOW"
+    );
+    let finding = finding.next("nothing: it is not retried without an operator");
+    Some(finding.advise(again).advise(otherwise))
+}
+
+pub(super) fn disputed(facts: &Facts) -> Option<Finding> {
+    let payment = facts.payment().filter(|it| it.disputed_minor > 0)?;
+    let amount = money(payment.disputed_minor, &payment.currency);
+    let sentence = format!(
+        "{} is disputed by the cardholder: {amount} is withdrawn, and no refund is possible meanwhile.",
+        order_name(facts)
+    );
+    let finding = Finding::new(Cause::Disputed, sentence);
+    let finding = finding.next("when the dispute is won or lost, the ledger records it");
+    Some(finding.advise("answer or accept the dispute on the card processor's page"))
+}
+
 fn describe(call: &GatewayCall) -> String {
     let (operation, result, at) = (&call.operation, &call.result, moment(call.finished));
     let detail = call.detail.as_deref().map(|detail| format!(": {detail}"));
     let detail = detail.unwrap_or_default();
-    format!("{operation} finished {at} with {result}{detail}")
+    let id = call.request_id.as_deref();
+    let id = id.map_or_else(String::new, |id| format!(" (request {id})"));
+    format!("{operation} finished {at} with {result}{detail}{id}")
 }
 
 fn is_failure(result: &str) -> bool {

@@ -157,6 +157,7 @@ pub(super) fn refund(id: &str, key: &str) -> GatewayRefund {
         amount: 500,
         status: "succeeded".into(),
         idempotency_key: Some(key.into()),
+        refund_id: Some(id.into()),
     }
 }
 

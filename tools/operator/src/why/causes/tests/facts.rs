@@ -170,6 +170,7 @@ pub(super) fn call(facts: &mut Facts, operation: &str, result: &str, detail: &st
         operation: operation.to_owned(),
         result: result.to_owned(),
         detail: Some(detail.to_owned()),
+        request_id: None,
         attempt: 1,
         finished: at(-100),
     }];

@@ -197,6 +197,14 @@ pub(super) const TABLE: &[(Cause, Change)] = &[
     (Cause::EngineStalled, |facts| {
         saga(facts).next_action = Some(at(-5_000));
     }),
+    (Cause::RefundFailed, |facts| {
+        cancelled(facts, "CANCELLED_BY_CUSTOMER");
+        payment(facts).owed_minor = 500;
+    }),
+    (Cause::Disputed, |facts| {
+        finished(facts, "CONFIRMED");
+        payment(facts).disputed_minor = 500;
+    }),
     (Cause::Confirmed, |facts| finished(facts, "CONFIRMED")),
     (Cause::Confirmed, |facts| part_refund(facts, "SUCCEEDED")),
     (Cause::Cancelled, |facts| cancelled(facts, "CARD_DECLINED")),

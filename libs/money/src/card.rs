@@ -1,0 +1,142 @@
+//! Which amounts a card processor with Stripe's API accepts: <https://docs.stripe.com/currencies>.
+
+use crate::{Currency, Money};
+
+/// Without UGX: the API takes it with two decimals.
+const ZERO_DECIMALS: [&str; 15] = [
+    "BIF", "CLP", "DJF", "GNF", "JPY", "KMF", "KRW", "MGA", "PYG", "RWF", "VND", "VUV", "XAF",
+    "XOF", "XPF",
+];
+const THREE_DECIMALS: [&str; 5] = ["BHD", "JOD", "KWD", "OMR", "TND"];
+
+/// Why the card processor would refuse an amount, or read it as another one.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
+pub enum Unsupported {
+    /// The same number of minor units is another amount there.
+    #[error("{0} is not supported: the card processor uses other decimals for it than ISO 4217")]
+    Currency(Currency),
+    /// The third decimal is not zero.
+    #[error("{0} must end in 0: cards take only two of its three decimals")]
+    ThirdDecimal(Money),
+    /// Less than the minimum of its currency.
+    #[error("{amount} is below the card processor's minimum of {min}")]
+    TooSmall {
+        /// The amount.
+        amount: Money,
+        /// The smallest charge.
+        min: Money,
+    },
+    /// More than the maximum of its currency.
+    #[error("{amount} is above the card processor's maximum of {max}")]
+    TooLarge {
+        /// The amount.
+        amount: Money,
+        /// The largest charge.
+        max: Money,
+    },
+}
+
+/// Checks that the processor has the same minor unit for `currency` as ISO 4217.
+pub fn check_currency(currency: Currency) -> Result<(), Unsupported> {
+    let decimals = match currency.code() {
+        code if ZERO_DECIMALS.contains(&code) => 0,
+        code if THREE_DECIMALS.contains(&code) => 3,
+        _ => 2,
+    };
+    if decimals == currency.exponent() {
+        Ok(())
+    } else {
+        Err(Unsupported::Currency(currency))
+    }
+}
+
+/// Checks the amount of a refund.
+pub fn check_refund(amount: Money) -> Result<(), Unsupported> {
+    check_currency(amount.currency)?;
+    if amount.currency.exponent() == 3 && amount.minor % 10 != 0 {
+        return Err(Unsupported::ThirdDecimal(amount));
+    }
+    Ok(())
+}
+
+/// Checks the amount of a charge. The minimum is that of an account that is paid out in the same currency.
+pub fn check_charge(amount: Money) -> Result<(), Unsupported> {
+    check_refund(amount)?;
+    let limit = |minor: fn(&str) -> i64| Money {
+        minor: minor(amount.currency.code()),
+        ..amount
+    };
+    match (limit(min_minor), limit(max_minor)) {
+        (min, _) if amount.minor < min.minor => Err(Unsupported::TooSmall { amount, min }),
+        (_, max) if amount.minor > max.minor => Err(Unsupported::TooLarge { amount, max }),
+        _ => Ok(()),
+    }
+}
+
+fn min_minor(code: &str) -> i64 {
+    match code {
+        "GBP" => 30,
+        "AUD" | "BRL" | "CAD" | "CHF" | "EUR" | "INR" | "JPY" | "NZD" | "SGD" | "USD" => 50,
+        "BGN" => 100,
+        "AED" | "MYR" | "PLN" | "RON" => 200,
+        "DKK" => 250,
+        "NOK" | "SEK" => 300,
+        "HKD" => 400,
+        "MXN" | "THB" => 1_000,
+        "CZK" => 1_500,
+        "HUF" => 17_500,
+        // Depends on the exchange rate: the processor decides.
+        _ => 1,
+    }
+}
+
+fn max_minor(code: &str) -> i64 {
+    match code {
+        "INR" => 999_999_999,
+        "JPY" => 9_999_999_999,
+        "COP" | "HUF" | "IDR" => 999_999_999_999,
+        "LBP" => 99_999_999_999_999,
+        _ => 99_999_999,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn charges_follow_the_decimals_and_limits_of_their_currency() {
+        for (minor, code, problem) in [
+            (50, "EUR", ""),
+            (
+                49,
+                "EUR",
+                "0.49 EUR is below the card processor's minimum of 0.50 EUR",
+            ),
+            (99_999_999, "EUR", ""),
+            (100_000_000, "EUR", "maximum of 999999.99 EUR"),
+            (50, "JPY", ""),
+            (49, "JPY", "minimum of 50 JPY"),
+            (100_000_000, "JPY", ""),
+            (17_499, "HUF", "minimum of 175.00 HUF"),
+            (17_545, "HUF", ""),
+            (5_120, "KWD", ""),
+            (5_124, "KWD", "5.124 KWD must end in 0"),
+            (500, "ISK", "ISK is not supported"),
+            (500, "UGX", "UGX is not supported"),
+            (500, "MGA", "MGA is not supported"),
+            (500, "IQD", "IQD is not supported"),
+            (500, "XAU", "XAU is not supported"),
+        ] {
+            let currency = Currency::parse(code).unwrap();
+            match check_charge(Money { minor, currency }) {
+                Ok(()) => assert_eq!(problem, "", "{minor} {code}"),
+                Err(error) => assert!(
+                    !problem.is_empty() && error.to_string().contains(problem),
+                    "{error}"
+                ),
+            }
+        }
+    }
+}

@@ -1,0 +1,202 @@
+//! The calls that capture a payment's money, or prevent that.
+//!
+//! A key under which the processor has stored a 500 is useless. Every attempt starts at the first key, and takes
+//! the next one only when the processor replays that 500. So all workers arrive at the same key without a
+//! stored counter, and only one intent of a payment is ever confirmed.
+
+use tercet_crash_point::around;
+use time::Duration;
+
+use super::{Attempt, AttemptResult, STORED_ERROR, UNAVAILABLE, unavailable, undecided};
+use crate::{
+    domain::{ChargeOutcome, Operation, Reason},
+    gateway::{Failure, Gateway, Intent, IntentId, IntentState, NewIntent},
+    store::payments::Record,
+};
+
+/// For the create, and for the confirm. With the default backoff, they last for 90 seconds of errors.
+const KEYS_MAX: u32 = 10;
+
+/// Where an intent is looked for, from the payment's creation: first where it usually is, then as long as it
+/// may be created, then where a wrong clock would put it.
+const PERIODS: [(Duration, Duration); 3] = [
+    (Duration::minutes(-5), Duration::minutes(5)),
+    (Duration::minutes(5), Duration::hours(25)),
+    (Duration::hours(-1), Duration::minutes(-5)),
+];
+
+/// `Err`: the attempt ends here.
+type Step<T> = Result<T, AttemptResult>;
+
+impl<G: Gateway> Attempt<G> {
+    /// Captures the money, or finds out whether it was captured.
+    pub(in crate::app) async fn charge(&mut self, record: &Record) -> AttemptResult {
+        let state = async {
+            let intent = self.intent(record).await?;
+            match self.confirm(record, &intent).await? {
+                // No customer is there to authenticate, and until it is cancelled the intent may capture.
+                IntentState::RequiresAction => Ok(match self.cancel(&intent).await? {
+                    IntentState::Canceled => {
+                        IntentState::Declined(Reason::from_code("AUTHENTICATION_REQUIRED"))
+                    }
+                    state => state,
+                }),
+                state => Ok(state),
+            }
+        };
+        charge_result(state.await)
+    }
+
+    /// Prevents any further capture, or finds out that there was one.
+    pub(in crate::app) async fn cancel_charge(&mut self, record: &Record) -> AttemptResult {
+        let state = async {
+            let intent = if record.payment.is_reopened {
+                // The intent that captured may not be the stored one, for example after a restored database.
+                let stored = record.payment.gateway_intent_id.clone().map(IntentId);
+                let intent = self.find_intent(record).await?.or(stored);
+                intent.ok_or(AttemptResult::Charge(ChargeOutcome::Canceled))?
+            } else {
+                self.intent(record).await?
+            };
+            self.cancel(&intent).await
+        };
+        charge_result(state.await)
+    }
+
+    async fn confirm(&mut self, record: &Record, intent: &IntentId) -> Step<IntentState> {
+        for key_number in 0..KEYS_MAX {
+            let confirm = (self.gateway).confirm_intent(intent, record.payment.id, key_number);
+            let confirm = around("gateway.confirm", confirm);
+            match self.calls.log(Operation::Confirm, confirm, describe).await {
+                Err(failure) if failure.is_stored_error() => {}
+                answer => return self.state_after(intent, answer).await,
+            }
+            // Once is enough: the processor captures an intent once, under whichever key.
+            if key_number == 0 {
+                match self.retrieve(intent).await? {
+                    IntentState::Open => {}
+                    state => return Ok(state),
+                }
+            }
+        }
+        Ok(IntentState::Open)
+    }
+
+    async fn cancel(&mut self, intent: &IntentId) -> Step<IntentState> {
+        let cancel = around("gateway.cancel", self.gateway.cancel_intent(intent));
+        let answer = self.calls.log(Operation::Cancel, cancel, describe).await;
+        self.state_after(intent, answer).await
+    }
+
+    async fn state_after(
+        &mut self,
+        intent: &IntentId,
+        answer: Result<Intent, Failure>,
+    ) -> Step<IntentState> {
+        match answer {
+            Ok(intent) => Ok(intent.state),
+            // Only the intent shows the outcome.
+            Err(failure) if failure.is_finished() => self.retrieve(intent).await,
+            // The call may still be running: repeat it later, under the same key.
+            Err(failure) => Err(unavailable(&failure)),
+        }
+    }
+
+    async fn retrieve(&mut self, intent: &IntentId) -> Step<IntentState> {
+        let retrieve = around("gateway.retrieve", self.gateway.retrieve_intent(intent));
+        let found = (self.calls).log(Operation::RetrieveIntent, retrieve, describe);
+        Ok(found.await.map_err(|it| unavailable(&it))?.state)
+    }
+
+    /// The payment's intent. Its ID is not saved before the confirm, which would cost a commit: the same
+    /// create requests return it again for as long as the processor keeps their keys.
+    async fn intent(&mut self, record: &Record) -> Step<IntentId> {
+        if let Some(id) = &record.payment.gateway_intent_id {
+            return Ok(IntentId(id.clone()));
+        }
+        let Some(payment_method) = &record.payment_method else {
+            return Err(undecided("NOTHING_TO_CHARGE")); // a tombstone, which is never open
+        };
+        let declined = |reason| AttemptResult::Charge(ChargeOutcome::Declined(reason));
+        if record.create_key_is_old {
+            let found = self.find_intent(record).await?;
+            return found.ok_or_else(|| declined(Reason::from_code("CHARGE_NOT_FOUND")));
+        }
+        for key_number in 0..KEYS_MAX {
+            let new = NewIntent {
+                payment_id: record.payment.id,
+                amount: record.payment.amount,
+                payment_method: payment_method.clone(),
+                key_number,
+            };
+            let create = around("gateway.create", self.gateway.create_intent(&new));
+            let created = self.calls.log(Operation::CreateIntent, create, describe);
+            match created.await {
+                Ok(intent) => return Ok(self.set_intent(intent.id)),
+                // An intent that it may have left is unconfirmed, and stays so.
+                Err(failure) if failure.is_stored_error() => {}
+                Err(failure @ Failure::Unknown { .. }) => return Err(unavailable(&failure)),
+                // Nothing was created, so there is nothing to confirm.
+                Err(Failure::Refused { reason, .. }) if record.attempts == 1 => {
+                    return Err(declined(reason));
+                }
+                // An earlier attempt may have created the intent.
+                Err(Failure::Refused { reason, .. }) => {
+                    return self.find_intent(record).await?.ok_or(declined(reason));
+                }
+            }
+        }
+        // No worker can have got an intent, so none was confirmed.
+        Err(declined(Reason::from_code(STORED_ERROR)))
+    }
+
+    /// Finds the intent by the payment's ID, where the create request must not be repeated.
+    async fn find_intent(&mut self, record: &Record) -> Step<Option<IntentId>> {
+        let (id, at) = (record.payment.id, record.payment.created_at);
+        let mut intents = Vec::new();
+        for (from, until) in PERIODS {
+            let find = self.gateway.find_intents(id, at + from..at + until);
+            let find = around("gateway.find", find);
+            let describe = |found: &Vec<_>| if found.is_empty() { "NONE" } else { "FOUND" };
+            let found = self.calls.log(Operation::FindIntents, find, describe).await;
+            intents.extend(found.map_err(|failure| unavailable(&failure))?);
+            // Any other may be left from a create that failed.
+            if (intents.iter()).any(|it: &Intent| it.state == IntentState::Succeeded) {
+                break;
+            }
+        }
+        let first = intents.into_iter().min_by_key(|intent| match intent.state {
+            IntentState::Succeeded => 0,
+            IntentState::RequiresAction => 1,
+            IntentState::Open => 2,
+            IntentState::Declined(_) => 3,
+            IntentState::Canceled => 4,
+        });
+        Ok(first.map(|intent| self.set_intent(intent.id)))
+    }
+
+    fn set_intent(&mut self, id: IntentId) -> IntentId {
+        self.intent_id = Some(id.0.clone());
+        id
+    }
+}
+
+fn describe(intent: &Intent) -> &'static str {
+    match intent.state {
+        IntentState::Succeeded => "SUCCEEDED",
+        IntentState::Declined(_) => "DECLINED",
+        IntentState::Canceled => "CANCELED",
+        IntentState::RequiresAction => "REQUIRES_ACTION",
+        IntentState::Open => "OPEN",
+    }
+}
+
+fn charge_result(state: Step<IntentState>) -> AttemptResult {
+    AttemptResult::Charge(match state {
+        Ok(IntentState::Succeeded) => ChargeOutcome::Captured,
+        Ok(IntentState::Declined(reason)) => ChargeOutcome::Declined(reason),
+        Ok(IntentState::Canceled) => ChargeOutcome::Canceled,
+        Ok(IntentState::Open | IntentState::RequiresAction) => return undecided(UNAVAILABLE),
+        Err(result) => return result,
+    })
+}

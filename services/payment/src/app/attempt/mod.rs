@@ -1,0 +1,135 @@
+//! One attempt to advance a payment: which calls to the card processor, in which order, and what their
+//! answers mean. Nothing is saved here.
+//!
+//! | The payment is | and | so the attempt |
+//! |---|---|---|
+//! | CHARGING, `OUTCOME_UNKNOWN` | still wanted | creates and confirms the intent, under its fixed keys |
+//! | CHARGING, `OUTCOME_UNKNOWN` | must be undone | cancels the intent, so that a late confirm captures nothing |
+//! | `OUTCOME_UNKNOWN` | was reopened | finds the intent in the processor's list first, then cancels it |
+//! | REFUNDING | this is the first attempt | requests the refund |
+//! | REFUNDING | this is a later one | reads the list of refunds first |
+
+mod charge;
+mod refund;
+
+use std::{sync::Arc, time::Duration};
+
+use crate::{
+    domain::{Call, ChargeOutcome, Operation, Reason, Refund},
+    gateway::{Failure, UnknownCause, with_request_id},
+};
+
+/// One reason for all kinds of missing answers: each change of the reason is published.
+const UNAVAILABLE: &str = "GATEWAY_UNAVAILABLE";
+/// The processor has stored a 500 under the key.
+const STORED_ERROR: &str = "PROCESSOR_ERROR";
+pub(super) const REFUND_PENDING: &str = "REFUND_PENDING";
+
+/// The result of an attempt.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(super) enum AttemptResult {
+    Charge(ChargeOutcome),
+    Refunded(Refund),
+    /// Nothing definite. The processor must not be called for `retry_after`.
+    Undecided {
+        reason: Reason,
+        retry_after: Duration,
+    },
+    /// The refund was refused, and its key is spent.
+    RefundRefused {
+        refund: Refund,
+        reason: Reason,
+    },
+    /// The refund was refused, and it is larger than what the customer has not got back by other means.
+    RefundTooLarge(Refund),
+    /// No refund was made under this key, and none will be. One under the next key may succeed.
+    KeySpent {
+        refund: Refund,
+        reason: Reason,
+    },
+    /// The processor may have forgotten the refund's key, and lists no refund of ours.
+    KeyTooOld(Refund),
+}
+
+/// The processor, and the calls of this attempt.
+#[derive(Debug)]
+pub(super) struct Attempt<G> {
+    gateway: Arc<G>,
+    pub(super) calls: Calls,
+    /// The charge's intent, once it is known.
+    pub(super) intent_id: Option<String>,
+}
+
+impl<G> Attempt<G> {
+    pub(super) fn new(gateway: Arc<G>) -> Self {
+        Self {
+            gateway,
+            calls: Calls::default(),
+            intent_id: None,
+        }
+    }
+}
+
+/// Calls to the processor, oldest first.
+#[derive(Debug, Default)]
+pub(super) struct Calls(pub(super) Vec<Call>);
+
+impl Calls {
+    /// Awaits `call`, and adds it. `describe` names an answer that is no failure.
+    fn log<T>(
+        &mut self,
+        operation: Operation,
+        call: impl Future<Output = Result<T, Failure>>,
+        describe: impl FnOnce(&T) -> &'static str,
+    ) -> impl Future<Output = Result<T, Failure>> {
+        // Each future around it would keep a copy of its kilobytes.
+        let call = with_request_id(Box::pin(call));
+        async move {
+            let (answer, request_id) = call.await;
+            self.push(operation, answer.as_ref().map(describe), request_id);
+            answer
+        }
+    }
+
+    fn push(
+        &mut self,
+        operation: Operation,
+        answer: Result<&'static str, &Failure>,
+        request_id: Option<String>,
+    ) {
+        let (result, detail) = match answer {
+            Ok(result) => (result, None),
+            Err(Failure::Refused { detail, .. }) => ("REFUSED", Some(detail.clone())),
+            Err(Failure::Unknown { cause, detail }) => {
+                let result = match cause {
+                    UnknownCause::NotSent => "NO_ANSWER",
+                    UnknownCause::TimedOut => "TIMED_OUT",
+                    UnknownCause::Inconclusive | UnknownCause::StoredError => "UNKNOWN",
+                    UnknownCause::Busy { .. } => "BUSY",
+                };
+                (result, Some(detail.clone()))
+            }
+        };
+        self.0.push(Call {
+            operation,
+            result,
+            detail,
+            request_id,
+        });
+    }
+}
+
+pub(super) fn unavailable(failure: &Failure) -> AttemptResult {
+    AttemptResult::Undecided {
+        reason: Reason::from_code(UNAVAILABLE),
+        retry_after: failure.retry_after(),
+    }
+}
+
+/// The processor answered, and the operation is not finished.
+pub(super) fn undecided(reason: &str) -> AttemptResult {
+    AttemptResult::Undecided {
+        reason: Reason::from_code(reason),
+        retry_after: Duration::ZERO,
+    }
+}

@@ -1,0 +1,102 @@
+//! The calls that refund a charge, and those that read what has become of it.
+
+use tercet_crash_point::around;
+
+use super::{Attempt, AttemptResult, REFUND_PENDING, STORED_ERROR, unavailable, undecided};
+use crate::{
+    domain::{Listed, ListedRefund, NextStep, Operation, Payment, Reason, Refund, RefundState},
+    gateway::{CreatedRefund, Failure, Gateway, IntentId, NewRefund},
+    store::payments::Record,
+};
+
+impl<G: Gateway> Attempt<G> {
+    /// Refunds the money once.
+    pub(in crate::app) async fn refund(
+        &mut self,
+        record: &Record,
+        refund: Refund,
+    ) -> AttemptResult {
+        let Some(intent_id) = record.payment.gateway_intent_id.clone() else {
+            tracing::error!(tercet.payment.id = %record.payment.id, "charged payment has no intent ID");
+            return undecided("INTENT_NOT_KNOWN");
+        };
+        let intent = IntentId(intent_id);
+        let mut listed = Vec::new();
+        // A worker that died after its claim may have sent the request, too.
+        if record.attempts > 1 {
+            listed = match self.list_refunds(&intent).await {
+                Ok(listed) => listed,
+                Err(failure) => return unavailable(&failure),
+            };
+            match refund.next_step(&listed) {
+                NextStep::Request => {}
+                NextStep::Finish => return AttemptResult::Refunded(refund),
+                NextStep::Poll => return undecided(REFUND_PENDING),
+                NextStep::UseNextKey => return AttemptResult::KeyTooOld(refund),
+            }
+        }
+        self.request_refund(&record.payment, intent, refund, &listed)
+            .await
+    }
+
+    async fn request_refund(
+        &mut self,
+        payment: &Payment,
+        intent: IntentId,
+        refund: Refund,
+        listed: &[ListedRefund],
+    ) -> AttemptResult {
+        let request = NewRefund {
+            payment_id: payment.id,
+            intent,
+            refund_id: refund.id,
+            amount_minor: refund.amount.minor(),
+            idempotency_key: refund.idempotency_key(payment.id),
+        };
+        // A repeated request returns the refund's first state, even if it has failed since. The list
+        // shows the current one.
+        let state_of = |created: &CreatedRefund| {
+            let mut listed = listed.iter();
+            let failed = listed.find(|it| it.id == created.id && it.state == RefundState::Failed);
+            failed.map_or(created.state, |it| it.state)
+        };
+        let create = around("gateway.refund", self.gateway.create_refund(&request));
+        let describe = |created: &_| state_of(created).as_str();
+        let answer = self.calls.log(Operation::Refund, create, describe).await;
+        match answer.map(|created| state_of(&created)) {
+            Ok(RefundState::Succeeded) => AttemptResult::Refunded(refund),
+            Ok(RefundState::Pending) => undecided(REFUND_PENDING),
+            Ok(RefundState::Failed) => AttemptResult::KeySpent {
+                refund,
+                reason: Reason::from_code("REFUND_FAILED"),
+            },
+            Err(Failure::Refused { reason, .. }) => AttemptResult::RefundRefused { refund, reason },
+            // The processor may still complete that request. Another key is safe only if the charge has no
+            // room for both refunds.
+            Err(failure) if failure.is_stored_error() => {
+                let reason = Reason::from_code(STORED_ERROR);
+                if refund.amount.minor() > payment.refundable_minor() / 2 {
+                    AttemptResult::KeySpent { refund, reason }
+                } else {
+                    AttemptResult::RefundRefused { refund, reason }
+                }
+            }
+            Err(failure) => unavailable(&failure),
+        }
+    }
+
+    /// The refunds and the disputes of a charge.
+    pub(in crate::app) async fn list(&mut self, intent: &IntentId) -> Result<Listed, Failure> {
+        let refunds = self.list_refunds(intent).await?;
+        let list = around("gateway.list_disputes", self.gateway.list_disputes(intent));
+        let disputes = self.calls.log(Operation::ListDisputes, list, |_| "LISTED");
+        let disputes = disputes.await?;
+        Ok(Listed { refunds, disputes })
+    }
+
+    async fn list_refunds(&mut self, intent: &IntentId) -> Result<Vec<ListedRefund>, Failure> {
+        let list = around("gateway.list_refunds", self.gateway.list_refunds(intent));
+        let listed = self.calls.log(Operation::ListRefunds, list, |_| "LISTED");
+        listed.await
+    }
+}

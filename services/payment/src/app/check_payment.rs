@@ -1,0 +1,160 @@
+//! Check a captured payment: read its refunds and disputes at the processor, and record what is new. Webhooks,
+//! polling and a refused refund all lead here, and nothing else decides about these changes.
+
+use sqlx::PgConnection;
+use tercet_crash_point::close;
+use tercet_error_chain::chain;
+use tercet_outbox::Appended;
+use tercet_service_kit::owned;
+use tracing::Instrument as _;
+
+use super::{
+    App, Error, Worker,
+    attempt::{Attempt, AttemptResult, REFUND_PENDING, unavailable, undecided},
+    state::lock_payment,
+};
+use crate::{
+    domain::{
+        Call, Differences, EventKind, Listed, NextStep, Payment, Reason, Refund, RefundState,
+    },
+    gateway::{Failure, Gateway, IntentId},
+    store::{
+        checks,
+        gateway_attempts::{self, LoggedCall},
+    },
+};
+
+/// Why a check recorded nothing.
+#[derive(Debug, thiserror::Error)]
+pub(super) enum CheckError {
+    #[error(transparent)]
+    Gateway(#[from] Failure),
+    #[error(transparent)]
+    App(#[from] Error),
+    /// The processor's lists may be older than the payment.
+    #[error("the payment changed during the check")]
+    Outdated,
+}
+
+impl<G: Gateway> Worker<G> {
+    /// `before` was read before this call. `attempt` keeps only the calls of a check that failed.
+    pub(super) async fn check(
+        &self,
+        attempt: &mut Attempt<G>,
+        before: &Payment,
+        intent: &IntentId,
+    ) -> Result<(Listed, Differences), CheckError> {
+        let first_call = attempt.calls.0.len();
+        let mut listed = attempt.list(intent).await?;
+        let calls = attempt.calls.0.split_off(first_call);
+        listed.disputes.retain(|dispute| {
+            let fits = dispute.amount.currency() == before.amount.currency();
+            if !fits {
+                let dispute = &dispute.id;
+                tracing::error!(dispute, "dispute in another currency is not recorded");
+            }
+            fits
+        });
+        let (app, before) = (self.app.clone(), before.clone());
+        let saving = async move {
+            let mut tx = app.inner.begin(1).await?;
+            let saved = app.save_check(&mut tx, &before, &listed, &calls).await;
+            let saved = close("payment.check", tx, saved).await?;
+            Ok::<_, Error>(saved.map(|(found, events)| {
+                app.inner.wake.committed(events);
+                log_differences(&found);
+                (listed, found)
+            }))
+        };
+        let saved = owned(saving.in_current_span()).await;
+        saved.map_err(Error::from)??.ok_or(CheckError::Outdated)
+    }
+
+    /// A refusal can be final, so it counts only if no refund or dispute explains it. The processor's error
+    /// codes do not tell these cases apart.
+    pub(super) async fn check_refusal(
+        &self,
+        attempt: &mut Attempt<G>,
+        payment: &Payment,
+        refund: Refund,
+        reason: Reason,
+    ) -> AttemptResult {
+        let intent = IntentId(payment.gateway_intent_id.clone().unwrap_or_default());
+        let (listed, found) = match self.check(attempt, payment, &intent).await {
+            Ok(checked) => checked,
+            Err(CheckError::Gateway(failure)) => return unavailable(&failure),
+            Err(CheckError::Outdated) => return undecided(REFUND_PENDING),
+            Err(CheckError::App(error)) => {
+                tracing::warn!(error = chain(&error), "check of a refused refund not saved");
+                return undecided(REFUND_PENDING);
+            }
+        };
+        let mut refunds = listed.refunds.iter();
+        let is_any_pending = refunds.any(|it| it.state == RefundState::Pending);
+        match refund.next_step(&listed.refunds) {
+            NextStep::Finish => AttemptResult::Refunded(refund),
+            NextStep::Poll => undecided(REFUND_PENDING),
+            _ if refund.amount.minor() > found.payment.remaining_minor() => {
+                AttemptResult::RefundTooLarge(refund)
+            }
+            _ if found.payment.disputed_minor > 0 => {
+                let reason = Reason::from_code("CHARGE_DISPUTED");
+                AttemptResult::RefundRefused { refund, reason }
+            }
+            _ if is_any_pending => {
+                let reason = Reason::from_code(REFUND_PENDING);
+                AttemptResult::KeySpent { refund, reason }
+            }
+            _ => AttemptResult::RefundRefused { refund, reason },
+        }
+    }
+}
+
+impl App {
+    /// `None`: the payment has changed since `before`.
+    async fn save_check(
+        &self,
+        conn: &mut PgConnection,
+        before: &Payment,
+        listed: &Listed,
+        calls: &[Call],
+    ) -> Result<Option<(Differences, Vec<Appended>)>, Error> {
+        let payment = lock_payment(conn, before.id).await?.payment;
+        if payment.version != before.version {
+            return Ok(None);
+        }
+        let recorded = checks::load(conn, payment.id).await?;
+        let found = Differences::find(&payment, recorded, listed);
+        if found.is_empty() {
+            return Ok(Some((found, Vec::new())));
+        }
+        checks::save(conn, &found).await?;
+        let events = self.save_amounts(conn, &payment, &found.decisions).await?;
+        let calls = calls.iter().map(|call| LoggedCall {
+            payment_id: payment.id,
+            attempt: 1,
+            call,
+        });
+        gateway_attempts::record(conn, &calls.collect::<Vec<_>>()).await?;
+        Ok(Some((found, events)))
+    }
+}
+
+fn log_differences(found: &Differences) {
+    for event in found.decisions.iter().flat_map(|it| &it.events) {
+        let id = event.payment_id;
+        match &event.kind {
+            EventKind::RefundFailed { reason, .. } => {
+                tracing::error!(tercet.payment.id = %id, %reason, "refund failed after it had succeeded");
+            }
+            EventKind::RefundedWithoutSaga { .. } => {
+                tracing::warn!(tercet.payment.id = %id, "refunded outside Tercet");
+            }
+            EventKind::DisputeChanged(dispute) => {
+                let (state, dispute) = (dispute.state.as_str(), &dispute.id);
+                tracing::warn!(tercet.payment.id = %id, dispute, state, "dispute changed");
+            }
+            _ => {}
+        }
+    }
+}

@@ -1,0 +1,208 @@
+//! The processor's events: stored once, whether a webhook or polling brings them, and each a reason to check
+//! one payment. Polling alone finds all of them; a webhook only saves time.
+
+use std::time::Duration;
+
+use tercet_crash_point::{close, durable};
+use tercet_error_chain::chain;
+use tercet_service_kit::owned;
+use tercet_telemetry::metrics::definitions::PAYMENT_PROCESSOR_EVENTS_LAG;
+use tokio::{
+    task::JoinSet,
+    time::{Instant, sleep, timeout},
+};
+use tokio_util::sync::CancellationToken;
+
+use super::{App, Error, Worker, attempt::Attempt, check_payment::CheckError};
+use crate::{
+    domain::{ProcessorEvent, Status},
+    gateway::{Gateway, IntentId},
+    store::{
+        payments,
+        processor_events::{self, Claimed},
+    },
+};
+
+/// Checks in progress at the same time. The processor limits the rate of calls, and charges come first.
+const CHECKS_MAX: i64 = 8;
+const CLAIM_EVERY: Duration = Duration::from_secs(1);
+/// After the start, and after a poll that failed.
+const POLL_SOON: Duration = Duration::from_secs(30);
+/// An event may appear in the list after a newer one.
+const POLL_OVERLAP: time::Duration = time::Duration::minutes(5);
+
+/// How the processor's events are polled and kept.
+#[derive(Debug, Clone, Copy)]
+pub struct EventOptions {
+    pub poll_every: Duration,
+    /// An event that is done is deleted at this age.
+    pub keep: Duration,
+}
+
+impl App {
+    /// Stores the event of a webhook. `false`: it was stored before.
+    pub async fn receive_event(&self, event: ProcessorEvent) -> Result<bool, Error> {
+        let app = self.clone();
+        owned(async move {
+            let (mut conn, events) = (app.inner.pool.acquire().await?, [event]);
+            let insert = processor_events::insert_all(&mut conn, &events);
+            let is_new = durable("processor_event.receive", insert).await? > 0;
+            if is_new {
+                app.inner.event_stored.notify_one();
+            }
+            Ok(is_new)
+        })
+        .await?
+    }
+}
+
+impl<G: Gateway> Worker<G> {
+    /// Polls, checks and purges until `shutdown`. What is interrupted is claimed again.
+    pub async fn run_events(self, options: EventOptions, shutdown: CancellationToken) {
+        let both = async { tokio::join!(self.keep_polling(options), self.keep_checking()) };
+        shutdown.run_until_cancelled(both).await;
+    }
+
+    async fn keep_polling(&self, options: EventOptions) {
+        let soon = POLL_SOON.min(options.poll_every);
+        let (mut pause, mut polled_at) = (soon, Instant::now());
+        PAYMENT_PROCESSOR_EVENTS_LAG.record(0.0, &[]);
+        loop {
+            sleep(pause).await;
+            (pause, polled_at) = match self.poll_events().await {
+                Ok(()) => (options.poll_every, Instant::now()),
+                Err(error) => {
+                    tracing::warn!(error, "polling the card processor failed, retrying");
+                    (soon, polled_at)
+                }
+            };
+            match self.purge_events(options.keep).await {
+                Ok(oldest) => {
+                    let lag = oldest.max(polled_at.elapsed().as_secs_f64());
+                    PAYMENT_PROCESSOR_EVENTS_LAG.record(lag, &[]);
+                }
+                Err(error) => tracing::warn!(
+                    error = chain(&error),
+                    "purging the card processor's events failed, retrying"
+                ),
+            }
+        }
+    }
+
+    async fn keep_checking(&self) {
+        loop {
+            match self.check_due().await {
+                Ok(0) => {}
+                Ok(_) => continue,
+                // The payment worker logs that the database is unavailable.
+                Err(error) => tracing::debug!(error = chain(&error), "cannot claim events"),
+            }
+            let _ = timeout(CLAIM_EVERY, self.app.inner.event_stored.notified()).await;
+        }
+    }
+
+    /// Stores the events that the processor lists since the last poll of any instance.
+    pub async fn poll_events(&self) -> Result<(), String> {
+        let (reader, app) = (self.app.clone(), self.app.clone());
+        let poll = async {
+            let cursor = owned(async move {
+                let mut conn = reader.inner.pool.acquire().await?;
+                Ok::<_, Error>(processor_events::cursor(&mut conn).await?)
+            });
+            let since = cursor.await.map_err(Error::from)?? - POLL_OVERLAP;
+            let events = self.gateway.list_events(since).await?;
+            let stored = owned(async move {
+                let mut tx = app.inner.begin(1).await?;
+                let stored = processor_events::insert_polled(&mut tx, &events).await;
+                close("processor_event.poll", tx, stored).await?;
+                app.inner.event_stored.notify_one();
+                Ok::<_, Error>(())
+            });
+            Ok(stored.await.map_err(Error::from)??)
+        };
+        poll.await.map_err(|error: CheckError| chain(&error))
+    }
+
+    /// Deletes old events. Returns for how many seconds the oldest open one has had no check.
+    pub async fn purge_events(&self, keep: Duration) -> Result<f64, Error> {
+        let app = self.app.clone();
+        owned(async move {
+            let mut conn = app.inner.pool.acquire().await?;
+            loop {
+                let purge = processor_events::purge(&mut conn, keep);
+                if !durable("processor_event.purge", purge).await? {
+                    return Ok(processor_events::oldest_unchecked_seconds(&mut conn).await?);
+                }
+            }
+        })
+        .await?
+    }
+
+    /// Claims events that are due, checks their payments, and returns their number.
+    pub async fn check_due(&self) -> Result<usize, Error> {
+        let app = self.app.clone();
+        let claimed = owned(async move {
+            let mut conn = app.inner.pool.acquire().await?;
+            let claim = processor_events::claim_due(&mut conn, CHECKS_MAX);
+            Ok::<_, Error>(durable("processor_event.claim", claim).await?)
+        });
+        let mut checks = JoinSet::new();
+        for event in claimed.await?? {
+            let worker = self.clone();
+            checks.spawn(async move { worker.handle_event(event).await });
+        }
+        let count = checks.len();
+        // A panic is logged by its hook, and its event is claimed again.
+        while checks.join_next().await.is_some() {}
+        Ok(count)
+    }
+
+    #[tracing::instrument(skip_all, fields(event = event.id, intent = event.intent_id))]
+    async fn handle_event(&self, event: Claimed) {
+        let handled = async {
+            let is_done = self.check_event(&event).await?;
+            let (app, id) = (self.app.clone(), event.id.clone());
+            let finished = owned(async move {
+                let mut conn = app.inner.pool.acquire().await?;
+                let finish = processor_events::finish(&mut conn, &id, is_done);
+                Ok::<_, Error>(durable("processor_event.finish", finish).await?)
+            });
+            Ok(finished.await.map_err(Error::from)??)
+        };
+        match handled.await {
+            Ok(()) | Err(CheckError::Outdated) => {}
+            Err(error) => tracing::warn!(error = chain(&error), "payment not checked, will retry"),
+        }
+    }
+
+    /// `false`: the check must be repeated later.
+    async fn check_event(&self, event: &Claimed) -> Result<bool, CheckError> {
+        let intent = IntentId(event.intent_id.clone());
+        let id = match event.payment_id {
+            Some(id) => Some(id),
+            None => self.gateway.find_payment(&intent).await?,
+        };
+        // The account may have charges of other programs.
+        let Some(id) = id else { return Ok(true) };
+        let app = self.app.clone();
+        let found = owned(async move {
+            let mut conn = app.inner.pool.acquire().await?;
+            Ok::<_, Error>(payments::find(&mut conn, id).await?)
+        });
+        let payment = found.await.map_err(Error::from)??.map(|it| it.payment);
+        match payment {
+            Some(it) if matches!(it.status, Status::Charging | Status::OutcomeUnknown) => Ok(false),
+            Some(it)
+                if it.captured_minor > 0 && it.gateway_intent_id.as_ref() == Some(&intent.0) =>
+            {
+                let mut attempt = Attempt::new(self.gateway.clone());
+                let (_, found) = self.check(&mut attempt, &it, &intent).await?;
+                Ok(!found.must_repeat)
+            }
+            _ => {
+                tracing::error!(tercet.payment.id = %id, "event is about a charge that is not recorded");
+                Ok(true)
+            }
+        }
+    }
+}

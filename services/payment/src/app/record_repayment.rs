@@ -1,0 +1,43 @@
+//! Record that an operator has paid what failed refunds owe the customer, without the card processor. The amount
+//! must be exactly what is owed, so a repeated request is rejected and not counted twice.
+
+use tercet_crash_point::close;
+use tercet_service_kit::owned;
+
+use super::{App, Error, state::lock_payment};
+use crate::{
+    domain::{Money, OperatorAction, Payment, PaymentId},
+    store::operator_actions::{self, Action},
+};
+
+/// An operator's request.
+#[derive(Debug, Clone)]
+pub struct RecordRepayment {
+    pub payment_id: PaymentId,
+    pub amount: Money,
+    pub action: OperatorAction,
+}
+
+impl App {
+    /// Returns the payment afterwards.
+    #[tracing::instrument(skip_all, fields(tercet.payment.id = %request.payment_id))]
+    pub async fn record_repayment(&self, request: RecordRepayment) -> Result<Payment, Error> {
+        let app = self.clone();
+        owned(async move {
+            let id = request.payment_id;
+            let mut tx = app.inner.begin(1).await?;
+            let saved = async {
+                let before = lock_payment(&mut tx, id).await?.payment;
+                let decision = before.repay(request.amount)?;
+                operator_actions::record(&mut tx, id, Action::Repayment, &request.action).await?;
+                let events = app.save_amounts(&mut tx, &before, &[decision]).await?;
+                Ok::<_, Error>((lock_payment(&mut tx, id).await?.payment, events))
+            };
+            let saved = saved.await;
+            let (payment, events) = close("payment.repayment", tx, saved).await?;
+            app.inner.wake.committed(events);
+            Ok(payment)
+        })
+        .await?
+    }
+}

@@ -1,0 +1,263 @@
+//! The check of a captured payment: what the processor lists of its refunds and disputes, against what is
+//! recorded. The result depends only on the two, so a check may be repeated at any time.
+
+#![warn(clippy::arithmetic_side_effects, clippy::as_conversions)]
+
+use std::collections::{HashMap, HashSet};
+
+use crate::domain::{
+    Decision, Dispute, DisputeState, EventKind, ListedRefund, Money, Payment, Reason, RefundId,
+    RefundState, Status,
+};
+
+/// The processor's lists for one charge, newest first.
+#[derive(Debug, Clone, Default)]
+pub struct Listed {
+    pub refunds: Vec<ListedRefund>,
+    pub disputes: Vec<Dispute>,
+}
+
+/// What is recorded of them.
+#[derive(Debug, Clone, Default)]
+pub struct Recorded {
+    /// The refund that a worker is making. It is left to that worker.
+    pub open: Option<RefundId>,
+    /// Our refunds that count as succeeded.
+    pub succeeded: HashSet<RefundId>,
+    /// What earlier checks have recorded, by the processor's ID.
+    pub refunds: HashMap<String, RefundState>,
+    pub disputes: Vec<Dispute>,
+}
+
+/// The differences, to be saved in one transaction.
+#[derive(Debug, Clone)]
+pub struct Differences {
+    /// The payment after all `decisions`.
+    pub payment: Payment,
+    /// Each moves money once: it is one transaction of the ledger.
+    pub decisions: Vec<Decision>,
+    /// Our refunds that had succeeded, and have failed.
+    pub failed: Vec<RefundId>,
+    /// New and changed ones.
+    pub refunds: Vec<ListedRefund>,
+    pub disputes: Vec<Dispute>,
+    /// The open refund has a failure. Its worker may be about to save the success that preceded it.
+    pub must_repeat: bool,
+}
+
+impl Differences {
+    pub fn find(payment: &Payment, mut recorded: Recorded, listed: &Listed) -> Self {
+        let mut found = Self {
+            payment: payment.clone(),
+            decisions: Vec::new(),
+            failed: Vec::new(),
+            refunds: Vec::new(),
+            disputes: Vec::new(),
+            must_repeat: false,
+        };
+        let mut unknown = Vec::new();
+        for refund in &listed.refunds {
+            let is_failed = refund.state == RefundState::Failed;
+            match recorded.refunds.get(&refund.id) {
+                Some(RefundState::Succeeded) if is_failed => found.fail(refund),
+                Some(_) => {}
+                None if refund.refund_id.is_some() && refund.refund_id == recorded.open => {
+                    found.must_repeat |= is_failed;
+                }
+                None => unknown.push(refund),
+            }
+        }
+        // Each of our refunds that succeeded is one of the processor's. If only failed ones carry its ID, it is
+        // the newest of them.
+        let mut claim = |refund: &ListedRefund| {
+            let id = refund.refund_id;
+            id.filter(|id| recorded.succeeded.remove(id))
+        };
+        unknown.retain(|refund| refund.state == RefundState::Failed || claim(refund).is_none());
+        unknown.retain(|refund| {
+            let id = claim(refund);
+            if let Some(id) = id {
+                found.failed.push(id);
+                found.fail(refund);
+            }
+            id.is_none()
+        });
+        for refund in unknown.into_iter().rev() {
+            found.add_refund(refund);
+        }
+        for dispute in listed.disputes.iter().rev() {
+            let before = recorded.disputes.iter().find(|it| it.id == dispute.id);
+            found.add_dispute(before, dispute);
+        }
+        found
+    }
+
+    pub fn is_empty(&self) -> bool {
+        self.refunds.is_empty() && self.disputes.is_empty()
+    }
+
+    fn apply(&mut self, decision: Decision) {
+        self.payment = decision.payment.clone();
+        self.decisions.push(decision);
+    }
+
+    /// `refund` counts as refunded, and has failed.
+    fn fail(&mut self, refund: &ListedRefund) {
+        if let Some(amount) = self.amount_of(refund) {
+            let reason = refund.failure_reason.clone();
+            let reason = reason.unwrap_or_else(|| Reason::from_code("UNKNOWN"));
+            self.apply(self.payment.fail_refund(amount, reason));
+            self.refunds.push(refund.clone());
+        }
+    }
+
+    /// `refund` does not count as refunded.
+    fn add_refund(&mut self, refund: &ListedRefund) {
+        // It does not fit if it failed and was made again, or if it already counts as one of ours.
+        let amount = self.amount_of(refund);
+        let amount = amount.filter(|it| it.minor() <= self.payment.refundable_minor());
+        match (refund.state, amount) {
+            (RefundState::Succeeded, Some(amount)) => {
+                self.apply(self.payment.refund_outside(amount));
+                self.refunds.push(refund.clone());
+            }
+            // The same result as if a check had seen it before it failed.
+            (RefundState::Failed, Some(amount))
+                if refund.is_reversed && refund.refund_id.is_none() =>
+            {
+                self.apply(self.payment.refund_outside(amount));
+                self.fail(refund);
+            }
+            // An attempt of ours that was repeated: only the settlement report has it, out and back.
+            (RefundState::Failed, _) if refund.is_reversed => self.refunds.push(refund.clone()),
+            _ => {}
+        }
+    }
+
+    fn amount_of(&self, refund: &ListedRefund) -> Option<Money> {
+        Money::new(refund.amount_minor, self.payment.amount.currency()).ok()
+    }
+
+    /// A dispute that is first seen closed was open before, and the ledger shows both.
+    fn add_dispute(&mut self, before: Option<&Dispute>, listed: &Dispute) {
+        if before.is_some_and(|before| before.state == listed.state) {
+            return;
+        }
+        let mut dispute = before.unwrap_or(listed).clone();
+        if before.is_none() {
+            dispute.state = DisputeState::Open;
+            self.apply(self.payment.change_dispute(None, &dispute));
+        }
+        let from = std::mem::replace(&mut dispute.state, listed.state);
+        if from != listed.state {
+            self.apply(self.payment.change_dispute(Some(from), &dispute));
+        }
+        self.disputes.push(dispute);
+    }
+}
+
+/// Why an operator's repayment is rejected.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+pub enum RepaymentRejected {
+    #[error("a refund is in progress")]
+    RefundInProgress,
+    #[error("the charge is disputed: the customer may get the money from the dispute")]
+    Disputed,
+    #[error("the amount must be what failed refunds owe the customer: {owed}")]
+    OtherAmount { owed: tercet_money::Money },
+}
+
+impl Payment {
+    /// Applies an operator's statement that the customer got what is owed, without the processor.
+    pub fn repay(&self, amount: Money) -> Result<Decision, RepaymentRejected> {
+        let owed = tercet_money::Money {
+            minor: self.owed_minor,
+            currency: self.amount.currency(),
+        };
+        if self.status == Status::Refunding {
+            return Err(RepaymentRejected::RefundInProgress);
+        }
+        if (amount.minor(), amount.currency()) != (owed.minor, owed.currency) {
+            return Err(RepaymentRejected::OtherAmount { owed });
+        }
+        if self.disputed_minor > 0 {
+            return Err(RepaymentRejected::Disputed);
+        }
+        let mut after = self.clone();
+        after.repaid_minor = self.repaid_minor.saturating_add(owed.minor);
+        after.owed_minor = 0;
+        after.update_status();
+        let repaid = Some(amount);
+        Ok(after.with_events([EventKind::FailedRefundResolved { repaid }]))
+    }
+
+    /// The money is back at the processor, and the customer waits for it. It is not refunded again without an
+    /// operator: most refunds fail because the card is closed.
+    fn fail_refund(&self, amount: Money, reason: Reason) -> Decision {
+        let mut after = self.clone();
+        after.refunded_minor = self.refunded_minor.saturating_sub(amount.minor());
+        let owed = self.owed_minor.saturating_add(amount.minor());
+        after.owed_minor = owed.min(after.remaining_minor());
+        after.refund_failure = Some(reason.clone());
+        after.update_status();
+        let owed_minor = after.owed_minor;
+        after.with_events([EventKind::RefundFailed {
+            amount,
+            reason,
+            owed_minor,
+        }])
+    }
+
+    fn refund_outside(&self, amount: Money) -> Decision {
+        let mut after = self.clone();
+        after.refunded_minor = self.refunded_minor.saturating_add(amount.minor());
+        let resolved = after.reduce_owed(amount.minor());
+        after.update_status();
+        let refunded = EventKind::RefundedWithoutSaga { amount };
+        after.with_events(resolved.into_iter().chain([refunded]))
+    }
+
+    /// `from`: `None` for a new dispute.
+    fn change_dispute(&self, from: Option<DisputeState>, dispute: &Dispute) -> Decision {
+        let amount = dispute.amount.minor();
+        let change = |state| match (from == Some(state), dispute.state == state) {
+            (false, true) => amount,
+            (true, false) => amount.saturating_neg(),
+            _ => 0,
+        };
+        let lost = change(DisputeState::Lost);
+        let mut after = self.clone();
+        after.disputed_minor = (self.disputed_minor).saturating_add(change(DisputeState::Open));
+        after.charged_back_minor = self.charged_back_minor.saturating_add(lost);
+        let mut events = Vec::from_iter(after.reduce_owed(lost.max(0)));
+        // An issuer can reverse a lost dispute. If that dispute stood for a saga's refund, this one is owed now.
+        let was_undone = self.status == Status::Refunded && self.must_be_undone();
+        let owed = Money::new(after.remaining_minor(), self.amount.currency()).ok();
+        if let Some(amount) = owed.filter(|_| was_undone) {
+            let (reason, owed_minor) = (Reason::from_code("DISPUTE_WON_LATE"), amount.minor());
+            (after.owed_minor, after.refund_failure) = (owed_minor, Some(reason.clone()));
+            events.push(EventKind::RefundFailed {
+                amount,
+                reason,
+                owed_minor,
+            });
+        }
+        after.update_status();
+        events.push(EventKind::DisputeChanged(dispute.clone()));
+        after.with_events(events)
+    }
+
+    /// An open refund keeps the payment REFUNDING: its worker finds the new amounts.
+    fn update_status(&mut self) {
+        match (self.status, self.remaining_minor()) {
+            (Status::Charged, 0) => self.status = Status::Refunded,
+            (Status::Refunded, 1..) => {
+                self.status = Status::Charged;
+                // The undo has had its outcome, and must not get a second one.
+                (self.undo, self.reported_reason) = (None, None);
+                self.is_reopened = false;
+            }
+            _ => {}
+        }
+    }
+}
