@@ -59,6 +59,8 @@ pub enum OnRefund {
     RefundThenTimeOut,
     /// The first refund is `failed`; one with another key succeeds.
     FailFirst,
+    /// Every refund is `failed`.
+    Fail,
     /// Responds with 400 until the payment is released.
     Refuse,
     /// `pending` for some time, then `succeeded`.
@@ -128,6 +130,7 @@ pub const CARDS: &[Card] = &[
         OnRefund::RefundThenTimeOut,
     ),
     refunding("pm_sim_refund_fails_once", OnRefund::FailFirst),
+    refunding("pm_sim_refund_fails", OnRefund::Fail),
     refunding("pm_sim_refund_refused", OnRefund::Refuse),
     refunding("pm_sim_refund_pending", OnRefund::Pend),
     refunding("pm_sim_refund_fails_late", OnRefund::PendThenFailFirst),

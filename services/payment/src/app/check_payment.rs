@@ -10,7 +10,7 @@ use tracing::Instrument as _;
 
 use super::{
     App, Error, Worker,
-    attempt::{Attempt, AttemptResult, REFUND_PENDING, unavailable, undecided},
+    attempt::{Attempt, AttemptResult, REFUND_PENDING, STORED_ERROR, unavailable, undecided},
     state::lock_payment,
 };
 use crate::{
@@ -101,7 +101,7 @@ impl<G: Gateway> Worker<G> {
                 let reason = Reason::from_code("CHARGE_DISPUTED");
                 AttemptResult::RefundRefused { refund, reason }
             }
-            _ if is_any_pending => {
+            _ if is_any_pending && reason.as_str() != STORED_ERROR => {
                 let reason = Reason::from_code(REFUND_PENDING);
                 AttemptResult::KeySpent { refund, reason }
             }

@@ -160,3 +160,14 @@ async fn partial_refund_that_is_refused_is_closed() {
     fixture.assert_status(saga, "CHARGED").await;
     assert_eq!(fixture.event_names(saga).await, ["PaymentCharged"]);
 }
+
+#[tokio::test]
+async fn partial_refund_that_fails_three_times_is_closed() {
+    let (fixture, app) = Fixture::running().await;
+    let card = "pm_sim_refund_fails";
+    let saga = Saga::new().charged(&fixture, &app, card).await;
+    let part = partial_refund(saga, 680);
+    assert_eq!(wait_for_result(&app, &part).await, State::Refused);
+    fixture.assert_status(saga, "CHARGED").await;
+    assert_eq!(fixture.account(saga).await.refunds.len(), 3);
+}

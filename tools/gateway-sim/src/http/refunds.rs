@@ -103,6 +103,7 @@ fn refund(
     let changes_at_ms = now_ms.saturating_add(params.pending_ms);
     let status = match behavior {
         OnRefund::FailFirst if is_first => RefundStatus::Failed,
+        OnRefund::Fail => RefundStatus::Failed,
         OnRefund::Pend => RefundStatus::Pending,
         OnRefund::PendThenFailFirst if is_first => RefundStatus::Pending,
         _ => RefundStatus::Succeeded,

@@ -22,7 +22,7 @@ use crate::{
 /// One reason for all kinds of missing answers: each change of the reason is published.
 const UNAVAILABLE: &str = "GATEWAY_UNAVAILABLE";
 /// The processor has stored a 500 under the key.
-const STORED_ERROR: &str = "PROCESSOR_ERROR";
+pub(super) const STORED_ERROR: &str = "PROCESSOR_ERROR";
 pub(super) const REFUND_PENDING: &str = "REFUND_PENDING";
 
 /// The result of an attempt.

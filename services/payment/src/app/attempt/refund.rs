@@ -4,10 +4,15 @@ use tercet_crash_point::around;
 
 use super::{Attempt, AttemptResult, REFUND_PENDING, STORED_ERROR, unavailable, undecided};
 use crate::{
-    domain::{Listed, ListedRefund, NextStep, Operation, Payment, Reason, Refund, RefundState},
+    domain::{
+        Listed, ListedRefund, NextStep, Operation, Origin, Payment, Reason, Refund, RefundState,
+    },
     gateway::{CreatedRefund, Failure, Gateway, IntentId, NewRefund},
     store::payments::Record,
 };
+
+/// An operator's refund ends after so many failures, so that the customer can be paid in another way.
+const OPERATOR_KEYS_MAX: i32 = 3;
 
 impl<G: Gateway> Attempt<G> {
     /// Refunds the money once.
@@ -66,10 +71,14 @@ impl<G: Gateway> Attempt<G> {
         match answer.map(|created| state_of(&created)) {
             Ok(RefundState::Succeeded) => AttemptResult::Refunded(refund),
             Ok(RefundState::Pending) => undecided(REFUND_PENDING),
-            Ok(RefundState::Failed) => AttemptResult::KeySpent {
-                refund,
-                reason: Reason::from_code("REFUND_FAILED"),
-            },
+            Ok(RefundState::Failed) => {
+                let reason = Reason::from_code("REFUND_FAILED");
+                if refund.origin == Origin::Operator && refund.key_number >= OPERATOR_KEYS_MAX - 1 {
+                    AttemptResult::RefundRefused { refund, reason }
+                } else {
+                    AttemptResult::KeySpent { refund, reason }
+                }
+            }
             Err(Failure::Refused { reason, .. }) => AttemptResult::RefundRefused { refund, reason },
             // The processor may still complete that request. Another key is safe only if the charge has no
             // room for both refunds.
