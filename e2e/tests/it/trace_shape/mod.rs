@@ -106,6 +106,7 @@ fn one_order_is_one_trace_also_after_a_crash() {
 fn traced(options: StackOptions, collector: &str) -> StackOptions {
     let options = options.with_timings(Timings {
         no_ack_first: NEVER,
+        gateway_timeout: Duration::from_mins(1),
         ..patient()
     });
     PARTS.into_iter().fold(options, |options, part| {
