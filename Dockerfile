@@ -1,4 +1,4 @@
-# Two images: `tercet` has the services and the operators' command, `gateway-sim` the card processor
+# Two images: `tercet` has the services and the operators' command with the web console, `gateway-sim` the card processor
 # simulator. docker-compose.yml selects the program to run.
 FROM rust:1.95-bookworm AS build
 WORKDIR /tercet

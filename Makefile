@@ -2,7 +2,7 @@
 SHELL := /bin/bash
 .SHELLFLAGS := -euo pipefail -c
 .DEFAULT_GOAL := help
-.PHONY: help setup build demo up down test e2e compose-e2e bench bench-reconcile kill mixed crash-matrix fuzz mutants soak dist package lint fmt proto samples
+.PHONY: help setup build demo up down test e2e compose-e2e bench bench-reconcile bench-console drill kill mixed crash-matrix fuzz mutants soak dist package lint fmt proto samples
 
 CARGO ?= cargo
 TARGET := $(or $(CARGO_TARGET_DIR),target)/debug
@@ -17,6 +17,7 @@ TOOLS := $(or $(TERCET_CACHE),$(or $(XDG_CACHE_HOME),$(HOME)/.cache)/tercet)/bin
 JAEGER := tools/setup.sh jaeger || echo "setup: without Jaeger, the tests of traces are skipped"
 STRIPE := tools/setup.sh stripe || echo "setup: without it, the tests against Stripe's mock and library are skipped"
 PROMETHEUS := tools/setup.sh prometheus || echo "setup: without Prometheus, the tests of alerts and the dashboard are skipped"
+BROWSER_TOOLS := tools/setup.sh browser || echo "setup: without a browser, the tests of the console's pages are skipped"
 
 help: ## This list
 	@grep -hE '^[a-z0-9-]+:.*## ' $(MAKEFILE_LIST) | awk -F ':.*## ' '{ printf "  make %-12s %s\n", $$1, $$2 }'
@@ -40,7 +41,7 @@ WITH_TLS := $(filter-out 0 no false,$(TLS))
 up: ## Run the system in Docker, with Kafka and Jaeger; returns when it is ready [TLS=1: with TLS and JWTs]
 	$(if $(WITH_TLS),tools/local-credentials.sh)
 	docker compose $(if $(WITH_TLS),-f docker-compose.yml -f docker-compose.tls.yml) up -d --build --wait
-	@echo "orders: localhost:$${ORDER_GRPC_PORT:-50051}, traces: http://localhost:$${JAEGER_PORT:-16686}; first steps: $(if $(WITH_TLS),docs/access.md,README.md (With Docker))"
+	@echo "orders: localhost:$${ORDER_GRPC_PORT:-50051}, console: http://localhost:$${CONSOLE_PORT:-8080}, traces: http://localhost:$${JAEGER_PORT:-16686}; first steps: $(if $(WITH_TLS),docs/access.md,README.md (With Docker))"
 
 down: ## Stop the system in Docker [DATA=drop: also delete its data]
 	docker compose --profile observability down $(if $(filter drop,$(DATA)),--volumes)
@@ -49,6 +50,7 @@ test: setup ## Everything: unit, integration on real PostgreSQL and Kafka, e2e
 	@tools/setup.sh kafka
 	@$(JAEGER)
 	@$(PROMETHEUS)
+	@$(BROWSER_TOOLS)
 	@$(STRIPE)
 	@$(MAKE) --no-print-directory build-tests
 	$(TESTBED) $(MAKE) --no-print-directory unit-and-integration e2e-tests
@@ -57,6 +59,7 @@ e2e: setup ## Only the end-to-end tests, with the services as real processes
 	@tools/setup.sh kafka
 	@$(JAEGER)
 	@$(PROMETHEUS)
+	@$(BROWSER_TOOLS)
 	@$(MAKE) --no-print-directory build-tests
 	$(TESTBED) $(MAKE) --no-print-directory e2e-tests
 
@@ -81,6 +84,17 @@ bench-reconcile: build ## Measure the time and peak memory of `tercet reconcile`
 	@tools/setup.sh kafka
 	$(CARGO) build --release --package tercet-cli
 	$(TESTBED) tools/bench-reconcile.sh $(RELEASE)/tercet $(ROWS)
+
+bench-console: setup ## Measure the console's first pages without sagas and with a million, 20,000 of them stuck
+	@tools/setup.sh kafka
+	@$(MAKE) --no-print-directory build-tests
+	$(TESTBED) $(CARGO) test --workspace --test e2e console::benchmark -- --include-ignored --nocapture
+
+drill: setup ## Finish 500 stuck orders from the console alone, and from the CLI alone; each must take under two minutes
+	@tools/setup.sh kafka
+	@tools/setup.sh browser
+	@$(MAKE) --no-print-directory build-tests
+	TERCET_SOAK=yes $(TESTBED) $(CARGO) test --workspace --test e2e console::drill::stuck_orders -- --nocapture --test-threads 1
 
 kill: setup ## kill -9 random services while orders run [TERCET_KILL_SEED=N: repeats a run]
 	@tools/setup.sh kafka

@@ -52,6 +52,15 @@ services:
     volumes: *files
     environment: *server
 
+  # It has no token: each person signs in with their own.
+  console:
+    volumes: *files
+    environment:
+      GRPC_TLS_CA_FILE: /tls/ca.pem
+      TERCET_ORDER_URL: https://order-service:50051
+      TERCET_PAYMENT_URL: https://payment-service:50052
+      TERCET_INVENTORY_URL: https://inventory-service:50053
+
   gateway-sim:
     volumes: *files
     environment:

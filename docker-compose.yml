@@ -101,6 +101,20 @@ services:
       inventory-db: { condition: service_healthy }
       topics: { condition: service_completed_successfully }
 
+  # The web console: http://localhost:8080. It waits for no service, and shows which one is down.
+  console:
+    <<: *ours
+    command: [tercet, console]
+    environment:
+      CONSOLE_ADDR: 0.0.0.0:8080
+      TERCET_ORDER_URL: http://order-service:50051
+      TERCET_PAYMENT_URL: http://payment-service:50052
+      TERCET_INVENTORY_URL: http://inventory-service:50053
+      TERCET_JAEGER_URL: http://localhost:${JAEGER_PORT:-16686}
+    ports:
+      - 127.0.0.1:${CONSOLE_PORT:-8080}:8080
+    healthcheck: { <<: *health, test: [CMD, tercet, console, healthcheck] }
+
   # The card processor.
   gateway-sim:
     <<: *ours

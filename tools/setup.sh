@@ -10,10 +10,13 @@
 #   setup.sh stripe  Stripe's own mock, and a client that uses Stripe's library, built once by Go into Tercet's cache
 #   setup.sh grpcurl grpcurl, for the README's examples, built once by Go into Tercet's cache
 #   setup.sh prometheus  Prometheus, promtool and the node exporter, unpacked from apt's packages into Tercet's cache
+#   setup.sh browser Chromium, with playwright-core and axe-core in Tercet's cache, for the console's tests
 set -euo pipefail
 
 home=~ # also where HOME is not set
 cache=${TERCET_CACHE:-${XDG_CACHE_HOME:-$home/.cache}/tercet}
+axe_version=4.14.1
+playwright_version=1.66.1
 buf_version=v1.75.0
 grpcurl_version=v1.9.4
 jaeger_version=v1.76.0
@@ -132,6 +135,25 @@ prometheus_tools() {
   )
 }
 
+# `browser-node` is Node.js with both packages and the path of Chromium. Neither package has dependencies.
+browser_tools() {
+  local chromium modules=$cache/browser-$playwright_version-$axe_version
+  have node && have npm && [ "$(node -p 'parseInt(process.versions.node)')" -ge 20 ] ||
+    fail "Node.js 20 or newer, with npm, is missing. Install it from https://nodejs.org."
+  have chromium || have chromium-browser || have google-chrome || install Chromium "Put chromium or google-chrome on PATH." chromium
+  chromium=$(command -v chromium || command -v chromium-browser || command -v google-chrome)
+  if [ ! -f "$modules/installed" ]; then
+    echo "setup: installing playwright-core $playwright_version and axe-core $axe_version, once"
+    npm install --prefix "$modules" --silent --no-save --no-audit --ignore-scripts \
+      "playwright-core@$playwright_version" "axe-core@$axe_version" || fail "npm could not install them."
+    touch "$modules/installed"
+  fi
+  mkdir -p "$cache/bin"
+  printf '#!/usr/bin/env bash\nCHROMIUM=%q NODE_PATH=%q exec node "$@"\n' "$chromium" "$modules/node_modules" >"$cache/bin/browser-node.$$"
+  chmod +x "$cache/bin/browser-node.$$"
+  mv "$cache/bin/browser-node.$$" "$cache/bin/browser-node"
+}
+
 case "${1:-base}" in
   base | kafka) "${1:-base}" ;;
   openssl) openssl_headers ;;
@@ -139,6 +161,7 @@ case "${1:-base}" in
   jaeger) jaeger_tool ;;
   stripe) stripe_tools ;;
   prometheus) prometheus_tools ;;
+  browser) browser_tools ;;
   grpcurl) grpcurl_tool ;;
-  *) fail "unknown part: $1 (base, openssl, kafka, buf, jaeger, stripe, prometheus or grpcurl)" ;;
+  *) fail "unknown part: $1 (base, openssl, kafka, buf, jaeger, stripe, prometheus, browser or grpcurl)" ;;
 esac

@@ -23,6 +23,16 @@ fn printed_exports_are_enough_for_another_shell() {
         .await;
         // Its own audit and that of the other shell read the same topics.
         assert!(!said.contains("skipped"), "{said}");
+        let console = said.lines().find_map(|it| it.strip_prefix("Web console: "));
+        let orders = reqwest::get(format!("{}/orders", console.expect(&said))).await;
+        assert!(
+            orders
+                .unwrap()
+                .text()
+                .await
+                .unwrap()
+                .contains("CARD_DECLINED")
+        );
         let exports = said.lines().map(str::trim);
         let exports: Vec<&str> = exports.filter(|it| it.starts_with("export ")).collect();
         let exports = exports.join("\n");

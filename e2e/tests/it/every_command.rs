@@ -44,6 +44,7 @@ const WITH_SYSTEM: &[(&str, usize)] = &[
     ("order history {unknown}", 3),
     ("tail --since 600 --no-follow", 0),
     ("order rebuild-history --reason test --yes", 0),
+    ("payment list --state declined", 0),
     ("payment get {payment}", 0),
     ("payment get {unknown}", 3),
     ("payment refund {payment} 999 --reason broken", 4),
@@ -91,6 +92,7 @@ const WITH_SYSTEM: &[(&str, usize)] = &[
 /// The reports of `demo` and `load` are read as JSON by their own tests.
 const WITHOUT_SYSTEM: &[(&str, usize)] = &[
     ("completions bash", 0),
+    ("console healthcheck --unknown", 2),
     ("doctor --for running", 1),
     ("demo --kafka-brokers {closed}", 2),
     ("load --orders 0", 2),
@@ -98,7 +100,11 @@ const WITHOUT_SYSTEM: &[(&str, usize)] = &[
 ];
 
 /// These print lines until they are stopped.
-const ENDLESS: &[&str] = &["broker --port 0", "tail --since 600"];
+const ENDLESS: &[&str] = &[
+    "broker --port 0",
+    "console --addr 127.0.0.1:0",
+    "tail --since 600",
+];
 
 /// Variables, and the values of a line's placeholders.
 #[derive(Clone)]

@@ -12,6 +12,7 @@
 //! * [`circuit_breaker`]: a participant that does not respond is not called.
 //! * [`commits`]: how often an order waits for the disk.
 //! * [`connect`]: TLS, credentials and roles, against real servers.
+//! * [`console`]: the web console in Chromium, and 500 stuck orders finished with it and with the CLI.
 //! * [`crash_matrix`]: services crash at every point where a process can.
 //! * [`database_trouble`]: the order service's database crashes, is read-only, is locked.
 //! * [`dead_letters`]: a message that can never take effect, and what operators do about it.
@@ -60,6 +61,7 @@ mod circuit_breaker;
 mod commits;
 mod compose;
 mod connect;
+mod console;
 mod crash_matrix;
 mod database_trouble;
 mod dead_letters;

@@ -20,6 +20,8 @@ pub struct Queries {
     /// Rows of two texts, kind and id, as in `FindIdResponse`; the first row counts. `$1` is the id as text, `$2`
     /// the same as a UUID, or null.
     pub find_id: &'static str,
-    /// Rows of time, actor, action, target, reason and detail, as in `AuditEntry`.
+    /// Rows of time, actor, action, target, reason and detail, as in `AuditEntry`. They are filtered afterwards. A
+    /// large table can use the same values to return fewer: `$1` is the time or null, `$2` the target, `$3` the actor,
+    /// `$4` the size of the page, and `$5` the target as a UUID, or null.
     pub audit_log: &'static str,
 }

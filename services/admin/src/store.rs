@@ -90,9 +90,10 @@ pub(crate) async fn audit_log(
     let entries = sqlx::query(AssertSqlSafe(sql))
         .persistent(false)
         .bind(filter.before)
-        .bind(filter.target)
+        .bind(&filter.target)
         .bind(filter.actor)
         .bind(i64::from(filter.size))
+        .bind(Uuid::try_parse(&filter.target).ok())
         .try_map(entry);
     Ok(entries.fetch_all(&pool).await?)
 }

@@ -36,6 +36,8 @@ Each has its own options and variables: tercet serve order --help",
     /// For any system.
     #[command(flatten)]
     Operator(Operator),
+    /// Serve the web console
+    Console(Box<tercet_console::Arguments>),
     /// Print a script that completes commands and options in a shell
     #[command(after_help = "\
 Examples:
@@ -57,6 +59,7 @@ impl Command {
             #[cfg(feature = "harness")]
             Self::Serve { service } => return service.run().await,
             Self::Operator(command) => command.run(global, screen, programs).await?,
+            Self::Console(console) => return console.run(global, screen).await,
             Self::Completions { shell } => crate::completions::print(shell, global, screen),
         }
         Ok(ExitCode::SUCCESS)

@@ -4,6 +4,12 @@ use std::process::ExitCode;
 
 #[tokio::main]
 async fn main() -> ExitCode {
-    tercet_connect::environment::unquote_all(&["ORDER_", "PAYMENT_", "INVENTORY_", "GATEWAY_"]);
+    tercet_connect::environment::unquote_all(&[
+        "ORDER_",
+        "PAYMENT_",
+        "INVENTORY_",
+        "GATEWAY_",
+        "CONSOLE_",
+    ]);
     tercet_cli::run().await
 }

@@ -78,7 +78,7 @@ fn every_port_is_on_loopback_and_configurable() {
             );
         }
     }
-    assert_eq!(ports.len(), 13);
+    assert_eq!(ports.len(), 14);
 }
 
 #[test]

@@ -33,9 +33,11 @@ const FIND_ID: &str = "
 
 const AUDIT_LOG: &str = "
     SELECT at, actor, action, target, reason, detail FROM audit_entries
-     UNION ALL SELECT at, actor, action, coalesce(subject_id, saga_id)::text, reason,
-                      format('saga %s at version %s', saga_id, i.version)
-                 FROM saga_interventions AS i LEFT JOIN sagas ON sagas.id = saga_id
+     UNION ALL (SELECT at, actor, action, coalesce(subject_id, saga_id)::text, reason,
+                       format('saga %s at version %s', saga_id, i.version)
+                  FROM saga_interventions AS i LEFT JOIN sagas ON sagas.id = saga_id
+                 WHERE ($1::timestamptz IS NULL OR at < $1) AND ($2 = '' OR subject_id = $5) AND $3 IN ('', actor)
+                 ORDER BY at DESC FETCH FIRST $4 ROWS WITH TIES)
      UNION ALL SELECT at, actor, entry, dead_letter_id::text, detail, '' FROM dead_letter_log WHERE entry = 'REDRIVE'
      UNION ALL SELECT at, actor, 'REBUILD_HISTORY', '', reason, '' FROM order_history_rebuilds";
 

@@ -1,7 +1,7 @@
-//! The options that select sagas and dead letters. The web console's addresses have the same names.
+//! The options that select sagas, dead letters and payments. The web console's addresses have the same names.
 
 use clap::{Args, ValueEnum};
-use tercet_contracts::{bulk::v1 as bulk, saga::v1 as pb};
+use tercet_contracts::{bulk::v1 as bulk, payment::v1 as payment, saga::v1 as pb};
 
 #[derive(Debug, Clone, Args)]
 pub struct SagaFilter {
@@ -45,6 +45,13 @@ pub struct DeadLetterFilter {
     /// Only those that are at least so old: 90s, 15m, 2h or 3d
     #[arg(long, value_name = "AGE", value_parser = age)]
     older_than: Option<pbjson_types::Duration>,
+}
+
+#[derive(Debug, Clone, Args)]
+pub struct PaymentFilter {
+    /// Only payments in this state
+    #[arg(long, value_parser = Self::STATES)]
+    state: Option<String>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
@@ -102,6 +109,31 @@ impl From<DeadLetterFilter> for bulk::DeadLetterFilter {
             message_type: filter.message_type.unwrap_or_default(),
             error_contains: filter.error_contains.unwrap_or_default(),
             older_than: filter.older_than,
+        }
+    }
+}
+
+impl PaymentFilter {
+    pub const STATES: [&str; 7] = [
+        "charging",
+        "outcome-unknown",
+        "charged",
+        "declined",
+        "voided",
+        "refunding",
+        "refunded",
+    ];
+
+    pub fn page(&self, page_size: i32, page_token: String) -> payment::ListPaymentsRequest {
+        let name = self
+            .state
+            .as_ref()
+            .map(|it| format!("STATE_{}", it.to_uppercase().replace('-', "_")));
+        let state = name.and_then(|it| payment::payment::State::from_str_name(&it));
+        payment::ListPaymentsRequest {
+            page_size,
+            page_token,
+            state: state.unwrap_or_default().into(),
         }
     }
 }

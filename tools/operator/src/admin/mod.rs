@@ -5,7 +5,7 @@ mod filter;
 use futures::future::join_all;
 use tercet_contracts::admin::v1 as pb;
 
-pub use filter::{DeadLetterFilter, SagaFilter};
+pub use filter::{DeadLetterFilter, PaymentFilter, SagaFilter};
 
 use crate::{
     call,

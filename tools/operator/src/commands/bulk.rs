@@ -199,11 +199,14 @@ impl<F: Args> Prepare<F> {
         let prepared = call!(remote, bulk_jobs.prepare_bulk_job, message)
             .await
             .map_err(with_id)?;
-        let preview = WholeBulkJobView::from(pb::GetBulkJobResponse {
+        let mut preview = WholeBulkJobView::from(pb::GetBulkJobResponse {
             job: prepared.job,
             items: prepared.sample,
             ..Default::default()
         });
+        if self.dry_run {
+            (preview.job.job_id, preview.job.state) = (String::new(), "DRY_RUN".to_owned());
+        }
         if self.dry_run || preview.items.is_empty() {
             screen.one(&preview, WholeBulkJobView::draw);
             screen.note(if self.dry_run {

@@ -1,4 +1,4 @@
-//! `tercet payment`: get, refund, doubt, failed-refunds, repaid.
+//! `tercet payment`: list, get, refund, doubt, failed-refunds, repaid.
 
 use clap::{Args, Subcommand};
 use tercet_contracts::payment::v1 as pb;
@@ -7,6 +7,8 @@ use uuid::Uuid;
 
 use super::pages::{self, Limit};
 use crate::{
+    admin::PaymentFilter,
+    call,
     client::Remote,
     failure::{Exit, Failure},
     ids,
@@ -17,6 +19,13 @@ use crate::{
 
 #[derive(Debug, Subcommand)]
 pub enum Payment {
+    /// List payments, the newest first
+    List {
+        #[command(flatten)]
+        filter: PaymentFilter,
+        #[command(flatten)]
+        limit: Limit,
+    },
     /// Show one payment: what was captured, refunded and disputed, and the card processor's request ids
     Get {
         /// The payment's id
@@ -80,6 +89,7 @@ impl Payment {
     pub async fn run(self, global: &Global, screen: &Screen) -> Result<(), Failure> {
         let remote = Remote::payment(global)?;
         let payment = match self {
+            Self::List { filter, limit } => return list(&remote, screen, &filter, limit).await,
             Self::Get { payment_id } => return show(&remote, screen, payment_id).await,
             Self::FailedRefunds(limit) => return failed_refunds(&remote, screen, limit).await,
             Self::Repaid {
@@ -139,6 +149,20 @@ async fn show(remote: &Remote, screen: &Screen, payment_id: Uuid) -> Result<(), 
     if screen.output() == Output::Table {
         screen.data(&format!("\n{}", details.draw_rest(screen.ink())));
     }
+    Ok(())
+}
+
+async fn list(
+    remote: &Remote,
+    screen: &Screen,
+    filter: &PaymentFilter,
+    limit: Limit,
+) -> Result<(), Failure> {
+    let payments = pages::collect::<_, PaymentView>(limit, async |size, token| {
+        let page = call!(remote, payments.list_payments, filter.page(size, token)).await?;
+        Ok((page.payments, page.next_page_token))
+    });
+    screen.list(&payments.await?.rows);
     Ok(())
 }
 

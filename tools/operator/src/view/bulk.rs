@@ -11,7 +11,7 @@ view! {
         job_id: String,
         /// `RETRY`, `TURN_BACK` or `REDRIVE`.
         action: String = state(job.action().as_str_name(), "ACTION_"),
-        /// `PREPARED`, `RUNNING`, `FINISHED`, `CANCELLED` or `EXPIRED`.
+        /// `PREPARED`, `RUNNING`, `FINISHED`, `CANCELLED` or `EXPIRED`; `DRY_RUN` if it was not stored.
         state: String = state(job.state().as_str_name(), "STATE_"),
         /// The filter, as text.
         selection: String,
@@ -90,7 +90,7 @@ impl WholeBulkJobView {
             items = format!("{items}; the oldest of {} that match", job.matched_count);
         }
         let mut lines = vec![
-            ("job", ink.bold(&job.job_id)),
+            ("job", job.job_id.clone()),
             ("action", job.action.clone()),
             ("state", job.state.clone()),
             ("selection", job.selection.clone()),

@@ -21,6 +21,10 @@ view! {
         disputed_minor: i64,
         charged_back_minor: i64,
         gateway_payment_id: String,
+        /// What was asked for.
+        amount_minor: i64,
+        decline_reason: String,
+        create_time: Option<String> = timestamp(payment.create_time),
     }
 }
 

@@ -1,0 +1,197 @@
+// Every page and every action. tests/it/console/pages.rs makes the scene, and checks the audit log afterwards.
+const assert = require("node:assert/strict");
+const { Operator } = require("./operator");
+
+const DONE = "Accepted, and recorded";
+
+Operator.run(async (me, scene, open) => {
+  await lists(me, scene);
+  await sagas(me, scene, await open());
+  await moneyAndStock(me, scene);
+  await messages(me, scene);
+  await bulkJobs(me);
+  await withoutJavaScript(await open({ javaScriptEnabled: false }));
+
+  await me.press("Orders", "nav");
+  await me.press("Rebuild the order history");
+  await me.confirm("Rebuild the order history", "yes");
+  await me.inspect("rebuild-not-confirmed", "the confirmation does not match");
+  await me.confirm("Rebuild the order history", "rebuild");
+  await me.reads(DONE);
+  await me.press("Audit log", "nav");
+  await me.inspect("audit-log", scene.hostile, "on hand: 500 → 498");
+  await pagesThroughTheAuditLog(me);
+});
+
+async function lists(me, { hostile, confirmed, ids }) {
+  await me.visit("/");
+  await me.waitsFor("Consumer lag");
+  await me.inspect("overview", "Stuck sagas\n5", "Dead letters\n3", "Quarantined events\n2");
+  await me.press("Unknown payments");
+  await me.inspect("payments", "OUTCOME_UNKNOWN");
+  assert.doesNotMatch(await me.text(), /CHARGED/);
+  await me.press("Orders", "nav");
+  await me.inspect("orders", "CARD_DECLINED");
+  await me.type("Customer", hostile);
+  await me.press("Filter");
+  await me.reads(confirmed);
+  await me.press(confirmed);
+  assert.ok(!(await me.page.content()).includes("onerror"), "the customer is masked");
+  await me.inspect("order", "CONFIRMED", "PaymentCharged", "saga completed", "Trace");
+  for (const [id, shown] of ids) {
+    await me.search(id);
+    await me.reads(shown);
+  }
+  await me.search(hostile);
+  await me.inspect("search", "no service has this id", hostile);
+  await me.visit("/nothing", 404);
+  await me.inspect("not-found", "no page at this address");
+}
+
+async function sagas(me, { hostile, stuck, waiting }, other) {
+  await me.press("Sagas", "nav");
+  await me.type("Older than", hostile);
+  await me.press("Filter");
+  await me.reads("write a whole number and its unit");
+  await me.press("Reset");
+  await me.press(hostile);
+  await me.inspect("sagas", hostile, "oldest first");
+  await me.press(stuck[0]);
+  await me.inspect("order-stuck", "an operator must act", hostile, "Turn back is not possible");
+
+  await me.press("Retry");
+  await other.visit(me.page.url());
+  await me.inspect("retry", "outstanding command");
+  await me.confirm("Retry the saga");
+  await me.reads(DONE, `retry by ${me.scene.actor}`);
+  await other.confirm("Retry the saga");
+  await other.inspect("retry-changed", "it has changed since you looked");
+
+  await me.press("Close as cancelled");
+  await me.inspect("close", "Money kept\n10.00 EUR", "Settle it first");
+  await me.confirm("Close the saga", stuck[0]);
+  await me.reads(DONE, "FAILED");
+  await me.visit(`/actions/retry-saga?id=${stuck[0]}`);
+  await me.reads("This is not possible. The saga is finished.");
+
+  await me.search(waiting[0]);
+  await me.press("Turn back");
+  await me.inspect("turn-back", "the order is cancelled");
+  await me.confirm("Turn the saga back");
+  await me.reads(DONE, "CANCELLED_BY_OPERATOR");
+}
+
+async function moneyAndStock(me, { confirmed, cancellable, declined, owed, disputed }) {
+  await me.search(confirmed);
+  await me.press("Show the payment");
+  await me.inspect("payment", "CHARGED");
+  await me.type("Amount", "2.50");
+  await me.press("Refund");
+  await me.inspect("refund", "Refunded afterwards\n2.50 EUR");
+  await me.confirm("Refund the payment");
+  await me.reads(DONE);
+
+  await me.search(disputed);
+  await me.reads("Disputed\n8.90 EUR", "Disputes");
+  await me.visit("/");
+  await me.press("Failed refunds");
+  await me.press(owed);
+  await me.inspect("payment-owed", "the customer waits for 1.00 EUR", "req_");
+  await me.press("Record a repayment");
+  await me.inspect("repayment", "got 1.00 EUR");
+  await me.confirm("Record the repayment");
+  await me.reads(DONE, "Repaid\n1.00 EUR");
+
+  await me.search(declined);
+  await me.press("Reopen");
+  await me.inspect("reopen", "Queries the card processor again");
+  await me.confirm("Reopen the payment");
+  await me.reads(DONE);
+
+  await me.search(cancellable);
+  await me.press("Cancel the order");
+  await me.inspect("cancel-order", "CONFIRMED");
+  await me.confirm("Cancel the order");
+  await me.reads(DONE, "Saga cancel-order");
+
+  await me.press("Stock", "nav");
+  await me.inspect("stock", "TEAPOT-CLAY");
+  await me.press("MUG-STONE");
+  await me.type("Change", "-2");
+  await me.press("Adjust");
+  await me.inspect("adjust", "500 → 498");
+  await me.confirm("Adjust the stock");
+  await me.type("Shards", "4");
+  await me.press("Shard…");
+  await me.inspect("shard", "1 → 4");
+  await me.confirm("Shard the stock");
+  await me.reads(DONE, "498\t0\t498\t4");
+}
+
+async function messages(me, { hostile }) {
+  await me.press("Dead letters", "nav");
+  await me.inspect("dead-letters", hostile);
+  await me.press("No. 1");
+  await me.inspect("dead-letter", hostile);
+  await me.press("Redrive");
+  await me.inspect("redrive", hostile);
+  await me.confirm("Redrive the dead letter");
+  await me.reads(DONE, "REDRIVEN");
+
+  await me.press("Quarantined events", "nav");
+  await me.inspect("quarantined-events", hostile);
+  await me.press("Requeue");
+  await me.inspect("requeue", "payment-service");
+  await me.confirm("Requeue the event");
+  await me.press("Discard");
+  await me.inspect("discard", "inventory-service");
+  await me.confirm("Discard the event", "discard");
+  await me.reads(DONE, "No quarantined events");
+}
+
+async function bulkJobs(me) {
+  await me.visit("/sagas?stuck=on");
+  await me.type("At most", "3");
+  await me.press("Retry all");
+  await me.inspect("bulk-preview", "Retry 3 sagas", "Nothing is done yet", "4 match the selection");
+  await me.confirm("Start the job");
+  await me.waitsFor("3 of 3 processed");
+  await me.inspect("bulk-job", "ACCEPTED", "Sagas that have not finished yet: 3");
+
+  await me.visit("/sagas?status=running");
+  await me.press("Turn all back");
+  await me.confirm("Start the job");
+  await me.waitsFor("1 of 1 processed");
+
+  // This job never advances: see the scene.
+  await me.visit("/sagas?kind=place-order&stuck=on");
+  await me.press("Retry all");
+  await me.type("Items per second", "1");
+  await me.confirm("Start the job");
+  await me.press("Cancel the job");
+  await me.inspect("cancel-job", "0 of 4 processed");
+  await me.confirm("Cancel the job");
+  await me.reads(DONE, "SKIPPED");
+  await me.press("Bulk jobs", "nav");
+  await me.inspect("bulk-jobs", "CANCELLED", "FINISHED");
+}
+
+/** Small pages of three services together have every entry once. */
+async function pagesThroughTheAuditLog(me) {
+  const actions = () => me.page.locator("tbody td:nth-child(n+3)").allTextContents();
+  await me.visit(`/audit-log?actor=${encodeURIComponent(me.scene.actor)}`);
+  const [all, paged] = [await actions(), []];
+  await me.visit(`${me.page.url()}&limit=5`);
+  for (paged.push(...await actions()); await me.page.locator("[rel=next]").count(); paged.push(...await actions())) {
+    await me.press("Next page");
+  }
+  assert.deepEqual(paged, all);
+}
+
+async function withoutJavaScript(me) {
+  await me.visit("/dead-letters");
+  await me.press("Redrive all");
+  await me.confirm("Start the job");
+  while (!(await me.text()).includes("2 of 2 processed")) await me.press("Refresh");
+  await me.reads("ACCEPTED", "REDRIVEN");
+}

@@ -1,0 +1,186 @@
+//! The web console, as a real process over real services. The scripts for Chromium are in `e2e/browser`.
+
+mod access;
+mod benchmark;
+mod drill;
+mod pages;
+
+use std::{
+    fs,
+    net::SocketAddr,
+    path::{Path, PathBuf},
+};
+
+use serde_json::{Value, json};
+use tercet_contracts::order::v1::Order;
+use tercet_harness::stack::{Part, StackOptions, Timings};
+use tercet_testbed::{
+    eventually,
+    local::{built, free_port},
+    process::{Process, ProcessOptions, Ready},
+};
+use tokio::{process::Command, time::timeout};
+
+use crate::{
+    fixture::{FINISHES_WITHIN, Fixture, NEVER, SOON, patient, program, say},
+    layers::root,
+};
+
+const SKU: &str = "E2E-OUTAGE";
+
+struct Console {
+    process: Process,
+    url: String,
+}
+
+impl Console {
+    /// Its log is among the system's, which are searched for tokens and customer data.
+    async fn start(fixture: &Fixture, more: &[(&str, String)]) -> Self {
+        let address = SocketAddr::from(([127, 0, 0, 1], free_port()));
+        let mut variables = service_urls(fixture);
+        variables.push(("CONSOLE_ADDR".to_owned(), address.to_string()));
+        variables.extend(
+            more.iter()
+                .map(|(name, value)| ((*name).to_owned(), value.clone())),
+        );
+        let mut process = Process::start(ProcessOptions {
+            name: "console".to_owned(),
+            program: program("tercet"),
+            arguments: vec!["console".to_owned()],
+            variables,
+            log: fixture.stack.directory().join("console.log"),
+            ready: Ready::Tcp(address),
+        })
+        .unwrap();
+        process.wait_ready(SOON).await.unwrap();
+        Self {
+            process,
+            url: format!("http://{address}"),
+        }
+    }
+
+    /// Runs a script of `e2e/browser`, and returns the commands that its pages have shown.
+    async fn browse(&self, browser: &Path, script: &str, mut scene: Value) -> Vec<String> {
+        let screenshots = Path::new(env!("CARGO_TARGET_TMPDIR")).join("console-screenshots");
+        fs::create_dir_all(&screenshots).unwrap();
+        (scene["url"], scene["screenshots"]) = (json!(self.url), json!(screenshots));
+        let mut node = Command::new(browser);
+        node.arg(root().join("e2e/browser").join(script))
+            .arg(scene.to_string());
+        let output = timeout(NEVER, node.kill_on_drop(true).output())
+            .await
+            .unwrap()
+            .unwrap();
+        assert!(
+            output.status.success(),
+            "{script}: {}",
+            String::from_utf8_lossy(&output.stderr)
+        );
+        let mut results: Value = serde_json::from_slice(&output.stdout).unwrap();
+        if results["runs"] != 0 {
+            let (version, runs, rules) = (
+                results["axe"].as_str().unwrap(),
+                &results["runs"],
+                &results["rules"],
+            );
+            say(&format!(
+                "{script}: axe {version}, {runs} runs with up to {rules} passed rules, no violation; screenshots in {}",
+                screenshots.display()
+            ));
+        }
+        serde_json::from_value(results["commands"].take()).unwrap()
+    }
+}
+
+fn service_urls(fixture: &Fixture) -> Vec<(String, String)> {
+    let parts = [
+        ("ORDER", Part::Order(0)),
+        ("PAYMENT", Part::Payment),
+        ("INVENTORY", Part::Inventory),
+    ];
+    parts
+        .map(|(name, part)| (format!("TERCET_{name}_URL"), fixture.stack.url(part)))
+        .into()
+}
+
+/// Node.js with the browser's packages. CI requires it.
+fn browser() -> Option<PathBuf> {
+    let found = built("browser-node");
+    if found.is_none() {
+        let missing = "the browser is missing: run tools/setup.sh browser";
+        assert!(
+            std::env::var_os("TERCET_REQUIRE_BROWSER").is_none(),
+            "{missing}"
+        );
+        say(&format!("skipped: {missing}"));
+    }
+    found
+}
+
+/// Follows no redirect.
+fn http() -> reqwest::Client {
+    let client = tercet_connect::http::clear_text().no_proxy();
+    client
+        .redirect(reqwest::redirect::Policy::none())
+        .build()
+        .unwrap()
+}
+
+/// For [`stuck_orders`]: reservations expire soon, and payment-service does not retry a refused refund during a test.
+fn for_an_outage(options: StackOptions) -> StackOptions {
+    let options = options.with_variable(Part::Payment, "PAYMENT_EVENT_POLL_MS", "300");
+    options.with_timings(Timings {
+        hold_ttl: std::time::Duration::from_secs(1),
+        resolve_after: NEVER / 2,
+        ..patient()
+    })
+}
+
+/// The card processor is down for so long that the orders' reservations expire, and their stock is sold. When it
+/// is back, it charges the cards and refuses the refunds.
+async fn stuck_orders(fixture: &mut Fixture, count: i64) -> Vec<Order> {
+    fixture.api.offer(SKU, count).await;
+    fixture.stack.kill9(Part::Gateway).await.unwrap();
+    let mut orders = Vec::new();
+    for _ in 0..count {
+        orders.push(
+            fixture
+                .api
+                .place("pm_sim_refund_refused", &[(SKU, 1)])
+                .await,
+        );
+    }
+    let expired = "SELECT count(*) FROM reservations WHERE state = 'EXPIRED'";
+    counts(&fixture.pools.inventory, expired, count).await;
+    fixture.api.adjust(SKU, -count).await;
+    fixture.stack.restart(Part::Gateway).await.unwrap();
+    counts(
+        &fixture.pools.order,
+        "SELECT count(stuck_reason) FROM sagas",
+        count,
+    )
+    .await;
+
+    // A saga's own timer would retry its refund within 30 s, and nothing would show that an operator has done it.
+    fixture.stack.terminate(Part::Order(0)).await.unwrap();
+    let postpone = sqlx::query(
+        "UPDATE sagas SET next_action_at = now() + interval '1 hour' WHERE stuck_reason <> ''",
+    );
+    postpone.execute(&fixture.pools.order).await.unwrap();
+    let idle = "SELECT count(*) FROM payments WHERE next_attempt_at > now() + interval '1 minute' AND lease_until < now()";
+    counts(&fixture.pools.payment, idle, count).await;
+    fixture.stack.restart(Part::Order(0)).await.unwrap();
+    orders
+}
+
+async fn counts(pool: &sqlx::PgPool, query: &'static str, expected: i64) {
+    eventually(
+        &format!("{query} is {expected}"),
+        FINISHES_WITHIN * 2,
+        async || {
+            let count: i64 = sqlx::query_scalar(query).fetch_one(pool).await.ok()?;
+            (count == expected).then_some(())
+        },
+    )
+    .await;
+}

@@ -1,0 +1,75 @@
+//! Start or cancel a bulk job.
+
+use tercet_contracts::bulk::v1::{self as pb, bulk_item};
+use tercet_operator::{call, client::required, failure::Failure, view::BulkJobView};
+
+use super::{Form, Plan, number};
+use crate::{command::Command, pages::bulk_jobs};
+
+/// The form's value is the rate.
+pub(super) async fn start<'a>(form: &'a Form<'a>) -> Result<Plan<'a>, Failure> {
+    let request = pb::StartBulkJobRequest {
+        job_id: form.id.to_owned(),
+        actor: form.actor.clone(),
+        reason: form.reason.clone(),
+        items_per_second: number(form.value, "the rate")?,
+    };
+    let call =
+        async move { call!(form.visit.remotes.order, bulk_jobs.start_bulk_job, request).await };
+    let (command, job) = (
+        Command::new("bulk start").option("rate", form.value),
+        fetch(form).await?,
+    );
+    Ok(Plan {
+        effect: "Applies the action to each item that has not changed since the job was prepared."
+            .into(),
+        refusal: (job.state != "PREPARED").then_some("Only a PREPARED job can be started."),
+        ..plan(job, "Start the job", command, call)
+    })
+}
+
+pub(super) async fn cancel<'a>(form: &'a Form<'a>) -> Result<Plan<'a>, Failure> {
+    let request = pb::CancelBulkJobRequest {
+        job_id: form.id.to_owned(),
+        actor: form.actor.clone(),
+        reason: form.reason.clone(),
+    };
+    let call =
+        async move { call!(form.visit.remotes.order, bulk_jobs.cancel_bulk_job, request).await };
+    let job = fetch(form).await?;
+    Ok(Plan {
+        effect: "Skips the remaining items. What was done stays done.".into(),
+        refusal: job.end_time.is_some().then_some("The job has ended."),
+        seen: job.end_time.clone().unwrap_or_default(),
+        ..plan(job, "Cancel the job", Command::new("bulk cancel"), call)
+    })
+}
+
+async fn fetch(form: &Form<'_>) -> Result<BulkJobView, Failure> {
+    let page = bulk_jobs::fetch(form.visit, form.id, bulk_item::Result::Unspecified, "").await?;
+    Ok(required(page.job, "job")?.into())
+}
+
+fn plan<'a, T>(
+    job: BulkJobView,
+    title: &'static str,
+    command: Command,
+    call: impl Future<Output = Result<T, Failure>> + Send + 'a,
+) -> Plan<'a> {
+    Plan {
+        facts: vec![
+            ("Action", job.action),
+            ("Selection", job.selection),
+            (
+                "Items",
+                format!("{} of {} processed", job.done_count, job.item_count),
+            ),
+        ],
+        ..Plan::new(
+            title,
+            command.argument(&job.job_id),
+            format!("/bulk-jobs/{}", job.job_id),
+            call,
+        )
+    }
+}

@@ -1,0 +1,115 @@
+//! Redrive a dead letter; requeue or discard a quarantined event.
+
+use tercet_contracts::{admin::v1 as admin, inbox::v1::RedriveDeadLetterRequest};
+use tercet_operator::{
+    call,
+    client::Remote,
+    failure::{Exit, Failure},
+};
+
+use super::{Form, Plan};
+use crate::{command::Command, pages::messages};
+
+pub(super) async fn redrive<'a>(form: &'a Form<'a>) -> Result<Plan<'a>, Failure> {
+    let letter = messages::fetch_dead_letter(form.visit, form.id)
+        .await?
+        .letter;
+    let request = RedriveDeadLetterRequest {
+        dead_letter_id: letter.dead_letter_id,
+        actor: form.actor.clone(),
+        reason: form.reason.clone(),
+    };
+    let call =
+        async move { call!(form.visit.remotes.order, inbox.redrive_dead_letter, request).await };
+    let (id, command) = (
+        letter.dead_letter_id,
+        Command::new("inbox redrive").argument(form.id),
+    );
+    Ok(Plan {
+        effect: "Handles the message again. It keeps its id, so it takes effect at most once."
+            .into(),
+        facts: vec![
+            ("Dead letter", id.to_string()),
+            ("Type", letter.message_type),
+            ("Error", letter.error),
+        ],
+        refusal: letter
+            .redrive_time
+            .is_some()
+            .then_some("It was redriven already."),
+        seen: letter.redrive_time.unwrap_or_default(),
+        ..Plan::new(
+            "Redrive the dead letter",
+            command,
+            format!("/dead-letters/{id}"),
+            call,
+        )
+    })
+}
+
+pub(super) async fn requeue<'a>(form: &'a Form<'a>) -> Result<Plan<'a>, Failure> {
+    let (remote, facts) = fetch(form).await?;
+    let (event_id, actor, reason) = (form.id.to_owned(), form.actor.clone(), form.reason.clone());
+    let request = admin::RequeueEventRequest {
+        event_id,
+        actor,
+        reason,
+    };
+    let call = async move { call!(remote, admin.requeue_event, request).await };
+    let command = Command::new("outbox requeue").argument(form.id);
+    Ok(Plan {
+        effect: "Publishes the event again, then the events that wait for it. Remove the cause of the error first.".into(),
+        facts,
+        ..Plan::new("Requeue the event", command, "/quarantined-events".into(), call)
+    })
+}
+
+pub(super) async fn discard<'a>(form: &'a Form<'a>) -> Result<Plan<'a>, Failure> {
+    let (remote, facts) = fetch(form).await?;
+    let (event_id, actor, reason) = (form.id.to_owned(), form.actor.clone(), form.reason.clone());
+    let request = admin::DiscardEventRequest {
+        event_id,
+        actor,
+        reason,
+    };
+    let call = async move { call!(remote, admin.discard_event, request).await };
+    let command = Command::new("outbox discard").argument(form.id);
+    Ok(Plan {
+        effect: "Publishes EventDiscarded with your reason in its place, then the events that wait for it.".into(),
+        facts,
+        warning: Some("Consumers never get this event. A saga still gets its outcome, from the participant.".into()),
+        confirmation: Some("discard".into()),
+        ..Plan::new("Discard the event", command, "/quarantined-events".into(), call)
+    })
+}
+
+/// The form's value is the service that has the event.
+async fn fetch<'a>(
+    form: &'a Form<'a>,
+) -> Result<(&'a Remote, Vec<(&'static str, String)>), Failure> {
+    let found = form
+        .visit
+        .remotes
+        .iter()
+        .find(|(service, _)| service.to_string() == form.value);
+    let (service, remote) =
+        found.ok_or_else(|| Failure::usage("the service must be order, payment or inventory"))?;
+    let event = messages::fetch_quarantined(remote)
+        .await?
+        .into_iter()
+        .find(|it| it.event_id == form.id);
+    let gone =
+        "this event is not quarantined: the audit log shows whether it was requeued or discarded";
+    let event = event.ok_or_else(|| Failure::new(Exit::NotFound, gone))?;
+    let facts = vec![
+        ("Event", event.event_id),
+        ("Type", event.event_type),
+        (
+            "Outbox",
+            format!("{service}-service, topic {}", event.topic),
+        ),
+        ("Error", event.last_error),
+        ("Waiting events", event.waiting_count.to_string()),
+    ];
+    Ok((remote, facts))
+}

@@ -1,0 +1,66 @@
+//! Cancel an order, and rebuild the history of all orders.
+
+use tercet_contracts::order::v1 as pb;
+use tercet_operator::{call, client::with_operator, failure::Failure, send, view::money};
+
+use super::{Form, Plan};
+use crate::{command::Command, pages::orders};
+
+pub(super) async fn cancel<'a>(form: &'a Form<'a>) -> Result<Plan<'a>, Failure> {
+    let (order, remote) = (
+        orders::fetch(form.visit, form.id).await?,
+        &form.visit.remotes.order,
+    );
+    let call = async move {
+        let request = remote.keyed(
+            pb::CancelOrderRequest {
+                order_id: form.id.to_owned(),
+            },
+            &form.request_id,
+        )?;
+        send!(
+            remote,
+            orders.cancel_order,
+            with_operator(request, &form.actor, &form.reason)
+        )
+        .await
+    };
+    let (command, back) = (
+        Command::new("order cancel").argument(form.id),
+        format!("/orders/{}", order.order_id),
+    );
+    Ok(Plan {
+        effect: "Cancels the order as its customer could: any charge is refunded, and the stock is returned.".into(),
+        facts: vec![
+            ("Order", order.order_id.clone()),
+            ("State", format!("{}: {}", order.state, order.stage)),
+            ("Basket", order.basket()),
+            ("Total", money(order.total_minor, &order.currency)),
+        ],
+        refusal: order.state.starts_with("CANCEL").then_some("The order is cancelled already, or being cancelled."),
+        seen: order.state,
+        ..Plan::new("Cancel the order", command, back, call)
+    })
+}
+
+pub(super) fn rebuild_history<'a>(form: &'a Form<'a>) -> Plan<'a> {
+    let request = pb::RebuildOrderHistoryRequest {
+        actor: form.actor.clone(),
+        reason: form.reason.clone(),
+    };
+    let call = async move {
+        call!(
+            form.visit.remotes.order,
+            history.rebuild_order_history,
+            request
+        )
+        .await
+    };
+    let command = Command::new("order rebuild-history").flag("yes");
+    Plan {
+        effect: "Deletes the events in the timelines of all orders, and reads them from Kafka again. No order changes.".into(),
+        warning: Some("Events that the topics no longer hold are lost from the history.".into()),
+        confirmation: Some("rebuild".into()),
+        ..Plan::new("Rebuild the order history", command, "/orders".into(), call)
+    }
+}

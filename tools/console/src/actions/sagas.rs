@@ -1,0 +1,162 @@
+//! Retry, turn back and close one saga.
+
+use tercet_contracts::saga::v1::{self as pb, close_saga_request::OrderEnd};
+use tercet_operator::{
+    call,
+    client::required,
+    failure::Failure,
+    view::{SagaView, money},
+};
+
+use super::{Form, Plan, payments::kept_minor};
+use crate::{
+    command::Command,
+    pages::{optional, orders, payments},
+};
+
+fn retry_refusal(saga: &SagaView) -> Option<&'static str> {
+    (!matches!(&*saga.status, "RUNNING" | "COMPENSATING")).then_some("The saga is finished.")
+}
+
+pub(crate) fn turn_back_refusal(saga: &SagaView) -> Option<&'static str> {
+    retry_refusal(saga).or(match (&*saga.status, &*saga.step) {
+        ("COMPENSATING", _) => Some("The saga is being compensated already."),
+        (_, "reserve-stock" | "charge-payment") => None,
+        _ => Some("The saga has reached its pivot, and can only go forward."),
+    })
+}
+
+pub(crate) fn close_refusal(saga: &SagaView) -> Option<&'static str> {
+    let is_not_stuck = saga.stuck_reason.is_empty();
+    retry_refusal(saga).or(is_not_stuck.then_some("The saga is not stuck, and may still finish."))
+}
+
+pub(super) async fn retry<'a>(form: &'a Form<'a>) -> Result<Plan<'a>, Failure> {
+    let (saga, saga_id, wish) = fetch(form).await?;
+    let call = async move {
+        call!(
+            form.visit.remotes.order,
+            sagas.retry_saga,
+            pb::RetrySagaRequest { saga_id, wish }
+        )
+        .await
+    };
+    Ok(Plan {
+        effect: "Sends the saga's outstanding command again now. It takes effect at most once."
+            .into(),
+        refusal: retry_refusal(&saga),
+        ..plan(&saga, "Retry the saga", "saga retry", call)
+    })
+}
+
+pub(super) async fn turn_back<'a>(form: &'a Form<'a>) -> Result<Plan<'a>, Failure> {
+    let (saga, saga_id, wish) = fetch(form).await?;
+    let request = pb::TurnBackSagaRequest { saga_id, wish };
+    let call = async move { call!(form.visit.remotes.order, sagas.turn_back_saga, request).await };
+    Ok(Plan {
+        effect: "Compensates the saga: any charge is refunded, the stock is released, and the order is cancelled.".into(),
+        refusal: turn_back_refusal(&saga),
+        ..plan(&saga, "Turn the saga back", "saga turn-back", call)
+    })
+}
+
+/// Shows money and stock, because closing settles neither. So it needs both participants.
+pub(super) async fn close<'a>(form: &'a Form<'a>) -> Result<Plan<'a>, Failure> {
+    let (end, settled_stock) = match form.value {
+        "confirmed" => (OrderEnd::Confirmed, &["COMMITTED"][..]),
+        "cancelled" => (
+            OrderEnd::Cancelled,
+            &["none", "REFUSED", "RELEASED", "EXPIRED", "RETURNED"][..],
+        ),
+        _ => {
+            return Err(Failure::usage(
+                "the order must end as confirmed or as cancelled",
+            ));
+        }
+    };
+    let (saga, saga_id, wish) = fetch(form).await?;
+    let order = orders::fetch(form.visit, &saga.order_id).await?;
+    let payment = optional(payments::fetch(form.visit, &order.payment_id).await)?;
+    let (payment, kept) = payment.map_or(("none".to_owned(), 0), |it| {
+        (it.payment.state.clone(), kept_minor(&it.payment))
+    });
+    let stock = orders::reservation_state(form.visit, &order)
+        .await?
+        .unwrap_or_else(|| "none".into());
+    let is_money_settled = match payment.as_str() {
+        "CHARGED" => end == OrderEnd::Confirmed,
+        "none" | "DECLINED" | "VOIDED" | "REFUNDED" => end == OrderEnd::Cancelled,
+        _ => false,
+    };
+    let is_settled = is_money_settled && settled_stock.contains(&stock.as_str());
+    let request = pb::CloseSagaRequest {
+        saga_id,
+        wish,
+        order_end: end.into(),
+    };
+    let call = async move { call!(form.visit.remotes.order, sagas.close_saga, request).await };
+    let mut plan = plan(&saga, "Close the saga", "saga close", call);
+    plan.facts.extend([
+        ("Payment", payment),
+        ("Money kept", money(kept, &order.currency)),
+        ("Reservation", stock),
+    ]);
+    let value = form.value;
+    Ok(Plan {
+        effect: format!(
+            "Ends the saga as FAILED and the order as {value}. No further command is sent. This cannot be undone."
+        ),
+        warning: (!is_settled)
+            .then(|| format!("Money or stock is not what a {value} order needs. Settle it first.")),
+        refusal: close_refusal(&saga),
+        confirmation: Some(saga.order_id),
+        command: plan.command.option("order", value),
+        ..plan
+    })
+}
+
+async fn fetch(form: &Form<'_>) -> Result<(SagaView, String, Option<pb::Wish>), Failure> {
+    let request = pb::GetSagaRequest {
+        saga_id: form.id.to_owned(),
+    };
+    let answer = call!(form.visit.remotes.order, sagas.get_saga, request).await?;
+    let saga = SagaView::from(required(answer.saga, "saga")?);
+    let wish = pb::Wish {
+        actor: form.actor.clone(),
+        reason: form.reason.clone(),
+        expected_version: saga.version,
+    };
+    let saga_id = saga.saga_id.clone();
+    Ok((saga, saga_id, Some(wish)))
+}
+
+fn plan<'a, T>(
+    saga: &SagaView,
+    title: &'static str,
+    command: &'static str,
+    call: impl Future<Output = Result<T, Failure>> + Send + 'a,
+) -> Plan<'a> {
+    let SagaView {
+        status,
+        command_id,
+        stuck_reason,
+        epoch,
+        ..
+    } = saga;
+    let command = Command::new(command).argument(&saga.saga_id);
+    Plan {
+        facts: vec![
+            ("Order", saga.order_id.clone()),
+            ("Saga", format!("{}, {status}", saga.kind)),
+            (
+                "Step",
+                format!("{} {}", saga.step, saga.direction.to_lowercase()),
+            ),
+            ("Stuck reason", stuck_reason.clone()),
+            ("Waiting reason", saga.waiting_reason.clone()),
+        ],
+        // Not the version: it rises whenever a timer resends the command, also while a reason is typed.
+        seen: format!("{status} {command_id} {stuck_reason} {epoch}"),
+        ..Plan::new(title, command, format!("/orders/{}", saga.order_id), call)
+    }
+}

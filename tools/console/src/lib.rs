@@ -1,0 +1,21 @@
+//! The web console, `tercet console`. It owns no data and reads no database: each page calls the services' admin
+//! APIs, with the token of the person who requested it.
+//!
+//! A request passes `guard` (host, origin, headers), `visit` (who asks, with which parameters), a function of
+//! `pages` or `actions`, and `templates`.
+
+#![warn(missing_docs)]
+
+mod actions;
+mod command;
+mod guard;
+mod page;
+mod pages;
+mod run;
+mod server;
+mod sessions;
+mod templates;
+mod visit;
+
+pub use run::Arguments;
+pub use server::{Server, Settings};

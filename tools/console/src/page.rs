@@ -1,0 +1,164 @@
+//! What a handler returns: a template with its data, the equivalent command, and what could not be read.
+
+use axum::{
+    Extension,
+    http::{StatusCode, uri::PathAndQuery},
+    response::{Html, IntoResponse, Response},
+};
+use minijinja::{context, value::Serde};
+use serde_json::{Map, Value, json};
+use tercet_operator::{
+    failure::{Exit, Failure},
+    ids,
+};
+
+use crate::{actions, command::Command, sessions, visit::Visit};
+
+pub(crate) type Answer<T = Page> = Result<T, Problem>;
+
+#[derive(Debug, Clone)]
+pub(crate) struct Page {
+    template: &'static str,
+    data: Value,
+    command: Option<String>,
+    failures: Vec<Failure>,
+    status: StatusCode,
+}
+
+/// Nothing of the page could be read.
+#[derive(Debug)]
+pub(crate) struct Problem(Failure);
+
+impl Page {
+    pub(crate) fn new(template: &'static str, data: Value) -> Self {
+        Self {
+            template,
+            data,
+            command: None,
+            failures: Vec::new(),
+            status: StatusCode::OK,
+        }
+    }
+
+    pub(crate) fn command(mut self, command: &Command) -> Self {
+        self.command = Some(command.to_string());
+        self
+    }
+
+    /// Shown above the page. Each text once, however many calls have failed with it.
+    pub(crate) fn failures(mut self, failures: impl IntoIterator<Item = Failure>) -> Self {
+        for failure in failures {
+            if !self
+                .failures
+                .iter()
+                .any(|it| message(it) == message(&failure))
+            {
+                self.failures.push(failure);
+            }
+        }
+        self
+    }
+
+    pub(crate) fn status(mut self, status: StatusCode) -> Self {
+        self.status = status;
+        self
+    }
+
+    /// With the failure, and the HTTP status that belongs to it.
+    pub(crate) fn failed(self, failure: Failure) -> Self {
+        let status = match failure.exit {
+            _ if failure.has_reason("PERMISSION_DENIED") => StatusCode::FORBIDDEN,
+            Exit::Usage => StatusCode::BAD_REQUEST,
+            Exit::NotFound => StatusCode::NOT_FOUND,
+            Exit::Refused => StatusCode::UNPROCESSABLE_ENTITY,
+            Exit::Failed => StatusCode::BAD_GATEWAY,
+            Exit::Unreachable => StatusCode::SERVICE_UNAVAILABLE,
+        };
+        self.failures([failure]).status(status)
+    }
+
+    pub(crate) fn render(mut self, visit: &Visit) -> Response {
+        let refused = self
+            .failures
+            .iter()
+            .find(|it| it.has_reason("UNAUTHENTICATED"));
+        if let Some(refused) = refused.filter(|_| self.status != StatusCode::UNAUTHORIZED) {
+            let here = visit
+                .uri
+                .path_and_query()
+                .filter(|_| visit.method.is_safe());
+            let next = here.map_or("/", PathAndQuery::as_str);
+            self = sessions::page(next, visit.has_token.then(|| refused.clone()));
+        }
+        let parameters = visit
+            .parameters
+            .iter()
+            .map(|(name, value)| (name.clone(), json!(value)));
+        let problems = self.failures.iter().map(|it| {
+            let cause = Some(&it.what).filter(|what| **what != message(it));
+            let details: Vec<_> = cause.into_iter().chain(&it.endpoint).collect();
+            json!({ "message": message(it), "details": details })
+        });
+        let frame = json!({
+            "path": visit.uri.path(),
+            "parameters": parameters.collect::<Map<_, _>>(),
+            "command": self.command,
+            "problems": problems.collect::<Vec<_>>(),
+            "signed_in_as": visit.session.as_ref().map(|it| &it.name),
+            "has_token": visit.has_token,
+            "last_actor": visit.cookie(actions::ACTOR_COOKIE),
+            "request_id": ids::fresh(),
+        });
+        let template = visit.console.templates.get_template(self.template);
+        match template.and_then(|it| it.render(context! { ..Serde(&self.data), ..Serde(&frame) })) {
+            Ok(html) => (self.status, Html(html)).into_response(),
+            Err(error) => {
+                tracing::error!(
+                    error = tercet_service_kit::chain(&error),
+                    "cannot render page"
+                );
+                (
+                    StatusCode::INTERNAL_SERVER_ERROR,
+                    "internal error; see the console's log\n",
+                )
+                    .into_response()
+            }
+        }
+    }
+}
+
+/// A service's own message does not name it, so an outage is put in words here.
+fn message(failure: &Failure) -> String {
+    let service = failure
+        .endpoint
+        .as_deref()
+        .and_then(|it| it.split(' ').next());
+    match service.filter(|_| failure.exit == Exit::Unreachable) {
+        Some(service) if failure.has_reason("TEMPORARILY_UNAVAILABLE") => {
+            format!("{service} is running, but cannot use its database")
+        }
+        Some(service) => format!("{service} is down or does not answer"),
+        None => failure.what.clone(),
+    }
+}
+
+/// [`visit::serve`](crate::visit::serve) renders it.
+impl IntoResponse for Page {
+    fn into_response(self) -> Response {
+        Extension(self).into_response()
+    }
+}
+
+impl From<Failure> for Problem {
+    fn from(failure: Failure) -> Self {
+        Self(failure)
+    }
+}
+
+impl IntoResponse for Problem {
+    fn into_response(self) -> Response {
+        Page::new("problem.html", json!({}))
+            .failed(self.0)
+            .into_response()
+    }
+}

@@ -1,0 +1,29 @@
+//! The pages that only read, one file for each noun.
+
+pub(crate) mod bulk_jobs;
+pub(crate) mod messages;
+pub(crate) mod orders;
+pub(crate) mod overview;
+pub(crate) mod payments;
+pub(crate) mod sagas;
+pub(crate) mod stock;
+
+use tercet_operator::failure::{Exit, Failure};
+
+use crate::page::Problem;
+
+pub(crate) fn not_found() -> Problem {
+    Failure::new(Exit::NotFound, "the console has no page at this address").into()
+}
+
+/// `None` for something that does not exist.
+pub(crate) fn optional<T>(answer: Result<T, Failure>) -> Result<Option<T>, Failure> {
+    match answer {
+        Err(failure) if failure.exit == Exit::NotFound => Ok(None),
+        answer => answer.map(Some),
+    }
+}
+
+fn views<V: From<M>, M>(messages: Vec<M>) -> Vec<V> {
+    messages.into_iter().map(V::from).collect()
+}

@@ -1,0 +1,190 @@
+//! The orders, and one order with its sagas, money, stock and timeline.
+
+use axum::extract::Path;
+use futures::future::join_all;
+use serde_json::{Value, json};
+use tercet_contracts::{
+    admin::v1::{AuditEntry, ListAuditEntriesRequest},
+    inventory::v1::GetReservationRequest,
+    order::v1 as pb,
+    saga::v1::{GetSagaRequest, GetSagaResponse},
+    wkt::Timestamp,
+};
+use tercet_operator::{
+    call,
+    client::{Remote, required},
+    failure::Failure,
+    screen::Tone,
+    timeline::saga_entry,
+    view::{CancelView, OrderView, SagaView, state, timestamp},
+};
+
+use super::{optional, payments, views};
+use crate::{
+    actions::sagas::{close_refusal, turn_back_refusal},
+    command::Command,
+    page::{Answer, Page},
+    visit::Visit,
+};
+
+/// Of a customer's id, which may be a name or an e-mail address.
+const CUSTOMER_CHARS_SHOWN: usize = 2;
+
+pub(crate) async fn list(visit: Visit) -> Answer {
+    let customer = visit.get("customer").trim();
+    let request = pb::ListOrdersRequest {
+        page_size: 0,
+        page_token: visit.get("page").to_owned(),
+        customer_id: customer.to_owned(),
+    };
+    let page = call!(visit.remotes.order, orders.list_orders, request).await?;
+    let data = json!({
+        "orders": views::<OrderView, _>(page.orders),
+        "next": visit.link_with("page", &page.next_page_token),
+    });
+    Ok(Page::new("orders.html", data)
+        .command(&Command::new("order list").option("customer", customer)))
+}
+
+/// Shows what can be read, also if a participant is down.
+pub(crate) async fn show(visit: Visit, Path(id): Path<String>) -> Answer {
+    let (order, remotes) = (fetch(&visit, &id).await?, &visit.remotes);
+    let saga_ids = [order.saga_id.clone(), order.cancel_saga_id.clone()];
+    let get_saga = |saga_id| async {
+        optional(call!(remotes.order, sagas.get_saga, GetSagaRequest { saga_id }).await)
+    };
+    let history = pb::GetOrderHistoryRequest { order_id: id };
+    let (sagas, history, payment, reservation, on_order, on_payment) = tokio::join!(
+        join_all(
+            saga_ids
+                .into_iter()
+                .filter(|it| !it.is_empty())
+                .map(get_saga)
+        ),
+        call!(remotes.order, history.get_order_history, history),
+        payments::fetch(&visit, &order.payment_id),
+        reservation_state(&visit, &order),
+        audit_entries(&remotes.order, &order.order_id),
+        audit_entries(&remotes.payment, &order.payment_id),
+    );
+    let mut failures = Vec::new();
+    let sagas: Vec<_> = sagas
+        .into_iter()
+        .filter_map(|it| keep(it, &mut failures)?)
+        .collect();
+    let events = keep(history, &mut failures).unwrap_or_default().events;
+    let entries = [on_order, on_payment].map(|it| keep(it, &mut failures).unwrap_or_default());
+    let timeline = timeline(&sagas, &events, &entries.concat());
+    let saga = |answer: GetSagaResponse| {
+        let saga = SagaView::from(answer.saga?);
+        let trace = format!(
+            "{}/trace/{}",
+            visit.console.settings.jaeger_url.trim_end_matches('/'),
+            saga.trace_id
+        );
+        Some(json!({
+            "turn_back_refusal": turn_back_refusal(&saga),
+            "close_refusal": close_refusal(&saga),
+            "trace_url": (!saga.trace_id.is_empty()).then_some(trace),
+            "saga": saga,
+        }))
+    };
+    let customer: String = order
+        .customer_id
+        .chars()
+        .take(CUSTOMER_CHARS_SHOWN)
+        .collect();
+    let data = json!({
+        "order": order,
+        "customer": format!("{customer}…"),
+        "basket": order.basket(),
+        "because": order.cancel_reason.as_ref().map(CancelView::sentence),
+        "sagas": sagas.into_iter().rev().filter_map(saga).collect::<Vec<_>>(),
+        "payment": keep(optional(payment), &mut failures).map(|it| json!({ "found": it })),
+        "reservation": keep(reservation, &mut failures).map(|it| json!({ "found": it })),
+        "timeline": timeline,
+    });
+    let command = Command::new("why").argument(&order.order_id);
+    Ok(Page::new("order.html", data)
+        .command(&command)
+        .failures(failures))
+}
+
+pub(crate) async fn fetch(visit: &Visit, id: &str) -> Result<OrderView, Failure> {
+    let request = pb::GetOrderRequest {
+        order_id: id.to_owned(),
+    };
+    let answer = call!(visit.remotes.order, orders.get_order, request).await?;
+    Ok(required(answer.order, "order")?.into())
+}
+
+/// `None` if the order has no reservation.
+pub(crate) async fn reservation_state(
+    visit: &Visit,
+    order: &OrderView,
+) -> Result<Option<String>, Failure> {
+    let request = GetReservationRequest {
+        reservation_id: order.reservation_id.clone(),
+    };
+    let answer = optional(call!(visit.remotes.inventory, stock.get_reservation, request).await)?;
+    Ok(answer.and_then(|it| Some(state(it.reservation?.state().as_str_name(), "STATE_"))))
+}
+
+async fn audit_entries(remote: &Remote, target: &str) -> Result<Vec<AuditEntry>, Failure> {
+    let request = ListAuditEntriesRequest {
+        target: target.to_owned(),
+        ..Default::default()
+    };
+    Ok(call!(remote, admin.list_audit_entries, request)
+        .await?
+        .entries)
+}
+
+fn keep<T>(answer: Result<T, Failure>, failures: &mut Vec<Failure>) -> Option<T> {
+    answer.map_err(|failure| failures.push(failure)).ok()
+}
+
+/// Saga steps, events and operators' actions by time, each by the clock of its own database.
+fn timeline(
+    sagas: &[GetSagaResponse],
+    events: &[pb::HistoryEvent],
+    entries: &[AuditEntry],
+) -> Vec<Value> {
+    let steps = sagas.iter().flat_map(|it| &it.log).filter_map(|it| {
+        let (tone, what) = saga_entry(&it.entry, &it.step, &it.detail)?;
+        Some((it.time?, "saga", tone, what))
+    });
+    let events = events.iter().filter_map(|it| {
+        let payload: Value = serde_json::from_str(&it.payload).unwrap_or_default();
+        let reason = payload
+            .get("reason")
+            .and_then(Value::as_str)
+            .map(|it| format!(": {it}"));
+        let what = format!("{}{}", it.event_type, reason.unwrap_or_default());
+        Some((it.event_time?, it.service.as_str(), Tone::Plain, what))
+    });
+    let actions = entries.iter().filter_map(|it| {
+        let action = it.action.to_lowercase().replace('_', " ");
+        Some((
+            it.time?,
+            "operator",
+            Tone::Warn,
+            format!("{action} by {}: {}", it.actor, it.reason),
+        ))
+    });
+    let mut moments: Vec<_> = events.chain(steps).chain(actions).collect();
+    let millis = |time: Timestamp| time.seconds * 1_000 + i64::from(time.nanos / 1_000_000);
+    moments.sort_by_key(|(time, ..)| (time.seconds, time.nanos));
+    let start = moments.first().map_or(0, |(time, ..)| millis(*time));
+    let moment = |(time, who, tone, what): (_, &str, Tone, String)| {
+        let offset = millis(time) - start;
+        json!({
+            "time": timestamp(Some(time)),
+            "offset": format!("+{}.{:03} s", offset / 1_000, offset % 1_000),
+            "who": who,
+            "tone": format!("{tone:?}").to_lowercase(),
+            "what": what,
+        })
+    };
+    moments.into_iter().map(moment).collect()
+}

@@ -1,0 +1,83 @@
+//! The pages over all three services: overview, search by id, audit log.
+
+use axum::response::{IntoResponse as _, Redirect, Response};
+use futures::{StreamExt as _, stream::FuturesUnordered};
+use serde_json::json;
+use tercet_contracts::admin::v1::{FindIdRequest, ListAuditEntriesRequest};
+use tercet_operator::{
+    call,
+    commands::AuditLog,
+    failure::{Exit, Failure},
+    why::id::{self, Id},
+};
+
+use crate::{
+    command::Command,
+    page::{Answer, Page},
+    visit::{Visit, encode},
+};
+
+pub(crate) async fn show(visit: Visit) -> Page {
+    let (services, failures) = visit.remotes.overview().await;
+    let data = json!({ "services": services });
+    Page::new("overview.html", data)
+        .command(&Command::new("overview"))
+        .failures(failures)
+}
+
+/// Redirects to the first service's find.
+pub(crate) async fn search(visit: Visit) -> Answer<Response> {
+    let id = match id::parse(visit.get("q")) {
+        (Id::Uuid(id, _) | Id::Command(id), _) if !is_trace_id(visit.get("q")) => id.to_string(),
+        (_, "") => return Err(Failure::usage("enter an id to search for").into()),
+        (_, text) => text.to_owned(),
+    };
+    let request = &FindIdRequest { id };
+    let remotes = visit.remotes.iter().map(|(_, remote)| remote);
+    let mut answers = FuturesUnordered::new();
+    for remote in remotes.collect::<Vec<_>>() {
+        answers.push(async move { call!(remote, admin.find_id, request.clone()).await });
+    }
+    let mut failures = Vec::new();
+    while let Some(answer) = answers.next().await {
+        let Ok(found) = answer.map_err(|failure| failures.push(failure)) else {
+            continue;
+        };
+        let prefix = match found.kind.as_str() {
+            "ORDER" => "/orders/",
+            "PAYMENT" => "/payments/",
+            "SKU" => "/stock?sku=",
+            "DEAD_LETTER" => "/dead-letters/",
+            "BULK_JOB" => "/bulk-jobs/",
+            "QUARANTINED_EVENT" => "/quarantined-events#",
+            _ => continue,
+        };
+        return Ok(Redirect::to(&format!("{prefix}{}", encode(&found.id))).into_response());
+    }
+    let page = Page::new("search.html", json!({}))
+        .command(&Command::new("why").argument(visit.get("q").trim()));
+    let unknown = || Failure::new(Exit::NotFound, "no service has this id");
+    let first = failures.pop().unwrap_or_else(unknown);
+    Ok(page.failed(first).failures(failures).into_response())
+}
+
+/// It would also parse as a UUID without hyphens.
+fn is_trace_id(text: &str) -> bool {
+    text.trim().len() == 32
+}
+
+pub(crate) async fn audit_log(visit: Visit) -> Answer {
+    let mut command = Command::new("audit-log");
+    let request = ListAuditEntriesRequest::from(visit.options::<AuditLog>(&mut command)?);
+    let (entries, failures) = visit.remotes.audit_log(&request).await;
+    let is_full = i32::try_from(entries.len()).is_ok_and(|count| count >= request.page_size);
+    let last = entries
+        .last()
+        .filter(|_| is_full)
+        .and_then(|it| it.time.as_deref());
+    let data =
+        json!({ "entries": entries, "next": visit.link_with("before", last.unwrap_or_default()) });
+    Ok(Page::new("audit_log.html", data)
+        .command(&command)
+        .failures(failures))
+}

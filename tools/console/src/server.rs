@@ -1,0 +1,196 @@
+//! The settings, the routes and the HTTP server.
+
+use std::{io, net::SocketAddr, sync::Arc, time::Duration};
+
+use anyhow::Context as _;
+use axum::{
+    Router,
+    http::header::CONTENT_TYPE,
+    middleware::from_fn_with_state,
+    routing::{get, post},
+};
+use clap::Args;
+use minijinja::Environment;
+use tercet_connect::{Variables, tls::ServerTls};
+use tercet_operator::{admin::Remotes, failure::Failure};
+use tercet_service_kit::{
+    server::{bind, http_listener},
+    settings::http_url,
+};
+use tokio::net::TcpListener;
+use tokio_util::sync::CancellationToken;
+
+use crate::{
+    actions, guard,
+    pages::{self, bulk_jobs, messages, orders, overview, payments, sagas, stock},
+    sessions::{self, Sessions},
+    templates, visit,
+};
+
+const JAEGER_URL: &str = "http://localhost:16686";
+/// For running requests at shutdown. An idle connection must not delay it for longer.
+const DRAIN_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// Where the console listens, and what it links to.
+#[derive(Debug, Clone, Args)]
+pub struct Settings {
+    /// The address to listen on; port 0 takes any free port
+    #[arg(
+        long,
+        value_name = "HOST:PORT",
+        env = "CONSOLE_ADDR",
+        default_value = "127.0.0.1:8080"
+    )]
+    pub(crate) addr: SocketAddr,
+    /// The host names under which browsers reach it, beside localhost and IP addresses
+    #[arg(long, value_name = "NAME,…", env = "CONSOLE_HOSTS", value_delimiter = ',', value_parser = host_name)]
+    pub(crate) hosts: Vec<String>,
+    /// Where Jaeger's web page is, for the links to traces
+    #[arg(long, value_name = "URL", env = "TERCET_JAEGER_URL", default_value = JAEGER_URL, value_parser = http_url)]
+    pub(crate) jaeger_url: String,
+}
+
+impl Settings {
+    /// On a free port of the loopback interface.
+    pub fn local() -> Self {
+        Self {
+            addr: ([127, 0, 0, 1], 0).into(),
+            hosts: Vec::new(),
+            jaeger_url: JAEGER_URL.to_owned(),
+        }
+    }
+}
+
+fn host_name(text: &str) -> Result<String, &'static str> {
+    let is_name = |it: char| it.is_ascii_alphanumeric() || "-._".contains(it);
+    let name = Some(text.trim()).filter(|it| it.chars().all(is_name));
+    name.map(str::to_owned)
+        .ok_or("write a host name without scheme and port, such as console.example.com")
+}
+
+/// What all requests share.
+#[derive(Debug)]
+pub(crate) struct Console {
+    pub(crate) settings: Settings,
+    pub(crate) remotes: Remotes,
+    /// The deadline of a call that changes something.
+    pub(crate) timeout: Duration,
+    pub(crate) sessions: Sessions,
+    pub(crate) templates: Environment<'static>,
+}
+
+/// A console that listens, but does not answer yet.
+#[derive(Debug)]
+pub struct Server {
+    listener: TcpListener,
+    tls: Option<ServerTls>,
+    url: String,
+    console: Arc<Console>,
+}
+
+impl Server {
+    /// `timeout` is the deadline of a call that changes something.
+    pub async fn bind(
+        settings: Settings,
+        remotes: Remotes,
+        timeout: Duration,
+    ) -> Result<Self, Failure> {
+        let tls = ServerTls::read(&Variables::from_env(), "CONSOLE_TLS", "http/1.1");
+        let tls = tls.map_err(|error| Failure::usage(error.to_string()))?;
+        let bound = bind(settings.addr)
+            .await
+            .context("the console cannot start");
+        let (listener, address) = bound.map_err(|error| {
+            Failure::from(error).advise("choose another address with CONSOLE_ADDR")
+        })?;
+        let console = Console {
+            settings,
+            remotes,
+            timeout,
+            sessions: Sessions::default(),
+            templates: templates::load().context("a template is invalid")?,
+        };
+        Ok(Self {
+            url: format!(
+                "{}://{address}",
+                if tls.is_some() { "https" } else { "http" }
+            ),
+            listener,
+            tls,
+            console: Arc::new(console),
+        })
+    }
+
+    /// Where a browser finds it.
+    pub fn url(&self) -> &str {
+        &self.url
+    }
+
+    /// Serves until `shutdown`, then finishes the running requests within a time limit.
+    pub async fn run(self, shutdown: CancellationToken) -> io::Result<()> {
+        let serving = axum::serve(
+            http_listener(self.listener, self.tls)?,
+            router(self.console),
+        )
+        .with_graceful_shutdown(shutdown.clone().cancelled_owned());
+        let drain_timeout = async {
+            shutdown.cancelled().await;
+            tokio::time::sleep(DRAIN_TIMEOUT).await;
+        };
+        tokio::select! {
+            served = serving.into_future() => served,
+            () = drain_timeout => Ok(()),
+        }
+    }
+}
+
+fn router(console: Arc<Console>) -> Router {
+    let asset = |kind: &'static str, text: &'static str| {
+        get(move || async move { ([(CONTENT_TYPE, kind)], text) })
+    };
+    Router::new()
+        .route("/", get(overview::show))
+        .route("/search", get(overview::search))
+        .route("/audit-log", get(overview::audit_log))
+        .route("/orders", get(orders::list))
+        .route("/orders/{id}", get(orders::show))
+        .route("/sagas", get(sagas::list))
+        .route("/dead-letters", get(messages::dead_letters))
+        .route("/dead-letters/{id}", get(messages::dead_letter))
+        .route("/quarantined-events", get(messages::quarantined_events))
+        .route("/bulk-jobs", get(bulk_jobs::list).post(bulk_jobs::prepare))
+        .route("/bulk-jobs/{id}", get(bulk_jobs::show))
+        .route("/stock", get(stock::list))
+        .route("/payments", get(payments::list))
+        .route("/payments/{id}", get(payments::show))
+        .route(
+            "/actions/{name}",
+            get(actions::preview).post(actions::perform),
+        )
+        .route("/sign-in", post(sessions::sign_in))
+        .route("/sign-out", post(sessions::sign_out))
+        .fallback(async || pages::not_found())
+        .layer(from_fn_with_state(Arc::clone(&console), visit::serve))
+        .route(
+            "/console.css",
+            asset(
+                "text/css; charset=utf-8",
+                include_str!("../assets/console.css"),
+            ),
+        )
+        .route(
+            "/console.js",
+            asset(
+                "text/javascript; charset=utf-8",
+                include_str!("../assets/console.js"),
+            ),
+        )
+        .route(
+            "/icon.svg",
+            asset("image/svg+xml", include_str!("../assets/icon.svg")),
+        )
+        .layer(from_fn_with_state(console, guard::check))
+        // The console is most needed when a service is down, so neither depends on one.
+        .route("/healthz", get(async || "ok\n"))
+        .route("/readyz", get(async || "ok\n"))
+}
