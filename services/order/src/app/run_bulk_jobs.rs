@@ -37,17 +37,17 @@ impl App {
     /// Also deletes the jobs that are older than `keep`.
     pub async fn run_bulk_jobs(self, keep: Duration, shutdown: CancellationToken) {
         let process = async {
+            // An outage of the database is logged once.
+            let mut is_failing = false;
             loop {
                 let next =
                     self.run_to_completion(|app| async move { app.process_due_item().await });
-                let pause = next.await.unwrap_or_else(|error| {
-                    tracing::warn!(
-                        error = chain(&error),
-                        "bulk job item not processed, retrying"
-                    );
-                    POLL_EVERY
-                });
-                sleep(pause).await;
+                let pause = next.await;
+                if let (Err(error), false) = (&pause, is_failing) {
+                    tracing::warn!(error = chain(error), "cannot process bulk jobs, retrying");
+                }
+                is_failing = pause.is_err();
+                sleep(pause.unwrap_or(POLL_EVERY)).await;
             }
         };
         let purge = async {
