@@ -48,7 +48,7 @@ macro_rules! call {
     };
 }
 
-/// [`call!`] with a request that has metadata of its own.
+/// `call!` with a request that has metadata of its own.
 #[macro_export]
 macro_rules! send {
     ($remote:expr, $client:ident.$method:ident, $request:expr) => {
