@@ -28,6 +28,7 @@ const WITH_SYSTEM: &[(&str, usize)] = &[
     ("stock shard NO-SUCH-SKU 2", 3),
     ("topic create --wait {wait}", 0),
     ("audit --skip-topics", 0),
+    ("archive --dry-run", 0),
     ("reconcile --report {report} --dry-run", 0),
     (
         "reconcile --report {report} --dry-run --from 2000-01-01 --until 2999-01-01",
@@ -93,6 +94,8 @@ const WITH_SYSTEM: &[(&str, usize)] = &[
 const WITHOUT_SYSTEM: &[(&str, usize)] = &[
     ("completions bash", 0),
     ("console healthcheck --unknown", 2),
+    ("archive --to unconfirmed", 2),
+    ("archive --dry-run --older-than 1", 2),
     ("doctor --for running", 1),
     ("demo --kafka-brokers {closed}", 2),
     ("load --orders 0", 2),

@@ -51,6 +51,7 @@
     reason = "tests"
 )]
 
+mod archive;
 mod audit_during_cancel;
 mod audit_without_system;
 mod bad_input;

@@ -50,6 +50,37 @@ impl Databases {
     }
 }
 
+/// The same databases, as their owners.
+#[derive(Debug, Clone, Args)]
+#[expect(clippy::struct_field_names, reason = "they are the options' names")]
+pub struct OwnerDatabases {
+    /// The order service's database, as its owner
+    #[arg(long, value_name = "URL", env = "ORDER_MIGRATE_URL",
+          default_value = local_database!("order_owner", 15_432, "order"),
+          hide_default_value = true, hide_env_values = true)]
+    order_migrate: String,
+    /// The payment service's database, as its owner
+    #[arg(long, value_name = "URL", env = "PAYMENT_MIGRATE_URL",
+          default_value = local_database!("payment_owner", 15_433, "payment"),
+          hide_default_value = true, hide_env_values = true)]
+    payment_migrate: String,
+    /// The inventory service's database, as its owner
+    #[arg(long, value_name = "URL", env = "INVENTORY_MIGRATE_URL",
+          default_value = local_database!("inventory_owner", 15_434, "inventory"),
+          hide_default_value = true, hide_env_values = true)]
+    inventory_migrate: String,
+}
+
+impl OwnerDatabases {
+    pub fn urls(&self) -> PerService<&str> {
+        PerService::new(
+            &self.order_migrate,
+            &self.payment_migrate,
+            &self.inventory_migrate,
+        )
+    }
+}
+
 /// Everything that `tercet why`, `audit`, `trace` and `doctor` connect to.
 #[derive(Debug, Clone, Args)]
 pub struct Endpoints {

@@ -4,6 +4,7 @@
 //! Data goes to stdout, everything else to stderr, both through one [`screen::Screen`].
 
 pub mod admin;
+mod archive;
 pub mod audit;
 pub mod client;
 pub mod commands;

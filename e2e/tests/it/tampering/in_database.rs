@@ -171,6 +171,13 @@ pub(super) const ALL: &[DatabaseChange] = &[
         found: &["HOLDS_END reservation 00000000-0000-7000-8000-000000000001"],
     },
     DatabaseChange {
+        what: "an archived payment has money that the card processor lacks",
+        service: "payment",
+        sql: "INSERT INTO archived_movements VALUES ('charge', '00000000-0000-7000-8000-000000000002',
+                                                     NULL, 'CHARGED', 'EUR', 100, now(), now())",
+        found: &["ARCHIVE_EQUALS_THE_BOOKS payment 00000000-0000-7000-8000-000000000002"],
+    },
+    DatabaseChange {
         what: "an event is never published",
         service: "payment",
         sql: "INSERT INTO outbox_pending

@@ -11,7 +11,10 @@ use anyhow::Context as _;
 use sqlx::{Connection as _, PgConnection};
 use uuid::Uuid;
 
-use super::topics::{self, TopicSource, Topics};
+use super::{
+    Archived,
+    topics::{self, TopicSource, Topics},
+};
 use crate::{
     endpoints::Endpoints,
     records::{
@@ -65,6 +68,7 @@ pub struct Evidence {
     /// One for each service.
     pub outboxes: Vec<Outbox>,
     pub topics: Topics,
+    pub archived: Archived,
 }
 
 /// What a service stores of its events, and of the commands that it took.
@@ -113,6 +117,7 @@ impl Evidence {
         let payments: Vec<Payment> = records::all(&mut snapshot).await?;
         self.payments = payments.into_iter().map(|it| (it.id, it)).collect();
         self.ledger = records::all(&mut snapshot).await?;
+        self.read_archived_payments(&mut snapshot).await?;
         self.read_outbox(snapshot, Service::Payment).await
     }
 
@@ -153,6 +158,7 @@ impl Evidence {
                 order.changed.at = order.changed.now;
             }
         }
+        self.read_archived_orders(&mut database).await?;
         database.close().await
     }
 

@@ -4,6 +4,7 @@
 //! [`Evidence`] is everything that is read, each [invariant](invariants) a pure function over it, and the
 //! [`Report`] says what they found. What changed less than `settle` ago is in flight, and not judged.
 
+mod archived;
 mod evidence;
 mod finding;
 pub mod invariants;
@@ -12,6 +13,7 @@ mod topics;
 
 use std::time::Duration;
 
+pub use archived::Archived;
 pub use evidence::{Evidence, Outbox, Sources};
 pub use finding::Finding;
 pub use invariants::Invariant;

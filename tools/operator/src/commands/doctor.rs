@@ -6,7 +6,7 @@ use clap::Args;
 
 use crate::{
     doctor::{self, Check, Purpose, Report, Setup},
-    endpoints::{Endpoints, local_database},
+    endpoints::{Endpoints, OwnerDatabases},
     failure::{Exit, Failure},
     screen::Screen,
     service::PerService,
@@ -30,21 +30,8 @@ pub struct Doctor {
     purposes: Vec<Purpose>,
     #[command(flatten)]
     endpoints: Endpoints,
-    /// The order service's database, as its owner
-    #[arg(long, value_name = "URL", env = "ORDER_MIGRATE_URL",
-          default_value = local_database!("order_owner", 15_432, "order"),
-          hide_default_value = true, hide_env_values = true)]
-    order_migrate: String,
-    /// The payment service's database, as its owner
-    #[arg(long, value_name = "URL", env = "PAYMENT_MIGRATE_URL",
-          default_value = local_database!("payment_owner", 15_433, "payment"),
-          hide_default_value = true, hide_env_values = true)]
-    payment_migrate: String,
-    /// The inventory service's database, as its owner
-    #[arg(long, value_name = "URL", env = "INVENTORY_MIGRATE_URL",
-          default_value = local_database!("inventory_owner", 15_434, "inventory"),
-          hide_default_value = true, hide_env_values = true)]
-    inventory_migrate: String,
+    #[command(flatten)]
+    owners: OwnerDatabases,
     /// Where the order service serves gRPC
     #[arg(long, value_name = "HOST:PORT")]
     #[arg(env = "ORDER_GRPC_ADDR", default_value = "127.0.0.1:50051")]
@@ -79,13 +66,18 @@ impl Doctor {
         } else {
             self.folders
         };
+        let PerService {
+            order,
+            payment,
+            inventory,
+        } = self.owners.urls();
         let setup = Setup {
             purposes: self.purposes,
             endpoints: self.endpoints,
             migrate_urls: PerService::new(
-                self.order_migrate,
-                self.payment_migrate,
-                self.inventory_migrate,
+                order.to_owned(),
+                payment.to_owned(),
+                inventory.to_owned(),
             ),
             grpc: PerService::new(self.order_grpc, self.payment_grpc, self.inventory_grpc),
             folders,

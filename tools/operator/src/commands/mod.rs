@@ -1,5 +1,6 @@
 //! The commands: one file for each noun, with its arguments and what each verb does.
 
+mod archive;
 mod audit;
 mod bulk;
 mod doctor;
@@ -79,6 +80,8 @@ pub enum Command {
     Audit(Box<audit::Audit>),
     /// Compare the card processor's settlement report with the payments
     Reconcile(reconcile::Reconcile),
+    /// Move old orders, with their sagas, payments and reservations, from the databases into files
+    Archive(archive::Archive),
 }
 
 impl Command {
@@ -107,6 +110,7 @@ impl Command {
             Self::Doctor(doctor) => doctor.run(screen, programs).await,
             Self::Audit(audit) => audit.run(screen).await,
             Self::Reconcile(reconcile) => reconcile.run(global, screen).await,
+            Self::Archive(archive) => archive.run(screen).await,
         }
     }
 }

@@ -1,12 +1,14 @@
 //! `tercet why`: why an order is where it is.
 
 use clap::Args;
+use tokio::time::timeout;
 
 use crate::{
+    archive,
     endpoints::Endpoints,
     failure::{Exit, Failure},
     screen::Screen,
-    why::{self, Cause, Report},
+    why::{self, Cause, Report, id::Id},
 };
 
 #[derive(Debug, Args)]
@@ -37,6 +39,9 @@ pub struct Why {
 impl Why {
     pub async fn run(self, screen: &Screen) -> Result<(), Failure> {
         let report = why::why(&self.endpoints, &self.id).await;
+        if report.diagnosis.cause == Cause::UnknownId {
+            self.check_archive().await?;
+        }
         screen.one(&report, Report::draw);
         match (report.diagnosis.cause, report.diagnosis.order_id) {
             (Cause::UnknownId, _) => Err(Failure::new(Exit::NotFound, "the id is unknown")),
@@ -46,5 +51,19 @@ impl Why {
             )),
             _ => Ok(()),
         }
+    }
+
+    /// Fails if the id is that of an archived order or payment.
+    async fn check_archive(&self) -> Result<(), Failure> {
+        let (Id::Uuid(id, _), _) = why::id::parse(&self.id) else {
+            return Ok(());
+        };
+        let found = archive::find(self.endpoints.databases.urls().order, id);
+        let Ok(Ok(Some((order, state, file)))) = timeout(why::READ_WITHIN, found).await else {
+            return Ok(());
+        };
+        let what = format!("order {order} was {state} and is archived");
+        Err(Failure::new(Exit::NotFound, what)
+            .advise(format!("in the archive's folder: grep {order} {file}")))
     }
 }

@@ -5,7 +5,7 @@ use std::ops::Range;
 use anyhow::Context as _;
 use futures::TryStreamExt as _;
 use serde::{Deserialize, Serialize};
-use sqlx::{Connection as _, Row as _, postgres::PgRow};
+use sqlx::{AssertSqlSafe, Connection as _, Row as _, postgres::PgRow};
 use tercet_money::{Currency, Money};
 use time::OffsetDateTime;
 use uuid::Uuid;
@@ -32,7 +32,7 @@ pub(super) struct Recorded {
 
 /// All charges, declined ones too, refunds and disputes. A refund that failed is one of `processor_refunds`, with two
 /// movements. One statement, so that it is one snapshot.
-const MOVEMENTS: &str = "
+pub(crate) const MOVEMENTS: &str = "
     SELECT 'charge' AS category, payment_id, NULL::uuid AS refund_id, status, currency,
            captured_minor AS moved_minor, created_at AS asked_at,
            coalesce(first_entry_at, updated_at) AS known_at
@@ -70,7 +70,8 @@ pub(super) async fn read(
 ) -> anyhow::Result<()> {
     let mut connection = crate::connect::database(database).await?;
     let mut transaction = connection.begin_with(BEGIN).await?;
-    let mut rows = sqlx::query(MOVEMENTS).fetch(&mut *transaction);
+    let all = format!("{MOVEMENTS} UNION ALL SELECT * FROM archived_movements");
+    let mut rows = sqlx::query(AssertSqlSafe(all)).fetch(&mut *transaction);
     while let Some(row) = rows.try_next().await? {
         each(Recorded::from_row(&row)?)?;
     }

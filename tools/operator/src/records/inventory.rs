@@ -71,7 +71,10 @@ impl Stored for Stock {
                   FROM stock GROUP BY sku) s
           FULL JOIN (SELECT sku, sum(on_hand_delta)::bigint AS on_hand,
                             sum(reserved_delta)::bigint AS reserved
-                       FROM stock_journal GROUP BY sku) j ON j.sku = s.sku
+                       FROM (SELECT sku, on_hand_delta, reserved_delta FROM stock_journal
+                              UNION ALL
+                             SELECT sku, on_hand_delta, reserved_delta FROM archived_journal) all_rows
+                      GROUP BY sku) j ON j.sku = s.sku
          WHERE $1::uuid IS NULL";
 }
 

@@ -1,5 +1,6 @@
 //! What must be true: each invariant is a function without IO.
 
+mod archive;
 mod commands;
 mod endings;
 mod events;
@@ -73,6 +74,8 @@ invariants! {
         "an order shows a failed refund for as long as its payment owes the customer money";
     PAYMENTS_EQUAL_THE_BOOKS: money::books_agree,
         "a payment says the same of captured, refunded and disputed money as the card processor's records";
+    ARCHIVE_EQUALS_THE_BOOKS: archive::equals_books,
+        "the card processor has moved no money for a payment since it was archived";
     LEDGER_SUMS_TO_ZERO: ledger::sums_to_zero,
         "every transaction of the ledger sums to zero in each currency";
     LEDGER_EQUALS_THE_PAYMENTS: ledger::equals_payments,

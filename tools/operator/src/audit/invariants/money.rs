@@ -29,7 +29,7 @@ pub(super) fn captured_is_confirmed(evidence: &Evidence, settle: Duration) -> Ve
             continue;
         }
         let Some(order) = evidence.orders.get(&payment.order_id) else {
-            if payment.changed.age() >= settle {
+            if payment.changed.age() >= settle && !evidence.archived.ids.contains(payment_id) {
                 let finding = about("money was captured for an order that does not exist");
                 findings.push(finding.with("order", payment.order_id));
             }

@@ -76,6 +76,7 @@ pub(super) fn is_remembered(evidence: &Evidence, _settle: Duration) -> Vec<Findi
     }
     let findings = latest.into_values().filter_map(|record| {
         let what = match evidence.version_of(record.service, &record.aggregate_id) {
+            None if evidence.archived.has(&record.aggregate_id) => return None,
             None => "no service knows its aggregate".to_owned(),
             Some(version) if version < record.version => {
                 format!("its service is at version {version}")

@@ -1,0 +1,131 @@
+//! Moves old rows from the three databases into files, while the services run.
+//!
+//! A batch locks its rows in all databases, deletes them, flushes them to one file, and only then commits. So a
+//! crash can write a row to two files, and never loses one. See docs/retention.md.
+
+mod batch;
+mod folder;
+mod logs;
+mod orders;
+
+use std::time::Duration;
+
+use anyhow::Context as _;
+use serde::Serialize;
+use sqlx::PgConnection;
+use uuid::Uuid;
+
+pub(crate) use folder::Folder;
+pub(crate) use orders::find;
+
+use crate::{
+    connect,
+    screen::{Ink, Progress},
+    service::{PerService, Service},
+};
+
+/// Rows are locked for one batch: a fraction of a second.
+const BATCH_SIZE: i64 = 500;
+const KEPT_SHOWN_MAX: usize = 10;
+
+/// The age from which each kind of row is archived.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Ages {
+    pub orders: Duration,
+    pub dead_letters: Duration,
+    pub operator_logs: Duration,
+}
+
+/// What a run did, or would do.
+#[derive(Debug, Default, Serialize)]
+pub(crate) struct Summary {
+    pub dry_run: bool,
+    pub orders: usize,
+    pub rows: usize,
+    pub files: usize,
+    /// Orders that were placed long enough ago, but are unfinished, inconsistent or changed recently.
+    pub kept: usize,
+    /// The first of them.
+    pub kept_order_ids: Vec<Uuid>,
+}
+
+/// One run.
+pub(crate) struct Archiver {
+    databases: PerService<PgConnection>,
+    /// None in a dry run.
+    folder: Option<Folder>,
+    summary: Summary,
+}
+
+impl Archiver {
+    /// `urls` connect as the databases' owners: the services' roles cannot delete from journals.
+    pub(crate) async fn connect(
+        urls: PerService<&str>,
+        folder: Option<Folder>,
+    ) -> anyhow::Result<Self> {
+        let open = async |service: Service| {
+            let opened = async {
+                let mut connection = connect::database(urls[service]).await?;
+                let settings = "SET lock_timeout = '10s'; SET jit = off";
+                sqlx::raw_sql(settings).execute(&mut connection).await?;
+                Ok::<_, sqlx::Error>(connection)
+            };
+            let variable = format!("{service}_migrate_url").to_uppercase();
+            let what = format!("cannot connect to the {service} database; check {variable}");
+            opened.await.context(what)
+        };
+        Ok(Self {
+            databases: PerService::new(
+                open(Service::Order).await?,
+                open(Service::Payment).await?,
+                open(Service::Inventory).await?,
+            ),
+            summary: Summary {
+                dry_run: folder.is_none(),
+                ..Summary::default()
+            },
+            folder,
+        })
+    }
+
+    /// Whether no other run is in progress. The lock ends with the connection.
+    pub(crate) async fn try_lock(&mut self) -> sqlx::Result<bool> {
+        sqlx::query_scalar("SELECT pg_try_advisory_lock(hashtext('tercet archive'))")
+            .fetch_one(&mut self.databases.order)
+            .await
+    }
+
+    pub(crate) async fn run(mut self, ages: Ages, progress: &Progress) -> anyhow::Result<Summary> {
+        self.finish_incomplete(ages.orders).await?;
+        self.archive_orders(ages.orders, progress).await?;
+        self.archive_logs(ages).await?;
+        Ok(self.summary)
+    }
+}
+
+impl Summary {
+    fn keep(&mut self, order_id: Uuid) {
+        self.kept += 1;
+        if self.kept_order_ids.len() < KEPT_SHOWN_MAX {
+            self.kept_order_ids.push(order_id);
+        }
+    }
+
+    pub(crate) fn draw(&self, ink: Ink) -> String {
+        let (orders, rows, files) = (self.orders, self.rows, self.files);
+        let mut lines = vec![if self.dry_run {
+            format!("would archive {orders} orders, {rows} rows in all")
+        } else {
+            format!("archived {orders} orders, {rows} rows in all, into {files} files")
+        }];
+        if self.kept > 0 {
+            lines.push(format!(
+                "kept {} old orders that are unfinished, inconsistent or changed recently:",
+                self.kept
+            ));
+            let ids = self.kept_order_ids.iter();
+            lines.extend(ids.map(|id| ink.dim(&format!("  tercet why {id}"))));
+        }
+        lines.join("\n")
+    }
+}
