@@ -12,8 +12,12 @@ use tracing::Span;
 use uuid::Uuid;
 
 use crate::{
-    delivery::Delivery, error::Error, kind::AfterCommit, participants::OutcomeEvent,
-    shared::Shared, store,
+    delivery::Delivery,
+    error::Error,
+    kind::AfterCommit,
+    participants::OutcomeEvent,
+    shared::{Outcomes, Shared},
+    store,
 };
 
 /// The name under which outcomes are recorded in the inbox, by whichever way they come.
@@ -24,9 +28,6 @@ const BEGIN: &str = "BEGIN; SET LOCAL plan_cache_mode = force_generic_plan";
 /// For batches: one locked saga must not delay the others for long.
 const BEGIN_BATCH: &str = "BEGIN; SET LOCAL plan_cache_mode = force_generic_plan;
                            SET LOCAL lock_timeout = '50ms'";
-
-/// Delivers outcomes of different sagas in one transaction.
-pub(crate) struct Outcomes;
 
 /// An outcome on its way to its saga.
 pub(crate) struct Arrival {

@@ -12,7 +12,6 @@ use crate::{
     kind::{AfterCommit, Command, Kind},
     metrics::Metrics,
     options::EngineOptions,
-    outcomes::Outcomes,
     participants::SagaRef,
     row,
     tasks::Tasks,
@@ -30,6 +29,9 @@ pub(crate) struct Shared {
     queue: mpsc::Sender<Queued>,
     pub(crate) queued: Mutex<mpsc::Receiver<Queued>>,
 }
+
+/// Delivers outcomes of different sagas in one transaction.
+pub(crate) struct Outcomes;
 
 /// A command that waits to be sent.
 pub(crate) struct Queued {

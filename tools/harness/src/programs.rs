@@ -1,7 +1,7 @@
 //! Checks for `tercet doctor`: the programs that the demo and the tests need on this machine.
 
 use tercet_operator::doctor::{
-    Check, Way,
+    Check, Purpose,
     programs::{say, say_path},
     versions,
 };
@@ -10,13 +10,13 @@ use tercet_testbed::local::{self, LocalKafka};
 const POSTGRES_MIN: u32 = 15;
 const JAVA_MIN: u32 = 17;
 
-/// Checks the programs that `way` needs.
-pub async fn checks(way: Way) -> Vec<Check> {
-    match way {
-        Way::Demo if is_in_checkout() => vec![rust().await, compiler().await, postgres().await],
-        Way::Demo => vec![postgres().await],
-        Way::Tests => vec![java().await, kafka_jars()],
-        Way::Compose | Way::Running => Vec::new(),
+/// Checks the programs that `purpose` needs.
+pub async fn checks(purpose: Purpose) -> Vec<Check> {
+    match purpose {
+        Purpose::Demo if is_in_checkout() => vec![rust().await, compiler().await, postgres().await],
+        Purpose::Demo => vec![postgres().await],
+        Purpose::Tests => vec![java().await, kafka_jars()],
+        Purpose::Compose | Purpose::Running => Vec::new(),
     }
 }
 
@@ -28,29 +28,29 @@ fn is_in_checkout() -> bool {
 }
 
 async fn rust() -> Check {
-    let (way, name) = (Way::Demo, "Rust");
+    let (purpose, name) = (Purpose::Demo, "Rust");
     let required = versions::first(env!("CARGO_PKG_RUST_VERSION"));
     match say("rustc", &["--version"]).await {
-        Err(why) => Check::problem(way, name, why, "install it from https://rustup.rs"),
-        Ok(said) if versions::first(&said) < required => Check::problem(
-            way,
+        Err(why) => Check::problem(purpose, name, why, "install it from https://rustup.rs"),
+        Ok(version) if versions::first(&version) < required => Check::problem(
+            purpose,
             name,
-            said,
+            version,
             format!(
                 "{} or newer is required: rustup update",
                 env!("CARGO_PKG_RUST_VERSION")
             ),
         ),
-        Ok(said) => Check::ok(way, name, said),
+        Ok(version) => Check::ok(purpose, name, version),
     }
 }
 
 async fn compiler() -> Check {
-    let (way, name) = (Way::Demo, "C compiler");
+    let (purpose, name) = (Purpose::Demo, "C compiler");
     match say("cc", &["--version"]).await {
-        Ok(said) => Check::ok(way, name, said),
+        Ok(version) => Check::ok(purpose, name, version),
         Err(why) => Check::problem(
-            way,
+            purpose,
             name,
             why,
             "librdkafka is built from source: install gcc or clang, and make",
@@ -59,51 +59,51 @@ async fn compiler() -> Check {
 }
 
 async fn postgres() -> Check {
-    let (way, name) = (Way::Demo, "PostgreSQL's server");
+    let (purpose, name) = (Purpose::Demo, "PostgreSQL's server");
     let folder = match local::postgres_bin() {
         Ok(folder) => folder,
-        Err(why) => return Check::problem(way, name, "not usable", why.to_string()),
+        Err(why) => return Check::problem(purpose, name, "not usable", why.to_string()),
     };
     match say_path(&folder.join("postgres"), &["--version"]).await {
-        Err(why) => Check::problem(way, name, why, "install PostgreSQL 15 or newer"),
-        Ok(said) if versions::first(&said).is_none_or(|(major, _)| major < POSTGRES_MIN) => {
+        Err(why) => Check::problem(purpose, name, why, "install PostgreSQL 15 or newer"),
+        Ok(version) if versions::first(&version).is_none_or(|(major, _)| major < POSTGRES_MIN) => {
             Check::problem(
-                way,
+                purpose,
                 name,
-                said,
+                version,
                 "install PostgreSQL 15 or newer, or set TERCET_POSTGRES_BIN to its folder",
             )
         }
-        Ok(said) => Check::ok(way, name, said),
+        Ok(version) => Check::ok(purpose, name, version),
     }
 }
 
 async fn java() -> Check {
-    let (way, name) = (Way::Tests, "Java");
+    let (purpose, name) = (Purpose::Tests, "Java");
     let java = match local::java() {
         Ok(java) => java,
-        Err(why) => return Check::problem(way, name, "not found", why.to_string()),
+        Err(why) => return Check::problem(purpose, name, "not found", why.to_string()),
     };
     match say_path(&java, &["-version"]).await {
-        Ok(said) if versions::first(&said).is_some_and(|(major, _)| major >= JAVA_MIN) => {
-            Check::ok(way, name, said)
+        Ok(version) if versions::first(&version).is_some_and(|(major, _)| major >= JAVA_MIN) => {
+            Check::ok(purpose, name, version)
         }
-        Ok(said) => Check::problem(way, name, said, "Kafka needs Java 17 or newer"),
-        Err(why) => Check::problem(way, name, why, "install Java 17 or newer"),
+        Ok(version) => Check::problem(purpose, name, version, "Kafka needs Java 17 or newer"),
+        Err(why) => Check::problem(purpose, name, why, "install Java 17 or newer"),
     }
 }
 
 fn kafka_jars() -> Check {
-    let (way, name) = (Way::Tests, "Kafka's jars");
+    let (purpose, name) = (Purpose::Tests, "Kafka's jars");
     if LocalKafka::is_fetched() {
-        return Check::ok(way, name, "fetched");
+        return Check::ok(purpose, name, "fetched");
     }
     match local::maven() {
         Ok(_) => Check::ok(
-            way,
+            purpose,
             name,
             "not fetched yet; Maven is there and does it once, 44 MB",
         ),
-        Err(why) => Check::problem(way, name, "not fetched", why.to_string()),
+        Err(why) => Check::problem(purpose, name, "not fetched", why.to_string()),
     }
 }

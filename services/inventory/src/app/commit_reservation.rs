@@ -7,9 +7,11 @@ use tercet_command_guard::{CommandKey, Direction};
 
 use super::{
     ack::Ack,
-    context::{App, Inner},
+    commands::CommitReservation,
+    context::App,
     error::Error,
     groups::{Answer, Command, Executed, admit, outcome, submit},
+    inner::Inner,
 };
 use crate::{
     domain::{
@@ -21,12 +23,6 @@ use crate::{
         shards,
     },
 };
-
-#[derive(Debug)]
-pub(super) struct CommitReservation {
-    command: CommandKey,
-    id: ReservationId,
-}
 
 impl App {
     #[tracing::instrument(skip_all, fields(

@@ -11,8 +11,8 @@ use uuid::Uuid;
 
 use super::{
     ack::{Ack, not_admitted},
-    context::Inner,
     error::Error,
+    inner::Inner,
 };
 use crate::{domain::ReservationEvent, store::outbox::Outcome};
 

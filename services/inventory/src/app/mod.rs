@@ -3,6 +3,7 @@
 
 mod ack;
 mod adjust_stock;
+mod commands;
 mod commit_reservation;
 mod context;
 mod error;
@@ -10,6 +11,7 @@ mod expire_reservations;
 mod get_reservation;
 mod get_stock;
 mod groups;
+mod inner;
 mod list_stock;
 mod release_reservation;
 mod reserve_stock;
@@ -18,7 +20,7 @@ mod seed_demo;
 mod shard_stock;
 
 pub use ack::Ack;
+pub use commands::ReserveStock;
 pub use context::App;
 pub use error::Error;
 pub use expire_reservations::run_sweeper;
-pub use reserve_stock::ReserveStock;

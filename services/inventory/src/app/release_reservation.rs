@@ -6,9 +6,11 @@ use tercet_command_guard::{BackwardAdmission, CommandKey, Direction, admit_backw
 
 use super::{
     ack::{Ack, undo_not_admitted},
-    context::{App, Inner},
+    commands::ReleaseReservation,
+    context::App,
     error::Error,
     groups::{Answer, Command, Executed, outcome, submit},
+    inner::Inner,
 };
 use crate::{
     domain::{EventKind, Movement, OrderId, ReleaseAction, ReservationEvent, ReservationId, State},
@@ -17,13 +19,6 @@ use crate::{
         reservations::{Change, Owner},
     },
 };
-
-#[derive(Debug)]
-pub(super) struct ReleaseReservation {
-    command: CommandKey,
-    id: ReservationId,
-    order_id: OrderId,
-}
 
 impl App {
     #[tracing::instrument(skip_all, fields(

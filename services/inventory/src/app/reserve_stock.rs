@@ -1,38 +1,26 @@
 //! Reserve a whole basket for an order, or nothing. One transaction: guards, stock, reservations, journal,
 //! outcomes. "Out of stock" is an outcome, not an error.
 
-use std::time::Duration;
-
 use sqlx::PgConnection;
 use tercet_batching::Job;
 use tercet_command_guard::{CommandKey, Direction};
 
 use super::{
     ack::Ack,
-    context::{App, Inner},
+    commands::ReserveStock,
+    context::App,
     error::Error,
     groups::{Answer, Command, Executed, admit, outcome, submit},
+    inner::Inner,
 };
 use crate::{
-    domain::{Basket, EventKind, OrderId, ReservationEvent, ReservationId, Sku, last_units},
+    domain::{Basket, EventKind, ReservationEvent, Sku, last_units},
     store::{
         outbox, reservations,
         reservations::{ReserveResult, Wanted},
         shards,
     },
 };
-
-/// The command.
-#[derive(Debug, Clone)]
-pub struct ReserveStock {
-    pub command: CommandKey,
-    /// Chosen by the saga.
-    pub reservation_id: ReservationId,
-    pub order_id: OrderId,
-    pub basket: Basket,
-    /// How long the stock stays reserved; capped by the service.
-    pub ttl: Duration,
-}
 
 impl App {
     #[tracing::instrument(skip_all, fields(

@@ -6,9 +6,11 @@ use tercet_command_guard::{CommandKey, Direction};
 
 use super::{
     ack::Ack,
-    context::{App, Inner},
+    commands::ReturnStock,
+    context::App,
     error::Error,
     groups::{Answer, Command, Executed, admit, outcome, submit},
+    inner::Inner,
 };
 use crate::{
     domain::{EventKind, Movement, OrderId, ReservationEvent, ReservationId, ReturnAction, State},
@@ -17,13 +19,6 @@ use crate::{
         reservations::{Change, Owner},
     },
 };
-
-#[derive(Debug)]
-pub(super) struct ReturnStock {
-    command: CommandKey,
-    id: ReservationId,
-    order_id: OrderId,
-}
 
 impl App {
     #[tracing::instrument(skip_all, fields(

@@ -10,7 +10,7 @@ use serde::Serialize;
 use sqlx::{AssertSqlSafe, Connection as _, PgConnection};
 use tercet_operator::screen::{Ink, Progress};
 
-use super::{Report, Round, report::line, run::rate};
+use super::{Report, Round, report::line, round::rate};
 use crate::{
     stack::{Part, Stack},
     wait::until,

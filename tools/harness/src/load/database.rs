@@ -4,7 +4,7 @@ use anyhow::Context as _;
 use serde::Serialize;
 use sqlx::{Connection as _, PgConnection, Row as _};
 
-use super::run::rate;
+use super::round::rate;
 use crate::system::System;
 
 /// What an order costs the database server, in all three databases.

@@ -11,6 +11,7 @@ mod database;
 mod finished_orders;
 mod percentiles;
 mod report;
+mod round;
 mod run;
 mod sql_baseline;
 
@@ -18,8 +19,9 @@ pub(crate) use comparisons::Comparisons;
 pub use database::Writes;
 pub use percentiles::Percentiles;
 pub use report::{Cost, Report};
+pub use round::Round;
+pub use run::run;
 pub(crate) use run::run_with;
-pub use run::{Round, run};
 #[expect(deprecated, reason = "for programs that use the former name")]
 pub use sql_baseline::Floor;
 pub use sql_baseline::SqlBaseline;

@@ -14,6 +14,7 @@ use super::{
     customers::Shop,
     database::Counters,
     report::Cost,
+    round::{Round, rate},
     sql_baseline,
 };
 use crate::{
@@ -30,17 +31,6 @@ use tercet_operator::{
 /// Orders before the measurement: as many as are measured, but not more than this. Consumers handle the first
 /// messages of each partition one by one, and the JVM compiles code only after it has run often.
 const WARM_UP_MAX: usize = 600;
-
-/// The size of a measurement.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Round {
-    /// Number of orders.
-    pub orders: usize,
-    /// Number of concurrent customers.
-    pub concurrency: usize,
-    /// Whether to measure the SQL baseline afterwards.
-    pub floor: bool,
-}
 
 /// Starts a system, measures it, and prints the result.
 pub async fn run(servers: ServerOptions, round: Round, screen: &Screen) -> Result<(), Failure> {
@@ -218,9 +208,4 @@ fn used(system: &System) -> BTreeMap<String, Option<Duration>> {
         .chain(servers)
         .map(|(name, pid)| (name, pid.and_then(cpu_time)))
         .collect()
-}
-
-#[expect(clippy::cast_precision_loss, reason = "at most 100 million")]
-pub(super) fn rate(orders: usize, seconds: f64) -> f64 {
-    orders as f64 / seconds
 }

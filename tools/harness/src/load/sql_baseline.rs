@@ -8,7 +8,7 @@ use futures::future;
 use sqlx::{Connection as _, PgConnection};
 use uuid::Uuid;
 
-use super::{Round, cpu_time::cpu_time, customers::basket, run::rate};
+use super::{Round, cpu_time::cpu_time, customers::basket, round::rate};
 use crate::system::System;
 use tercet_operator::ids;
 

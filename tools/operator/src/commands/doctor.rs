@@ -26,7 +26,7 @@ Examples:
   tercet doctor --for running --json")]
 pub struct Doctor {
     /// What you want to do; may be given several times
-    #[arg(long = "for", value_name = "WAY", value_enum)]
+    #[arg(long = "for", value_name = "PURPOSE", value_enum)]
     purposes: Vec<Purpose>,
     #[command(flatten)]
     endpoints: Endpoints,

@@ -1,0 +1,17 @@
+//! The size and the rate of a measurement.
+
+/// The size of a measurement.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Round {
+    /// Number of orders.
+    pub orders: usize,
+    /// Number of concurrent customers.
+    pub concurrency: usize,
+    /// Whether to measure the SQL baseline afterwards.
+    pub floor: bool,
+}
+
+#[expect(clippy::cast_precision_loss, reason = "at most 100 million")]
+pub(super) fn rate(orders: usize, seconds: f64) -> f64 {
+    orders as f64 / seconds
+}
