@@ -31,10 +31,12 @@ build: setup ## Build every binary (debug)
 
 # make demo BROKER=kafka KEEP=1
 BROKER ?= embedded
+# The first build is shorter without debug information and without data for incremental builds.
+FIRST_BUILD := CARGO_INCREMENTAL=0 CARGO_PROFILE_DEV_DEBUG=false
 demo: ## Place nine orders that finish in different ways, then audit [BROKER=kafka: on a real Kafka; KEEP=1: keeps running]
 	@tools/setup.sh base
 	@if [ "$(BROKER)" = kafka ]; then tools/setup.sh kafka; fi
-	$(CARGO) build --package tercet-cli --no-default-features --features harness
+	$(FIRST_BUILD) $(CARGO) build --package tercet-cli --no-default-features --features harness
 	@$(TARGET)/tercet demo --broker $(BROKER) $(if $(KEEP),--keep)
 
 WITH_TLS := $(filter-out 0 no false,$(TLS))
@@ -72,12 +74,15 @@ compose-e2e: up ## Test the system in Docker: README examples, and end-to-end te
 	PATH="$$PATH:$(TOOLS)" $(CARGO) test --workspace --test e2e -- --include-ignored compose::tls
 
 ORDERS ?= 5000
-bench: setup ## Measure orders per second, latencies, CPU time and the SQL baseline, in release [ORDERS=5000]
+WITH_PEER = $(if $(PEER),--peer $(PEER))
+bench: setup ## Measure orders per second, latencies and CPU time beside plain SQL, in release [ORDERS=5000; PEER=PROGRAM; OLD_ORDERS=5000000; BACKLOG=1000000]
 	@tools/setup.sh kafka
 	$(CARGO) build --release --package tercet-cli
 	$(RELEASE)/tercet load --concurrency 1 --orders 300
-	$(RELEASE)/tercet load --concurrency 32 --orders $(ORDERS) --sql-baseline
-	$(RELEASE)/tercet load --concurrency 128 --orders $(ORDERS) --sql-baseline
+	$(RELEASE)/tercet load --concurrency 32 --orders $(ORDERS) --sql-baseline $(WITH_PEER)
+	$(RELEASE)/tercet load --concurrency 128 --orders $(ORDERS) --sql-baseline $(WITH_PEER)
+	$(if $(OLD_ORDERS)$(BACKLOG),$(RELEASE)/tercet load --concurrency 128 --orders $(ORDERS) \
+	  $(if $(OLD_ORDERS),--old-orders $(OLD_ORDERS)) $(if $(BACKLOG),--backlog $(BACKLOG)))
 
 ROWS ?= 1000000
 bench-reconcile: build ## Measure the time and peak memory of `tercet reconcile`, in release [ROWS=1000000]

@@ -1,4 +1,4 @@
-// Places orders as sagas of DTM, for `make bench PEER=dtm`: dtm-peer POSTGRES_URL ORDERS CONCURRENCY
+// Places orders as sagas of DTM, for `make bench PEER=PROGRAM`: PROGRAM POSTGRES_URL ORDERS CONCURRENCY
 //
 // DTM's server, three participants and the customers run in this process and talk HTTP. Each has a database on the
 // given server, and each step is one statement behind DTM's barrier. There is no broker, no outbox and no card

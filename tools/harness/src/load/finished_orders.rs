@@ -21,7 +21,6 @@ use tokio_util::sync::{CancellationToken, DropGuard};
 use tercet_operator::topics;
 
 const POLL_TIMEOUT: Duration = Duration::from_millis(100);
-const BROKER_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// A finished order: confirmed or cancelled.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -54,10 +53,7 @@ enum Slot {
 }
 
 impl FinishedOrders {
-    /// Reads all events that are published after this returns.
-    ///
-    /// # Errors
-    /// The broker cannot be reached.
+    /// Reads a new topic from its beginning. Asking for its end would fail while a partition has no leader yet.
     pub(super) fn read(brokers: &str, topic: &str) -> anyhow::Result<Self> {
         let consumer: BaseConsumer = ClientConfig::new()
             .set("bootstrap.servers", brokers)
@@ -68,8 +64,7 @@ impl FinishedOrders {
             .create()?;
         let mut from = TopicPartitionList::new();
         for partition in 0..topics::PARTITIONS {
-            let (_, end) = consumer.fetch_watermarks(topic, partition, BROKER_TIMEOUT)?;
-            from.add_partition_offset(topic, partition, Offset::Offset(end))?;
+            from.add_partition_offset(topic, partition, Offset::Beginning)?;
         }
         consumer.assign(&from)?;
 
