@@ -2,12 +2,12 @@
 
 use percent_encoding::percent_decode;
 use sqlx::PgConnection;
-use tercet_contracts::{ACTOR, REASON, access::OPERATOR};
-use tercet_grpc_status::FieldViolations;
+use tercet_contracts::{ACTOR, ERRORS, REASON, access::OPERATOR};
+use tercet_grpc_status::{FieldViolations, Reason};
 use tercet_service_kit::access::{self, Caller};
 use tonic::{Status, metadata::MetadataMap};
 
-use crate::server::invalid;
+const INVALID_REQUEST: Reason = Reason::new("INVALID_REQUEST");
 
 const CHARS_MAX: usize = 500;
 
@@ -87,4 +87,8 @@ pub(crate) fn check_text(
         violations.add(field, "must not contain control characters");
     }
     text.to_owned()
+}
+
+pub(crate) fn invalid(violations: FieldViolations) -> Status {
+    violations.into_problem(ERRORS, INVALID_REQUEST).into()
 }

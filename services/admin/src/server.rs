@@ -28,9 +28,12 @@ use time::OffsetDateTime;
 use tonic::{Request, Response, Status};
 use uuid::Uuid;
 
-use crate::{OperatorAction, Queries, action::check_text, store};
+use crate::{
+    OperatorAction, Queries,
+    action::{check_text, invalid},
+    store,
+};
 
-const INVALID_REQUEST: Reason = Reason::new("INVALID_REQUEST");
 const EVENT_NOT_QUARANTINED: Reason = Reason::new("EVENT_NOT_QUARANTINED");
 
 const PAGE_DEFAULT: u32 = 50;
@@ -214,8 +217,4 @@ fn not_quarantined(id: Uuid) -> Status {
         .with("event_id", id.to_string())
         .resource("QuarantinedEvent", id.to_string())
         .into_status()
-}
-
-pub(crate) fn invalid(violations: FieldViolations) -> Status {
-    violations.into_problem(ERRORS, INVALID_REQUEST).into()
 }

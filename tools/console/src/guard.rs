@@ -9,7 +9,7 @@ use axum::{
     response::{IntoResponse as _, Response},
 };
 
-use crate::server::Console;
+use crate::state::Console;
 
 const HEADERS: [(&str, &str); 5] = [
     (

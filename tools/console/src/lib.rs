@@ -11,11 +11,14 @@ mod command;
 mod guard;
 mod page;
 mod pages;
+mod refusals;
 mod run;
 mod server;
 mod sessions;
+mod state;
 mod templates;
 mod visit;
 
 pub use run::Arguments;
-pub use server::{Server, Settings};
+pub use server::Server;
+pub use state::Settings;

@@ -1,8 +1,13 @@
 //! What a handler returns: a template with its data, the equivalent command, and what could not be read.
 
+use std::sync::Arc;
+
 use axum::{
     Extension,
+    body::{Body, to_bytes},
+    extract::{Request, State},
     http::{StatusCode, uri::PathAndQuery},
+    middleware::Next,
     response::{Html, IntoResponse, Response},
 };
 use minijinja::{context, value::Serde};
@@ -12,7 +17,14 @@ use tercet_operator::{
     ids,
 };
 
-use crate::{actions, command::Command, sessions, visit::Visit};
+use crate::{
+    command::Command,
+    state::Console,
+    visit::{ACTOR_COOKIE, Visit},
+};
+
+/// A token is the longest field.
+const FORM_BYTES_MAX: usize = 32 * 1024;
 
 pub(crate) type Answer<T = Page> = Result<T, Problem>;
 
@@ -29,6 +41,29 @@ pub(crate) struct Page {
 #[derive(Debug)]
 pub(crate) struct Problem(Failure);
 
+/// Passes a [`Visit`] to the handler, and renders the [`Page`] that it returns.
+pub(crate) async fn serve(
+    State(console): State<Arc<Console>>,
+    request: Request,
+    next: Next,
+) -> Response {
+    let (mut parts, body) = request.into_parts();
+    let Ok(form) = to_bytes(body, FORM_BYTES_MAX).await else {
+        return (
+            StatusCode::PAYLOAD_TOO_LARGE,
+            "the form is larger than 32 KiB\n",
+        )
+            .into_response();
+    };
+    let visit = Visit::new(console, &parts, &form);
+    parts.extensions.insert(visit.clone());
+    let mut response = next.run(Request::from_parts(parts, Body::empty())).await;
+    match response.extensions_mut().remove::<Page>() {
+        Some(page) => page.render(&visit),
+        None => response,
+    }
+}
+
 impl Page {
     pub(crate) fn new(template: &'static str, data: Value) -> Self {
         Self {
@@ -38,6 +73,12 @@ impl Page {
             failures: Vec::new(),
             status: StatusCode::OK,
         }
+    }
+
+    /// The page that asks for a token, and then leads to `next`.
+    pub(crate) fn sign_in(next: &str, failure: Option<Failure>) -> Self {
+        let page = Self::new("sign_in.html", json!({ "next": next }));
+        page.failures(failure).status(StatusCode::UNAUTHORIZED)
     }
 
     pub(crate) fn command(mut self, command: &Command) -> Self {
@@ -77,7 +118,7 @@ impl Page {
         self.failures([failure]).status(status)
     }
 
-    pub(crate) fn render(mut self, visit: &Visit) -> Response {
+    fn render(mut self, visit: &Visit) -> Response {
         let refused = self
             .failures
             .iter()
@@ -88,7 +129,7 @@ impl Page {
                 .path_and_query()
                 .filter(|_| visit.method.is_safe());
             let next = here.map_or("/", PathAndQuery::as_str);
-            self = sessions::page(next, visit.has_token.then(|| refused.clone()));
+            self = Self::sign_in(next, visit.has_token.then(|| refused.clone()));
         }
         let parameters = visit
             .parameters
@@ -106,7 +147,7 @@ impl Page {
             "problems": problems.collect::<Vec<_>>(),
             "signed_in_as": visit.session.as_ref().map(|it| &it.name),
             "has_token": visit.has_token,
-            "last_actor": visit.cookie(actions::ACTOR_COOKIE),
+            "last_actor": visit.cookie(ACTOR_COOKIE),
             "request_id": ids::fresh(),
         });
         let template = visit.console.templates.get_template(self.template);
@@ -142,7 +183,7 @@ fn message(failure: &Failure) -> String {
     }
 }
 
-/// [`visit::serve`](crate::visit::serve) renders it.
+/// [`serve`] renders it.
 impl IntoResponse for Page {
     fn into_response(self) -> Response {
         Extension(self).into_response()

@@ -1,6 +1,6 @@
-//! The settings, the routes and the HTTP server.
+//! The routes and the HTTP server.
 
-use std::{io, net::SocketAddr, sync::Arc, time::Duration};
+use std::{io, sync::Arc, time::Duration};
 
 use anyhow::Context as _;
 use axum::{
@@ -9,75 +9,22 @@ use axum::{
     middleware::from_fn_with_state,
     routing::{get, post},
 };
-use clap::Args;
-use minijinja::Environment;
 use tercet_connect::{Variables, tls::ServerTls};
 use tercet_operator::{admin::Remotes, failure::Failure};
-use tercet_service_kit::{
-    server::{bind, http_listener},
-    settings::http_url,
-};
+use tercet_service_kit::server::{bind, http_listener};
 use tokio::net::TcpListener;
 use tokio_util::sync::CancellationToken;
 
 use crate::{
-    actions, guard,
-    pages::{self, bulk_jobs, messages, orders, overview, payments, sagas, stock},
-    sessions::{self, Sessions},
-    templates, visit,
+    actions, guard, page,
+    pages::{self, bulk_jobs, messages, orders, overview, payments, sagas, sign_in, stock},
+    sessions::Sessions,
+    state::{Console, Settings},
+    templates,
 };
 
-const JAEGER_URL: &str = "http://localhost:16686";
 /// For running requests at shutdown. An idle connection must not delay it for longer.
 const DRAIN_TIMEOUT: Duration = Duration::from_secs(5);
-
-/// Where the console listens, and what it links to.
-#[derive(Debug, Clone, Args)]
-pub struct Settings {
-    /// The address to listen on; port 0 takes any free port
-    #[arg(
-        long,
-        value_name = "HOST:PORT",
-        env = "CONSOLE_ADDR",
-        default_value = "127.0.0.1:8080"
-    )]
-    pub(crate) addr: SocketAddr,
-    /// The host names under which browsers reach it, beside localhost and IP addresses
-    #[arg(long, value_name = "NAME,…", env = "CONSOLE_HOSTS", value_delimiter = ',', value_parser = host_name)]
-    pub(crate) hosts: Vec<String>,
-    /// Where Jaeger's web page is, for the links to traces
-    #[arg(long, value_name = "URL", env = "TERCET_JAEGER_URL", default_value = JAEGER_URL, value_parser = http_url)]
-    pub(crate) jaeger_url: String,
-}
-
-impl Settings {
-    /// On a free port of the loopback interface.
-    pub fn local() -> Self {
-        Self {
-            addr: ([127, 0, 0, 1], 0).into(),
-            hosts: Vec::new(),
-            jaeger_url: JAEGER_URL.to_owned(),
-        }
-    }
-}
-
-fn host_name(text: &str) -> Result<String, &'static str> {
-    let is_name = |it: char| it.is_ascii_alphanumeric() || "-._".contains(it);
-    let name = Some(text.trim()).filter(|it| it.chars().all(is_name));
-    name.map(str::to_owned)
-        .ok_or("write a host name without scheme and port, such as console.example.com")
-}
-
-/// What all requests share.
-#[derive(Debug)]
-pub(crate) struct Console {
-    pub(crate) settings: Settings,
-    pub(crate) remotes: Remotes,
-    /// The deadline of a call that changes something.
-    pub(crate) timeout: Duration,
-    pub(crate) sessions: Sessions,
-    pub(crate) templates: Environment<'static>,
-}
 
 /// A console that listens, but does not answer yet.
 #[derive(Debug)]
@@ -167,10 +114,10 @@ fn router(console: Arc<Console>) -> Router {
             "/actions/{name}",
             get(actions::preview).post(actions::perform),
         )
-        .route("/sign-in", post(sessions::sign_in))
-        .route("/sign-out", post(sessions::sign_out))
+        .route("/sign-in", post(sign_in::sign_in))
+        .route("/sign-out", post(sign_in::sign_out))
         .fallback(async || pages::not_found())
-        .layer(from_fn_with_state(Arc::clone(&console), visit::serve))
+        .layer(from_fn_with_state(Arc::clone(&console), page::serve))
         .route(
             "/console.css",
             asset(

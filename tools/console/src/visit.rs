@@ -1,13 +1,10 @@
 //! One request: who asks, and with which parameters.
 
-use std::{sync::Arc, time::Duration};
+use std::{str::FromStr, sync::Arc, time::Duration};
 
 use axum::{
-    body::{Body, to_bytes},
-    extract::{FromRequestParts, Request, State},
+    extract::FromRequestParts,
     http::{HeaderMap, HeaderName, Method, StatusCode, Uri, header::SET_COOKIE, request::Parts},
-    middleware::Next,
-    response::{IntoResponse as _, Response},
 };
 use clap::Args;
 use tercet_connect::Secret;
@@ -17,13 +14,12 @@ use url::form_urlencoded;
 use crate::{
     command::Command,
     guard::header,
-    page::Page,
-    server::Console,
     sessions::{self, Session},
+    state::Console,
 };
 
-/// A token is the longest field.
-const FORM_BYTES_MAX: usize = 32 * 1024;
+/// Without authentication: the name from the last form.
+pub(crate) const ACTOR_COOKIE: &str = "tercet_actor";
 /// A service that does not answer must not delay the rest of a page for long.
 const READ_TIMEOUT: Duration = Duration::from_secs(4);
 
@@ -42,29 +38,6 @@ pub(crate) struct Visit {
     pub(crate) parameters: Vec<(String, String)>,
 }
 
-/// Passes a [`Visit`] to the handler, and renders the [`Page`] that it returns.
-pub(crate) async fn serve(
-    State(console): State<Arc<Console>>,
-    request: Request,
-    next: Next,
-) -> Response {
-    let (mut parts, body) = request.into_parts();
-    let Ok(form) = to_bytes(body, FORM_BYTES_MAX).await else {
-        return (
-            StatusCode::PAYLOAD_TOO_LARGE,
-            "the form is larger than 32 KiB\n",
-        )
-            .into_response();
-    };
-    let visit = Visit::new(console, &parts, &form);
-    parts.extensions.insert(visit.clone());
-    let mut response = next.run(Request::from_parts(parts, Body::empty())).await;
-    match response.extensions_mut().remove::<Page>() {
-        Some(page) => page.render(&visit),
-        None => response,
-    }
-}
-
 impl<S: Sync> FromRequestParts<S> for Visit {
     type Rejection = StatusCode;
 
@@ -77,7 +50,7 @@ impl<S: Sync> FromRequestParts<S> for Visit {
 }
 
 impl Visit {
-    fn new(console: Arc<Console>, parts: &Parts, form: &[u8]) -> Self {
+    pub(crate) fn new(console: Arc<Console>, parts: &Parts, form: &[u8]) -> Self {
         let query = parts.uri.query().unwrap_or_default().as_bytes();
         let parameters = form_urlencoded::parse(if parts.method.is_safe() { query } else { form });
         let parameters = parameters
@@ -205,4 +178,9 @@ fn remotes(console: &Console, token: &Secret, method: &Method) -> Remotes {
     let [order, payment, inventory] =
         [order, payment, inventory].map(|it| it.for_caller(token.clone(), timeout));
     Remotes::new(order, payment, inventory)
+}
+
+pub(crate) fn number<T: FromStr>(text: &str, what: &str) -> Result<T, Failure> {
+    let parsed = text.trim().parse();
+    parsed.map_err(|_| Failure::usage(format!("{what} must be a whole number, not {text:?}")))
 }

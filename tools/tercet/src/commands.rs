@@ -2,13 +2,13 @@
 
 use std::process::ExitCode;
 
-use clap::Subcommand;
+use clap::{CommandFactory as _, Subcommand};
 use tercet_operator::{
     commands::Command as Operator,
-    doctor::{Check, Way},
+    doctor::{Check, Purpose},
     failure::Failure,
     screen::Screen,
-    settings::Global,
+    settings::{Arguments, Global},
 };
 
 /// A command and its arguments.
@@ -60,19 +60,21 @@ impl Command {
             Self::Serve { service } => return service.run().await,
             Self::Operator(command) => command.run(global, screen, programs).await?,
             Self::Console(console) => return console.run(global, screen).await,
-            Self::Completions { shell } => crate::completions::print(shell, global, screen),
+            Self::Completions { shell } => {
+                crate::completions::print(shell, Arguments::<Self>::command(), global, screen)
+            }
         }
         Ok(ExitCode::SUCCESS)
     }
 }
 
 #[cfg(feature = "harness")]
-async fn programs(way: Way) -> Vec<Check> {
-    tercet_harness::programs::checks(way).await
+async fn programs(purpose: Purpose) -> Vec<Check> {
+    tercet_harness::programs::checks(purpose).await
 }
 
 /// Without the harness, neither the demo nor the tests can run, so nothing is needed for them.
 #[cfg(not(feature = "harness"))]
-async fn programs(_: Way) -> Vec<Check> {
+async fn programs(_: Purpose) -> Vec<Check> {
     Vec::new()
 }

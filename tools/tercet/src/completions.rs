@@ -1,23 +1,13 @@
 //! `tercet completions`: a script for a shell.
 
-use clap::CommandFactory as _;
 use clap_complete::Shell;
 use serde_json::json;
 
-use crate::{
-    commands::Command,
-    screen::Screen,
-    settings::{Arguments, Global},
-};
+use crate::{screen::Screen, settings::Global};
 
-pub(crate) fn print(shell: Shell, global: &Global, screen: &Screen) {
+pub(crate) fn print(shell: Shell, mut command: clap::Command, global: &Global, screen: &Screen) {
     let mut script = Vec::new();
-    clap_complete::generate(
-        shell,
-        &mut Arguments::<Command>::command(),
-        "tercet",
-        &mut script,
-    );
+    clap_complete::generate(shell, &mut command, "tercet", &mut script);
     let script = String::from_utf8_lossy(&script);
     // Not by TERCET_OUTPUT: a shell's profile may set it and load the script.
     if global.json {

@@ -1,8 +1,6 @@
 //! Accept charges: one transaction with the command guards and the payments of all that arrive at the same
 //! time. The worker calls the processor afterwards, and the processor's answer is the outcome.
 
-use std::sync::Arc;
-
 use sqlx::PgConnection;
 use tercet_batching::{Batch, Job};
 use tercet_command_guard::{Admission, CommandKey, admit_forward_all};
@@ -14,7 +12,7 @@ use uuid::Uuid;
 use super::{
     Ack, App, Error,
     command::{Next, command_ref, reply_to_duplicate},
-    state::Inner,
+    state::Charges,
 };
 use crate::{
     domain::{Money, OrderId, PaymentId, PaymentMethod},
@@ -47,10 +45,6 @@ impl App {
         .await?
     }
 }
-
-/// Accepts charges of different sagas.
-#[derive(Debug)]
-pub(super) struct Charges(pub(super) Arc<Inner>);
 
 impl Batch for Charges {
     type Item = ChargePayment;

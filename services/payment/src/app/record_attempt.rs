@@ -4,14 +4,14 @@
 //! The guards of the charges are locked first, then the payments, as an undo does. Each decision is based on
 //! the locked row, not on what the worker read before its attempt.
 
-use std::{collections::HashSet, sync::Arc, time::Duration};
+use std::{collections::HashSet, time::Duration};
 
 use sqlx::PgConnection;
 use tercet_batching::{Batch, Job};
 use tercet_crash_point::close;
 use tercet_outbox::Appended;
 
-use super::{Error, attempt::AttemptResult, state::Inner, transition::Transition};
+use super::{Error, attempt::AttemptResult, state::Results, transition::Transition};
 use crate::{
     domain::{
         Call, CommandRef, Decision, Origin, Payment, PaymentId, Refund, RefundId, Status, backoff,
@@ -35,11 +35,6 @@ pub(super) struct FinishedAttempt {
     /// No wait for a retry exceeds this, except after a refusal.
     pub(super) retry_max: Duration,
 }
-
-/// Saves the results of different payments. The output is the payment if the worker must continue with it,
-/// under the same lease.
-#[derive(Debug)]
-pub(super) struct Results(pub(super) Arc<Inner>);
 
 impl Batch for Results {
     type Item = FinishedAttempt;

@@ -5,8 +5,6 @@
 //! - The saga that cancels a confirmed order refunds as a forward step. A refusal of the processor is
 //!   final.
 
-use std::sync::Arc;
-
 use sqlx::PgConnection;
 use tercet_batching::{Batch, Job};
 use tercet_command_guard::{BackwardAdmission, CommandKey, admit_backward_all, admit_forward_all};
@@ -18,7 +16,7 @@ use tercet_telemetry::propagation::current_headers;
 use super::{
     Ack, App, Error,
     command::{Next, command_ref, reply_to_duplicate, retry_now},
-    state::Inner,
+    state::Refunds,
     transition::Transition,
 };
 use crate::{
@@ -59,13 +57,6 @@ impl App {
         })
         .await?
     }
-}
-
-/// Accepts refunds of different payments, all with this origin.
-#[derive(Debug)]
-pub(super) struct Refunds {
-    pub(super) inner: Arc<Inner>,
-    pub(super) origin: Origin,
 }
 
 impl Batch for Refunds {

@@ -9,10 +9,7 @@ use tercet_service_kit::database::begin_for;
 use tercet_telemetry::propagation::current_headers;
 use tokio::sync::Notify;
 
-use super::{
-    charge_payment::Charges, error::Error, record_attempt::Results, refund_payment::Refunds,
-    worker_queue::QueueSender,
-};
+use super::{error::Error, worker_queue::QueueSender};
 use crate::{
     domain::{CommandRef, Decision, Origin, Payment, PaymentId},
     store::{
@@ -41,6 +38,22 @@ pub(super) struct Inner {
     pub(super) queue: QueueSender,
     /// An event of the processor waits for its check.
     pub(super) event_stored: Notify,
+}
+
+/// Accepts charges of different sagas.
+#[derive(Debug)]
+pub(super) struct Charges(pub(super) Arc<Inner>);
+
+/// Saves the results of different payments. The output is the payment if the worker must continue with it,
+/// under the same lease.
+#[derive(Debug)]
+pub(super) struct Results(pub(super) Arc<Inner>);
+
+/// Accepts refunds of different payments, all with this origin.
+#[derive(Debug)]
+pub(super) struct Refunds {
+    pub(super) inner: Arc<Inner>,
+    pub(super) origin: Origin,
 }
 
 /// For a batch of several: one locked row must not delay the others for long.

@@ -3,8 +3,8 @@
 use tercet_contracts::bulk::v1::{self as pb, bulk_item};
 use tercet_operator::{call, client::required, failure::Failure, view::BulkJobView};
 
-use super::{Form, Plan, number};
-use crate::{command::Command, pages::bulk_jobs};
+use super::{Form, Plan};
+use crate::{command::Command, pages::bulk_jobs, visit::number};
 
 /// The form's value is the rate.
 pub(super) async fn start<'a>(form: &'a Form<'a>) -> Result<Plan<'a>, Failure> {

@@ -3,8 +3,8 @@
 use tercet_contracts::inventory::v1 as pb;
 use tercet_operator::{client::with_operator, failure::Failure, send};
 
-use super::{Form, Plan, number};
-use crate::{command::Command, pages::stock, visit::encode};
+use super::{Form, Plan};
+use crate::{command::Command, pages::stock, visit::encode, visit::number};
 
 pub(super) async fn adjust<'a>(form: &'a Form<'a>) -> Result<Plan<'a>, Failure> {
     let (remote, delta) = (

@@ -13,10 +13,9 @@ use tercet_operator::{
 
 use super::views;
 use crate::{
-    actions::number,
     command::Command,
     page::{Answer, Page},
-    visit::Visit,
+    visit::{Visit, number},
 };
 
 pub(crate) async fn list(visit: Visit) -> Answer {

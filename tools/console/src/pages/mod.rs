@@ -1,4 +1,4 @@
-//! The pages that only read, one file for each noun.
+//! The pages that change nothing in the services, one file for each noun.
 
 pub(crate) mod bulk_jobs;
 pub(crate) mod messages;
@@ -6,6 +6,7 @@ pub(crate) mod orders;
 pub(crate) mod overview;
 pub(crate) mod payments;
 pub(crate) mod sagas;
+pub(crate) mod sign_in;
 pub(crate) mod stock;
 
 use tercet_operator::failure::{Exit, Failure};

@@ -21,9 +21,9 @@ use tercet_operator::{
 
 use super::{optional, payments, views};
 use crate::{
-    actions::sagas::{close_refusal, turn_back_refusal},
     command::Command,
     page::{Answer, Page},
+    refusals::{close_refusal, turn_back_refusal},
     visit::Visit,
 };
 

@@ -5,10 +5,9 @@ use tercet_contracts::saga::v1::{self as pb, close_saga_request::OrderEnd};
 
 use crate::{
     client::{Remote, required},
-    commands::saga,
     failure::Failure,
     screen::Screen,
-    view::SagaView,
+    view::{InterventionView, SagaLogView, SagaView, SagaWithLog},
 };
 
 #[derive(Debug, Args)]
@@ -47,7 +46,7 @@ pub enum Order {
 impl Intervention {
     /// The id of the saga itself, and the request's part that all three have.
     async fn resolve(self, remote: &Remote) -> Result<(String, Option<pb::Wish>), Failure> {
-        let saga = saga::fetch(remote, self.saga_id).await?.saga;
+        let saga = fetch(remote, self.saga_id).await?.saga;
         let wish = pb::Wish {
             actor: self.actor,
             reason: self.reason,
@@ -94,4 +93,19 @@ fn show(screen: &Screen, saga: Option<pb::Saga>) -> Result<(), Failure> {
     screen.one(&saga, SagaView::draw);
     screen.suggest(&format!("tercet saga show {}", saga.saga_id));
     Ok(())
+}
+
+/// By its own id or its order's.
+pub(super) async fn fetch(remote: &Remote, saga_id: String) -> Result<SagaWithLog, Failure> {
+    let get = async |request| remote.sagas().get_saga(request).await;
+    let answer = remote
+        .call("GetSaga", pb::GetSagaRequest { saga_id }, get)
+        .await;
+    let answer = answer.map_err(|failure| failure.advise("tercet saga list"))?;
+    let interventions = answer.interventions.into_iter();
+    Ok(SagaWithLog {
+        saga: required(answer.saga, "saga")?.into(),
+        log: answer.log.into_iter().map(SagaLogView::from).collect(),
+        interventions: interventions.map(InterventionView::from).collect(),
+    })
 }

@@ -6,15 +6,15 @@ use tercet_contracts::saga::v1 as pb;
 use crate::{
     admin::SagaFilter,
     call,
-    client::{Remote, required},
+    client::Remote,
     commands::{
-        intervene::{Close, Intervention},
+        intervene::{Close, Intervention, fetch},
         pages::{self, Limit},
     },
     failure::Failure,
     screen::Screen,
     settings::Global,
-    view::{InterventionView, SagaLogView, SagaView, SagaWithLog, StuckGroupView},
+    view::{SagaView, SagaWithLog, StuckGroupView},
 };
 
 #[derive(Debug, Subcommand)]
@@ -94,19 +94,4 @@ impl List {
         }
         Ok(())
     }
-}
-
-/// By its own id or its order's.
-pub(super) async fn fetch(remote: &Remote, saga_id: String) -> Result<SagaWithLog, Failure> {
-    let get = async |request| remote.sagas().get_saga(request).await;
-    let answer = remote
-        .call("GetSaga", pb::GetSagaRequest { saga_id }, get)
-        .await;
-    let answer = answer.map_err(|failure| failure.advise("tercet saga list"))?;
-    let interventions = answer.interventions.into_iter();
-    Ok(SagaWithLog {
-        saga: required(answer.saga, "saga")?.into(),
-        log: answer.log.into_iter().map(SagaLogView::from).collect(),
-        interventions: interventions.map(InterventionView::from).collect(),
-    })
 }

@@ -1,0 +1,75 @@
+//! Signing in and out.
+
+use axum::response::{IntoResponse as _, Redirect, Response};
+use tercet_contracts::admin::v1::GetOverviewRequest;
+use tercet_operator::{call, failure::Failure};
+
+use crate::{
+    page::Page,
+    sessions::{COOKIE, token},
+    visit::Visit,
+};
+
+/// The services verify the token, here and with every later call.
+pub(crate) async fn sign_in(visit: Visit) -> Response {
+    let (token, next) = (
+        token(visit.get("token").trim()),
+        local_path(visit.get("next")),
+    );
+    let remotes = visit.remotes_for(&token);
+    let (names, failures) = remotes
+        .ask_all(|_, remote| async move {
+            Ok(vec![
+                call!(remote, admin.get_overview, GetOverviewRequest {})
+                    .await?
+                    .caller,
+            ])
+        })
+        .await;
+    let Some(name) = names.into_iter().find(|name| !name.is_empty()) else {
+        let off = || Failure::usage("the services have authentication off: no token is needed");
+        return Page::sign_in(next, Some(failures.into_iter().next().unwrap_or_else(off)))
+            .into_response();
+    };
+    let id = visit.console.sessions.start(token, name);
+    (
+        visit.set_cookie(COOKIE, &id.to_string()),
+        Redirect::to(next),
+    )
+        .into_response()
+}
+
+pub(crate) async fn sign_out(visit: Visit) -> Response {
+    if let Some(session) = &visit.session {
+        visit.console.sessions.end(session);
+    }
+    (visit.set_cookie(COOKIE, ""), Redirect::to("/")).into_response()
+}
+
+/// `/` unless `path` stays on this host. Browsers read `//host` and `/\host` as other hosts.
+fn local_path(path: &str) -> &str {
+    let is_plain = path.bytes().all(|it| it.is_ascii_graphic() && it != b'\\');
+    if is_plain && path.starts_with('/') && !path.starts_with("//") {
+        path
+    } else {
+        "/"
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn sign_in_never_redirects_to_another_host() {
+        assert_eq!(local_path("/sagas?stuck=on"), "/sagas?stuck=on");
+        let others = [
+            "",
+            "https://a.example",
+            "//a.example",
+            "/\\a.example",
+            "/\t/a.example",
+        ];
+        assert_eq!(others.map(local_path), ["/"; 5]);
+    }
+}

@@ -1,0 +1,60 @@
+//! The settings, and what all requests share.
+
+use std::{net::SocketAddr, time::Duration};
+
+use clap::Args;
+use minijinja::Environment;
+use tercet_operator::admin::Remotes;
+use tercet_service_kit::settings::http_url;
+
+use crate::sessions::Sessions;
+
+const JAEGER_URL: &str = "http://localhost:16686";
+
+/// Where the console listens, and what it links to.
+#[derive(Debug, Clone, Args)]
+pub struct Settings {
+    /// The address to listen on; port 0 takes any free port
+    #[arg(
+        long,
+        value_name = "HOST:PORT",
+        env = "CONSOLE_ADDR",
+        default_value = "127.0.0.1:8080"
+    )]
+    pub(crate) addr: SocketAddr,
+    /// The host names under which browsers reach it, beside localhost and IP addresses
+    #[arg(long, value_name = "NAME,…", env = "CONSOLE_HOSTS", value_delimiter = ',', value_parser = host_name)]
+    pub(crate) hosts: Vec<String>,
+    /// Where Jaeger's web page is, for the links to traces
+    #[arg(long, value_name = "URL", env = "TERCET_JAEGER_URL", default_value = JAEGER_URL, value_parser = http_url)]
+    pub(crate) jaeger_url: String,
+}
+
+impl Settings {
+    /// On a free port of the loopback interface.
+    pub fn local() -> Self {
+        Self {
+            addr: ([127, 0, 0, 1], 0).into(),
+            hosts: Vec::new(),
+            jaeger_url: JAEGER_URL.to_owned(),
+        }
+    }
+}
+
+fn host_name(text: &str) -> Result<String, &'static str> {
+    let is_name = |it: char| it.is_ascii_alphanumeric() || "-._".contains(it);
+    let name = Some(text.trim()).filter(|it| it.chars().all(is_name));
+    name.map(str::to_owned)
+        .ok_or("write a host name without scheme and port, such as console.example.com")
+}
+
+/// What all requests share.
+#[derive(Debug)]
+pub(crate) struct Console {
+    pub(crate) settings: Settings,
+    pub(crate) remotes: Remotes,
+    /// The deadline of a call that changes something.
+    pub(crate) timeout: Duration,
+    pub(crate) sessions: Sessions,
+    pub(crate) templates: Environment<'static>,
+}
