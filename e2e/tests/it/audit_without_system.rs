@@ -8,8 +8,8 @@ use crate::fixture::{self, program};
 #[test]
 fn unreachable_servers_are_named_with_their_variables() {
     fixture::run(async {
-        let nobody = "127.0.0.1:1";
-        let places = [
+        let closed_port = "127.0.0.1:1";
+        let variables = [
             "ORDER_DATABASE_URL",
             "PAYMENT_DATABASE_URL",
             "INVENTORY_DATABASE_URL",
@@ -18,21 +18,24 @@ fn unreachable_servers_are_named_with_their_variables() {
         ];
         let mut audit = Command::new(program("tercet"));
         audit.arg("audit").env_remove("TERCET_OUTPUT");
-        for place in places {
+        for place in variables {
             let scheme = match place {
                 "KAFKA_BROKERS" => "",
                 "PAYMENT_GATEWAY_URL" => "http://",
                 _ => "postgres://",
             };
-            audit.env(place, format!("{scheme}{nobody}"));
+            audit.env(place, format!("{scheme}{closed_port}"));
         }
         let output = audit.output().await.unwrap();
-        let said = String::from_utf8(output.stderr).unwrap();
-        assert_eq!(output.status.code(), Some(5), "{said}");
-        for place in places {
-            let told = format!("{nobody}: connection refused ({place})");
-            assert!(said.contains(&told), "{told:?} is not in {said}");
+        let printed = String::from_utf8(output.stderr).unwrap();
+        assert_eq!(output.status.code(), Some(5), "{printed}");
+        for place in variables {
+            let expected = format!("{closed_port}: connection refused ({place})");
+            assert!(
+                printed.contains(&expected),
+                "{expected:?} is not in {printed}"
+            );
         }
-        assert!(said.contains("next: "), "{said}");
+        assert!(printed.contains("next: "), "{printed}");
     });
 }

@@ -12,7 +12,7 @@ use tokio::{
 };
 use tokio_util::sync::CancellationToken;
 
-use crate::fixture::{self, ApiClient, FINISHES_WITHIN, Fixture, say};
+use crate::fixture::{self, ApiClient, FINISHES_WITHIN, Fixture, print_line};
 
 const SKU: &str = "E2E-BROKER-OUTAGE";
 const CUSTOMERS: usize = 2;
@@ -64,7 +64,7 @@ fn events_wait_as_rows_during_a_broker_outage() {
         closing.cancel();
         let placed: usize = customers.join_all().await.into_iter().sum();
         fixture.published().await;
-        say(&format!(
+        print_line(&format!(
             "Kafka away for {away:.0?} under {placed} orders: {waiting} payment events waited, memory \
              grew by {memory} KiB at most, all published {:.1?} after its return",
             back.elapsed()

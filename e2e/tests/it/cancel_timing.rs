@@ -13,7 +13,7 @@ use tercet_testbed::eventually;
 use tonic::Code;
 use uuid::Uuid;
 
-use crate::fixture::{self, FINISHES_WITHIN, Fixture, System, say};
+use crate::fixture::{self, FINISHES_WITHIN, Fixture, System, print_line};
 
 const SKU: &str = "E2E-CANCEL-ANY-TIME";
 const CARD: &str = "pm_card_visa";
@@ -50,7 +50,7 @@ fn cancel_at_any_time_is_undone_by_one_saga() {
         .fetch_all(&fixture.pools.order)
         .await
         .unwrap();
-        say(&format!(
+        print_line(&format!(
             "{ORDERS} cancels within {latest:.1?}: {undone:?}, {asked_again} of them asked again"
         ));
         let undone: BTreeMap<String, i64> = undone.into_iter().collect();

@@ -9,7 +9,7 @@ use tercet_contracts::order::v1::order::State;
 use tercet_harness::stack::Part;
 use tercet_testbed::eventually;
 
-use crate::fixture::{self, Fixture, SOON, say};
+use crate::fixture::{self, Fixture, SOON, print_line};
 
 const SKU: &str = "E2E-LEFT-ALONE";
 const ORDERS: usize = 15;
@@ -17,7 +17,7 @@ const ORDERS: usize = 15;
 #[test]
 fn circuit_breaker_opens_for_a_hanging_participant_and_closes_again() {
     fixture::run(async {
-        let mut fixture = Fixture::start("left-alone", |options| options).await;
+        let mut fixture = Fixture::start("circuit-breaker", |options| options).await;
         fixture.api.offer(SKU, 100).await;
         way_is(&fixture, "closed").await;
         fixture.stack.freeze(Part::Inventory).unwrap();
@@ -27,7 +27,7 @@ fn circuit_breaker_opens_for_a_hanging_participant_and_closes_again() {
             way_is(&fixture, state).await;
         }
 
-        fixture.stack.wake(Part::Inventory).unwrap();
+        fixture.stack.unfreeze(Part::Inventory).unwrap();
         let woken = Instant::now();
         way_is(&fixture, "closed").await;
         for order in &orders {
@@ -41,7 +41,7 @@ fn circuit_breaker_opens_for_a_hanging_participant_and_closes_again() {
             sends.unwrap_or_default()
         };
         let (sent, spared) = (sends("no_ack").await, sends("cannot_connect").await);
-        say(&format!(
+        print_line(&format!(
             "left alone: {ORDERS} orders confirmed {:.1?} after their participant was back; \
              {sent} commands went out in vain, {spared} did not",
             woken.elapsed()
@@ -53,7 +53,7 @@ fn circuit_breaker_opens_for_a_hanging_participant_and_closes_again() {
 
 /// From the order service's own metric.
 async fn way_is(fixture: &Fixture, state: &str) {
-    let what = format!("the way to inventory is {state}");
+    let what = format!("the circuit breaker of inventory is {state}");
     eventually(&what, SOON, async || {
         let labels = [("peer", "inventory-service"), ("state", state)];
         let is_it = fixture

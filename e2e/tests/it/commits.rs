@@ -79,7 +79,7 @@ fn confirmed_order_waits_for_at_most_eight_disk_flushes() {
         }
         let [order, payment, inventory] = pools.map(commits);
         let (order, payment, inventory) = tokio::join!(order, payment, inventory);
-        fixture::say(&format!(
+        fixture::print_line(&format!(
             "commits (that wait for the disk, that do not): order {order:?}, payment {payment:?}, \
              inventory {inventory:?}"
         ));

@@ -12,11 +12,11 @@ use tercet_testbed::{
 use tokio::{sync::watch, task::JoinSet, time::sleep};
 
 use crate::{
-    fixture::{self, Basket, FINISHES_WITHIN, Fixture, SOON, say},
+    fixture::{self, Basket, FINISHES_WITHIN, Fixture, SOON, print_line},
     kill::place,
 };
 
-const SKU: &str = "E2E-TROUBLE";
+const SKU: &str = "E2E-DATABASE-FAULTS";
 const ORDER: Part = Part::Order(0);
 /// More than the service's connections.
 const CUSTOMERS: usize = 12;
@@ -37,7 +37,7 @@ fn database_trouble_creates_no_dead_letters() {
         // A private server, because it will crash.
         let postgres = LocalPostgres::start(PostgresOptions::default()).await;
         let postgres = postgres.unwrap();
-        let fixture = Fixture::start("trouble", |mut options| {
+        let fixture = Fixture::start("database-faults", |mut options| {
             options.postgres_url = postgres.url().to_owned();
             options.with_variable(ORDER, "ORDER_DATABASE_CONNECTIONS", CONNECTIONS)
         })
@@ -67,8 +67,8 @@ fn database_trouble_creates_no_dead_letters() {
         .fetch_one(&fixture.pools.order)
         .await
         .unwrap();
-        say(&format!(
-            "trouble: {orders} orders, {parked} outcomes in the dead letters"
+        print_line(&format!(
+            "database faults: {orders} orders, {parked} outcomes in the dead letters"
         ));
         assert_eq!(parked, 0);
         fixture.close().await;
@@ -99,7 +99,7 @@ async fn crashes(fixture: &Fixture) {
         },
     )
     .await;
-    say("trouble: crashed and recovered");
+    print_line("database faults: crashed and recovered");
 }
 
 /// Blocks an outcome in Kafka until the session ends, so that it meets the database's problem.
@@ -129,7 +129,7 @@ async fn is_read_only(fixture: &Fixture) {
     waits.close().await.unwrap();
     more_held(fixture, before).await;
     begin_anew(fixture, &mut session, "RESET default_transaction_read_only").await;
-    say("trouble: was read-only");
+    print_line("database faults: was read-only");
 }
 
 /// Changes a database setting, and makes the service connect again.
@@ -149,7 +149,7 @@ async fn is_locked(fixture: &Fixture) {
     let waits = an_outcome_waits(fixture).await;
     more_held(fixture, before).await;
     waits.close().await.unwrap();
-    say("trouble: the inbox was locked");
+    print_line("database faults: the inbox was locked");
 
     let waits = an_outcome_waits(fixture).await;
     let sagas = lock(fixture, "sagas").await;
@@ -157,7 +157,7 @@ async fn is_locked(fixture: &Fixture) {
     waits.close().await.unwrap();
     more_held(fixture, before).await;
     sagas.close().await.unwrap();
-    say("trouble: the sagas were locked");
+    print_line("database faults: the sagas were locked");
 }
 
 /// Until the session ends.
@@ -173,7 +173,7 @@ async fn count(pool: &PgPool, what: &'static str) -> i64 {
 }
 
 async fn more_held(fixture: &Fixture, before: usize) {
-    eventually("an outcome that meets the trouble", SOON, async || {
+    eventually("an outcome that meets the fault", SOON, async || {
         (held(fixture) > before).then_some(())
     })
     .await;

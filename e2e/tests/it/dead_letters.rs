@@ -19,13 +19,13 @@ use uuid::Uuid;
 
 use crate::fixture::{self, Fixture, SOON, program};
 
-const SKU: &str = "E2E-ASIDE";
+const SKU: &str = "E2E-DEAD-LETTERS";
 const REFUSED: i32 = 4;
 
 #[test]
 fn dead_letter_is_listed_and_redriven_under_its_id() {
     fixture::run(async {
-        let fixture = Fixture::start("put-aside", |options| options).await;
+        let fixture = Fixture::start("dead-letters", |options| options).await;
         fixture.api.offer(SKU, 10).await;
         let order = fixture.api.place("pm_card_visa", &[(SKU, 1)]).await;
         fixture.api.ended(&order.order_id).await;

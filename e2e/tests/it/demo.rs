@@ -16,7 +16,7 @@ use tokio::{
     time::{sleep, timeout},
 };
 
-use crate::fixture::{self, say};
+use crate::fixture::{self, print_line};
 
 const SERVICES: [&str; 3] = ["order-service", "payment-service", "inventory-service"];
 /// Delay before each kill. The longest order waits for its reservation to expire after three
@@ -63,7 +63,7 @@ struct Demo {
     process: Child,
     talk: Lines<BufReader<ChildStderr>>,
     /// Its output that no test has waited for yet.
-    said: Vec<String>,
+    lines: Vec<String>,
     report: tempfile::NamedTempFile,
 }
 
@@ -79,24 +79,24 @@ impl Demo {
         Self {
             talk: BufReader::new(process.stderr.take().unwrap()).lines(),
             process,
-            said: Vec::new(),
+            lines: Vec::new(),
             report,
         }
     }
 
     /// Waits for a line that contains these words. Each line is matched once.
     async fn says(&mut self, words: &str) {
-        let heard = |line: &String| line.contains(words);
-        while !self.said.iter().any(heard) {
+        let matches = |line: &String| line.contains(words);
+        while !self.lines.iter().any(matches) {
             let line = timeout(HANGS_AFTER, self.talk.next_line()).await;
             let line = line
-                .unwrap_or_else(|_| panic!("never said: {words}"))
+                .unwrap_or_else(|_| panic!("never printed: {words}"))
                 .unwrap();
-            let line = line.unwrap_or_else(|| panic!("ended and never said: {words}"));
-            self.said.push(line);
+            let line = line.unwrap_or_else(|| panic!("ended and never printed: {words}"));
+            self.lines.push(line);
         }
-        for line in self.said.extract_if(.., |line| heard(line)) {
-            say(&format!("demo: {line}"));
+        for line in self.lines.extract_if(.., |line| matches(line)) {
+            print_line(&format!("demo: {line}"));
         }
     }
 
@@ -110,7 +110,7 @@ impl Demo {
         let victim = self.children(service).await;
         // There are two order services.
         let victim = victim.lines().next().unwrap();
-        say(&format!("demo: kill -9 {service}"));
+        print_line(&format!("demo: kill -9 {service}"));
         shell(&format!("kill -9 {victim}")).await;
     }
 
@@ -131,7 +131,7 @@ impl Demo {
         talk.read_to_string(&mut why).await.unwrap();
         assert!(status.success(), "{status}: {why}");
         let took = began.elapsed();
-        say(&format!("demo: exited {took:.1?} after Ctrl-C"));
+        print_line(&format!("demo: exited {took:.1?} after Ctrl-C"));
         assert!(took < FINISHES_WITHIN, "{took:?}");
         serde_json::from_reader(self.report.reopen().unwrap()).unwrap()
     }

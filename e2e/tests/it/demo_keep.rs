@@ -16,15 +16,17 @@ use crate::fixture::{self, FINISHES_WITHIN, program};
 fn printed_exports_are_enough_for_another_shell() {
     fixture::run(async {
         let demo = Demo::start();
-        let said = eventually("the demo stays up", FINISHES_WITHIN, async || {
-            let said = fs::read_to_string(&demo.log).ok()?;
-            said.contains("Stays up until Ctrl-C").then_some(said)
+        let printed = eventually("the demo stays up", FINISHES_WITHIN, async || {
+            let printed = fs::read_to_string(&demo.log).ok()?;
+            printed.contains("Stays up until Ctrl-C").then_some(printed)
         })
         .await;
         // Its own audit and that of the other shell read the same topics.
-        assert!(!said.contains("skipped"), "{said}");
-        let console = said.lines().find_map(|it| it.strip_prefix("Web console: "));
-        let orders = reqwest::get(format!("{}/orders", console.expect(&said))).await;
+        assert!(!printed.contains("skipped"), "{printed}");
+        let console = printed
+            .lines()
+            .find_map(|it| it.strip_prefix("Web console: "));
+        let orders = reqwest::get(format!("{}/orders", console.expect(&printed))).await;
         assert!(
             orders
                 .unwrap()
@@ -33,7 +35,7 @@ fn printed_exports_are_enough_for_another_shell() {
                 .unwrap()
                 .contains("CARD_DECLINED")
         );
-        let exports = said.lines().map(str::trim);
+        let exports = printed.lines().map(str::trim);
         let exports: Vec<&str> = exports.filter(|it| it.starts_with("export ")).collect();
         let exports = exports.join("\n");
 

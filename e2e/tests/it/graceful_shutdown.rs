@@ -14,7 +14,7 @@ use tercet_testbed::eventually;
 use tokio::time::sleep;
 use uuid::Uuid;
 
-use crate::fixture::{self, Basket, Fixture, SOON, say};
+use crate::fixture::{self, Basket, Fixture, SOON, print_line};
 
 const SKU: &str = "E2E-SIGTERM";
 const CUSTOMERS: usize = 12;
@@ -66,7 +66,7 @@ fn shutdown_answers_every_accepted_call_in_time() {
                 let peers: Vec<_> = (0..SILENT_PEERS).map(connect).collect();
                 let began = Instant::now();
                 let status = fixture.stack.terminate(part).await.unwrap();
-                say(&format!(
+                print_line(&format!(
                     "{part}: exited after {:.1?}, {status}",
                     began.elapsed()
                 ));
@@ -79,7 +79,7 @@ fn shutdown_answers_every_accepted_call_in_time() {
         };
         let (orders, ()) = tokio::join!(join_all((0..CUSTOMERS).map(|_| customer())), ending);
         let orders = orders.concat();
-        say(&format!("{} orders were placed meanwhile", orders.len()));
+        print_line(&format!("{} orders were placed meanwhile", orders.len()));
         for order_id in orders {
             fixture.api.ended(&order_id).await;
         }

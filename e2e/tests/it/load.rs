@@ -29,9 +29,9 @@ fn load_reports_its_cost_and_audits() {
             ],
         )
         .await;
-        let said = String::from_utf8_lossy(&output.stderr);
-        assert!(output.status.success(), "{said}");
-        assert!(said.contains("audit"), "{said}");
+        let printed = String::from_utf8_lossy(&output.stderr);
+        assert!(output.status.success(), "{printed}");
+        assert!(printed.contains("audit"), "{printed}");
         let report: Value = serde_json::from_slice(&output.stdout).unwrap();
         let number = |name: &str| {
             report[name]
@@ -74,9 +74,9 @@ fn load_refuses_the_embedded_broker() {
             ended = broker.serve() => panic!("the listener closed: {ended:?}"),
             output = load(&address, &[]) => output,
         };
-        let said = String::from_utf8_lossy(&output.stderr);
-        assert_eq!(output.status.code(), Some(2), "{said}");
-        assert!(said.contains("embedded broker"), "{said}");
+        let printed = String::from_utf8_lossy(&output.stderr);
+        assert_eq!(output.status.code(), Some(2), "{printed}");
+        assert!(printed.contains("embedded broker"), "{printed}");
     });
 }
 

@@ -10,7 +10,7 @@ use tercet_testbed::{eventually, kafka};
 use tokio::{task::JoinSet, time::sleep};
 use uuid::Uuid;
 
-use crate::fixture::{self, FINISHES_WITHIN, Fixture, SOON, say};
+use crate::fixture::{self, FINISHES_WITHIN, Fixture, SOON, print_line};
 
 const SKU: &str = "E2E-LOST";
 const WHY_UNREAD: &str = "the topics were deleted on purpose";
@@ -43,7 +43,7 @@ fn unread_reply_on_a_deleted_topic_is_recovered() {
 
         let began = Instant::now();
         let ended = fixture.api.ended(&order.order_id).await;
-        say(&format!(
+        print_line(&format!(
             "the lost reply was made good after {:.1?}",
             began.elapsed()
         ));
@@ -86,7 +86,7 @@ fn orders_finish_after_topics_are_deleted() {
 
         let ends_within = FINISHES_WITHIN.saturating_sub(made.elapsed());
         fixture.all_ended(ends_within).await;
-        say(&format!(
+        print_line(&format!(
             "{} orders, all finished {:.1?} after the topics existed again",
             placed.len(),
             made.elapsed()

@@ -7,7 +7,9 @@ use tercet_testbed::eventually;
 use tokio::task::JoinSet;
 use uuid::Uuid;
 
-use crate::fixture::{self, Basket, FINISHES_WITHIN, Fixture, NEVER, SOON, patient, say};
+use crate::fixture::{
+    self, Basket, FINISHES_WITHIN, Fixture, NEVER, SOON, long_timings, print_line,
+};
 
 const SKU: &str = "E2E-STOPPED";
 const SAVED: &str = "saga.send.before";
@@ -22,7 +24,7 @@ fn stale_epoch_is_rejected_after_a_manual_retry() {
         // No timer of this saga fires.
         let timings = Timings {
             no_ack_first: NEVER,
-            ..patient()
+            ..long_timings()
         };
         let mut fixture = start("stopped-retried", SAVED, timings).await;
         let saga_id = stopped_at_an_order(&fixture).await;
@@ -34,7 +36,7 @@ fn stale_epoch_is_rejected_after_a_manual_retry() {
             .unwrap();
         assert_eq!(retried["epoch"], 2);
         confirmed(&fixture).await;
-        fixture.stack.wake(STOPPED).unwrap();
+        fixture.stack.unfreeze(STOPPED).unwrap();
         ends_as(&fixture, "stale_epoch").await;
         one_effect(&fixture, 2).await;
         fixture.close().await;
@@ -44,10 +46,10 @@ fn stale_epoch_is_rejected_after_a_manual_retry() {
 #[test]
 fn late_command_returns_the_decided_outcome() {
     fixture::run(async {
-        let mut fixture = start("stopped-timer", SAVED, patient()).await;
+        let mut fixture = start("stopped-timer", SAVED, long_timings()).await;
         stopped_at_an_order(&fixture).await;
         confirmed(&fixture).await;
-        fixture.stack.wake(STOPPED).unwrap();
+        fixture.stack.unfreeze(STOPPED).unwrap();
         ends_as(&fixture, "decided").await;
         one_effect(&fixture, 1).await;
         fixture.close().await;
@@ -59,7 +61,7 @@ fn late_command_returns_the_decided_outcome() {
 #[test]
 fn pause_before_commit_saves_nothing() {
     fixture::run(async {
-        let mut fixture = start("stopped-prepared", PREPARED, patient()).await;
+        let mut fixture = start("stopped-prepared", PREPARED, long_timings()).await;
         // Each instance consumes some of the outcomes. The paused one has no calls that it could
         // continue later.
         let api = fixture.api.at_instance(1);
@@ -69,7 +71,7 @@ fn pause_before_commit_saves_nothing() {
         })
         .await;
         fixture.all_ended(FINISHES_WITHIN).await;
-        fixture.stack.wake(STOPPED).unwrap();
+        fixture.stack.unfreeze(STOPPED).unwrap();
         eventually("the service works again", FINISHES_WITHIN, async || {
             (fixture.admin(STOPPED, "/readyz?all").await.0 == 200).then_some(())
         })
@@ -150,7 +152,7 @@ async fn ends_as(fixture: &Fixture, result: &str) {
             .await
     })
     .await;
-    say(&format!("woken up: {result}"));
+    print_line(&format!("woken up: {result}"));
 }
 
 /// Stock was reserved and committed once, the card was charged once, and the saga's epoch is as

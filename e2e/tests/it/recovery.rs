@@ -10,7 +10,9 @@ use time::OffsetDateTime;
 use tokio::{sync::watch, task::JoinSet};
 use uuid::Uuid;
 
-use crate::fixture::{self, ApiClient, Basket, FINISHES_WITHIN, Fixture, SOON, patient, say};
+use crate::fixture::{
+    self, ApiClient, Basket, FINISHES_WITHIN, Fixture, SOON, long_timings, print_line,
+};
 
 const SKU: &str = "E2E-RECOVERY";
 const MOVES_WITHIN: Duration = Duration::from_secs(5);
@@ -38,7 +40,7 @@ async fn kills(instances: usize) {
             .with_order_instances(instances)
             .with_timings(Timings {
                 no_ack_first: NO_ACK_FIRST,
-                ..patient()
+                ..long_timings()
             })
     })
     .await;
@@ -52,7 +54,7 @@ async fn kills(instances: usize) {
         stopped_with_many_on_their_way(&mut fixture, instances).await;
         fixture.stack.kill9(Part::Order(0)).await.unwrap();
         for instance in 1..instances {
-            fixture.stack.wake(Part::Order(instance)).unwrap();
+            fixture.stack.unfreeze(Part::Order(instance)).unwrap();
         }
         leave.send_replace(true);
         let killed_at = now(&fixture).await;
@@ -66,7 +68,7 @@ async fn kills(instances: usize) {
         customers.join_all().await;
         fixture.all_ended(FINISHES_WITHIN).await;
         let (orders, longest) = next_moves(&fixture, killed_at, from).await;
-        say(&format!(
+        print_line(&format!(
             "{name}: kill {round}: {orders} orders moved on, the last {longest:.2?} after {since}"
         ));
         assert!(
@@ -104,7 +106,7 @@ async fn stopped_with_many_on_their_way(fixture: &mut Fixture, instances: usize)
             return Some(());
         }
         for instance in 0..instances {
-            fixture.stack.wake(Part::Order(instance)).unwrap();
+            fixture.stack.unfreeze(Part::Order(instance)).unwrap();
         }
         None
     })

@@ -23,7 +23,7 @@ const SKU: &str = "E2E-REFUND";
 fn crash_before_the_refund_is_saved() {
     const POINT: &str = "gateway.refund.after";
     fixture::run(async {
-        let mut fixture = Fixture::start("refund-hole", |options| options).await;
+        let mut fixture = Fixture::start("refund-unsaved", |options| options).await;
         let order = crash_on_refund(&mut fixture, POINT).await;
         assert_eq!(
             refund_keys(&fixture, &order).await,
@@ -42,7 +42,7 @@ fn crash_before_the_refund_is_saved() {
 fn crash_before_the_refund_is_published() {
     const POINT: &str = "payment.mark_refund.after";
     fixture::run(async {
-        let mut fixture = Fixture::start("refund-told", |options| options).await;
+        let mut fixture = Fixture::start("refund-saved", |options| options).await;
         // It crashes right after the commit; its relay may already have published the event.
         let topic = format!("{}.payment.events.v1", fixture.stack.topic_prefix());
         fixture.set_topic(&topic, SIZE_MAX, TOO_SMALL).await;

@@ -23,7 +23,7 @@ fn scripts_of_the_first_release_still_work() {
         let path = [programs, env::var_os("PATH").unwrap()].join(&OsString::from(":"));
         let script = Command::new(root().join("e2e/released_commands.sh"))
             .env("PATH", path)
-            .envs(fixture.stack.places())
+            .envs(fixture.stack.endpoints())
             .env("TERCET_ORDER_URL", url(Part::Order(0)))
             .env("TERCET_PAYMENT_URL", url(Part::Payment))
             .env("TERCET_INVENTORY_URL", url(Part::Inventory))

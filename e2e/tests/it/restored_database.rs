@@ -8,7 +8,7 @@ use tercet_harness::stack::Part;
 use tercet_operator::records::Books;
 use tercet_testbed::eventually;
 
-use crate::fixture::{self, FINISHES_WITHIN, Fixture, IN_USE, SOON, say};
+use crate::fixture::{self, FINISHES_WITHIN, Fixture, IN_USE, SOON, print_line};
 
 const SKU: &str = "E2E-RESTORED";
 const BACKUP: &str = "backup";
@@ -42,7 +42,7 @@ fn restored_sagas_continue_or_get_stuck_without_double_charges() {
         for order in &cancelled {
             fixture.api.cancel(&order.order_id).await.unwrap();
         }
-        person(&fixture, &["retry", &retried.order_id]).await;
+        operator(&fixture, &["retry", &retried.order_id]).await;
         fixture.stack.restart(Part::Payment).await.unwrap();
         fixture.all_ended(FINISHES_WITHIN).await;
         fixture.published().await;
@@ -61,7 +61,7 @@ fn restored_sagas_continue_or_get_stuck_without_double_charges() {
             let ended = fixture.api.ended(&order.order_id).await;
             assert_eq!(ended.state(), state, "{ended:?}");
         }
-        let shown = person(&fixture, &["show", &retried.order_id]).await;
+        let shown = operator(&fixture, &["show", &retried.order_id]).await;
         let epoch = shown["epoch"].as_i64();
         assert!(
             epoch >= Some(2),
@@ -71,12 +71,12 @@ fn restored_sagas_continue_or_get_stuck_without_double_charges() {
         // Their reservations were released after the backup, so an operator decides.
         let [turned_back, closed] = &cancelled;
         eventually("the cancelled orders are listed", SOON, async || {
-            let stuck = person(&fixture, &["list", "--stuck-reason", "RESTORED"]).await;
+            let stuck = operator(&fixture, &["list", "--stuck-reason", "RESTORED"]).await;
             (stuck.as_array()?.len() == 2).then_some(())
         })
         .await;
-        person(&fixture, &["turn-back", &turned_back.order_id]).await;
-        person(
+        operator(&fixture, &["turn-back", &turned_back.order_id]).await;
+        operator(
             &fixture,
             &["close", &closed.order_id, "--order", "cancelled"],
         )
@@ -87,7 +87,7 @@ fn restored_sagas_continue_or_get_stuck_without_double_charges() {
         }
 
         assert_eq!(money(&fixture).await, before, "no money moved since");
-        say(
+        print_line(
             "restored: 3 orders continued automatically, 2 are stuck for an operator, no payment changed",
         );
         fixture.audit_without_topics(WHY_UNREAD).await;
@@ -137,7 +137,7 @@ async fn money(fixture: &Fixture) -> Vec<(String, usize, usize)> {
 
 /// An operator's action, repeated until it succeeds: while payment is down, a saga may change
 /// between reading and acting.
-async fn person(fixture: &Fixture, arguments: &[&str]) -> Value {
+async fn operator(fixture: &Fixture, arguments: &[&str]) -> Value {
     let reads = ["show", "list"].contains(&arguments[0]);
     let why: &[&str] = if reads {
         &[]

@@ -47,8 +47,8 @@ async fn reconcile(
         .output()
         .await
         .unwrap();
-    let said = String::from_utf8_lossy(&answer.stderr);
-    let json = serde_json::from_slice(&answer.stdout).unwrap_or_else(|_| panic!("{said}"));
+    let printed = String::from_utf8_lossy(&answer.stderr);
+    let json = serde_json::from_slice(&answer.stdout).unwrap_or_else(|_| panic!("{printed}"));
     (answer.status.code().unwrap(), json)
 }
 

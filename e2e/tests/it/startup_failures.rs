@@ -8,10 +8,10 @@ use std::{
 
 use serde_json::Value;
 use tercet_harness::stack::{Broker, Part};
-use tercet_testbed::{eventually, local::LocalKafka, postgres, way::Way};
+use tercet_testbed::{eventually, local::LocalKafka, network_proxy::NetworkProxy, postgres};
 use tokio::process::Command;
 
-use crate::fixture::{self, Fixture, SOON, say};
+use crate::fixture::{self, Fixture, SOON, print_line};
 
 const SKU: &str = "E2E-START";
 const SERVICES: [Part; 3] = [Part::Inventory, Part::Payment, Part::Order(0)];
@@ -27,10 +27,10 @@ fn unavailable_dependencies_are_reported_and_awaited() {
         // A private one: other tests use the shared one.
         let mut kafka = LocalKafka::start().await.unwrap();
         let url = postgres::server_url();
-        let way = Way::to(postgres::address_of(&url)).await;
+        let proxy = NetworkProxy::to(postgres::address_of(&url)).await;
         let mut fixture = Fixture::start("absent", |mut options| {
             options.broker = Broker::Kafka(kafka.brokers().to_owned());
-            options.postgres_url = postgres::url_at(&url, way.address());
+            options.postgres_url = postgres::url_at(&url, proxy.address());
             options
         })
         .await;
@@ -40,7 +40,7 @@ fn unavailable_dependencies_are_reported_and_awaited() {
         for part in [SERVICES.as_slice(), &[Part::Gateway]].concat() {
             fixture.stack.kill9(part).await.unwrap();
         }
-        way.cut();
+        proxy.cut();
         kafka.kill();
         let (before, began) = (lines(&fixture), Instant::now());
         for part in SERVICES {
@@ -51,12 +51,14 @@ fn unavailable_dependencies_are_reported_and_awaited() {
         }
         tokio::time::sleep(AWAY).await; // a flood would come now
         for (part, lines) in lines(&fixture) {
-            let told = lines - before[&part];
-            say(&format!("{part}: {told} lines while its database was away"));
+            let logged = lines - before[&part];
+            print_line(&format!(
+                "{part}: {logged} lines while its database was away"
+            ));
             let lines_max = lines_max(began, AWAY);
-            assert!((1..lines_max).contains(&told), "{part}: {told} lines");
+            assert!((1..lines_max).contains(&logged), "{part}: {logged} lines");
         }
-        way.mend();
+        proxy.restore();
         for part in SERVICES {
             lacks(&fixture, part, "outbox").await;
         }
@@ -70,12 +72,12 @@ fn unavailable_dependencies_are_reported_and_awaited() {
 
         // While running.
         let (before, began) = (lines(&fixture), Instant::now());
-        way.cut();
+        proxy.cut();
         for part in SERVICES {
             lacks(&fixture, part, "database").await;
         }
         tokio::time::sleep(AWAY).await;
-        way.mend();
+        proxy.restore();
         works(&mut fixture).await;
         kafka.kill();
         for part in SERVICES {
@@ -86,9 +88,12 @@ fn unavailable_dependencies_are_reported_and_awaited() {
         works(&mut fixture).await;
         for (part, lines) in lines(&fixture) {
             let count = lines - before[&part];
-            say(&format!("{part}: {count} lines in two outages"));
-            let told = told(&fixture, part, before[&part]);
-            assert!(count < 2 * lines_max(began, 4 * AWAY), "{part}: {told:#?}");
+            print_line(&format!("{part}: {count} lines in two outages"));
+            let logged = logged(&fixture, part, before[&part]);
+            assert!(
+                count < 2 * lines_max(began, 4 * AWAY),
+                "{part}: {logged:#?}"
+            );
         }
         fixture.stack.kill9(Part::Gateway).await.unwrap();
         lacks(&fixture, Part::Payment, "gateway").await;
@@ -124,15 +129,17 @@ fn lines(fixture: &Fixture) -> BTreeMap<Part, usize> {
 }
 
 /// The messages after the first `before` lines, and how often each occurs.
-fn told(fixture: &Fixture, part: Part, before: usize) -> BTreeMap<String, usize> {
+fn logged(fixture: &Fixture, part: Part, before: usize) -> BTreeMap<String, usize> {
     let log = std::fs::read_to_string(fixture.stack.log(part)).unwrap();
-    let mut told = BTreeMap::new();
+    let mut logged = BTreeMap::new();
     for line in log.lines().skip(before) {
         let line: Value = serde_json::from_str(line).unwrap_or_default();
         let message = line["message"].as_str().unwrap_or_default();
-        *told.entry(message.chars().take(60).collect()).or_default() += 1;
+        *logged
+            .entry(message.chars().take(60).collect())
+            .or_default() += 1;
     }
-    told
+    logged
 }
 
 async fn lacks(fixture: &Fixture, part: Part, name: &str) {
@@ -191,13 +198,13 @@ fn all_invalid_settings_are_reported_together() {
                 ("AUTH_JWKS_FILE".to_owned(), "/missing"),
                 ("SHUTDOWN_GRACE_SECONDS".to_owned(), "0"),
             ];
-            let (exit, said) = start(program, &wrong).await;
-            assert_eq!(exit, 64, "{said}");
+            let (exit, printed) = start(program, &wrong).await;
+            assert_eq!(exit, 64, "{printed}");
             for (name, _) in &wrong {
-                assert!(said.contains(name), "{name}: {said}");
+                assert!(printed.contains(name), "{name}: {printed}");
             }
-            assert!(said.contains(": 7 settings are wrong"), "{said}");
-            assert!(!said.contains("sesame"), "{said}");
+            assert!(printed.contains(": 7 settings are wrong"), "{printed}");
+            assert!(!printed.contains("sesame"), "{printed}");
         }
     });
 }
@@ -207,7 +214,7 @@ fn permanent_errors_end_the_process_immediately() {
     fixture::run(async {
         let fixture = Fixture::start("refused", |options| options).await;
         let database = &fixture.stack.databases().inventory;
-        let places = |url: &str, migrate_url: &str| {
+        let variables = |url: &str, migrate_url: &str| {
             [
                 ("INVENTORY_GRPC_ADDR", "127.0.0.1:0"),
                 ("INVENTORY_ADMIN_ADDR", "127.0.0.1:0"),
@@ -240,15 +247,15 @@ fn permanent_errors_end_the_process_immediately() {
                 "migration 9999, which this program does not have; run a newer version",
             ),
         ] {
-            let (exit, said) = start("inventory-service", &places(url, &migrate_url)).await;
-            assert_eq!(exit, 1, "{said}");
+            let (exit, printed) = start("inventory-service", &variables(url, &migrate_url)).await;
+            assert_eq!(exit, 1, "{printed}");
             assert!(
-                said.contains(&words.replace('"', "\\\"")),
-                "{words}: {said}"
+                printed.contains(&words.replace('"', "\\\"")),
+                "{words}: {printed}"
             );
         }
-        let mended = "DELETE FROM _sqlx_migrations WHERE version = 9999";
-        sqlx::query(mended)
+        let repair = "DELETE FROM _sqlx_migrations WHERE version = 9999";
+        sqlx::query(repair)
             .execute(&fixture.pools.inventory)
             .await
             .unwrap();
@@ -263,7 +270,7 @@ fn changed_steps_under_the_same_version_are_refused() {
     fixture::run(async {
         let fixture = Fixture::start("other-steps", |options| options).await;
         let database = &fixture.stack.databases().order;
-        let places = [
+        let variables = [
             ("ORDER_GRPC_ADDR", "127.0.0.1:0"),
             ("ORDER_ADMIN_ADDR", "127.0.0.1:0"),
             ("ORDER_DATABASE_URL", &database.service_url),
@@ -275,11 +282,11 @@ fn changed_steps_under_the_same_version_are_refused() {
             "UPDATE saga_definitions SET hash = 'of other steps' WHERE kind = 'place-order'";
         let changed = sqlx::query(other).execute(&fixture.pools.order).await;
         assert_eq!(changed.unwrap().rows_affected(), 1);
-        let (exit, said) = start("order-service", &places).await;
-        assert_eq!(exit, 1, "{said}");
+        let (exit, printed) = start("order-service", &variables).await;
+        assert_eq!(exit, 1, "{printed}");
         let why =
             "place-order version 1 has other steps than when it was first run: raise the version";
-        assert!(said.contains(why), "{said}");
+        assert!(printed.contains(why), "{printed}");
         fixture.close().await;
     });
 }
@@ -293,9 +300,9 @@ async fn start(program: &str, variables: &[(impl AsRef<str>, impl AsRef<str>)]) 
     command.envs(variables).kill_on_drop(true);
     let output = tokio::time::timeout(SOON, command.output()).await;
     let output = output.expect("it hangs").unwrap();
-    let said = [output.stdout, output.stderr].concat();
+    let printed = [output.stdout, output.stderr].concat();
     (
         output.status.code().unwrap(),
-        String::from_utf8(said).unwrap(),
+        String::from_utf8(printed).unwrap(),
     )
 }

@@ -8,7 +8,7 @@ use tercet_testbed::{eventually, network_proxy::NetworkProxy, postgres};
 use tokio::{sync::watch, task::JoinSet};
 
 use crate::{
-    fixture::{self, Basket, FINISHES_WITHIN, Fixture, SOON, say},
+    fixture::{self, Basket, FINISHES_WITHIN, Fixture, SOON, print_line},
     kill::place,
 };
 
@@ -19,7 +19,7 @@ const CUSTOMERS: usize = 8;
 #[test]
 fn service_recovers_from_an_unresponsive_database() {
     fixture::run(async {
-        let mut fixture = Fixture::start("silent", |options| options).await;
+        let mut fixture = Fixture::start("unresponsive", |options| options).await;
         fixture.api.offer(SKU, 1_000_000).await;
         let url = fixture.stack.databases().order.service_url.clone();
         let proxy = NetworkProxy::to(postgres::address_of(&url)).await;
@@ -61,7 +61,7 @@ fn service_recovers_from_an_unresponsive_database() {
         // New connections work from now on. The existing ones stay half-open.
         proxy.restore();
         wait_for_readiness(&fixture, true).await;
-        say(&format!(
+        print_line(&format!(
             "silent: ready again after {:.1?}",
             began.elapsed()
         ));
@@ -71,7 +71,7 @@ fn service_recovers_from_an_unresponsive_database() {
         assert_eq!(pid(&fixture), process, "the service was restarted");
         let log = std::fs::read_to_string(fixture.stack.log(ORDER)).unwrap();
         assert!(log.contains("database unresponsive"), "{log}");
-        say(&format!("silent: {placed} orders, and all have finished"));
+        print_line(&format!("silent: {placed} orders, and all have finished"));
         fixture.close().await;
     });
 }

@@ -1,4 +1,4 @@
-//! The two statements that take a guard or tell who has it.
+//! The two statements that insert a guard or read the existing one.
 
 use std::collections::HashSet;
 
@@ -23,7 +23,7 @@ pub(crate) enum Existing {
 /// each command whether its row was inserted.
 ///
 /// It waits for a transaction that has inserted the same row. A statement that waited cannot see what that
-/// transaction committed, so only [`read_guard`] tells why a row was not inserted. Rows are inserted in the order
+/// transaction committed, so only [`read_guard`] shows why a row was not inserted. Rows are inserted in the order
 /// of their keys, so that two batches never wait for each other.
 ///
 /// With `undone`, a guard that exists is marked too, unless its epoch is higher. That waits for a transaction that

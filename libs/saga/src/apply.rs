@@ -216,7 +216,7 @@ impl<S: Saga> Outstanding<'_, S> {
         if !self.next.instance.status.is_live() || !due {
             return Ok(Judgement::Ignored);
         }
-        // A step that starts leaves an earlier timer as it is, so that a saga without trouble never updates
+        // A step that starts leaves an earlier timer as it is, so that a saga without retries never updates
         // the index. If the timer then fires too early, it only moves.
         let own = self.next.first_due(self.step);
         if self.next.instance.wait == Wait::Sent

@@ -1,4 +1,4 @@
-//! Former names, until all tests use the new ones.
+//! Former names, for programs of the first release.
 
 #![allow(missing_docs, reason = "see the present names")]
 

@@ -30,7 +30,7 @@ macro_rules! decision {
                 it.reason = bad.into()
             })
             .bad(
-                "all fields at once",
+                "all fields together",
                 [stringify!($id), "actor", "reason"],
                 |it| *it = Default::default(),
             )
@@ -53,7 +53,7 @@ pub(super) fn tables(known: &KnownData) -> Vec<MethodTable> {
             admin::ListAuditEntriesRequest::default(),
         )
         .bad(
-            "all fields at once",
+            "all fields together",
             ["page_size", "before_time", "target", "actor"],
             |it| {
                 it.before_time = Some(Timestamp {

@@ -33,7 +33,7 @@ pub(super) fn tables(known: &KnownData) -> Vec<MethodTable> {
             "tercet.order.v1.OrderHistoryService/RebuildOrderHistory",
             rebuild,
         )
-        .bad("all fields at once", ["actor", "reason"], |it| {
+        .bad("all fields together", ["actor", "reason"], |it| {
             *it = RebuildOrderHistoryRequest::default();
         })
         .done(),

@@ -30,7 +30,7 @@ fn list_dead_letters(known: &KnownData) -> MethodTable {
         ListDeadLettersRequest::default(),
     )
     .pages(tokens, |it| &mut it.page_size, |it| &mut it.page_token)
-    .bad("all fields at once", ["page_size", "page_token"], |it| {
+    .bad("all fields together", ["page_size", "page_token"], |it| {
         *it = ListDeadLettersRequest {
             page_size: -1,
             page_token: "?".to_owned(),
@@ -61,7 +61,7 @@ fn redrive_dead_letter() -> MethodTable {
     Table::new("tercet.inbox.v1.InboxAdminService/RedriveDeadLetter", valid)
         .none_of("actor", NO_REMARKS, |it, bad| it.actor = bad.into())
         .none_of("reason", NO_REMARKS, |it, bad| it.reason = bad.into())
-        .bad("all fields at once", ["actor", "reason"], |it| {
+        .bad("all fields together", ["actor", "reason"], |it| {
             it.actor = long(501);
             it.reason = long(501);
         })

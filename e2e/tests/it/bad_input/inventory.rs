@@ -93,7 +93,7 @@ fn reserve_stock(known: &KnownData) -> MethodTable {
         .bad("lines that are too much together", ["lines"], |it| {
             it.lines = vec![line(SKU, QUANTITY_MAX), line(SKU, 1)];
         })
-        .bad("all fields at once", all, |it| {
+        .bad("all fields together", all, |it| {
             *it = ReserveStockRequest::default();
         })
         .refused("the reservation of another saga", EXISTS, &[], |it| {
@@ -120,7 +120,7 @@ fn commit_reservation(known: &KnownData) -> MethodTable {
     .none_of("reservation_id", NOT_IDS, |it, bad| {
         it.reservation_id = bad.into();
     })
-    .bad("all fields at once", ["context", "reservation_id"], |it| {
+    .bad("all fields together", ["context", "reservation_id"], |it| {
         *it = CommitReservationRequest::default();
     })
     .refused("no reservation", NOT_FOUND, &[], |it| {
@@ -150,7 +150,7 @@ fn release_reservation(known: &KnownData) -> MethodTable {
     })
     .none_of("order_id", NOT_IDS, |it, bad| it.order_id = bad.into())
     .bad(
-        "all fields at once",
+        "all fields together",
         ["context", "reservation_id", "order_id"],
         |it| {
             *it = ReleaseReservationRequest::default();
@@ -183,7 +183,7 @@ fn return_stock(known: &KnownData) -> MethodTable {
             it.reservation_id = bad.into();
         })
         .none_of("order_id", NOT_IDS, |it, bad| it.order_id = bad.into())
-        .bad("all fields at once", all, |it| {
+        .bad("all fields together", all, |it| {
             *it = ReturnStockRequest::default();
         })
         .refused("no reservation", NOT_FOUND, &[], |_| {})
@@ -233,7 +233,7 @@ fn list_stock(known: &KnownData) -> MethodTable {
         ListStockRequest::default(),
     )
     .pages(tokens, |it| &mut it.page_size, |it| &mut it.page_token)
-    .bad("all fields at once", ["page_size", "page_token"], |it| {
+    .bad("all fields together", ["page_size", "page_token"], |it| {
         *it = ListStockRequest {
             page_size: -1,
             page_token: "?".to_owned(),
@@ -261,7 +261,7 @@ fn adjust_stock(known: &KnownData) -> MethodTable {
             it.adjustment_id = bad.into();
         })
         .bad(
-            "all fields at once",
+            "all fields together",
             ["sku", "on_hand_delta", "adjustment_id", "reason"],
             |it| {
                 *it = AdjustStockRequest::default();
@@ -294,7 +294,7 @@ fn shard_stock() -> MethodTable {
     Table::new("tercet.inventory.v1.InventoryService/ShardStock", valid)
         .none_of("sku", skus(), |it, bad| it.sku = bad)
         .none_of("shards", counts, |it, bad| it.shards = bad)
-        .bad("all fields at once", ["sku", "shards"], |it| {
+        .bad("all fields together", ["sku", "shards"], |it| {
             *it = ShardStockRequest::default();
         })
         .refused("no such thing", NO_STOCK, &[], |it| {

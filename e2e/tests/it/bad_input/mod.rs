@@ -25,7 +25,7 @@ use prost_reflect::{DescriptorPool, MessageDescriptor};
 use tercet_contracts::FILE_DESCRIPTOR_SET;
 use tercet_harness::stack::Part;
 
-use crate::fixture::{self, Fixture, say};
+use crate::fixture::{self, Fixture, print_line};
 use digest::Digest;
 use known::KnownData;
 use table::MethodTable;
@@ -60,7 +60,7 @@ fn bad_input_reports_every_error_and_changes_nothing() {
             }
             before = after;
         }
-        say(&format!(
+        print_line(&format!(
             "bad input: {calls} calls of {} methods",
             tables.len()
         ));

@@ -89,7 +89,7 @@ fn place_order(known: &KnownData) -> MethodTable {
             it.lines = vec![line(DEAR, 1), line(SKU, 1), line(DEAR, 1)];
         })
         .bad(
-            "all fields at once",
+            "all fields together",
             ["customer_id", "currency", "payment_method", "lines"],
             |it| {
                 *it = PlaceOrderRequest::default();
@@ -179,7 +179,7 @@ fn list_orders(known: &KnownData) -> MethodTable {
         it.customer_id = bad.into();
     })
     .bad(
-        "all fields at once",
+        "all fields together",
         ["customer_id", "page_size", "page_token"],
         |it| {
             *it = ListOrdersRequest {
@@ -205,7 +205,7 @@ fn list_products(known: &KnownData) -> MethodTable {
         ListProductsRequest::default(),
     )
     .pages(tokens, |it| &mut it.page_size, |it| &mut it.page_token)
-    .bad("all fields at once", ["page_size", "page_token"], |it| {
+    .bad("all fields together", ["page_size", "page_token"], |it| {
         *it = ListProductsRequest {
             page_size: i32::MIN,
             page_token: "?".to_owned(),

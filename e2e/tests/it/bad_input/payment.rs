@@ -26,7 +26,7 @@ pub(super) fn tables(known: &KnownData) -> Vec<MethodTable> {
         charge_payment(known),
         refund_payment(known),
         refund_part(known),
-        doubt_payment(known),
+        reopen_payment(known),
         record_repayment(known),
         list_failed_refunds(known),
         get_payment(known),
@@ -61,7 +61,7 @@ fn charge_payment(known: &KnownData) -> MethodTable {
         .none_of("payment_method", cards, |it, bad| {
             it.payment_method = bad.into();
         })
-        .bad("all fields at once", all, |it| {
+        .bad("all fields together", all, |it| {
             *it = ChargePaymentRequest::default();
         })
         .refused("the payment of another saga", REUSED, &[], |it| {
@@ -91,7 +91,7 @@ fn refund_payment(known: &KnownData) -> MethodTable {
         .none_of("order_id", NOT_IDS, |it, bad| it.order_id = bad.into())
         .none_of("amount_minor", AMOUNTS, |it, bad| it.amount_minor = bad)
         .none_of("currency", CURRENCIES, |it, bad| it.currency = bad.into())
-        .bad("all fields at once", all, |it| {
+        .bad("all fields together", all, |it| {
             *it = RefundPaymentRequest::default();
         })
         .refused("the payment of another saga", REUSED, &[], |it| {
@@ -141,7 +141,7 @@ fn refund_part(known: &KnownData) -> MethodTable {
         .none_of("reason", [long(501).as_str()], |it, bad| {
             it.reason = bad.into();
         })
-        .bad("all fields at once", all, |it| {
+        .bad("all fields together", all, |it| {
             *it = RefundPartRequest::default();
         })
         .refused("no payment", NOT_FOUND, &[], |it| {
@@ -154,7 +154,7 @@ fn refund_part(known: &KnownData) -> MethodTable {
         .done()
 }
 
-fn doubt_payment(known: &KnownData) -> MethodTable {
+fn reopen_payment(known: &KnownData) -> MethodTable {
     let valid = DoubtPaymentRequest {
         payment_id: known.order.payment_id.clone(),
         actor: "me".to_owned(),
@@ -166,7 +166,7 @@ fn doubt_payment(known: &KnownData) -> MethodTable {
         .none_of("actor", NOT_REMARKS, |it, bad| it.actor = bad.into())
         .none_of("reason", NOT_REMARKS, |it, bad| it.reason = bad.into())
         .bad(
-            "all fields at once",
+            "all fields together",
             ["payment_id", "actor", "reason"],
             |it| {
                 *it = DoubtPaymentRequest::default();
@@ -194,7 +194,7 @@ fn record_repayment(known: &KnownData) -> MethodTable {
         .none_of("amount_minor", AMOUNTS, |it, bad| it.amount_minor = bad)
         .none_of("currency", CURRENCIES, |it, bad| it.currency = bad.into())
         .none_of("reason", NOT_REMARKS, |it, bad| it.reason = bad.into())
-        .bad("all fields at once", all, |it| {
+        .bad("all fields together", all, |it| {
             *it = RecordRepaymentRequest::default();
         })
         .refused("no payment", NOT_FOUND, &[], |it| {
@@ -244,7 +244,7 @@ fn list_payments(known: &KnownData) -> MethodTable {
         it.page_token.clone_from(&pages.payments);
     })
     .bad(
-        "all fields at once",
+        "all fields together",
         ["page_size", "state", "page_token"],
         |it| {
             *it = ListPaymentsRequest {

@@ -49,7 +49,7 @@ fn list_sagas(known: &KnownData) -> MethodTable {
     .none_of("stuck_reason", not_words(), |it, bad| it.stuck_reason = bad)
     .none_of("step", not_words(), |it, bad| it.step = bad)
     .bad(
-        "all fields at once",
+        "all fields together",
         ["status", "page_size", "page_token", "stuck_reason", "step"],
         |it| {
             *it = ListSagasRequest {
@@ -90,7 +90,7 @@ fn search_sagas(known: &KnownData) -> MethodTable {
             it.filter.get_or_insert_default().older_than = bad;
         },
     )
-    .bad("all fields at once", fields, |it| {
+    .bad("all fields together", fields, |it| {
         it.filter = Some(SagaFilter {
             status: 99,
             waiting_reason: "\0".to_owned(),
@@ -194,7 +194,7 @@ fn intervention<M: Message + Clone>(
             wish(it, &|wish| wish.expected_version = bad);
         })
         .bad(
-            "nobody's wish",
+            "no such action",
             ["wish.actor", "wish.reason", "wish.expected_version"],
             |it| *parts(it).1 = None,
         )

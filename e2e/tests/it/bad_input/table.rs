@@ -192,18 +192,24 @@ impl Case {
         let Err(status) = answer else {
             return Err("was taken".to_owned());
         };
-        let told = decode(&status);
-        let fields: Vec<&str> = told.violations.iter().map(|it| it.field.as_str()).collect();
+        let details = decode(&status);
+        let fields: Vec<&str> = details
+            .violations
+            .iter()
+            .map(|it| it.field.as_str())
+            .collect();
         let Due(code, reason) = self.due;
-        if (told.code, told.reason.as_str()) != (code, reason) || fields != self.fields {
+        if (details.code, details.reason.as_str()) != (code, reason) || fields != self.fields {
             return Err(format!(
                 "{:?} {} {fields:?} ({}), and not {:?} {:?}",
-                told.code, told.reason, told.message, self.due, self.fields
+                details.code, details.reason, details.message, self.due, self.fields
             ));
         }
-        let is_page = |link: &String| root().join(link).is_file() && link.contains(&told.reason);
-        if told.domain != ERROR_DOMAIN || !told.help.iter().any(is_page) {
-            return Err(format!("lacks its domain or a link to its page: {told:?}"));
+        let is_page = |link: &String| root().join(link).is_file() && link.contains(&details.reason);
+        if details.domain != ERROR_DOMAIN || !details.help.iter().any(is_page) {
+            return Err(format!(
+                "lacks its domain or a link to its page: {details:?}"
+            ));
         }
         Ok(())
     }

@@ -60,7 +60,7 @@ impl Wire {
         if !head.status.is_success() {
             return Err(Status::unknown(format!("HTTP {}", head.status)));
         }
-        told(&head.headers)?;
+        check_status(&head.headers)?;
         let mut messages = Vec::new();
         while let Some(chunk) = body.data().await {
             let chunk = chunk.map_err(broken)?;
@@ -68,7 +68,7 @@ impl Wire {
             messages.extend_from_slice(&chunk);
         }
         let trailers = body.trailers().await.map_err(broken)?;
-        told(&trailers.unwrap_or_default())?;
+        check_status(&trailers.unwrap_or_default())?;
         Ok(messages.into())
     }
 }
@@ -90,7 +90,7 @@ impl Call {
 }
 
 /// The error in headers or trailers, if there is one.
-fn told(headers: &HeaderMap) -> Result<(), Status> {
+fn check_status(headers: &HeaderMap) -> Result<(), Status> {
     match Status::from_header_map(headers) {
         Some(status) if status.code() != Code::Ok => Err(status),
         _ => Ok(()),

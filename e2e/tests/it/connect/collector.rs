@@ -14,7 +14,7 @@ use super::{
     files::{Files, WRONG},
     scene::ORDER,
 };
-use crate::fixture::{self, Fixture, SOON, say};
+use crate::fixture::{self, Fixture, SOON, print_line};
 
 const FAILED: &str = "trace export failed";
 const RESUMED: &str = "trace export resumed";
@@ -26,7 +26,7 @@ fn certificates_and_token_work_or_are_logged_once() {
             std::env::var_os("TERCET_REQUIRE_JAEGER").is_none(),
             "{error:#}"
         );
-        return say(&format!("skipped: {error:#}"));
+        return print_line(&format!("skipped: {error:#}"));
     }
     fixture::run(async {
         let files = Files::new();

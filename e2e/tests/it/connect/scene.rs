@@ -5,7 +5,7 @@ use tercet_harness::stack::Part;
 use tercet_testbed::eventually;
 use tokio::process::Command;
 
-use crate::fixture::{Fixture, SOON, canaries, program, say};
+use crate::fixture::{Fixture, SOON, canaries, print_line, program};
 
 pub(super) const ORDER: Part = Part::Order(0);
 pub(super) const SERVICES: [Part; 3] = [Part::Inventory, Part::Payment, ORDER];
@@ -38,7 +38,7 @@ impl Fixture {
             self.log_of(part).contains(words).then_some(())
         })
         .await;
-        say(&format!("{part} logs: {words}"));
+        print_line(&format!("{part} logs: {words}"));
     }
 
     /// Waits until `/readyz` has these words, and returns its status.
@@ -49,7 +49,7 @@ impl Fixture {
             answer.text().await.ok()?.contains(words).then_some(status)
         })
         .await;
-        say(&format!("{part} /readyz {status}: {words}"));
+        print_line(&format!("{part} /readyz {status}: {words}"));
         status
     }
 

@@ -3,7 +3,7 @@
 use std::time::{Duration, Instant};
 
 use super::{Console, http};
-use crate::fixture::{self, Fixture, say};
+use crate::fixture::{self, Fixture, print_line};
 
 const REQUESTS: usize = 21;
 const PAGES: [&str; 7] = [
@@ -65,10 +65,10 @@ fn first_pages_with_a_million_sagas() {
         let (sagas, stuck): (i64, i64) = counts.fetch_one(&fixture.pools.order).await.unwrap();
         let full = measure(&console).await;
 
-        say(&format!(
+        print_line(&format!(
             "median and maximum of {REQUESTS} requests; the limit for a median is 300 ms"
         ));
-        say(&format!(
+        print_line(&format!(
             "{:<48}{:>20}   {sagas} sagas, {stuck} stuck",
             "page", "no sagas"
         ));
@@ -76,7 +76,7 @@ fn first_pages_with_a_million_sagas() {
             let text = |(median, max): (Duration, Duration)| {
                 format!("{:>6} ms{:>6} ms", median.as_millis(), max.as_millis())
             };
-            say(&format!("{page:<48}{:>20}{:>20}", text(empty), text(*full)));
+            print_line(&format!("{page:<48}{:>20}{:>20}", text(empty), text(*full)));
         }
         drop(console);
         fixture.remove().await;

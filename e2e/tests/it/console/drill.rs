@@ -10,7 +10,7 @@ use uuid::Uuid;
 
 use super::{Console, browser, counts, for_an_outage, service_urls, stuck_orders};
 use crate::{
-    fixture::{self, Fixture, program, say},
+    fixture::{self, Fixture, print_line, program},
     layers::root,
 };
 
@@ -41,7 +41,7 @@ fn stuck_orders_are_finished_from_the_cli_alone() {
         let output = script.kill_on_drop(true).output().await.unwrap();
         assert!(output.status.success(), "{output:?}");
         if short_or_long(false, true) {
-            say(&String::from_utf8_lossy(&output.stdout));
+            print_line(&String::from_utf8_lossy(&output.stdout));
         }
     }));
 }
@@ -55,27 +55,27 @@ fn unconfirmed_job_is_started_later_and_survives_a_kill() {
         }
         let (id, as_ann) = (Uuid::now_v7(), [("USER", "ann")]);
         let interventions = "SELECT count(*) FROM saga_interventions";
-        let (exit, said) = fixture
+        let (exit, printed) = fixture
             .tercet(
                 &format!("bulk retry --stuck --reason back --id {id}"),
                 &as_ann,
             )
             .await;
         assert!(
-            exit == 2 && said.contains(&format!("tercet bulk start {id}")),
-            "{said}"
+            exit == 2 && printed.contains(&format!("tercet bulk start {id}")),
+            "{printed}"
         );
         counts(&fixture.pools.order, interventions, 0).await;
 
         let start = format!("bulk start {id} --reason back --rate 1 --no-wait");
         assert_eq!(fixture.tercet(&start, &as_ann).await.0, 0);
         fixture.stack.restart(Part::Order(0)).await.unwrap();
-        let (exit, said) = fixture
+        let (exit, printed) = fixture
             .tercet(&format!("bulk watch {id} --settle 120"), &as_ann)
             .await;
         assert!(
-            exit == 0 && said.contains("4 ACCEPTED, now COMPENSATED"),
-            "{said}"
+            exit == 0 && printed.contains("4 ACCEPTED, now COMPENSATED"),
+            "{printed}"
         );
         counts(&fixture.pools.order, interventions, 4).await;
         fixture.close().await;
@@ -103,7 +103,7 @@ async fn drill(name: &str, operator: impl AsyncFnOnce(&Fixture, i64)) {
         .unwrap();
     assert_eq!(finished, count);
     fixture.close().await;
-    say(&format!(
+    print_line(&format!(
         "{name}: {count} stuck orders found, previewed and finished in {took:.1?}; the audit is clean"
     ));
     assert!(

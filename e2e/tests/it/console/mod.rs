@@ -22,7 +22,7 @@ use tercet_testbed::{
 use tokio::{process::Command, time::timeout};
 
 use crate::{
-    fixture::{FINISHES_WITHIN, Fixture, NEVER, SOON, patient, program, say},
+    fixture::{FINISHES_WITHIN, Fixture, NEVER, SOON, long_timings, print_line, program},
     layers::root,
 };
 
@@ -83,7 +83,7 @@ impl Console {
                 &results["runs"],
                 &results["rules"],
             );
-            say(&format!(
+            print_line(&format!(
                 "{script}: axe {version}, {runs} runs with up to {rules} passed rules, no violation; screenshots in {}",
                 screenshots.display()
             ));
@@ -112,7 +112,7 @@ fn browser() -> Option<PathBuf> {
             std::env::var_os("TERCET_REQUIRE_BROWSER").is_none(),
             "{missing}"
         );
-        say(&format!("skipped: {missing}"));
+        print_line(&format!("skipped: {missing}"));
     }
     found
 }
@@ -132,7 +132,7 @@ fn for_an_outage(options: StackOptions) -> StackOptions {
     options.with_timings(Timings {
         hold_ttl: std::time::Duration::from_secs(1),
         resolve_after: NEVER / 2,
-        ..patient()
+        ..long_timings()
     })
 }
 

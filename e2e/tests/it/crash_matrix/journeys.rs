@@ -15,7 +15,7 @@ use uuid::Uuid;
 
 use crate::{
     evidence::Story,
-    fixture::{Basket, FINISHES_WITHIN, SOON, System, patient},
+    fixture::{Basket, FINISHES_WITHIN, SOON, System, long_timings},
 };
 
 const SKU: &str = "E2E-CRASH";
@@ -57,7 +57,7 @@ pub(super) enum Journey {
     /// A refund fails after it has succeeded, and an operator repays it.
     FailedRefund,
     /// An operator reopens a declined payment.
-    Doubt,
+    Reopen,
     /// A confirmed order is cancelled.
     Cancelled,
     /// The same, but the processor refuses the refund: the order stays confirmed.
@@ -72,7 +72,7 @@ pub(super) fn adjust(options: StackOptions) -> StackOptions {
     let options = options.with_variable(Part::Payment, "PAYMENT_EVENT_POLL_MS", "500");
     options.with_timings(Timings {
         gateway_timeout: Duration::from_secs(2),
-        ..patient()
+        ..long_timings()
     })
 }
 
@@ -122,7 +122,7 @@ impl Journey {
         Self::BulkJobs,
         Self::PartGivenBack,
         Self::FailedRefund,
-        Self::Doubt,
+        Self::Reopen,
         Self::Cancelled,
         Self::Kept,
     ];
@@ -178,7 +178,7 @@ impl Journey {
             Self::Quarantine => admin::quarantine(system).await,
             Self::PartGivenBack => part_given_back(system).await,
             Self::FailedRefund => failed_refund(system).await,
-            Self::Doubt => doubt(system).await,
+            Self::Reopen => reopen(system).await,
             Self::Cancelled => cancelled(system, CANCELLED).await,
             Self::Kept => cancelled(system, KEPT).await,
         }
@@ -199,22 +199,22 @@ async fn ended(system: &System, order: &Order) -> Vec<String> {
     system.api.ended(&order.order_id).await;
     let story = Story::of(system, order).await;
     let (charges, refunds) = story.keys();
-    let mut told = vec![
+    let mut lines = vec![
         format!("order {}, saga {}", story.order.state, story.saga.status),
         format!("hold {}, money {:?}", story.hold(), story.money()),
         format!("{} charges, {} refunds", charges.len(), refunds.len()),
     ];
-    told.extend(
+    lines.extend(
         story
             .cancel_reason
             .is_some()
             .then(|| story.reason().to_owned()),
     );
-    told.extend(story.journal);
-    told.extend(story.order_events);
-    told.extend(story.payment_events);
-    told.extend(story.inventory_events);
-    told
+    lines.extend(story.journal);
+    lines.extend(story.order_events);
+    lines.extend(story.payment_events);
+    lines.extend(story.inventory_events);
+    lines
 }
 
 async fn back(system: &System) -> Vec<String> {
@@ -310,7 +310,7 @@ async fn failed_refund(system: &System) -> Vec<String> {
     ended(system, &order).await
 }
 
-async fn doubt(system: &System) -> Vec<String> {
+async fn reopen(system: &System) -> Vec<String> {
     let order = place(system, "pm_card_chargeDeclined").await;
     system.api.ended(&order.order_id).await;
     eventually("the payment is queried", FINISHES_WITHIN, async || {

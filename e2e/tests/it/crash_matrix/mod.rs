@@ -14,7 +14,7 @@ use std::{collections::BTreeSet, time::Instant};
 
 use tercet_harness::stack::Part;
 
-use crate::fixture::{self, Fixture, say};
+use crate::fixture::{self, Fixture, print_line};
 use journeys::Journey;
 use table::Table;
 
@@ -57,7 +57,7 @@ fn every_crash_point_is_survived() {
             matrix.go(&mut fixture, journey).await;
         }
         fixture.remove().await;
-        say(&matrix.table.to_string());
+        print_line(&matrix.table.to_string());
         let never: Vec<&String> = matrix.points.difference(&matrix.passed).collect();
         assert!(never.is_empty(), "no journey passes {never:?}");
     });
@@ -99,14 +99,14 @@ impl Matrix {
     ) -> bool {
         let began = Instant::now();
         let with_crashes = fixture.with_crashes(part, points, async |it| journey.make(it).await);
-        let (has_died, told) = with_crashes.await;
-        assert_eq!(told, expected, "{journey:?}, {part} died at {points:?}");
+        let (has_died, lines) = with_crashes.await;
+        assert_eq!(lines, expected, "{journey:?}, {part} died at {points:?}");
         if !has_died {
-            say(&format!("{journey:?}: {part} did not come to {points:?}"));
+            print_line(&format!("{journey:?}: {part} did not come to {points:?}"));
             return false;
         }
         let took = began.elapsed();
-        say(&format!(
+        print_line(&format!(
             "{journey:?}: {part} died at {points:?}: {took:.1?}"
         ));
         for point in points {
@@ -135,8 +135,8 @@ impl Matrix {
             if is_wanted(Journey::Forward, point) {
                 let began = Instant::now();
                 fixture.crash_at_shutdown(Part::Order(0), point).await;
-                let told = Journey::Forward.make(fixture).await;
-                assert_eq!(told, expected, "after a death at {point}");
+                let lines = Journey::Forward.make(fixture).await;
+                assert_eq!(lines, expected, "after a death at {point}");
                 let took = began.elapsed();
                 self.table
                     .survived(point, Part::Order(0), Journey::Forward, took);

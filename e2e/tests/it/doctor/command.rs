@@ -5,7 +5,7 @@ use std::time::Duration;
 use serde_json::Value;
 use tokio::{process::Command, time::timeout};
 
-use crate::fixture::{program, say};
+use crate::fixture::{print_line, program};
 
 const HANGS_AFTER: Duration = Duration::from_secs(30);
 
@@ -50,7 +50,7 @@ impl Answer {
     /// As [`has`](Self::has).
     pub(super) fn assert(&self, level: &str, name: &str, words: &[&str]) {
         assert!(self.has(level, name, words), "{level} {name}: {self:#?}");
-        self.tell(|line| line["name"] == name);
+        self.print(|line| line["name"] == name);
     }
 
     /// As [`has_problems`](Self::has_problems).
@@ -60,15 +60,15 @@ impl Answer {
 
     /// The problems as an operator would read them.
     pub(super) fn show(&self) {
-        self.tell(|_| true);
+        self.print(|_| true);
     }
 
-    fn tell(&self, which: impl Fn(&&Value) -> bool) {
+    fn print(&self, which: impl Fn(&&Value) -> bool) {
         let wrong = self.checks.iter().filter(|it| it["level"] != "OK");
         for line in wrong.filter(which) {
             let text = |field: &str| line[field].as_str().unwrap_or_default().to_owned();
             let (name, found, remedy) = (text("name"), text("found"), text("remedy"));
-            say(&format!("doctor: {name}: {found} → {remedy}"));
+            print_line(&format!("doctor: {name}: {found} → {remedy}"));
         }
     }
 }

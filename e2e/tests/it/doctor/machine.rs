@@ -11,7 +11,7 @@ use std::{
 use tercet_testbed::kafka;
 
 use super::command::doctor;
-use crate::fixture::{self, say};
+use crate::fixture::{self, print_line};
 
 /// A folder that is removed when dropped.
 struct Folder(PathBuf);
@@ -125,8 +125,8 @@ fn occupied_port_is_reported_with_its_process() {
         let taken = TcpListener::bind("127.0.0.1:0").unwrap();
         let port = taken.local_addr().unwrap().port();
         let address = format!("127.0.0.1:{port}");
-        let places = [("ORDER_GRPC_ADDR", address.as_str())];
-        let answer = doctor(&["--for", "compose"], &places).await;
+        let variables = [("ORDER_GRPC_ADDR", address.as_str())];
+        let answer = doctor(&["--for", "compose"], &variables).await;
         let by = format!("pid {}", std::process::id());
         let words = [by.as_str(), "needed for: order-service", "ORDER_GRPC_PORT"];
         answer.assert("PROBLEM", &format!("port {port}"), &words);
@@ -148,8 +148,8 @@ fn port_of_our_own_container_is_accepted() {
                 "docker",
                 &format!("case \"$*\" in *publish={port}*) echo {project};; esac"),
             );
-            let places = [("KAFKA_BROKERS", &*address), ("PATH", folder.path())];
-            let answer = doctor(&["--for", "compose"], &places).await;
+            let variables = [("KAFKA_BROKERS", &*address), ("PATH", folder.path())];
+            let answer = doctor(&["--for", "compose"], &variables).await;
             if is_ours {
                 answer.assert_silent_about(&check);
             } else {
@@ -175,7 +175,7 @@ fn low_disk_space_is_reported() {
             );
             assert_eq!(answer.exit, 1);
         } else {
-            say("doctor: no right to mount a small disk here: only the threshold is moved");
+            print_line("doctor: no right to mount a small disk here: only the threshold is moved");
         }
         drop(small);
         let answer = doctor(

@@ -42,12 +42,16 @@ fn each_fault_of_a_running_system_is_reported() {
 
 /// Checks the running system with other endpoints until the result is right. On a busy machine a
 /// component may not respond within the command's time limit.
-async fn becomes(fixture: &Fixture, places: &[(&str, &str)], is_right: impl Fn(&Answer) -> bool) {
-    let all = fixture.stack.places();
+async fn becomes(
+    fixture: &Fixture,
+    variables: &[(&str, &str)],
+    is_right: impl Fn(&Answer) -> bool,
+) {
+    let all = fixture.stack.endpoints();
     let all = all
         .iter()
         .map(|(name, value)| (name.as_str(), value.as_str()));
-    let variables: Vec<_> = all.chain(places.iter().copied()).collect();
+    let variables: Vec<_> = all.chain(variables.iter().copied()).collect();
     let deadline = Instant::now() + SOON;
     loop {
         let answer = doctor(&ABOUT_IT, &variables).await;
@@ -91,8 +95,8 @@ async fn schemas_are_wrong(fixture: &Fixture) {
         "DELETE FROM _sqlx_migrations WHERE version = 9999",
     )
     .await;
-    let mended = "UPDATE _sqlx_migrations SET checksum = substr(checksum, 1, 48) WHERE version = 5";
-    change(&pools.inventory, mended).await;
+    let repair = "UPDATE _sqlx_migrations SET checksum = substr(checksum, 1, 48) WHERE version = 5";
+    change(&pools.inventory, repair).await;
 
     let keep = "CREATE TABLE kept AS SELECT * FROM _sqlx_migrations WHERE version = 6";
     run(&pools.payment, &[keep.to_owned()]).await;
@@ -111,12 +115,12 @@ async fn schemas_are_wrong(fixture: &Fixture) {
 
     // The services' roles cannot read it. The version is then unknown, which is not a problem.
     let service = fixture.stack.databases().order.service_url.clone();
-    let places = [
+    let variables = [
         ("ORDER_MIGRATE_URL", &*service),
         ("ORDER_DATABASE_URL", &*service),
     ];
     let words = ["permission denied", "ORDER_MIGRATE_URL"];
-    becomes(fixture, &places, |answer| {
+    becomes(fixture, &variables, |answer| {
         answer.has("WARNING", "order schema", &words) && answer.has_problems(0)
     })
     .await;

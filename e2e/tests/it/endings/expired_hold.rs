@@ -5,7 +5,7 @@ use tercet_harness::stack::Timings;
 use super::{CHARGE_UNDONE, CHARGED, RESERVED, STOCK_BACK};
 use crate::{
     evidence::Story,
-    fixture::{self, Fixture, PRICE_MINOR, patient},
+    fixture::{self, Fixture, PRICE_MINOR, long_timings},
 };
 
 const SKU: &str = "E2E-EXPIRED";
@@ -19,7 +19,7 @@ fn expired_hold() {
         let fixture = Fixture::start("expired-hold", |options| {
             options.with_timings(Timings {
                 hold_ttl: HOLD_TTL,
-                ..patient()
+                ..long_timings()
             })
         })
         .await;

@@ -89,9 +89,9 @@ impl Story {
                 .keys()
                 .map(|sku| (sku.clone(), evidence.stock[sku].clone()))
                 .collect(),
-            order_events: topics.told("order", order.id),
-            payment_events: topics.told("payment", order.payment_id),
-            inventory_events: topics.told("inventory", order.reservation_id),
+            order_events: topics.events_of("order", order.id),
+            payment_events: topics.events_of("payment", order.payment_id),
+            inventory_events: topics.events_of("inventory", order.reservation_id),
             order,
             saga,
         }

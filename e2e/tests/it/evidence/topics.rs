@@ -29,7 +29,7 @@ pub(super) struct OfOrder {
 impl Topics {
     pub(super) async fn read(source: &TopicSource) -> Self {
         let TopicSource::Kafka { brokers, prefix } = source else {
-            panic!("a broker that keeps nothing has nothing to tell");
+            panic!("this test needs a broker that stores its records");
         };
         let mut read = Vec::new();
         for topic in topics::names(prefix) {
@@ -51,7 +51,7 @@ impl Topics {
 impl OfOrder {
     /// The events of one aggregate of the order in version order, which is the order of their first
     /// publication.
-    pub(super) fn told(&self, service: &str, aggregate_id: Uuid) -> Vec<String> {
+    pub(super) fn events_of(&self, service: &str, aggregate_id: Uuid) -> Vec<String> {
         let end = format!(".{service}.events.v1");
         let (topic, records) = self
             .topics
@@ -66,7 +66,7 @@ impl OfOrder {
             .filter(|record| record.key.as_ref() == Some(&key))
             // Publication is at least once, so a duplicate may appear at any time.
             .filter(|record| seen.insert(record.headers["ce_id"].clone()));
-        let mut told = Vec::new();
+        let mut lines = Vec::new();
         for (index, record) in first.enumerate() {
             let what = format!("{topic} {key} {}", record.headers["ce_type"]);
             assert_eq!(
@@ -75,9 +75,9 @@ impl OfOrder {
                 "{what}"
             );
             check(record, service, self.order_id, &what);
-            told.extend(line(record, &self.sagas, &what));
+            lines.extend(line(record, &self.sagas, &what));
         }
-        told
+        lines
     }
 }
 

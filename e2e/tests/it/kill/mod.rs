@@ -12,7 +12,7 @@ use tercet_harness::stack::{Part, Timings};
 use tercet_operator::records::Books;
 use tokio::time::sleep;
 
-use crate::fixture::{self, Fixture, patient, say};
+use crate::fixture::{self, Fixture, long_timings, print_line};
 use customers::Customers;
 pub(crate) use customers::place;
 use stalls::Stall;
@@ -22,7 +22,7 @@ const KILLS: usize = 120;
 const KILLS_MIN: usize = 60;
 const KILLING_MAX: Duration = Duration::from_mins(4);
 const PAUSE_MAX_MS: u64 = 1_400;
-/// The share of rounds in which two services are killed at once.
+/// The share of rounds in which two services are killed together.
 const BOTH_OF_TEN: u32 = 2;
 /// After the last kill. A charge whose response is stored as an error finishes when its budget is
 /// exceeded.
@@ -42,13 +42,13 @@ const VICTIMS: [Part; 4] = [
 fn orders_finish_while_services_are_killed() {
     fixture::run(async {
         let seed = seed();
-        say(&format!("kill: TERCET_KILL_SEED={seed}"));
+        print_line(&format!("kill: TERCET_KILL_SEED={seed}"));
         let mut fixture = Fixture::start("kill", |options| {
             options.with_order_instances(2).with_timings(Timings {
                 charge_budget: Duration::from_secs(15),
                 reserve_budget: Duration::from_secs(15),
                 saga_budget: Duration::from_secs(40),
-                ..patient()
+                ..long_timings()
             })
         })
         .await;
@@ -73,7 +73,7 @@ fn orders_finish_while_services_are_killed() {
     });
 }
 
-/// Kills one service, or two at once, and restarts them. Returns how long each took to be ready.
+/// Kills one service, or two together, and restarts them. Returns how long each took to be ready.
 async fn kill(fixture: &mut Fixture, random: &mut StdRng) -> Vec<Duration> {
     let count = if random.random_ratio(BOTH_OF_TEN, 10) {
         2
@@ -96,8 +96,8 @@ async fn kill(fixture: &mut Fixture, random: &mut StdRng) -> Vec<Duration> {
 async fn report(fixture: &Fixture, restarts: &[Duration], killing: Duration, orders: usize) {
     let longest = restarts.iter().max().copied().unwrap_or_default();
     let mean = restarts.iter().sum::<Duration>() / u32::try_from(restarts.len()).unwrap().max(1);
-    say(&format!("kill: {} kills in {killing:.0?}", restarts.len()));
-    say(&format!(
+    print_line(&format!("kill: {} kills in {killing:.0?}", restarts.len()));
+    print_line(&format!(
         "kill: ready again after {mean:.2?} on average, {longest:.2?} at most"
     ));
     let ends: Vec<(String, i64)> =
@@ -109,18 +109,18 @@ async fn report(fixture: &Fixture, restarts: &[Duration], killing: Duration, ord
         .iter()
         .map(|(state, count)| format!("{count} {state}"))
         .collect();
-    say(&format!("kill: {orders} orders ({})", ends.join(", ")));
+    print_line(&format!("kill: {orders} orders ({})", ends.join(", ")));
     for (of, cards) in stalls::CARDS {
         let stall = stalls::longest(&fixture.pools.order, cards).await;
         let Stall {
             length, order, at, ..
         } = &stall;
-        say(&format!(
+        print_line(&format!(
             "kill: longest stall of {of}: {length:.2?} (order {order}, until {at})"
         ));
         if *length > STALL_SHOWN {
             for line in stalls::log(&fixture.pools.order, stall.saga_id).await {
-                say(&format!("kill:   {line}"));
+                print_line(&format!("kill:   {line}"));
             }
         }
     }
@@ -155,7 +155,7 @@ async fn no_money_moved_twice(fixture: &Fixture) {
         refunds += given_back;
     }
     assert_eq!(books.strays, [""; 0]);
-    say(&format!(
+    print_line(&format!(
         "kill: {charges} charges, {refunds} refunds, none of them twice"
     ));
     assert!(

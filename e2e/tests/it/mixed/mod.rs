@@ -17,7 +17,7 @@ use tercet_testbed::short_or_long;
 use tokio::sync::watch;
 
 use crate::{
-    fixture::{self, Fixture, System, patient, say, without_waiting_for_disks},
+    fixture::{self, Fixture, System, long_timings, print_line, without_waiting_for_disks},
     settlement,
 };
 use customers::{Customers, Ending, Kind};
@@ -46,7 +46,7 @@ fn mixed_orders_finish_while_payment_is_killed() {
                 .with_variable(Part::Payment, "PAYMENT_EVENT_POLL_MS", "3000");
             without_waiting_for_disks(options).with_timings(Timings {
                 hold_ttl: HOLD_TTL,
-                ..patient()
+                ..long_timings()
             })
         })
         .await;
@@ -65,7 +65,7 @@ fn mixed_orders_finish_while_payment_is_killed() {
             audit(system, moments(orders, LOOKS), progress)
         );
 
-        say(&format!(
+        print_line(&format!(
             "mixed: {orders} orders in {:.0?}, payment-service killed {kills} times",
             began.elapsed()
         ));
@@ -77,17 +77,17 @@ fn mixed_orders_finish_while_payment_is_killed() {
         assert_eq!(usize::try_from(there).unwrap(), orders);
         for result in ["accepted", "duplicate", "invalid_signature"] {
             let count = fixture.webhooks(result).await;
-            say(&format!(
+            print_line(&format!(
                 "mixed: webhooks since the last kill: {count} {result}"
             ));
             assert!(count > 0.0, "{result}");
         }
         let movements = settlement::agreed(&fixture).await;
-        say(&format!(
+        print_line(&format!(
             "mixed: {movements} movements of money, the same in the settlement report"
         ));
         fixture.close().await;
-        say("mixed: the audit at the end is clean");
+        print_line("mixed: the audit at the end is clean");
     });
 }
 
@@ -111,7 +111,7 @@ async fn audit(system: &System, moments: impl Iterator<Item = usize>, mut ended:
         let report = audit::audit(&system.sources, SETTLE).await.unwrap();
         assert!(report.clean, "{}", report.draw(Ink::PLAIN));
         let summary = report.summary(Ink::PLAIN);
-        say(&format!("mixed: in between, {summary}"));
+        print_line(&format!("mixed: in between, {summary}"));
     }
 }
 
@@ -123,6 +123,6 @@ fn report(endings: Vec<(Kind, Ending)>) {
     for (kind, endings) in counts {
         let endings = endings.iter().map(|(ending, n)| format!("{n} {ending}"));
         let endings = endings.collect::<Vec<_>>().join(", ");
-        say(&format!("mixed: {kind:?}: {endings}"));
+        print_line(&format!("mixed: {kind:?}: {endings}"));
     }
 }

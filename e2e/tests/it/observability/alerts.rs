@@ -6,7 +6,7 @@ use serde_json::Value;
 
 use super::{prometheus, read};
 use crate::{
-    fixture::{program, say},
+    fixture::{print_line, program},
     layers::root,
 };
 
@@ -36,7 +36,7 @@ fn promtool_accepts_the_configuration_and_passes_the_rule_tests() {
             .current_dir(root().join("observability/prometheus"))
             .output()
             .unwrap();
-        say(String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).trim());
+        print_line(String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).trim());
         assert!(output.status.success(), "promtool {line}");
     }
 }

@@ -17,7 +17,7 @@ use tercet_testbed::{
 };
 
 use super::read;
-use crate::fixture::{Fixture, SOON, say};
+use crate::fixture::{Fixture, SOON, print_line};
 
 /// As in docker-compose.yml.
 pub(super) const TARGETS: [(Part, &str); 3] = [
@@ -42,7 +42,7 @@ pub(super) fn is_installed() -> bool {
             std::env::var_os("TERCET_REQUIRE_PROMETHEUS").is_none(),
             "{missing}"
         );
-        say(&format!("skipped: {missing}"));
+        print_line(&format!("skipped: {missing}"));
     }
     is_installed
 }

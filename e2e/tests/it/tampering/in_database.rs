@@ -105,7 +105,7 @@ pub(super) const ALL: &[DatabaseChange] = &[
                WHERE id = '{declined.hold}';
               DELETE FROM stock_journal
                WHERE reservation_id = '{declined.hold}' AND movement = 'RELEASED';
-              UPDATE stock SET reserved = reserved + 1 WHERE sku = 'E2E-FALSIFIED'",
+              UPDATE stock SET reserved = reserved + 1 WHERE sku = 'E2E-TAMPERING'",
         found: &["CANCELLED_HOLDS_NOTHING order {declined.order}"],
     },
     DatabaseChange {
@@ -133,16 +133,16 @@ pub(super) const ALL: &[DatabaseChange] = &[
     DatabaseChange {
         what: "something was taken off the shelf",
         service: "inventory",
-        sql: "UPDATE stock SET on_hand = on_hand - 1 WHERE sku = 'E2E-FALSIFIED'",
-        found: &["STOCK_EQUALS_ITS_JOURNAL sku E2E-FALSIFIED"],
+        sql: "UPDATE stock SET on_hand = on_hand - 1 WHERE sku = 'E2E-TAMPERING'",
+        found: &["STOCK_EQUALS_ITS_JOURNAL sku E2E-TAMPERING"],
     },
     DatabaseChange {
         what: "stock is reserved without a reservation",
         service: "inventory",
-        sql: "UPDATE stock SET reserved = reserved + 1 WHERE sku = 'E2E-FALSIFIED';
+        sql: "UPDATE stock SET reserved = reserved + 1 WHERE sku = 'E2E-TAMPERING';
               INSERT INTO stock_journal (sku, movement, on_hand_delta, reserved_delta, adjustment_id)
-              VALUES ('E2E-FALSIFIED', 'ADJUSTED', 0, 1, gen_random_uuid())",
-        found: &["RESERVED_EQUALS_THE_HOLDS sku E2E-FALSIFIED"],
+              VALUES ('E2E-TAMPERING', 'ADJUSTED', 0, 1, gen_random_uuid())",
+        found: &["RESERVED_EQUALS_THE_HOLDS sku E2E-TAMPERING"],
     },
     DatabaseChange {
         what: "more was taken out than was there",
@@ -150,16 +150,16 @@ pub(super) const ALL: &[DatabaseChange] = &[
         sql: "ALTER TABLE stock DROP CONSTRAINT stock_never_oversold;
               INSERT INTO stock_journal (sku, movement, on_hand_delta, reserved_delta, adjustment_id)
               SELECT sku, 'ADJUSTED', -on_hand - 1, 0, gen_random_uuid()
-                FROM stock WHERE sku = 'E2E-FALSIFIED';
-              UPDATE stock SET on_hand = -1 WHERE sku = 'E2E-FALSIFIED'",
-        found: &["STOCK_IS_NEVER_OVERSOLD sku E2E-FALSIFIED"],
+                FROM stock WHERE sku = 'E2E-TAMPERING';
+              UPDATE stock SET on_hand = -1 WHERE sku = 'E2E-TAMPERING'",
+        found: &["STOCK_IS_NEVER_OVERSOLD sku E2E-TAMPERING"],
     },
     DatabaseChange {
         what: "one shard lacks what another has too much",
         service: "inventory",
         sql: "ALTER TABLE stock DROP CONSTRAINT stock_never_oversold;
-              UPDATE stock SET on_hand = on_hand + 1 WHERE sku = 'E2E-FALSIFIED';
-              INSERT INTO stock (sku, shard, on_hand, reserved) VALUES ('E2E-FALSIFIED', 1, -1, 0)",
+              UPDATE stock SET on_hand = on_hand + 1 WHERE sku = 'E2E-TAMPERING';
+              INSERT INTO stock (sku, shard, on_hand, reserved) VALUES ('E2E-TAMPERING', 1, -1, 0)",
         found: &["STOCK_IS_NEVER_OVERSOLD shard 1"],
     },
     DatabaseChange {

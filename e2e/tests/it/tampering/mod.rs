@@ -14,7 +14,7 @@ use serde_json::Value;
 use tercet_operator::audit::invariants;
 use tokio::process::Command;
 
-use crate::fixture::{self, Fixture, IN_USE, program, say};
+use crate::fixture::{self, Fixture, IN_USE, print_line, program};
 use scene::Scene;
 
 /// Copies that are audited together.
@@ -28,7 +28,7 @@ const SERVICES: [&str; 3] = ["order", "payment", "inventory"];
 #[test]
 fn audit_finds_every_tampered_fact() {
     fixture::run(async {
-        let fixture = Fixture::start("falsified", |options| options).await;
+        let fixture = Fixture::start("tampering", |options| options).await;
         let scene = Scene::play(&fixture).await;
         fixture.published().await;
         let (exit, found) = audit(&fixture, None).await;
@@ -37,16 +37,16 @@ fn audit_finds_every_tampered_fact() {
         for service in SERVICES {
             fixture.copy_database(service, IN_USE, SOUND).await;
         }
-        let pools = in_database::ALL.iter().enumerate().map(|(number, deed)| {
+        let pools = in_database::ALL.iter().enumerate().map(|(number, change)| {
             let (fixture, scene) = (&fixture, &scene);
-            async move { deed.is_found(number, fixture, scene).await }
+            async move { change.is_found(number, fixture, scene).await }
         });
         stream::iter(pools)
             .buffer_unordered(AT_ONCE)
             .collect::<()>()
             .await;
-        say(&format!(
-            "falsified: {} changes, each found",
+        print_line(&format!(
+            "tampering: {} changes, each found",
             in_database::ALL.len()
         ));
 
@@ -54,8 +54,8 @@ fn audit_finds_every_tampered_fact() {
             let (exit, found) = audit(&fixture, Some((past.service, MINUTES_AGO))).await;
             expect(past.service, past.lost, found.iter(), &scene);
             assert_eq!(exit, 1);
-            say(&format!(
-                "falsified: {} losses of the {} database of minutes ago, each found",
+            print_line(&format!(
+                "tampering: {} losses of the {} database of minutes ago, each found",
                 found.len(),
                 past.service
             ));
@@ -63,16 +63,16 @@ fn audit_finds_every_tampered_fact() {
 
         // The processor and the topics cannot be reset, so only new findings count.
         let mut known = Vec::new();
-        for deed in outside_databases::ALL {
-            deed.act(&fixture, &scene).await;
+        for change in outside_databases::ALL {
+            change.act(&fixture, &scene).await;
             let (exit, found) = audit(&fixture, None).await;
-            assert_eq!(exit, 1, "{}", deed.what);
+            assert_eq!(exit, 1, "{}", change.what);
             let new = found.iter().filter(|finding| !known.contains(*finding));
-            expect(deed.what, deed.found, new, &scene);
+            expect(change.what, change.found, new, &scene);
             known = found;
         }
-        say(&format!(
-            "falsified: {} deeds elsewhere, each found",
+        print_line(&format!(
+            "tampering: {} changes outside the databases, each found",
             outside_databases::ALL.len()
         ));
         as_a_table(&fixture, &known).await;
@@ -88,8 +88,10 @@ fn audit_finds_every_tampered_fact() {
 /// A promise that no change here breaks may be one that the audit never checks.
 #[test]
 fn every_promise_has_a_violation_test() {
-    let by_hand = in_database::ALL.iter().flat_map(|deed| deed.found);
-    let elsewhere = outside_databases::ALL.iter().flat_map(|deed| deed.found);
+    let by_hand = in_database::ALL.iter().flat_map(|change| change.found);
+    let elsewhere = outside_databases::ALL
+        .iter()
+        .flat_map(|change| change.found);
     let lost = old_backup::ALL.iter().flat_map(|past| past.lost);
     let broken: BTreeSet<&str> = by_hand
         .chain(elsewhere)
@@ -110,8 +112,9 @@ struct Found {
 /// Runs `tercet audit` over the databases in use, with one of them replaced by a copy.
 async fn audit(fixture: &Fixture, copy: Option<(&str, &str)>) -> (i32, Vec<Found>) {
     let output = command(fixture, copy).arg("--json").output().await.unwrap();
-    let said = String::from_utf8_lossy(&output.stderr);
-    let report: Value = serde_json::from_slice(&output.stdout).unwrap_or_else(|_| panic!("{said}"));
+    let printed = String::from_utf8_lossy(&output.stderr);
+    let report: Value =
+        serde_json::from_slice(&output.stdout).unwrap_or_else(|_| panic!("{printed}"));
     let mut found = Vec::new();
     for verdict in report["verdicts"].as_array().unwrap() {
         assert_eq!(verdict.get("skipped"), None, "{verdict}");
@@ -132,11 +135,11 @@ fn command(fixture: &Fixture, copy: Option<(&str, &str)>) -> Command {
     let mut command = Command::new(program("tercet"));
     command
         .args(["audit", "--settle", "0"])
-        .envs(fixture.stack.places());
+        .envs(fixture.stack.endpoints());
     if let Some((service, copy)) = copy {
         let variable = format!("{}_DATABASE_URL", service.to_uppercase());
-        let mut places = fixture.stack.places().into_iter();
-        let (_, url) = places.find(|(name, _)| *name == variable).unwrap();
+        let mut variables = fixture.stack.endpoints().into_iter();
+        let (_, url) = variables.find(|(name, _)| *name == variable).unwrap();
         let (in_use, copy) = (
             fixture.name_of(service, IN_USE),
             fixture.name_of(service, copy),

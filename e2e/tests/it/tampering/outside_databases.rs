@@ -16,7 +16,7 @@ use crate::fixture::{Fixture, PRICE_MINOR, SOON};
 /// A change that none of our services made.
 pub(super) struct OutsideChange {
     pub(super) what: &'static str,
-    deed: Tampering,
+    action: Tampering,
     /// `PROMISE kind id`
     pub(super) found: &'static [&'static str],
 }
@@ -29,7 +29,7 @@ enum Tampering {
         refunds: &'static [(i64, &'static str)],
     },
     /// An event is published.
-    Tell {
+    Publish {
         aggregate: &'static str,
         version: &'static str,
     },
@@ -38,7 +38,7 @@ enum Tampering {
 pub(super) const ALL: &[OutsideChange] = &[
     OutsideChange {
         what: "an order is charged again",
-        deed: Tampering::Charge {
+        action: Tampering::Charge {
             payment: "{paid.payment}",
             key: "again",
             refunds: &[],
@@ -51,7 +51,7 @@ pub(super) const ALL: &[OutsideChange] = &[
     },
     OutsideChange {
         what: "a charge without a payment",
-        deed: Tampering::Charge {
+        action: Tampering::Charge {
             payment: "00000000-0000-7000-8000-000000000002",
             key: "charge:00000000-0000-7000-8000-000000000002",
             refunds: &[],
@@ -60,7 +60,7 @@ pub(super) const ALL: &[OutsideChange] = &[
     },
     OutsideChange {
         what: "a charge is asked for under a key of its own, and undone",
-        deed: Tampering::Charge {
+        action: Tampering::Charge {
             payment: "00000000-0000-7000-8000-000000000003",
             key: "another",
             refunds: &[(PRICE_MINOR, "00000000-0000-7000-8000-000000000003")],
@@ -69,7 +69,7 @@ pub(super) const ALL: &[OutsideChange] = &[
     },
     OutsideChange {
         what: "a refund is asked for under a key of its own",
-        deed: Tampering::Charge {
+        action: Tampering::Charge {
             payment: "00000000-0000-7000-8000-000000000004",
             key: "charge:00000000-0000-7000-8000-000000000004",
             refunds: &[(PRICE_MINOR, "a refund")],
@@ -78,7 +78,7 @@ pub(super) const ALL: &[OutsideChange] = &[
     },
     OutsideChange {
         what: "a charge is undone twice",
-        deed: Tampering::Charge {
+        action: Tampering::Charge {
             payment: "00000000-0000-7000-8000-000000000005",
             key: "charge:00000000-0000-7000-8000-000000000005",
             refunds: &[
@@ -93,7 +93,7 @@ pub(super) const ALL: &[OutsideChange] = &[
     },
     OutsideChange {
         what: "an event is published before its predecessor",
-        deed: Tampering::Tell {
+        action: Tampering::Publish {
             aggregate: "00000000-0000-7000-8000-000000000006",
             version: "2",
         },
@@ -106,13 +106,13 @@ pub(super) const ALL: &[OutsideChange] = &[
 
 impl OutsideChange {
     pub(super) async fn act(&self, fixture: &Fixture, scene: &Scene) {
-        match &self.deed {
+        match &self.action {
             Tampering::Charge {
                 payment,
                 key,
                 refunds,
             } => charge(fixture, &scene.named(payment), key, refunds).await,
-            Tampering::Tell { aggregate, version } => tell(fixture, aggregate, version).await,
+            Tampering::Publish { aggregate, version } => publish(fixture, aggregate, version).await,
         }
     }
 }
@@ -165,7 +165,7 @@ async fn post(fixture: &Fixture, path: &str, key: &str, form: &[(&str, String)])
     answer.unwrap().json().await.unwrap()
 }
 
-async fn tell(fixture: &Fixture, aggregate: &str, version: &str) {
+async fn publish(fixture: &Fixture, aggregate: &str, version: &str) {
     let [orders, _, _] = topics::names(fixture.stack.topic_prefix());
     let producer: FutureProducer = ClientConfig::new()
         .set("bootstrap.servers", fixture.stack.brokers())

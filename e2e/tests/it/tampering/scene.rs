@@ -8,7 +8,7 @@ use crate::{
     kill::place,
 };
 
-pub(super) const SKU: &str = "E2E-FALSIFIED";
+pub(super) const SKU: &str = "E2E-TAMPERING";
 
 /// One order for each ending, and one that was in progress when the databases were copied.
 pub(super) struct Scene {

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use serde_json::Value;
 use tercet_testbed::local::LocalJaeger;
 
-use crate::fixture::say;
+use crate::fixture::print_line;
 
 /// Set by CI where a Jaeger can be built, so that a skipped test does not count as passed.
 const REQUIRED: &str = "TERCET_REQUIRE_JAEGER";
@@ -32,7 +32,7 @@ pub(super) struct Span {
 pub(super) async fn start() -> Option<LocalJaeger> {
     if let Err(why) = LocalJaeger::find() {
         assert!(std::env::var_os(REQUIRED).is_none(), "{why:#}");
-        say(&format!(
+        print_line(&format!(
             "trace_shape: SKIPPED, no trace was looked at: {why:#}"
         ));
         return None;

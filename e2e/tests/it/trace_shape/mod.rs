@@ -17,7 +17,7 @@ use tokio::{
     time::{Instant, sleep},
 };
 
-use crate::fixture::{self, Basket, Fixture, NEVER, SOON, patient, program, say};
+use crate::fixture::{self, Basket, Fixture, NEVER, SOON, long_timings, print_line, program};
 use jaeger::Span;
 
 const SKU: &str = "E2E-TRACE";
@@ -107,7 +107,7 @@ fn traced(options: StackOptions, collector: &str) -> StackOptions {
     let options = options.with_timings(Timings {
         no_ack_first: NEVER,
         gateway_timeout: Duration::from_mins(1),
-        ..patient()
+        ..long_timings()
     });
     PARTS.into_iter().fold(options, |options, part| {
         options
@@ -123,10 +123,10 @@ async fn address(fixture: &Fixture, jaeger: &LocalJaeger, order: &Order) -> Stri
     command.env("TERCET_ORDER_URL", fixture.stack.url(Part::Order(0)));
     command.env("TERCET_JAEGER_URL", jaeger.query_url());
     let output = command.output().await.unwrap();
-    let said = String::from_utf8_lossy(&output.stderr);
-    assert!(output.status.success(), "{said}");
+    let printed = String::from_utf8_lossy(&output.stderr);
+    assert!(output.status.success(), "{printed}");
     let url = String::from_utf8(output.stdout).unwrap();
-    say(&format!("trace_shape: tercet trace: {}", url.trim()));
+    print_line(&format!("trace_shape: tercet trace: {}", url.trim()));
     let page = format!("{}/trace/", jaeger.query_url());
     url.trim().strip_prefix(&page).unwrap().to_owned()
 }
@@ -237,9 +237,9 @@ async fn killed_in_between(fixture: &mut Fixture, jaeger: &LocalJaeger) {
             let spans = jaeger::trace(jaeger, &id).await;
             let of_order = spans.iter().filter(|span| span.service == "order-service");
             let names: Vec<&str> = of_order.map(|span| span.name.as_str()).collect();
-            let told = |end: &str| names.iter().any(|name| name.ends_with(end));
+            let has_span = |end: &str| names.iter().any(|name| name.ends_with(end));
             let ends = ["/PlaceOrder", ".inventory.events.v1", "/ChargePayment"];
-            ends.into_iter().all(told).then_some(())
+            ends.into_iter().all(has_span).then_some(())
         },
     )
     .await;

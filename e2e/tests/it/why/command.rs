@@ -8,7 +8,7 @@ use tokio::{
     time::{sleep, timeout},
 };
 
-use crate::fixture::{Fixture, SOON, program, say};
+use crate::fixture::{Fixture, SOON, print_line, program};
 
 /// For the whole command.
 const BOUND: Duration = Duration::from_secs(1);
@@ -66,15 +66,15 @@ impl Fixture {
     }
 
     /// The same with other endpoints.
-    pub(super) async fn why_with(&self, id: &str, places: &[(&str, String)]) -> Answer {
+    pub(super) async fn why_with(&self, id: &str, variables: &[(&str, String)]) -> Answer {
         let began = Instant::now();
-        let asked = self.command(id, places).arg("--json").output();
+        let asked = self.command(id, variables).arg("--json").output();
         let output = timeout(HANGS_AFTER, asked).await;
         let output = output.expect("it hangs").unwrap();
         let (exit, wall) = (output.status.code().unwrap(), began.elapsed());
-        let said = String::from_utf8_lossy(&output.stderr);
+        let printed = String::from_utf8_lossy(&output.stderr);
         let json: Value = serde_json::from_slice(&output.stdout)
-            .unwrap_or_else(|error| panic!("why {id}: {error}: {said}"));
+            .unwrap_or_else(|error| panic!("why {id}: {error}: {printed}"));
         let (took, within) = (&json["took_ms"], &json["within_ms"]);
         // The command's own deadline keeps the promise; a clock here would measure the machine.
         let within = Duration::from_millis(within.as_u64().unwrap());
@@ -89,12 +89,12 @@ impl Fixture {
     pub(super) async fn why_until(
         &self,
         id: &str,
-        places: &[(&str, String)],
+        variables: &[(&str, String)],
         is_right: impl Fn(&Answer) -> bool,
     ) -> Answer {
         let deadline = Instant::now() + SOON;
         loop {
-            let answer = self.why_with(id, places).await;
+            let answer = self.why_with(id, variables).await;
             if is_right(&answer) {
                 return answer;
             }
@@ -114,31 +114,31 @@ impl Fixture {
         id: &str,
         cause: &str,
         words: &[&str],
-        places: &[(&str, String)],
+        variables: &[(&str, String)],
     ) -> Answer {
         let is_right = |answer: &Answer| answer.cause() == cause && answer.says(words);
-        let answer = self.why_until(id, places, is_right).await;
-        say(&format!(
+        let answer = self.why_until(id, variables, is_right).await;
+        print_line(&format!(
             "why: {cause}: read in {} ms, the process took {} ms",
             answer.json["took_ms"],
             answer.wall.as_millis()
         ));
-        self.show(id, places).await;
+        self.show(id, variables).await;
         answer
     }
 
     /// The output for people, passed to the terminal.
-    async fn show(&self, id: &str, places: &[(&str, String)]) {
-        let output = self.command(id, places).output().await.unwrap();
+    async fn show(&self, id: &str, variables: &[(&str, String)]) {
+        let output = self.command(id, variables).output().await.unwrap();
         for line in String::from_utf8_lossy(&output.stdout).lines() {
-            say(&format!("| {line}"));
+            print_line(&format!("| {line}"));
         }
     }
 
-    fn command(&self, id: &str, places: &[(&str, String)]) -> Command {
+    fn command(&self, id: &str, variables: &[(&str, String)]) -> Command {
         let mut command = Command::new(program("tercet"));
-        command.args(["why", id]).envs(self.stack.places());
-        command.envs(places.iter().map(|(name, value)| (name, value)));
+        command.args(["why", id]).envs(self.stack.endpoints());
+        command.envs(variables.iter().map(|(name, value)| (name, value)));
         command.env_remove("TERCET_OUTPUT");
         command
     }

@@ -53,9 +53,9 @@ fn order_is_found_by_each_of_its_ids() {
         };
         fixture.why_until(&sold_out.payment_id, &[], is_known).await;
 
-        for nobody in [Uuid::now_v7().to_string(), "no-such-key".to_owned()] {
+        for unknown in [Uuid::now_v7().to_string(), "no-such-key".to_owned()] {
             let is_unknown = |answer: &Answer| (answer.exit, answer.cause()) == (3, "UNKNOWN_ID");
-            fixture.why_until(&nobody, &[], is_unknown).await;
+            fixture.why_until(&unknown, &[], is_unknown).await;
         }
         fixture.why_becomes(&order.order_id, "CONFIRMED", &[]).await;
         fixture.close().await;

@@ -10,7 +10,7 @@ use tercet_harness::stack::{Part, Timings};
 use tercet_testbed::eventually;
 
 use crate::fixture::{
-    self, Fixture, NEVER, SOON, patient,
+    self, Fixture, NEVER, SOON, long_timings,
     topics::{LARGE_ENOUGH, SIZE_MAX, TOO_SMALL},
 };
 
@@ -52,7 +52,7 @@ fn idle_consumer_on_the_partition_is_named() {
                 // While the saga does not resend its command, only the topic can deliver the
                 // outcome.
                 no_ack_first: NEVER,
-                ..patient()
+                ..long_timings()
             })
         })
         .await;

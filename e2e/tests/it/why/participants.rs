@@ -8,7 +8,7 @@ use tercet_testbed::eventually;
 use uuid::Uuid;
 
 use super::command::Answer;
-use crate::fixture::{self, Fixture, SOON, patient};
+use crate::fixture::{self, Fixture, SOON, long_timings};
 
 const SKU: &str = "E2E-WHY-GONE";
 const HOLD_TTL: Duration = Duration::from_secs(2);
@@ -19,7 +19,7 @@ fn unavailable_participant_and_refused_refund_are_named() {
         let mut fixture = Fixture::start("why-participants", |options| {
             options.with_timings(Timings {
                 hold_ttl: HOLD_TTL,
-                ..patient()
+                ..long_timings()
             })
         })
         .await;

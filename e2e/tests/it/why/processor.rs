@@ -35,10 +35,12 @@ fn processor_faults_and_locks_are_named() {
         let advice = answer.advice().join("\n");
         assert!(advice.contains(&format!("pg_terminate_backend({pid})")));
         // A role that may see other roles' sessions also gets the time and the statement.
-        let places = [("ORDER_DATABASE_URL", url.clone())];
+        let variables = [("ORDER_DATABASE_URL", url.clone())];
         let (id, cause) = (&unknown.order_id, "LOCK_HELD");
         let words = ["FROM sagas", "idle in transaction", "has held"];
-        fixture.why_becomes_with(id, cause, &words, &places).await;
+        fixture
+            .why_becomes_with(id, cause, &words, &variables)
+            .await;
         holder.close().await.unwrap();
 
         // The stock row that an order needs before it has a reservation.

@@ -9,7 +9,7 @@ use tercet_testbed::{eventually, kafka};
 use tokio::process::Command;
 
 use crate::fixture::{
-    self, Fixture, SOON, program, say,
+    self, Fixture, SOON, print_line, program,
     topics::{LARGE_ENOUGH, SIZE_MAX, TOO_SMALL},
 };
 
@@ -91,16 +91,20 @@ async fn alerted(fixture: &Fixture, event: &str) {
 /// Runs `tercet outbox …` successfully.
 async fn outbox(fixture: &Fixture, arguments: &[&str]) -> Value {
     let output = run(fixture, arguments).await;
-    let said = String::from_utf8_lossy(&output.stderr);
-    assert!(output.status.success(), "{arguments:?}: {said}");
-    say(&format!("tercet outbox {}", arguments.join(" ")));
+    let printed = String::from_utf8_lossy(&output.stderr);
+    assert!(output.status.success(), "{arguments:?}: {printed}");
+    print_line(&format!("tercet outbox {}", arguments.join(" ")));
     serde_json::from_slice(&output.stdout).unwrap()
 }
 
 async fn run(fixture: &Fixture, arguments: &[&str]) -> Output {
     let mut command = Command::new(program("tercet"));
     command.arg("outbox").args(arguments).arg("--json");
-    command.envs(fixture.stack.places()).output().await.unwrap()
+    command
+        .envs(fixture.stack.endpoints())
+        .output()
+        .await
+        .unwrap()
 }
 
 /// Waits until the broker's rejections have quarantined the payment's event. The attempts that

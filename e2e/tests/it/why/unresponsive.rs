@@ -14,7 +14,7 @@ const NOTHING: [&str; 2] = ["nothing was captured", "nothing is reserved"];
 #[test]
 fn unresponsive_components_are_reported() {
     fixture::run(async {
-        let fixture = Fixture::start("why-silence", |options| options).await;
+        let fixture = Fixture::start("why-unresponsive", |options| options).await;
         fixture.api.offer(SKU, 10).await;
         let order = fixture.api.place("pm_card_visa", &[(SKU, 1)]).await;
         fixture.api.ended(&order.order_id).await;
@@ -79,12 +79,12 @@ fn slow_database_is_not_reported_as_nothing_found() {
             .unwrap();
         let url = &fixture.stack.databases().order.service_url;
         let url = format!("{url}&options=-csearch_path%3Dslow,public");
-        let places = [("ORDER_DATABASE_URL", url)];
+        let variables = [("ORDER_DATABASE_URL", url)];
         let is_all = |answer: &Answer| {
             answer.assert_never_says(&NOTHING);
             answer.says(&["CHARGED", "COMMITTED"])
         };
-        fixture.why_until(KEY, &places, is_all).await;
+        fixture.why_until(KEY, &variables, is_all).await;
 
         let url = &fixture.stack.databases().payment.admin_url;
         let mut migration = PgConnection::connect(url).await.unwrap();

@@ -42,7 +42,7 @@ fn new_step_keeps_an_earlier_timer_which_then_only_moves() {
     assert_eq!(
         saga.instance().next_action_at,
         first,
-        "a step without trouble updates no index"
+        "a step without retries updates no index"
     );
     saga.timer_fires().sends_nothing();
     assert_eq!(due_in(&saga), 1, "moved to the step's own first retry");

@@ -44,11 +44,11 @@ fn expected_cause(fault: Fault) -> UnknownCause {
 async fn malformed_answers_are_unknown_outcomes_in_bounded_time_and_memory() {
     let sim = Sim::start().await;
     let faulty = FaultyGateway::start(sim.addr).await;
-    let patient = gateway(&faulty.url(), TIMEOUT);
+    let waiting = gateway(&faulty.url(), TIMEOUT);
     let impatient = gateway(&faulty.url(), SHORT_TIMEOUT);
     for fault in Fault::ALL {
         let payment = PaymentId::from(Uuid::now_v7());
-        let intent = patient
+        let intent = waiting
             .create_intent(&new_intent(payment))
             .await
             .unwrap()
@@ -63,7 +63,7 @@ async fn malformed_answers_are_unknown_outcomes_in_bounded_time_and_memory() {
 
         let gateway = match fault {
             Fault::NoAnswer | Fault::Trickle => &impatient,
-            _ => &patient,
+            _ => &waiting,
         };
         let started = Instant::now();
         let answer = gateway.confirm_intent(&intent, payment, 0).await;

@@ -88,7 +88,7 @@ pub(super) async fn reopen<'a>(form: &'a Form<'a>) -> Result<Plan<'a>, Failure> 
     };
     let call =
         async move { call!(form.visit.remotes.payment, payments.doubt_payment, request).await };
-    let command = Command::new("payment doubt").argument(form.id);
+    let command = Command::new("payment reopen").argument(form.id);
     let is_closed = matches!(&*payment.state, "DECLINED" | "VOIDED");
     Ok(Plan {
         effect: "Queries the card processor again. If it has captured money, that is refunded."

@@ -1,4 +1,4 @@
-//! `tercet payment`: list, get, refund, doubt, failed-refunds, repaid.
+//! `tercet payment`: list, get, refund, reopen, failed-refunds, repaid.
 
 use clap::{Args, Subcommand};
 use tercet_contracts::payment::v1 as pb;
@@ -38,7 +38,8 @@ Example:
     Refund(Refund),
     /// Reopen a payment that was closed without money: the card processor is queried again, and what it
     /// captured is refunded
-    Doubt {
+    #[command(alias = "doubt")]
+    Reopen {
         /// The payment's id
         payment_id: Uuid,
         #[command(flatten)]
@@ -98,7 +99,7 @@ impl Payment {
                 action,
             } => repaid(&remote, payment_id, &amount, action).await?,
             Self::Refund(refund) => return refund.run(&remote, screen).await,
-            Self::Doubt { payment_id, action } => doubt(&remote, payment_id, action).await?,
+            Self::Reopen { payment_id, action } => reopen(&remote, payment_id, action).await?,
         };
         screen.list(&[payment]);
         Ok(())
@@ -204,7 +205,7 @@ async fn repaid(
 }
 
 /// Reopens a payment that was closed without money.
-pub(super) async fn doubt(
+pub(super) async fn reopen(
     remote: &Remote,
     payment_id: Uuid,
     OperatorAction { reason, actor }: OperatorAction,
@@ -214,7 +215,7 @@ pub(super) async fn doubt(
         actor,
         reason,
     };
-    let doubt = async |request| remote.payments().doubt_payment(request).await;
-    let answer = remote.call("DoubtPayment", message, doubt).await?;
+    let call = async |request| remote.payments().doubt_payment(request).await;
+    let answer = remote.call("DoubtPayment", message, call).await?;
     Ok(answer.payment.unwrap_or_default().into())
 }

@@ -9,7 +9,7 @@ use anyhow::Context as _;
 use clap::Args;
 use time::{OffsetDateTime, format_description::well_known::Rfc3339};
 
-use super::payment::{OperatorAction, doubt};
+use super::payment::{OperatorAction, reopen};
 use crate::{
     client::Remote,
     endpoints::local_database,
@@ -33,7 +33,7 @@ downloaded or as a spreadsheet saved it; gateway-sim has one at /sim/settlement.
 Exit code 1 if anything differs, or if a row cannot be read. More: docs/reconcile.md
 
 Nothing is corrected, with one exception: if the card processor captured money after its payment was closed,
-the payment is reopened (tercet payment doubt), and payment-service refunds the money.")]
+the payment is reopened (tercet payment reopen), and payment-service refunds the money.")]
 pub struct Reconcile {
     /// The settlement report; - for standard input
     #[arg(long, value_name = "FILE")]
@@ -156,7 +156,7 @@ async fn refund_late_charges(
             actor: "tercet reconcile".to_owned(),
             reason: format!("the settlement report has {}", late.transaction),
         };
-        doubt(&remote, late.payment_id, action).await?;
+        reopen(&remote, late.payment_id, action).await?;
         let message = format!(
             "{} was captured late, and will be refunded",
             late.payment_id

@@ -24,28 +24,28 @@ impl Reasons {
         status: &Status,
         request: &MessageDescriptor,
     ) -> Result<String, String> {
-        let told = decode(status);
+        let details = decode(status);
         let wrong = |why: &str| Err(format!("{why}: {status:?}"));
-        match told.code {
+        match details.code {
             Code::Internal | Code::Unknown | Code::DataLoss => return wrong("internal error"),
             Code::Unavailable | Code::ResourceExhausted => {
                 return wrong("an unexpected temporary error");
             }
             _ => {}
         }
-        if told.domain != ERROR_DOMAIN || !self.0.contains(&told.reason) {
+        if details.domain != ERROR_DOMAIN || !self.0.contains(&details.reason) {
             return wrong("no reason that has a page");
         }
-        if told.reason == "INVALID_REQUEST" && told.violations.is_empty() {
+        if details.reason == "INVALID_REQUEST" && details.violations.is_empty() {
             return wrong("names no field");
         }
-        for violation in &told.violations {
+        for violation in &details.violations {
             let metadata = [IDEMPOTENCY_KEY, "grpc-timeout"].contains(&&*violation.field);
             if !metadata && !has_field(request, &violation.field) {
                 return wrong("names a field that the request does not have");
             }
         }
-        Ok(told.reason)
+        Ok(details.reason)
     }
 }
 

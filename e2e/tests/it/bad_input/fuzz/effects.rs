@@ -162,18 +162,21 @@ fn is_new(ack: Option<CommandAck>) -> bool {
 }
 
 /// The order as it must be saved; nothing if it was only validated.
-fn placed(asked: &PlaceOrderRequest, told: &PlaceOrderResponse) -> Result<Option<String>, String> {
-    let order = told.order.as_ref().ok_or("no order")?;
+fn placed(
+    request: &PlaceOrderRequest,
+    response: &PlaceOrderResponse,
+) -> Result<Option<String>, String> {
+    let order = response.order.as_ref().ok_or("no order")?;
     let pieces = |lines: &[OrderLine]| summed(lines.iter().map(|line| (&*line.sku, line.quantity)));
     let total: i64 = order
         .lines
         .iter()
         .map(|line| line.quantity * line.unit_price_minor)
         .sum();
-    let same = pieces(&asked.lines) == pieces(&order.lines)
-        && (&asked.customer_id, &asked.currency) == (&order.customer_id, &order.currency)
+    let same = pieces(&request.lines) == pieces(&order.lines)
+        && (&request.customer_id, &request.currency) == (&order.customer_id, &order.currency)
         && total == order.total_minor
-        && asked.validate_only == order.order_id.is_empty();
+        && request.validate_only == order.order_id.is_empty();
     if !same {
         return Err(format!("another order: {order:?}"));
     }
@@ -181,7 +184,7 @@ fn placed(asked: &PlaceOrderRequest, told: &PlaceOrderResponse) -> Result<Option
         "{}|{}|{}|{total}",
         order.order_id, order.customer_id, order.currency
     );
-    Ok((!asked.validate_only).then_some(row))
+    Ok((!request.validate_only).then_some(row))
 }
 
 /// Lines with the same SKU are merged.

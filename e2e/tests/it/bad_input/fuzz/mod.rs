@@ -34,7 +34,7 @@ use tonic::{Code, Status};
 use uuid::Uuid;
 
 use super::{KnownData, MethodTable, Wire, part_of, requests, table::TIMEOUT, tables, wire::Call};
-use crate::fixture::{self, Fixture, say, without_waiting_for_disks};
+use crate::fixture::{self, Fixture, print_line, without_waiting_for_disks};
 use answer::Reasons;
 use effects::Effects;
 use generate::{GeneratedCall, TOO_LATE, draws};
@@ -62,7 +62,7 @@ fn random_calls_are_answered_and_stored_correctly() {
     fixture::run(async {
         let inputs = setting("TERCET_FUZZ_INPUTS").unwrap_or(INPUTS as u64);
         let seed = setting("TERCET_FUZZ_SEED").unwrap_or_else(rand::random);
-        say(&format!(
+        print_line(&format!(
             "fuzz: TERCET_FUZZ_SEED={seed} TERCET_FUZZ_INPUTS={inputs}"
         ));
         let fixture = Fixture::start("fuzz", |options| {
@@ -164,8 +164,8 @@ impl Fuzz {
                 break;
             }
             // It may have been processed, or a lock was not available. A client would retry.
-            let patient = [HeaderValue::from_static("10S")];
-            answer = wire.call(call.clone().with(&TIMEOUT, patient)).await;
+            let long_timeout = [HeaderValue::from_static("10S")];
+            answer = wire.call(call.clone().with(&TIMEOUT, long_timeout)).await;
         }
         let judged = self.look(model, &call, &answer);
         judged.map_err(|why| format!("{why}\nasked by {draw:#?}\nas {call:?}"))
@@ -177,7 +177,7 @@ impl Fuzz {
         call: &Call,
         answer: &Result<Bytes, Status>,
     ) -> Result<(), String> {
-        let told = match answer {
+        let outcome = match answer {
             Err(status) => self.reasons.check(status, model.request())?,
             Ok(answer) => {
                 self.effects.borrow_mut().taken(call, answer)?;
@@ -185,7 +185,7 @@ impl Fuzz {
                 "taken".to_owned()
             }
         };
-        *self.answers.borrow_mut().entry(told).or_default() += 1;
+        *self.answers.borrow_mut().entry(outcome).or_default() += 1;
         Ok(())
     }
 
@@ -199,9 +199,9 @@ impl Fuzz {
     fn report(&self, elapsed: Duration) {
         let answers = self.answers.borrow();
         let calls: usize = answers.values().sum();
-        say(&format!("fuzz: {calls} calls in {elapsed:.0?}"));
-        for (told, count) in answers.iter() {
-            say(&format!("fuzz: {count:>7} {told}"));
+        print_line(&format!("fuzz: {calls} calls in {elapsed:.0?}"));
+        for (outcome, count) in answers.iter() {
+            print_line(&format!("fuzz: {count:>7} {outcome}"));
         }
     }
 }

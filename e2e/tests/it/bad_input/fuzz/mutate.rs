@@ -46,9 +46,9 @@ impl Model {
 
     pub(super) fn call(&self, draw: &GeneratedCall, seen: &[String]) -> Call {
         let mut body = self.valid.body.to_vec();
-        for places in &self.own_ids {
+        for variables in &self.own_ids {
             let id = Uuid::now_v7().to_string();
-            for &at in places {
+            for &at in variables {
                 body[at..at + ID_LENGTH].copy_from_slice(id.as_bytes());
             }
         }

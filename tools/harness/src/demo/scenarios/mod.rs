@@ -75,7 +75,7 @@ const TEAPOT: &str = "TEAPOT-CLAY";
 /// Only for [`expired`]. There are few of them.
 const SCALE: &str = "SCALE-POCKET";
 
-/// Checks which stock the customer was told is missing.
+/// Checks which stock is reported as missing.
 fn check_missing(order: &OrderView, sku: &str, requested: i64, available: i64) -> Check {
     let expected = MissingView {
         sku: sku.to_owned(),

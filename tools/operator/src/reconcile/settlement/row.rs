@@ -1,4 +1,4 @@
-//! Separates transactions from the rows around them. In doubt a row is a transaction: it is then compared or
+//! Separates transactions from the rows around them. An unclear row is a transaction: it is then compared or
 //! refused, never lost.
 
 use serde::{Deserialize, Serialize};
