@@ -6,8 +6,6 @@ use crate::stack::{Part, Stack};
 use tercet_operator::screen::Ink;
 
 const SERVICE: &str = "tercet.order.v1.OrderService";
-/// The service with the longest name that `pgrep` can find on Linux: 15 characters.
-const KILL: &str = "kill -9 $(pgrep payment-service)   # it is restarted, and no order is lost";
 
 /// The values in the commands.
 #[derive(Debug, Clone)]
@@ -59,7 +57,12 @@ impl Suggestions {
             }
         };
         section("Commands, for another terminal", &self.tercet_lines());
-        section("Kill a service", &[KILL.to_owned()]);
+        // The longest name that `pgrep` can find on Linux: 15 characters. Only this demo's own process.
+        let kill = format!(
+            "kill -9 $(pgrep -P {} payment-service)   # it is restarted, and no order is lost",
+            std::process::id()
+        );
+        section("Kill a service", &[kill]);
         section("grpcurl", &self.grpcurl_lines());
         section("Addresses", &self.addresses());
         text.trim_end().to_owned()

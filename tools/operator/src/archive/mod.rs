@@ -40,6 +40,7 @@ pub(crate) struct Ages {
 #[derive(Debug, Default, Serialize)]
 pub(crate) struct Summary {
     pub dry_run: bool,
+    pub older_than_days: u64,
     pub orders: usize,
     pub rows: usize,
     pub files: usize,
@@ -96,6 +97,7 @@ impl Archiver {
     }
 
     pub(crate) async fn run(mut self, ages: Ages, progress: &Progress) -> anyhow::Result<Summary> {
+        self.summary.older_than_days = ages.orders.as_secs() / (24 * 60 * 60);
         self.finish_incomplete(ages.orders).await?;
         self.archive_orders(ages.orders, progress).await?;
         self.archive_logs(ages).await?;
@@ -113,10 +115,11 @@ impl Summary {
 
     pub(crate) fn draw(&self, ink: Ink) -> String {
         let (orders, rows, files) = (self.orders, self.rows, self.files);
+        let orders = format!("{orders} orders older than {} days", self.older_than_days);
         let mut lines = vec![if self.dry_run {
-            format!("would archive {orders} orders, {rows} rows in all")
+            format!("would archive {orders}, {rows} rows in all")
         } else {
-            format!("archived {orders} orders, {rows} rows in all, into {files} files")
+            format!("archived {orders}, {rows} rows in all, into {files} files")
         }];
         if self.kept > 0 {
             lines.push(format!(

@@ -3,7 +3,7 @@
 use super::{Cause, Facts, Finding, Live, order_name};
 use crate::{
     service::Service,
-    view::shortage,
+    view::{money, shortage},
     why::words::{moment, span},
 };
 
@@ -14,8 +14,16 @@ pub(super) fn state(facts: &Facts) -> Option<Finding> {
     match (order.state.as_str(), Live::of(facts)) {
         ("CONFIRMED", None) => {
             let refused = refused_cancel(facts);
-            let sentence =
-                format!("{name} is CONFIRMED since {since}: paid, and its stock is sold{refused}.");
+            let lost = facts.payment().filter(|it| it.charged_back_minor > 0);
+            let lost = lost.map_or_else(String::new, |it| {
+                format!(
+                    "; a lost dispute took {} back",
+                    money(it.charged_back_minor, &it.currency)
+                )
+            });
+            let sentence = format!(
+                "{name} is CONFIRMED since {since}: paid, and its stock is sold{lost}{refused}."
+            );
             Some(Finding::new(Cause::Confirmed, sentence).next(finished))
         }
         ("CANCELLED", None) => {

@@ -113,7 +113,7 @@ pub(super) fn no_ack(facts: &Facts) -> Option<Finding> {
     let health = facts.parts.services[service].as_ref().ok();
     let lacks = health.filter(|health| !health.lacks.is_empty());
     let lacks = lacks.map_or_else(String::new, |health| {
-        format!(", which is not ready: {}", health.lacks.join("; "))
+        format!("; its /readyz reports {}", health.lacks.join("; "))
     });
     let sentence = format!(
         "{} {}, and {service}-service has not acknowledged {} sends in a row{lacks}.",

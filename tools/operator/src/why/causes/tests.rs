@@ -217,6 +217,16 @@ fn event_behind_a_quarantined_one_names_it() {
 }
 
 #[test]
+fn lost_dispute_is_in_the_first_sentence() {
+    let diagnosis = after(|facts| {
+        finished(facts, "CONFIRMED");
+        payment(facts).charged_back_minor = 500;
+    });
+    let lost = "a lost dispute took 5.00 EUR back";
+    assert!(diagnosis.sentence.contains(lost), "{}", diagnosis.sentence);
+}
+
+#[test]
 fn order_that_could_not_be_cancelled_says_why() {
     let diagnosis = after(|facts| {
         finished(facts, "CONFIRMED");
