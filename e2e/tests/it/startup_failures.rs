@@ -52,9 +52,7 @@ fn unavailable_dependencies_are_reported_and_awaited() {
         tokio::time::sleep(AWAY).await; // a flood would come now
         for (part, lines) in lines(&fixture) {
             let logged = lines - before[&part];
-            print_line(&format!(
-                "{part}: {logged} lines while its database was away"
-            ));
+            print_line(&format!("{part}: {logged} lines without its database"));
             let lines_max = lines_max(began, AWAY);
             assert!((1..lines_max).contains(&logged), "{part}: {logged} lines");
         }
@@ -90,10 +88,8 @@ fn unavailable_dependencies_are_reported_and_awaited() {
             let count = lines - before[&part];
             print_line(&format!("{part}: {count} lines in two outages"));
             let logged = logged(&fixture, part, before[&part]);
-            assert!(
-                count < 2 * lines_max(began, 4 * AWAY),
-                "{part}: {logged:#?}"
-            );
+            let lines_max = 2 * lines_max(began, 4 * AWAY);
+            assert!(count < lines_max, "{part}: {logged:#?}");
         }
         fixture.stack.kill9(Part::Gateway).await.unwrap();
         lacks(&fixture, Part::Payment, "gateway").await;

@@ -61,7 +61,7 @@ impl Command {
             Self::Operator(command) => command.run(global, screen, programs).await?,
             Self::Console(console) => return console.run(global, screen).await,
             Self::Completions { shell } => {
-                crate::completions::print(shell, Arguments::<Self>::command(), global, screen)
+                crate::completions::print(shell, Arguments::<Self>::command(), global, screen);
             }
         }
         Ok(ExitCode::SUCCESS)
