@@ -163,14 +163,39 @@ async fn stuck_orders(fixture: &mut Fixture, count: i64) -> Vec<Order> {
 
     // A saga's own timer would retry its refund within 30 s, and nothing would show that an operator has done it.
     fixture.stack.terminate(Part::Order(0)).await.unwrap();
-    let postpone = sqlx::query(
-        "UPDATE sagas SET next_action_at = now() + interval '1 hour' WHERE stuck_reason <> ''",
-    );
-    postpone.execute(&fixture.pools.order).await.unwrap();
-    let idle = "SELECT count(*) FROM payments WHERE next_attempt_at > now() + interval '1 minute' AND lease_until < now()";
-    counts(&fixture.pools.payment, idle, count).await;
+    postpone_timers(fixture).await;
     fixture.stack.restart(Part::Order(0)).await.unwrap();
-    orders
+    // An outcome that was still on its topic may set its saga's timer again.
+    let idle = "SELECT count(*) FROM payments WHERE next_attempt_at > now() + interval '1 minute' AND lease_until < now()";
+    loop {
+        counts(&fixture.pools.payment, idle, count).await;
+        outcomes_are_consumed(fixture).await;
+        if postpone_timers(fixture).await == 0 {
+            return orders;
+        }
+    }
+}
+
+/// Returns the number of those that were not postponed yet.
+async fn postpone_timers(fixture: &Fixture) -> u64 {
+    let postpone = sqlx::query(
+        "UPDATE sagas SET next_action_at = now() + interval '1 hour'
+          WHERE next_action_at < now() + interval '30 minutes'",
+    );
+    let postponed = postpone.execute(&fixture.pools.order).await;
+    postponed.unwrap().rows_affected()
+}
+
+async fn outcomes_are_consumed(fixture: &Fixture) {
+    let events = sqlx::query_scalar("SELECT event_id FROM outbox_events");
+    let events: Vec<uuid::Uuid> = events.fetch_all(&fixture.pools.payment).await.unwrap();
+    eventually("all outcomes are consumed", FINISHES_WITHIN, async || {
+        let all = "SELECT $1 <@ ARRAY(SELECT message_id FROM inbox_messages)";
+        let all = sqlx::query_scalar::<_, bool>(all).bind(&events);
+        let all = all.fetch_one(&fixture.pools.order).await.ok()?;
+        all.then_some(())
+    })
+    .await;
 }
 
 async fn counts(pool: &sqlx::PgPool, query: &'static str, expected: i64) {
