@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use futures::FutureExt as _;
 use sqlx::PgPool;
 use tercet_postgres_liveness::Liveness;
 use tokio_util::task::TaskTracker;
@@ -30,7 +31,7 @@ impl Tasks {
         &self,
         task: impl Future<Output = Result<T, Error>> + Send + 'static,
     ) -> impl Future<Output = Result<T, Error>> + Send {
-        let task = Box::pin(task); // the caller's own future stays small
+        let task = task.boxed(); // the caller's own future stays small
         async move {
             let task = self.tracker.spawn(task.in_current_span());
             task.await.map_err(Error::Aborted)?

@@ -1,5 +1,7 @@
 use std::sync::LazyLock;
 
+use futures::{FutureExt as _, future::BoxFuture};
+use tokio::{sync::oneshot, task::JoinHandle};
 use tokio_util::task::TaskTracker;
 use tracing::Instrument;
 
@@ -41,14 +43,21 @@ impl Aborted {
 pub fn owned<T: Send + 'static>(
     work: impl Future<Output = T> + Send + 'static,
 ) -> impl Future<Output = Result<T, Aborted>> + Send {
-    let work = Box::pin(work); // keeps the caller's future small
+    let (sender, result) = oneshot::channel();
+    let work = work.map(|value| drop(sender.send(value))).boxed();
     async move {
-        let task = match CurrentCall::get() {
-            Some(call) => WORK.spawn(call.run_transaction(work).in_current_span()),
-            None => WORK.spawn(work.in_current_span()),
-        };
-        task.await.map_err(Aborted::Ended)
+        spawn(work).await.map_err(Aborted::Ended)?;
+        Ok((result.await).unwrap_or_else(|_| unreachable!("finished work has sent its result")))
     }
+}
+
+/// Not generic: tokio's task is compiled again for each type of future and of result, which takes seconds.
+fn spawn(work: BoxFuture<'static, ()>) -> JoinHandle<()> {
+    let work = match CurrentCall::get() {
+        Some(call) => call.run_transaction(work).boxed(),
+        None => work,
+    };
+    WORK.spawn(work.in_current_span())
 }
 
 /// Waits until all owned work is finished.

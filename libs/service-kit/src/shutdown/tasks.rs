@@ -2,6 +2,7 @@ use std::collections::HashMap;
 use std::error::Error;
 use std::time::Duration;
 
+use futures::{FutureExt as _, future::BoxFuture};
 use tokio::task::{Id, JoinError, JoinSet};
 use tokio::time::{Instant, timeout, timeout_at};
 use tracing::Instrument;
@@ -185,8 +186,12 @@ impl Group {
         name: &'static str,
         task: impl Future<Output = T> + Send + 'static,
     ) {
-        let task = async move { task.await.into_result() }.in_current_span();
-        let id = self.set.spawn(task).id();
+        self.spawn_boxed(name, task.map(Outcome::into_result).boxed());
+    }
+
+    /// Not generic, so that tokio's task is compiled once.
+    fn spawn_boxed(&mut self, name: &'static str, task: BoxFuture<'static, Result<(), BoxError>>) {
+        let id = self.set.spawn(task.in_current_span()).id();
         self.names.insert(id, name);
     }
 
