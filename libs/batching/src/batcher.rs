@@ -4,18 +4,29 @@ use std::{
     fmt,
     hash::Hash,
     ops::Range,
+    panic::AssertUnwindSafe,
     sync::{Arc, Mutex, MutexGuard, PoisonError},
     time::Duration,
 };
 
-use tokio::{sync::oneshot, task::JoinHandle, time::timeout};
+use futures::{FutureExt as _, future::BoxFuture};
+use tokio::{
+    sync::oneshot,
+    task::JoinHandle,
+    time::{Instant, sleep, timeout},
+};
 use tokio_util::task::TaskTracker;
 use tracing::Span;
 
-use crate::queue::{Entry, Limits, Queue};
+use crate::{
+    gathering::Gathering,
+    queue::{Entry, Limits, Queue},
+};
 
 /// An item that runs alone may wait for a lock. It delays the next batch by this time at most.
 const ALONE_MAX: Duration = Duration::from_millis(50);
+/// Sleeps until the timer's next millisecond. A whole one would be rounded up to two.
+const TICK: Duration = Duration::from_micros(100);
 
 /// What is done with a batch.
 pub trait Batch: Send + Sync + 'static {
@@ -73,8 +84,13 @@ pub struct Batcher<B: Batch> {
 struct Shared<B: Batch> {
     batch: B,
     limits: Limits,
-    queue: Mutex<Queue<B::Key, Waiting<B>>>,
+    state: Mutex<State<B>>,
     tasks: TaskTracker,
+}
+
+struct State<B: Batch> {
+    queue: Queue<B::Key, Waiting<B>>,
+    gathering: Gathering,
 }
 
 type Answer<B> = oneshot::Sender<Result<<B as Batch>::Output, Error<<B as Batch>::Error>>>;
@@ -87,13 +103,16 @@ impl<B: Batch> Batcher<B> {
             shared: Arc::new(Shared {
                 batch,
                 limits,
-                queue: Mutex::new(Queue::new()),
+                state: Mutex::new(State {
+                    queue: Queue::new(),
+                    gathering: Gathering::new(Instant::now()),
+                }),
                 tasks: TaskTracker::new(),
             }),
         }
     }
 
-    /// Runs `item` in the next batch, which starts immediately if none is running. The item is run even if this
+    /// Runs `item` in the next batch, which starts immediately if there is no load. The item is run even if this
     /// future is dropped.
     ///
     /// # Errors
@@ -111,9 +130,9 @@ impl<B: Batch> Batcher<B> {
                 answer,
             ),
         };
-        if self.shared.queue().push(entry) {
+        if self.shared.push(entry) {
             let shared = Arc::clone(&self.shared);
-            self.shared.tasks.spawn(shared.run_batches());
+            spawn(&self.shared.tasks, shared.run_batches().boxed());
         }
         answered.await.unwrap_or(Err(Error::Aborted))
     }
@@ -142,16 +161,33 @@ impl<B: Batch> fmt::Debug for Batcher<B> {
 }
 
 impl<B: Batch> Shared<B> {
-    fn queue(&self) -> MutexGuard<'_, Queue<B::Key, Waiting<B>>> {
-        self.queue.lock().unwrap_or_else(PoisonError::into_inner)
+    fn state(&self) -> MutexGuard<'_, State<B>> {
+        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// [`Queue::push`]
+    fn push(&self, entry: Entry<B::Key, Waiting<B>>) -> bool {
+        let State { queue, gathering } = &mut *self.state();
+        gathering.arrived(Instant::now(), queue.len() == 0);
+        queue.push(entry)
+    }
+
+    fn should_wait(&self) -> bool {
+        let State { queue, gathering } = &*self.state();
+        (1..self.limits.items_max).contains(&queue.len())
+            && gathering.should_wait(Instant::now(), queue.len())
     }
 
     async fn run_batches(self: Arc<Self>) {
         loop {
-            let batch = self.queue().next(self.limits);
+            while self.should_wait() {
+                sleep(TICK).await;
+            }
+            let batch = self.state().queue.next(self.limits);
             if batch.is_empty() {
                 return;
             }
+            let started = Instant::now();
             let (jobs, answers): (Vec<_>, Vec<_>) = batch.into_iter().unzip();
             let jobs: Arc<[Job<B::Item>]> = jobs.into();
             if jobs.len() == 1 {
@@ -171,6 +207,8 @@ impl<B: Batch> Shared<B> {
                 );
                 self.run_one_by_one(&jobs, answers);
             }
+            let now = Instant::now();
+            (self.state().gathering).finished(now, jobs.len(), now - started);
         }
     }
 
@@ -182,30 +220,32 @@ impl<B: Batch> Shared<B> {
     ) -> Vec<JoinHandle<()>> {
         let run_alone = |(index, answer): (usize, Answer<B>)| {
             let (shared, jobs) = (Arc::clone(self), Arc::clone(jobs));
-            self.tasks.spawn(async move {
+            let alone = async move {
                 let done = shared.run(&jobs, index..index + 1).await;
                 let output =
                     done.and_then(|outputs| outputs.into_iter().next().ok_or(Error::Aborted));
                 let _ = answer.send(output);
-            })
+            };
+            spawn(&self.tasks, alone.boxed())
         };
         answers.into_iter().enumerate().map(run_alone).collect()
     }
 
-    /// In a task of its own: a panic must not end the loop.
+    /// A panic must not end the loop.
     async fn run(
-        self: &Arc<Self>,
-        jobs: &Arc<[Job<B::Item>]>,
+        &self,
+        jobs: &[Job<B::Item>],
         range: Range<usize>,
     ) -> Result<Vec<B::Output>, Error<B::Error>> {
-        let (shared, jobs) = (Arc::clone(self), Arc::clone(jobs));
-        let run = self.tasks.spawn(async move {
-            let jobs = jobs.get(range).unwrap_or_default();
-            shared.batch.run(jobs).await
-        });
-        match run.await {
+        let run = async { self.batch.run(jobs.get(range).unwrap_or_default()).await };
+        match AssertUnwindSafe(run).catch_unwind().await {
             Ok(done) => done.map_err(Error::Failed),
-            Err(_) => Err(Error::Aborted),
+            Err(_panic) => Err(Error::Aborted),
         }
     }
+}
+
+/// Not generic, so that tokio's task is compiled once.
+fn spawn(tasks: &TaskTracker, task: BoxFuture<'static, ()>) -> JoinHandle<()> {
+    tasks.spawn(task)
 }

@@ -2,6 +2,7 @@
 #![warn(missing_docs)]
 
 mod batcher;
+mod gathering;
 mod queue;
 
 pub use batcher::{Batch, Batcher, Error, Job};

@@ -42,6 +42,10 @@ impl<K: Eq + Hash + Clone, T> Queue<K, T> {
         }
     }
 
+    pub(crate) fn len(&self) -> usize {
+        self.waiting.len()
+    }
+
     /// Adds one. If this returns `true`, the caller must start a task that calls [`next`](Self::next) until
     /// that returns nothing.
     pub(crate) fn push(&mut self, entry: Entry<K, T>) -> bool {

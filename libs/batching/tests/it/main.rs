@@ -8,7 +8,7 @@ use std::{
 
 use futures::future::join_all;
 use tercet_batching::{Batch, Batcher, Error, Job, Limits};
-use tokio::sync::Semaphore;
+use tokio::{sync::Semaphore, time::sleep};
 
 /// Records its batches. A batch waits until the test releases it.
 struct Recorder {
@@ -162,4 +162,25 @@ async fn a_dropped_caller_changes_nothing() {
     test.release.add_permits(1);
     test.batcher.finish().await;
     assert_eq!(test.batches(), [[2]]);
+}
+
+/// The test's clock moves only while all tasks wait.
+#[tokio::test(start_paused = true)]
+async fn under_load_items_that_arrive_shortly_after_each_other_share_a_batch() {
+    let test = Test::new();
+    let submit = async |after_ms, item| {
+        sleep(Duration::from_millis(after_ms)).await;
+        test.batcher.submit(item).await.unwrap()
+    };
+    let takes_10_ms = async {
+        sleep(Duration::from_millis(10)).await;
+        test.release.add_permits(100);
+    };
+    tokio::join!(join_all((1..=8).map(|item| submit(0, item))), takes_10_ms);
+    let before = test.batches().len();
+
+    tokio::join!(submit(0, 21), submit(2, 22), submit(4, 23));
+    tokio::join!(submit(2_000, 24), submit(2_002, 25));
+    let batches = test.batches().split_off(before);
+    assert_eq!(batches, [vec![21, 22, 23], vec![24], vec![25]]);
 }
