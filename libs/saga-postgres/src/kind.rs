@@ -21,7 +21,8 @@ use tracing::Span;
 use crate::{
     error::Error,
     participants::{
-        Ack, BoxError, LocalStep, OutcomeEvent, Outgoing, Participants, SagaRef, SendError,
+        Ack, BoxError, LocalStep, OnCommit, OutcomeEvent, Outgoing, Participants, SagaRef,
+        SendError,
     },
     quarantine,
     row::{self, SagaRow},
@@ -51,7 +52,7 @@ pub(crate) trait Kind: Send + Sync {
         &'a self,
         conn: &'a mut PgConnection,
         steps: Vec<LocalSteps>,
-    ) -> BoxFuture<'a, Result<(), BoxError>>;
+    ) -> BoxFuture<'a, Result<OnCommit, BoxError>>;
 
     /// [`Participants::span`].
     fn span(&self, saga: &SagaRef, occasion: &'static str) -> Span;
@@ -84,6 +85,8 @@ pub(crate) struct AfterCommit {
     pub(crate) kind: Arc<dyn Kind>,
     pub(crate) saga: SagaRef,
     pub(crate) ran_local_steps: bool,
+    /// Of the sagas whose local steps ran together, the first has it.
+    pub(crate) on_commit: OnCommit,
     pub(crate) command: Option<Command>,
     /// How the saga finished, and how long after its start.
     pub(crate) finished: Option<(Status, Duration)>,
@@ -170,6 +173,7 @@ impl<S: Saga, P: Participants<S>> Registered<S, P> {
             kind: Arc::clone(&self) as Arc<dyn Kind>,
             saga,
             ran_local_steps: !locals.is_empty(),
+            on_commit: OnCommit::default(),
             command,
             finished,
         };
@@ -261,7 +265,7 @@ impl<S: Saga, P: Participants<S>> Kind for Registered<S, P> {
         &'a self,
         conn: &'a mut PgConnection,
         steps: Vec<LocalSteps>,
-    ) -> BoxFuture<'a, Result<(), BoxError>> {
+    ) -> BoxFuture<'a, Result<OnCommit, BoxError>> {
         let run = async move {
             let mut transitions = Vec::with_capacity(steps.len());
             for LocalSteps { saga, span, steps } in steps {

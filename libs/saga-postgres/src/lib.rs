@@ -32,7 +32,8 @@ pub use error::Error;
 pub use intervention::{Action, Intervention, Refusal};
 pub use options::EngineOptions;
 pub use participants::{
-    Ack, BoxError, LocalStep, OutcomeEvent, Outgoing, Participants, ReadError, SagaRef, SendError,
+    Ack, BoxError, LocalStep, OnCommit, OutcomeEvent, Outgoing, Participants, ReadError, SagaRef,
+    SendError,
 };
 pub use participants_fn::{ParticipantsFn, participants_fn};
 pub use quarantine::{CORRUPT_ROW, UNKNOWN_DEFINITION};

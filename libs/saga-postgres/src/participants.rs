@@ -43,13 +43,13 @@ pub trait Participants<S: Saga>: Send + Sync + 'static {
         &self,
         conn: &mut PgConnection,
         steps: Vec<LocalStep<'_, S>>,
-    ) -> impl Future<Output = Result<(), BoxError>> + Send {
+    ) -> impl Future<Output = Result<OnCommit, BoxError>> + Send {
         async move {
             for step in steps {
                 let run = self.run_local(conn, step.saga, step.data, step.local);
                 run.instrument(step.span.clone()).await?;
             }
-            Ok(())
+            Ok(OnCommit::default())
         }
     }
 
@@ -104,6 +104,30 @@ impl<S: Saga> fmt::Debug for LocalStep<'_, S> {
             .field("saga", self.saga)
             .field("local", &self.local)
             .finish_non_exhaustive()
+    }
+}
+
+/// What [`Participants::run_local_all`] leaves for after the commit, for example events to be handed to a relay.
+/// After a rollback or a crash it is not run. The default does nothing.
+#[derive(Default)]
+pub struct OnCommit(Option<Box<dyn FnOnce() + Send + Sync>>);
+
+impl OnCommit {
+    /// `action` must not block.
+    pub fn new(action: impl FnOnce() + Send + Sync + 'static) -> Self {
+        Self(Some(Box::new(action)))
+    }
+
+    pub(crate) fn run(self) {
+        if let Some(action) = self.0 {
+            action();
+        }
+    }
+}
+
+impl fmt::Debug for OnCommit {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("OnCommit").finish_non_exhaustive()
     }
 }
 

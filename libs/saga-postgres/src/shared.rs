@@ -92,6 +92,7 @@ impl Shared {
             kind,
             saga,
             ran_local_steps,
+            on_commit,
             command,
             finished,
         } = after_commit;
@@ -99,6 +100,7 @@ impl Shared {
             self.metrics.finished(&kind.definition().kind, status, age);
         }
         if ran_local_steps {
+            on_commit.run();
             kind.committed();
         }
         let Some(command) = command else { return };

@@ -133,7 +133,10 @@ async fn run_local_steps(
         waiting = others;
         let steps = same.into_iter().map(|(_, steps)| steps).collect();
         let run = kind.run_local_steps(conn, steps).await;
-        run.map_err(|source| Error::Local { saga_id, source })?;
+        let on_commit = run.map_err(|source| Error::Local { saga_id, source })?;
+        if let Some((_, first)) = done.iter_mut().find(|(_, it)| it.saga.saga_id == saga_id) {
+            first.on_commit = on_commit;
+        }
     }
     Ok(done)
 }

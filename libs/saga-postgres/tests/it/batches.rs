@@ -8,7 +8,7 @@ use futures::future::join_all;
 use sqlx::{Connection as _, PgConnection};
 use tercet_saga::Saga;
 use tercet_saga_postgres::{
-    Ack, BoxError, Delivery, Engine, Error, LocalStep, NewSaga, OutcomeEvent, Outgoing,
+    Ack, BoxError, Delivery, Engine, Error, LocalStep, NewSaga, OnCommit, OutcomeEvent, Outgoing,
     Participants, ReadError, SagaRef, SendError,
 };
 use tercet_testbed::eventually;
@@ -262,6 +262,7 @@ async fn batch_that_loses_its_connection_is_applied_once() {
 #[derive(Clone)]
 struct Together {
     participants: FakeParticipants,
+    /// The size of each committed batch.
     batches: Arc<Mutex<Vec<usize>>>,
 }
 
@@ -288,10 +289,10 @@ impl Participants<Trip> for Together {
         &self,
         _: &mut PgConnection,
         steps: Vec<LocalStep<'_, Trip>>,
-    ) -> Result<(), BoxError> {
+    ) -> Result<OnCommit, BoxError> {
         assert!(steps.iter().all(|step| step.local == Local::GiveUp));
-        self.batches.lock().unwrap().push(steps.len());
-        Ok(())
+        let (batches, count) = (Arc::clone(&self.batches), steps.len());
+        Ok(OnCommit::new(move || batches.lock().unwrap().push(count)))
     }
 }
 
@@ -313,6 +314,26 @@ async fn local_steps_of_a_batch_run_together() {
             .all(|it| matches!(it, Ok(Delivery::Applied)))
     );
     assert_eq!(*together.batches.lock().unwrap(), [6]);
+}
+
+#[tokio::test]
+async fn nothing_follows_local_steps_whose_commit_fails() {
+    let fixture = Fixture::new().await;
+    let together = Together {
+        participants: fixture.participants.clone(),
+        batches: Arc::default(),
+    };
+    let engine = Engine::builder(fixture.pool().clone(), options("a"))
+        .saga(definition::<Trip>(), together.clone())
+        .build();
+    let all = start_all::<Trip>(&fixture, &engine, 2, "REFUSED").await;
+    let fail = "CREATE FUNCTION fail() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN RAISE 'on purpose'; END $$;
+                CREATE CONSTRAINT TRIGGER fail AFTER UPDATE ON sagas DEFERRABLE INITIALLY DEFERRED
+                    FOR EACH ROW EXECUTE FUNCTION fail()";
+    sqlx::raw_sql(fail).execute(fixture.pool()).await.unwrap();
+    let delivered = join_all(all.into_iter().map(|it| engine.outcome(it))).await;
+    assert!(delivered.iter().all(Result::is_err));
+    assert!(together.batches.lock().unwrap().is_empty());
 }
 
 #[tokio::test]

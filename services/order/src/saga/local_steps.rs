@@ -2,7 +2,7 @@
 //! transaction, so the order, its event and the saga change in one commit.
 
 use sqlx::PgConnection;
-use tercet_outbox::{enqueue, enqueue_all};
+use tercet_outbox::{Appended, enqueue, enqueue_all};
 use tercet_saga_postgres::{BoxError, LocalStep};
 use tracing::Instrument as _;
 
@@ -21,7 +21,7 @@ pub(super) async fn place_order(
     conn: &mut PgConnection,
     steps: Vec<LocalStep<'_, PlaceOrder>>,
     topic: &str,
-) -> Result<(), BoxError> {
+) -> Result<Vec<Appended>, BoxError> {
     let mut new_events = Vec::with_capacity(steps.len());
     let (mut confirmed, mut spans) = (Vec::new(), Vec::new());
     for LocalStep {
@@ -50,8 +50,7 @@ pub(super) async fn place_order(
     for (order, span) in orders.iter().zip(&spans) {
         new_events.push(span.in_scope(|| events::confirmed(order, topic))?);
     }
-    enqueue_all(conn, new_events).await?;
-    Ok(())
+    Ok(enqueue_all(conn, new_events).await?)
 }
 
 /// Cancels a CONFIRMED order, in several steps.

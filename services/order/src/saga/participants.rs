@@ -9,7 +9,8 @@ use tercet_contracts::{
 };
 use tercet_outbox::Wake;
 use tercet_saga_postgres::{
-    Ack, BoxError, LocalStep, OutcomeEvent, Outgoing, Participants, ReadError, SagaRef, SendError,
+    Ack, BoxError, LocalStep, OnCommit, OutcomeEvent, Outgoing, Participants, ReadError, SagaRef,
+    SendError,
 };
 use tercet_service_kit::{client::Peer, server::MESSAGE_BYTES_MAX};
 use tercet_telemetry::propagation;
@@ -173,19 +174,17 @@ impl Participants<PlaceOrder> for Services {
             local,
             span: &Span::current(),
         };
-        self.run_local_all(conn, vec![step]).await
+        self.run_local_all(conn, vec![step]).await.map(drop)
     }
 
     async fn run_local_all(
         &self,
         conn: &mut PgConnection,
         steps: Vec<LocalStep<'_, PlaceOrder>>,
-    ) -> Result<(), BoxError> {
-        local_steps::place_order(conn, steps, &self.order_topic).await
-    }
-
-    fn committed(&self) {
-        self.wake.notify();
+    ) -> Result<OnCommit, BoxError> {
+        let events = local_steps::place_order(conn, steps, &self.order_topic).await?;
+        let wake = self.wake.clone();
+        Ok(OnCommit::new(move || wake.committed(events)))
     }
 }
 
