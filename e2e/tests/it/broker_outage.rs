@@ -19,7 +19,7 @@ const CUSTOMERS: usize = 2;
 const ORDER_EVERY: Duration = Duration::from_millis(200);
 const SERVICES: [Part; 3] = [Part::Order(0), Part::Payment, Part::Inventory];
 const OLDEST: &str = "tercet_outbox_oldest_pending_seconds";
-/// The memory that a service may gain while events wait. Each holds 512 of them at most.
+/// The memory that a service may gain while events wait. Each holds 4,096 of them at most.
 const GROWTH_MAX_KIB: u64 = 64 * 1024;
 
 #[test]

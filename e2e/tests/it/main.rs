@@ -90,6 +90,7 @@ mod refund_crash;
 mod released_api;
 mod released_commands;
 mod restored_database;
+mod retention;
 mod settlement;
 mod startup_failures;
 mod tampering;

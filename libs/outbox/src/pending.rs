@@ -17,6 +17,7 @@ use crate::{
 /// wait.
 const HOLD_MAX: i64 = 2_000;
 
+/// `NOT IN` makes a hash table of the ids. `<> ALL` would compare each row with each of them.
 const READ: &str = r#"
     SELECT p.id, p.partition, p.attempts, p.last_error IS NOT NULL AS is_retry,
            p.aggregate_type, p.aggregate_id, p.aggregate_version,
@@ -36,7 +37,7 @@ const READ: &str = r#"
                    SELECT * FROM outbox_pending AS q
                     WHERE q.partition = mine.partition AND q.id >= $6
                       AND NOT q.held AND q.quarantined_at IS NULL
-                      AND q.next_attempt_at <= now() AND q.id <> ALL ($2)
+                      AND q.next_attempt_at <= now() AND q.id NOT IN (SELECT unnest($2::bigint[]))
                       AND q.aggregate_id <> ALL ($3) AND (q.last_error IS NULL OR q.id > $7)
                     ORDER BY q.id LIMIT $4) AS ready
              ORDER BY ready.id LIMIT $5) AS p
@@ -63,7 +64,7 @@ pub(crate) async fn read(
 ) -> Result<(Vec<Row>, bool), Error> {
     let limit = i64::try_from(limit).unwrap_or(i64::MAX);
     // Bounds the rows that are read and not returned when all partitions have a backlog.
-    let partition_limit = (limit * 4 / i64::try_from(partitions.len()).unwrap_or(1).max(1)).max(16);
+    let partition_limit = (limit * 2 / i64::try_from(partitions.len()).unwrap_or(1).max(1)).max(16);
     let partition_limit = partition_limit.min(limit);
     let rows: Vec<Row> = sqlx::query_as(READ)
         .bind(partitions)

@@ -31,6 +31,8 @@ const SOURCE: &str = "//tercet/inventory";
 const OUTBOX: &str = "outbox";
 /// Less than half of the relay's lease, so that delivery is reported before the lease expires.
 const DELIVERY_TIMEOUT: Duration = Duration::from_secs(2);
+/// Events are small, and a backlog is published faster in large batches.
+const EVENTS_IN_FLIGHT_MAX: usize = 4096;
 
 /// Why the service cannot start.
 #[derive(Debug, thiserror::Error)]
@@ -80,6 +82,7 @@ fn start_workers(
         KafkaPublisher::with_settings(&settings.kafka_brokers, id, DELIVERY_TIMEOUT, kafka)?;
     let mut options = RelayOptions::new(id, SOURCE);
     options.keep = startup.retention.outbox;
+    options.in_flight_max = EVENTS_IN_FLIGHT_MAX;
     let (relay, wake) = Relay::new(&pool, publisher, options)?;
     startup.follow_optional(OUTBOX, relay.health(), Health::as_result);
     let (workers, intake) = (startup.shutdown.workers(), startup.shutdown.intake());

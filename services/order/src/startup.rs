@@ -44,6 +44,8 @@ const INBOX: &str = "inbox";
 
 /// Must be less than half of the relay's lease.
 const DELIVERY_TIMEOUT: Duration = Duration::from_secs(2);
+/// Events are small, and a backlog is published faster in large batches.
+const EVENTS_IN_FLIGHT_MAX: usize = 4096;
 const PURGE_EVERY: Duration = Duration::from_mins(10);
 
 #[derive(Debug, thiserror::Error)]
@@ -117,6 +119,7 @@ async fn start_workers(
     let publisher = KafkaPublisher::with_settings(brokers, owner, DELIVERY_TIMEOUT, kafka)?;
     let mut options = RelayOptions::new(owner, SOURCE);
     options.keep = startup.retention.outbox;
+    options.in_flight_max = EVENTS_IN_FLIGHT_MAX;
     let (relay, wake) = Relay::new(&pool, publisher, options)?;
     startup.follow_optional(OUTBOX, relay.health(), tercet_outbox::Health::as_result);
     startup.tasks.spawn(OUTBOX, relay.run(shutdown.workers()));

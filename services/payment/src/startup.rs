@@ -36,6 +36,8 @@ const OUTBOX: &str = "outbox";
 const GATEWAY: &str = "gateway";
 /// Less than half of the relay's lease, so that each delivery is reported before the lease expires.
 const DELIVERY_TIMEOUT: Duration = Duration::from_secs(2);
+/// Events are small, and a backlog is published faster in large batches.
+const EVENTS_IN_FLIGHT_MAX: usize = 4096;
 /// How long the payments of a process that died wait for another worker.
 const PAYMENT_LEASE: Duration = Duration::from_secs(3);
 
@@ -84,7 +86,10 @@ fn start_workers(
     let kafka = startup.security.kafka.clone();
     let publisher =
         KafkaPublisher::with_settings(&settings.kafka_brokers, id, DELIVERY_TIMEOUT, kafka)?;
-    let (relay, wake) = Relay::new(&pool, publisher, RelayOptions::new(id, SOURCE))?;
+    let mut options = RelayOptions::new(id, SOURCE);
+    options.keep = startup.retention.outbox;
+    options.in_flight_max = EVENTS_IN_FLIGHT_MAX;
+    let (relay, wake) = Relay::new(&pool, publisher, options)?;
     startup.follow_optional(OUTBOX, relay.health(), Health::as_result);
     let (workers, intake) = (startup.shutdown.workers(), startup.shutdown.intake());
     startup.tasks.spawn(OUTBOX, relay.run(workers));
