@@ -62,7 +62,7 @@ impl Ended<'_> {
         let repaid = self.payment.map_or(0, |payment| payment.repaid_minor);
         let missing = total - account.refunded();
         let is_back = is_paid
-            && (0..=repaid + account.disputed("lost")).contains(&missing)
+            && (0..=repaid + account.charged_back()).contains(&missing)
             && by_saga <= account.saga_refunds_max();
         let is_untouched = account.captured() == 0 && account.refunded() == 0;
         let holds = match expected {
@@ -137,7 +137,7 @@ pub fn ledger(payment: &Payment, account: &Account) -> Check {
             ),
         }
     };
-    let (disputed, lost) = (account.disputed("needs_response"), account.disputed("lost"));
+    let (disputed, lost) = (account.disputed(), account.charged_back());
     let expected = sums(account.captured(), account.refunded(), disputed, lost);
     let (disputed, lost) = (payment.disputed_minor, payment.charged_back_minor);
     let found = sums(

@@ -81,9 +81,19 @@ impl Account {
         self.succeeded_refunds().map(|refund| refund.amount).sum()
     }
 
-    /// What the disputes in `status` have withdrawn.
-    pub fn disputed(&self, status: &str) -> i64 {
-        let disputes = self.disputes.iter().filter(|it| it.status == status);
+    /// What open disputes have withdrawn.
+    pub fn disputed(&self) -> i64 {
+        self.withdrawn_by(&["needs_response", "under_review"])
+    }
+
+    /// What lost disputes have withdrawn.
+    pub fn charged_back(&self) -> i64 {
+        self.withdrawn_by(&["lost"])
+    }
+
+    fn withdrawn_by(&self, statuses: &[&str]) -> i64 {
+        let disputes = self.disputes.iter();
+        let disputes = disputes.filter(|it| statuses.contains(&it.status.as_str()));
         disputes.map(|dispute| dispute.amount).sum()
     }
 
@@ -229,5 +239,24 @@ mod tests {
         assert_eq!(books.of(payment).refunded(), 500);
         assert_eq!(books.strays, ["re_3"]);
         assert_eq!(books.of(Uuid::from_u128(8)), &Account::default());
+    }
+
+    #[test]
+    fn dispute_under_review_is_still_open() {
+        let disputes = [
+            ("needs_response", 1),
+            ("under_review", 20),
+            ("won", 300),
+            ("lost", 4_000),
+        ];
+        let disputes = disputes.map(|(status, amount)| Dispute {
+            amount,
+            status: status.to_owned(),
+        });
+        let account = Account {
+            disputes: disputes.to_vec(),
+            ..Account::default()
+        };
+        assert_eq!((account.disputed(), account.charged_back()), (21, 4_000));
     }
 }

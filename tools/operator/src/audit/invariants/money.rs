@@ -22,7 +22,7 @@ pub(super) fn captured_is_confirmed(evidence: &Evidence, settle: Duration) -> Ve
             ));
             continue;
         };
-        let otherwise = payment.repaid_minor + payment.owed_minor + account.disputed("lost");
+        let otherwise = payment.repaid_minor + payment.owed_minor + account.charged_back();
         if (1..=otherwise).contains(&(account.captured() - account.refunded()))
             || evidence.is_changing(payment.id, settle)
         {

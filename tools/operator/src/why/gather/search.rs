@@ -149,7 +149,7 @@ pub(super) async fn payments(url: &str, id: &Id) -> Found {
         .fetch_optional(&mut connection)
         .await?;
     let Some((kind, order, saga, payment)) = row else {
-        return Ok(find_event(&mut connection, id).await?);
+        return find_event(&mut connection, id).await;
     };
     let is_refund = kind == "refund";
     let kind = if is_refund {
@@ -179,47 +179,22 @@ pub(super) async fn reservations(url: &str, id: &Id) -> Found {
             reservation: Some(*uuid),
             ..Ids::new(Kind::Reservation, order)
         })),
-        None => Ok(find_event(&mut connection, id).await?),
+        None => find_event(&mut connection, id).await,
     }
 }
 
-// No index leads from an event's id to its row. But both were created at the same moment, and rows are
-// sorted by time: so the first row of that moment is found by bisection, and a few seconds are read.
-const EVENT: &str = "
-    WITH RECURSIVE search (low, high) AS (
-        SELECT min(id), max(id) FROM outbox_events
-        UNION ALL
-        SELECT CASE WHEN probe.created_at < $2 THEN probe.id + 1 ELSE low END,
-               CASE WHEN probe.created_at < $2 THEN high ELSE (low + high) / 2 END
-          FROM search CROSS JOIN LATERAL (
-               SELECT id, created_at FROM outbox_events
-                WHERE id >= (low + high) / 2 ORDER BY id LIMIT 1) AS probe
-         WHERE low < high
-    )
-    SELECT near.payload->>'orderId', near.headers->>'ce_sagaid'
-      FROM (SELECT * FROM outbox_events
-             WHERE id >= (SELECT max(low) FROM search) ORDER BY id LIMIT 50000) AS near
-     WHERE near.event_id = $1 LIMIT 1";
-
 /// The order of an event in this database's outbox.
-async fn find_event(connection: &mut PgConnection, id: &Id) -> sqlx::Result<Option<Ids>> {
+async fn find_event(connection: &mut PgConnection, id: &Id) -> Found {
     let Id::Uuid(id, None | Some(Kind::Event)) = id else {
         return Ok(None);
     };
-    let Some(created) = created(*id) else {
-        return Ok(None);
-    };
-    let row: Option<(Option<String>, Option<String>)> = sqlx::query_as(EVENT)
-        .bind(id)
-        .bind(created - CLOCK_SKEW_MAX)
-        .fetch_optional(connection)
-        .await?;
-    let uuid = |text: Option<String>| text?.parse().ok();
-    Ok(row.and_then(|(order, saga)| {
+    let event = tercet_outbox::find_event(connection, *id).await;
+    let uuid = |json: &serde_json::Value, key| json.get(key)?.as_str()?.parse().ok();
+    Ok(event.map_err(|_| NoAnswer)?.and_then(|event| {
         Some(Ids {
             asked: Some(*id),
-            saga: uuid(saga),
-            ..Ids::new(Kind::Event, uuid(order)?)
+            saga: uuid(&event.headers, "ce_sagaid"),
+            ..Ids::new(Kind::Event, uuid(&event.payload, "orderId")?)
         })
     }))
 }
