@@ -2,10 +2,12 @@
 
 use std::{
     path::{Path, PathBuf},
+    sync::atomic::{AtomicUsize, Ordering},
     time::{Duration, Instant},
 };
 
 use anyhow::{Context as _, ensure};
+use futures::future::try_join_all;
 use serde::Serialize;
 use sqlx::{AssertSqlSafe, Connection as _, PgConnection};
 use tercet_operator::screen::{Ink, Progress};
@@ -82,30 +84,51 @@ pub(super) async fn store_old_orders(
         (&databases.payment, "payments"),
         (&databases.inventory, "reservations"),
     ];
-    for (done, (database, table)) in tables.into_iter().enumerate() {
-        let mut connection = PgConnection::connect(&database.admin_url).await?;
-        let copy = format!(
-            "INSERT INTO {table} SELECT copy.*
-               FROM (SELECT it FROM {table} it LIMIT 1) sample, generate_series($1::bigint, $2 - 1) n,
-                    lpad(to_hex(n), 32, '0') id, to_timestamp(1.6e9::float8 + n) at,
-                    jsonb_populate_record(sample.it, jsonb_build_object(
-                        'id', id, 'order_id', id, 'subject_id', id, 'saga_id', id, 'payment_id', id,
-                        'reservation_id', id, 'gateway_intent_id', id, 'customer_id', n % 100000,
-                        'created_at', at, 'started_at', at, 'updated_at', at)) copy"
-        );
-        for from in (0..count).step_by(OLD_ORDERS_PER_STATEMENT) {
-            let to = count.min(from + OLD_ORDERS_PER_STATEMENT);
-            let copy = sqlx::query(AssertSqlSafe(copy.as_str()))
-                .bind(i64::try_from(from)?)
-                .bind(i64::try_from(to)?);
-            copy.execute(&mut connection)
-                .await
-                .with_context(|| format!("cannot fill {table}"))?;
-            progress.at((done * count + to) / tables.len());
-        }
-        for statement in ["VACUUM ANALYZE", "CHECKPOINT"] {
-            sqlx::raw_sql(statement).execute(&mut connection).await?;
-        }
+    let rows = AtomicUsize::new(0);
+    let stored =
+        |more| progress.at((rows.fetch_add(more, Ordering::Relaxed) + more) / tables.len());
+    let fills = tables.map(|(database, table)| async move {
+        let filled = fill(&database.admin_url, table, count, stored).await;
+        filled.with_context(|| format!("cannot fill {table}"))
+    });
+    try_join_all(fills).await?;
+    Ok(())
+}
+
+/// Inserts `count` copies of a row of `table`, and reports how many each statement has stored.
+async fn fill(url: &str, table: &str, count: usize, stored: impl Fn(usize)) -> anyhow::Result<()> {
+    let mut connection = PgConnection::connect(url).await?;
+    let columns: String = sqlx::query_scalar(
+        "SELECT string_agg(CASE
+                    WHEN attname IN ('id', 'order_id', 'subject_id', 'saga_id', 'payment_id', 'reservation_id',
+                                     'gateway_intent_id') THEN 'old.id::' || format_type(atttypid, NULL)
+                    WHEN attname IN ('created_at', 'started_at', 'updated_at') THEN 'old.at'
+                    WHEN attname = 'customer_id' THEN '(old.n % 100000)::text'
+                    ELSE format('sample.%I', attname) END, ', ' ORDER BY attnum)
+           FROM pg_attribute WHERE attrelid = $1::regclass AND attnum > 0 AND NOT attisdropped",
+    )
+    .bind(table)
+    .fetch_one(&mut connection)
+    .await?;
+    let copy = format!(
+        "INSERT INTO {table} SELECT {columns}
+           FROM (SELECT * FROM {table} LIMIT 1) AS sample,
+                (SELECT n, lpad(to_hex(n), 32, '0') AS id, to_timestamp(1.6e9::float8 + n) AS at
+                   FROM generate_series($1::bigint, $2 - 1) AS n) AS old"
+    );
+    for from in (0..count).step_by(OLD_ORDERS_PER_STATEMENT) {
+        let to = count.min(from + OLD_ORDERS_PER_STATEMENT);
+        sqlx::query(AssertSqlSafe(copy.as_str()))
+            .bind(i64::try_from(from)?)
+            .bind(i64::try_from(to)?)
+            .execute(&mut connection)
+            .await?;
+        stored(to - from);
+    }
+    for statement in [format!("VACUUM ANALYZE {table}"), "CHECKPOINT".to_owned()] {
+        sqlx::raw_sql(AssertSqlSafe(statement))
+            .execute(&mut connection)
+            .await?;
     }
     Ok(())
 }
