@@ -31,12 +31,12 @@ build: setup ## Build every binary (debug)
 
 # make demo BROKER=kafka KEEP=1
 BROKER ?= embedded
-# The first build is shorter without debug information and without data for incremental builds.
-FIRST_BUILD := CARGO_INCREMENTAL=0 CARGO_PROFILE_DEV_DEBUG=false
+# The first build is shorter without debug information, debug assertions and data for incremental builds.
+FIRST_BUILD := CARGO_INCREMENTAL=0 CARGO_PROFILE_DEV_DEBUG=false CARGO_PROFILE_DEV_DEBUG_ASSERTIONS=false
 demo: ## Place nine orders that finish in different ways, then audit [BROKER=kafka: on a real Kafka; KEEP=1: keeps running]
 	@tools/setup.sh base
 	@if [ "$(BROKER)" = kafka ]; then tools/setup.sh kafka; fi
-	$(FIRST_BUILD) $(CARGO) build --package tercet-cli --no-default-features --features harness
+	$(FIRST_BUILD) $(CARGO) build --package tercet-cli --no-default-features --features harness $(if $(KEEP),--features console)
 	@$(TARGET)/tercet demo --broker $(BROKER) $(if $(KEEP),--keep)
 
 WITH_TLS := $(filter-out 0 no false,$(TLS))

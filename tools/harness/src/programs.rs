@@ -1,10 +1,6 @@
 //! Checks for `tercet doctor`: the programs that the demo and the tests need on this machine.
 
-use tercet_operator::doctor::{
-    Check, Purpose,
-    programs::{say, say_path},
-    versions,
-};
+use tercet_operator::doctor::{Check, Purpose, programs::first_line_of, versions};
 use tercet_testbed::local::{self, LocalKafka};
 
 const POSTGRES_MIN: u32 = 15;
@@ -30,7 +26,7 @@ fn is_in_checkout() -> bool {
 async fn rust() -> Check {
     let (purpose, name) = (Purpose::Demo, "Rust");
     let required = versions::first(env!("CARGO_PKG_RUST_VERSION"));
-    match say("rustc", &["--version"]).await {
+    match first_line_of("rustc", &["--version"]).await {
         Err(why) => Check::problem(purpose, name, why, "install it from https://rustup.rs"),
         Ok(version) if versions::first(&version) < required => Check::problem(
             purpose,
@@ -47,7 +43,7 @@ async fn rust() -> Check {
 
 async fn compiler() -> Check {
     let (purpose, name) = (Purpose::Demo, "C compiler");
-    match say("cc", &["--version"]).await {
+    match first_line_of("cc", &["--version"]).await {
         Ok(version) => Check::ok(purpose, name, version),
         Err(why) => Check::problem(
             purpose,
@@ -64,7 +60,7 @@ async fn postgres() -> Check {
         Ok(folder) => folder,
         Err(why) => return Check::problem(purpose, name, "not usable", why.to_string()),
     };
-    match say_path(&folder.join("postgres"), &["--version"]).await {
+    match first_line_of(&folder.join("postgres"), &["--version"]).await {
         Err(why) => Check::problem(purpose, name, why, "install PostgreSQL 15 or newer"),
         Ok(version) if versions::first(&version).is_none_or(|(major, _)| major < POSTGRES_MIN) => {
             Check::problem(
@@ -84,7 +80,7 @@ async fn java() -> Check {
         Ok(java) => java,
         Err(why) => return Check::problem(purpose, name, "not found", why.to_string()),
     };
-    match say_path(&java, &["-version"]).await {
+    match first_line_of(&java, &["-version"]).await {
         Ok(version) if versions::first(&version).is_some_and(|(major, _)| major >= JAVA_MIN) => {
             Check::ok(purpose, name, version)
         }

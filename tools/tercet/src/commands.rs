@@ -37,6 +37,7 @@ Each has its own options and variables: tercet serve order --help",
     #[command(flatten)]
     Operator(Operator),
     /// Serve the web console
+    #[cfg(feature = "console")]
     Console(Box<tercet_console::Arguments>),
     /// Print a script that completes commands and options in a shell
     #[command(after_help = "\
@@ -59,6 +60,7 @@ impl Command {
             #[cfg(feature = "harness")]
             Self::Serve { service } => return service.run().await,
             Self::Operator(command) => command.run(global, screen, programs).await?,
+            #[cfg(feature = "console")]
             Self::Console(console) => return console.run(global, screen).await,
             Self::Completions { shell } => {
                 crate::completions::print(shell, Arguments::<Self>::command(), global, screen);

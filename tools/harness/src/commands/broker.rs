@@ -56,7 +56,7 @@ impl Broker {
             partitions: topics::PARTITIONS,
         };
         screen.next(&running, |running, _| running.brokers.clone());
-        screen.say("embedded broker: records are kept in memory only; stop it with Ctrl-C");
+        screen.message("embedded broker: records are kept in memory only; stop it with Ctrl-C");
         tokio::select! {
             ended = broker.serve() => match ended {
                 Ok(()) => Ok(()),

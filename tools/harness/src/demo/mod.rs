@@ -5,6 +5,8 @@
 //! scenarios run concurrently: each checks its own order only, and no two need the same stock.
 
 mod clients;
+#[cfg(feature = "console")]
+mod console;
 mod facts;
 mod report;
 mod retry;

@@ -4,8 +4,6 @@ use std::time::{Duration, Instant};
 
 use anyhow::Context as _;
 use futures::{StreamExt as _, stream::FuturesUnordered};
-use tercet_console::{Server, Settings};
-use tokio_util::sync::CancellationToken;
 
 use super::{
     clients::{self, Clients},
@@ -22,7 +20,6 @@ use crate::{
     system::{self, Plan, ServerOptions},
 };
 use tercet_operator::{
-    admin::Remotes,
     failure::{Exit, Failure},
     screen::{Screen, seconds},
     timeline::Timeline,
@@ -30,8 +27,6 @@ use tercet_operator::{
 
 /// Longer than every wait of a scenario. It also ends streams that the server does not end.
 const SCENARIO_TIMEOUT: Duration = Duration::from_secs(45);
-/// Of the console's actions.
-const CALL_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Runs the demo. With `keep`, the system stays up afterwards until a signal stops it.
 pub async fn run(servers: ServerOptions, keep: bool, screen: &Screen) -> Result<(), Failure> {
@@ -44,38 +39,32 @@ pub async fn run(servers: ServerOptions, keep: bool, screen: &Screen) -> Result<
     let result = system::run(plan, screen, async |system| {
         let result = system.supervised(screen, async |stack| {
             let clients = Clients::new(stack)?;
-            let console = console(stack).await?;
-            let (url, stop) = (console.url().to_owned(), CancellationToken::new());
-            let note = if keep {
-                ""
-            } else {
-                ", until the demo ends; KEEP=1 or --keep leaves it running"
-            };
-            screen.say(&format!("  console: {url}{note}"));
-            let demo = async {
-                let _stops_the_console = stop.drop_guard_ref();
-                let report = signals::unless_stopped(run_all(&clients, started, screen)).await;
-                if let Ok(report) = &report {
-                    show(report, stack, started, keep.then_some(&url), screen).await;
+            let demo = async |console: Option<String>| {
+                if let Some(url) = &console {
+                    let note = if keep {
+                        ""
+                    } else {
+                        ", until the demo ends; KEEP=1 or --keep leaves it running"
+                    };
+                    screen.message(&format!("  console: {url}{note}"));
                 }
-                report
+                let report = signals::unless_stopped(run_all(&clients, started, screen)).await?;
+                show(&report, started, screen);
+                if keep {
+                    stay_up(&report, stack, console, screen).await;
+                }
+                Ok::<_, Failure>(report)
             };
-            let (report, served) = tokio::join!(demo, console.run(stop.clone()));
-            served.context("the console stopped")?;
+            #[cfg(feature = "console")]
+            let report = super::console::serve_during(stack, demo).await?;
+            #[cfg(not(feature = "console"))]
+            let report = demo(None).await;
             clients.close().await;
             verdict(&report?)
         });
         result.await?
     });
     result.await
-}
-
-/// In this process: it keeps no data, so a restart would show nothing.
-async fn console(stack: &Stack) -> Result<Server, Failure> {
-    let [order, payment, inventory] =
-        [Part::Order(0), Part::Payment, Part::Inventory].map(|it| stack.remote(it));
-    let remotes = Remotes::new(order?, payment?, inventory?);
-    Server::bind(Settings::local(), remotes, CALL_TIMEOUT).await
 }
 
 /// Runs all scenarios concurrently, then the audit.
@@ -94,7 +83,7 @@ async fn run_all(clients: &Clients<'_>, started: Instant, screen: &Screen) -> Re
         if let Some(order) = confirmed.filter(|_| !has_confirmed) {
             has_confirmed = true;
             let after = seconds(started.elapsed());
-            screen.say(&format!(
+            screen.message(&format!(
                 "  first order confirmed {after} after the start: {}",
                 order.order_id
             ));
@@ -170,26 +159,21 @@ async fn timeline(clients: &Clients<'_>, record: Record) -> anyhow::Result<Timel
     Ok(Timeline::new(moments))
 }
 
-/// Prints the report. If the demo stays up with the console at `kept`, prints commands to try and waits for a
-/// signal.
-async fn show(
-    report: &Report,
-    stack: &Stack,
-    started: Instant,
-    kept: Option<&str>,
-    screen: &Screen,
-) {
+fn show(report: &Report, started: Instant, screen: &Screen) {
     screen.one(report, Report::draw);
     let total = format!("total: {}", seconds(started.elapsed()));
-    screen.say(&screen.talk_ink().dim(&total));
-    if let Some(console) = kept {
-        let orders = &mut report.scenarios.iter().flat_map(|report| &report.order);
-        let order_id = orders.next().map(|order| order.order_id.as_str());
-        let suggestions = Suggestions::new(stack, order_id);
-        screen.say(&suggestions.draw(screen.talk_ink()));
-        screen.say(&format!("\nWeb console: {console}\nStays up until Ctrl-C."));
-        signals::stop_requested().await;
-    }
+    screen.message(&screen.message_ink().dim(&total));
+}
+
+/// Prints commands to try, and waits for a signal.
+async fn stay_up(report: &Report, stack: &Stack, console: Option<String>, screen: &Screen) {
+    let orders = &mut report.scenarios.iter().flat_map(|report| &report.order);
+    let order_id = orders.next().map(|order| order.order_id.as_str());
+    let suggestions = Suggestions::new(stack, order_id);
+    screen.message(&suggestions.draw(screen.message_ink()));
+    let console = console.map_or_else(String::new, |url| format!("Web console: {url}\n"));
+    screen.message(&format!("\n{console}Stays up until Ctrl-C."));
+    signals::stop_requested().await;
 }
 
 fn addresses(stack: &Stack) -> Addresses {

@@ -71,7 +71,7 @@ enum Supervised<'a> {
 impl Supervised<'_> {
     /// Restarts it whenever it exits. Returns when that fails.
     async fn keep_running(&mut self, screen: &Screen) -> anyhow::Error {
-        let warn = |line: &str| screen.say(&screen.talk_ink().warn(line));
+        let warn = |line: &str| screen.message(&screen.message_ink().warn(line));
         let mut restarts = Restarts::default();
         let mut started = Instant::now();
         loop {

@@ -1,0 +1,32 @@
+//! The web console of the demo. It runs in this process: it keeps no data, so a restart would show nothing.
+
+use std::time::Duration;
+
+use anyhow::Context as _;
+use tercet_console::{Server, Settings};
+use tercet_operator::{admin::Remotes, failure::Failure};
+use tokio_util::sync::CancellationToken;
+
+use crate::stack::{Part, Stack};
+
+/// Of the console's actions.
+const CALL_TIMEOUT: Duration = Duration::from_secs(10);
+
+/// Serves the console while `demo` runs, which gets its URL.
+pub(super) async fn serve_during<T>(
+    stack: &Stack,
+    demo: impl AsyncFnOnce(Option<String>) -> T,
+) -> Result<T, Failure> {
+    let [order, payment, inventory] =
+        [Part::Order(0), Part::Payment, Part::Inventory].map(|it| stack.remote(it));
+    let remotes = Remotes::new(order?, payment?, inventory?);
+    let console = Server::bind(Settings::local(), remotes, CALL_TIMEOUT).await?;
+    let (url, stop) = (console.url().to_owned(), CancellationToken::new());
+    let demo = async {
+        let _stops_the_console = stop.drop_guard_ref();
+        demo(Some(url)).await
+    };
+    let (result, served) = tokio::join!(demo, console.run(stop.clone()));
+    served.context("the console stopped")?;
+    Ok(result)
+}
