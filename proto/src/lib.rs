@@ -86,3 +86,7 @@ pub const ERROR_PAGES: &str = "docs/errors/";
 
 /// The domain of all errors, with their pages.
 pub const ERRORS: ErrorDomain = ErrorDomain::new(ERROR_DOMAIN).with_help_pages(ERROR_PAGES);
+
+#[cfg(doctest)]
+#[doc = include_str!("../README.md")]
+struct ReadmeExamples;

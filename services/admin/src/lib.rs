@@ -25,3 +25,7 @@ pub struct Queries {
     /// `$4` the size of the page, and `$5` the target as a UUID, or null.
     pub audit_log: &'static str,
 }
+
+#[cfg(doctest)]
+#[doc = include_str!("../README.md")]
+struct ReadmeExamples;

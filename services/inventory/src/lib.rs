@@ -22,3 +22,7 @@ mod store;
 
 pub use app::{Ack, App, Error, ReserveStock};
 pub use run::run;
+
+#[cfg(doctest)]
+#[doc = include_str!("../README.md")]
+struct ReadmeExamples;

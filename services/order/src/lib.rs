@@ -33,3 +33,7 @@ pub use startup::{StartError, build};
 /// The schema of this service's database.
 pub static MIGRATOR: LazyLock<Migrator> =
     LazyLock::new(|| embedded_migrations(&include_dir!("$CARGO_MANIFEST_DIR/migrations")));
+
+#[cfg(doctest)]
+#[doc = include_str!("../README.md")]
+struct ReadmeExamples;

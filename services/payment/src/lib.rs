@@ -38,3 +38,7 @@ pub use store::{
     refunds::{PartialRefund, PartialRefundState},
 };
 pub use webhooks::Webhooks;
+
+#[cfg(doctest)]
+#[doc = include_str!("../README.md")]
+struct ReadmeExamples;

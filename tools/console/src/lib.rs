@@ -22,3 +22,7 @@ mod visit;
 pub use run::Arguments;
 pub use server::Server;
 pub use state::Settings;
+
+#[cfg(doctest)]
+#[doc = include_str!("../README.md")]
+struct ReadmeExamples;

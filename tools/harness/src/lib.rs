@@ -13,3 +13,7 @@ mod signals;
 pub mod stack;
 pub mod system;
 mod wait;
+
+#[cfg(doctest)]
+#[doc = include_str!("../README.md")]
+struct ReadmeExamples;

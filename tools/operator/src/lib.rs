@@ -27,3 +27,7 @@ pub mod timeline;
 pub mod topics;
 pub mod view;
 pub mod why;
+
+#[cfg(doctest)]
+#[doc = include_str!("../README.md")]
+struct ReadmeExamples;

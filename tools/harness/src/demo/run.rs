@@ -56,7 +56,7 @@ pub async fn run(servers: ServerOptions, keep: bool, screen: &Screen) -> Result<
                 Ok::<_, Failure>(report)
             };
             #[cfg(feature = "console")]
-            let report = super::console::serve_during(stack, demo).await?;
+            let report = Box::pin(super::console::serve_during(stack, demo)).await?;
             #[cfg(not(feature = "console"))]
             let report = demo(None).await;
             clients.close().await;
