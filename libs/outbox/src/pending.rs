@@ -64,8 +64,8 @@ pub(crate) async fn read(
 ) -> Result<(Vec<Row>, bool), Error> {
     let limit = i64::try_from(limit).unwrap_or(i64::MAX);
     // Bounds the rows that are read and not returned when all partitions have a backlog.
-    let partition_limit = (limit * 2 / i64::try_from(partitions.len()).unwrap_or(1).max(1)).max(16);
-    let partition_limit = partition_limit.min(limit);
+    let share = limit / i64::try_from(partitions.len()).unwrap_or(1).max(1);
+    let partition_limit = (share + (share * 3).min(128)).max(16).min(limit);
     let rows: Vec<Row> = sqlx::query_as(READ)
         .bind(partitions)
         .bind(except)
