@@ -11,7 +11,7 @@
 //! | [`admin_http`] | `/metrics`, `/healthz`, `/readyz`, and the `healthcheck` command |
 //! | [`shutdown`] | supervised tasks and graceful shutdown with a time limit |
 //! | [`owned`] | runs a transaction that a cancelled request does not cancel |
-//! | [`startup`] | starts a service and waits for its dependencies |
+//! | [`startup`] | starts a service and its outbox relay, and waits for its dependencies |
 //! | [`database`] | PostgreSQL: connection pool, migrations, transient errors |
 //! | [`page_token`], [`clock`] | page tokens (AIP-158); a clock that tests can replace |
 
@@ -27,6 +27,7 @@ pub mod database;
 mod owned;
 pub mod page_token;
 pub mod program;
+mod relay;
 pub mod server;
 pub mod settings;
 pub mod shutdown;

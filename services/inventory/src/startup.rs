@@ -1,6 +1,6 @@
 //! The composition root: builds the service from its parts.
 
-use std::{sync::LazyLock, time::Duration};
+use std::sync::LazyLock;
 
 use include_dir::include_dir;
 use sqlx::{PgPool, migrate::Migrator};
@@ -8,7 +8,6 @@ use tercet_contracts::{
     ERRORS, FILE_DESCRIPTOR_SET, access::METHODS,
     inventory::v1::inventory_service_server::InventoryServiceServer,
 };
-use tercet_outbox::{Health, KafkaPublisher, Relay, RelayOptions};
 use tercet_service_kit::{
     database::{self, MigrateMode, embedded_migrations},
     server::{Frame, MESSAGE_BYTES_MAX},
@@ -28,11 +27,6 @@ pub static MIGRATIONS: LazyLock<Migrator> =
     LazyLock::new(|| embedded_migrations(&include_dir!("$CARGO_MANIFEST_DIR/migrations")));
 
 const SOURCE: &str = "//tercet/inventory";
-const OUTBOX: &str = "outbox";
-/// Less than half of the relay's lease, so that delivery is reported before the lease expires.
-const DELIVERY_TIMEOUT: Duration = Duration::from_secs(2);
-/// Events are small, and a backlog is published faster in large batches.
-const EVENTS_IN_FLIGHT_MAX: usize = 4096;
 
 /// Why the service cannot start.
 #[derive(Debug, thiserror::Error)]
@@ -77,16 +71,8 @@ fn start_workers(
     startup: &mut Startup,
 ) -> Result<App, StartError> {
     let id = &settings.instance_id;
-    let kafka = startup.security.kafka.clone();
-    let publisher =
-        KafkaPublisher::with_settings(&settings.kafka_brokers, id, DELIVERY_TIMEOUT, kafka)?;
-    let mut options = RelayOptions::new(id, SOURCE);
-    options.keep = startup.retention.outbox;
-    options.in_flight_max = EVENTS_IN_FLIGHT_MAX;
-    let (relay, wake) = Relay::new(&pool, publisher, options)?;
-    startup.follow_optional(OUTBOX, relay.health(), Health::as_result);
-    let (workers, intake) = (startup.shutdown.workers(), startup.shutdown.intake());
-    startup.tasks.spawn(OUTBOX, relay.run(workers));
+    let wake = startup.relay(&pool, &settings.kafka_brokers, id, SOURCE)?;
+    let intake = startup.shutdown.intake();
 
     let app = App::new(pool, wake, settings.topic(), settings.reservation_ttl_max());
     let sweeper = run_sweeper(app.clone(), settings.sweep_interval(), intake);

@@ -17,7 +17,6 @@ use tercet_contracts::{
 };
 use tercet_idempotency::SingleFlight;
 use tercet_inbox::{Consumer, ConsumerOptions, check_retention_of};
-use tercet_outbox::{KafkaPublisher, Relay, RelayOptions};
 use tercet_saga::DefinitionError;
 use tercet_saga_postgres::EngineOptions;
 use tercet_service_kit::{
@@ -39,13 +38,8 @@ use crate::{
 };
 
 const SOURCE: &str = "//tercet/order";
-const OUTBOX: &str = "outbox";
 const INBOX: &str = "inbox";
 
-/// Must be less than half of the relay's lease.
-const DELIVERY_TIMEOUT: Duration = Duration::from_secs(2);
-/// Events are small, and a backlog is published faster in large batches.
-const EVENTS_IN_FLIGHT_MAX: usize = 4096;
 const PURGE_EVERY: Duration = Duration::from_mins(10);
 
 #[derive(Debug, thiserror::Error)]
@@ -115,14 +109,7 @@ async fn start_workers(
     let shutdown = startup.shutdown.clone();
     let topics = Topics::new(&settings.topic_prefix);
     let (brokers, owner) = (&settings.kafka_brokers, &settings.instance_id);
-    let kafka = startup.security.kafka.clone();
-    let publisher = KafkaPublisher::with_settings(brokers, owner, DELIVERY_TIMEOUT, kafka)?;
-    let mut options = RelayOptions::new(owner, SOURCE);
-    options.keep = startup.retention.outbox;
-    options.in_flight_max = EVENTS_IN_FLIGHT_MAX;
-    let (relay, wake) = Relay::new(&pool, publisher, options)?;
-    startup.follow_optional(OUTBOX, relay.health(), tercet_outbox::Health::as_result);
-    startup.tasks.spawn(OUTBOX, relay.run(shutdown.workers()));
+    let wake = startup.relay(&pool, brokers, owner, SOURCE)?;
 
     let mut peer = |name, setting, url: &str| {
         let credentials =

@@ -10,7 +10,6 @@ use tercet_contracts::{
     ERRORS, FILE_DESCRIPTOR_SET, access::METHODS,
     payment::v1::payment_service_server::PaymentServiceServer,
 };
-use tercet_outbox::{Health, KafkaPublisher, Relay, RelayOptions};
 use tercet_service_kit::{
     database::{self, MigrateMode, embedded_migrations},
     server::{Frame, MESSAGE_BYTES_MAX, bind},
@@ -32,12 +31,7 @@ pub static MIGRATIONS: LazyLock<Migrator> =
     LazyLock::new(|| embedded_migrations(&include_dir!("$CARGO_MANIFEST_DIR/migrations")));
 
 const SOURCE: &str = "//tercet/payment";
-const OUTBOX: &str = "outbox";
 const GATEWAY: &str = "gateway";
-/// Less than half of the relay's lease, so that each delivery is reported before the lease expires.
-const DELIVERY_TIMEOUT: Duration = Duration::from_secs(2);
-/// Events are small, and a backlog is published faster in large batches.
-const EVENTS_IN_FLIGHT_MAX: usize = 4096;
 /// How long the payments of a process that died wait for another worker.
 const PAYMENT_LEASE: Duration = Duration::from_secs(3);
 
@@ -83,16 +77,8 @@ fn start_workers(
     startup: &mut Startup,
 ) -> Result<App, StartError> {
     let id = &settings.instance_id;
-    let kafka = startup.security.kafka.clone();
-    let publisher =
-        KafkaPublisher::with_settings(&settings.kafka_brokers, id, DELIVERY_TIMEOUT, kafka)?;
-    let mut options = RelayOptions::new(id, SOURCE);
-    options.keep = startup.retention.outbox;
-    options.in_flight_max = EVENTS_IN_FLIGHT_MAX;
-    let (relay, wake) = Relay::new(&pool, publisher, options)?;
-    startup.follow_optional(OUTBOX, relay.health(), Health::as_result);
-    let (workers, intake) = (startup.shutdown.workers(), startup.shutdown.intake());
-    startup.tasks.spawn(OUTBOX, relay.run(workers));
+    let wake = startup.relay(&pool, &settings.kafka_brokers, id, SOURCE)?;
+    let intake = startup.shutdown.intake();
 
     let gateway = gateway(settings).map_err(std::io::Error::other)?;
     startup.watch(GATEWAY, gateway.clone());

@@ -1,0 +1,42 @@
+//! The outbox relay of a service.
+
+use std::time::Duration;
+
+use sqlx::PgPool;
+use tercet_outbox::{Error, Health, KafkaPublisher, Relay, RelayOptions, Wake};
+
+use crate::startup::Startup;
+
+/// The name of its task, and of its check in `/readyz`.
+const OUTBOX: &str = "outbox";
+/// Less than half of the relay's lease, so that each delivery is reported before the lease expires.
+const DELIVERY_TIMEOUT: Duration = Duration::from_secs(2);
+/// Events are small, and a backlog is published faster in large batches.
+const EVENTS_IN_FLIGHT_MAX: usize = 4096;
+
+impl Startup {
+    /// Starts the relay that publishes the outbox of `pool` to Kafka, with the configured security and retention.
+    /// `source` becomes the `ce_source` of the events. The relay stops after the intake, so that it publishes the
+    /// events of the last requests.
+    ///
+    /// # Errors
+    /// The Kafka producer cannot be created from the settings.
+    pub fn relay(
+        &mut self,
+        pool: &PgPool,
+        brokers: &str,
+        instance_id: &str,
+        source: &str,
+    ) -> Result<Wake, Error> {
+        let kafka = self.security.kafka.clone();
+        let publisher =
+            KafkaPublisher::with_settings(brokers, instance_id, DELIVERY_TIMEOUT, kafka)?;
+        let mut options = RelayOptions::new(instance_id, source);
+        options.keep = self.retention.outbox;
+        options.in_flight_max = EVENTS_IN_FLIGHT_MAX;
+        let (relay, wake) = Relay::new(pool, publisher, options)?;
+        self.follow_optional(OUTBOX, relay.health(), Health::as_result);
+        self.tasks.spawn(OUTBOX, relay.run(self.shutdown.workers()));
+        Ok(wake)
+    }
+}
