@@ -18,8 +18,17 @@ pub(super) fn cpu_time(pid: u32) -> Option<Duration> {
             }
         }
     }
-    let ticks = u32::try_from(ticks).ok()?;
-    Some(Duration::from_secs(1) * ticks / TICKS_A_SECOND)
+    duration(ticks)
+}
+
+/// The CPU time of this process alone. Its descendants include the private servers.
+pub(super) fn own_cpu_time() -> Option<Duration> {
+    let stat = fs::read_to_string("/proc/self/stat").ok()?;
+    duration(parse(&stat)?.own_ticks)
+}
+
+fn duration(ticks: u64) -> Option<Duration> {
+    Some(Duration::from_secs(1) * u32::try_from(ticks).ok()? / TICKS_A_SECOND)
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -27,6 +36,7 @@ struct Process {
     parent: u32,
     /// Its own CPU time, and that of its children that have exited.
     ticks: u64,
+    own_ticks: u64,
 }
 
 fn processes() -> BTreeMap<u32, Process> {
@@ -50,9 +60,11 @@ fn parse(stat: &str) -> Option<Process> {
     };
     // utime, stime, cutime, cstime.
     let times = fields.get(11..15)?.iter();
+    let times = times.map(|field| field.parse::<u64>().unwrap_or(0));
     Some(Process {
         parent: parent.parse().ok()?,
-        ticks: times.map(|field| field.parse::<u64>().unwrap_or(0)).sum(),
+        ticks: times.clone().sum(),
+        own_ticks: times.take(2).sum(),
     })
 }
 
@@ -65,6 +77,12 @@ mod tests {
         let stat = "42 (a) b (c) S 7 42 42 0 -1 4194560 1 2 3 4 10 20 30 40 20 0 1 0 5";
         let process = parse(stat).unwrap();
         assert_eq!((process.parent, process.ticks), (7, 100));
+    }
+
+    #[test]
+    fn own_time_excludes_children() {
+        let stat = "42 (tercet) S 7 42 42 0 -1 4194560 1 2 3 4 10 20 30 40 20 0 1 0 5";
+        assert_eq!(parse(stat).unwrap().own_ticks, 30);
     }
 
     #[test]

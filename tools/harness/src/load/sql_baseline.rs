@@ -8,7 +8,12 @@ use futures::future;
 use sqlx::{Connection as _, PgConnection};
 use uuid::Uuid;
 
-use super::{Round, cpu_time::cpu_time, customers::basket, round::rate};
+use super::{
+    Round,
+    cpu_time::{cpu_time, own_cpu_time},
+    customers::basket,
+    round::rate,
+};
 use crate::system::System;
 use tercet_operator::ids;
 
@@ -57,7 +62,7 @@ pub(super) async fn measure(system: &System, round: Round) -> anyhow::Result<Sql
     write(&mut clients, round.orders / 10).await?;
     let used = || {
         let postgres = cpu_time(system.servers.postgres_pid()?)?;
-        Some(postgres + cpu_time(std::process::id())?)
+        Some(postgres + own_cpu_time()?)
     };
     let (started, before) = (Instant::now(), used());
     write(&mut clients, round.orders).await?;
