@@ -17,6 +17,10 @@ use crate::{
 /// wait.
 const HOLD_MAX: i64 = 2_000;
 
+/// Rows that one partition may contribute to a read beyond its share. More than [`QUEUE_MAX`], so that the read
+/// shows when an aggregate has more events than its queue takes, and the others can be held.
+const BEYOND_SHARE_MAX: i64 = 128;
+
 /// `NOT IN` makes a hash table of the ids. `<> ALL` would compare each row with each of them.
 const READ: &str = r#"
     SELECT p.id, p.partition, p.attempts, p.last_error IS NOT NULL AS is_retry,
@@ -65,7 +69,9 @@ pub(crate) async fn read(
     let limit = i64::try_from(limit).unwrap_or(i64::MAX);
     // Bounds the rows that are read and not returned when all partitions have a backlog.
     let share = limit / i64::try_from(partitions.len()).unwrap_or(1).max(1);
-    let partition_limit = (share + (share * 3).min(128)).max(16).min(limit);
+    let partition_limit = (share + (share * 3).min(BEYOND_SHARE_MAX))
+        .max(16)
+        .min(limit);
     let rows: Vec<Row> = sqlx::query_as(READ)
         .bind(partitions)
         .bind(except)

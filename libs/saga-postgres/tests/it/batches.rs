@@ -296,9 +296,7 @@ impl Participants<Trip> for Together {
     }
 }
 
-#[tokio::test]
-async fn local_steps_of_a_batch_run_together() {
-    let fixture = Fixture::new().await;
+fn engine_of_together(fixture: &Fixture) -> (Together, Engine) {
     let together = Together {
         participants: fixture.participants.clone(),
         batches: Arc::default(),
@@ -306,6 +304,13 @@ async fn local_steps_of_a_batch_run_together() {
     let engine = Engine::builder(fixture.pool().clone(), options("a"))
         .saga(definition::<Trip>(), together.clone())
         .build();
+    (together, engine)
+}
+
+#[tokio::test]
+async fn local_steps_of_a_batch_run_together() {
+    let fixture = Fixture::new().await;
+    let (together, engine) = engine_of_together(&fixture);
     let all = start_all::<Trip>(&fixture, &engine, 6, "REFUSED").await;
     let delivered = join_all(all.into_iter().map(|it| engine.outcome(it))).await;
     assert!(
@@ -319,13 +324,7 @@ async fn local_steps_of_a_batch_run_together() {
 #[tokio::test]
 async fn nothing_follows_local_steps_whose_commit_fails() {
     let fixture = Fixture::new().await;
-    let together = Together {
-        participants: fixture.participants.clone(),
-        batches: Arc::default(),
-    };
-    let engine = Engine::builder(fixture.pool().clone(), options("a"))
-        .saga(definition::<Trip>(), together.clone())
-        .build();
+    let (together, engine) = engine_of_together(&fixture);
     let all = start_all::<Trip>(&fixture, &engine, 2, "REFUSED").await;
     let fail = "CREATE FUNCTION fail() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN RAISE 'on purpose'; END $$;
                 CREATE CONSTRAINT TRIGGER fail AFTER UPDATE ON sagas DEFERRABLE INITIALLY DEFERRED
