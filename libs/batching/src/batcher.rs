@@ -3,7 +3,6 @@
 use std::{
     fmt,
     hash::Hash,
-    ops::Range,
     panic::AssertUnwindSafe,
     sync::{Arc, Mutex, MutexGuard, PoisonError},
     time::Duration,
@@ -174,8 +173,7 @@ impl<B: Batch> Shared<B> {
 
     fn should_wait(&self) -> bool {
         let State { queue, gathering } = &*self.state();
-        (1..self.limits.items_max).contains(&queue.len())
-            && gathering.should_wait(Instant::now(), queue.len())
+        queue.has_room(self.limits) && gathering.should_wait(Instant::now(), queue.len())
     }
 
     async fn run_batches(self: Arc<Self>) {
@@ -195,7 +193,7 @@ impl<B: Batch> Shared<B> {
                     // If it takes longer, it continues beside the next batch.
                     let _ = timeout(ALONE_MAX, alone).await;
                 }
-            } else if let Ok(outputs) = self.run(&jobs, 0..jobs.len()).await {
+            } else if let Ok(outputs) = self.run(&jobs).await {
                 for (answer, output) in answers.into_iter().zip(outputs) {
                     // The caller may be gone. The item took effect anyway.
                     let _ = answer.send(Ok(output));
@@ -221,7 +219,9 @@ impl<B: Batch> Shared<B> {
         let run_alone = |(index, answer): (usize, Answer<B>)| {
             let (shared, jobs) = (Arc::clone(self), Arc::clone(jobs));
             let alone = async move {
-                let done = shared.run(&jobs, index..index + 1).await;
+                let done = shared
+                    .run(jobs.get(index..=index).unwrap_or_default())
+                    .await;
                 let output =
                     done.and_then(|outputs| outputs.into_iter().next().ok_or(Error::Aborted));
                 let _ = answer.send(output);
@@ -232,12 +232,8 @@ impl<B: Batch> Shared<B> {
     }
 
     /// A panic must not end the loop.
-    async fn run(
-        &self,
-        jobs: &[Job<B::Item>],
-        range: Range<usize>,
-    ) -> Result<Vec<B::Output>, Error<B::Error>> {
-        let run = async { self.batch.run(jobs.get(range).unwrap_or_default()).await };
+    async fn run(&self, jobs: &[Job<B::Item>]) -> Result<Vec<B::Output>, Error<B::Error>> {
+        let run = async { self.batch.run(jobs).await };
         match AssertUnwindSafe(run).catch_unwind().await {
             Ok(done) => done.map_err(Error::Failed),
             Err(_panic) => Err(Error::Aborted),

@@ -9,12 +9,14 @@ use std::time::Duration;
 use tokio::time::Instant;
 
 /// The pause in the arrivals that ends the wait, if the batch is as large as recent ones.
-const PAUSE: Duration = Duration::from_micros(500);
+const PAUSE: Duration = Duration::from_millis(1);
 /// It is this much longer for each item that is missing.
 const PAUSE_PER_MISSING: Duration = Duration::from_millis(1);
+/// A large group that has split is not worth a long pause: the machine would be idle.
+const PAUSE_MAX: Duration = Duration::from_millis(10);
 /// The whole wait, in durations of a recent batch: a machine that has time to spare hardly waits.
 const WAIT_MAX_BATCHES: u32 = 5;
-const WAIT_MAX: Duration = Duration::from_millis(50);
+const WAIT_MAX: Duration = Duration::from_millis(40);
 /// After this time a batch counts half, or not at all if no other followed it.
 const MEMORY: Duration = Duration::from_secs(1);
 
@@ -63,7 +65,8 @@ impl Gathering {
     pub(crate) fn should_wait(&self, now: Instant, waiting: usize) -> bool {
         let waiting = as_f64(waiting);
         let is_under_load = self.items.max(waiting) >= 2.0;
-        let pause = PAUSE + PAUSE_PER_MISSING.mul_f64((self.items - waiting).max(0.0));
+        let missing = (self.items - waiting).max(0.0);
+        let pause = (PAUSE + PAUSE_PER_MISSING.mul_f64(missing)).min(PAUSE_MAX);
         let wait_max = (self.duration * WAIT_MAX_BATCHES).min(WAIT_MAX);
         is_under_load && now < self.last_arrival + pause && now < self.first_arrival + wait_max
     }
@@ -104,8 +107,15 @@ mod tests {
     }
 
     #[test]
+    fn pause_is_ten_milliseconds_at_most() {
+        let (gathering, now) = after(128, 10 * MS);
+        assert!(gathering.should_wait(now + 9 * MS, 1));
+        assert!(!gathering.should_wait(now + 10 * MS, 1));
+    }
+
+    #[test]
     fn steady_arrivals_end_the_wait_after_five_batch_durations() {
-        for (duration, wait_max) in [(2 * MS, 10 * MS), (900 * MS, WAIT_MAX)] {
+        for (duration, wait_max) in [(2 * MS, 10 * MS), (900 * MS, 40 * MS)] {
             let (mut gathering, start) = after(100, duration);
             for (waited, waits) in [(wait_max.saturating_sub(MS), true), (wait_max, false)] {
                 gathering.arrived(start + waited, false);

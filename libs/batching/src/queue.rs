@@ -46,6 +46,12 @@ impl<K: Eq + Hash + Clone, T> Queue<K, T> {
         self.waiting.len()
     }
 
+    /// Whether items are waiting, and their batch could take another one.
+    pub(crate) fn has_room(&self, limits: Limits) -> bool {
+        (1..limits.items_max).contains(&self.len())
+            && self.waiting.iter().map(|it| it.bytes).sum::<usize>() < limits.bytes_max
+    }
+
     /// Adds one. If this returns `true`, the caller must start a task that calls [`next`](Self::next) until
     /// that returns nothing.
     pub(crate) fn push(&mut self, entry: Entry<K, T>) -> bool {
@@ -109,6 +115,14 @@ mod tests {
         assert_eq!(queue.next(LIMITS), [3]);
         assert_eq!(queue.next(LIMITS), [4]);
         assert!(queue.next(LIMITS).is_empty());
+    }
+
+    #[test]
+    fn batch_that_is_full_by_items_or_bytes_has_no_room() {
+        assert!(queue(&[("a", 60, 1), ("b", 39, 2)]).has_room(LIMITS));
+        assert!(!queue(&[("a", 60, 1), ("b", 40, 2)]).has_room(LIMITS));
+        assert!(!queue(&[("a", 0, 1), ("b", 0, 2), ("c", 0, 3)]).has_room(LIMITS));
+        assert!(!queue(&[]).has_room(LIMITS));
     }
 
     #[test]
