@@ -126,6 +126,7 @@ async fn delete_topics(fixture: &Fixture) {
 }
 
 async fn make_topics(fixture: &Fixture) {
-    let made = topics::create(fixture.stack.brokers(), fixture.stack.topic_prefix()).await;
+    let (brokers, prefix) = (fixture.stack.brokers(), fixture.stack.topic_prefix());
+    let made = topics::create_missing(brokers, prefix, topics::DEFAULT_PARTITIONS).await;
     made.unwrap_or_else(|error| panic!("{error:#}"));
 }

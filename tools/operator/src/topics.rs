@@ -12,7 +12,10 @@ use rdkafka::{
 
 use crate::{connect, service::Service};
 
-/// Partitions of every topic.
+/// Partitions of a new topic. librdkafka sends one request for each partition, so more of them cost CPU time.
+pub const DEFAULT_PARTITIONS: i32 = 3;
+
+/// Partitions of the embedded broker's topics.
 pub const PARTITIONS: i32 = 12;
 
 /// As a replication factor: the broker's `default.replication.factor`.
@@ -31,15 +34,21 @@ pub fn service_of(topic: &str) -> Option<Service> {
     services.find(|service| topic.ends_with(&format!(".{service}.events.v1")))
 }
 
-/// Creates the topics on a real Kafka, unless they exist.
+/// Creates the topics with [`PARTITIONS`] partitions.
+#[deprecated(since = "0.2.0", note = "use `create_missing`")]
 pub async fn create(brokers: &str, prefix: &str) -> anyhow::Result<()> {
+    create_missing(brokers, prefix, PARTITIONS).await
+}
+
+/// Creates the topics on a real Kafka. One that exists keeps its number of partitions.
+pub async fn create_missing(brokers: &str, prefix: &str, partitions: i32) -> anyhow::Result<()> {
     let admin: AdminClient<DefaultClientContext> = connect::kafka(brokers)?
         .create()
         .context("cannot create a Kafka admin client")?;
     let retry = ExponentialBuilder::default()
         .with_max_times(ATTEMPTS_MAX)
         .with_jitter();
-    (|| create_once(&admin, prefix))
+    (|| create_once(&admin, prefix, partitions))
         .retry(retry)
         .await
         .with_context(|| format!("cannot create the topics {prefix}.*.events.v1 at {brokers}"))
@@ -62,11 +71,12 @@ pub async fn delete(brokers: &str, prefix: &str) -> anyhow::Result<()> {
 async fn create_once(
     admin: &AdminClient<DefaultClientContext>,
     prefix: &str,
+    partitions: i32,
 ) -> anyhow::Result<()> {
     let names = names(prefix);
     let topics: Vec<NewTopic<'_>> = names
         .iter()
-        .map(|name| NewTopic::new(name, PARTITIONS, TopicReplication::Fixed(BROKER_DEFAULT)))
+        .map(|name| NewTopic::new(name, partitions, TopicReplication::Fixed(BROKER_DEFAULT)))
         .collect();
     for result in admin.create_topics(&topics, &options()).await? {
         match result {

@@ -4,7 +4,6 @@ use std::time::Instant;
 
 use sqlx::{AssertSqlSafe, PgPool};
 use tercet_harness::stack::Part;
-use tercet_operator::topics;
 use tercet_testbed::kafka;
 
 use super::{
@@ -66,12 +65,15 @@ async fn topics_are_wrong(fixture: &Fixture, topic: &str) {
     kafka::delete_topic(topic).await;
     let words = ["does not exist", "tercet topic create", "TOPIC_PREFIX"];
     becomes(fixture, &[], |answer| answer.has("PROBLEM", topic, &words)).await;
-    kafka::create_topic(topic, 3).await;
-    let words = ["3 partitions"];
-    becomes(fixture, &[], |answer| answer.has("OK", topic, &words)).await;
+    let create = async |command, words| {
+        let no_variables: [(&str, &str); 0] = [];
+        let (exit, output) = fixture.tercet(command, &no_variables).await;
+        assert_eq!(exit, 0, "{output}");
+        becomes(fixture, &[], |answer| answer.has("OK", topic, &[words])).await;
+    };
+    create("topic create --partitions 5", "5 partitions").await;
     kafka::delete_topic(topic).await;
-    let made = topics::create(fixture.stack.brokers(), fixture.stack.topic_prefix()).await;
-    made.unwrap_or_else(|error| panic!("{error:#}"));
+    create("topic create", "3 partitions").await;
 }
 
 async fn schemas_are_wrong(fixture: &Fixture) {

@@ -63,7 +63,7 @@ impl FinishedOrders {
             .set("allow.auto.create.topics", "false")
             .create()?;
         let mut from = TopicPartitionList::new();
-        for partition in 0..topics::PARTITIONS {
+        for partition in 0..topics::DEFAULT_PARTITIONS {
             from.add_partition_offset(topic, partition, Offset::Beginning)?;
         }
         consumer.assign(&from)?;

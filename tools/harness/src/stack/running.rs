@@ -88,7 +88,12 @@ impl Stack {
         };
         watch(Stage::Begins(what));
         if parts.is_empty() {
-            topics::create(&self.brokers, &self.options.name).await?;
+            topics::create_missing(
+                &self.brokers,
+                &self.options.name,
+                topics::DEFAULT_PARTITIONS,
+            )
+            .await?;
         }
         self.start_together(parts).await?;
         watch(Stage::Done(what));

@@ -20,6 +20,10 @@ pub enum Topic {
         #[arg(long, value_name = "PREFIX")]
         #[arg(env = "TOPIC_PREFIX", default_value = "tercet")]
         topic_prefix: String,
+        /// Partitions of each new topic: so many instances of order-service can read it
+        #[arg(long, value_name = "N", default_value_t = topics::DEFAULT_PARTITIONS)]
+        #[arg(value_parser = clap::value_parser!(i32).range(1..=1000))]
+        partitions: i32,
         /// How long to wait for Kafka at most
         #[arg(long, value_name = "SECONDS", default_value_t = 600)]
         #[arg(value_parser = clap::value_parser!(u64).range(1..=600))]
@@ -37,12 +41,13 @@ impl Topic {
         let Self::Create {
             brokers,
             topic_prefix,
+            partitions,
             wait,
         } = self;
         let progress = screen.progress(&format!("waiting for Kafka at {brokers}"));
         let created = tokio::time::timeout(
             Duration::from_secs(wait),
-            topics::create(&brokers, &topic_prefix),
+            topics::create_missing(&brokers, &topic_prefix, partitions),
         )
         .await
         .unwrap_or_else(|_| {
