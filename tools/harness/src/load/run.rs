@@ -92,6 +92,10 @@ async fn measure_all(
     let progress = screen.progress("products and stock");
     let shop = Shop::open(&system.stack, WARM_UP_MAX + round.orders).await?;
     progress.done("");
+    if more.old_orders.is_some() {
+        // Otherwise the round with old orders would have a warmer JVM than the one it is compared with.
+        measure(system, &shop, round, screen).await?;
+    }
     let mut results = Results {
         report: measure(system, &shop, round, screen).await?,
         orders_per_second_with_old_orders: None,
