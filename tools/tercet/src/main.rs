@@ -15,5 +15,7 @@ async fn main() -> ExitCode {
         "GATEWAY_",
         "CONSOLE_",
     ]);
+    #[cfg(feature = "harness")]
+    tercet_harness::stack::use_this_program();
     tercet_cli::run().await
 }

@@ -13,4 +13,5 @@ mod running;
 
 pub use databases::{Database, Databases};
 pub use options::{Broker, Part, StackOptions, Timings};
+pub use program::use_this_program;
 pub use running::{Stack, Stage};

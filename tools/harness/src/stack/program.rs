@@ -4,15 +4,26 @@ use std::{
     env,
     os::unix::fs::symlink,
     path::{Path, PathBuf},
+    sync::atomic::{AtomicBool, Ordering},
 };
 
 use anyhow::{Context as _, ensure};
 
 const NAME: &str = "tercet";
 
-/// The program `tercet` beside the running one, which is itself or a test. Tests run one folder below it.
+static IS_THIS_PROGRAM: AtomicBool = AtomicBool::new(false);
+
+/// Declares that the running program is `tercet`, whatever its file is called. Stacks then start their parts with it.
+pub fn use_this_program() {
+    IS_THIS_PROGRAM.store(true, Ordering::Relaxed);
+}
+
+/// The running program, or else `tercet` beside it. Tests run one folder below it.
 pub(super) fn find() -> anyhow::Result<PathBuf> {
     let running = env::current_exe().context("cannot read this program's path")?;
+    if IS_THIS_PROGRAM.load(Ordering::Relaxed) {
+        return Ok(running);
+    }
     let folders = running.ancestors().skip(1).take(2);
     let mut programs = folders.map(|folder| folder.join(NAME));
     programs.find(|program| program.is_file()).with_context(|| {

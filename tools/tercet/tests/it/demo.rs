@@ -24,11 +24,16 @@ pub(crate) struct Demo {
 impl Demo {
     /// Starts `PREFIX tercet demo --keep` and waits until its services are ready.
     pub(crate) async fn start(prefix: &[&str]) -> Self {
+        Self::start_program(&[prefix, &[env!("CARGO_BIN_EXE_tercet")]].concat()).await
+    }
+
+    /// The same with another command in place of `tercet`.
+    pub(crate) async fn start_program(command: &[&str]) -> Self {
         let folder = tempfile::tempdir().unwrap();
         // PostgreSQL may run as another user.
         fs::set_permissions(folder.path(), Permissions::from_mode(0o755)).unwrap();
         let output = File::create(folder.path().join("output")).unwrap();
-        let words = [prefix, &[env!("CARGO_BIN_EXE_tercet"), "demo", "--keep"]].concat();
+        let words = [command, &["demo", "--keep"]].concat();
         let process = Command::new(words[0])
             .args(&words[1..])
             .env("TMPDIR", folder.path())

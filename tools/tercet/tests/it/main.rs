@@ -11,4 +11,5 @@
 mod command_line;
 mod demo;
 mod reconcile;
+mod renamed;
 mod stopped;
