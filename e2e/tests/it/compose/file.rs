@@ -43,7 +43,7 @@ fn every_one_shot_service_is_awaited() {
     assert_eq!(ending, waited_for);
 }
 
-/// One ends itself when its database is gone without a word, and rests on this.
+/// A service exits if one of its tasks fails, and relies on being restarted.
 #[test]
 fn every_long_running_service_restarts() {
     let services = services();

@@ -5,7 +5,7 @@ WITH seen AS (
                      version = version + 1, next_action_at = NULL, step_since = now(),
                      updated_at = now()
      WHERE id = $1 AND $2::text[] IS NOT NULL
-), told AS (
+), logged AS (
     INSERT INTO saga_log (saga_id, entry, step, direction, command_id, detail)
     VALUES ($1, 'STEP_SUCCEEDED', 'commit-stock', 'FORWARD', $1 || ':commit-stock:forward', ''),
            ($1, 'LOCAL_STEP_DONE', 'confirm-order', 'FORWARD', NULL, ''),

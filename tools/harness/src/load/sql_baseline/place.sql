@@ -18,7 +18,7 @@ WITH key AS (
             jsonb_build_object('order_id', $1, 'reservation_id', $1, 'payment_id', $1, 'lines', $2,
                                'hold_ttl_seconds', 900, 'total_minor', 2000, 'currency', 'EUR'),
             repeat('0', 55), now(), now(), now() + interval '2 seconds', now())
-), told AS (
+), logged AS (
     INSERT INTO saga_log (saga_id, entry, step, direction, command_id, detail)
     VALUES ($1, 'SAGA_STARTED', 'reserve-stock', 'FORWARD', NULL, 'place-order'),
            ($1, 'STEP_STARTED', 'reserve-stock', 'FORWARD', $1 || ':reserve-stock:forward', '')
