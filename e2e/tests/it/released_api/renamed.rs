@@ -226,3 +226,25 @@ async fn testbed() {
     say(&format!("{}", postgres.ended().await.unwrap()));
     let _ = LocalKafka::ended; // it takes long to start
 }
+
+#[tokio::test]
+async fn created_topics_have_twelve_partitions() {
+    use rdkafka::consumer::{BaseConsumer, Consumer as _};
+    use tercet_operator::topics;
+    use tercet_testbed::{eventually, kafka};
+
+    let (brokers, prefix) = (kafka::brokers(), kafka::unique("released"));
+    topics::create(&brokers, &prefix).await.unwrap();
+    let consumer: BaseConsumer = rdkafka::ClientConfig::new()
+        .set("bootstrap.servers", &brokers)
+        .create()
+        .unwrap();
+    for topic in topics::names(&prefix) {
+        let partitions = eventually("the broker knows the topic", SOON, async || {
+            let metadata = consumer.fetch_metadata(Some(&topic), SOON).ok()?;
+            Some(metadata.topics()[0].partitions().len()).filter(|count| *count > 0)
+        });
+        assert_eq!((partitions.await, topics::PARTITIONS), (12, 12));
+    }
+    topics::delete(&brokers, &prefix).await.unwrap();
+}
