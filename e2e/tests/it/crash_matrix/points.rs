@@ -88,11 +88,10 @@ fn every_commit_has_crash_points() {
         .collect();
     assert!(writers.len() > 10, "only {writers:?} were found");
     for (file, name, body) in functions(&sources) {
-        let has_no_transaction = !body.contains("durable(") && !body.contains("commit(");
         // A statement on a pool, or on a connection just taken from it, commits immediately.
         let is_alone = body.contains("pool.acquire()") || runs_on_a_pool(body);
         let writes = changes_rows(body) || writers.iter().any(|writer| calls(body, writer));
-        if is_alone && writes && has_no_transaction {
+        if is_alone && writes && !has_crash_point(body) {
             wrong.push(format!("{file}: {name} writes outside of `durable`"));
         }
     }
@@ -104,6 +103,20 @@ fn every_commit_has_crash_points() {
         }
     }
     assert!(wrong.is_empty(), "{}", wrong.join("\n"));
+}
+
+/// Only a `commit` with a point's name counts: other functions have the word in theirs, too.
+fn has_crash_point(body: &str) -> bool {
+    let is_named = |arguments: &str| arguments.trim_start().starts_with('"');
+    body.contains("durable(") || body.split("commit(").skip(1).any(is_named)
+}
+
+#[test]
+fn only_a_named_commit_is_a_crash_point() {
+    assert!(has_crash_point("tx.commit(\n \"save\", result)"));
+    for other in ["reservation.commit()", "queue.wake_after_commit(tx)"] {
+        assert!(!has_crash_point(other), "{other}");
+    }
 }
 
 /// File, name and text of every async function.
