@@ -1,12 +1,13 @@
 //! Converts domain events to messages of `tercet.events.v1`, as ProtoJSON.
 
 use tercet_contracts::events::v1 as pb;
+use tercet_inventory_model::MODEL;
 use tercet_participant::{Error, Event};
 use tercet_participant_proto::to_json;
 
 use crate::domain::{EventKind, Line, MissingLine, ReservationEvent};
 
-const AGGREGATE: &str = "reservation";
+const AGGREGATE: &str = MODEL.aggregate_type;
 
 pub fn event(event: &ReservationEvent) -> Result<Event, Error> {
     let (event_type, payload) = body(event)?;

@@ -3,10 +3,11 @@
 use tercet_contracts::events::v1 as pb;
 use tercet_participant::{Error, Event};
 use tercet_participant_proto::to_json;
+use tercet_payment_model::MODEL;
 
 use crate::domain::{Dispute, DisputeState, EventKind, Money, PaymentEvent};
 
-const AGGREGATE: &str = "payment";
+const AGGREGATE: &str = MODEL.aggregate_type;
 
 pub fn event(event: &PaymentEvent) -> Result<Event, Error> {
     let (event_type, payload) = body(event)?;

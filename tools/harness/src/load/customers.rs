@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 use anyhow::{Context as _, bail};
 use futures::{StreamExt as _, stream};
 use sqlx::{Connection as _, PgConnection};
-use tercet_client::{ids, remote::Remote, screen::Progress};
+use tercet_client::{ids, remote::Remote, screen::Progress, service::Service};
 use tercet_contracts::{inventory::v1 as inventory, order::v1 as orders};
 
 use super::{Round, finished_orders::FinishedOrders};
@@ -49,7 +49,7 @@ impl Shop {
         while let Some(done) = adjusted.next().await {
             done?;
         }
-        let topic = format!("{}.order.events.v1", stack.topic_prefix());
+        let topic = Service::Order.topic(stack.topic_prefix());
         Ok(Self {
             orders: stack.remote(Part::Order(0))?,
             finished: FinishedOrders::read(stack.brokers(), &topic)?,
