@@ -124,6 +124,28 @@ fn image_has_the_program_of_each_service() {
     }
 }
 
+/// The tools take these defaults from the list, and the service from its own settings.
+#[test]
+fn each_service_has_the_default_addresses_of_the_list() {
+    for service in Service::ALL {
+        let (facts, path) = (
+            service.facts(),
+            format!("services/{service}/src/settings.rs"),
+        );
+        let settings = read(&path);
+        for (name, value) in [
+            ("prefix", facts.prefix),
+            ("grpc_addr", facts.grpc_addr),
+            ("admin_addr", facts.admin_addr),
+            ("database_url", facts.database_url),
+            ("migrate_url", facts.owner_database_url),
+        ] {
+            let default = format!("{name}: \"{value}\",");
+            assert!(settings.contains(&default), "{path} lacks {default}");
+        }
+    }
+}
+
 #[test]
 fn each_service_has_its_database_roles() {
     let roles = read("migrations/roles.sql");
