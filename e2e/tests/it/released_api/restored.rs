@@ -313,3 +313,23 @@ fn simulator_cards_match_their_former_variants() {
     let _ = (OnConfirm::HangFirst, OnConfirm::ActLate);
     let _ = OnRefund::ActThenHang;
 }
+
+/// `make api` cannot see these two macros: see tools/api-check.known.
+#[tokio::test]
+async fn call_and_send_work_from_the_operator_crate() {
+    use tercet_contracts::saga::v1::GetSagaRequest;
+    use tercet_operator::{call, client::Remote, failure::Exit, send};
+
+    // Bound, so that nobody else has the port, but not listening.
+    let closed = tokio::net::TcpSocket::new_v4().unwrap();
+    closed.bind("127.0.0.1:0".parse().unwrap()).unwrap();
+    let url = format!("http://{}", closed.local_addr().unwrap());
+    let remote = Remote::new("order-service", &url, Duration::from_secs(5)).unwrap();
+
+    let called = call!(remote, sagas.get_saga, GetSagaRequest::default()).await;
+    let request = remote.request(GetSagaRequest::default());
+    let sent = send!(remote, sagas.get_saga, request).await;
+    for answer in [called, sent] {
+        assert_eq!(answer.unwrap_err().exit, Exit::Unreachable);
+    }
+}
