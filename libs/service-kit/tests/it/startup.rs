@@ -115,8 +115,11 @@ async fn the_pool_reconnects_after_the_server_was_demoted() {
     })
     .await;
     proxy.redirect_to(address_of(second.url()));
+    // The demotion reaches the connections one after the other, so a write may still succeed on the first server.
+    let write_at = "INSERT INTO notes VALUES ('x') RETURNING inet_server_port()";
     eventually("a write succeeds on the other server", SOON, async || {
-        sqlx::query(write).execute(&pool).await.ok()
+        let port: i32 = sqlx::query_scalar(write_at).fetch_one(&pool).await.ok()?;
+        second.url().contains(&format!(":{port}/")).then_some(())
     })
     .await;
     let second = PgPool::connect(second.url()).await.unwrap();
