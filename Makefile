@@ -67,16 +67,29 @@ compose-e2e: up ## Test the system in Docker: README examples, and end-to-end te
 	$(MAKE) --no-print-directory down up TLS=1
 	PATH="$$PATH:$(TOOLS)" $(CARGO) test --workspace --test e2e -- --include-ignored compose::tls
 
-ORDERS ?= 5000
-WITH_PEER = $(if $(PEER),--peer $(PEER))
-bench: setup ## Measure orders per second, latencies and CPU time beside plain SQL, in release [ORDERS=5000; PEER=PROGRAM; OLD_ORDERS=5000000; BACKLOG=1000000]
+ORDERS ?= 3000
+SCENARIO ?= all
+PEER_PROGRAM = $(if $(filter dbos,$(PEER)),$(abspath $(RELEASE))/dbos-peer,$(PEER))
+BASE_COMMIT = $(or $(shell git rev-parse --verify --quiet --short=7 '$(BASE)^{commit}'),$(error BASE=$(BASE) is not a commit))
+BASE_SOURCE = $(dir $(RELEASE))base/$(BASE_COMMIT)
+bench: setup $(if $(BASE),bench-base) $(if $(filter dbos,$(PEER)),bench-dbos) ## Measure capacity, overload, outages and latency, in release; about 11 minutes [PEER=dbos or PROGRAM; BASE=COMMIT; SCENARIO=capacity,drain; ORDERS=3000; OLD_ORDERS=5000000; BACKLOG=1000000]
 	@tools/setup.sh kafka
 	$(CARGO) build --release --package tercet-cli
-	$(RELEASE)/tercet load --concurrency 1 --orders 300
-	$(RELEASE)/tercet load --concurrency 32 --orders $(ORDERS) --sql-baseline $(WITH_PEER)
-	$(RELEASE)/tercet load --concurrency 128 --orders $(ORDERS) --sql-baseline $(WITH_PEER)
-	$(if $(OLD_ORDERS)$(BACKLOG),$(RELEASE)/tercet load --concurrency 128 --orders $(ORDERS) \
+	$(RELEASE)/tercet load --scenario $(SCENARIO) --orders $(ORDERS) --results $(dir $(RELEASE))bench $(strip \
+	  $(if $(PEER),--peer $(PEER_PROGRAM)) $(if $(BASE),--base $(BASE_SOURCE)/target/release) \
 	  $(if $(OLD_ORDERS),--old-orders $(OLD_ORDERS)) $(if $(BACKLOG),--backlog $(BACKLOG)))
+
+.PHONY: bench-base bench-dbos
+# The services of another commit, from the git history.
+bench-base: setup
+	@[ -d $(BASE_SOURCE) ] || { mkdir -p $(BASE_SOURCE).part && git archive $(BASE_COMMIT) | tar -x -C $(BASE_SOURCE).part \
+	  && mv $(BASE_SOURCE).part $(BASE_SOURCE); }
+	cd $(BASE_SOURCE) && env -u CARGO_TARGET_DIR \
+	  $(CARGO) build --release --locked --bin order-service --bin payment-service --bin inventory-service --bin gateway-sim
+
+bench-dbos:
+	@command -v go >/dev/null || { echo "PEER=dbos needs Go 1.26 or newer: https://go.dev/dl" >&2; exit 1; }
+	nice -n 19 go build -C tools/harness/dbos -o $(PEER_PROGRAM) .
 
 ROWS ?= 1000000
 bench-reconcile: build ## Measure the time and peak memory of `tercet reconcile`, in release [ROWS=1000000]
@@ -139,10 +152,11 @@ package: ## Build each library from its package, and with each feature alone
 	$(CARGO) check --package tercet-spreadsheet --features clap
 	$(CARGO) check --package tercet-testbed --features containers
 
-lint: setup ## rustfmt, clippy and rustdoc with warnings denied, shellcheck, buf lint and breaking
+lint: setup ## rustfmt, clippy and rustdoc with warnings denied, shellcheck, go vet, buf lint and breaking
 	$(CARGO) fmt --all --check
 	@tools/setup.sh shellcheck
 	shellcheck .ci/run tools/api-check.sh tools/bench-import.sh
+	if command -v go >/dev/null; then cd tools/harness/dbos && diff -u main.go <(gofmt main.go) && nice -n 19 go vet .; fi
 	$(CARGO) clippy --workspace --all-targets -- -D warnings
 	RUSTDOCFLAGS="-D warnings" $(CARGO) doc --workspace --no-deps --quiet
 	@$(MAKE) --no-print-directory proto

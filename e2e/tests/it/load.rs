@@ -65,6 +65,58 @@ fn load_reports_its_cost_and_audits() {
 }
 
 #[test]
+fn independent_arrivals_are_all_counted() {
+    fixture::run(async {
+        let arguments = "--rate 20 --seconds 2 --card-delay-ms 200 --database-delay-ms 1";
+        let output = load(&kafka::brokers(), &arguments.split(' ').collect::<Vec<_>>()).await;
+        let printed = String::from_utf8_lossy(&output.stderr);
+        assert!(
+            output.status.success() && printed.contains("audit"),
+            "{printed}"
+        );
+        let report: Value = serde_json::from_slice(&output.stdout).unwrap();
+        let count = |name: &str| report[name].as_u64().unwrap();
+        // A busy machine may refuse some.
+        assert_eq!(
+            count("offered"),
+            count("accepted") + count("refused"),
+            "{report:#}"
+        );
+        assert!(count("accepted") > 0, "{report:#}");
+        assert_eq!(count("confirmed"), count("accepted"), "{report:#}");
+        let p50 = report["latency_ms"]["p50"].as_f64().unwrap();
+        assert!(
+            p50 >= 200.0,
+            "the card processor's delay is missing: {report:#}"
+        );
+        let processes = report["processes"].as_array().unwrap().iter();
+        let with_memory = processes.filter(|it| it["memory_mb"]["peak"].is_number());
+        assert_eq!(with_memory.count(), Service::ALL.len(), "{report:#}");
+    });
+}
+
+#[test]
+fn bad_options_are_named_before_anything_starts() {
+    fixture::run(async {
+        for (arguments, expected) in [
+            ("--rate 0", "--rate"),
+            ("--seconds 5", "--rate"),
+            ("--rate 5 --concurrency 2", "--concurrency"),
+            ("--rate 5 --backlog 10", "cannot be used with --rate"),
+            ("--waiting 5", "--scenario"),
+            ("--scenario flood", "overload-10"),
+            ("--scenario latency --base /nowhere", "--base: /nowhere/"),
+            ("--scenario all", "cannot use --kafka-brokers"),
+        ] {
+            let output = load(&kafka::brokers(), &arguments.split(' ').collect::<Vec<_>>()).await;
+            let printed = String::from_utf8_lossy(&output.stderr);
+            assert_eq!(output.status.code(), Some(2), "{arguments}: {printed}");
+            assert!(printed.contains(expected), "{arguments}: {printed}");
+        }
+    });
+}
+
+#[test]
 fn load_refuses_the_embedded_broker() {
     fixture::run(async {
         let broker = EmbeddedBroker::start(0, &[]).await.unwrap();

@@ -35,6 +35,7 @@ pub async fn run(servers: ServerOptions, keep: bool, screen: &Screen) -> Result<
     let plan = Plan {
         name: "demo",
         servers,
+        database_delay: Duration::ZERO,
         adjust: clients::options,
     };
     let result = system::run(plan, screen, async |system| {

@@ -1,18 +1,18 @@
 //! Optional measurements after the main one, each reported as a ratio or a rate.
 
 use std::{
-    path::{Path, PathBuf},
+    path::PathBuf,
     sync::atomic::{AtomicUsize, Ordering},
     time::{Duration, Instant},
 };
 
-use anyhow::{Context as _, ensure};
+use anyhow::Context as _;
 use futures::future::try_join_all;
 use serde::Serialize;
 use sqlx::{AssertSqlSafe, Connection as _, PgConnection};
 use tercet_client::screen::{Progress, TextStyle};
 
-use super::{Report, Round, report::line, round::rate};
+use super::{Report, report::line, round::rate};
 use crate::{
     stack::{Part, Stack},
     wait::until,
@@ -22,7 +22,7 @@ const OLD_ORDERS_PER_STATEMENT: usize = 50_000;
 const BACKLOG_WITHIN: Duration = Duration::from_mins(30);
 
 /// Which of them to make.
-#[derive(Debug, Default)]
+#[derive(Debug, Clone, Default)]
 pub(crate) struct Comparisons {
     pub(crate) old_orders: Option<usize>,
     pub(crate) backlog: Option<usize>,
@@ -166,28 +166,4 @@ pub(super) async fn publish_backlog(stack: &mut Stack, events: usize) -> anyhow:
     })
     .await?;
     Ok(rate(events, started.elapsed().as_secs_f64()))
-}
-
-/// Runs `program POSTGRES_URL ORDERS CONCURRENCY`, whose last line of output is its orders per second.
-pub(super) async fn run_peer(program: &Path, stack: &Stack, round: Round) -> anyhow::Result<f64> {
-    let mut command = tokio::process::Command::new(program);
-    command
-        .arg(&stack.options().postgres_url)
-        .args([round.orders, round.concurrency].map(|it| it.to_string()));
-    let name = program.display();
-    let output = command
-        .kill_on_drop(true)
-        .output()
-        .await
-        .with_context(|| format!("cannot start {name}"))?;
-    ensure!(
-        output.status.success(),
-        "{name} failed: {}",
-        String::from_utf8_lossy(&output.stderr)
-    );
-    let rate = String::from_utf8_lossy(&output.stdout)
-        .lines()
-        .last()
-        .and_then(|it| it.parse().ok());
-    rate.with_context(|| format!("the last line of {name} is not a number"))
 }

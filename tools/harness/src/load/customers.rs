@@ -1,4 +1,4 @@
-//! The customers of a measurement. Each places an order, waits until it is confirmed, and places the next one.
+//! The shop of a measurement, and customers who each place an order, wait until it is confirmed, and place the next.
 
 use std::time::{Duration, Instant};
 
@@ -7,26 +7,43 @@ use futures::{StreamExt as _, stream};
 use sqlx::{Connection as _, PgConnection};
 use tercet_client::{ids, remote::Remote, screen::Progress, service::Service};
 use tercet_contracts::{inventory::v1 as inventory, order::v1 as orders};
+use tercet_grpc_status::{Code, code_name, decode};
 
-use super::{Round, finished_orders::FinishedOrders};
+use super::{
+    Round,
+    finished_orders::{Finished, FinishedOrders},
+};
 use crate::stack::{Part, Stack};
 
 /// So many that concurrent orders rarely contain the same one: reservations of one product wait for each other.
 const PRODUCTS: usize = 200;
 const LINES: usize = 2;
-const CONFIRMED_WITHIN: Duration = Duration::from_mins(1);
+/// Of each product: enough for 100 million orders.
+const STOCK: i64 = 1_000_000;
+pub(super) const FINISHED_WITHIN: Duration = Duration::from_mins(1);
+const RETRY_AFTER: Duration = Duration::from_millis(100);
 const CONCURRENT_ADJUSTMENTS: usize = 8;
 
 /// The products and the order service.
 #[derive(Debug)]
 pub(super) struct Shop {
     orders: Remote,
+    card: &'static str,
     finished: FinishedOrders,
 }
 
+/// Why `PlaceOrder` returned no order.
+#[derive(Debug)]
+pub(super) enum NotPlaced {
+    /// The service is overloaded.
+    Refused,
+    /// Any other error.
+    Failed(String),
+}
+
 impl Shop {
-    /// Adds the products, with stock for `orders` orders.
-    pub(super) async fn open(stack: &Stack, orders: usize) -> anyhow::Result<Self> {
+    /// Adds the products and their stock. Orders are paid with `card`.
+    pub(super) async fn open(stack: &Stack, card: &'static str) -> anyhow::Result<Self> {
         // There is no RPC that adds products.
         let mut database = PgConnection::connect(&stack.databases().order.admin_url).await?;
         let skus: Vec<String> = (0..PRODUCTS).map(sku).collect();
@@ -41,10 +58,7 @@ impl Shop {
         database.close().await?;
 
         let inventory = stack.remote(Part::Inventory)?;
-        let enough = i64::try_from(orders)?;
-        let adjustments = skus
-            .into_iter()
-            .map(|sku| add_stock(&inventory, sku, enough));
+        let adjustments = skus.into_iter().map(|sku| add_stock(&inventory, sku));
         let mut adjusted = stream::iter(adjustments).buffer_unordered(CONCURRENT_ADJUSTMENTS);
         while let Some(done) = adjusted.next().await {
             done?;
@@ -52,6 +66,7 @@ impl Shop {
         let topic = Service::Order.topic(stack.topic_prefix());
         Ok(Self {
             orders: stack.remote(Part::Order(0))?,
+            card,
             finished: FinishedOrders::read(stack.brokers(), &topic)?,
         })
     }
@@ -77,7 +92,8 @@ impl Shop {
         self.finished.take_delays()
     }
 
-    async fn order(&self, number: usize) -> anyhow::Result<Duration> {
+    /// Calls `PlaceOrder` once. Returns the order's ID.
+    pub(super) async fn place(&self, service: &Remote, number: usize) -> Result<String, NotPlaced> {
         let lines = basket(number).map(|sku| orders::OrderLine {
             sku,
             quantity: 1,
@@ -86,24 +102,59 @@ impl Shop {
         let message = orders::PlaceOrderRequest {
             customer_id: "load".to_owned(),
             currency: "EUR".to_owned(),
-            payment_method: "pm_card_visa".to_owned(),
+            payment_method: self.card.to_owned(),
             lines: lines.collect(),
             validate_only: false,
         };
-        let request = self.orders.keyed(message, &ids::fresh_key());
-        let request = request.map_err(|failure| anyhow::anyhow!(failure.what))?;
+        let request = service.keyed(message, &ids::fresh_key());
+        let request = request.map_err(|failure| NotPlaced::Failed(failure.what))?;
+        let placed = service.orders().place_order(request).await;
+        let order = placed
+            .map_err(|status| not_placed(&status))?
+            .into_inner()
+            .order;
+        let id = order.map(|order| order.order_id);
+        id.ok_or_else(|| NotPlaced::Failed("a response without an order".to_owned()))
+    }
+
+    /// Places an order, and tries again while it is refused.
+    pub(super) async fn place_until_accepted(&self, number: usize) -> anyhow::Result<String> {
         let started = Instant::now();
-        let placed = self.orders.orders().place_order(request).await;
-        let order = placed.context("PlaceOrder")?.into_inner().order;
-        let id = order.context("PlaceOrder returned no order")?.order_id;
-        match tokio::time::timeout(CONFIRMED_WITHIN, self.finished.wait_for(&id)).await {
+        while started.elapsed() < FINISHED_WITHIN {
+            match self.place(&self.orders, number).await {
+                Ok(id) => return Ok(id),
+                Err(NotPlaced::Refused) => tokio::time::sleep(RETRY_AFTER).await,
+                Err(NotPlaced::Failed(error)) => bail!("PlaceOrder failed: {error}"),
+            }
+        }
+        bail!("PlaceOrder was refused for {} s", FINISHED_WITHIN.as_secs())
+    }
+
+    /// Waits until the order is finished, without a timeout.
+    pub(super) async fn wait_for(&self, order_id: &str) -> Finished {
+        self.finished.wait_for(order_id).await
+    }
+
+    async fn order(&self, number: usize) -> anyhow::Result<Duration> {
+        let started = Instant::now();
+        let id = self.place_until_accepted(number).await?;
+        match tokio::time::timeout(FINISHED_WITHIN, self.wait_for(&id)).await {
             Ok(result) if result.is_confirmed => Ok(result.at - started),
             Ok(_) => bail!("order {id} was cancelled"),
             Err(_) => bail!(
                 "order {id} is not finished after {} s",
-                CONFIRMED_WITHIN.as_secs()
+                FINISHED_WITHIN.as_secs()
             ),
         }
+    }
+}
+
+fn not_placed(status: &tonic::Status) -> NotPlaced {
+    let error = decode(status);
+    match (error.code, error.reason.as_str()) {
+        (Code::ResourceExhausted, "OVERLOADED") => NotPlaced::Refused,
+        (code, "") => NotPlaced::Failed(format!("{}: {}", code_name(code), error.message)),
+        (code, reason) => NotPlaced::Failed(format!("{} {reason}", code_name(code))),
     }
 }
 
@@ -116,10 +167,10 @@ fn sku(number: usize) -> String {
     format!("LOAD-{:03}", number % PRODUCTS)
 }
 
-async fn add_stock(inventory: &Remote, sku: String, quantity: i64) -> anyhow::Result<()> {
+async fn add_stock(inventory: &Remote, sku: String) -> anyhow::Result<()> {
     let adjustment = inventory::AdjustStockRequest {
         sku,
-        on_hand_delta: quantity,
+        on_hand_delta: STOCK,
         reason: "load".to_owned(),
         adjustment_id: ids::fresh().to_string(),
     };
@@ -127,4 +178,29 @@ async fn add_stock(inventory: &Remote, sku: String, quantity: i64) -> anyhow::Re
     let answer = inventory.stock().adjust_stock(request).await;
     answer.context("AdjustStock")?;
     Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use tonic::Status;
+    use tonic_types::{ErrorDetails, StatusExt as _};
+
+    use super::*;
+
+    #[test]
+    fn only_overload_counts_as_refused() {
+        let exhausted = |reason| {
+            let details = ErrorDetails::with_error_info(reason, "tercet", []);
+            not_placed(&Status::with_error_details(
+                Code::ResourceExhausted,
+                "",
+                details,
+            ))
+        };
+        assert!(matches!(exhausted("OVERLOADED"), NotPlaced::Refused));
+        let expected = "RESOURCE_EXHAUSTED RATE_LIMITED";
+        assert!(matches!(exhausted("RATE_LIMITED"), NotPlaced::Failed(it) if it == expected));
+        let lost = not_placed(&Status::unavailable("reset"));
+        assert!(matches!(lost, NotPlaced::Failed(it) if it == "UNAVAILABLE: reset"));
+    }
 }

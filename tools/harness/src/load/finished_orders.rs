@@ -60,6 +60,10 @@ impl FinishedOrders {
             .set("group.id", "tercet-load")
             .set("enable.auto.commit", "false")
             .set("allow.auto.create.topics", "false")
+            // After an outage, the default pauses of up to ten seconds would count as the system's latency.
+            .set("reconnect.backoff.max.ms", "100")
+            .set("retry.backoff.max.ms", "100")
+            .set("fetch.error.backoff.ms", "100")
             .create()?;
         let mut from = TopicPartitionList::new();
         for partition in 0..topics::DEFAULT_PARTITIONS {

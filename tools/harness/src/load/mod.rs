@@ -1,19 +1,28 @@
 //! Measures the system under load.
 //!
-//! `customers` place orders, each customer one at a time. `finished_orders` learns from the order service's topic
-//! when an order is finished. `cpu_time` and `database` read what the system used, `report` has the result for each
-//! order, and `sql_baseline` measures plain SQL clients that write the same rows.
+//! `customers` place orders, each customer one at a time, and `traffic` places them at independent `arrivals`.
+//! `finished_orders` learns from the order service's topic when an order is finished. `usage` and `database` read what
+//! the system used. `report` has the result of customers, and `summary` that of traffic. `sql_baseline` and `peer`
+//! measure other ways to do the same work. `bench` runs scenarios, and compares their results with the targets.
 
+mod arrivals;
+pub(crate) mod bench;
+mod calls;
 mod comparisons;
 mod cpu_time;
 mod customers;
 mod database;
 mod finished_orders;
+mod peer;
 mod percentiles;
 mod report;
 mod round;
 mod run;
+mod setup;
 mod sql_baseline;
+mod summary;
+mod traffic;
+mod usage;
 
 pub(crate) use comparisons::Comparisons;
 pub use database::Writes;
@@ -21,7 +30,8 @@ pub use percentiles::Percentiles;
 pub use report::{Cost, Report};
 pub use round::Round;
 pub use run::run;
-pub(crate) use run::run_with;
+pub(crate) use run::{run_rate, run_with};
+pub(crate) use setup::Setup;
 pub use sql_baseline::SqlBaseline;
 
 pub use crate::compat::load::*;

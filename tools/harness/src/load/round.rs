@@ -11,7 +11,11 @@ pub struct Round {
     pub floor: bool,
 }
 
-#[expect(clippy::cast_precision_loss, reason = "at most 100 million")]
 pub(super) fn rate(orders: usize, seconds: f64) -> f64 {
-    orders as f64 / seconds
+    float(orders) / seconds
+}
+
+#[expect(clippy::cast_precision_loss, reason = "at most 100 million")]
+pub(super) fn float(count: usize) -> f64 {
+    count as f64
 }

@@ -1,97 +1,92 @@
 //! One measurement: warm-up, orders, audit, report.
 
 use std::{
-    collections::BTreeMap,
+    sync::Arc,
     time::{Duration, Instant},
 };
 
-use anyhow::Context as _;
 use tercet_client::{
     failure::{Exit, Failure},
     screen::Screen,
 };
 
 use super::{
-    Percentiles, Report,
+    Percentiles, Report, Setup,
     comparisons::{self, Comparisons, Results},
-    cpu_time::cpu_time,
     customers::Shop,
     database::Counters,
+    peer,
     report::Cost,
     round::{Round, rate},
     sql_baseline,
+    summary::Summary,
+    traffic,
+    usage::Snapshot,
 };
-use crate::{
-    broker::is_embedded,
-    signals,
-    stack::StackOptions,
-    system::{self, Plan, ServerOptions, System},
-};
+use crate::system::{self, ServerOptions, System};
 
 /// Orders before the measurement: as many as are measured, but not more than this. Consumers handle the first
 /// messages of each partition one by one, and the JVM compiles code only after it has run often.
 const WARM_UP_MAX: usize = 600;
+/// For the warm-up of independent arrivals.
+pub(super) const WARM_UP_CUSTOMERS: usize = 32;
 
 /// Starts a system, measures it, and prints the result.
 pub async fn run(servers: ServerOptions, round: Round, screen: &Screen) -> Result<(), Failure> {
-    run_with(servers, round, Comparisons::default(), screen).await
+    run_with(&Setup::new(servers), round, Comparisons::default(), screen).await
 }
 
+/// Measures customers who wait for their orders.
 pub(crate) async fn run_with(
-    servers: ServerOptions,
+    setup: &Setup,
     round: Round,
     more: Comparisons,
     screen: &Screen,
 ) -> Result<(), Failure> {
-    reject_embedded(servers.kafka_brokers.clone()).await?;
-    let plan = Plan {
-        name: "load",
-        servers,
-        adjust,
-    };
-    let report = system::run(plan, screen, async |system| {
-        signals::unless_stopped(measure_all(system, round, more, screen)).await?
+    let report = setup.run(screen, async |system| {
+        measure_all(system, setup, round, more, screen).await
     });
-    let report = report.await?;
-    screen.one(&report, Results::draw);
+    screen.one(&report.await?, Results::draw);
     Ok(())
 }
 
-async fn reject_embedded(brokers: Option<String>) -> Result<(), Failure> {
-    let Some(brokers) = brokers else {
-        return Ok(()); // a private Kafka is started
-    };
-    let address = brokers.clone();
-    let embedded = tokio::task::spawn_blocking(move || is_embedded(&address)).await;
-    match embedded.context("the check of the Kafka brokers was aborted")? {
-        Ok(false) => Ok(()),
-        Ok(true) => {
-            let what = format!("{brokers} is the embedded broker, which drops records under load");
-            Err(Failure::usage(what).advise("without --kafka-brokers, a private Kafka is started"))
-        }
-        Err(error) => Err(Failure {
-            exit: Exit::Unreachable,
-            ..error.into()
-        }),
-    }
+/// Measures independent arrivals. The result is printed also if the audit fails.
+pub(crate) async fn run_rate(
+    setup: &Setup,
+    rate: u32,
+    duration: Duration,
+    screen: &Screen,
+) -> Result<(), Failure> {
+    let measured = setup.run(screen, async |system| {
+        let shop = Arc::new(setup.open_shop(system, screen).await?);
+        let orders = usize::try_from(u64::from(rate) * duration.as_secs()).unwrap_or(usize::MAX);
+        warm_up(
+            system,
+            &shop,
+            Round {
+                orders,
+                concurrency: WARM_UP_CUSTOMERS,
+                floor: false,
+            },
+            screen,
+        )
+        .await?;
+        let summary = traffic::offer(system, &shop, rate, duration, screen).await?;
+        screen.one(&summary, Summary::draw);
+        summary.ensure_finished()?;
+        audit(system, screen).await
+    });
+    measured.await
 }
 
-/// The default time limits of a deployment: an undisturbed order waits for no timer.
-fn adjust(mut options: StackOptions) -> StackOptions {
-    options.timings.no_ack_first = Duration::from_secs(2);
-    options.seed_demo = false;
-    options
-}
-
-async fn measure_all(
+pub(super) async fn measure_all(
     system: &mut System,
+    setup: &Setup,
     round: Round,
     more: Comparisons,
     screen: &Screen,
 ) -> Result<Results, Failure> {
-    let progress = screen.progress("products and stock");
-    let shop = Shop::open(&system.stack, WARM_UP_MAX + round.orders).await?;
-    progress.done("");
+    let shop = setup.open_shop(system, screen).await?;
     if more.old_orders.is_some() {
         // Otherwise the round with old orders would have a warmer JVM than the one it is compared with.
         measure(system, &shop, round, screen).await?;
@@ -128,20 +123,18 @@ async fn measure_all(
         progress.done("");
     }
     if let Some(program) = more.peer {
-        let progress = screen.progress("peer");
-        results.peer_orders_per_second =
-            Some(comparisons::run_peer(&program, &system.stack, round).await?);
-        progress.done("");
+        let peer = peer::measure(&program, setup, round, screen).await?;
+        results.peer_orders_per_second = Some(peer.orders_per_second);
     }
     Ok(results)
 }
 
-async fn measure(
+pub(super) async fn warm_up(
     system: &System,
     shop: &Shop,
     round: Round,
     screen: &Screen,
-) -> Result<Report, Failure> {
+) -> anyhow::Result<()> {
     let warm_up = Round {
         orders: round.orders.min(WARM_UP_MAX),
         ..round
@@ -150,26 +143,38 @@ async fn measure(
     shop.serve(warm_up, &progress).await?;
     system::all_published(&system.stack).await?;
     progress.done("not measured");
-    shop.take_delays();
+    Ok(())
+}
 
+async fn measure(
+    system: &System,
+    shop: &Shop,
+    round: Round,
+    screen: &Screen,
+) -> anyhow::Result<Report> {
+    warm_up(system, shop, round, screen).await?;
+    measure_warm(system, shop, round, screen).await
+}
+
+pub(super) async fn measure_warm(
+    system: &System,
+    shop: &Shop,
+    round: Round,
+    screen: &Screen,
+) -> anyhow::Result<Report> {
+    shop.take_delays();
     let progress = screen.progress_of("load", round.orders);
-    let (counted, before) = (Counters::read(system).await?, used(system));
+    let (counted, before) = (Counters::read(system).await?, Snapshot::take(system));
     let started = Instant::now();
     let latencies = shop.serve(round, &progress).await?;
     let seconds = started.elapsed().as_secs_f64();
-    let after = used(system);
+    let after = Snapshot::take(system);
     let database = Counters::read(system).await?.since(&counted, round.orders);
     progress.done(&format!("{} orders confirmed", round.orders));
 
-    let cost = |(process, after): (String, Option<Duration>)| {
-        let before = before.get(&process).copied().flatten();
-        let used = after
-            .zip(before)
-            .map(|(after, before)| after.saturating_sub(before));
-        Cost {
-            process,
-            cpu_ms: used.map(|used| 1_000.0 / rate(round.orders, used.as_secs_f64())),
-        }
+    let cost = |(process, used): (&str, Option<Duration>)| Cost {
+        process: process.to_owned(),
+        cpu_ms: used.map(|used| 1_000.0 / rate(round.orders, used.as_secs_f64())),
     };
     Ok(Report {
         orders: round.orders,
@@ -178,14 +183,15 @@ async fn measure(
         orders_per_second: rate(round.orders, seconds),
         place_to_confirmed_ms: Percentiles::of(latencies),
         written_to_read_ms: Percentiles::of(shop.take_delays()),
-        processes: after.into_iter().map(cost).collect(),
+        processes: after.cpu_since(&before).map(cost).collect(),
         database,
         floor: None,
     })
 }
 
-async fn audit(system: &System, screen: &Screen) -> Result<(), Failure> {
+pub(super) async fn audit(system: &System, screen: &Screen) -> Result<(), Failure> {
     let progress = screen.progress("audit");
+    traffic::wait_until_idle(system).await?;
     let audited = system::audit(&system.stack).await?;
     if audited.clean {
         progress.done("");
@@ -198,18 +204,4 @@ async fn audit(system: &System, screen: &Screen) -> Result<(), Failure> {
         .map(|(invariant, finding)| (invariant.to_owned(), finding.sentence.clone()))
         .collect();
     Err(failure)
-}
-
-/// The CPU time of each process of the system. `None` for servers that were given.
-fn used(system: &System) -> BTreeMap<String, Option<Duration>> {
-    let parts = system.stack.processes();
-    let parts = parts.map(|(part, pid)| (part.to_string(), Some(pid)));
-    let servers = [
-        ("PostgreSQL".to_owned(), system.servers.postgres_pid()),
-        ("Kafka".to_owned(), system.servers.kafka_pid()),
-    ];
-    parts
-        .chain(servers)
-        .map(|(name, pid)| (name, pid.and_then(cpu_time)))
-        .collect()
 }

@@ -15,5 +15,6 @@ mod running;
 pub use databases::{Database, Databases};
 pub use options::{Broker, StackOptions, Timings};
 pub use part::Part;
+pub(crate) use program::Programs;
 pub use program::use_this_program;
 pub use running::{Stack, Stage};

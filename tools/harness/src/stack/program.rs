@@ -1,4 +1,4 @@
-//! The program that runs every part of a stack: `tercet`.
+//! The programs that run the parts of a stack.
 
 use std::{
     env,
@@ -9,6 +9,8 @@ use std::{
 
 use anyhow::{Context as _, ensure};
 
+use super::Part;
+
 const NAME: &str = "tercet";
 
 static IS_THIS_PROGRAM: AtomicBool = AtomicBool::new(false);
@@ -18,8 +20,38 @@ pub fn use_this_program() {
     IS_THIS_PROGRAM.store(true, Ordering::Relaxed);
 }
 
+/// What runs the parts.
+#[derive(Debug)]
+pub(crate) enum Programs {
+    /// `tercet`, which runs every part.
+    Tercet(PathBuf),
+    /// A folder with a program for each part, such as those of another commit.
+    Folder(PathBuf),
+}
+
+impl Programs {
+    pub(crate) fn find() -> anyhow::Result<Self> {
+        find().map(Self::Tercet)
+    }
+
+    /// The program and the arguments of `part`. `directory` is the run directory.
+    pub(super) fn command(
+        &self,
+        part: Part,
+        directory: &Path,
+    ) -> anyhow::Result<(PathBuf, Vec<String>)> {
+        Ok(match self {
+            Self::Tercet(program) => (
+                link(program, directory, part.program())?,
+                part.arguments().into_iter().map(str::to_owned).collect(),
+            ),
+            Self::Folder(folder) => (folder.join(part.program()), Vec::new()),
+        })
+    }
+}
+
 /// The running program, or else `tercet` beside it. Tests run one folder below it.
-pub(super) fn find() -> anyhow::Result<PathBuf> {
+fn find() -> anyhow::Result<PathBuf> {
     let running = env::current_exe().context("cannot read this program's path")?;
     if IS_THIS_PROGRAM.load(Ordering::Relaxed) {
         return Ok(running);
@@ -34,7 +66,7 @@ pub(super) fn find() -> anyhow::Result<PathBuf> {
 
 /// Makes a link to `program` in `folder` and returns its path. A process started by it has the link's name:
 /// `pgrep payment-service` finds it.
-pub(super) fn link(program: &Path, folder: &Path, name: &str) -> anyhow::Result<PathBuf> {
+fn link(program: &Path, folder: &Path, name: &str) -> anyhow::Result<PathBuf> {
     let link = folder.join(name);
     if link.exists() {
         return Ok(link);

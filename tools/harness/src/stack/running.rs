@@ -17,7 +17,7 @@ use tercet_testbed::{
     process::{Process, ProcessOptions, Ready},
 };
 
-use super::{Broker, Databases, Part, StackOptions, environment::Wiring, ports::Ports, program};
+use super::{Broker, Databases, Part, Programs, StackOptions, environment::Wiring, ports::Ports};
 
 const READY_WITHIN: Duration = Duration::from_secs(45);
 const STOP_WITHIN: Duration = Duration::from_secs(25);
@@ -34,8 +34,7 @@ pub enum Stage<'a> {
 /// The whole system. Its processes are killed when this is dropped, and when this process dies.
 #[derive(Debug)]
 pub struct Stack {
-    /// `tercet`, which runs every part.
-    program: PathBuf,
+    programs: Programs,
     pub(super) options: StackOptions,
     pub(super) databases: Databases,
     pub(super) brokers: String,
@@ -52,9 +51,16 @@ impl Stack {
     /// As [`start`](Self::start). Calls `watch` at each step.
     pub async fn start_watched(
         options: StackOptions,
+        watch: impl FnMut(Stage<'_>),
+    ) -> anyhow::Result<Self> {
+        Self::start_with(Programs::find()?, options, watch).await
+    }
+
+    pub(crate) async fn start_with(
+        programs: Programs,
+        options: StackOptions,
         mut watch: impl FnMut(Stage<'_>),
     ) -> anyhow::Result<Self> {
-        let program = program::find()?;
         fs::create_dir_all(&options.directory)
             .with_context(|| format!("cannot create {}", options.directory.display()))?;
 
@@ -64,7 +70,7 @@ impl Stack {
 
         let ports = Ports::choose(options.order_instances, free_port);
         let mut stack = Self {
-            program,
+            programs,
             brokers: match &options.broker {
                 Broker::Kafka(brokers) => brokers.clone(),
                 Broker::Embedded => ports.address(Part::Broker).to_string(),
@@ -137,10 +143,11 @@ impl Stack {
                 path: "/healthz".to_owned(),
             },
         };
+        let (program, arguments) = self.programs.command(part, &self.options.directory)?;
         Ok(ProcessOptions {
             name: part.to_string(),
-            program: program::link(&self.program, &self.options.directory, part.program())?,
-            arguments: part.arguments().into_iter().map(str::to_owned).collect(),
+            program,
+            arguments,
             variables: wiring.variables(part),
             log: self.options.directory.join(format!("{part}.log")),
             ready,

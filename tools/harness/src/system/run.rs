@@ -1,6 +1,9 @@
 //! Starts a system, and shuts it down.
 
-use std::path::Path;
+use std::{
+    path::{Path, PathBuf},
+    time::Duration,
+};
 
 use tercet_client::{
     failure::Failure,
@@ -11,17 +14,19 @@ use tercet_client::{
 use super::{ServerOptions, Servers};
 use crate::{
     signals,
-    stack::{Broker, Stack, StackOptions, Stage},
+    stack::{Broker, Programs, Stack, StackOptions, Stage},
 };
 
 /// The system to start.
 #[derive(Debug)]
-pub(crate) struct Plan {
+pub(crate) struct Plan<A> {
     /// Part of the names of databases, topics and run directory, beside a random part.
     pub(crate) name: &'static str,
     pub(crate) servers: ServerOptions,
+    /// Added to each round trip to PostgreSQL.
+    pub(crate) database_delay: Duration,
     /// Changes the default options of the stack.
-    pub(crate) adjust: fn(StackOptions) -> StackOptions,
+    pub(crate) adjust: A,
 }
 
 /// A stack and the servers that it needs.
@@ -30,11 +35,25 @@ pub(crate) struct System {
     pub(crate) stack: Stack,
     // Dropped after the stack, whose services need the servers until they have exited.
     pub(crate) servers: Servers,
+    name: &'static str,
+    directory: PathBuf,
+}
+
+impl System {
+    /// Replaces the stack by one with the same options, and with new databases and topics.
+    pub(crate) async fn renew(&mut self, programs: Programs) -> anyhow::Result<()> {
+        self.stack.stop_all().await?;
+        let mut options = self.stack.options().clone();
+        options.name = ids::run_name(self.name);
+        options.directory = self.directory.join(&options.name);
+        let new = Box::pin(Stack::start_with(programs, options, |_| ())).await?;
+        std::mem::replace(&mut self.stack, new).remove().await
+    }
 }
 
 /// Starts a system, runs `work` with it, and shuts it down. Removes its run directory if all went well.
 pub(crate) async fn run<T>(
-    plan: Plan,
+    plan: Plan<impl FnOnce(StackOptions) -> StackOptions>,
     screen: &Screen,
     work: impl AsyncFnOnce(&mut System) -> Result<T, Failure>,
 ) -> Result<T, Failure> {
@@ -60,12 +79,12 @@ pub(crate) async fn run<T>(
 }
 
 async fn start(
-    plan: Plan,
+    plan: Plan<impl FnOnce(StackOptions) -> StackOptions>,
     name: &str,
     directory: &Path,
     screen: &Screen,
 ) -> anyhow::Result<System> {
-    let servers = Servers::start(plan.servers, screen).await?;
+    let servers = Servers::start(plan.servers, plan.database_delay, screen).await?;
     let broker: Broker = servers.broker.clone();
     let options = StackOptions::new(&servers.postgres_url, broker, name, directory.to_owned());
     let mut current: Option<Progress> = None;
@@ -84,6 +103,8 @@ async fn start(
     Ok(System {
         stack: stack?,
         servers,
+        name: plan.name,
+        directory: directory.to_owned(),
     })
 }
 

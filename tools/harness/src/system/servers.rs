@@ -1,10 +1,13 @@
 //! PostgreSQL and the broker: given ones, or private ones for the duration of the command.
 
+use std::time::Duration;
+
 use clap::ValueEnum;
 use futures::future::OptionFuture;
 use tercet_client::screen::Screen;
 use tercet_testbed::local::{LocalKafka, LocalPostgres, PostgresOptions};
 
+use super::delay_proxy::DelayProxy;
 use crate::stack::Broker;
 
 /// For the pools of four services, the audit, and clients from outside.
@@ -33,10 +36,11 @@ pub struct ServerOptions {
 /// The servers. Private ones are stopped when this is dropped.
 #[derive(Debug)]
 pub(crate) struct Servers {
-    pub(super) postgres_url: String,
+    pub(crate) postgres_url: String,
     pub(super) broker: Broker,
     pub(super) postgres: Option<LocalPostgres>,
-    pub(super) kafka: Option<LocalKafka>,
+    pub(crate) kafka: Option<LocalKafka>,
+    _proxy: Option<DelayProxy>,
 }
 
 impl Servers {
@@ -50,7 +54,12 @@ impl Servers {
         self.kafka.as_ref().and_then(LocalKafka::pid)
     }
 
-    pub(super) async fn start(options: ServerOptions, screen: &Screen) -> anyhow::Result<Self> {
+    /// `database_delay` is added to each round trip through `postgres_url`.
+    pub(crate) async fn start(
+        options: ServerOptions,
+        database_delay: Duration,
+        screen: &Screen,
+    ) -> anyhow::Result<Self> {
         let postgres = PostgresOptions {
             connections_max: CONNECTIONS_MAX,
             counts_statements: true,
@@ -71,8 +80,12 @@ impl Servers {
         let (postgres, kafka) = (postgres.transpose()?, kafka.transpose()?);
         let own = postgres.as_ref().map(|own| own.url().to_owned());
         let brokers = kafka.as_ref().map(|own| own.brokers().to_owned());
+        let mut postgres_url = own.or(options.postgres_url).unwrap_or_default();
+        let proxy = (!database_delay.is_zero())
+            .then(|| DelayProxy::insert(&mut postgres_url, database_delay));
         Ok(Self {
-            postgres_url: own.or(options.postgres_url).unwrap_or_default(),
+            _proxy: proxy.transpose()?,
+            postgres_url,
             broker: match brokers.or(options.kafka_brokers) {
                 Some(brokers) if options.broker == BrokerKind::Kafka => Broker::Kafka(brokers),
                 _ => Broker::Embedded,

@@ -1,0 +1,358 @@
+//! Runs the scenarios. One that fails is recorded, and the next one runs.
+
+use std::{sync::Arc, time::Duration};
+
+use anyhow::{Context as _, anyhow};
+use clap::ValueEnum as _;
+use tercet_client::{
+    failure::Failure,
+    screen::{Screen, TextStyle},
+    settings::Output,
+};
+
+use super::{
+    Bench, Scenario,
+    capacity::{self, Length},
+    disturbances::{self, Away},
+    results::{Disturbance, Failed, Latency, Results},
+};
+use crate::{
+    load::{
+        Comparisons, Round, Setup,
+        customers::{FINISHED_WITHIN, Shop},
+        peer,
+        run::{self, WARM_UP_CUSTOMERS},
+        traffic,
+    },
+    stack::{Part, Programs},
+    system::System,
+};
+
+pub(super) const FEW_CUSTOMERS: usize = 32;
+pub(super) const MANY_CUSTOMERS: usize = 128;
+const ORDERS_ALONE_MAX: usize = 200;
+const STEADY_RATE: u32 = 100;
+const OUTAGE_RATE: u32 = 50;
+
+pub(super) struct Runner<'a> {
+    system: &'a mut System,
+    setup: &'a Setup,
+    bench: &'a Bench,
+    results: &'a mut Results,
+    screen: &'a Screen,
+    /// Whether the stack is still as it was started.
+    is_unused: bool,
+    /// The shop of the stack that the scenarios share.
+    shop: Option<Arc<Shop>>,
+}
+
+impl<'a> Runner<'a> {
+    pub(super) fn new(
+        system: &'a mut System,
+        setup: &'a Setup,
+        bench: &'a Bench,
+        results: &'a mut Results,
+        screen: &'a Screen,
+    ) -> Self {
+        Self {
+            system,
+            setup,
+            bench,
+            results,
+            screen,
+            is_unused: true,
+            shop: None,
+        }
+    }
+
+    pub(super) async fn run_all(mut self) {
+        let bench = self.bench;
+        for &scenario in Scenario::value_variants()
+            .iter()
+            .filter(|it| bench.has(**it))
+        {
+            self.screen.message(&format!(
+                "\n{}",
+                self.screen.message_style().bold(&scenario.to_string())
+            ));
+            let ran = Box::pin(self.run(scenario)).await;
+            if ran.is_err() {
+                // Its backlog, or a process that is down, would distort the next scenario.
+                self.shop = None;
+            }
+            self.record(Some(scenario), ran);
+        }
+        if self.shop.take().is_some() {
+            let audited = run::audit(self.system, self.screen).await;
+            self.record(None, audited);
+        }
+    }
+
+    fn record(&mut self, scenario: Option<Scenario>, result: Result<(), impl Into<Failure>>) {
+        let Err(failure) = result.map_err(Into::into) else {
+            return;
+        };
+        self.screen
+            .message(&failure.draw(self.screen.message_style()));
+        let causes = failure.details.into_iter().map(|(_, cause)| cause).take(3);
+        let error: Vec<_> = [failure.what].into_iter().chain(causes).collect();
+        self.results.failures.push(Failed {
+            scenario,
+            error: error.join(": "),
+        });
+    }
+
+    async fn run(&mut self, scenario: Scenario) -> Result<(), Failure> {
+        match scenario {
+            Scenario::All => {}
+            Scenario::Customers => self.customers().await?,
+            Scenario::Latency => self.latencies().await?,
+            Scenario::KafkaOutage => {
+                let it = self.outage(Away::Kafka).await?;
+                report(self.screen, scenario, self.results.kafka_outage.insert(it))?;
+            }
+            Scenario::PaymentOutage => {
+                let it = self.outage(Away::Service(Part::Payment)).await?;
+                report(
+                    self.screen,
+                    scenario,
+                    self.results.payment_outage.insert(it),
+                )?;
+            }
+            Scenario::Capacity => self.capacity().await?,
+            Scenario::Overload3 => {
+                let it = self.overload(3).await?;
+                report(self.screen, scenario, self.results.overload_3.insert(it))?;
+            }
+            Scenario::Overload10 => {
+                let it = self.overload(10).await?;
+                report(self.screen, scenario, self.results.overload_10.insert(it))?;
+            }
+            Scenario::Drain => {
+                let shop = self.shared_shop().await?;
+                let it = disturbances::drain(self.system, &shop, self.bench.waiting, self.screen)
+                    .await?;
+                show(self.screen, "drain", |style| it.draw(style));
+                self.results.drain = Some(it);
+            }
+        }
+        Ok(())
+    }
+
+    /// Each round has a stack of its own, because its comparisons leave rows that no audit accepts.
+    async fn customers(&mut self) -> Result<(), Failure> {
+        let Self {
+            setup,
+            bench,
+            screen,
+            ..
+        } = *self;
+        for concurrency in [FEW_CUSTOMERS, MANY_CUSTOMERS] {
+            self.renew(Programs::find()?).await?;
+            let round = Round {
+                orders: bench.orders,
+                concurrency,
+                floor: true,
+            };
+            let mut it =
+                run::measure_all(self.system, setup, round, Comparisons::default(), screen).await?;
+            it.peer_orders_per_second = self
+                .peer(Scenario::Customers, round)
+                .await
+                .map(|it| it.orders_per_second);
+            show(screen, &format!("{concurrency} customers"), |style| {
+                it.draw(style)
+            });
+            self.results.customers.insert(concurrency, it);
+        }
+        if bench.more.old_orders.or(bench.more.backlog).is_some() {
+            self.renew(Programs::find()?).await?;
+            let round = Round {
+                orders: bench.orders,
+                concurrency: MANY_CUSTOMERS,
+                floor: false,
+            };
+            let more = Comparisons {
+                peer: None,
+                ..bench.more.clone()
+            };
+            let it = run::measure_all(self.system, setup, round, more, screen).await?;
+            show(screen, "large tables", |style| it.draw(style));
+            self.results.large_tables = Some(it);
+        }
+        Ok(())
+    }
+
+    async fn peer(&mut self, scenario: Scenario, round: Round) -> Option<peer::Peer> {
+        let measured = peer::measure(
+            self.bench.more.peer.as_ref()?,
+            self.setup,
+            round,
+            self.screen,
+        )
+        .await;
+        let peer = measured.as_ref().ok().copied();
+        self.record(Some(scenario), measured.map(drop));
+        peer
+    }
+
+    async fn latencies(&mut self) -> anyhow::Result<()> {
+        let alone = Round {
+            orders: self.bench.orders.min(ORDERS_ALONE_MAX),
+            concurrency: 1,
+            floor: false,
+        };
+        if let Some(folder) = self.bench.base.clone() {
+            let measured = async {
+                let shop = self.warm_shop(Programs::Folder(folder)).await?;
+                self.results.base_latency =
+                    Some(self.latency(&shop, alone, "latency of the base").await?);
+                anyhow::Ok(())
+            };
+            let measured = measured.await.context("the base cannot be measured");
+            self.record(Some(Scenario::Latency), measured);
+        }
+        let shop = self.shared_shop().await?;
+        self.results.latency = Some(self.latency(&shop, alone, "latency").await?);
+        self.results.peer_alone = self.peer(Scenario::Latency, alone).await;
+        Ok(())
+    }
+
+    async fn latency(
+        &self,
+        shop: &Arc<Shop>,
+        alone: Round,
+        title: &str,
+    ) -> anyhow::Result<Latency> {
+        let rate = self.bench.rate.unwrap_or(STEADY_RATE);
+        // The steady load comes first: it also warms up the code for small batches.
+        let steady = traffic::offer(self.system, shop, rate, self.fraction(6), self.screen).await?;
+        steady.ensure_finished()?;
+        let alone = run::measure_warm(self.system, shop, alone, self.screen).await?;
+        let latency = Latency { alone, steady };
+        show(self.screen, title, |style| latency.draw(style));
+        Ok(latency)
+    }
+
+    async fn outage(&mut self, away: Away) -> anyhow::Result<Disturbance> {
+        let (shop, rate) = (
+            self.shared_shop().await?,
+            self.bench.rate.unwrap_or(OUTAGE_RATE),
+        );
+        disturbances::outage(
+            self.system,
+            &shop,
+            away,
+            rate,
+            self.bench.duration,
+            self.screen,
+        )
+        .await
+    }
+
+    async fn capacity(&mut self) -> anyhow::Result<()> {
+        let (shop, short, long) = (
+            self.shared_shop().await?,
+            self.fraction(15),
+            self.fraction(4),
+        );
+        let Self {
+            system,
+            results,
+            screen,
+            ..
+        } = self;
+        let found = capacity::search(async |rate, length| {
+            let duration = if length == Length::Short { short } else { long };
+            let step = traffic::offer(system, &shop, rate, duration, screen).await?;
+            let passed = step.ensure_finished().map(|()| capacity::has_passed(&step));
+            results.capacity_steps.push(step);
+            passed
+        });
+        let found = found
+            .await?
+            .context("no rate is confirmed with a p99 under 1 s")?;
+        results.capacity = Some(found);
+        if let Some(last) = results.capacity_steps.last() {
+            show(screen, &format!("capacity: {found} per second"), |style| {
+                last.draw(style)
+            });
+        }
+        Ok(())
+    }
+
+    async fn overload(&mut self, factor: u32) -> anyhow::Result<Disturbance> {
+        let capacity = self.results.capacity.context("the capacity is unknown")?;
+        let shop = self.shared_shop().await?;
+        disturbances::overload(
+            self.system,
+            &shop,
+            capacity,
+            factor,
+            self.bench.duration,
+            self.screen,
+        )
+        .await
+    }
+
+    /// A part of the duration, in whole seconds.
+    fn fraction(&self, divisor: u64) -> Duration {
+        Duration::from_secs(self.bench.duration.as_secs().div_ceil(divisor))
+    }
+
+    async fn shared_shop(&mut self) -> anyhow::Result<Arc<Shop>> {
+        let shop = match self.shop.take() {
+            Some(shop) => shop,
+            None => self.warm_shop(Programs::find()?).await?,
+        };
+        traffic::wait_until_idle(self.system).await?;
+        Ok(Arc::clone(self.shop.insert(shop)))
+    }
+
+    async fn warm_shop(&mut self, programs: Programs) -> anyhow::Result<Arc<Shop>> {
+        self.renew(programs).await?;
+        let shop = self.setup.open_shop(self.system, self.screen).await?;
+        let round = Round {
+            orders: self.bench.orders,
+            concurrency: WARM_UP_CUSTOMERS,
+            floor: false,
+        };
+        run::warm_up(self.system, &shop, round, self.screen).await?;
+        Ok(Arc::new(shop))
+    }
+
+    /// Provides a stack without orders.
+    async fn renew(&mut self, programs: Programs) -> anyhow::Result<()> {
+        if std::mem::take(&mut self.is_unused) && matches!(programs, Programs::Tercet(_)) {
+            return Ok(());
+        }
+        let progress = self.screen.progress("new databases and services");
+        self.system.renew(programs).await?;
+        progress.done("");
+        Ok(())
+    }
+}
+
+/// Shows a disturbance. An error if the system did not recover from it.
+fn report(screen: &Screen, scenario: Scenario, it: &Disturbance) -> anyhow::Result<()> {
+    show(screen, &scenario.to_string(), |style| it.draw(style));
+    it.during.ensure_finished()?;
+    let error = || {
+        anyhow!(
+            "latency is not back to normal after {} s",
+            FINISHED_WITHIN.as_secs()
+        )
+    };
+    it.recovery_seconds.map(drop).ok_or_else(error)
+}
+
+/// People get each result as soon as it is known. Programs get all at the end.
+fn show(screen: &Screen, title: &str, draw: impl FnOnce(TextStyle) -> String) {
+    if screen.output() == Output::Table {
+        screen.data(&format!(
+            "\n{}\n{}\n",
+            screen.style().bold(title),
+            draw(screen.style())
+        ));
+    }
+}

@@ -1,0 +1,348 @@
+//! The project's targets, and whether the results meet them. What was not measured has no row.
+
+use serde::Serialize;
+use tercet_client::{
+    screen::{Record, Tone},
+    service::Service,
+};
+
+use self::Target::{AtLeast, AtMost};
+use super::{
+    results::{Disturbance, Results},
+    scenarios::{FEW_CUSTOMERS, MANY_CUSTOMERS},
+};
+use crate::load::usage::Usage;
+
+#[derive(Debug, Serialize)]
+pub(super) struct Row {
+    figure: String,
+    /// In the unit of the target.
+    value: Option<f64>,
+    measured: String,
+    target: String,
+    verdict: Option<Verdict>,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "lowercase")]
+enum Verdict {
+    Met,
+    Missed,
+    Failed,
+}
+
+#[derive(Debug, Clone, Copy)]
+enum Target {
+    AtLeast(f64),
+    AtMost(f64),
+}
+
+impl Record for Row {
+    const HEADINGS: &'static [&'static str] = &["FIGURE", "MEASURED", "TARGET", "RESULT"];
+    const EMPTY: &'static str = "nothing was measured";
+
+    fn cells(&self) -> Vec<(String, Tone)> {
+        let (verdict, tone) = match self.verdict {
+            Some(Verdict::Met) => ("met", Tone::Good),
+            Some(Verdict::Missed) => ("missed", Tone::Warn),
+            Some(Verdict::Failed) => ("failed", Tone::Bad),
+            None => ("", Tone::Plain),
+        };
+        let cells =
+            [&self.figure, &self.measured, &self.target].map(|it| (it.clone(), Tone::Plain));
+        cells
+            .into_iter()
+            .chain([(verdict.to_owned(), tone)])
+            .collect()
+    }
+}
+
+impl Row {
+    fn new(figure: impl Into<String>, value: f64, unit: &str, target: Target) -> Self {
+        let (is_met, sign, limit) = match target {
+            AtLeast(limit) => (value >= limit, '≥', limit),
+            AtMost(limit) => (value <= limit, '≤', limit),
+        };
+        let decimals = if value < 10.0 { 2 } else { 1 };
+        Self {
+            figure: figure.into(),
+            value: Some(value),
+            measured: format!("{value:.decimals$}{unit}"),
+            target: format!("{sign} {limit}{unit}"),
+            verdict: Some(if is_met {
+                Verdict::Met
+            } else {
+                Verdict::Missed
+            }),
+        }
+    }
+
+    fn ratio(figure: impl Into<String>, ours: f64, other: f64, unit: &str, target: Target) -> Self {
+        let mut row = Self::new(figure, ours / other, " ×", target);
+        let decimals = usize::from(other < 100.0);
+        row.measured = format!(
+            "{} ({ours:.decimals$} / {other:.decimals$}{unit})",
+            row.measured
+        );
+        row
+    }
+
+    fn without_target(figure: String, value: Option<f64>, verdict: Option<Verdict>) -> Self {
+        let measured = value.map(|it| format!("{it:.0}")).unwrap_or_default();
+        Self {
+            figure,
+            value,
+            measured,
+            target: String::new(),
+            verdict,
+        }
+    }
+}
+
+pub(super) fn rows(results: &Results) -> Vec<Row> {
+    let mut rows = Vec::new();
+    under_load(results, &mut rows);
+    of_one_order(results, &mut rows);
+    beside_others(results, &mut rows);
+    of_memory(results, &mut rows);
+    let failures = results.failures.iter();
+    rows.extend(failures.map(|it| Row::without_target(it.name(), None, Some(Verdict::Failed))));
+    rows
+}
+
+fn under_load(results: &Results, rows: &mut Vec<Row>) {
+    let capacity = results.capacity.map(f64::from);
+    if capacity.is_some() {
+        let source = if results.capacity_steps.is_empty() {
+            ", as given"
+        } else {
+            ""
+        };
+        rows.push(Row::without_target(
+            format!("capacity, orders per second{source}"),
+            capacity,
+            None,
+        ));
+    }
+    let recovery = |after: &str, it: &Disturbance, limit| {
+        Some(Row::new(
+            format!("back to normal after {after}"),
+            it.recovery_seconds?,
+            " s",
+            AtMost(limit),
+        ))
+    };
+    for (load, it) in [
+        ("3 × capacity", &results.overload_3),
+        ("10 × capacity", &results.overload_10),
+    ] {
+        let (Some(it), Some(capacity)) = (it, capacity) else {
+            continue;
+        };
+        let (confirmed, p99) = (
+            it.during.confirmed_per_second,
+            it.during.latency_ms.p99 / 1_000.0,
+        );
+        rows.push(Row::ratio(
+            format!("confirmed per second at {load}"),
+            confirmed,
+            capacity,
+            "",
+            AtLeast(0.9),
+        ));
+        rows.push(Row::new(
+            format!("p99 of accepted orders at {load}"),
+            p99,
+            " s",
+            AtMost(3.0),
+        ));
+        rows.extend(recovery(load, it, 5.0));
+    }
+    for (away, it) in [
+        ("Kafka was away", &results.kafka_outage),
+        ("payment was away", &results.payment_outage),
+    ] {
+        rows.extend(it.as_ref().and_then(|it| recovery(away, it, 10.0)));
+    }
+    if let (Some(it), Some(capacity)) = (&results.drain, capacity) {
+        let figure = format!("draining {} sagas, beside the capacity", it.sagas);
+        rows.push(Row::ratio(
+            figure,
+            it.confirmed_per_second,
+            capacity,
+            "",
+            AtLeast(1.0),
+        ));
+    }
+}
+
+fn of_one_order(results: &Results, rows: &mut Vec<Row>) {
+    let Some(ours) = &results.latency else { return };
+    let trips = ours.alone.database.round_trips;
+    rows.extend(trips.map(|it| Row::new("round trips of one order", it, "", AtMost(40.0))));
+    let alone = ours.alone.place_to_confirmed_ms.p50;
+    if let Some(base) = &results.base_latency {
+        let other = base.alone.place_to_confirmed_ms.p50;
+        rows.push(Row::ratio(
+            "p50 of one order alone, beside the base",
+            alone,
+            other,
+            " ms",
+            AtMost(0.6),
+        ));
+        let figure = format!("p50 at {} per second, beside the base", ours.steady.rate);
+        rows.push(Row::ratio(
+            figure,
+            ours.steady.latency_ms.p50,
+            base.steady.latency_ms.p50,
+            " ms",
+            AtMost(0.6),
+        ));
+    }
+    if let Some(other) = results.peer_alone.and_then(|it| it.p50_ms) {
+        rows.push(Row::ratio(
+            "p50 of one order alone, beside the peer",
+            alone,
+            other,
+            " ms",
+            AtMost(2.5),
+        ));
+    }
+}
+
+fn beside_others(results: &Results, rows: &mut Vec<Row>) {
+    for (customers, peer_target) in [(MANY_CUSTOMERS, 2.0), (FEW_CUSTOMERS, 1.5)] {
+        let Some(it) = results.customers.get(&customers) else {
+            continue;
+        };
+        let baseline = it.report.floor.filter(|_| customers == MANY_CUSTOMERS);
+        let others = [
+            ("SQL baseline", baseline.map(|it| it.orders_per_second), 1.3),
+            ("peer", it.peer_orders_per_second, peer_target),
+        ];
+        for (name, other, target) in others {
+            let figure = format!("{customers} customers, beside the {name}");
+            rows.extend(other.map(|other| {
+                Row::ratio(
+                    figure,
+                    it.report.orders_per_second,
+                    other,
+                    "",
+                    AtLeast(target),
+                )
+            }));
+        }
+    }
+}
+
+fn of_memory(results: &Results, rows: &mut Vec<Row>) {
+    let programs = Service::ALL.map(|it| it.facts().program);
+    for program in programs {
+        let peak = peak_of(program, results.usages());
+        rows.extend(peak.map(|it| {
+            Row::new(
+                format!("peak memory of {program}"),
+                it,
+                " MB",
+                AtMost(128.0),
+            )
+        }));
+    }
+    // Memory is flat if a much higher overload needs hardly more. The row has the service that grew most.
+    let peaks = programs.into_iter().filter_map(|program| {
+        let peak = |it: &Option<Disturbance>| peak_of(program, &it.as_ref()?.during.processes);
+        peak(&results.overload_10).zip(peak(&results.overload_3))
+    });
+    if let Some((high, low)) = peaks.max_by(|a, b| (a.0 / a.1).total_cmp(&(b.0 / b.1))) {
+        rows.push(Row::ratio(
+            "peak memory at 10 ×, beside 3 × capacity",
+            high,
+            low,
+            " MB",
+            AtMost(1.1),
+        ));
+    }
+}
+
+fn peak_of<'a>(program: &str, usages: impl IntoIterator<Item = &'a Usage>) -> Option<f64> {
+    let usages = usages.into_iter().filter(|it| it.process == program);
+    usages
+        .filter_map(|it| Some(it.memory_mb?.peak))
+        .reduce(f64::max)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{
+        super::{Scenario, results::Failed},
+        *,
+    };
+    use crate::load::{Percentiles, summary::Summary, usage::Memory};
+
+    fn overload(
+        confirmed_per_second: f64,
+        p99: f64,
+        peak: f64,
+        recovery_seconds: Option<f64>,
+    ) -> Disturbance {
+        let usage = Usage {
+            process: "order-service".to_owned(),
+            cpu_percent: None,
+            memory_mb: Some(Memory {
+                start: 1.0,
+                end: 1.0,
+                peak,
+            }),
+        };
+        let latency_ms = Percentiles {
+            p99,
+            ..Percentiles::default()
+        };
+        let during = Summary {
+            confirmed_per_second,
+            latency_ms,
+            processes: vec![usage],
+            ..Summary::default()
+        };
+        Disturbance {
+            during,
+            recovery_seconds,
+        }
+    }
+
+    #[test]
+    fn table_has_met_missed_and_failed_rows() {
+        let results = Results {
+            capacity: Some(500),
+            overload_3: Some(overload(450.0, 3_000.0, 100.0, Some(5.5))),
+            overload_10: Some(overload(400.0, 61_000.0, 130.0, None)),
+            failures: vec![Failed {
+                scenario: Some(Scenario::Overload10),
+                error: String::new(),
+            }],
+            ..Results::default()
+        };
+        let text = |row: &Row| {
+            row.cells()
+                .into_iter()
+                .map(|it| it.0)
+                .collect::<Vec<_>>()
+                .join("|")
+        };
+        assert_eq!(
+            rows(&results).iter().map(text).collect::<Vec<_>>(),
+            [
+                "capacity, orders per second, as given|500||",
+                "confirmed per second at 3 × capacity|0.90 × (450 / 500)|≥ 0.9 ×|met",
+                "p99 of accepted orders at 3 × capacity|3.00 s|≤ 3 s|met",
+                "back to normal after 3 × capacity|5.50 s|≤ 5 s|missed",
+                "confirmed per second at 10 × capacity|0.80 × (400 / 500)|≥ 0.9 ×|missed",
+                "p99 of accepted orders at 10 × capacity|61.0 s|≤ 3 s|missed",
+                "peak memory of order-service|130.0 MB|≤ 128 MB|missed",
+                "peak memory at 10 ×, beside 3 × capacity|1.30 × (130 / 100 MB)|≤ 1.1 ×|missed",
+                "overload-10|||failed",
+            ]
+        );
+        assert!(rows(&Results::default()).is_empty());
+    }
+}
