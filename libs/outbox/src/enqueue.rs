@@ -1,6 +1,8 @@
 //! Stores events, with one statement in the caller's transaction.
 
-use sqlx::{PgConnection, Row, postgres::PgRow, types::Json};
+use serde_json::{Map, Value};
+use sqlx::{PgConnection, types::Json};
+use tercet_statements::{Column, Results, Statement};
 
 use crate::{Appended, Error, NewEvent};
 
@@ -42,52 +44,86 @@ pub async fn enqueue_all(
     conn: &mut PgConnection,
     events: Vec<NewEvent>,
 ) -> Result<Vec<Appended>, Error> {
+    let mut statement = Statement::new();
+    let enqueued = enqueue_in(&mut statement, events)?;
+    enqueued.appended(&statement.execute(conn).await?)
+}
+
+/// As `outbox_append` does it for one event.
+const ENQUEUE: &str = "outbox_clock AS MATERIALIZED (
+         SELECT written, jsonb_build_object('occurredAt',
+                    to_char(written AT TIME ZONE 'UTC', 'YYYY-MM-DD\"T\"HH24:MI:SS.US\"Z\"')) AS fields
+           FROM clock_timestamp() AS written
+     ), outbox_stored AS (
+         INSERT INTO outbox_events (event_id, aggregate_type, aggregate_id, aggregate_version,
+             topic, event_type, payload, headers, created_at)
+         SELECT event_id, aggregate_type, aggregate_id, aggregate_version, topic, event_type,
+                body || (SELECT fields FROM outbox_clock), headers, (SELECT written FROM outbox_clock)
+           FROM unnest($1::uuid[], $2::text[], $3::text[], $4::bigint[], $5::text[],
+                       $6::text[], $7::jsonb[], $8::jsonb[]) WITH ORDINALITY
+                AS event (event_id, aggregate_type, aggregate_id, aggregate_version, topic,
+                          event_type, body, headers, place)
+          ORDER BY place
+         RETURNING id, aggregate_type, aggregate_id, aggregate_version
+     ), outbox_queued AS (
+         INSERT INTO outbox_pending (id, partition, aggregate_type, aggregate_id, aggregate_version)
+         SELECT id, outbox_partition(aggregate_id), aggregate_type, aggregate_id, aggregate_version
+           FROM outbox_stored
+     )";
+
+/// [`enqueue_all`] as a part of `statement`, which saves a round trip. Call it once for a statement.
+///
+/// Each aggregate must be new, or locked by an earlier statement: `occurredAt` may be read before the other parts run.
+pub fn enqueue_in(statement: &mut Statement, events: Vec<NewEvent>) -> Result<Enqueued, Error> {
     if let Some(event) = events.iter().find(|event| !event.payload.is_object()) {
         return Err(Error::PayloadNotAnObject {
             event_type: event.event_type.clone(),
         });
     }
-    // As `outbox_append` does it for one event.
-    let rows = sqlx::query(
-        "WITH stored AS (
-             INSERT INTO outbox_events (event_id, aggregate_type, aggregate_id, aggregate_version,
-                 topic, event_type, payload, headers, created_at)
-             SELECT event_id, aggregate_type, aggregate_id, aggregate_version, topic, event_type,
-                    body || jsonb_build_object('occurredAt',
-                        to_char(written AT TIME ZONE 'UTC', 'YYYY-MM-DD\"T\"HH24:MI:SS.US\"Z\"')),
-                    headers, written
-               FROM unnest($1::uuid[], $2::text[], $3::text[], $4::bigint[], $5::text[],
-                           $6::text[], $7::jsonb[], $8::jsonb[]) WITH ORDINALITY
-                    AS event (event_id, aggregate_type, aggregate_id, aggregate_version, topic,
-                              event_type, body, headers, place),
-                    (SELECT clock_timestamp() AS written OFFSET 0) AS clock
-              ORDER BY place
-             RETURNING id, aggregate_type, aggregate_id, aggregate_version, payload
-         ), pending AS (
-             INSERT INTO outbox_pending
-                    (id, partition, aggregate_type, aggregate_id, aggregate_version)
-             SELECT id, outbox_partition(aggregate_id), aggregate_type, aggregate_id, aggregate_version
-               FROM stored
-         )
-         SELECT id, payload FROM stored ORDER BY id",
-    )
-    .bind(column(&events, |it| it.event_id))
-    .bind(column(&events, |it| it.aggregate_type.as_str()))
-    .bind(column(&events, |it| it.aggregate_id.as_str()))
-    .bind(column(&events, |it| it.aggregate_version))
-    .bind(column(&events, |it| it.topic.as_str()))
-    .bind(column(&events, |it| it.event_type.as_str()))
-    .bind(column(&events, |it| &it.payload))
-    .bind(column(&events, |it| Json(&it.headers)))
-    .fetch_all(conn)
-    .await?;
-    // The ids were assigned in the order of the events.
-    let append = |(mut event, row): (NewEvent, PgRow)| {
-        event.payload = row.try_get("payload")?;
-        let id = row.try_get("id")?;
-        Ok(Appended { id, event })
-    };
-    events.into_iter().zip(rows).map(append).collect()
+    statement
+        .with(ENQUEUE)
+        .bind(column(&events, |it| it.event_id))
+        .bind(column(&events, |it| it.aggregate_type.as_str()))
+        .bind(column(&events, |it| it.aggregate_id.as_str()))
+        .bind(column(&events, |it| it.aggregate_version))
+        .bind(column(&events, |it| it.topic.as_str()))
+        .bind(column(&events, |it| it.event_type.as_str()))
+        .bind(column(&events, |it| &it.payload))
+        .bind(column(&events, |it| Json(&it.headers)));
+    Ok(Enqueued {
+        events,
+        ids: statement.select("ARRAY(SELECT id FROM outbox_stored)"),
+        added_fields: statement.select(Enqueued::ADDED_FIELDS),
+    })
+}
+
+/// Events that are a part of a statement.
+#[derive(Debug)]
+#[must_use = "the relay gets the events sooner by `Wake::committed`"]
+pub struct Enqueued {
+    events: Vec<NewEvent>,
+    ids: Column<Vec<i64>>,
+    added_fields: Column<Json<Map<String, Value>>>,
+}
+
+impl Enqueued {
+    /// An SQL expression for later parts of the statement: the `jsonb` object that is added to each payload.
+    pub const ADDED_FIELDS: &str = "(SELECT fields FROM outbox_clock)";
+
+    /// The events as the statement has stored them, in the same order.
+    pub fn appended(self, results: &Results) -> Result<Vec<Appended>, Error> {
+        let Json(added_fields) = results.get(self.added_fields)?;
+        // The ids were assigned in the order of the events.
+        let mut ids = results.get(self.ids)?;
+        ids.sort_unstable();
+        let append = |(mut event, id): (NewEvent, i64)| {
+            if let Value::Object(payload) = &mut event.payload {
+                payload.extend(added_fields.clone());
+            }
+            Appended { id, event }
+        };
+        Ok(self.events.into_iter().zip(ids).map(append).collect())
+    }
 }
 
 fn column<'a, T>(events: &'a [NewEvent], value: impl Fn(&'a NewEvent) -> T) -> Vec<T> {

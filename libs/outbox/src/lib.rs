@@ -24,7 +24,7 @@ mod scan_start;
 mod spans;
 mod wake;
 
-pub use enqueue::{enqueue, enqueue_all};
+pub use enqueue::{Enqueued, enqueue, enqueue_all, enqueue_in};
 pub use error::Error;
 pub use event::{Appended, NewEvent};
 pub use find::{StoredEvent, find_event};

@@ -10,8 +10,9 @@ use std::time::Duration;
 use include_dir::Dir;
 use sqlx::migrate::{Migrate, MigrateError, Migration, MigrationType, Migrator};
 use sqlx::postgres::{PgConnectOptions, PgConnection, PgPool, PgPoolOptions};
-use sqlx::{AssertSqlSafe, ConnectOptions, Connection, Postgres, SqlStr, Transaction};
+use sqlx::{ConnectOptions, Connection, SqlStr};
 use tercet_connect::postgres;
+pub use tercet_statements::begin_for;
 
 pub(crate) use health::DatabaseHealth;
 pub(crate) use login::Login;
@@ -35,29 +36,6 @@ pub struct PoolSettings {
     pub application_name: String,
     /// The maximum number of connections.
     pub connections_max: u32,
-}
-
-/// Begins a transaction that serves this number of callers, with statements that work on sets of rows.
-///
-/// Each statement has one plan, for any number of rows: to plan each time would take PostgreSQL as long as the work
-/// itself. The plan may be made while a table is small, so it has to use the indexes even then, and its cost means
-/// nothing to the JIT. With several callers, a row that is locked for one of them delays the others by `lock_timeout`
-/// at most.
-pub async fn begin_for(
-    pool: &PgPool,
-    callers: usize,
-    lock_timeout: Duration,
-) -> sqlx::Result<Transaction<'static, Postgres>> {
-    let lock_timeout = if callers > 1 {
-        format!("; SET LOCAL lock_timeout = {}", lock_timeout.as_millis())
-    } else {
-        String::new()
-    };
-    let begin = format!(
-        "BEGIN; SET LOCAL plan_cache_mode = force_generic_plan; SET LOCAL enable_seqscan = off;
-         SET LOCAL random_page_cost = 0; SET LOCAL jit = off{lock_timeout}"
-    );
-    pool.begin_with(AssertSqlSafe(begin)).await
 }
 
 /// Whether a service migrates its schema at startup.

@@ -1,12 +1,15 @@
 //! Adapts to what the administrator has set for the role and the database.
 
 use sqlx::postgres::PgConnectOptions;
+use tercet_statements::BatchPool;
 use tokio::time::timeout;
 
 use super::{CONNECT_TIMEOUT, Error, address, connect_once, disconnect};
 
 /// Beside the pool: 4 of the outbox relay, 3 of the inbox and 2 of the health check.
 const OTHER_CONNECTIONS: u32 = 9;
+/// Those of a service's [`BatchPool`]s, which only a pool that is large enough gets.
+const BATCH_CONNECTIONS: u32 = 4;
 const POOL_SIZE_MIN: u32 = 2;
 const SETTINGS: &str = "SELECT current_setting('default_transaction_isolation') = 'read committed',
            least(nullif(rolconnlimit, -1), nullif(datconnlimit, -1))
@@ -61,12 +64,9 @@ impl Session {
         let Some(limit) = self.connection_limit else {
             return wanted;
         };
-        let pool_size = limit
-            .saturating_sub(OTHER_CONNECTIONS)
-            .max(POOL_SIZE_MIN)
-            .min(wanted);
+        let pool_size = largest_pool(limit).min(wanted);
         if pool_size < wanted {
-            let needed = wanted.saturating_add(OTHER_CONNECTIONS);
+            let needed = connections(wanted);
             tracing::warn!(
                 limit,
                 needed,
@@ -75,5 +75,37 @@ impl Session {
             );
         }
         pool_size
+    }
+}
+
+/// All connections of a service whose pool has this size.
+fn connections(pool_size: u32) -> u32 {
+    let has_batch_pools = pool_size >= BatchPool::POOL_SIZE_MIN;
+    let for_batches = if has_batch_pools {
+        BATCH_CONNECTIONS
+    } else {
+        0
+    };
+    pool_size.saturating_add(OTHER_CONNECTIONS + for_batches)
+}
+
+fn largest_pool(limit: u32) -> u32 {
+    let room = limit.saturating_sub(OTHER_CONNECTIONS);
+    let with_batch_pools = room.saturating_sub(BATCH_CONNECTIONS);
+    let without = room.min(BatchPool::POOL_SIZE_MIN - 1);
+    with_batch_pools.max(without).max(POOL_SIZE_MIN)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn pool_is_the_largest_that_fits_the_limit() {
+        for limit in connections(POOL_SIZE_MIN)..100 {
+            let size = largest_pool(limit);
+            assert!(connections(size) <= limit, "{limit}");
+            assert!(connections(size + 1) > limit, "{limit}");
+        }
     }
 }

@@ -54,7 +54,7 @@ macro_rules! service_settings {
             #[arg(long, env = concat!($prefix, "_MIGRATE"), value_enum, default_value_t)]
             pub migrate: $crate::database::MigrateMode,
 
-            /// Maximum number of connections to PostgreSQL, without those of the outbox relay.
+            /// Maximum number of connections to PostgreSQL, without those of the outbox relay and for batches.
             #[arg(long, env = concat!($prefix, "_DATABASE_CONNECTIONS"), default_value_t = $connections,
                   value_parser = clap::value_parser!(u32).range($connections_range))]
             pub database_connections: u32,

@@ -3,6 +3,7 @@
 mod database;
 mod locks;
 mod service_database;
+mod statement_log;
 mod template;
 
 pub use database::{SERVER_VARIABLE, TestDatabase, server_url};
@@ -11,3 +12,4 @@ pub use service_database::{
     ServiceDatabase, address_of, copy_service_database, create_roles, create_service_database,
     url_at,
 };
+pub use statement_log::StatementLog;

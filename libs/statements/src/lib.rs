@@ -1,0 +1,8 @@
+#![doc = include_str!("../README.md")]
+#![warn(missing_docs)]
+
+mod pool;
+mod statement;
+
+pub use pool::{BatchPool, begin_for};
+pub use statement::{Column, Part, Results, Statement};
