@@ -56,8 +56,9 @@ impl<G: Gateway> Worker<G> {
         }
     }
 
-    /// Never fails: a payment that cannot be advanced now is claimed again later.
-    pub(super) async fn advance(&self, record: Record) {
+    /// Never fails: a payment that cannot be advanced now is claimed again later. Returns whether the processor
+    /// gave a result, and that was saved.
+    pub(super) async fn advance(&self, record: Record) -> bool {
         let command = record.undo.as_ref().or(record.charge.as_ref());
         let span = tracing::info_span!(
             "advance_payment",
@@ -68,20 +69,23 @@ impl<G: Gateway> Worker<G> {
         );
         propagation::set_parent(&span, &record.trace_context);
         async {
-            if let Err(error) = self.try_advance(record).await {
+            let mut has_result = false;
+            if let Err(error) = self.try_advance(record, &mut has_result).await {
                 tracing::warn!(
                     error = chain(&error),
                     "payment released, next worker will retry"
                 );
+                return false;
             }
+            has_result
         }
         .instrument(span)
-        .await;
+        .await
     }
 
-    async fn try_advance(&self, mut record: Record) -> Result<(), Error> {
+    async fn try_advance(&self, mut record: Record, has_result: &mut bool) -> Result<(), Error> {
         for _ in 0..STEPS_MAX {
-            match self.step(record).await? {
+            match self.step(record, has_result).await? {
                 Some(next) => record = next,
                 None => break,
             }
@@ -90,7 +94,7 @@ impl<G: Gateway> Worker<G> {
     }
 
     /// Makes one attempt. Returns the payment if work remains that can be done now.
-    async fn step(&self, record: Record) -> Result<Option<Record>, Error> {
+    async fn step(&self, record: Record, has_result: &mut bool) -> Result<Option<Record>, Error> {
         let mut attempt = Attempt::new(Arc::clone(&self.gateway));
         let result = match (record.payment.status, record.payment.must_be_undone()) {
             (Status::Charging | Status::OutcomeUnknown, false) => {
@@ -112,6 +116,7 @@ impl<G: Gateway> Worker<G> {
             }
         };
         log_result(&record.payment, &result, &attempt);
+        *has_result = !matches!(result, AttemptResult::Undecided { .. });
         let finished = FinishedAttempt {
             claim: record,
             result,

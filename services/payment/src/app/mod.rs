@@ -7,6 +7,7 @@
 
 mod advance_payment;
 mod attempt;
+mod backlog;
 mod charge_payment;
 mod check_payment;
 mod error;

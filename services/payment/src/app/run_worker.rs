@@ -1,7 +1,7 @@
 //! The worker's loop: payments from this process's handlers, and payments that are due in the table,
 //! including those of a process that died.
 
-use std::time::Duration;
+use std::{future::ready, time::Duration};
 
 use tercet_crash_point::durable;
 use tercet_error_chain::chain;
@@ -17,6 +17,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::{
     Error, Worker,
+    backlog::{Backlog, CLAIM_MAX},
     worker_queue::{Leased, QueueReceiver},
 };
 use crate::{
@@ -27,8 +28,6 @@ use crate::{
 /// Payments in progress at the same time. Most only wait for the processor, and those that hang must not block
 /// the others.
 const TASKS_MAX: usize = 256;
-/// Keeps the claim's transaction short.
-const CLAIM_MAX: usize = 64;
 const POLL: Duration = Duration::from_millis(250);
 const MEASURE: Duration = Duration::from_secs(10);
 
@@ -46,20 +45,26 @@ impl<G: Gateway> Worker<G> {
 
     /// Runs until `shutdown`, then finishes the payments in progress.
     pub async fn run(self, mut queue: QueueReceiver, shutdown: CancellationToken) {
-        let mut tasks = JoinSet::new();
+        let (mut tasks, mut backlog) = (JoinSet::new(), Backlog::default());
         let mut poll = interval(POLL);
         poll.set_missed_tick_behavior(MissedTickBehavior::Delay);
         let mut measure = interval(MEASURE);
         measure.set_missed_tick_behavior(MissedTickBehavior::Delay);
         loop {
-            let has_room = tasks.len() < TASKS_MAX;
+            let room = TASKS_MAX.saturating_sub(tasks.len());
+            let has_room = room > 0;
+            // Payments in the table are older than those in the queue, so they come first.
             tokio::select! {
                 biased;
                 () = shutdown.cancelled() => break,
-                Some(finished) = tasks.join_next() => log_panic(finished),
+                Some(finished) = tasks.join_next() => backlog.finished(has_result(finished)),
+                () = ready(()), if backlog.is_claim_due(room) => self.start_due(&mut tasks, &mut backlog).await,
+                _ = poll.tick(), if has_room => {
+                    self.start_due(&mut tasks, &mut backlog).await;
+                    poll.reset(); // after a slow claim, the queue has its turn
+                }
                 Some(leased) = queue.payments.recv(), if has_room => self.start(&mut tasks, leased),
-                () = queue.wake.notified(), if has_room => self.start_due(&mut tasks).await,
-                _ = poll.tick(), if has_room => self.start_due(&mut tasks).await,
+                () = queue.wake.notified(), if has_room => self.start_due(&mut tasks, &mut backlog).await,
                 _ = measure.tick() => self.measure().await,
             }
         }
@@ -68,33 +73,31 @@ impl<G: Gateway> Worker<G> {
         }
         // The gateway's timeout limits this wait.
         while let Some(finished) = tasks.join_next().await {
-            log_panic(finished);
+            has_result(finished);
         }
     }
 
     /// Skips a payment that has waited too long: another worker may have claimed it, or will.
-    fn start(&self, tasks: &mut JoinSet<()>, leased: Leased) {
+    fn start(&self, tasks: &mut JoinSet<bool>, leased: Leased) {
         if leased.since.elapsed() < self.app.inner.lease.length / 2 {
             self.spawn(tasks, leased.record);
         }
     }
 
-    fn spawn(&self, tasks: &mut JoinSet<()>, record: Record) {
+    fn spawn(&self, tasks: &mut JoinSet<bool>, record: Record) {
         let worker = self.clone();
         tasks.spawn(async move { worker.advance(record).await });
     }
 
-    async fn start_due(&self, tasks: &mut JoinSet<()>) {
-        let room = TASKS_MAX.saturating_sub(tasks.len()).min(CLAIM_MAX);
-        match self.claim(room).await {
-            Ok(claimed) => {
-                for record in claimed {
-                    self.spawn(tasks, record);
-                }
-            }
-            Err(error) => {
-                tracing::warn!(error = chain(&error), "cannot claim payments, will retry");
-            }
+    async fn start_due(&self, tasks: &mut JoinSet<bool>, backlog: &mut Backlog) {
+        let limit = TASKS_MAX.saturating_sub(tasks.len()).min(CLAIM_MAX);
+        let claimed = self.claim(limit).await.unwrap_or_else(|error| {
+            tracing::warn!(error = chain(&error), "cannot claim payments, will retry");
+            Vec::new()
+        });
+        backlog.claimed(claimed.len(), limit);
+        for record in claimed {
+            self.spawn(tasks, record);
         }
     }
 
@@ -128,8 +131,10 @@ impl<G: Gateway> Worker<G> {
     }
 }
 
-fn log_panic(finished: Result<(), JoinError>) {
-    if let Err(error) = finished {
+/// Logs a panic.
+fn has_result(finished: Result<bool, JoinError>) -> bool {
+    finished.unwrap_or_else(|error| {
         tracing::error!(%error, "payment task panicked, the payment will be claimed again");
-    }
+        false
+    })
 }
