@@ -14,7 +14,7 @@ pub use command::{CommandKey, Direction};
 pub use error::Error;
 pub use forward::{Admission, admit_forward, admit_forward_all};
 pub use lock::lock_step;
-pub use outcome::{Decision, KeptOutcome, keep_outcome, keep_outcomes};
+pub use outcome::{Decision, Kept, KeptOutcome, keep_outcome, keep_outcomes, keep_outcomes_in};
 
 /// The table `command_guards`. Copy it into a migration of your service.
 pub const SCHEMA: &str = include_str!("../schema.sql");

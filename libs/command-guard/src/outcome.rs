@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use sqlx::{PgConnection, types::Json};
+use tercet_statements::{Column, Results, Statement};
 use uuid::Uuid;
 
 use crate::{Direction, Error};
@@ -60,37 +61,72 @@ pub async fn keep_outcomes(
     conn: &mut PgConnection,
     decisions: &[Decision<'_>],
 ) -> Result<(), Error> {
+    let mut statement = Statement::new();
+    let kept = keep_outcomes_in(&mut statement, decisions, None);
+    kept.check(&statement.execute(conn).await?)
+}
+
+/// [`keep_outcomes`] as a part of `statement`, which saves a round trip. Call it once for a statement.
+///
+/// `added_fields` is an SQL expression: a `jsonb` object to add to each payload, as another part adds it to the event.
+pub fn keep_outcomes_in(
+    statement: &mut Statement,
+    decisions: &[Decision<'_>],
+    added_fields: Option<&'static str>,
+) -> Kept {
     let sagas: Vec<Uuid> = decisions.iter().map(|it| it.saga_id).collect();
     let steps: Vec<&str> = decisions.iter().map(|it| it.step).collect();
     let directions: Vec<&str> = decisions.iter().map(|it| it.direction.as_str()).collect();
     let outcomes: Vec<_> = decisions.iter().map(|it| Json(it.outcome)).collect();
+    let outcome = match added_fields {
+        Some(fields) => {
+            &format!("jsonb_set(event, '{{payload}}', (event -> 'payload') || {fields})")
+        }
+        None => "event",
+    };
     // The LIMIT is only for the planner. It then expects one row instead of ten, and looks up each guard by the
     // index also in a plan that was made while the table was small.
-    let kept: Vec<(Uuid, String)> = sqlx::query_as(
-        "UPDATE command_guards g SET outcome = decision.outcome
-           FROM (SELECT * FROM unnest($1::uuid[], $2::text[], $3::text[], $4::jsonb[])
-                  LIMIT cardinality($1)) AS decision (saga_id, step, direction, outcome)
-          WHERE g.saga_id = decision.saga_id AND g.step = decision.step
-            AND g.direction = decision.direction AND g.outcome IS NULL
-         RETURNING g.saga_id, g.step",
-    )
-    .bind(sagas)
-    .bind(steps)
-    .bind(directions)
-    .bind(outcomes)
-    .fetch_all(conn)
-    .await?;
-    let is_kept = |it: &&Decision<'_>| {
-        kept.iter()
-            .any(|(id, step)| *id == it.saga_id && step == it.step)
-    };
-    match decisions.iter().find(|it| !is_kept(it)) {
-        None => Ok(()),
-        Some(decision) => Err(Error::NotOpen {
-            saga_id: decision.saga_id,
-            step: decision.step.to_owned(),
-            direction: decision.direction,
-        }),
+    let part = format!(
+        "guards_decided AS (
+             UPDATE command_guards g SET outcome = {outcome}
+               FROM (SELECT * FROM unnest($1::uuid[], $2::text[], $3::text[], $4::jsonb[]) WITH ORDINALITY
+                      LIMIT cardinality($1)) AS decision (saga_id, step, direction, event, place)
+              WHERE g.saga_id = decision.saga_id AND g.step = decision.step
+                AND g.direction = decision.direction AND g.outcome IS NULL
+             RETURNING place
+         )"
+    );
+    let part = statement.with(&part);
+    part.bind(sagas).bind(steps).bind(directions).bind(outcomes);
+    let command = |it: &Decision<'_>| (it.saga_id, it.step.to_owned(), it.direction);
+    Kept {
+        commands: decisions.iter().map(command).collect(),
+        places: statement.select("ARRAY(SELECT place FROM guards_decided)"),
+    }
+}
+
+/// Outcomes that are a part of a statement.
+#[derive(Debug)]
+#[must_use = "check it before the commit"]
+pub struct Kept {
+    commands: Vec<(Uuid, String, Direction)>,
+    /// Of the commands that were open, from 1.
+    places: Column<Vec<i64>>,
+}
+
+impl Kept {
+    /// Returns [`Error::NotOpen`] unless each command has got its outcome. Then the caller must roll back.
+    pub fn check(self, results: &Results) -> Result<(), Error> {
+        let places = results.get(self.places)?;
+        let mut commands = (1..).zip(self.commands);
+        match commands.find(|(place, _)| !places.contains(place)) {
+            None => Ok(()),
+            Some((_, (saga_id, step, direction))) => Err(Error::NotOpen {
+                saga_id,
+                step,
+                direction,
+            }),
+        }
     }
 }
 

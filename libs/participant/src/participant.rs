@@ -9,11 +9,12 @@ use std::{fmt, mem, sync::Arc, time::Duration};
 use sqlx::{PgConnection, PgPool, Postgres};
 use tercet_batching::{Batch, Batcher, Job, Limits};
 use tercet_command_guard::{
-    Admission, BackwardAdmission, CommandKey, Decision, Direction, KeptOutcome, admit_backward_all,
-    admit_forward_all, keep_outcomes,
+    Admission, BackwardAdmission, CommandKey, Decision, Direction, Kept, KeptOutcome,
+    admit_backward_all, admit_forward_all, keep_outcomes_in,
 };
-use tercet_outbox::{Appended, NewEvent, Wake, enqueue_all};
-use tercet_service_kit::{database::begin_for, owned};
+use tercet_outbox::{Appended, Enqueued, NewEvent, Wake, enqueue_in};
+use tercet_service_kit::owned;
+use tercet_statements::{BatchPool, Statement};
 use uuid::Uuid;
 
 use crate::{Call, Error, Event, FINAL, Handler, INFO, OpenCommand, Outcome};
@@ -24,11 +25,13 @@ const LIMITS: Limits = Limits {
     bytes_max: 64 * 1024,
 };
 const LOCK_TIMEOUT: Duration = Duration::from_millis(50);
+/// Beside the pool. Each handler usually runs one batch at a time.
+const BATCH_CONNECTIONS: u32 = 4;
 
 /// A service's database and topic. Cheap to clone.
 #[derive(Debug, Clone)]
 pub struct Participant {
-    pool: PgPool,
+    pool: BatchPool,
     wake: Wake,
     topic: Arc<str>,
     lock_timeout: Duration,
@@ -36,9 +39,12 @@ pub struct Participant {
 
 impl Participant {
     /// `wake` belongs to the outbox relay of this process, which publishes the events to `topic`.
+    ///
+    /// Create it once: it opens up to four connections beside those of `pool`, as a [`BatchPool`].
+    #[expect(clippy::needless_pass_by_value, reason = "a handle, like `wake`")]
     pub fn new(pool: PgPool, wake: Wake, topic: impl Into<String>) -> Self {
         Self {
-            pool,
+            pool: BatchPool::new(&pool, BATCH_CONNECTIONS),
             wake,
             topic: topic.into().into(),
             lock_timeout: LOCK_TIMEOUT,
@@ -66,8 +72,9 @@ impl Participant {
     /// event.
     pub async fn begin(&self, callers: usize) -> sqlx::Result<Transaction> {
         Ok(Transaction {
-            tx: begin_for(&self.pool, callers, self.lock_timeout).await?,
+            tx: self.pool.begin(callers, self.lock_timeout).await?,
             participant: self.clone(),
+            last_statement: Statement::new(),
             events: Vec::new(),
             after_commit: Vec::new(),
         })
@@ -224,6 +231,7 @@ async fn admit(
 pub struct Transaction {
     tx: sqlx::Transaction<'static, Postgres>,
     participant: Participant,
+    last_statement: Statement,
     /// Each with the command that it finishes.
     events: Vec<(NewEvent, Option<OpenCommand>)>,
     after_commit: Vec<Box<dyn FnOnce() + Send>>,
@@ -233,6 +241,12 @@ impl Transaction {
     /// The connection, for the statements of this transaction.
     pub fn conn(&mut self) -> &mut PgConnection {
         &mut self.tx
+    }
+
+    /// The statement that stores the events, just before the commit. A write whose result is not needed saves a round
+    /// trip as a part of it. The aggregates of the events must be new, or locked before.
+    pub fn last_statement(&mut self) -> &mut Statement {
+        &mut self.last_statement
     }
 
     /// Adds the outcome of `command`. If it has one already, the commit fails.
@@ -262,13 +276,13 @@ impl Transaction {
         self.after_commit.push(Box::new(action));
     }
 
-    /// If `result` is `Ok`: stores the events, commits at the crash point `name`, and hands the events over to the
+    /// If `result` is `Ok`: sends the last statement, commits at the crash point `name`, and hands the events over to the
     /// relay. Otherwise rolls back.
     pub async fn commit<T, E>(mut self, name: &'static str, result: Result<T, E>) -> Result<T, E>
     where
         E: From<Error> + From<sqlx::Error>,
     {
-        let stored = async { Ok::<_, E>((result?, self.store_events().await?)) }.await;
+        let stored = async { Ok::<_, E>((result?, self.send_last_statement().await?)) }.await;
         let (value, events) = tercet_crash_point::commit(name, self.tx, stored).await?;
         // After a crash here, the relay reads the events from the outbox.
         if !events.is_empty() {
@@ -282,23 +296,24 @@ impl Transaction {
 
     /// Appends the events to the outbox. Each outcome is also copied to its command's guard, which returns it to
     /// duplicates.
-    async fn store_events(&mut self) -> Result<Vec<Appended>, Error> {
+    async fn send_last_statement(&mut self) -> Result<Vec<Appended>, Error> {
+        let mut statement = mem::take(&mut self.last_statement);
         if self.events.is_empty() {
+            statement.execute(self.conn()).await?;
             return Ok(Vec::new());
         }
-        let (events, commands): (Vec<_>, Vec<_>) = mem::take(&mut self.events).into_iter().unzip();
-        let appended = enqueue_all(self.conn(), events).await?;
-        let outcomes = commands.into_iter().zip(&appended);
-        let outcomes = outcomes.filter_map(|(command, it)| Some((command?, copy_of(&it.event))));
-        let outcomes: Vec<(OpenCommand, KeptOutcome)> = outcomes.collect();
-        // One statement for each direction: a transaction may finish both a command and its undo.
-        for direction in [Direction::Forward, Direction::Backward] {
-            let decisions = decisions(&outcomes, direction);
-            if !decisions.is_empty() {
-                keep_outcomes(self.conn(), &decisions).await?;
-            }
+        let (mut events, mut outcomes) = (Vec::new(), Vec::new());
+        for (event, command) in mem::take(&mut self.events) {
+            outcomes.extend(command.map(|command| (command, copy_of(&event))));
+            events.push(event);
         }
-        Ok(appended)
+        let enqueued = enqueue_in(&mut statement, events)?;
+        let kept = (!outcomes.is_empty()).then(|| keep(&mut statement, &outcomes));
+        let results = statement.execute(self.conn()).await?;
+        if let Some(kept) = kept {
+            kept.check(&results)?;
+        }
+        Ok(enqueued.appended(&results)?)
     }
 }
 
@@ -311,15 +326,15 @@ fn copy_of(event: &NewEvent) -> KeptOutcome {
     }
 }
 
-fn decisions(outcomes: &[(OpenCommand, KeptOutcome)], direction: Direction) -> Vec<Decision<'_>> {
-    let outcomes = outcomes.iter().filter(|(it, _)| it.direction == direction);
-    let decisions = outcomes.map(|(command, outcome)| Decision {
+fn keep(statement: &mut Statement, outcomes: &[(OpenCommand, KeptOutcome)]) -> Kept {
+    let decisions = outcomes.iter().map(|(command, outcome)| Decision {
         saga_id: command.saga_id,
         step: &command.step,
-        direction,
+        direction: command.direction,
         outcome,
     });
-    decisions.collect()
+    let decisions: Vec<Decision<'_>> = decisions.collect();
+    keep_outcomes_in(statement, &decisions, Some(Enqueued::ADDED_FIELDS))
 }
 
 impl<H: Handler> Clone for Endpoint<H> {

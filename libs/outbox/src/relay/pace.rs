@@ -10,7 +10,7 @@ pub(super) const GATHER: Duration = Duration::from_millis(5);
 
 /// Published events are deleted from the pending ones after this time, many with one statement. Those that a crash
 /// leaves there are published again.
-pub(super) const STORE_WITHIN: Duration = Duration::from_millis(50);
+pub(super) const STORE_WITHIN: Duration = Duration::from_millis(200);
 
 pub(super) struct Pace {
     pub(super) leases_at: Instant,

@@ -68,7 +68,7 @@ impl Handler for Commit {
             let event = ReservationEvent::next(&reservation, kind);
             outcomes.push(Outcome::Now(events::event(&event)?));
         }
-        reservations::change(tx.conn(), &changes).await?;
+        reservations::change(tx.last_statement(), &changes);
         Ok(outcomes)
     }
 }

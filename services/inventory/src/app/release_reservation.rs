@@ -73,8 +73,8 @@ impl Handler for Release {
             };
             outcomes.push(Outcome::Now(events::event(&event)?));
         }
-        reservations::change(tx.conn(), &changes).await?;
         reservations::insert_tombstones(tx.conn(), &tombstones).await?;
+        reservations::change(tx.last_statement(), &changes);
         Ok(outcomes)
     }
 }

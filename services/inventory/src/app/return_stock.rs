@@ -61,7 +61,7 @@ impl Handler for Return {
             let event = ReservationEvent::next(&reservation, EventKind::Returned { changed });
             outcomes.push(Outcome::Now(events::event(&event)?));
         }
-        reservations::change(tx.conn(), &changes).await?;
+        reservations::change(tx.last_statement(), &changes);
         Ok(outcomes)
     }
 }

@@ -9,6 +9,7 @@ use std::{
 };
 
 use sqlx::{PgConnection, Row as _};
+use tercet_statements::Statement;
 use uuid::Uuid;
 
 use self::row::{missing, reservation};
@@ -21,7 +22,7 @@ use crate::domain::{
 const PRIMARY_KEY: &str = "reservations_pkey";
 
 /// Cannot happen while the caller holds the row lock.
-const LOCKED_STATE_CHANGED: &str = "the state changed while the row was locked";
+const LOCKED_STATE_CHANGED: &str = "a reservation's state changed while its row was locked";
 
 /// A basket, and for whom it is reserved.
 #[derive(Debug)]
@@ -225,13 +226,13 @@ impl Change {
 }
 
 /// Changes the states of reservations, raises their versions by one, and moves their stock.
-pub async fn change(conn: &mut PgConnection, changes: &[Change]) -> Result<(), StoreError> {
-    let Some(Change { id, .. }) = changes.first() else {
-        return Ok(());
-    };
+pub fn change(statement: &mut Statement, changes: &[Change]) {
+    if changes.is_empty() {
+        return;
+    }
     let sign = |sign: fn(Movement) -> i64| column(changes, |it| it.movement.map_or(0, sign));
-    let (changed, all_moved): (i64, bool) = sqlx::query_as(
-        "WITH change AS MATERIALIZED (
+    let part = statement.with(
+        "change AS MATERIALIZED (
              SELECT * FROM unnest($1::uuid[], $2::text[], $3::text[], $4::text[], $5::bigint[], $6::bigint[])
                       AS change (id, old_state, new_state, movement, on_hand_sign, reserved_sign)
          ), reservation AS (
@@ -257,26 +258,22 @@ pub async fn change(conn: &mut PgConnection, changes: &[Change]) -> Result<(), S
          ), journal AS (
              INSERT INTO stock_journal (sku, movement, on_hand_delta, reserved_delta, reservation_id)
              SELECT sku, movement, on_hand, reserved, reservation_id FROM line
-         )
-         SELECT (SELECT count(*) FROM reservation),
-                (SELECT count(*) FROM moved) = (SELECT count(*) FROM total)",
-    )
-    .bind(column(changes, |it| it.id.uuid()))
-    .bind(column(changes, |it| it.states.0.as_str()))
-    .bind(column(changes, |it| it.states.1.as_str()))
-    .bind(column(changes, |it| it.movement.map(Movement::as_str)))
-    .bind(sign(Movement::on_hand_sign))
-    .bind(sign(Movement::reserved_sign))
-    .fetch_one(conn)
-    .await?;
-    let inconsistent = |reason| Err(StoreError::Inconsistent { id: *id, reason });
-    if usize::try_from(changed) != Ok(changes.len()) {
-        return inconsistent(LOCKED_STATE_CHANGED);
-    }
-    if !all_moved {
-        return inconsistent("stock rows are missing for some lines");
-    }
-    Ok(())
+         )",
+    );
+    part.bind(column(changes, |it| it.id.uuid()))
+        .bind(column(changes, |it| it.states.0.as_str()))
+        .bind(column(changes, |it| it.states.1.as_str()))
+        .bind(column(changes, |it| it.movement.map(Movement::as_str)))
+        .bind(sign(Movement::on_hand_sign))
+        .bind(sign(Movement::reserved_sign));
+    statement.require(
+        "(SELECT count(*) FROM reservation) = (SELECT count(*) FROM change)",
+        LOCKED_STATE_CHANGED,
+    );
+    statement.require(
+        "(SELECT count(*) FROM moved) = (SELECT count(*) FROM total)",
+        "stock rows are missing for some lines of a reservation",
+    );
 }
 
 /// Takes the stock of an EXPIRED reservation if all of it is still available. If not, returns the missing

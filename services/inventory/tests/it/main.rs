@@ -30,4 +30,5 @@ mod roles;
 mod schema;
 mod seed_demo;
 mod startup;
+mod statements;
 mod support;

@@ -130,7 +130,7 @@ async fn save_check(
         attempt: 1,
         call,
     });
-    gateway_attempts::record(tx.conn(), &calls.collect::<Vec<_>>()).await?;
+    gateway_attempts::record(tx.last_statement(), &calls.collect::<Vec<_>>());
     Ok(Some(found))
 }
 

@@ -89,7 +89,7 @@ impl Results {
         let transitions = update_refunds(tx.conn(), transitions).await?;
         let leased = self.0.save(tx, &transitions).await?;
         let calls: Vec<LoggedCall<'_>> = jobs.iter().flat_map(calls).collect();
-        gateway_attempts::record(tx.conn(), &calls).await?;
+        gateway_attempts::record(tx.last_statement(), &calls);
         let mut leased: HashMap<_, _> = leased.into_iter().map(|it| (it.payment.id, it)).collect();
         Ok(ids.iter().map(|id| leased.remove(id)).collect())
     }

@@ -37,20 +37,22 @@ impl Inner {
         tx: &mut Transaction,
         transitions: &[Transition<'_>],
     ) -> Result<Vec<Record>, Error> {
-        let changes: Vec<Change<'_>> = transitions.iter().map(Transition::change).collect();
-        let after = payments::update_all(tx.conn(), &changes, &self.lease).await?;
-        let mut leased = Vec::new();
-        for (transition, record) in transitions.iter().zip(after) {
+        for transition in transitions {
             let _in_trace = transition.span.enter();
             let (charge, undo) = (transition.before.charge.as_ref(), transition.undo.as_ref());
             for event in &transition.decision.events {
                 add_event(tx, event, charge, undo)?;
             }
-            if transition.work == Work::Continue {
-                leased.push(record);
-            }
         }
-        Ok(leased)
+        let changes: Vec<Change<'_>> = transitions.iter().map(Transition::change).collect();
+        let keeps_lease = |change: &Change<'_>| change.work == Work::Continue;
+        if !changes.iter().any(keeps_lease) {
+            payments::update_in(tx.last_statement(), &changes, &self.lease)?;
+            return Ok(Vec::new());
+        }
+        let after = payments::update_all(tx.conn(), &changes, &self.lease).await?;
+        let leased = changes.iter().zip(after).filter(|(it, _)| keeps_lease(it));
+        Ok(leased.map(|(_, record)| record).collect())
     }
 }
 

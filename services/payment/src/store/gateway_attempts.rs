@@ -1,6 +1,7 @@
 //! A log of the calls to the card processor, for operators.
 
 use sqlx::{PgConnection, Row as _, postgres::PgRow};
+use tercet_statements::Statement;
 use time::OffsetDateTime;
 
 use crate::{
@@ -17,23 +18,22 @@ pub struct LoggedCall<'a> {
 }
 
 /// Inserts `calls`, in the transaction of their results.
-pub async fn record(conn: &mut PgConnection, calls: &[LoggedCall<'_>]) -> Result<(), StoreError> {
+pub fn record(statement: &mut Statement, calls: &[LoggedCall<'_>]) {
     if calls.is_empty() {
-        return Ok(());
+        return;
     }
-    sqlx::query(
-        "INSERT INTO gateway_attempts (payment_id, attempt, operation, result, detail, request_id)
-         SELECT * FROM unnest($1::uuid[], $2::int[], $3::text[], $4::text[], $5::text[], $6::text[])",
-    )
-    .bind(column(calls, |it| it.payment_id.uuid()))
-    .bind(column(calls, |it| it.attempt.max(1)))
-    .bind(column(calls, |it| it.call.operation.as_str()))
-    .bind(column(calls, |it| it.call.result))
-    .bind(column(calls, |it| it.call.detail.as_deref()))
-    .bind(column(calls, |it| it.call.request_id.as_deref()))
-    .execute(conn)
-    .await?;
-    Ok(())
+    let part = statement.with(
+        "calls_logged AS (
+             INSERT INTO gateway_attempts (payment_id, attempt, operation, result, detail, request_id)
+             SELECT * FROM unnest($1::uuid[], $2::int[], $3::text[], $4::text[], $5::text[], $6::text[])
+         )",
+    );
+    part.bind(column(calls, |it| it.payment_id.uuid()))
+        .bind(column(calls, |it| it.attempt.max(1)))
+        .bind(column(calls, |it| it.call.operation.as_str()))
+        .bind(column(calls, |it| it.call.result))
+        .bind(column(calls, |it| it.call.detail.as_deref()))
+        .bind(column(calls, |it| it.call.request_id.as_deref()));
 }
 
 /// A call as it is stored.

@@ -16,7 +16,7 @@ use uuid::Uuid;
 use self::row::{columns, record};
 pub use self::{
     row::Record,
-    update::{Change, Work, update, update_all, update_amounts},
+    update::{Change, Work, update, update_all, update_amounts, update_in},
 };
 use crate::{
     domain::{CommandRef, Money, OrderId, Payment, PaymentId, PaymentMethod, Status},

@@ -153,6 +153,10 @@ async fn stale_undo_does_not_fail_its_batch() {
 #[ignore = "slow: make test-all"]
 async fn results_in_one_batch_are_decided_separately() {
     let mut fixture = Fixture::new().await;
+    // A pool so small that batches have no connections beside it.
+    let small = fixture.service_pool.options().clone().max_connections(4);
+    fixture.service_pool =
+        small.connect_lazy_with((*fixture.service_pool.connect_options()).clone());
     let (instance, other) = (fixture.instance("a"), fixture.instance("b"));
     let others: [Saga; 30] = std::array::from_fn(|_| Saga::new());
     let cases = [

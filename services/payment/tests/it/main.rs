@@ -35,6 +35,7 @@ mod scene;
 mod schema;
 mod sim;
 mod startup;
+mod statements;
 mod stored_errors;
 mod stripe_mock;
 mod throughput;

@@ -6,8 +6,8 @@ pub(super) const BUGS: &[Bug] = &[
     Bug {
         name: "an outcome is not copied to its guard",
         file: "libs/participant/src/participant.rs",
-        before: "if !decisions.is_empty() {",
-        after: "if false {",
+        before: "(!outcomes.is_empty()).then(",
+        after: "false.then(",
         test: It("commands::repeated_command_returns_the_published_outcome"),
     },
     Bug {

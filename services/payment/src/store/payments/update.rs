@@ -3,6 +3,7 @@
 use std::{collections::BTreeMap, time::Duration};
 
 use sqlx::{PgConnection, types::Json};
+use tercet_statements::Statement;
 
 use super::{
     Lease, by_id,
@@ -71,9 +72,7 @@ pub async fn update(
     after.ok_or_else(|| change.outdated())
 }
 
-/// Saves changes of different payments whose transitions are allowed, and returns the payments in the same
-/// order. The condition on the status is a second safeguard beside the row lock: two workers cannot both make
-/// one transition.
+/// [`update_in`] with a statement of its own. Returns the payments in the same order.
 pub async fn update_all(
     conn: &mut PgConnection,
     changes: &[Change<'_>],
@@ -82,9 +81,29 @@ pub async fn update_all(
     if changes.is_empty() {
         return Ok(Vec::new());
     }
+    let mut statement = Statement::new();
+    update_in(&mut statement, changes, lease)?;
+    let mut saved = by_id(&statement.rows_of(conn, "saved").await?)?;
+    let saved = changes
+        .iter()
+        .map(|it| saved.remove(&it.after.id).ok_or_else(|| it.outdated()));
+    saved.collect()
+}
+
+/// Saves changes of different payments whose transitions are allowed. The condition on the status is a second
+/// safeguard beside the row lock: two workers cannot both make one transition.
+pub fn update_in(
+    statement: &mut Statement,
+    changes: &[Change<'_>],
+    lease: &Lease,
+) -> Result<(), StoreError> {
+    if changes.is_empty() {
+        return Ok(());
+    }
     changes.iter().try_for_each(Change::check)?;
-    let rows = sqlx::query(concat!(
-        "UPDATE payments
+    let part = statement.with(concat!(
+        "wanted AS (SELECT cardinality($1::uuid[]) AS changes), saved AS (
+         UPDATE payments
             SET status = becomes, captured_minor = captured, refunded_minor = refunded,
                 decline_reason = declined, gateway_intent_id = intent, version = event,
                 told_reason = reported, refund_saga_id = undo_saga, refund_step = undo_step,
@@ -106,41 +125,40 @@ pub async fn update_all(
                            is_reopened, owed)
           WHERE payment_id = id AND status = was
          RETURNING ",
-        columns!()
-    ))
-    .bind(column(changes, |it| it.after.id.uuid()))
-    .bind(column(changes, |it| it.from.as_str()))
-    .bind(column(changes, |it| it.after.status.as_str()))
-    .bind(column(changes, |it| it.after.captured_minor))
-    .bind(column(changes, |it| it.after.refunded_minor))
-    .bind(column(changes, |it| {
-        it.after.decline_reason.as_ref().map(Reason::as_str)
-    }))
-    .bind(column(changes, |it| it.after.gateway_intent_id.as_deref()))
-    .bind(column(changes, |it| it.after.version))
-    .bind(column(changes, |it| {
-        it.after.reported_reason.as_ref().map(Reason::as_str)
-    }))
-    .bind(column(changes, |it| it.undo.map(|undo| undo.saga_id)))
-    .bind(column(changes, |it| it.undo.map(|undo| undo.step.as_str())))
-    .bind(column(changes, |it| {
-        it.undo.map(|undo| undo.command_id.as_str())
-    }))
-    .bind(column(changes, |it| it.after.status.is_open()))
-    .bind(column(changes, |it| it.work.wait().as_secs_f64()))
-    .bind(column(changes, |it| it.work == Work::Continue))
-    .bind(column(changes, |it| it.trace_context.map(Json)))
-    .bind(column(changes, |it| it.after.is_reopened))
-    .bind(&lease.owner)
-    .bind(lease.length.as_secs_f64())
-    .bind(column(changes, |it| it.after.owed_minor))
-    .fetch_all(conn)
-    .await?;
-    let mut saved = by_id(&rows)?;
-    let saved = changes
-        .iter()
-        .map(|it| saved.remove(&it.after.id).ok_or_else(|| it.outdated()));
-    saved.collect()
+        columns!(),
+        ")"
+    ));
+    part.bind(column(changes, |it| it.after.id.uuid()))
+        .bind(column(changes, |it| it.from.as_str()))
+        .bind(column(changes, |it| it.after.status.as_str()))
+        .bind(column(changes, |it| it.after.captured_minor))
+        .bind(column(changes, |it| it.after.refunded_minor))
+        .bind(column(changes, |it| {
+            it.after.decline_reason.as_ref().map(Reason::as_str)
+        }))
+        .bind(column(changes, |it| it.after.gateway_intent_id.as_deref()))
+        .bind(column(changes, |it| it.after.version))
+        .bind(column(changes, |it| {
+            it.after.reported_reason.as_ref().map(Reason::as_str)
+        }))
+        .bind(column(changes, |it| it.undo.map(|undo| undo.saga_id)))
+        .bind(column(changes, |it| it.undo.map(|undo| undo.step.as_str())))
+        .bind(column(changes, |it| {
+            it.undo.map(|undo| undo.command_id.as_str())
+        }))
+        .bind(column(changes, |it| it.after.status.is_open()))
+        .bind(column(changes, |it| it.work.wait().as_secs_f64()))
+        .bind(column(changes, |it| it.work == Work::Continue))
+        .bind(column(changes, |it| it.trace_context.map(Json)))
+        .bind(column(changes, |it| it.after.is_reopened))
+        .bind(&lease.owner)
+        .bind(lease.length.as_secs_f64())
+        .bind(column(changes, |it| it.after.owed_minor));
+    statement.require(
+        "(SELECT count(*) FROM saved) = (SELECT changes FROM wanted)",
+        "a payment's status changed while its row was locked",
+    );
+    Ok(())
 }
 
 /// Saves a change that no worker made. The lease stays, and an open refund becomes due: what prevented it may
