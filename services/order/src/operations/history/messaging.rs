@@ -75,6 +75,8 @@ impl TopicReader {
             .set("fetch.min.bytes", "1000000")
             .set("fetch.wait.max.ms", BATCH_TIME.as_millis().to_string())
             .set("queued.max.messages.kbytes", "8192")
+            // A backlog fills that queue. By default, fetching then pauses for longer than saving all of it takes.
+            .set("fetch.queue.backoff.ms", "50")
             .create()?;
         let (partitions, mut assignment) = (self.partitions(&consumer)?, TopicPartitionList::new());
         for (topic, partition) in &partitions {

@@ -23,8 +23,6 @@ use crate::{
 
 const RETRY_PAUSE: Duration = Duration::from_secs(2);
 const MAINTAIN_EVERY: Duration = Duration::from_secs(15);
-/// A lost commit loses its offsets, too. A plan from when the table was small must still use the indexes.
-const BEGIN: &str = "BEGIN; SET LOCAL synchronous_commit = off; SET LOCAL enable_seqscan = off; SET LOCAL jit = off";
 
 pub(crate) struct HistoryProjector {
     pub(crate) pool: PgPool,
@@ -75,10 +73,7 @@ impl HistoryProjector {
         shutdown: &CancellationToken,
         is_failing: &mut bool,
     ) -> Result<(), BoxError> {
-        let mut tx = self.pool.begin_with(BEGIN).await?;
-        let offsets = history::lease(&mut tx, &self.owner).await?;
-        durable("history.lease", tx.commit()).await?;
-        let Some(mut offsets) = offsets else {
+        let Some(mut offsets) = self.lease().await? else {
             return Ok(());
         };
         let mut batches = self.reader.clone().start(offsets.clone());
@@ -94,22 +89,25 @@ impl HistoryProjector {
         Ok(())
     }
 
+    async fn lease(&self) -> sqlx::Result<Option<Offsets>> {
+        let mut conn = self.pool.acquire().await?;
+        durable("history.lease", history::lease(&mut conn, &self.owner)).await
+    }
+
     /// Whether the batch was saved.
     async fn save(&self, read_from: &Offsets, batch: &Batch) -> sqlx::Result<bool> {
-        let mut tx = self.pool.begin_with(BEGIN).await?;
+        if batch.records == 0 {
+            return Ok(self.lease().await?.as_ref() == Some(read_from));
+        }
+        let mut tx = self.pool.begin().await?;
         let is_next = history::lease(&mut tx, &self.owner).await?.as_ref() == Some(read_from);
         if !is_next {
             tx.rollback().await?;
             return Ok(false);
         }
-        let mut new = Vec::new();
-        if batch.records > 0 {
-            new = admit(
-                &history::positions(&mut tx, &batch.events).await?,
-                &batch.events,
-            );
-            history::save(&mut tx, &new, &batch.offsets).await?;
-        }
+        let stored = history::positions(&mut tx, &batch.events).await?;
+        let new = admit(&stored, &batch.events);
+        history::save(&mut tx, &new, &batch.offsets).await?;
         durable("history.save", tx.commit()).await?;
 
         let late = new.iter().filter(|(_, it)| it.is_late).count() as u64;

@@ -15,16 +15,19 @@ use crate::operations::history::{
 pub(crate) const PURGE_BATCH: u32 = 5000;
 
 /// Takes or renews the reader's lease, locks its row and returns the offsets. `None`: another instance reads.
+///
+/// It also sets up the rest of its transaction, which saves a statement for each setting. The commit does not wait for
+/// the disk, because a lost one loses its offsets, too. A plan from when the table was small still uses the indexes.
 pub(crate) async fn lease(conn: &mut PgConnection, owner: &str) -> sqlx::Result<Option<Offsets>> {
     let offsets = sqlx::query_scalar(
         "UPDATE order_history_reader SET owner = $1, lease_until = now() + interval '10 s'
-          WHERE owner = $1 OR lease_until < now() RETURNING offsets",
+          WHERE owner = $1 OR lease_until < now()
+         RETURNING offsets, set_config('synchronous_commit', 'off', true),
+                   set_config('enable_seqscan', 'off', true), set_config('jit', 'off', true)",
     );
-    Ok(offsets
-        .bind(owner)
-        .fetch_optional(conn)
-        .await?
-        .map(|Json(it)| it))
+    // Not `fetch_optional`: outside a transaction, a failed commit is reported after the row.
+    let mut offsets = offsets.bind(owner).fetch_all(conn).await?;
+    Ok(offsets.pop().map(|Json(it)| it))
 }
 
 /// The stored positions of the orders and aggregates of these events.
