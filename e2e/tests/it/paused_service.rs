@@ -59,8 +59,8 @@ fn late_command_returns_the_decided_outcome() {
     });
 }
 
-/// A paused service holds a saga's row lock until the database ends its session. What it was about
-/// to save is rolled back, and the outcome counts once, whichever instance applies it.
+/// A paused service has read a saga, or holds its row lock until the database ends its session. What it
+/// was about to save has no effect, and the outcome counts once, whichever instance applies it.
 #[test]
 #[ignore = "slow: make test-all"]
 fn pause_before_commit_saves_nothing() {

@@ -2,9 +2,14 @@
 
 use std::{fmt, time::Duration};
 
-use sqlx::PgConnection;
+use sqlx::{PgConnection, types::time::OffsetDateTime};
+use tercet_statements::{Results, Statement};
 
-use crate::{Begin, Claim, Error, begin_all, complete_all, release_all};
+use crate::{
+    Begin, Claim, Error,
+    claim::{claim_all, complete_with},
+    release_all,
+};
 
 /// A response that is stored with its key, and the errors that a key can cause.
 pub trait StoredResponse: Sized {
@@ -42,24 +47,31 @@ pub struct Calls<'a, C, R: StoredResponse> {
     /// The calls without a result, each with its index in `results`.
     fresh: Vec<(usize, &'a C)>,
     results: Vec<Option<Result<R, R::Error>>>,
+    claimed_at: Option<OffsetDateTime>,
 }
 
 impl<'a, C: AsRef<Claim>, R: StoredResponse> Calls<'a, C, R> {
-    /// Claims the keys of `calls`, which must all differ. See [`begin_all`].
+    /// Claims the keys of `calls`, which must all differ. See [`begin_all`](crate::begin_all).
     pub async fn begin(
         conn: &mut PgConnection,
         calls: Vec<&'a C>,
         ttl: Duration,
     ) -> Result<Self, Error> {
         let claims: Vec<&Claim> = calls.iter().map(|call| (*call).as_ref()).collect();
-        let begun = begin_all(conn, &claims, ttl).await?;
+        let (begun, claimed_at) = claim_all(conn, &claims, ttl).await?;
         let results: Vec<_> = begun.into_iter().map(Begin::into_result).collect();
         let calls = calls.into_iter().enumerate().zip(&results);
         let fresh = calls.filter_map(|(call, result)| result.is_none().then_some(call));
         Ok(Self {
             fresh: fresh.collect(),
             results,
+            claimed_at,
         })
+    }
+
+    /// The transaction's `now()`, for responses that contain the time of their work. `None` if no call is fresh.
+    pub fn claimed_at(&self) -> Option<OffsetDateTime> {
+        self.claimed_at.filter(|_| !self.fresh.is_empty())
     }
 
     /// The calls whose work is to be done, in their order. If there is none, run no further statement and roll back:
@@ -95,15 +107,17 @@ impl<'a, C: AsRef<Claim>, R: StoredResponse> Calls<'a, C, R> {
         Ok(valid)
     }
 
-    /// Stores one response for each fresh call, in their order. Commit afterwards.
+    /// Stores one response for each fresh call, in their order, and sends the writes of `work` in the same statement.
+    /// Returns its results. Commit afterwards.
     ///
     /// # Errors
     /// [`Error::NotClaimed`] if the numbers of responses and fresh calls differ.
     pub async fn complete(
         &mut self,
         conn: &mut PgConnection,
+        work: Statement,
         responses: Vec<R>,
-    ) -> Result<(), R::Error> {
+    ) -> Result<Results, R::Error> {
         if responses.len() != self.fresh.len() {
             return Err(Error::NotClaimed.into());
         }
@@ -112,11 +126,11 @@ impl<'a, C: AsRef<Claim>, R: StoredResponse> Calls<'a, C, R> {
         let stored: Vec<(&Claim, &[u8])> = (self.fresh().zip(&bodies))
             .map(|(call, body)| (call.as_ref(), body.as_slice()))
             .collect();
-        complete_all(conn, &stored).await?;
+        let written = complete_with(conn, work, &stored).await?;
         for ((index, _), response) in std::mem::take(&mut self.fresh).into_iter().zip(responses) {
             self.set_result(index, Ok(response));
         }
-        Ok(())
+        Ok(written)
     }
 
     /// The result of each call, in the order that [`begin`](Self::begin) got. One that is still fresh is in flight.
@@ -139,6 +153,6 @@ impl<C, R: StoredResponse> fmt::Debug for Calls<'_, C, R> {
         f.debug_struct("Calls")
             .field("calls", &self.results.len())
             .field("fresh", &self.fresh.len())
-            .finish()
+            .finish_non_exhaustive()
     }
 }

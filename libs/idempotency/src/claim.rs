@@ -2,7 +2,8 @@
 
 use std::{collections::HashSet, time::Duration};
 
-use sqlx::{PgConnection, Row};
+use sqlx::{PgConnection, Row, types::time::OffsetDateTime};
+use tercet_statements::{Results, Statement};
 
 use crate::{Error, Key, RequestHash};
 
@@ -57,6 +58,15 @@ pub async fn begin_all(
     claims: &[&Claim],
     ttl: Duration,
 ) -> Result<Vec<Begin>, Error> {
+    Ok(claim_all(conn, claims, ttl).await?.0)
+}
+
+/// [`begin_all`], and the transaction's `now()` if a key was free.
+pub(crate) async fn claim_all(
+    conn: &mut PgConnection,
+    claims: &[&Claim],
+    ttl: Duration,
+) -> Result<(Vec<Begin>, Option<OffsetDateTime>), Error> {
     let columns = Columns::of(claims);
     // In the order of the keys, so that two batches never wait for each other.
     let claimed = sqlx::query_as(
@@ -69,7 +79,7 @@ pub async fn begin_all(
             SET request_hash = excluded.request_hash, response = NULL,
                 created_at = excluded.created_at, expires_at = excluded.expires_at
           WHERE k.expires_at < now()
-         RETURNING tenant, method, key",
+         RETURNING tenant, method, key, now()",
     )
     .bind(columns.tenant)
     .bind(columns.method)
@@ -78,18 +88,18 @@ pub async fn begin_all(
     .bind(ttl.as_secs_f64())
     .fetch_all(&mut *conn)
     .await;
-    let claimed: Vec<(String, String, String)> = match claimed {
+    let claimed: Vec<(String, String, String, OffsetDateTime)> = match claimed {
         Ok(claimed) => claimed,
         Err(sqlx::Error::Database(error))
             if claims.len() == 1 && error.code().as_deref() == Some(LOCK_NOT_AVAILABLE) =>
         {
-            return Ok(vec![Begin::InFlight]);
+            return Ok((vec![Begin::InFlight], None));
         }
         Err(error) => return Err(error.into()),
     };
     let fresh: HashSet<(&str, &str, &str)> = claimed
         .iter()
-        .map(|(tenant, method, key)| (tenant.as_str(), method.as_str(), key.as_str()))
+        .map(|(tenant, method, key, _)| (tenant.as_str(), method.as_str(), key.as_str()))
         .collect();
     let mut begun = Vec::with_capacity(claims.len());
     for claim in claims {
@@ -100,7 +110,7 @@ pub async fn begin_all(
             read_claim(conn, claim).await?
         });
     }
-    Ok(begun)
+    Ok((begun, claimed.first().map(|(.., now)| *now)))
 }
 
 /// The second statement. Its snapshot is taken after the wait, so it sees what was committed.
@@ -141,28 +151,41 @@ pub async fn complete_all(
     conn: &mut PgConnection,
     responses: &[(&Claim, &[u8])],
 ) -> Result<(), Error> {
+    complete_with(conn, Statement::new(), responses).await?;
+    Ok(())
+}
+
+/// Adds the responses to `statement`, and sends it.
+pub(crate) async fn complete_with(
+    conn: &mut PgConnection,
+    mut statement: Statement,
+    responses: &[(&Claim, &[u8])],
+) -> Result<Results, Error> {
     let claims: Vec<&Claim> = responses.iter().map(|(claim, _)| *claim).collect();
     let columns = Columns::of(&claims);
     let bodies: Vec<&[u8]> = responses.iter().map(|(_, response)| *response).collect();
     // The LIMIT is only for the planner. It then expects one row instead of ten, and looks up each key by the
     // index also in a plan that was made while the table was small.
-    let updated = sqlx::query(
-        "UPDATE idempotency_keys AS k SET response = claim.response
-           FROM (SELECT * FROM unnest($1::text[], $2::text[], $3::text[], $4::bytea[], $5::bytea[])
-                  LIMIT cardinality($1)) AS claim (tenant, method, key, request_hash, response)
-          WHERE k.tenant = claim.tenant AND k.method = claim.method AND k.key = claim.key
-            AND k.request_hash = claim.request_hash AND k.response IS NULL",
-    )
-    .bind(columns.tenant)
-    .bind(columns.method)
-    .bind(columns.key)
-    .bind(columns.request_hash)
-    .bind(bodies)
-    .execute(conn)
-    .await?
-    .rows_affected();
-    if usize::try_from(updated) == Ok(responses.len()) {
-        Ok(())
+    statement
+        .with(
+            "idempotency_completed AS (
+                 UPDATE idempotency_keys AS k SET response = claim.response
+                   FROM (SELECT * FROM unnest($1::text[], $2::text[], $3::text[], $4::bytea[], $5::bytea[])
+                          LIMIT cardinality($1)) AS claim (tenant, method, key, request_hash, response)
+                  WHERE k.tenant = claim.tenant AND k.method = claim.method AND k.key = claim.key
+                    AND k.request_hash = claim.request_hash AND k.response IS NULL
+                 RETURNING 1
+             )",
+        )
+        .bind(columns.tenant)
+        .bind(columns.method)
+        .bind(columns.key)
+        .bind(columns.request_hash)
+        .bind(bodies);
+    let completed = statement.select::<i64>("(SELECT count(*) FROM idempotency_completed)");
+    let results = statement.execute(conn).await?;
+    if usize::try_from(results.get(completed)?) == Ok(responses.len()) {
+        Ok(results)
     } else {
         Err(Error::NotClaimed)
     }

@@ -40,6 +40,14 @@ pub async fn record(
     })
 }
 
+/// The statement of [`record_all`], for a CTE in the statement of the effect. `$1` is the consumer, and `$2` an array
+/// of ids. It returns the `message_id` of those that are [`Seen::First`].
+///
+/// The rest of that statement has the snapshot from before any wait: it must lock the rows that it reads.
+pub const RECORD_ALL: &str = "INSERT INTO inbox_messages (consumer, message_id)
+     SELECT $1, id FROM unnest($2::uuid[]) AS id ORDER BY id
+     ON CONFLICT DO NOTHING RETURNING message_id";
+
 /// [`record`] for messages that share a transaction. Returns those that are [`Seen::First`].
 ///
 /// The rows are inserted in the order of their ids, so that two batches with the same messages cannot
@@ -49,14 +57,10 @@ pub async fn record_all(
     consumer: &str,
     message_ids: &[Uuid],
 ) -> Result<HashSet<Uuid>, Error> {
-    let first = sqlx::query_scalar(
-        "INSERT INTO inbox_messages (consumer, message_id)
-         SELECT $1, id FROM unnest($2::uuid[]) AS id ORDER BY id
-         ON CONFLICT DO NOTHING RETURNING message_id",
-    )
-    .bind(consumer)
-    .bind(message_ids)
-    .fetch_all(conn)
-    .await?;
+    let first = sqlx::query_scalar(RECORD_ALL)
+        .bind(consumer)
+        .bind(message_ids)
+        .fetch_all(conn)
+        .await?;
     Ok(first.into_iter().collect())
 }

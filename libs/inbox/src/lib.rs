@@ -14,7 +14,7 @@ mod retention_check;
 #[allow(deprecated, reason = "the former name keeps working")]
 pub use compat::{GUARD_SCHEMA, guard};
 pub use consumer::{Consumer, ConsumerOptions, Health};
-pub use dedupe::{Seen, record, record_all};
+pub use dedupe::{RECORD_ALL, Seen, record, record_all};
 pub use envelope::Envelope;
 pub use error::Error;
 pub use handler::{BoxError, HandleError, Handled, Handler};

@@ -1,12 +1,14 @@
 //! Outcomes of commands. Those that arrive together are delivered in one transaction.
 
-use std::{collections::HashMap, sync::Arc};
+use std::{
+    collections::{HashMap, HashSet},
+    sync::Arc,
+};
 
-use sqlx::{PgConnection, Row as _};
+use sqlx::{Connection as _, PgConnection, Row as _};
 use tercet_batching::{Batch, Job};
-use tercet_crash_point::commit;
+use tercet_crash_point::{commit, durable};
 use tercet_error_chain::chain;
-use tercet_inbox::record_all;
 use tercet_saga::{Input, Judgement};
 use tracing::Span;
 use uuid::Uuid;
@@ -14,20 +16,14 @@ use uuid::Uuid;
 use crate::{
     delivery::Delivery,
     error::Error,
-    kind::AfterCommit,
+    kind::{AfterCommit, Change},
     participants::OutcomeEvent,
-    shared::{Outcomes, Shared},
+    shared::{LOCK_TIMEOUT, Outcomes, Shared},
     store,
+    transition::run_local_steps,
 };
 
-/// The name under which outcomes are recorded in the inbox, by whichever way they come.
-const CONSUMER: &str = "saga";
-
-/// One plan for batches of all sizes: to plan each time would take PostgreSQL longer than the work itself.
-const BEGIN: &str = "BEGIN; SET LOCAL plan_cache_mode = force_generic_plan";
-/// For batches: one locked saga must not delay the others for long.
-const BEGIN_BATCH: &str = "BEGIN; SET LOCAL plan_cache_mode = force_generic_plan;
-                           SET LOCAL lock_timeout = '50ms'";
+const CRASH_POINT: &str = "saga.outcome";
 
 /// An outcome on its way to its saga.
 pub(crate) struct Arrival {
@@ -58,8 +54,7 @@ impl Batch for Outcomes {
             .iter()
             .map(|job| (&*job.item.outcome, &job.span))
             .collect();
-        let begin = if jobs.len() > 1 { BEGIN_BATCH } else { BEGIN };
-        let deliver = first.engine.deliver(&outcomes, begin);
+        let deliver = Box::pin(first.engine.deliver(&outcomes));
         first.engine.tasks.liveness.watch(deliver).await
     }
 }
@@ -101,22 +96,24 @@ impl Shared {
         outcome: Arc<OutcomeEvent>,
     ) -> Result<Delivery, Error> {
         let (shared, span) = (Arc::clone(self), Span::current());
-        let deliver = async move { shared.deliver(&[(&*outcome, &span)], BEGIN).await };
+        let deliver = async move { shared.deliver(&[(&*outcome, &span)]).await };
         let deliveries = self.tasks.transaction(deliver).await?;
         Ok(deliveries.first().copied().unwrap_or(Delivery::Duplicate))
     }
 
     /// One transaction for outcomes of different sagas: all of them, or none. Returns what became of each, in
     /// their order.
-    async fn deliver(
-        &self,
-        outcomes: &[(&OutcomeEvent, &Span)],
-        begin: &'static str,
-    ) -> Result<Vec<Delivery>, Error> {
-        let mut tx = self.pool.begin_with(begin).await?;
+    async fn deliver(&self, outcomes: &[(&OutcomeEvent, &Span)]) -> Result<Vec<Delivery>, Error> {
+        // Not for a batch: it shares the cost of locking, and a conflict of one saga would waste the work for all.
+        if let [(outcome, span)] = outcomes
+            && self.try_without_lock(outcome, span).await?
+        {
+            return Ok(vec![Delivery::Applied]);
+        }
+        let mut tx = self.batches.begin(outcomes.len(), LOCK_TIMEOUT).await?;
         let applied = self.apply(&mut tx, outcomes).await;
         let mut deliveries = HashMap::new();
-        for (delivery, after_commit) in commit("saga.outcome", tx, applied).await? {
+        for (delivery, after_commit) in commit(CRASH_POINT, tx, applied).await? {
             deliveries.insert(after_commit.saga.saga_id, delivery);
             self.follow_up(after_commit);
         }
@@ -127,39 +124,54 @@ impl Shared {
         Ok(outcomes.iter().map(delivery).collect())
     }
 
+    /// The usual case in two statements: reads the saga, and saves it if it has not changed since. Returns whether the
+    /// outcome was applied. If not, nothing was written, and [`apply`](Self::apply) decides under the lock.
+    async fn try_without_lock(&self, outcome: &OutcomeEvent, span: &Span) -> Result<bool, Error> {
+        let mut conn = self.batches.acquire().await?;
+        let Some(row) = store::read_unlocked(&mut conn, outcome.saga_id).await? else {
+            return Ok(false);
+        };
+        let change = span.in_scope(|| self.kind_of(&row)?.advance(&row, input(outcome)));
+        let is_usual = |it: &Change| it.judgement == Judgement::Applied && it.save.is_some();
+        let Some(change) = change.ok().filter(is_usual) else {
+            return Ok(false);
+        };
+        let saved = if change.local_steps.is_none() {
+            durable(CRASH_POINT, save(&mut conn, outcome, change, span)).await
+        } else {
+            let mut tx = conn.begin().await?;
+            let saved = save(&mut tx, outcome, change, span).await;
+            commit(CRASH_POINT, tx, saved).await
+        };
+        if let Err(Error::VersionConflict { .. }) = saved {
+            return Ok(false);
+        }
+        for (_, after_commit) in saved? {
+            self.follow_up(after_commit);
+        }
+        Ok(true)
+    }
+
     /// Returns what became of those that are no duplicates.
     async fn apply(
         &self,
         conn: &mut PgConnection,
         outcomes: &[(&OutcomeEvent, &Span)],
     ) -> Result<Vec<(Delivery, AfterCommit)>, Error> {
-        // Lock order: inbox rows by message, sagas by id, then each saga's subject.
-        let events: Vec<Uuid> = outcomes.iter().map(|(it, _)| it.event_id).collect();
-        let mut first = record_all(conn, CONSUMER, &events).await?;
-        let mut outcomes: HashMap<Uuid, (&OutcomeEvent, &Span)> = outcomes
-            .iter()
-            .filter(|(outcome, _)| first.remove(&outcome.event_id))
-            .map(|it| (it.0.saga_id, *it))
-            .collect();
-        if outcomes.is_empty() {
-            return Ok(Vec::new());
-        }
-        // A second statement: it sees what a rival committed while the insert waited.
-        let sagas: Vec<Uuid> = outcomes.keys().copied().collect();
+        // An event that names two sagas counts for the first.
+        let mut events = HashSet::new();
+        let outcomes = outcomes.iter().filter(|(it, _)| events.insert(it.event_id));
+        let outcomes: HashMap<Uuid, _> = outcomes.map(|it| (it.0.saga_id, *it)).collect();
+        let ids = outcomes.values().map(|(it, _)| (it.event_id, it.saga_id));
+        let (events, sagas): (Vec<Uuid>, Vec<Uuid>) = ids.unzip();
         let mut found = Vec::with_capacity(sagas.len());
-        for row in store::lock_all(conn, &sagas).await? {
-            if let Some(outcome) = outcomes.remove(&row.try_get("id")?) {
-                found.push((row, outcome));
-            }
+        for row in store::record_and_lock(conn, &events, &sagas).await? {
+            let saga_id = row.try_get("wanted")?;
+            let id: Option<Uuid> = row.try_get("id")?;
+            let outcome = id.and_then(|id| outcomes.get(&id));
+            found.push((row, *outcome.ok_or(Error::Unknown { saga_id })?));
         }
-        if let Some(saga_id) = outcomes.into_keys().next() {
-            return Err(Error::Unknown { saga_id });
-        }
-        let inputs = found.iter().map(|(row, (reply, span))| {
-            let command_id = reply.command_id.clone();
-            let reply = *reply;
-            (row, Input::Outcome { command_id, reply }, (*span).clone())
-        });
+        let inputs = (found.iter()).map(|(row, (it, span))| (row, input(it), (*span).clone()));
         let advanced = self.advance_all(conn, inputs.collect(), None).await?;
         let mut applied = Vec::with_capacity(advanced.len());
         for ((_, (outcome, _)), (judgement, after_commit)) in found.iter().zip(advanced) {
@@ -177,4 +189,22 @@ impl Shared {
         }
         Ok(applied)
     }
+}
+
+fn input(reply: &OutcomeEvent) -> Input<&OutcomeEvent> {
+    let command_id = reply.command_id.clone();
+    Input::Outcome { command_id, reply }
+}
+
+/// Saves a transition that was made without the lock, with the inbox row of its outcome. Then runs its local steps.
+async fn save(
+    conn: &mut PgConnection,
+    outcome: &OutcomeEvent,
+    change: Change,
+    span: &Span,
+) -> Result<Vec<(Judgement, AfterCommit)>, Error> {
+    if let Some(save) = &change.save {
+        store::record_and_save(conn, outcome.event_id, save).await?;
+    }
+    run_local_steps(conn, vec![(change, span.clone())]).await
 }

@@ -3,19 +3,54 @@
 
 use std::{any::TypeId, ptr, sync::Arc};
 
+use serde_json::Value;
 use sqlx::{PgConnection, postgres::PgRow};
 use tercet_saga::{Entry, Input, Judgement, LogEntry, Saga};
+use tercet_statements::Statement;
 use tracing::Span;
 use uuid::Uuid;
 
 use crate::{
     engine::NewSaga,
     error::Error,
-    kind::{AfterCommit, Change, LocalSteps},
+    kind::{AfterCommit, Change, Kind, LocalSteps},
     participants::{OutcomeEvent, SagaRef},
     shared::Shared,
     store::{self, Lease, New, Rival, Save},
 };
+
+/// New sagas of one kind, each after its first transition.
+pub(crate) struct Started {
+    kind: Arc<dyn Kind>,
+    changes: Vec<(Change, Span)>,
+    /// The data of each.
+    data: Vec<Value>,
+}
+
+impl Started {
+    fn rows(&self) -> Vec<New<'_>> {
+        let sagas = self.changes.iter().zip(&self.data);
+        let rows = sagas.filter_map(|((change, _), data)| {
+            Some(New {
+                saga: &change.after_commit.saga,
+                save: change.save.as_ref()?,
+                data,
+            })
+        });
+        rows.collect()
+    }
+
+    /// Adds their rows and timelines to `statement`.
+    pub(crate) fn insert_in(&self, statement: &mut Statement) {
+        store::insert_in(statement, self.kind.definition(), &self.rows());
+    }
+
+    /// Runs the local steps before their first commands, once they are inserted.
+    pub(crate) async fn finish(self, conn: &mut PgConnection) -> Result<Vec<AfterCommit>, Error> {
+        let started = run_local_steps(conn, self.changes).await?;
+        Ok(started.into_iter().map(|(_, started)| started).collect())
+    }
+}
 
 impl Shared {
     /// [`start_all`](Self::start_all) for one saga.
@@ -36,25 +71,29 @@ impl Shared {
         conn: &mut PgConnection,
         sagas: Vec<NewSaga<S::Data>>,
     ) -> Result<Vec<AfterCommit>, Error> {
+        let started = self.first_transitions::<S>(sagas)?;
+        store::insert(conn, started.kind.definition(), &started.rows()).await?;
+        started.finish(conn).await
+    }
+
+    /// Changes nothing yet.
+    pub(crate) fn first_transitions<S: Saga>(
+        &self,
+        sagas: Vec<NewSaga<S::Data>>,
+    ) -> Result<Started, Error> {
         let kind = self.kind_for(TypeId::of::<S>());
         let kind = kind.ok_or(Error::NotRegistered { kind: S::NAME })?;
-        let (mut changes, mut rows) = (Vec::new(), Vec::new());
+        let (mut changes, mut all_data) = (Vec::new(), Vec::new());
         for NewSaga { saga, data, span } in sagas {
             let (change, data) = span.in_scope(|| Arc::clone(&kind).start(saga, Box::new(data)))?;
             changes.push((change, span));
-            rows.push(data);
+            all_data.push(data);
         }
-        let new = changes.iter().zip(&rows).filter_map(|((change, _), data)| {
-            Some(New {
-                saga: &change.after_commit.saga,
-                save: change.save.as_ref()?,
-                data,
-            })
-        });
-        let new: Vec<New<'_>> = new.collect();
-        store::insert(conn, kind.definition(), &new).await?;
-        let started = run_local_steps(conn, changes).await?;
-        Ok(started.into_iter().map(|(_, started)| started).collect())
+        Ok(Started {
+            kind,
+            changes,
+            data: all_data,
+        })
     }
 
     /// The saga's row, locked until the caller's transaction ends.
@@ -105,7 +144,7 @@ fn only<T>(results: Vec<T>) -> Result<T, Error> {
 }
 
 /// The second half of transitions, once they are saved. Sagas of one kind run their local steps together.
-async fn run_local_steps(
+pub(crate) async fn run_local_steps(
     conn: &mut PgConnection,
     changes: Vec<(Change, Span)>,
 ) -> Result<Vec<(Judgement, AfterCommit)>, Error> {

@@ -4,6 +4,7 @@ use sqlx::{PgConnection, PgPool};
 use tercet_idempotency::{
     Begin, Calls, Claim, Error, StoredResponse, begin, begin_all, complete_all, release_all,
 };
+use tercet_statements::Statement;
 use tercet_testbed::postgres::waits_for_a_lock;
 
 use crate::claim::{DAY, claim, complete_call, database, try_begin};
@@ -118,8 +119,13 @@ async fn repeated_invalid_and_fresh_calls_each_get_their_own_result() {
         key => Ok(Text(format!("order {key}"))),
     };
     let responses = calls.validate(&mut tx, check).await.unwrap();
-    assert!(calls.complete(&mut tx, Vec::new()).await.is_err());
-    calls.complete(&mut tx, responses).await.unwrap();
+    let too_few = calls.complete(&mut tx, Statement::new(), Vec::new());
+    assert!(too_few.await.is_err());
+    let (claimed_at, mut work) = (calls.claimed_at(), Statement::new());
+    let now = work.select("now()");
+    let written = calls.complete(&mut tx, work, responses).await.unwrap();
+    assert_eq!(claimed_at, Some(written.get(now).unwrap()));
+    assert_eq!(calls.claimed_at(), None, "no call is fresh");
     tx.commit().await.unwrap();
 
     let results: Vec<String> = (calls.into_results().into_iter())

@@ -3,6 +3,7 @@
 use serde_json::Value;
 use sqlx::{PgConnection, postgres::PgDatabaseError, types::Json};
 use tercet_saga::{DefinitionId, Instance, LogEntry};
+use tercet_statements::Statement;
 use time::OffsetDateTime;
 use uuid::Uuid;
 
@@ -25,6 +26,14 @@ impl Save {
     pub(crate) fn changes_anything(&self) -> bool {
         self.instance.version != self.version || !self.log.is_empty()
     }
+
+    /// The error if the row has another version.
+    pub(super) fn conflict(&self) -> Error {
+        Error::VersionConflict {
+            saga_id: self.instance.saga_id,
+            version: self.version,
+        }
+    }
 }
 
 /// A saga to be inserted.
@@ -35,20 +44,31 @@ pub(crate) struct New<'a> {
     pub(crate) data: &'a Value,
 }
 
-/// Inserts sagas that were started at the Unix epoch: their times are added to the database's *now*, which
-/// saves a query for the clock.
+/// [`insert_in`] as a statement of its own.
 pub(crate) async fn insert(
     conn: &mut PgConnection,
     definition: &DefinitionId,
     sagas: &[New<'_>],
 ) -> Result<(), Error> {
+    let mut statement = Statement::new();
+    insert_in(&mut statement, definition, sagas);
+    statement.execute(conn).await.map_err(|error| {
+        busy_subject(&error, sagas).map_or(Error::Database(error), |subject_id| {
+            Error::SubjectBusy { subject_id }
+        })
+    })?;
+    Ok(())
+}
+
+/// Inserts sagas that were started at the Unix epoch: their times are added to the database's *now*, which
+/// saves a query for the clock.
+pub(crate) fn insert_in(statement: &mut Statement, definition: &DefinitionId, sagas: &[New<'_>]) {
     let first_try = |it: &New<'_>| {
         let at = it.save.instance.next_action_at?;
         Some((at - OffsetDateTime::UNIX_EPOCH).as_seconds_f64())
     };
-    let lines = Lines::of(sagas.iter().map(|it| it.save));
-    let inserted = sqlx::query(
-        "WITH inserted AS (
+    statement.with(
+        "saga_inserted AS (
              INSERT INTO sagas (id, kind, subject_id, definition_version, definition_hash, status,
                  step, direction, command_id, wait, attempt, asks, epoch, version, data, learned,
                  traceparent, started_at, step_since, next_action_at, updated_at)
@@ -61,12 +81,7 @@ pub(crate) async fn insert(
                     AS new (id, subject_id, status, step, direction, command_id, wait, epoch, version,
                             data, learned, traceparent, first_try)
               ORDER BY subject_id
-         )
-         INSERT INTO saga_log (saga_id, entry, step, direction, command_id, detail)
-         SELECT saga_id, entry, step, direction, command_id, detail
-           FROM unnest($17::uuid[], $18::text[], $19::text[], $20::text[], $21::text[], $22::text[])
-                WITH ORDINALITY AS line (saga_id, entry, step, direction, command_id, detail, place)
-          ORDER BY place",
+         )",
     )
     .bind(&definition.kind)
     .bind(as_i32(definition.version))
@@ -83,21 +98,8 @@ pub(crate) async fn insert(
     .bind(column(sagas, |it| Json(it.data)))
     .bind(column(sagas, |it| it.save.learned.as_ref().map(Json)))
     .bind(column(sagas, |it| it.saga.traceparent.as_deref()))
-    .bind(column(sagas, first_try))
-    .bind(lines.saga_id)
-    .bind(lines.entry)
-    .bind(lines.step)
-    .bind(lines.direction)
-    .bind(lines.command_id)
-    .bind(lines.detail)
-    .execute(conn)
-    .await;
-    inserted.map_err(|error| {
-        busy_subject(&error, sagas).map_or(Error::Database(error), |subject_id| {
-            Error::SubjectBusy { subject_id }
-        })
-    })?;
-    Ok(())
+    .bind(column(sagas, first_try));
+    log_in(statement, sagas.iter().map(|it| it.save));
 }
 
 /// The subject that has a live saga already, if that is the error.
@@ -124,7 +126,7 @@ pub(crate) struct Lease<'a> {
 
 /// The LIMIT is only for the planner. It then expects one row instead of ten, and looks up each saga by its id
 /// also in a plan that was made while the table was small.
-const SAVE: &str = "WITH saved AS (
+const SAVE: &str = "saga_saved AS (
          UPDATE sagas SET status = new.status, stuck_reason = new.stuck_reason, step = new.step,
              direction = new.direction, command_id = new.command_id, wait = new.wait,
              waiting_reason = new.waiting_reason, attempt = new.attempt, asks = new.asks,
@@ -143,14 +145,7 @@ const SAVE: &str = "WITH saved AS (
                         next_action_at)
           WHERE sagas.id = new.id AND sagas.version = new.expected
          RETURNING sagas.id
-     ), logged AS (
-         INSERT INTO saga_log (saga_id, entry, step, direction, command_id, detail)
-         SELECT saga_id, entry, step, direction, command_id, detail
-           FROM unnest($20::uuid[], $21::text[], $22::text[], $23::text[], $24::text[], $25::text[])
-                WITH ORDINALITY AS line (saga_id, entry, step, direction, command_id, detail, place)
-          ORDER BY place
-     )
-     SELECT id FROM saved";
+     )";
 
 /// Saves changed sagas and their timelines, if each is still at the version that it was changed from. After an
 /// error, nothing of the transaction may be committed.
@@ -165,8 +160,20 @@ pub(crate) async fn save(
     if saves.is_empty() {
         return Ok(());
     }
-    let lines = Lines::of(saves.iter().copied());
-    let saved: Vec<Uuid> = sqlx::query_scalar(SAVE)
+    let mut statement = Statement::new();
+    save_in(&mut statement, saves, lease);
+    let saved = statement.select("ARRAY(SELECT id FROM saga_saved)");
+    let saved: Vec<Uuid> = statement.execute(conn).await?.get(saved)?;
+    let conflict = saves
+        .iter()
+        .find(|it| !saved.contains(&it.instance.saga_id));
+    conflict.map_or(Ok(()), |it| Err(it.conflict()))
+}
+
+/// The CTE `saga_saved` has the ids of those that were at their version. The timelines grow in any case.
+pub(super) fn save_in(statement: &mut Statement, saves: &[&Save], lease: Option<Lease<'_>>) {
+    statement
+        .with(SAVE)
         .bind(column(saves, |it| it.instance.saga_id))
         .bind(column(saves, |it| it.version))
         .bind(column(saves, |it| it.instance.status.as_str()))
@@ -185,53 +192,31 @@ pub(crate) async fn save(
         .bind(column(saves, |it| it.instance.step_since))
         .bind(column(saves, |it| it.instance.next_action_at))
         .bind(lease.as_ref().map(|lease| lease.owner))
-        .bind(lease.as_ref().map(|lease| lease.seconds))
-        .bind(lines.saga_id)
-        .bind(lines.entry)
-        .bind(lines.step)
-        .bind(lines.direction)
-        .bind(lines.command_id)
-        .bind(lines.detail)
-        .fetch_all(conn)
-        .await?;
-    match saves
-        .iter()
-        .find(|it| !saved.contains(&it.instance.saga_id))
-    {
-        None => Ok(()),
-        Some(conflict) => Err(Error::VersionConflict {
-            saga_id: conflict.instance.saga_id,
-            version: conflict.version,
-        }),
-    }
+        .bind(lease.as_ref().map(|lease| lease.seconds));
+    log_in(statement, saves.iter().copied());
 }
 
-/// New lines of timelines as columns, for `unnest`.
-#[derive(Default)]
-struct Lines<'a> {
-    saga_id: Vec<Uuid>,
-    entry: Vec<&'static str>,
-    step: Vec<&'a str>,
-    direction: Vec<&'static str>,
-    command_id: Vec<Option<&'a str>>,
-    detail: Vec<&'a str>,
-}
-
-impl<'a> Lines<'a> {
-    fn of(saves: impl Iterator<Item = &'a Save>) -> Self {
-        let mut lines = Self::default();
-        for save in saves {
-            for line in &save.log {
-                lines.saga_id.push(save.instance.saga_id);
-                lines.entry.push(line.entry.as_str());
-                lines.step.push(&line.step);
-                lines.direction.push(line.direction.as_str());
-                lines.command_id.push(line.command_id.as_deref());
-                lines.detail.push(&line.detail);
-            }
-        }
-        lines
-    }
+/// Appends the new lines of their timelines.
+fn log_in<'a>(statement: &mut Statement, saves: impl Iterator<Item = &'a Save>) {
+    let lines: Vec<(Uuid, &LogEntry)> = saves
+        .flat_map(|save| save.log.iter().map(|line| (save.instance.saga_id, line)))
+        .collect();
+    statement
+        .with(
+            "saga_logged AS (
+                 INSERT INTO saga_log (saga_id, entry, step, direction, command_id, detail)
+                 SELECT saga_id, entry, step, direction, command_id, detail
+                   FROM unnest($1::uuid[], $2::text[], $3::text[], $4::text[], $5::text[], $6::text[])
+                        WITH ORDINALITY AS line (saga_id, entry, step, direction, command_id, detail, place)
+                  ORDER BY place
+             )",
+        )
+        .bind(column(&lines, |(saga_id, _)| *saga_id))
+        .bind(column(&lines, |(_, it)| it.entry.as_str()))
+        .bind(column(&lines, |(_, it)| it.step.as_str()))
+        .bind(column(&lines, |(_, it)| it.direction.as_str()))
+        .bind(column(&lines, |(_, it)| it.command_id.as_deref()))
+        .bind(column(&lines, |(_, it)| it.detail.as_str()));
 }
 
 fn column<'a, I, T>(items: &'a [I], value: impl Fn(&'a I) -> T) -> Vec<T> {

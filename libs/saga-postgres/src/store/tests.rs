@@ -143,7 +143,7 @@ async fn save_of_a_batch_names_the_saga_that_conflicts() {
 /// Batches keep the plan of their statements. One that reads the whole table would become slow as it grows.
 #[tokio::test]
 async fn plans_made_while_the_table_is_small_use_its_index() {
-    let database = TestDatabase::from_sql("saga-rows", &[crate::SCHEMA]).await;
+    let database = TestDatabase::from_sql("saga-rows", &[crate::SCHEMA, crate::INBOX_SCHEMA]).await;
     let mut tx = database.pool().begin().await.unwrap();
     sqlx::query("SET LOCAL plan_cache_mode = force_generic_plan")
         .execute(&mut *tx)
@@ -153,11 +153,15 @@ async fn plans_made_while_the_table_is_small_use_its_index() {
     insert_started(&mut tx, saga_id).await;
     lock_all(&mut tx, &[saga_id]).await.unwrap();
     save(&mut tx, &[&started(saga_id)], None).await.unwrap();
+    let event_id = Uuid::now_v7();
+    record_and_lock(&mut tx, &[event_id], &[saga_id])
+        .await
+        .unwrap();
     let scans: (i64, i64) = sqlx::query_as(
         "SELECT seq_scan, idx_scan FROM pg_stat_xact_user_tables WHERE relname = 'sagas'",
     )
     .fetch_one(&mut *tx)
     .await
     .unwrap();
-    assert_eq!(scans, (0, 2));
+    assert_eq!(scans, (0, 3));
 }

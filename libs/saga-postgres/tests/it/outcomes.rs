@@ -1,5 +1,6 @@
 //! Commands are saved before they are sent; outcomes count once, by whichever way they come.
 
+use futures::future::join_all;
 use tercet_inbox::record;
 use tercet_saga::Direction::{Backward, Forward};
 use tercet_saga_postgres::{Delivery, Error};
@@ -202,6 +203,73 @@ async fn outcome_that_waited_for_the_row_sees_the_saved_command() {
         fixture.text(saga_id, "command_id").await.unwrap(),
         "another"
     );
+}
+
+/// For example by a timer. The first attempt to save the outcome must leave neither an inbox row nor a timeline.
+#[tokio::test]
+async fn outcome_is_applied_to_a_saga_that_changed_after_it_was_read() {
+    // Without and with a local step.
+    for (says, entry, notes) in [
+        ("DONE", "STEP_SUCCEEDED", 0),
+        ("REFUSED", "STEP_REFUSED", 1),
+    ] {
+        let fixture = Fixture::new().await;
+        let engine = fixture.engine("a");
+        let (saga_id, _) = fixture.saved(&engine).await;
+        let event = outcome(saga_id, &format!("{saga_id}:book-hotel:forward"), says);
+        let mut rival = fixture.locks(saga_id).await;
+        let resume = async {
+            waits_for_a_lock(fixture.pool()).await;
+            let resume = sqlx::query("UPDATE sagas SET epoch = 7, version = version + 1");
+            resume.execute(&mut *rival).await.unwrap();
+            rival.commit().await.unwrap();
+        };
+        let (delivery, ()) = tokio::join!(engine.outcome(event), resume);
+        assert_eq!(delivery.unwrap(), Delivery::Applied);
+        assert_eq!(fixture.text(saga_id, "epoch").await.unwrap(), "7");
+        assert_eq!(fixture.text(saga_id, "version").await.unwrap(), "3");
+        let log = fixture.log(saga_id).await;
+        assert_eq!(log.iter().filter(|it| *it == entry).count(), 1, "{log:?}");
+        assert_eq!(fixture.notes().await.len(), notes);
+    }
+}
+
+/// The lock order of all instances: the rival may need the saga next.
+#[tokio::test]
+async fn outcome_that_waits_for_its_inbox_row_has_not_locked_its_saga() {
+    // An outcome that is applied, and one that is late: they take different statements.
+    for step in ["book-hotel", "rent-car"] {
+        let fixture = Fixture::new().await;
+        let engine = fixture.engine("a");
+        let (saga_id, _) = fixture.saved(&engine).await;
+        let done = outcome(saga_id, &format!("{saga_id}:{step}:forward"), "DONE");
+        let mut rival = fixture.pool().begin().await.unwrap();
+        record(&mut rival, "saga", done.event_id).await.unwrap();
+        let lock = async {
+            waits_for_a_lock(fixture.pool()).await;
+            let lock = sqlx::query("SELECT FROM sagas FOR UPDATE NOWAIT");
+            lock.execute(&mut *rival).await.unwrap();
+            rival.commit().await.unwrap();
+        };
+        let (delivery, ()) = tokio::join!(engine.outcome(done), lock);
+        assert_eq!(delivery.unwrap(), Delivery::Duplicate);
+        assert_eq!(fixture.text(saga_id, "version").await.unwrap(), "1");
+    }
+}
+
+#[tokio::test]
+async fn event_that_names_two_sagas_in_one_batch_counts_once() {
+    let fixture = Fixture::new().await;
+    let engine = fixture.engine("a");
+    let (event_id, mut both) = (uuid::Uuid::now_v7(), Vec::new());
+    for _ in 0..2 {
+        let (saga_id, _) = fixture.saved(&engine).await;
+        let mut done = outcome(saga_id, &format!("{saga_id}:book-hotel:forward"), "DONE");
+        done.event_id = event_id;
+        both.push(engine.outcome(done));
+    }
+    let delivered: Vec<_> = join_all(both).await.into_iter().flatten().collect();
+    assert_eq!(delivered, [Delivery::Applied, Delivery::Duplicate]);
 }
 
 #[tokio::test]

@@ -5,9 +5,10 @@ use std::{collections::HashMap, sync::Arc, time::Duration};
 use tercet_batching::{Batch, Job};
 use tercet_crash_point::durable;
 use tercet_idempotency::{Calls, Claim, Fingerprint, Key, RequestHash};
-use tercet_outbox::enqueue_all;
+use tercet_outbox::enqueue_in;
 use tercet_saga::Direction;
 use tercet_saga_postgres::{NewSaga, SagaRef};
+use tercet_statements::{BatchPool, Statement};
 use tercet_telemetry::propagation;
 use tracing::Span;
 
@@ -20,6 +21,8 @@ use crate::{
 };
 
 const METHOD: &str = "PlaceOrder";
+/// For batches: a key that another instance has claimed must not delay the other calls for long.
+const LOCK_TIMEOUT: Duration = Duration::from_millis(50);
 
 #[derive(Clone, Debug)]
 pub enum PlaceOrder {
@@ -59,8 +62,12 @@ impl App {
                     draft,
                     span: Span::current(),
                 };
-                let work =
-                    || self.run_to_completion(|app| async move { app.placing.submit(call).await? });
+                let work = || {
+                    self.run_to_completion(|app| async move {
+                        let _place = app.admit(&call.claim).await?;
+                        app.placing.submit(call).await?
+                    })
+                };
                 let response = idempotent::run_once(&self.place_flights, &claim, work).await?;
                 Ok(Placed::Saved(Box::new(response)))
             }
@@ -85,6 +92,7 @@ pub(super) struct Call {
 /// Places the orders of the calls that arrive together.
 pub(super) struct Placing {
     pub(super) app: Arc<Inner>,
+    pub(super) batches: BatchPool,
     pub(super) key_ttl: Duration,
 }
 
@@ -92,30 +100,33 @@ impl Placing {
     /// Returns the result of each call. An error rolls all of it back, including the keys.
     async fn place(&self, calls: Vec<&Call>) -> Result<Vec<Result<Response, Error>>, Error> {
         let app = &self.app;
-        let mut tx = store::begin(&app.pool, calls.len()).await?;
+        let mut tx = self.batches.begin(calls.len(), LOCK_TIMEOUT).await?;
         let mut calls = Calls::<_, Response>::begin(&mut tx, calls, self.key_ttl).await?;
         let skus = calls.fresh().flat_map(|call| call.draft.skus()).collect();
         let products = store::products::find(&mut tx, &skus).await?;
         let priced = calls
             .validate(&mut tx, |call| call.price(&products))
             .await?;
-        if priced.is_empty() {
+        let Some(now) = calls.claimed_at() else {
             // Repeated and invalid calls change nothing.
             tx.rollback().await?;
             return Ok(calls.into_results());
-        }
+        };
 
-        let orders = store::orders::insert(&mut tx, priced).await?;
+        let mut writes = Statement::new();
+        let orders = store::orders::insert_in(&mut writes, priced, now);
         let (mut sagas, mut new_events) = (Vec::new(), Vec::new());
         for (call, order) in calls.fresh().zip(&orders) {
             let _trace = call.span.enter();
             sagas.push(self.new_saga(order));
             new_events.push(events::placed(order, &app.order_topic)?);
         }
-        let first_commands = app.engine.start_all::<Saga>(&mut tx, sagas).await?;
-        let appended = enqueue_all(&mut tx, new_events).await?;
+        let starting = app.engine.start_in::<Saga>(&mut writes, sagas)?;
+        let enqueued = enqueue_in(&mut writes, new_events)?;
         let responses = orders.into_iter().map(first_response).collect();
-        calls.complete(&mut tx, responses).await?;
+        let written = calls.complete(&mut tx, writes, responses).await?;
+        let appended = enqueued.appended(&written)?;
+        let first_commands = starting.finish(&mut tx).await?;
         durable("order.place", tx.commit()).await?;
 
         app.wake.committed(appended);

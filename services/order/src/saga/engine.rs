@@ -6,6 +6,7 @@ use tercet_saga::{Definition, DefinitionError, Saga as _, Timing};
 use tercet_saga_postgres::{Engine, EngineBuilder, EngineOptions, OtherVersion, Participants};
 
 use super::{cancel_order::CancelOrder, participants::Services, place_order::PlaceOrder};
+use crate::store::BATCH_CONNECTIONS;
 
 /// `timing` has the step budgets of [`PlaceOrder`]; [`CancelOrder`] has none.
 pub fn engine(
@@ -18,7 +19,7 @@ pub fn engine(
         budgets: Timing::default().budgets,
         ..timing.clone()
     };
-    let builder = Engine::builder(pool, options);
+    let builder = Engine::builder(pool, options).batch_connections(BATCH_CONNECTIONS);
     let builder = register::<PlaceOrder, _>(builder, timing, services.clone())?;
     let builder = register::<CancelOrder, _>(builder, without_budgets, services)?;
     Ok(builder.build())

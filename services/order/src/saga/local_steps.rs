@@ -4,7 +4,7 @@
 use sqlx::PgConnection;
 use tercet_outbox::{Appended, enqueue, enqueue_all};
 use tercet_saga_postgres::{BoxError, LocalStep};
-use tracing::Instrument as _;
+use tracing::info_span;
 
 use super::{
     cancel_order,
@@ -16,39 +16,35 @@ use crate::{
     store::orders,
 };
 
-/// Confirms or cancels PENDING orders. All confirmations share one statement, and so do all events.
+/// Confirms or cancels PENDING orders. All orders share one statement, and so do all events.
 pub(super) async fn place_order(
     conn: &mut PgConnection,
     steps: Vec<LocalStep<'_, PlaceOrder>>,
     topic: &str,
 ) -> Result<Vec<Appended>, BoxError> {
-    let mut new_events = Vec::with_capacity(steps.len());
-    let (mut confirmed, mut spans) = (Vec::new(), Vec::new());
-    for LocalStep {
-        data, local, span, ..
-    } in steps
-    {
-        let id = data.order_id;
-        match local {
-            place_order::Local::ConfirmOrder => {
-                let span =
-                    tracing::info_span!(parent: span, "confirm_order", tercet.order.id = %id);
-                confirmed.push(id);
-                spans.push(span);
-            }
-            place_order::Local::CancelOrder(reason) => {
-                let span = tracing::info_span!(parent: span, "cancel_order", tercet.order.id = %id);
-                let cancel = async {
-                    let order = orders::cancel(conn, id, OrderState::Pending, &reason).await?;
-                    Ok::<_, BoxError>(events::cancelled(&order, &reason, topic)?)
-                };
-                new_events.push(cancel.instrument(span).await?);
-            }
-        }
+    let (mut endings, mut spans) = (Vec::new(), Vec::new());
+    for step in &steps {
+        let id = step.data.order_id;
+        let (reason, span) = match &step.local {
+            place_order::Local::ConfirmOrder => (
+                None,
+                info_span!(parent: step.span, "confirm_order", tercet.order.id = %id),
+            ),
+            place_order::Local::CancelOrder(reason) => (
+                Some(reason),
+                info_span!(parent: step.span, "cancel_order", tercet.order.id = %id),
+            ),
+        };
+        endings.push((id, reason));
+        spans.push(span);
     }
-    let orders = orders::confirm(conn, &confirmed).await?;
+    let orders = orders::finish(conn, OrderState::Pending, &endings).await?;
+    let mut new_events = Vec::with_capacity(orders.len());
     for (order, span) in orders.iter().zip(&spans) {
-        new_events.push(span.in_scope(|| events::confirmed(order, topic))?);
+        new_events.push(span.in_scope(|| match &order.cancel_reason {
+            None => events::confirmed(order, topic),
+            Some(reason) => events::cancelled(order, reason, topic),
+        })?);
     }
     Ok(enqueue_all(conn, new_events).await?)
 }

@@ -1,11 +1,13 @@
 //! SQL, one file per table. Functions take a connection, because the caller owns the transaction.
 
 pub(crate) mod admin;
-mod begin;
 mod error;
 pub mod orders;
 pub mod products;
 
-pub(crate) use begin::begin;
 pub use error::{BoxError, StoreError};
 pub use orders::{Progress, Revision, TrackedOrder};
+
+/// The connections beside the pool, for placing orders and for the sagas each. One batch runs at a time, but the
+/// next one starts while the connection of the last is still being returned.
+pub(crate) const BATCH_CONNECTIONS: u32 = 2;

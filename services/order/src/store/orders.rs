@@ -5,6 +5,8 @@ mod read;
 use std::collections::HashMap;
 
 use sqlx::{PgConnection, Row, postgres::PgRow, types::Json};
+use tercet_statements::Statement;
+use time::OffsetDateTime;
 use uuid::Uuid;
 
 use super::StoreError;
@@ -44,81 +46,104 @@ pub async fn insert(
     conn: &mut PgConnection,
     orders: Vec<(OrderIds, NewOrder)>,
 ) -> Result<Vec<Order>, StoreError> {
-    let rows = sqlx::query(
-        "INSERT INTO orders (id, customer_id, currency, total_minor, payment_method, lines,
-                             saga_id, payment_id, reservation_id)
-         SELECT * FROM unnest($1::uuid[], $2::text[], $3::text[], $4::bigint[], $5::text[], $6::jsonb[],
-                              $7::uuid[], $8::uuid[], $9::uuid[])
-         RETURNING version, created_at, updated_at",
-    )
-    .bind(column(&orders, |(ids, _)| ids.order.uuid()))
-    .bind(column(&orders, |(_, order)| order.customer_id.as_str()))
-    .bind(column(&orders, |(_, order)| order.total.currency.code()))
-    .bind(column(&orders, |(_, order)| order.total.minor))
-    .bind(column(&orders, |(_, order)| order.payment_method.as_str()))
-    .bind(column(&orders, |(_, order)| Json(&order.lines)))
-    .bind(column(&orders, |(ids, _)| ids.saga.uuid()))
-    .bind(column(&orders, |(ids, _)| ids.payment.uuid()))
-    .bind(column(&orders, |(ids, _)| ids.reservation.uuid()))
-    .fetch_all(conn)
-    .await?;
-    let inserted = |((ids, order), row): ((OrderIds, NewOrder), PgRow)| {
-        Ok(Order {
-            id: ids.order,
-            customer_id: order.customer_id,
-            state: OrderState::Pending,
-            currency: order.total.currency,
-            total_minor: order.total.minor,
-            payment_method: order.payment_method,
-            lines: order.lines,
-            cancel_reason: None,
-            saga_id: ids.saga,
-            cancel_saga_id: None,
-            payment_id: ids.payment,
-            reservation_id: ids.reservation,
-            // The same in all rows of one statement.
-            version: row.try_get("version")?,
-            created_at: row.try_get("created_at")?,
-            updated_at: row.try_get("updated_at")?,
-        })
+    let now = sqlx::query_scalar("SELECT now()").fetch_one(&mut *conn);
+    let mut statement = Statement::new();
+    let orders = insert_in(&mut statement, orders, now.await?);
+    statement.execute(conn).await?;
+    Ok(orders)
+}
+
+/// [`insert`] as a part of `statement`. `now` is the database's.
+pub(crate) fn insert_in(
+    statement: &mut Statement,
+    orders: Vec<(OrderIds, NewOrder)>,
+    now: OffsetDateTime,
+) -> Vec<Order> {
+    statement
+        .with(
+            "placed AS (
+                 INSERT INTO orders (id, customer_id, currency, total_minor, payment_method, lines,
+                                     saga_id, payment_id, reservation_id, created_at, updated_at)
+                 SELECT *, $10, $10
+                   FROM unnest($1::uuid[], $2::text[], $3::text[], $4::bigint[], $5::text[], $6::jsonb[],
+                               $7::uuid[], $8::uuid[], $9::uuid[])
+             )",
+        )
+        .bind(column(&orders, |(ids, _)| ids.order.uuid()))
+        .bind(column(&orders, |(_, order)| order.customer_id.as_str()))
+        .bind(column(&orders, |(_, order)| order.total.currency.code()))
+        .bind(column(&orders, |(_, order)| order.total.minor))
+        .bind(column(&orders, |(_, order)| order.payment_method.as_str()))
+        .bind(column(&orders, |(_, order)| Json(&order.lines)))
+        .bind(column(&orders, |(ids, _)| ids.saga.uuid()))
+        .bind(column(&orders, |(ids, _)| ids.payment.uuid()))
+        .bind(column(&orders, |(ids, _)| ids.reservation.uuid()))
+        .bind(now);
+    let inserted = |(ids, order): (OrderIds, NewOrder)| Order {
+        id: ids.order,
+        customer_id: order.customer_id,
+        state: OrderState::Pending,
+        currency: order.total.currency,
+        total_minor: order.total.minor,
+        payment_method: order.payment_method,
+        lines: order.lines,
+        cancel_reason: None,
+        saga_id: ids.saga,
+        cancel_saga_id: None,
+        payment_id: ids.payment,
+        reservation_id: ids.reservation,
+        version: 1,
+        created_at: now,
+        updated_at: now,
     };
-    orders.into_iter().zip(rows).map(inserted).collect()
+    orders.into_iter().map(inserted).collect()
 }
 
-fn column<'a, T>(
-    orders: &'a [(OrderIds, NewOrder)],
-    value: impl Fn(&'a (OrderIds, NewOrder)) -> T,
-) -> Vec<T> {
-    orders.iter().map(value).collect()
+fn column<'a, R, T>(rows: &'a [R], value: impl Fn(&'a R) -> T) -> Vec<T> {
+    rows.iter().map(value).collect()
 }
 
-/// PENDING becomes CONFIRMED. Returns the orders in the order of `ids`. The caller publishes the events.
-pub async fn confirm(conn: &mut PgConnection, ids: &[OrderId]) -> Result<Vec<Order>, StoreError> {
-    if ids.is_empty() {
+/// Orders in the state `from` become CANCELLED if they have a reason, and otherwise CONFIRMED. Returns them in the
+/// same order. The caller has locked their sagas, and publishes the events.
+pub(crate) async fn finish(
+    conn: &mut PgConnection,
+    from: OrderState,
+    endings: &[(OrderId, Option<&CancelReason>)],
+) -> Result<Vec<Order>, StoreError> {
+    if endings.is_empty() {
         return Ok(Vec::new());
     }
-    let wanted: Vec<Uuid> = ids.iter().map(|id| id.uuid()).collect();
+    let state = |reason: Option<_>| reason.map_or(OrderState::Confirmed, |_| OrderState::Cancelled);
     // The LIMIT, and the state as a column, are only for the planner. It then expects one row instead of ten, and
     // looks up each order by its id also in a plan that was made while the table was small.
     let rows = sqlx::query(returning!(
-        "UPDATE orders SET state = 'CONFIRMED', version = version + 1, updated_at = now()
-           FROM (SELECT wanted, 'PENDING' AS before FROM unnest($1::uuid[]) AS wanted
-                  ORDER BY wanted LIMIT cardinality($1)) AS pending
+        "UPDATE orders SET state = after, cancel_reason = reason, version = version + 1, updated_at = now()
+           FROM (SELECT *, $4::text AS before
+                   FROM unnest($1::uuid[], $2::text[], $3::jsonb[]) AS ending (wanted, after, reason)
+                  ORDER BY wanted LIMIT cardinality($1)) AS ending
           WHERE id = wanted AND state = before"
     ))
-    .bind(wanted)
+    .bind(column(endings, |(id, _)| id.uuid()))
+    .bind(column(endings, |(_, reason)| state(*reason).as_str()))
+    .bind(column(endings, |(_, reason)| reason.map(Json)))
+    .bind(from.as_str())
     .fetch_all(&mut *conn)
     .await?;
     let mut changed = HashMap::with_capacity(rows.len());
     for row in rows {
         changed.insert(row.try_get::<Uuid, _>("id")?, row);
     }
-    let mut orders = Vec::with_capacity(ids.len());
-    for id in ids {
+    let mut orders = Vec::with_capacity(endings.len());
+    for &(id, reason) in endings {
         let row = changed.remove(&id.uuid());
-        orders.push(changed_order(conn, *id, row, OrderState::Confirmed).await?);
+        orders.push(changed_order(conn, id, row, state(reason)).await?);
     }
     Ok(orders)
+}
+
+/// PENDING becomes CONFIRMED. Returns the orders in the order of `ids`. The caller publishes the events.
+pub async fn confirm(conn: &mut PgConnection, ids: &[OrderId]) -> Result<Vec<Order>, StoreError> {
+    finish(conn, OrderState::Pending, &column(ids, |id| (*id, None))).await
 }
 
 /// CONFIRMED becomes CANCELLING; `saga_id` cancels it.
@@ -190,17 +215,8 @@ pub async fn cancel(
     from: OrderState,
     reason: &CancelReason,
 ) -> Result<Order, StoreError> {
-    let changed = sqlx::query(returning!(
-        "UPDATE orders SET state = 'CANCELLED', cancel_reason = $2, version = version + 1,
-                           updated_at = now()
-          WHERE id = $1 AND state = $3"
-    ))
-    .bind(id.uuid())
-    .bind(Json(reason))
-    .bind(from.as_str())
-    .fetch_optional(&mut *conn)
-    .await?;
-    changed_order(conn, id, changed, OrderState::Cancelled).await
+    let cancelled = finish(conn, from, &[(id, Some(reason))]).await?.pop();
+    Ok(cancelled.ok_or(sqlx::Error::RowNotFound)?)
 }
 
 /// The changed order, or `WrongState` with the state that prevented the change.

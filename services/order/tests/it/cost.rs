@@ -4,6 +4,7 @@
 use std::time::{Duration, Instant};
 
 use futures::{StreamExt as _, stream};
+use tercet_saga_postgres::AdmissionLimits;
 use tercet_testbed::{print_line, short_or_long};
 
 use crate::{
@@ -18,6 +19,10 @@ const TICK: Duration = Duration::from_millis(10);
 #[ignore = "a benchmark: make bench-services"]
 async fn orders_cost_less_in_batches() {
     let fixture = Fixture::new().await;
+    // All orders are placed before the first one continues, which would count as overload.
+    let mut limits = AdmissionLimits::default();
+    limits.wait_max = Duration::from_hours(1);
+    fixture.service.app.engine.set_admission_limits(limits);
     let orders = short_or_long(64, 640);
     let levels: &[usize] = short_or_long(&[1, 32], &[1, 4, 8, 32, 128]);
     for &callers in levels {
