@@ -4,11 +4,14 @@ use std::{fmt, marker::PhantomData, sync::Arc};
 
 use sqlx::{PgConnection, PgPool};
 use tercet_saga::{Definition, DefinitionId, Failure, Input, Judgement, Saga};
+use tercet_statements::Statement;
+use tokio::{sync::watch, time::Instant};
 use tokio_util::sync::CancellationToken;
 use tracing::Span;
 use uuid::Uuid;
 
 use crate::{
+    admission::{Admission, AdmissionLimits, Overloaded},
     delivery::Delivery,
     error::Error,
     intervention::Intervention,
@@ -16,6 +19,7 @@ use crate::{
     options::EngineOptions,
     participants::{OutcomeEvent, Participants, SagaRef},
     shared::Shared,
+    transition::Started,
     versions,
 };
 
@@ -38,6 +42,7 @@ pub struct EngineBuilder {
     pool: PgPool,
     options: EngineOptions,
     kinds: Vec<Arc<dyn Kind>>,
+    batch_connections: u32,
 }
 
 /// The work that is left once the caller's transaction has committed: pass it to [`Engine::follow_up`]. After a
@@ -59,6 +64,28 @@ pub struct NewSaga<D> {
     pub span: Span,
 }
 
+/// Sagas whose rows are a part of a statement: see [`Engine::start_in`].
+#[must_use = "call `finish` after the statement"]
+pub struct Starting(Started);
+
+impl Starting {
+    /// Runs the local steps before the first commands, if there are any. Call it after the statement, in its
+    /// transaction. Returns what is left to do for each saga, in their order.
+    ///
+    /// # Errors
+    /// A local step failed; the transaction must not commit.
+    pub async fn finish(self, conn: &mut PgConnection) -> Result<Vec<FollowUp>, Error> {
+        let started = self.0.finish(conn).await?;
+        Ok(started.into_iter().map(FollowUp::new).collect())
+    }
+}
+
+impl fmt::Debug for Starting {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Starting").finish_non_exhaustive()
+    }
+}
+
 // It is only ever consumed, so no caller sees it after a panic.
 impl<S> std::panic::UnwindSafe for FollowUp<S> {}
 impl<S> std::panic::RefUnwindSafe for FollowUp<S> {}
@@ -71,6 +98,7 @@ impl Engine {
             pool,
             options: options.into(),
             kinds: Vec::new(),
+            batch_connections: 0,
         }
     }
 
@@ -103,9 +131,31 @@ impl Engine {
         let started = self.shared.start_all::<K>(conn, sagas).await?;
         Ok(started.into_iter().map(FollowUp::new).collect())
     }
+
+    /// [`start_all`](Self::start_all) as a part of `statement`, which saves a round trip. Call it once for a
+    /// statement. If a subject has a live saga, the statement fails.
+    ///
+    /// # Errors
+    /// [`Error::NotRegistered`] if this engine does not have `K`.
+    pub fn start_in<K: Saga>(
+        &self,
+        statement: &mut Statement,
+        sagas: Vec<NewSaga<K::Data>>,
+    ) -> Result<Starting, Error> {
+        let started = self.shared.first_transitions::<K>(sagas)?;
+        started.insert_in(statement);
+        Ok(Starting(started))
+    }
 }
 
 impl EngineBuilder {
+    /// Opens up to this many connections beside the pool, on which a transition needs no `SET LOCAL`: see
+    /// [`BatchPool`](tercet_statements::BatchPool). They do not run the pool's `after_connect`. Default: none.
+    pub fn batch_connections(mut self, connections: u32) -> Self {
+        self.batch_connections = connections;
+        self
+    }
+
     /// Registers a kind of saga, or a version of one: running sagas keep to the version that started them.
     pub fn saga<S: Saga>(
         mut self,
@@ -119,7 +169,12 @@ impl EngineBuilder {
 
     /// Makes the engine. Commands go out while [`Engine::run`] runs.
     pub fn build(self) -> Engine {
-        Engine::over(Shared::new(self.pool, self.kinds, self.options))
+        Engine::over(Shared::new(
+            self.pool,
+            self.kinds,
+            self.options,
+            self.batch_connections,
+        ))
     }
 }
 
@@ -133,7 +188,7 @@ impl<S: Saga, P: Participants<S>> Engine<S, P> {
         options: impl Into<EngineOptions>,
     ) -> Self {
         let builder = Engine::builder(pool, options).saga(definition, participants);
-        Self::over(Shared::new(builder.pool, builder.kinds, builder.options))
+        Self::over(Shared::new(builder.pool, builder.kinds, builder.options, 0))
     }
 
     /// Starts a saga in the caller's transaction: its row, its timeline and the local steps before its first
@@ -220,6 +275,25 @@ impl<S, P> Engine<S, P> {
         self.shared.drain().await;
     }
 
+    /// Asks whether a new saga could be finished soon. Call it before the transaction that starts one: it costs no
+    /// query. Nothing is refused without this call, so work that must not wait, such as a cancellation, leaves it out.
+    ///
+    /// # Errors
+    /// The engine is overloaded, or its backlog is full. An outage alone is no reason.
+    pub fn admit(&self) -> Result<Admission, Overloaded> {
+        self.shared.admit()
+    }
+
+    /// Replaces the default limits of [`admit`](Self::admit).
+    pub fn set_admission_limits(&self, limits: AdmissionLimits) {
+        self.shared.window().limits = limits;
+    }
+
+    /// The last refusal of [`admit`](Self::admit), for five seconds, while [`run`](Self::run) runs.
+    pub fn overload(&self) -> watch::Receiver<Option<Overloaded>> {
+        self.shared.overload.subscribe()
+    }
+
     /// Compensates a saga in the caller's transaction, if that is still possible: see the judgement. Locks
     /// the saga's row; the caller locks its subject afterwards, never before.
     ///
@@ -250,6 +324,7 @@ impl<S, P> Engine<S, P> {
     /// # Errors
     /// Transient ones: try again. [`Error::Unreadable`]: never again.
     pub async fn outcome(&self, outcome: OutcomeEvent) -> Result<Delivery, Error> {
+        self.shared.window().event_arrived(Instant::now());
         self.shared.outcome(outcome).await
     }
 
@@ -292,7 +367,7 @@ impl<S, P> Engine<S, P> {
     /// The database is unavailable.
     pub async fn fire_due_timers(&self) -> Result<usize, Error> {
         let shared = Arc::clone(&self.shared);
-        let fire = async move { shared.fire_timers(&CancellationToken::new()).await };
+        let fire = async move { shared.fire_timers(None).await };
         self.shared.tasks.run(fire).await
     }
 
@@ -303,7 +378,7 @@ impl<S, P> Engine<S, P> {
     /// The database is unavailable.
     pub async fn resume_idle(&self) -> Result<usize, Error> {
         let shared = Arc::clone(&self.shared);
-        let resume = async move { shared.resume_orphaned(&CancellationToken::new()).await };
+        let resume = async move { shared.resume_orphaned(None).await };
         self.shared.tasks.run(resume).await
     }
 }

@@ -13,13 +13,15 @@ use serde_json::Value;
 use sqlx::{PgConnection, postgres::PgRow};
 use tercet_saga::{
     Definition, DefinitionId, Direction, Effect, Input, Jitter, Judgement, Saga, SendCommand,
-    Status, Transition, advance, start,
+    SendFailure, Status, Timing, Transition, advance, start,
 };
 use time::OffsetDateTime;
+use tokio::time::Instant;
 use tracing::Span;
 
 use crate::{
     error::Error,
+    parking::{PARKED_MAX, Retries},
     participants::{
         Ack, BoxError, LocalStep, OnCommit, OutcomeEvent, Outgoing, Participants, SagaRef,
         SendError,
@@ -32,6 +34,8 @@ use crate::{
 /// A registered definition. The row of a saga says which one runs it.
 pub(crate) trait Kind: Send + Sync {
     fn definition(&self) -> &DefinitionId;
+
+    fn timing(&self) -> &Timing;
 
     /// Whether this is the definition of that [`Saga`] type.
     fn is(&self, saga_type: TypeId) -> bool;
@@ -88,6 +92,10 @@ pub(crate) struct AfterCommit {
     /// Of the sagas whose local steps ran together, the first has it.
     pub(crate) on_commit: OnCommit,
     pub(crate) command: Option<Command>,
+    /// The transition started the saga.
+    pub(crate) is_start: bool,
+    /// The step whose outcome moved the saga.
+    pub(crate) answered: Option<String>,
     /// How the saga finished, and how long after its start.
     pub(crate) finished: Option<(Status, Duration)>,
 }
@@ -125,15 +133,32 @@ impl fmt::Debug for Command {
 pub(crate) struct Registered<S: Saga, P> {
     id: DefinitionId,
     definition: Definition<S>,
+    /// The same steps, with the wait of a [parked](crate::parking) saga.
+    parked: Option<Definition<S>>,
+    retries: Mutex<Retries>,
     participants: P,
 }
 
 impl<S: Saga, P: Participants<S>> Registered<S, P> {
     pub(crate) fn new(definition: Definition<S>, participants: P) -> Self {
+        let mut parked = definition.timing().clone();
+        parked.cap_cannot_connect = parked.cap_cannot_connect.max(PARKED_MAX);
         Self {
             id: definition.id(),
             definition,
+            parked: Definition::build(parked).ok(),
+            retries: Mutex::default(),
             participants,
+        }
+    }
+
+    fn definition_for(&self, input: &Input<S::Reply>) -> &Definition<S> {
+        let retries = || self.retries.lock().unwrap_or_else(PoisonError::into_inner);
+        let cannot_connect =
+            matches!(input, Input::SendFailed { kind, .. } if *kind == SendFailure::CannotConnect);
+        match &self.parked {
+            Some(parked) if cannot_connect && retries().must_park(Instant::now()) => parked,
+            _ => &self.definition,
         }
     }
 
@@ -175,6 +200,8 @@ impl<S: Saga, P: Participants<S>> Registered<S, P> {
             ran_local_steps: !locals.is_empty(),
             on_commit: OnCommit::default(),
             command,
+            is_start: false,
+            answered: None,
             finished,
         };
         let data = learned.unwrap_or(data);
@@ -213,6 +240,10 @@ impl<S: Saga, P: Participants<S>> Kind for Registered<S, P> {
         &self.id
     }
 
+    fn timing(&self) -> &Timing {
+        self.definition.timing()
+    }
+
     fn is(&self, saga_type: TypeId) -> bool {
         saga_type == TypeId::of::<S>()
     }
@@ -229,7 +260,9 @@ impl<S: Saga, P: Participants<S>> Kind for Registered<S, P> {
         let now = OffsetDateTime::UNIX_EPOCH;
         let started = start(&self.definition, saga.saga_id, data, now);
         let version = started.instance.version;
-        Ok((self.change(saga, version, started, now)?, json))
+        let mut change = self.change(saga, version, started, now)?;
+        change.after_commit.is_start = true;
+        Ok((change, json))
     }
 
     fn advance(self: Arc<Self>, row: &PgRow, input: Input<&OutcomeEvent>) -> Result<Change, Error> {
@@ -248,17 +281,19 @@ impl<S: Saga, P: Participants<S>> Kind for Registered<S, P> {
             now,
         } = row::parse::<S::Data>(row)?;
         let jitter = Jitter::new(rand::random());
-        let mut transition =
-            advance(&self.definition, &before, input, now, jitter).map_err(|source| {
-                Error::Unrunnable {
-                    saga_id: saga.saga_id,
-                    source,
-                }
+        let is_outcome = matches!(input, Input::Outcome { .. });
+        let mut transition = advance(self.definition_for(&input), &before, input, now, jitter)
+            .map_err(|source| Error::Unrunnable {
+                saga_id: saga.saga_id,
+                source,
             })?;
         if was_quarantined {
             transition.log.insert(0, quarantine::end(&before));
         }
-        self.change(saga, before.version, transition, now)
+        let is_answered = is_outcome && transition.instance.command_id != before.command_id;
+        let mut change = self.change(saga, before.version, transition, now)?;
+        change.after_commit.answered = is_answered.then_some(before.step);
+        Ok(change)
     }
 
     fn run_local_steps<'a>(

@@ -2,6 +2,7 @@
 #![warn(missing_docs)]
 
 pub mod admin;
+mod admission;
 mod compat;
 mod delivery;
 mod engine;
@@ -13,9 +14,11 @@ mod metrics;
 mod options;
 mod other_version;
 mod outcomes;
+mod parking;
 mod participants;
 mod participants_fn;
 mod quarantine;
+mod queue;
 mod row;
 mod sender;
 mod shared;
@@ -24,12 +27,14 @@ mod tasks;
 mod timers;
 mod transition;
 mod versions;
+mod window;
 mod worker;
 
+pub use admission::{Admission, AdmissionLimits, Overloaded};
 #[allow(deprecated, reason = "the former name keeps working")]
 pub use compat::Fed;
 pub use delivery::Delivery;
-pub use engine::{AnyKind, Engine, EngineBuilder, FollowUp, NewSaga};
+pub use engine::{AnyKind, Engine, EngineBuilder, FollowUp, NewSaga, Starting};
 pub use error::Error;
 pub use intervention::{Action, Intervention, Refusal};
 pub use options::EngineOptions;

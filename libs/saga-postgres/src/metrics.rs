@@ -8,12 +8,15 @@ use opentelemetry::{
 };
 use tercet_saga::{Direction, Status};
 
-use crate::store::Live;
+use crate::{admission::Overloaded, store::Live};
 
 /// From a saga without delays to one that waits half an hour for a participant.
 const SECONDS: [f64; 13] = [
     0.01, 0.02, 0.05, 0.1, 0.2, 0.5, 1.0, 2.0, 5.0, 15.0, 60.0, 300.0, 1_800.0,
 ];
+
+const BUSY: &str = "busy";
+const BACKLOG: &str = "backlog";
 
 /// Created with the engine: set the global meter provider first.
 #[derive(Debug)]
@@ -22,12 +25,35 @@ pub(crate) struct Metrics {
     oldest: Gauge<f64>,
     duration: Histogram<f64>,
     attempts: Counter<u64>,
+    in_progress: Gauge<u64>,
+    wait: Gauge<f64>,
+    refused: Counter<u64>,
 }
 
 impl Metrics {
     pub(crate) fn new() -> Self {
         let meter = global::meter("tercet-saga");
+        let refused = meter
+            .u64_counter("tercet.saga.refused")
+            .with_description("New sagas that were not admitted, by reason")
+            .build();
+        // `rate` misses the first increase of a counter that was not exported before.
+        for reason in [BUSY, BACKLOG] {
+            refused.add(0, &[KeyValue::new("reason", reason)]);
+        }
         Self {
+            refused,
+            in_progress: meter
+                .u64_gauge("tercet.saga.in_progress")
+                .with_description(
+                    "Sagas of this engine that do not wait for something that is away",
+                )
+                .build(),
+            wait: meter
+                .f64_gauge("tercet.saga.wait")
+                .with_unit("s")
+                .with_description("Longest time for which a saga in progress has been at its step")
+                .build(),
             live: meter
                 .i64_gauge("tercet.sagas")
                 .with_description(
@@ -59,6 +85,19 @@ impl Metrics {
                 .record(count, &[kind.clone(), KeyValue::new("status", status)]);
         }
         self.oldest.record(live.oldest_seconds, &[kind]);
+    }
+
+    pub(crate) fn in_progress(&self, sagas: usize, longest_wait: Duration) {
+        self.in_progress.record(sagas as u64, &[]);
+        self.wait.record(longest_wait.as_secs_f64(), &[]);
+    }
+
+    pub(crate) fn refused(&self, why: Overloaded) {
+        let reason = match why {
+            Overloaded::Busy { .. } => BUSY,
+            Overloaded::Backlog { .. } => BACKLOG,
+        };
+        self.refused.add(1, &[KeyValue::new("reason", reason)]);
     }
 
     pub(crate) fn finished(&self, kind: &str, outcome: Status, age: Duration) {

@@ -1,18 +1,21 @@
 //! Sends commands, and saves what the participants' answers mean for the saga.
 
-use std::sync::Arc;
+use std::{collections::HashMap, sync::Arc};
 
+use sqlx::Row as _;
+use tercet_batching::{Batch, Job};
 use tercet_crash_point::{around, commit};
 use tercet_error_chain::chain;
 use tercet_saga::{Input, SendFailure};
-use tokio::time::timeout;
+use tokio::time::{Instant, timeout};
 use tracing::Instrument as _;
 use uuid::Uuid;
 
 use crate::{
     error::Error,
     participants::{Ack, OutcomeEvent, SendError},
-    shared::{Queued, Shared},
+    shared::{LOCK_TIMEOUT, Queued, Shared},
+    store,
 };
 
 impl Shared {
@@ -34,6 +37,13 @@ impl Shared {
             .await
             .unwrap_or_else(|_| Err(SendError::NoAck(format!("no answer within {limit:?}"))));
         self.metrics.sent(step, direction, result_label(&answer));
+        let was_connected = !matches!(answer, Err(SendError::CannotConnect(_)));
+        (self.unreachable()).record(Instant::now(), step, was_connected);
+        if !was_connected {
+            self.window().leave(saga.saga_id);
+        } else if again && matches!(answer, Ok(Ack::Decided(_))) {
+            self.window().rescued(Instant::now());
+        }
         // The timer is set as if it had been acked: a first ack is not worth a commit.
         if matches!(answer, Ok(Ack::Accepted | Ack::InProgress)) && !again {
             return;
@@ -69,25 +79,76 @@ impl Shared {
         }
     }
 
-    /// Applies an input to a saga in a transaction of its own.
     async fn apply_input(
         self: &Arc<Self>,
         saga_id: Uuid,
         input: Input<&'static OutcomeEvent>,
     ) -> Result<(), Error> {
-        let shared = Arc::clone(self);
-        let transaction = async move {
-            let mut tx = shared.pool.begin().await?;
-            let advanced = async {
-                let row = shared.lock(&mut tx, saga_id).await?;
-                shared.advance(&mut tx, &row, input, None).await
-            }
-            .await;
-            let (_, after_commit) = commit("saga.input", tx, advanced).await?;
-            shared.follow_up(after_commit);
-            Ok(())
+        let answer = Answer {
+            engine: Arc::clone(self),
+            saga_id,
+            input,
         };
-        self.tasks.transaction(transaction).await
+        self.answers
+            .submit(answer)
+            .await
+            .map_err(|error| match error {
+                tercet_batching::Error::Failed(error) => error,
+                tercet_batching::Error::Aborted => Error::Panicked { saga_id },
+            })
+    }
+
+    /// One transaction for the answers of different sagas.
+    async fn apply_inputs(&self, jobs: &[Job<Answer>]) -> Result<(), Error> {
+        let mut tx = self.batches.begin(jobs.len(), LOCK_TIMEOUT).await?;
+        let advanced = async {
+            let ids: Vec<Uuid> = jobs.iter().map(|job| job.item.saga_id).collect();
+            let mut rows = HashMap::<Uuid, _>::new();
+            for row in store::lock_all(&mut tx, &ids).await? {
+                rows.insert(row.try_get("id")?, row);
+            }
+            let mut inputs = Vec::with_capacity(jobs.len());
+            for Job { item, span } in jobs {
+                let saga_id = item.saga_id;
+                let row = rows.get(&saga_id).ok_or(Error::Unknown { saga_id })?;
+                inputs.push((row, item.input.clone(), span.clone()));
+            }
+            self.advance_all(&mut tx, inputs, None).await
+        }
+        .await;
+        for (_, after_commit) in commit("saga.input", tx, advanced).await? {
+            self.follow_up(after_commit);
+        }
+        Ok(())
+    }
+}
+
+/// Saves the answers that arrive together in one transaction.
+pub(crate) struct Answers;
+
+/// An ack or a failed send, on its way to its saga.
+pub(crate) struct Answer {
+    engine: Arc<Shared>,
+    saga_id: Uuid,
+    input: Input<&'static OutcomeEvent>,
+}
+
+impl Batch for Answers {
+    type Item = Answer;
+    type Key = Uuid;
+    type Output = ();
+    type Error = Error;
+
+    fn key(&self, answer: &Answer) -> Uuid {
+        answer.saga_id
+    }
+
+    async fn run(&self, jobs: &[Job<Answer>]) -> Result<Vec<()>, Error> {
+        if let Some(Job { item: first, .. }) = jobs.first() {
+            let apply = first.engine.apply_inputs(jobs);
+            first.engine.tasks.liveness.watch(apply).await?;
+        }
+        Ok(vec![(); jobs.len()])
     }
 }
 

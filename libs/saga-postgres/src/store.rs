@@ -1,16 +1,21 @@
 //! The statements. Each takes a connection: the caller owns the transaction.
 
+mod outcomes;
 mod save;
+
+use std::collections::HashMap;
 
 use sqlx::{AssertSqlSafe, PgConnection, postgres::PgRow};
 use tercet_saga::{DefinitionId, recovery::Candidate};
 use time::OffsetDateTime;
 use uuid::Uuid;
 
-pub(crate) use save::{Lease, New, Save, insert, save};
+pub(crate) use outcomes::{read_unlocked, record_and_lock, record_and_save};
+pub(crate) use save::{Lease, New, Save, insert, insert_in, save};
 
 use crate::{
     error::Error,
+    quarantine::CORRUPT_ROW,
     row::{self, COLUMNS},
 };
 
@@ -40,6 +45,14 @@ pub(crate) async fn lock_all(
     saga_ids: &[Uuid],
 ) -> Result<Vec<PgRow>, Error> {
     lock_rows(conn, saga_ids, Rival::Wait).await
+}
+
+/// [`lock_all`] without the sagas that another transaction has locked.
+pub(crate) async fn lock_free(
+    conn: &mut PgConnection,
+    saga_ids: &[Uuid],
+) -> Result<Vec<PgRow>, Error> {
+    lock_rows(conn, saga_ids, Rival::Skip).await
 }
 
 async fn lock_rows(
@@ -78,10 +91,6 @@ pub(crate) async fn due<'a>(
     scan: Option<Scan>,
     limit: i64,
 ) -> Result<(Vec<Uuid>, Option<Scan>), Error> {
-    // One text for each, so that it is a plain filter: a join could cost the order of the index.
-    let definitions: Vec<String> = definitions
-        .map(|it| format!("{} {} {}", it.kind, it.version, it.hash))
-        .collect();
     let rows: Vec<(Uuid, OffsetDateTime, OffsetDateTime)> = sqlx::query_as(
         "SELECT id, next_action_at, coalesce($2, clock_timestamp()) FROM sagas
           WHERE status IN ('RUNNING', 'COMPENSATING')
@@ -90,7 +99,7 @@ pub(crate) async fn due<'a>(
             AND kind || ' ' || definition_version || ' ' || definition_hash = ANY ($1)
           ORDER BY next_action_at, id LIMIT $5",
     )
-    .bind(definitions)
+    .bind(texts(definitions))
     .bind(scan.map(|scan| scan.until))
     .bind(scan.map(|scan| scan.last.0))
     .bind(scan.map(|scan| scan.last.1))
@@ -164,6 +173,70 @@ pub(crate) async fn make_due(
     .execute(conn)
     .await?;
     Ok(())
+}
+
+/// A page of [parked](crate::parking) sagas of these definitions, except at these steps. A saga that is not parked
+/// waits for `retry_seconds` at most.
+pub(crate) async fn parked<'a>(
+    conn: &mut PgConnection,
+    definitions: impl Iterator<Item = &'a DefinitionId>,
+    retry_seconds: f64,
+    except: &[&str],
+    limit: i64,
+) -> Result<Vec<Uuid>, Error> {
+    Ok(sqlx::query_scalar(
+        "SELECT id FROM sagas
+          WHERE status IN ('RUNNING', 'COMPENSATING') AND wait = 'CANNOT_CONNECT' AND step <> ALL ($3)
+            AND next_action_at > now() AND next_action_at > updated_at + make_interval(secs => $2)
+            AND kind || ' ' || definition_version || ' ' || definition_hash = ANY ($1)
+            AND stuck_reason IS DISTINCT FROM $5
+          ORDER BY next_action_at LIMIT $4",
+    )
+    .bind(texts(definitions))
+    .bind(retry_seconds)
+    .bind(except)
+    .bind(limit)
+    .bind(CORRUPT_ROW)
+    .fetch_all(conn)
+    .await?)
+}
+
+/// Makes the timers of these parked sagas due now, unless another transaction has them.
+pub(crate) async fn wake(conn: &mut PgConnection, saga_ids: &[Uuid]) -> Result<(), Error> {
+    sqlx::query(
+        "UPDATE sagas SET next_action_at = now()
+          WHERE id = ANY (ARRAY(
+                SELECT saga.id FROM unnest($1::uuid[]) AS wanted (id),
+                       LATERAL (SELECT id FROM sagas WHERE sagas.id = wanted.id AND wait = 'CANNOT_CONNECT'
+                                   AND next_action_at > now() FOR UPDATE SKIP LOCKED) AS saga))",
+    )
+    .bind(saga_ids)
+    .execute(conn)
+    .await?;
+    Ok(())
+}
+
+/// One text for each, so that it is a plain filter: a join could cost the order of the index.
+fn texts<'a>(definitions: impl Iterator<Item = &'a DefinitionId>) -> Vec<String> {
+    let text = |it: &DefinitionId| format!("{} {} {}", it.kind, it.version, it.hash);
+    definitions.map(text).collect()
+}
+
+/// The steps of those of these sagas that are live.
+pub(crate) async fn steps_of_live(
+    conn: &mut PgConnection,
+    saga_ids: &[Uuid],
+) -> Result<HashMap<Uuid, String>, Error> {
+    // The LIMIT keeps it one index lookup for each, as in `lock_rows`.
+    let steps = sqlx::query_as(
+        "SELECT wanted.id, step FROM unnest($1::uuid[]) AS wanted (id),
+                LATERAL (SELECT step, status FROM sagas WHERE sagas.id = wanted.id LIMIT 1) AS saga
+          WHERE status IN ('RUNNING', 'COMPENSATING')",
+    )
+    .bind(saga_ids)
+    .fetch_all(conn)
+    .await?;
+    Ok(steps.into_iter().collect())
 }
 
 /// The live sagas of one kind.

@@ -1,5 +1,5 @@
-//! Timers that are due, and orphaned sagas. Each saga has a transaction of its own, so that one that cannot
-//! be run never delays others.
+//! Timers that are due, and orphaned sagas. A page of them shares a transaction. If that fails, each runs alone, so
+//! that one that cannot be run never delays others.
 
 use std::{panic::AssertUnwindSafe, sync::Arc, time::Duration};
 
@@ -11,77 +11,135 @@ use tercet_saga::{
     recovery::{self, Candidate},
 };
 use time::OffsetDateTime;
+use tokio::time::{Instant, timeout};
 use tokio_util::sync::CancellationToken;
-use tracing::Instrument as _;
 use uuid::Uuid;
 
 use crate::{
     error::Error,
-    kind::AfterCommit,
     quarantine::quarantine,
     row,
-    shared::Shared,
-    store::{self, Lease, Rival},
+    shared::{LOCK_TIMEOUT, Shared},
+    store::{self, Lease},
 };
 
 /// When a saga whose step failed is tried again.
 const RETRY_FAILED_AFTER: Duration = Duration::from_secs(5);
 
+/// A smaller page is not worth a transaction while more sagas wait.
+const PAGE_MIN: i64 = 32;
+const ROOM_WAIT_MAX: Duration = Duration::from_millis(250);
+
 /// Why a saga is run.
 #[derive(Clone, Copy)]
 enum Trigger {
     Timer,
+    /// It is parked, and its participant may be back.
+    Wake,
     Resume,
 }
 
+/// The shutdown of a running engine. `None` for a single call: it waits for no room, because nothing may be sending.
+type Running<'a> = Option<&'a CancellationToken>;
+
 impl Shared {
-    /// Fires the timers that are due, until `shutdown`, and returns how many it read.
-    pub(crate) async fn fire_timers(&self, shutdown: &CancellationToken) -> Result<usize, Error> {
-        let page = self.options.page;
-        let (mut scan, mut seen) = (None, 0);
+    /// Fires the timers that are due, and those of parked sagas whose participants are back. Returns how many it read.
+    pub(crate) async fn fire_timers(&self, running: Running<'_>) -> Result<usize, Error> {
+        let (mut seen, mut woken) = (0, 0);
         loop {
+            seen += self.fire_due(running).await?;
+            woken = self.wake_parked(running, woken > 0).await?;
+            if woken == 0 {
+                return Ok(seen);
+            }
+            seen += woken;
+        }
+    }
+
+    async fn fire_due(&self, running: Running<'_>) -> Result<usize, Error> {
+        let (mut scan, mut seen) = (None, 0);
+        while let Some(page) = self.next_page(running, scan.is_some()).await {
             let due = async {
                 let mut conn = self.pool.acquire().await?;
                 store::due(&mut conn, self.definitions(), scan, page).await
             };
             let (due, next) = self.tasks.liveness.watch(due).await?;
-            for saga_id in &due {
-                if shutdown.is_cancelled() {
-                    return Ok(seen);
-                }
-                seen += 1;
-                self.run_isolated(*saga_id, Trigger::Timer).await?;
-            }
+            seen += due.len();
+            self.run_page(&due, Trigger::Timer).await?;
             if !is_full(due.len(), page) {
-                return Ok(seen);
+                break;
             }
             scan = next;
         }
+        Ok(seen)
     }
 
-    /// Resumes orphaned sagas, until `shutdown`, and returns how many.
-    pub(crate) async fn resume_orphaned(
-        &self,
-        shutdown: &CancellationToken,
-    ) -> Result<usize, Error> {
-        let (page, kinds) = (self.options.page, self.kind_names());
-        let overdue = self.options.overdue_after.as_secs_f64();
+    /// Fires the timers of a page of parked sagas, and returns how many.
+    async fn wake_parked(&self, running: Running<'_>, is_behind: bool) -> Result<usize, Error> {
+        let Some(page) = self.next_page(running, is_behind).await else {
+            return Ok(0);
+        };
+        let Some(except) = self.unreachable().wake_except(Instant::now()) else {
+            return Ok(0);
+        };
+        let retry = self.kinds.iter().map(|it| it.timing().cap_cannot_connect);
+        let retry = retry.max().unwrap_or_default().as_secs_f64();
+        let parked = async {
+            let mut conn = self.pool.acquire().await?;
+            store::parked(&mut conn, self.definitions(), retry, &except, page).await
+        };
+        let parked = self.tasks.liveness.watch(parked).await?;
+        let woken = self.run_page(&parked, Trigger::Wake).await?;
+        if woken == 0 {
+            self.unreachable().none_parked(Instant::now());
+        }
+        Ok(woken)
+    }
+
+    /// How many sagas to run now; `None` after the shutdown. A backlog is fed as fast as sagas finish: if all of it
+    /// were in progress, every outcome would be late, and every command would be repeated.
+    async fn next_page(&self, running: Running<'_>, is_behind: bool) -> Option<i64> {
+        let page = self.options.page.max(1);
+        let Some(shutdown) = running else {
+            return Some(page);
+        };
+        let room = || {
+            let in_queue = (2 * self.options.sends_max).saturating_sub(self.queue.begun());
+            let room = self.window().room(Instant::now()).min(in_queue);
+            i64::try_from(room).unwrap_or(i64::MAX)
+        };
+        if is_behind {
+            self.window().timers_are_behind(Instant::now());
+            let has_room = async {
+                while room() < PAGE_MIN {
+                    self.room.notified().await;
+                }
+            };
+            // Without room, timers still fire slowly: they may be what makes room.
+            let _ = timeout(ROOM_WAIT_MAX, has_room).await;
+        }
+        (!shutdown.is_cancelled()).then(|| room().max(PAGE_MIN).min(page))
+    }
+
+    /// Resumes orphaned sagas, and returns how many.
+    pub(crate) async fn resume_orphaned(&self, running: Running<'_>) -> Result<usize, Error> {
+        let (kinds, overdue) = (self.kind_names(), self.options.overdue_after.as_secs_f64());
         let (mut after, mut resumed) = (Uuid::nil(), 0);
-        loop {
+        while let Some(page) = self.next_page(running, resumed > 0).await {
             let idle = async {
                 let mut conn = self.pool.acquire().await?;
                 store::idle(&mut conn, &kinds, overdue, after, page).await
             };
             let idle = self.tasks.liveness.watch(idle).await?;
             let is_last = !is_full(idle.len(), page);
+            let mut orphaned = Vec::new();
             for candidate in idle {
-                if shutdown.is_cancelled() {
-                    return Ok(resumed);
-                }
                 match candidate {
                     Ok((candidate, now)) => {
                         after = candidate.saga_id;
-                        resumed += usize::from(self.resume(&candidate, now).await?);
+                        if self.may_resume(&candidate, now).await {
+                            orphaned.push(candidate.saga_id);
+                        }
                     }
                     Err(error) => {
                         if let Error::Corrupt { saga_id, .. } = error {
@@ -91,29 +149,27 @@ impl Shared {
                     }
                 }
             }
+            resumed += self.run_page(&orphaned, Trigger::Resume).await?;
             if is_last {
-                return Ok(resumed);
+                break;
             }
         }
+        Ok(resumed)
     }
 
-    /// Resumes the saga of a row that was read without a lock, if it is orphaned and its steps are here.
-    async fn resume(&self, candidate: &Candidate, now: OffsetDateTime) -> Result<bool, Error> {
+    /// Whether the saga of a row that was read without a lock is orphaned, and its steps are here. If they are
+    /// nowhere, it is quarantined.
+    async fn may_resume(&self, candidate: &Candidate, now: OffsetDateTime) -> bool {
         let (saga_id, started_by) = (candidate.saga_id, &candidate.definition);
         if !self.is_orphaned(candidate, now) {
-            return Ok(false);
+            return false;
         }
-        if self
-            .definitions()
-            .any(|definition| definition == started_by)
-        {
-            return self.run_isolated(saga_id, Trigger::Resume).await;
-        }
-        if !self.options.beside.contains(started_by) {
+        let is_here = self.definitions().any(|it| it == started_by);
+        if !is_here && !self.options.beside.contains(started_by) {
             let error = Error::unknown_definition(saga_id, started_by);
             self.quarantine(saga_id, &error).await;
         }
-        Ok(false)
+        is_here
     }
 
     fn is_orphaned(&self, candidate: &Candidate, now: OffsetDateTime) -> bool {
@@ -121,60 +177,80 @@ impl Shared {
         recovery::decide(candidate, &candidate.definition, now, overdue_after).is_ok()
     }
 
-    /// Runs one saga, and returns whether there was anything to do. Its failure, and a panic of its code, is
-    /// logged here and affects no other saga; only an unavailable database is an error.
-    async fn run_isolated(&self, saga_id: Uuid, trigger: Trigger) -> Result<bool, Error> {
-        // Unwind safe: all that a panic leaves behind is the transaction, which rolls back.
-        let run = AssertUnwindSafe(self.run(saga_id, trigger)).catch_unwind();
-        let run = self.tasks.liveness.watch(run).await;
-        match run.unwrap_or(Err(Error::Panicked { saga_id })) {
-            Ok(Some(after_commit)) => {
-                self.follow_up(after_commit);
-                Ok(true)
-            }
-            Ok(None) => Ok(false),
-            Err(error) if error.is_about_the_database() => Err(error),
-            Err(error) if error.is_about_the_row() => {
-                self.quarantine(saga_id, &error).await;
-                Ok(false)
-            }
-            Err(error) => {
-                tracing::error!(tercet.saga.id = %saga_id, error = %chain(&error), "saga step failed");
-                self.tasks.liveness.watch(self.postpone(saga_id)).await;
-                Ok(false)
+    /// Runs these sagas, and returns for how many there was anything to do. The failure of a saga, and a panic of its
+    /// code, is logged here and affects no other; only an unavailable database is an error.
+    async fn run_page(&self, saga_ids: &[Uuid], trigger: Trigger) -> Result<usize, Error> {
+        if saga_ids.len() > 1 {
+            match self.tasks.liveness.watch(self.run(saga_ids, trigger)).await {
+                Ok(ran) => return Ok(ran),
+                Err(error) if error.is_about_the_database() => return Err(error),
+                Err(_) => tracing::debug!("batch failed, running its sagas one by one"),
             }
         }
+        let mut ran = 0;
+        for &saga_id in saga_ids {
+            match self
+                .tasks
+                .liveness
+                .watch(self.run(&[saga_id], trigger))
+                .await
+            {
+                Ok(count) => ran += count,
+                Err(error) if error.is_about_the_database() => return Err(error),
+                Err(error) if error.is_about_the_row() => self.quarantine(saga_id, &error).await,
+                Err(error) => {
+                    tracing::error!(tercet.saga.id = %saga_id, error = %chain(&error), "saga step failed");
+                    self.tasks.liveness.watch(self.postpone(saga_id)).await;
+                }
+            }
+        }
+        Ok(ran)
     }
 
-    async fn run(&self, saga_id: Uuid, trigger: Trigger) -> Result<Option<AfterCommit>, Error> {
-        let mut tx = self.pool.begin().await?;
-        let done = async {
-            let Some(row) = store::lock(&mut tx, saga_id, Rival::Skip).await? else {
-                return Ok(None);
-            };
-            let kind = self.kind_of(&row)?;
-            let (input, lease, occasion) = match trigger {
-                Trigger::Timer => (Input::Timer, None, "timer"),
-                Trigger::Resume => {
+    /// One transaction for these sagas. Those that another transaction has locked are left out.
+    async fn run(&self, saga_ids: &[Uuid], trigger: Trigger) -> Result<usize, Error> {
+        let (input, lease, occasion) = match trigger {
+            Trigger::Timer | Trigger::Wake => (Input::Timer, None, "timer"),
+            Trigger::Resume => {
+                let lease = Lease {
+                    owner: &self.options.owner,
+                    seconds: self.options.lease.as_secs_f64(),
+                };
+                (Input::Resume, Some(lease), "resume")
+            }
+        };
+        let mut tx = self.batches.begin(saga_ids.len(), LOCK_TIMEOUT).await?;
+        let advanced = async {
+            if let Trigger::Wake = trigger {
+                store::wake(&mut tx, saga_ids).await?;
+            }
+            let rows = store::lock_free(&mut tx, saga_ids).await?;
+            let mut inputs = Vec::with_capacity(rows.len());
+            for row in &rows {
+                let kind = self.kind_of(row)?;
+                if let Trigger::Resume = trigger {
                     // Checked again under the lock: another engine may have resumed it.
-                    let (candidate, now) = row::candidate(&row)?;
+                    let (candidate, now) = row::candidate(row)?;
                     if !self.is_orphaned(&candidate, now) {
-                        return Ok(None);
+                        continue;
                     }
-                    let lease = Lease {
-                        owner: &self.options.owner,
-                        seconds: self.options.lease.as_secs_f64(),
-                    };
-                    (Input::Resume, Some(lease), "resume")
                 }
-            };
-            let span = kind.span(&row::saga_ref(&row)?, occasion);
-            let advance = self.advance(&mut tx, &row, input, lease);
-            let (_, after_commit) = advance.instrument(span).await?;
-            Ok(Some(after_commit))
+                let span = kind.span(&row::saga_ref(row)?, occasion);
+                inputs.push((row, input.clone(), span));
+            }
+            self.advance_all(&mut tx, inputs, lease).await
+        };
+        // Unwind safe: all that a panic leaves behind is the transaction. Its rollback is awaited, so that the sagas
+        // are not locked when they run alone.
+        let advanced = AssertUnwindSafe(advanced).catch_unwind().await;
+        let saga_id = saga_ids.first().copied().unwrap_or_default();
+        let advanced = advanced.unwrap_or(Err(Error::Panicked { saga_id }));
+        let advanced = commit("saga.timer", tx, advanced).await?;
+        let ran = advanced.len();
+        for (_, after_commit) in advanced {
+            self.follow_up(after_commit);
         }
-        .await;
-        commit("saga.timer", tx, done).await
+        Ok(ran)
     }
 
     /// Makes the saga's timer due now, if this command is outstanding.

@@ -1,4 +1,4 @@
-//! The loops of a running engine: queued commands, due timers, orphaned sagas, and the metric of live sagas.
+//! The loops of a running engine: queued commands, due timers, orphaned sagas, the window, and the count of live sagas.
 
 use std::{sync::Arc, time::Duration};
 
@@ -9,7 +9,7 @@ use tokio::{
 };
 use tokio_util::sync::CancellationToken;
 
-use crate::{error::Error, shared::Shared, store};
+use crate::{admission::SURVEY_INTERVAL, error::Error, shared::Shared, store};
 
 const MEASURE_INTERVAL: Duration = Duration::from_secs(10);
 /// After the database was unavailable.
@@ -22,13 +22,13 @@ impl Shared {
         // Scans run in tasks of their own: a shutdown ends them between two transactions, never in one.
         let timers = repeat(shutdown, options.timer_interval, || {
             let (shared, until) = (Arc::clone(self), shutdown.clone());
-            let fire = async move { shared.fire_timers(&until).await.map(drop) };
+            let fire = async move { shared.fire_timers(Some(&until)).await.map(drop) };
             self.tasks.run(fire)
         });
         let resume = repeat(shutdown, options.resume_interval, || {
             let (shared, until) = (Arc::clone(self), shutdown.clone());
             let resume = async move {
-                let resumed = shared.resume_orphaned(&until).await?;
+                let resumed = shared.resume_orphaned(Some(&until)).await?;
                 if resumed > 0 {
                     tracing::warn!(resumed, "resumed orphaned sagas");
                 }
@@ -41,15 +41,19 @@ impl Shared {
             self.tasks
                 .transaction(async move { shared.measure().await })
         });
-        tokio::join!(self.send_queued(shutdown), timers, resume, measure);
+        let survey = repeat(shutdown, Some(SURVEY_INTERVAL), || {
+            let shared = Arc::clone(self);
+            self.tasks.transaction(async move { shared.survey().await })
+        });
+        tokio::join!(self.send_queued(shutdown), timers, resume, measure, survey);
         self.tasks.finish().await;
+        self.answers.finish().await;
         self.outcomes.finish().await;
     }
 
     /// [`Engine::drain`](crate::Engine::drain)
     pub(crate) async fn drain(self: &Arc<Self>) {
-        let mut queued = self.queued.lock().await;
-        while let Ok(command) = queued.try_recv() {
+        while let Some(command) = self.queue.pop() {
             let shared = Arc::clone(self);
             // A task of its own: a dropped caller must not cancel a transaction.
             let send = async move {
@@ -62,7 +66,11 @@ impl Shared {
 
     async fn measure(&self) -> Result<(), Error> {
         let mut conn = self.pool.acquire().await?;
-        for live in store::live(&mut conn, &self.kind_names()).await? {
+        let kinds = store::live(&mut conn, &self.kind_names()).await?;
+        let counts = kinds.iter().flat_map(|live| live.counts);
+        let live: i64 = counts.map(|(_, count)| count).sum();
+        (self.window()).count_live(usize::try_from(live).unwrap_or(usize::MAX));
+        for live in kinds {
             self.metrics.live(live);
         }
         Ok(())
@@ -70,15 +78,10 @@ impl Shared {
 
     async fn send_queued(self: &Arc<Self>, shutdown: &CancellationToken) {
         let places = Arc::new(Semaphore::new(self.options.sends_max.max(1)));
-        let mut queued = tokio::select! {
-            biased;
-            () = shutdown.cancelled() => return,
-            queued = self.queued.lock() => queued,
-        };
         loop {
             let next = async {
                 let place = Arc::clone(&places).acquire_owned().await.ok()?;
-                Some((place, queued.recv().await?))
+                Some((place, self.queue.next().await))
             };
             let next = tokio::select! {
                 biased;
@@ -90,6 +93,7 @@ impl Shared {
             self.tasks.spawn(async move {
                 shared.send(command).await;
                 drop(place);
+                shared.room.notify_waiters();
             });
         }
     }

@@ -8,6 +8,7 @@
     reason = "a panic is how a test fails"
 )]
 
+mod backlog;
 mod batches;
 mod cancel;
 mod epochs;

@@ -20,15 +20,22 @@ pub(super) const BUGS: &[Bug] = &[
     Bug {
         name: "a command is sent before its saga is saved",
         file: "libs/saga-postgres/src/outcomes.rs",
-        before: r#"in commit("saga.outcome", tx, applied).await? {"#,
-        after: "in { self.tasks.spawn(async { tokio::time::sleep(std::time::Duration::from_millis(200)).await; let _ = tx.commit().await; }); applied? } {",
+        before: "let saved = if change.local_steps.is_none() {",
+        after: "if let (None, Some(save)) = (&change.local_steps, &change.save) { self.follow_up(change.after_commit); tokio::time::sleep(std::time::Duration::from_millis(200)).await; return store::record_and_save(&mut conn, outcome.event_id, save).await.map(|()| true); } let saved = if change.local_steps.is_none() {",
         test: It("outcomes::every_command_is_saved_before_it_is_sent"),
     },
     Bug {
+        name: "an outcome is recorded although its saga was not saved",
+        file: "libs/saga-postgres/src/store/outcomes.rs",
+        before: "1 / (SELECT count(*) FROM saga_saved)",
+        after: "1 + (SELECT count(*) FROM saga_saved)",
+        test: It("outcomes::outcome_is_applied_to_a_saga_that_changed_after_it_was_read"),
+    },
+    Bug {
         name: "a duplicate outcome is applied",
-        file: "libs/saga-postgres/src/outcomes.rs",
-        before: ".filter(|(outcome, _)| first.remove(&outcome.event_id))",
-        after: ".filter(|(outcome, _)| first.remove(&outcome.event_id) || true)",
+        file: "libs/saga-postgres/src/store/outcomes.rs",
+        before: "WHERE event_id = ANY (ARRAY(SELECT message_id FROM recorded))",
+        after: "WHERE true",
         test: It("outcomes::duplicate_outcome_is_applied_once"),
     },
     Bug {
@@ -44,6 +51,20 @@ pub(super) const BUGS: &[Bug] = &[
         before: "if version != expected_version {",
         after: "if false {",
         test: It("intervene::retry_sends_under_a_higher_epoch_and_is_recorded"),
+    },
+    Bug {
+        name: "an outage counts as overload",
+        file: "libs/saga-postgres/src/window.rs",
+        before: "self.steps.values().filter(|step| !step.is_away(now))",
+        after: "self.steps.values().filter(|step| !step.is_away(now) || true)",
+        test: Unit("window::tests::sagas_at_a_silent_step_count_only_for_the_backlog"),
+    },
+    Bug {
+        name: "parked sagas are not woken",
+        file: "libs/saga-postgres/src/timers.rs",
+        before: "self.run_page(&parked, Trigger::Wake)",
+        after: "self.run_page(&parked[..0], Trigger::Wake)",
+        test: It("backlog::sagas_are_parked_during_an_outage_and_woken_by_any_engine"),
     },
     Bug {
         name: "the engine waits for an unresponsive database forever",
