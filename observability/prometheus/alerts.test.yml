@@ -87,6 +87,18 @@ tests:
         exp_samples:
           - { labels: '{job="order-service",severity="ticket"}', value: 1 }
 
+  - name: OrdersRefused
+    interval: 1m
+    input_series:
+      - { series: 'tercet_saga_refused_total{reason="busy"}', values: 0x19 9+9x19 180x19 }
+      - { series: 'tercet_saga_refused_total{reason="backlog"}', values: 0x59 }
+    alert_rule_test: [{ alertname: OrdersRefused, eval_time: 24m }, { alertname: OrdersRefused, eval_time: 43m }]
+    promql_expr_test:
+      - expr: sum without (alertname, alertstate) (ALERTS{alertname="OrdersRefused",alertstate="firing"})
+        eval_time: 25m
+        exp_samples:
+          - { labels: '{reason="busy",severity="page"}', value: 1 }
+
   - name: SagasStuck
     interval: 1m
     input_series:

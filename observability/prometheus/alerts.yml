@@ -26,7 +26,7 @@ groups:
           runbook_url: docs/runbooks/DatabaseUnavailable.md
 
       - alert: DependencyUnavailable
-        expr: min by (job, check) (tercet_readiness_check{check!~"database|grpc|shutdown"}) == 0
+        expr: min by (job, check) (tercet_readiness_check{check!~"admission|database|grpc|shutdown"}) == 0
         for: 5m
         labels: { severity: ticket }
         annotations:
@@ -64,6 +64,15 @@ groups:
           summary: Calls are rejected under load
           description: "{{ $labels.job }} rejects {{ $value | humanize }} calls per second."
           runbook_url: docs/runbooks/CallsShed.md
+
+      - alert: OrdersRefused
+        expr: sum by (reason) (rate(tercet_saga_refused_total[2m])) > 0
+        for: 5m
+        labels: { severity: page }
+        annotations:
+          summary: New orders are refused
+          description: "{{ $value | humanize }} orders per second are refused ({{ $labels.reason }})."
+          runbook_url: docs/runbooks/OrdersRefused.md
 
       - alert: SagasStuck
         expr: max by (kind) (tercet_sagas{status="STUCK"}) > 0

@@ -88,6 +88,7 @@ mod lost_replies;
 mod mixed;
 mod observability;
 mod order_history;
+mod overload;
 mod paused_service;
 mod protocol;
 mod readme;

@@ -6,6 +6,7 @@ mod claim;
 mod error;
 mod fingerprint;
 mod key;
+mod known;
 mod purge;
 mod single_flight;
 
@@ -14,6 +15,7 @@ pub use claim::{Begin, Claim, begin, begin_all, complete, complete_all, release_
 pub use error::Error;
 pub use fingerprint::{Fingerprint, RequestHash};
 pub use key::{Key, KeyError};
+pub use known::are_known;
 pub use purge::purge;
 pub use single_flight::{Flight, SingleFlight};
 

@@ -12,3 +12,6 @@ mod services;
 pub use domain::OrderState;
 pub use model::MODEL;
 pub use services::{Service, ServiceFacts};
+
+/// The check of order-service's `/readyz` that fails while it refuses new orders.
+pub const ADMISSION_CHECK: &str = "admission";

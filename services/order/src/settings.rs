@@ -3,8 +3,10 @@
 use std::time::Duration;
 
 use clap::builder::BoolishValueParser;
+use tercet_connect::Variables;
 use tercet_order_model::Service;
 use tercet_saga::Timing;
+use tercet_saga_postgres::AdmissionLimits;
 use tercet_service_kit::settings;
 
 pub use tercet_service_kit::program::Command;
@@ -13,6 +15,10 @@ use crate::saga::place_order::{CHARGE_PAYMENT, RESERVE_STOCK};
 
 tercet_service_kit::service_settings! {
     /// Takes orders. A saga reserves the stock and charges the payment of each.
+    ///
+    /// It refuses new orders while those in progress need longer than ORDER_WAIT_MAX_MS (default: 1500), or
+    /// ORDER_BACKLOG_MAX are unfinished (default: 100000). These two are variables only; see docs/overload.md.
+    #[allow(clippy::doc_markdown, reason = "the text of --help")]
     pub struct Settings for "order-service" {
         prefix: "ORDER",
         grpc_addr: "127.0.0.1:50051",
@@ -95,9 +101,11 @@ tercet_service_kit::service_settings! {
 }
 
 impl Settings {
-    /// Settings that contradict each other.
+    /// Settings that contradict each other, and invalid ones that are variables only.
     pub fn problems(&self) -> Vec<String> {
-        let mut problems = Vec::new();
+        let mut problems = admission_limits(&Variables::from_env())
+            .err()
+            .unwrap_or_default();
         if self.hold_is_short() && !self.allow_short_hold {
             problems.push(format!(
                 "ORDER_HOLD_TTL_SECONDS (--hold-ttl-seconds): {} is not more than \
@@ -152,5 +160,32 @@ impl Settings {
     /// Has the prefix, so that several installations can share a Kafka cluster.
     pub fn consumer_group(&self) -> String {
         format!("{}.order-service", self.topic_prefix)
+    }
+}
+
+/// When new orders are refused. Returns all problems together.
+pub(crate) fn admission_limits(variables: &Variables) -> Result<AdmissionLimits, Vec<String>> {
+    let mut problems = Vec::new();
+    let mut number = |name: &str| {
+        let text = variables.get(name)?;
+        let number = text.parse::<u32>().ok().filter(|it| *it > 0);
+        if number.is_none() {
+            problems.push(format!(
+                "{name}: \"{text}\" is not valid: must be a whole number from 1, in digits only"
+            ));
+        }
+        number
+    };
+    let mut limits = AdmissionLimits::default();
+    if let Some(milliseconds) = number("ORDER_WAIT_MAX_MS") {
+        limits.wait_max = Duration::from_millis(milliseconds.into());
+    }
+    if let Some(orders) = number("ORDER_BACKLOG_MAX") {
+        limits.backlog_max = orders as usize;
+    }
+    if problems.is_empty() {
+        Ok(limits)
+    } else {
+        Err(problems)
     }
 }

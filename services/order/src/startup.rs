@@ -18,9 +18,9 @@ use tercet_contracts::{
 };
 use tercet_idempotency::SingleFlight;
 use tercet_inbox::{Consumer, ConsumerOptions, check_retention_of};
-use tercet_order_model::Service;
+use tercet_order_model::{ADMISSION_CHECK, Service};
 use tercet_saga::DefinitionError;
-use tercet_saga_postgres::EngineOptions;
+use tercet_saga_postgres::{EngineOptions, Overloaded};
 use tercet_service_kit::{
     chain,
     client::Peer,
@@ -39,6 +39,7 @@ use crate::{
         history::{app::HistoryProjector, grpc::OrderHistory, messaging::TopicReader},
     },
     saga::{self, Services},
+    settings::admission_limits,
     store::admin::QUERIES,
 };
 
@@ -125,6 +126,9 @@ async fn start_workers(
     let options = EngineOptions::new(owner);
     let engine = saga::engine(pool.clone(), settings.timing(), services, options)?;
     engine.register().await?;
+    let limits = admission_limits(&Variables::from_env());
+    engine.set_admission_limits(limits.map_err(|it| std::io::Error::other(it.join("; ")))?);
+    startup.follow_optional(ADMISSION_CHECK, engine.overload(), |it| takes_orders(*it));
     let (running, workers) = (engine.clone(), shutdown.workers());
     let sagas = async move { running.run(workers).await };
     startup.tasks.spawn("sagas", sagas);
@@ -150,6 +154,16 @@ async fn start_workers(
         cancel_flights: SingleFlight::new(),
     };
     Ok(App::with_key_ttl(inner, startup.retention.idempotency_keys))
+}
+
+/// For `/readyz`. The texts have no numbers, because each change is logged.
+fn takes_orders(refusal: Option<Overloaded>) -> Result<(), String> {
+    let reason = match refusal {
+        None => return Ok(()),
+        Some(Overloaded::Backlog { .. }) => "ORDER_BACKLOG_MAX orders are unfinished",
+        Some(_) => "those in progress need longer than ORDER_WAIT_MAX_MS",
+    };
+    Err(format!("new orders are refused, because {reason}"))
 }
 
 /// Each participant has its own channel, circuit breaker and entry in `/readyz`.

@@ -225,3 +225,23 @@ async fn purge_deletes_only_expired_keys() {
         .unwrap();
     assert_eq!(left, ["k0"]);
 }
+
+#[tokio::test]
+async fn only_stored_keys_of_the_same_tenant_are_known_until_they_expire() {
+    let database = database().await;
+    let [stored, expired] = ["stored", "expired"].map(|key| claim("a", key, "request"));
+    for call in [&stored, &expired] {
+        complete_call(database.pool(), call, b"order").await;
+    }
+    let mut conn = database.pool().acquire().await.unwrap();
+    let expire =
+        "UPDATE idempotency_keys SET expires_at = now() - interval '1 s' WHERE key = 'expired'";
+    sqlx::query(expire).execute(&mut *conn).await.unwrap();
+    let (new, foreign) = (
+        claim("a", "new", "request"),
+        claim("b", "stored", "request"),
+    );
+    let known =
+        tercet_idempotency::are_known(&mut conn, &[&new, &stored, &foreign, &expired]).await;
+    assert_eq!(known.unwrap(), [false, true, false, false]);
+}

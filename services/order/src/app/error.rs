@@ -33,7 +33,8 @@ pub enum Error {
     /// The stream reached its maximum lifetime, or the service shuts down.
     #[error("the stream was closed before the order was finished")]
     WatchInterrupted,
-    /// The same call may succeed later.
+    /// The same call may succeed later. Under overload, its source is
+    /// [`Overloaded`](tercet_saga_postgres::Overloaded).
     #[error("a dependency is unavailable")]
     Unavailable(#[source] BoxError),
     #[error("internal error")]

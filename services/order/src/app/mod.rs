@@ -1,6 +1,7 @@
 //! Use cases, one per file. Each runs its transaction in a task of its own, so that a client that
 //! disconnects never interrupts it.
 
+mod admission;
 mod cancel_order;
 mod error;
 mod get_order;
@@ -20,6 +21,7 @@ use tercet_idempotency::SingleFlight;
 use tercet_outbox::Wake;
 use tercet_saga_postgres::Engine;
 use tercet_service_kit::owned;
+use tercet_statements::BatchPool;
 
 pub use cancel_order::CancelOrder;
 pub use error::{BulkJobError, DeadLetterError, Error, SagaError};
@@ -32,7 +34,11 @@ pub use seed_demo::seed_demo;
 pub use stage::Snapshot;
 pub use watch_order::{Watch, WatchOptions, Watchers};
 
-use crate::saga::{FailedRefunds, Outcomes};
+use crate::{
+    saga::{FailedRefunds, Outcomes},
+    store::BATCH_CONNECTIONS,
+};
+use admission::Repeats;
 use place_order::Placing;
 
 pub use crate::compat::app::*;
@@ -46,6 +52,7 @@ pub use crate::operations::{
 pub struct App {
     inner: Arc<Inner>,
     placing: Batcher<Placing>,
+    repeats: Repeats,
     key_ttl: Duration,
 }
 
@@ -77,9 +84,11 @@ impl App {
         let inner = Arc::new(inner);
         let placing = Placing {
             app: Arc::clone(&inner),
+            batches: BatchPool::new(&inner.pool, BATCH_CONNECTIONS),
             key_ttl,
         };
         Self {
+            repeats: Repeats::new(inner.pool.clone()),
             inner,
             placing: Batcher::new(placing, Limits::default()),
             key_ttl,

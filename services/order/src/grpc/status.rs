@@ -4,8 +4,8 @@ use std::time::Duration;
 
 use tercet_contracts::ERRORS;
 use tercet_grpc_status::{Code, FieldViolations, Problem, Reason};
-use tercet_saga_postgres::Refusal;
-use tercet_service_kit::server::{internal, unavailable};
+use tercet_saga_postgres::{Overloaded, Refusal};
+use tercet_service_kit::server::{OVERLOADED, internal, unavailable};
 use tonic::Status;
 
 use crate::app::{BulkJobError, DeadLetterError, Error, SagaError};
@@ -79,7 +79,15 @@ impl From<Error> for Status {
                 "the stream was closed before the order was finished; open another one",
             )
             .retry_after(RETRY_WATCH),
-            Error::Unavailable(source) => unavailable(ERRORS, &*source),
+            Error::Unavailable(source) => match source.downcast_ref::<Overloaded>() {
+                Some(overloaded) => problem(
+                    Code::ResourceExhausted,
+                    OVERLOADED,
+                    "too many orders are unfinished; retry later with the same idempotency-key",
+                )
+                .retry_after(overloaded.retry_after()),
+                None => unavailable(ERRORS, &*source),
+            },
             Error::Internal(source) => internal(ERRORS, &*source),
         };
         problem.into_status()

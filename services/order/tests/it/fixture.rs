@@ -57,7 +57,7 @@ pub struct Fixture {
     pub database: TestDatabase,
     pub service: Instance,
     pub fakes: Fakes,
-    fakes_url: String,
+    pub fakes_url: String,
 }
 
 /// The way in which the timers of sagas fire.

@@ -32,4 +32,5 @@ mod run;
 mod schema;
 mod service;
 mod settings;
+mod statements;
 mod watch_order;

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use tercet_client::{service::Service, view::span};
 
-use super::{Cause, Facts, Finding, Live, order_name};
+use super::{Cause, Facts, Finding, Live, order_name, overload};
 use crate::{
     records::When,
     why::{
@@ -110,8 +110,16 @@ pub(super) fn unknown_id(facts: &Facts) -> Option<Finding> {
     let unanswered = may_know
         .iter()
         .find_map(|it| Some((*it, facts.no_answer(*it)?)));
-    Some(match unanswered {
-        None => Finding::new(
+    Some(match (unanswered, overload(facts).filter(|_| matches!(id, Id::Key))) {
+        (None, Some(why)) => Finding::new(
+            Cause::UnknownId,
+            format!(
+                "No order has the idempotency key {asked}. Its call may have been answered with \
+                 OVERLOADED: {why}."
+            ),
+        )
+        .advise("repeat the call with the same key; a refused call stores nothing"),
+        (None, None) => Finding::new(
             Cause::UnknownId,
             format!(
                 "{asked} is no order, saga, payment, refund, reservation, event, command or \
@@ -120,7 +128,7 @@ pub(super) fn unknown_id(facts: &Facts) -> Option<Finding> {
         )
         .advise("tercet order list shows the newest orders")
         .advise("are these the databases of that order? Events are kept for 7 days, keys for 24 h"),
-        Some((service, why)) => Finding::new(
+        (Some((service, why)), _) => Finding::new(
             Cause::DatabaseDown,
             format!("{asked} was not found, and the {service} database does not answer: {why}."),
         )

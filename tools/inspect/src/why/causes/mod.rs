@@ -17,7 +17,7 @@ mod services;
 mod tests;
 
 use tercet_client::service::Service;
-use tercet_order_model::saga::StepInfo;
+use tercet_order_model::{ADMISSION_CHECK, saga::StepInfo};
 use uuid::Uuid;
 
 use super::{
@@ -132,6 +132,13 @@ fn evidence(fact: impl Into<String>, source: impl Into<String>) -> Evidence {
 fn order_name(facts: &Facts) -> String {
     let id = facts.found.as_ref().map(|ids| ids.order);
     format!("Order {}", id.unwrap_or(Uuid::nil()))
+}
+
+/// Why order-service refuses new orders, if it does.
+fn overload(facts: &Facts) -> Option<&str> {
+    let health = facts.parts.services[Service::Order].as_ref().ok()?;
+    let mut lacks = health.lacks.iter();
+    lacks.find_map(|it| it.strip_prefix(ADMISSION_CHECK)?.strip_prefix(": "))
 }
 
 /// A saga that has not finished.

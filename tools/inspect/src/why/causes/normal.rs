@@ -7,7 +7,7 @@ use tercet_client::{
 use tercet_order_model::{domain::OrderState, saga::cancel_order::MARK_CANCELLING};
 use tercet_saga::Status;
 
-use super::{Cause, Facts, Finding, Live, order_name};
+use super::{Cause, Facts, Finding, Live, order_name, overload};
 use crate::why::words::moment;
 
 pub(super) fn state(facts: &Facts) -> Option<Finding> {
@@ -63,8 +63,11 @@ pub(super) fn state(facts: &Facts) -> Option<Finding> {
             let is_read = Service::participants().all(|it| facts.not_read(it).is_none());
             let known = if is_read { "" } else { " that could be read" };
             let waits = live.waits();
-            let sentence =
-                format!("{name} {because}{waits} since {since}; nothing{known} blocks it.");
+            let blocked = match overload(facts) {
+                Some(why) => format!("it waits behind other orders, and {why}"),
+                None => format!("nothing{known} blocks it"),
+            };
+            let sentence = format!("{name} {because}{waits} since {since}; {blocked}.");
             Some(Finding::new(cause, sentence).next(live.next_action()))
         }
         _ => None,

@@ -6,7 +6,7 @@ use tercet_client::{service::Service, view::span};
 use tercet_inventory_model::State;
 use tercet_saga::Wait;
 
-use super::{Cause, Facts, Finding, Live, order_name};
+use super::{Cause, Facts, Finding, Live, order_name, overload};
 use crate::why::words::moment;
 
 /// Order-service polls its timers four times a second.
@@ -50,7 +50,7 @@ pub(super) fn participant_down(facts: &Facts) -> Option<Finding> {
         format!("{order} {waits} since {since}, and {why}."),
     );
     let next = format!(
-        "{}, and continues as soon as it answers",
+        "{}, and continues as soon as it answers; if many orders wait, one after the other",
         live.next_action()
     );
     let finding = finding.next(next).next(live.timeout());
@@ -138,6 +138,10 @@ pub(super) fn engine_stalled(facts: &Facts) -> Option<Finding> {
     let live = Live::of(facts)?;
     let due = live.saga.next_action.filter(|due| due.age() >= OVERDUE)?;
     let health = facts.parts.services[Service::Order].as_ref().ok()?;
+    // Under overload, timers wait for room.
+    if overload(facts).is_some() {
+        return None;
+    }
     let state = match health.lacks.join("; ") {
         lacks if lacks.is_empty() => "ready".to_owned(),
         lacks => lacks,
@@ -150,6 +154,7 @@ pub(super) fn engine_stalled(facts: &Facts) -> Option<Finding> {
     );
     Some(
         Finding::new(Cause::EngineStalled, sentence)
+            .next("after an outage, overdue timers fire in their order, as fast as sagas finish")
             .next("every order-service resumes sagas that are overdue by 5 min, once a minute")
             .advise(
                 "search the log of order-service for this saga's id: it names a row it cannot run",

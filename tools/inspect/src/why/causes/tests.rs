@@ -371,3 +371,22 @@ fn captured_money_is_unknown_until_the_processor_has_answered() {
         assert!(is_shown, "{evidence:#?}");
     }
 }
+
+#[test]
+fn overload_explains_a_waiting_order_and_an_unknown_key() {
+    let overloaded = |facts: &mut Facts| {
+        let lacks = vec!["admission: new orders are refused".to_owned()];
+        facts.parts.services[Service::Order] = Ok(crate::health::Health { lacks });
+    };
+    let waiting = after(overloaded);
+    assert_eq!(waiting.cause, Cause::Running);
+    let behind = "it waits behind other orders, and new orders are refused.";
+    assert!(waiting.sentence.ends_with(behind), "{waiting:#?}");
+
+    let refused = after(|facts| {
+        overloaded(facts);
+        (facts.asked, facts.found) = ("cart-17".to_owned(), None);
+    });
+    assert_eq!(refused.cause, Cause::UnknownId);
+    assert!(refused.sentence.contains("OVERLOADED"), "{refused:#?}");
+}
