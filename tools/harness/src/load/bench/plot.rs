@@ -24,7 +24,13 @@ type Series = (&'static str, &'static str, fn(&Summary) -> f64);
 
 /// `None` without at least two rates. Of several loads at one rate, the last one is drawn.
 pub(super) fn draw(results: &Results) -> Option<String> {
-    let loads = results.loads().filter(|it| it.accepted > 0);
+    // A short step with a long latency ends before its confirmed rate is steady.
+    let is_too_short = |it: &Summary| {
+        it.latency_ms.p99 / 1_000.0 > it.seconds / 4.0 && results.capacity_steps.contains(it)
+    };
+    let loads = results
+        .loads()
+        .filter(|it| it.accepted > 0 && !is_too_short(it));
     let loads: BTreeMap<u32, &Summary> = loads.map(|it| (it.rate, it)).collect();
     let loads: Vec<&Summary> = loads.into_values().collect();
     if loads.len() < 2 {
@@ -116,7 +122,7 @@ fn panel(title: &str, x: &Axis, y: &Axis, loads: &[&Summary], series: &[Series])
                 .clone()
                 .map(|(x, y)| format!(r#"<circle cx="{x:.1}" cy="{y:.1}" r="3"/>"#)),
         );
-        let (last_x, last_y) = points.last().unwrap_or_default();
+        let (last_x, last_y) = points.clone().next_back().unwrap_or_default();
         // Above the previous label, also where two lines end at the same height.
         label_y = (last_y + 4.0).min(label_y - 14.0);
         parts.push(text(last_x + 10.0, label_y, "start", label) + "</g>");
@@ -193,6 +199,7 @@ mod tests {
     fn results(loads: &[(u32, f64, f64)]) -> Results {
         let step = |&(rate, confirmed_per_second, p50): &(u32, f64, f64)| Summary {
             rate,
+            seconds: 4.0,
             accepted: 1,
             confirmed_per_second,
             latency_ms: Percentiles {
@@ -214,6 +221,7 @@ mod tests {
         let svg = draw(&results(&[
             (10_000, 500.0, 100.0),
             (100, 100.0, 10.0),
+            (2_000, 1.0, 101.0), // too short for its latency
             (1_000, 500.0, 10.0),
         ]))
         .unwrap();

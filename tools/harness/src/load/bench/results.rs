@@ -64,7 +64,7 @@ pub(super) struct Failed {
 }
 
 impl Results {
-    /// The steps of the capacity search and the overloads.
+    /// The steady load, the steps of the capacity search, and the overloads.
     pub(super) fn loads(&self) -> impl Iterator<Item = &Summary> {
         let steady = self.latency.iter().map(|it| &it.steady);
         let overloads = self.overload_3.iter().chain(&self.overload_10);
