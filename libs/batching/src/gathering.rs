@@ -2,7 +2,7 @@
 //!
 //! The items of one batch come to the next step of their work together, but not at the same instant. If the first
 //! of them started alone, each step would split the group further, until most transactions have two or three items.
-//! So under load, a batch waits while items keep arriving, and longer while it is smaller than recent ones.
+//! So under load, a batch waits while items keep arriving, and longer while it is smaller than a recent group.
 
 use std::time::Duration;
 
@@ -12,6 +12,8 @@ use tokio::time::Instant;
 const PAUSE: Duration = Duration::from_millis(1);
 /// It is this much longer for each item that is missing.
 const PAUSE_PER_MISSING: Duration = Duration::from_millis(1);
+/// Smaller batches are chance meetings of independent callers: no item is missing, and a longer pause only adds latency.
+const GROUP_MIN: f64 = 12.0;
 /// A large group that has split is not worth a long pause: the machine would be idle.
 const PAUSE_MAX: Duration = Duration::from_millis(10);
 /// The whole wait, in durations of a recent batch: a machine that has time to spare hardly waits.
@@ -65,7 +67,12 @@ impl Gathering {
     pub(crate) fn should_wait(&self, now: Instant, waiting: usize) -> bool {
         let waiting = as_f64(waiting);
         let is_under_load = self.items.max(waiting) >= 2.0;
-        let missing = (self.items - waiting).max(0.0);
+        let group = if self.items < GROUP_MIN {
+            0.0
+        } else {
+            self.items
+        };
+        let missing = (group - waiting).max(0.0);
         let pause = (PAUSE + PAUSE_PER_MISSING.mul_f64(missing)).min(PAUSE_MAX);
         let wait_max = (self.duration * WAIT_MAX_BATCHES).min(WAIT_MAX);
         is_under_load && now < self.last_arrival + pause && now < self.first_arrival + wait_max
@@ -99,11 +106,18 @@ mod tests {
 
     #[test]
     fn pause_grows_with_the_missing_items() {
-        let (gathering, now) = after(8, 10 * MS);
-        assert!(gathering.should_wait(now + 7 * MS, 1));
-        assert!(!gathering.should_wait(now + 8 * MS, 1));
-        assert!(gathering.should_wait(now, 8));
-        assert!(!gathering.should_wait(now + MS, 8));
+        let (gathering, now) = after(12, 10 * MS);
+        assert!(gathering.should_wait(now + 7 * MS, 5));
+        assert!(!gathering.should_wait(now + 8 * MS, 5));
+        assert!(gathering.should_wait(now, 12));
+        assert!(!gathering.should_wait(now + MS, 12));
+    }
+
+    #[test]
+    fn no_item_is_missing_after_small_batches() {
+        let (gathering, now) = after(11, 10 * MS);
+        assert!(gathering.should_wait(now, 1));
+        assert!(!gathering.should_wait(now + MS, 1));
     }
 
     #[test]
