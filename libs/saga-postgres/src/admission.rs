@@ -17,7 +17,7 @@ const REPORT_FOR: Duration = Duration::from_secs(5);
 #[non_exhaustive]
 pub struct AdmissionLimits {
     /// The time in which the sagas in progress must finish, at the measured pace. Set it longer than a saga takes
-    /// without load. Default: 1.5 s.
+    /// without load. Default: 1 s.
     pub wait_max: Duration,
     /// The live sagas of all engines, including those that wait for something that is away. Default: 100,000.
     pub backlog_max: usize,
@@ -26,7 +26,7 @@ pub struct AdmissionLimits {
 impl Default for AdmissionLimits {
     fn default() -> Self {
         Self {
-            wait_max: Duration::from_millis(1_500),
+            wait_max: Duration::from_secs(1),
             backlog_max: 100_000,
         }
     }

@@ -91,10 +91,11 @@ pub(crate) async fn due<'a>(
     scan: Option<Scan>,
     limit: i64,
 ) -> Result<(Vec<Uuid>, Option<Scan>), Error> {
+    // Not `clock_timestamp()`: it cannot bound an index scan, so every waiting saga would be read.
     let rows: Vec<(Uuid, OffsetDateTime, OffsetDateTime)> = sqlx::query_as(
-        "SELECT id, next_action_at, coalesce($2, clock_timestamp()) FROM sagas
+        "SELECT id, next_action_at, coalesce($2, statement_timestamp()) FROM sagas
           WHERE status IN ('RUNNING', 'COMPENSATING')
-            AND next_action_at <= coalesce($2, clock_timestamp())
+            AND next_action_at BETWEEN coalesce($3::timestamptz, '-infinity') AND coalesce($2, statement_timestamp())
             AND ($3::timestamptz IS NULL OR (next_action_at, id) > ($3, $4::uuid))
             AND kind || ' ' || definition_version || ' ' || definition_hash = ANY ($1)
           ORDER BY next_action_at, id LIMIT $5",

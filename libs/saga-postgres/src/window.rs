@@ -1,6 +1,6 @@
 //! The sagas that are in progress, and how many more fit. PURE.
 //!
-//! An engine that finishes 400 sagas per second and has 600 in progress needs 1.5 s for the next one. So the window
+//! An engine that finishes 400 sagas per second and has 400 in progress needs a second for the next one. So the window
 //! holds as many as finish within [`AdmissionLimits::wait_max`] at the measured pace, on any machine. Each engine
 //! measures its own sagas, so that several need not agree on anything.
 //!

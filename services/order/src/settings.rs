@@ -16,7 +16,7 @@ use crate::saga::place_order::{CHARGE_PAYMENT, RESERVE_STOCK};
 tercet_service_kit::service_settings! {
     /// Takes orders. A saga reserves the stock and charges the payment of each.
     ///
-    /// It refuses new orders while those in progress need longer than ORDER_WAIT_MAX_MS (default: 1500), or
+    /// It refuses new orders while those in progress need longer than ORDER_WAIT_MAX_MS (default: 1000), or
     /// ORDER_BACKLOG_MAX are unfinished (default: 100000). These two are variables only; see docs/overload.md.
     #[allow(clippy::doc_markdown, reason = "the text of --help")]
     pub struct Settings for "order-service" {

@@ -43,10 +43,10 @@ fn overload(engines: usize, per_second: u32) -> (u32, Duration) {
 
 #[test]
 fn wait_stays_near_the_limit_at_any_pace_and_with_several_engines() {
-    for (engines, per_second) in [(1, 200), (1, 800), (3, 900)] {
+    for (engines, per_second) in [(1, 300), (1, 800), (3, 990)] {
         let (finished, longest) = overload(engines, per_second);
         assert_eq!(finished, 10 * per_second);
-        let near = 1_400 * MS..1_800 * MS;
+        let near = 950 * MS..1_300 * MS;
         assert!(near.contains(&longest), "{per_second}/s: {longest:?}");
     }
 }
