@@ -5,7 +5,7 @@ mod save;
 
 use std::collections::HashMap;
 
-use sqlx::{AssertSqlSafe, PgConnection, postgres::PgRow};
+use sqlx::{AssertSqlSafe, PgConnection, PgPool, Postgres, Transaction, postgres::PgRow};
 use tercet_saga::{DefinitionId, recovery::Candidate};
 use time::OffsetDateTime;
 use uuid::Uuid;
@@ -74,6 +74,13 @@ async fn lock_rows(
         .bind(saga_ids)
         .fetch_all(conn)
         .await?)
+}
+
+/// A transaction for [`due`] or [`parked`], to be rolled back. In it they walk the timers' index, and stop after a page.
+/// The statistics know nothing of a sudden backlog, so the planner would read and sort all of it for each page.
+pub(crate) async fn begin_scan(pool: &PgPool) -> Result<Transaction<'static, Postgres>, Error> {
+    let begin = "BEGIN; SET LOCAL enable_bitmapscan = off; SET LOCAL enable_sort = off; SET LOCAL jit = off";
+    Ok(pool.begin_with(begin).await?)
 }
 
 /// Where a scan for due timers continues. `until` is when it started, so that it ends; `last` is what it read

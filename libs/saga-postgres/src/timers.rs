@@ -60,8 +60,10 @@ impl Shared {
         let (mut scan, mut seen) = (None, 0);
         while let Some(page) = self.next_page(running, scan.is_some()).await {
             let due = async {
-                let mut conn = self.pool.acquire().await?;
-                store::due(&mut conn, self.definitions(), scan, page).await
+                let mut tx = store::begin_scan(&self.pool).await?;
+                let due = store::due(&mut tx, self.definitions(), scan, page).await;
+                tx.rollback().await?;
+                due
             };
             let (due, next) = self.tasks.liveness.watch(due).await?;
             seen += due.len();
@@ -85,8 +87,10 @@ impl Shared {
         let retry = self.kinds.iter().map(|it| it.timing().cap_cannot_connect);
         let retry = retry.max().unwrap_or_default().as_secs_f64();
         let parked = async {
-            let mut conn = self.pool.acquire().await?;
-            store::parked(&mut conn, self.definitions(), retry, &except, page).await
+            let mut tx = store::begin_scan(&self.pool).await?;
+            let parked = store::parked(&mut tx, self.definitions(), retry, &except, page).await;
+            tx.rollback().await?;
+            parked
         };
         let parked = self.tasks.liveness.watch(parked).await?;
         let woken = self.run_page(&parked, Trigger::Wake).await?;

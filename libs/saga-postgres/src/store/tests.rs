@@ -165,3 +165,33 @@ async fn plans_made_while_the_table_is_small_use_its_index() {
     .unwrap();
     assert_eq!(scans, (0, 3));
 }
+
+#[tokio::test]
+async fn page_of_a_backlog_is_read_without_the_rest() {
+    let database = TestDatabase::from_sql("sagas", &[crate::SCHEMA]).await;
+    let backlog = "INSERT INTO sagas (id, kind, subject_id, definition_version, definition_hash, status, step,
+            direction, command_id, wait, attempt, asks, epoch, version, data, started_at, step_since, next_action_at,
+            updated_at)
+        SELECT gen_random_uuid(), 'trip', gen_random_uuid(), 1, 'hash', 'RUNNING', 'book', 'FORWARD', 'command',
+            'CANNOT_CONNECT', 0, 0, 1, 1, '{}', now(), now(), now() + n * interval '1 min', now()
+          FROM generate_series(-2000, 2000) AS n";
+    sqlx::query(backlog).execute(database.pool()).await.unwrap();
+    let trip = DefinitionId {
+        kind: "trip".to_owned(),
+        version: 1,
+        hash: "hash".to_owned(),
+    };
+    let rows_read = async |conn: &mut PgConnection| -> i64 {
+        let read = "SELECT seq_tup_read + idx_tup_fetch FROM pg_stat_xact_user_tables WHERE relname = 'sagas'";
+        sqlx::query_scalar(read).fetch_one(conn).await.unwrap()
+    };
+
+    let mut tx = begin_scan(database.pool()).await.unwrap();
+    let before = rows_read(&mut tx).await;
+    let (due, _) = due(&mut tx, [&trip].into_iter(), None, 10).await.unwrap();
+    let parked = parked(&mut tx, [&trip].into_iter(), 2.0, &[], 10).await;
+    assert_eq!((due.len(), parked.unwrap().len()), (10, 10));
+    let read = rows_read(&mut tx).await - before;
+    assert!(read < 100, "{read}");
+    tx.rollback().await.unwrap();
+}

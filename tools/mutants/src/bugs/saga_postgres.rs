@@ -67,6 +67,13 @@ pub(super) const BUGS: &[Bug] = &[
         test: It("backlog::sagas_are_parked_during_an_outage_and_woken_by_any_engine"),
     },
     Bug {
+        name: "a page of timers reads the whole backlog",
+        file: "libs/saga-postgres/src/store.rs",
+        before: "SET LOCAL enable_bitmapscan = off; SET LOCAL enable_sort = off; ",
+        after: "",
+        test: Unit("store::tests::page_of_a_backlog_is_read_without_the_rest"),
+    },
+    Bug {
         name: "the engine waits for an unresponsive database forever",
         file: "libs/saga-postgres/src/tasks.rs",
         before: "Liveness::new(pool, answer_timeout)",
