@@ -176,7 +176,7 @@ async fn under_load_items_that_arrive_shortly_after_each_other_share_a_batch() {
         sleep(Duration::from_millis(10)).await;
         test.release.add_permits(100);
     };
-    tokio::join!(join_all((1..=16).map(|item| submit(0, item))), takes_10_ms);
+    tokio::join!(join_all((31..=46).map(|item| submit(0, item))), takes_10_ms);
     let before = test.batches().len();
 
     tokio::join!(submit(0, 21), submit(2, 22), submit(4, 23));
