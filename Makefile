@@ -2,7 +2,7 @@
 SHELL := /bin/bash
 .SHELLFLAGS := -euo pipefail -c
 .DEFAULT_GOAL := help
-.PHONY: help setup build demo lab up down test test-all e2e compose-e2e chart k8s-e2e bench bench-relays bench-reconcile bench-import bench-services bench-console drill kill mixed chaos crash-matrix fuzz mutants soak dist package lint api fmt proto samples
+.PHONY: help setup build demo lab up down test test-all check-all e2e compose-e2e chart k8s-e2e bench bench-relays bench-audit bench-reconcile bench-import bench-services bench-console drill kill mixed chaos crash-matrix restore-matrix fuzz mutants soak dist package lint api fmt proto samples
 
 CARGO ?= cargo
 TARGET := $(or $(CARGO_TARGET_DIR),target)/debug
@@ -65,6 +65,9 @@ test: build-tests ## Unit, integration and the main end-to-end tests, on real Po
 test-all: build-tests ## Also the slow tests, and those that need Jaeger, Stripe's mock, Prometheus or a browser [REST=1: only these]
 	@$(TESTBED) $(TARGET)/suite $(if $(REST),--rest,--all)
 
+check-all: ## All that CI runs, and the whole of each sweep of which CI runs a sample
+	.ci/run --all
+
 e2e: build-tests ## Only the main end-to-end tests, with their output
 	$(TESTBED) $(CARGO) test --workspace --test e2e -- --nocapture
 
@@ -119,6 +122,11 @@ bench-relays: setup ## Measure latency and CPU time with the relay and with Debe
 	for load in "--concurrency 1 --orders 300" "--rate 100 --seconds 20" "--concurrency 128 --orders 6000"; do \
 	  for relay in relay debezium; do echo "== $$relay $$load"; $(RELEASE)/tercet load --relay $$relay $$load; done; done
 
+bench-audit: build-tests ## Measure the time and peak memory of `tercet audit`, in release; needs 15 GB of disk [SIZES="10000 100000 1000000"]
+	$(CARGO) build --release --package tercet-cli
+	TERCET_BENCH_PROGRAM=$(abspath $(RELEASE))/tercet TERCET_BENCH_ORDERS="$(or $(SIZES),10000 100000 1000000)" \
+	  $(TESTBED) $(CARGO) test --workspace --test e2e audit::benchmark -- --include-ignored --nocapture
+
 ROWS ?= 1000000
 bench-reconcile: build ## Measure the time and peak memory of `tercet reconcile`, in release [ROWS=1000000]
 	@tools/setup.sh kafka
@@ -156,6 +164,9 @@ chaos: build ## 300 faults in a cluster under 50,000 orders, in release; about 3
 
 crash-matrix: build-tests ## Crash a process at every crash point [TERCET_CRASH_ONLY=outbox.mark: only at these]
 	$(TESTBED) $(CARGO) test --workspace --test e2e crash_matrix:: -- --include-ignored --nocapture
+
+restore-matrix: build-tests ## Restore each set of databases after each step of a history [TERCET_RESTORE_ONLY=order+payment,busy; TERCET_RESTORE_SEED=N]
+	$(TESTBED) $(CARGO) test --workspace --test e2e recover::matrix:: -- --include-ignored --nocapture
 
 fuzz: export TERCET_FUZZ_INPUTS ?= 100000
 fuzz: export TERCET_FUZZ_SEED ?= $(shell date +%s)

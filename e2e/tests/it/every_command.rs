@@ -46,7 +46,12 @@ const WITH_SYSTEM: &[(&str, usize)] = &[
     ("topic create --wait {wait}", 0),
     ("audit --skip-topics", 0),
     ("recover --since 2020-01-01T00:00:00Z --dry-run", 0),
+    ("audit --skip-topics --since 26h", 0),
     ("archive --dry-run", 0),
+    (
+        "reconcile --fetch --dry-run --from 26h --until 2999-01-01",
+        0,
+    ),
     ("reconcile --report {report} --dry-run", 1),
     (
         "reconcile --report {report} --dry-run --from 2000-01-01 --until 2000-01-02",
@@ -194,6 +199,7 @@ fn every_command_is_in_a_table() {
 fn every_command_prints_json_and_has_its_exit_code() {
     fixture::run(async {
         let fixture = Fixture::start("commands", |options| options).await;
+        let fixture = fixture.with_only_stripes_api().await;
         let closed = format!("127.0.0.1:{}", free_port());
         let shell = Shell::of(&fixture, &closed).await;
         let disconnected = shell.clone().with_every_server_at(&closed);
@@ -270,8 +276,7 @@ impl Shell {
             "balance_transaction_id,created_utc,currency,gross,reporting_category",
         )
         .unwrap();
-        let mut variables = fixture.stack.endpoints();
-        variables.extend(fixture.service_urls());
+        let mut variables = fixture.operator_variables();
         variables.push(("TERCET_JAEGER_URL".to_owned(), format!("http://{closed}")));
         let values = vec![
             ("{order}", order.order_id),

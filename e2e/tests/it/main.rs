@@ -4,7 +4,7 @@
 //! is stored about them ([`evidence`]). Each system is audited before it is removed. A test of every service or
 //! step takes them from `Service::ALL` and [`confirmed_order`], and has no list of its own.
 //!
-//! * [`audit_during_cancel`]: an order is cancelled during an audit.
+//! * [`audit`]: the audit through Stripe's API: its key, its pace, `--since`, sources that fail, and its benchmark.
 //! * [`audit_without_system`]: the audit finds no system and names the addresses it tried.
 //! * [`bad_input`]: a response lists everything that is wrong with a call, and nothing is stored.
 //! * [`broker_outage`]: Kafka is down while orders are placed.
@@ -34,7 +34,7 @@
 //! * [`order_history`]: the read model of all events, and `tercet tail`.
 //! * [`paused_service`]: an order service is paused while its orders continue, and resumes.
 //! * [`protocol`]: docs/protocol.md against the descriptors, real records and real acks.
-//! * [`recover`]: `tercet recover` after the restore of each database, and `tercet outbox republish`.
+//! * [`recover`]: `tercet recover` after the restore of each database, the restore matrix, and `tercet outbox republish`.
 //! * [`recovery`]: how soon every order advances after `kill -9`.
 //! * [`refund_crash`]: the payment service crashes between a refund and saving or publishing it.
 //! * [`restored_database`]: the order service's database is restored from an old backup.
@@ -58,7 +58,7 @@
 )]
 
 mod archive;
-mod audit_during_cancel;
+mod audit;
 mod audit_without_system;
 mod bad_input;
 mod broker_outage;

@@ -1,6 +1,6 @@
 //! The relay's settings.
 
-use std::time::Duration;
+use std::{collections::BTreeMap, time::Duration};
 
 use crate::{Error, debezium::Mode};
 
@@ -19,6 +19,8 @@ pub struct RelayOptions {
     /// `ce_dataschema` of a record is this prefix and the event's type. CloudEvents requires an absolute URI.
     /// Default: `{source}/schemas/` if `source` has a scheme, otherwise `urn:tercet:schema:`.
     pub schema_base: String,
+    /// Headers of every record that the relay sends, unless its event has one of that name. Default: none.
+    pub headers: BTreeMap<String, String>,
     /// The length of a partition's lease. After a crash, another relay takes over after this time. Must be
     /// longer than twice the publisher's delivery timeout. Default: 5 s.
     pub lease: Duration,
@@ -54,6 +56,7 @@ impl RelayOptions {
             owner: owner.into(),
             schema_base: default_schema_base(&source),
             source,
+            headers: BTreeMap::new(),
             lease: Duration::from_secs(5),
             in_flight_max: 512,
             attempts_max: 10,

@@ -117,8 +117,10 @@ impl Row {
 
     /// The record in CloudEvents' binary mode for Kafka. The attributes set here replace headers of the event
     /// with the same names.
-    pub(crate) fn into_record(self, source: &str, schema_base: &str) -> Record {
-        let mut headers = self.headers.0;
+    pub(crate) fn into_record(self, options: &crate::RelayOptions) -> Record {
+        let (source, schema_base) = (&options.source, &options.schema_base);
+        let mut headers = options.headers.clone();
+        headers.extend(self.headers.0);
         let attributes = [
             ("ce_specversion", "1.0".to_owned()),
             ("ce_id", self.event_id.to_string()),

@@ -19,7 +19,7 @@ pub async fn stored_records(
             ORDER BY aggregate_version LIMIT $3"#,
     );
     let rows = rows.bind(aggregate_type).bind(aggregate_id).bind(limit);
-    let record = |row: Row| row.into_record(&options.source, &options.schema_base);
+    let record = |row: Row| row.into_record(options);
     Ok(rows
         .fetch_all(conn)
         .await?

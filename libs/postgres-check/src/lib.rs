@@ -4,6 +4,7 @@
 mod catalog;
 pub mod compatibility;
 mod migrations;
+pub mod restore;
 mod sequences;
 mod trial;
 

@@ -28,15 +28,41 @@ fn need(table: &str, column: &str, privilege: &str) -> Need {
 
 /// From `CREATE TABLE`, `ALTER TABLE … ADD COLUMN` and `GRANT`. Other statements are ignored.
 pub(crate) fn needs(sql: &str) -> Vec<Need> {
-    let lines = sql.lines().filter_map(|line| line.split("--").next());
-    let sql = lines.flat_map(str::split_whitespace).collect::<Vec<_>>();
-    let sql = sql.join(" ");
+    let sql = on_one_line(sql);
     let needs = sql.split(';').map(str::trim).filter_map(|statement| {
         (created(statement))
             .or_else(|| added(statement))
             .or_else(|| granted(statement))
     });
     needs.flatten().collect()
+}
+
+/// The kinds and names of the indexes and triggers that `sql` creates (`true`) or drops.
+pub(crate) fn indexes_and_triggers(sql: &str) -> Vec<(bool, &'static str, String)> {
+    const BEGINNINGS: [(&str, bool, &str); 6] = [
+        ("CREATE INDEX ", true, "index"),
+        ("CREATE UNIQUE INDEX ", true, "index"),
+        ("CREATE TRIGGER ", true, "trigger"),
+        ("CREATE CONSTRAINT TRIGGER ", true, "trigger"),
+        ("DROP INDEX ", false, "index"),
+        ("DROP TRIGGER ", false, "trigger"),
+    ];
+    let named = |statement: &str| {
+        BEGINNINGS.iter().find_map(|(beginning, is_created, kind)| {
+            let mut words = statement.trim().strip_prefix(beginning)?.split(' ');
+            let name = words.find(|it| !["CONCURRENTLY", "IF", "NOT", "EXISTS"].contains(it))?;
+            (name != "ON").then(|| (*is_created, *kind, name.to_owned()))
+        })
+    };
+    on_one_line(sql).split(';').filter_map(named).collect()
+}
+
+fn on_one_line(sql: &str) -> String {
+    let lines = sql.lines().filter_map(|line| line.split("--").next());
+    lines
+        .flat_map(str::split_whitespace)
+        .collect::<Vec<_>>()
+        .join(" ")
 }
 
 fn created(statement: &str) -> Option<Vec<Need>> {

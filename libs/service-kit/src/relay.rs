@@ -28,6 +28,11 @@ pub(crate) fn mode(variables: &Variables) -> Result<Mode, String> {
 }
 
 impl Startup {
+    /// Adds a header to every record of a [`relay`](Self::relay) that is started afterwards.
+    pub fn add_event_header(&mut self, name: &str, value: String) {
+        self.event_headers.insert(name.to_owned(), value);
+    }
+
     /// Starts the relay that publishes the outbox of `pool` to Kafka, with the configured security and retention.
     /// `source` becomes the `ce_source` of the events. The relay stops after the intake, so that it publishes the
     /// events of the last requests. With `OUTBOX_PUBLISHER=debezium` it hands over to the connector.
@@ -47,6 +52,7 @@ impl Startup {
         let mut options = RelayOptions::new(instance_id, source);
         // More than two timeouts, so that each delivery is reported before the lease expires.
         options.lease = options.lease.max(timeout * 5 / 2);
+        options.headers.clone_from(&self.event_headers);
         options.keep = self.retention.outbox;
         options.mode = Some(self.outbox_mode);
         options.in_flight_max = EVENTS_IN_FLIGHT_MAX;

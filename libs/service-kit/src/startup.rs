@@ -5,6 +5,7 @@
 //! cannot take requests without it. Errors that waiting cannot
 //! resolve end the startup: a wrong password, a schema that does not support the program.
 
+use std::collections::BTreeMap;
 use std::error::Error;
 use std::net::SocketAddr;
 use std::time::Duration;
@@ -81,6 +82,7 @@ pub struct Startup {
     /// Read from the environment.
     pub retention: Retention,
     pub(crate) outbox_mode: tercet_outbox::debezium::Mode,
+    pub(crate) event_headers: BTreeMap<String, String>,
     prefix: &'static str,
     readiness: Readiness,
     grpc: Reserved,
@@ -134,6 +136,7 @@ impl Startup {
             security,
             retention,
             outbox_mode,
+            event_headers: BTreeMap::new(),
             prefix: ANY_PREFIX,
             readiness,
             grpc,

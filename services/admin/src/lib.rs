@@ -7,12 +7,14 @@
 
 mod action;
 mod batch;
+mod installation;
 mod outbox;
 mod server;
 mod store;
 
 pub use action::OperatorAction;
 pub use batch::parse_batch;
+pub use installation::open_installation;
 pub use outbox::outbox_service;
 pub use server::{service, service_with_external_ids};
 

@@ -6,6 +6,7 @@ use tercet_contracts::admin::v1::{
     outbox_service_server::{OutboxService, OutboxServiceServer},
 };
 use tercet_grpc_status::FieldViolations;
+use tercet_model::installation::{HEADER, Installation};
 use tercet_outbox::{RelayOptions, stored_records};
 use tercet_service_kit::server::MESSAGE_BYTES_MAX;
 use tonic::{Request, Response, Status};
@@ -52,10 +53,12 @@ impl OutboxService for Outbox {
             .to_string();
         violations.into_result().map_err(invalid)?;
         let records = run(async move {
-            let (mut conn, options) = (
+            let (mut conn, mut options) = (
                 outbox.pool.acquire().await?,
                 RelayOptions::new("", outbox.source),
             );
+            let installation = Installation::read(&mut conn).await?;
+            (options.headers).insert(HEADER.to_owned(), installation.id.to_string());
             stored_records(
                 &mut conn,
                 &options,

@@ -8,6 +8,9 @@ use uuid::Uuid;
 
 use crate::State;
 
+/// A `ReserveStock` with this gRPC metadata is executed while a restored database refuses all others.
+pub const RECOVERY_METADATA: &str = "tercet-recovery";
+
 row! {
     /// A reservation, and the saga that made it.
     #[derive(Debug, Clone, Default, PartialEq, Eq)]

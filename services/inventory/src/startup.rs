@@ -61,10 +61,16 @@ pub async fn build(
     let Some(pool) = startup.database(&database, &MIGRATIONS).await? else {
         return Ok(None);
     };
+    let Some(installation) = tercet_admin::open_installation(&mut startup, &pool).await else {
+        return Ok(None);
+    };
     let admin = tercet_admin::service(pool.clone(), QUERIES, startup.readiness());
     let aggregate_type = tercet_inventory_model::MODEL.aggregate_type;
     let outbox = tercet_admin::outbox_service(pool.clone(), SOURCE, aggregate_type);
     let app = start_workers(&settings, pool, &mut startup)?;
+    app.set_restored(installation.is_restored);
+    let watching = app.clone().watch_restore(startup.shutdown.intake());
+    startup.tasks.spawn("restore", watching);
     if settings.seed_demo {
         let seed = startup.retry(|| app.seed_demo(), crate::app::Error::is_transient);
         if seed.await?.is_none() {

@@ -1,8 +1,10 @@
 #![doc = include_str!("../README.md")]
 
 pub mod archive;
+pub mod audit;
 mod compat;
 pub mod guard;
+pub mod installation;
 pub mod locks;
 pub mod lookup;
 pub mod outbox;

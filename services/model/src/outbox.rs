@@ -7,7 +7,7 @@ use sqlx::{FromRow, PgConnection, Row as _, postgres::PgRow};
 use time::OffsetDateTime;
 use uuid::Uuid;
 
-use crate::{Stored, When, row};
+use crate::{Stored, When, installation::has_table, row};
 
 /// An event in an outbox; read by its aggregate's id. Sorted by aggregate and version.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -52,10 +52,12 @@ impl Pending {
     }
 }
 
-impl Stored for Event {
+/// Selects the events of the aggregates that meet `$wanted`. With `$or_all`, those of all.
+macro_rules! events {
     // The index begins with the aggregate's type, so the types are listed first, with one index lookup for each.
     // A relay that cannot reach Kafka counts for no other and sets its row to the present, every second.
-    const SELECT: &'static str = "
+    ($or_all:literal, $wanted:literal) => {
+        concat!("
         SELECT e.event_id, e.aggregate_id, e.aggregate_version, topic, event_type, stand_in_id,
                CASE WHEN headers->>'ce_outcome' = 'final' THEN headers->>'ce_commandid' END
                    AS outcome_of,
@@ -71,16 +73,32 @@ impl Stored for Event {
           LEFT JOIN outbox_relays r ON r.owner = l.owner
           LEFT JOIN (SELECT DISTINCT event_id, stand_in_id FROM outbox_decisions
                       WHERE stand_in_id IS NOT NULL) d ON d.event_id = e.event_id
-         WHERE $1::uuid IS NULL
-            OR e.aggregate_id = $1::text
-               AND e.aggregate_type = ANY (ARRAY(
+         WHERE ", $or_all, " OR e.aggregate_id = ", $wanted, "
+           AND e.aggregate_type = ANY (ARRAY(
                        WITH RECURSIVE types (name) AS (
                            SELECT min(aggregate_type) FROM outbox_events
                             UNION ALL
                            SELECT (SELECT min(aggregate_type) FROM outbox_events WHERE aggregate_type > name)
                              FROM types WHERE name IS NOT NULL)
                        SELECT name FROM types WHERE name IS NOT NULL))
-         ORDER BY e.aggregate_id, e.aggregate_version";
+         ORDER BY e.aggregate_id, e.aggregate_version")
+    };
+}
+
+impl Stored for Event {
+    const SELECT: &'static str = events!("$1::uuid IS NULL", "$1::text");
+}
+
+/// The events of these aggregates, sorted by aggregate and version.
+pub async fn events_of(connection: &mut PgConnection, ids: &[String]) -> sqlx::Result<Vec<Event>> {
+    let events = sqlx::query_as(events!("false", "ANY ($1)"));
+    events.bind(ids).fetch_all(connection).await
+}
+
+/// The topic of the latest event.
+pub async fn latest_topic(connection: &mut PgConnection) -> sqlx::Result<Option<String>> {
+    let topic = sqlx::query_scalar("SELECT topic FROM outbox_events ORDER BY id DESC LIMIT 1");
+    topic.fetch_optional(connection).await
 }
 
 impl FromRow<'_, PgRow> for Event {
@@ -167,9 +185,7 @@ pub async fn mark_unconfirmed(
 
 /// The row number up to which Debezium has confirmed the events. `None` while the relay publishes, as in an older schema.
 pub(crate) async fn confirmed_id(connection: &mut PgConnection) -> sqlx::Result<Option<i64>> {
-    let has_table = sqlx::query_scalar("SELECT to_regclass('outbox_debezium') IS NOT NULL");
-    let has_table: bool = has_table.fetch_one(&mut *connection).await?;
-    if !has_table {
+    if !has_table(connection, "outbox_debezium").await? {
         return Ok(None);
     }
     let id = sqlx::query_scalar("SELECT confirmed_id FROM outbox_debezium");

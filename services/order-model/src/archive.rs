@@ -9,6 +9,9 @@ use uuid::Uuid;
 
 use crate::domain::OrderState;
 
+/// A `UUIDv7` begins with 48 bits of milliseconds, and the ids of an order's parts are chosen together with its own.
+pub(crate) const TEN_SECONDS: u128 = 10_000 << 80;
+
 /// By saga id. A table comes before those that it refers to.
 pub const SAGA_ROWS: [Rows; 3] = [
     ("saga_log", "saga_id = ANY($1)"),
@@ -145,8 +148,6 @@ pub async fn incomplete(
 
 /// The archived order that has this id, or whose payment, reservation or first saga has it.
 pub async fn find(connection: &mut PgConnection, id: Uuid) -> sqlx::Result<Option<Tombstone>> {
-    // A `UUIDv7` begins with 48 bits of milliseconds, and these ids are chosen together with the order's.
-    const TEN_SECONDS: u128 = 10_000 << 80;
     let found = sqlx::query_as(
         "SELECT order_id, state, file FROM archived_orders
           WHERE payment_id = $1

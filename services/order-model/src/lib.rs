@@ -2,6 +2,7 @@
 //! tools both use them.
 
 pub mod archive;
+pub mod audit;
 mod compat;
 pub mod domain;
 mod model;

@@ -1,9 +1,9 @@
 //! What `tercet recover` reads of orders, and its record of the cases. See docs/recovery.md.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use sqlx::PgConnection;
-use tercet_model::row;
+use tercet_model::{installation::has_table, row};
 use tercet_saga::{Direction, Saga as _, Status};
 use time::OffsetDateTime;
 use uuid::Uuid;
@@ -39,6 +39,10 @@ row! {
         pub saga_direction: String,
         pub saga_version: i64,
         pub stuck_reason: Option<String>,
+        /// Whether it shows a failed refund.
+        pub has_refund_failure: bool,
+        /// The version of the payment's event that set or cleared that.
+        pub payment_version: i64,
     }
 }
 
@@ -80,7 +84,8 @@ impl Order {
             && self.saga_step == earlier.saga_step
     }
 
-    fn is_compensating(&self) -> bool {
+    /// Whether its saga undoes its steps.
+    pub fn is_compensating(&self) -> bool {
         self.saga_direction == Direction::Backward.as_str()
     }
 }
@@ -96,7 +101,8 @@ pub async fn orders(
                 coalesce((SELECT jsonb_object_agg(line->>'sku', line->'quantity')
                           FROM jsonb_array_elements(lines) AS line), '{}') AS lines,
                 coalesce(s.status, '') AS saga_status, coalesce(s.step, '') AS saga_step,
-                coalesce(s.direction, '') AS saga_direction, coalesce(s.version, 0) AS saga_version, s.stuck_reason
+                coalesce(s.direction, '') AS saga_direction, coalesce(s.version, 0) AS saga_version, s.stuck_reason,
+                refund_failure IS NOT NULL AS has_refund_failure, payment_version
          FROM orders o LEFT JOIN sagas s ON s.id = coalesce(cancel_saga_id, saga_id)
          WHERE $1::uuid[] IS NULL OR o.id IN (SELECT unnest($1))",
     );
@@ -131,16 +137,22 @@ pub type Recovered = BTreeMap<(Service, Uuid), i64>;
 
 /// All aggregates that were recovered. None in a schema that lacks their table.
 pub async fn recovered(connection: &mut PgConnection) -> sqlx::Result<Recovered> {
-    let has_table = sqlx::query_scalar("SELECT to_regclass('recovered_aggregates') IS NOT NULL");
-    let has_table: bool = has_table.fetch_one(&mut *connection).await?;
-    if !has_table {
+    recovered_among(connection, None).await
+}
+
+/// The same of these aggregates, or of all.
+pub async fn recovered_among(
+    connection: &mut PgConnection,
+    ids: Option<&[Uuid]>,
+) -> sqlx::Result<Recovered> {
+    if !has_table(connection, "recovered_aggregates").await? {
         return Ok(Recovered::new());
     }
-    let rows: Vec<(String, Uuid, i64)> = sqlx::query_as(
-        "SELECT service, aggregate_id, max(version) FROM recovered_aggregates GROUP BY service, aggregate_id",
-    )
-    .fetch_all(connection)
-    .await?;
+    let rows = sqlx::query_as(
+        "SELECT service, aggregate_id, max(version) FROM recovered_aggregates
+          WHERE $1::uuid[] IS NULL OR aggregate_id = ANY ($1) GROUP BY service, aggregate_id",
+    );
+    let rows: Vec<(String, Uuid, i64)> = rows.bind(ids).fetch_all(connection).await?;
     let known =
         |(service, id, version): (String, _, _)| Some(((Service::named(&service)?, id), version));
     Ok(rows.into_iter().filter_map(known).collect())
@@ -169,6 +181,47 @@ pub async fn insert_recovered(
     let insert = insert.bind(ids).bind(services).bind(versions);
     insert.execute(connection).await?;
     Ok(())
+}
+
+/// The ids of the lost orders that an operator has kept, and of their payments.
+pub async fn kept(connection: &mut PgConnection) -> sqlx::Result<BTreeSet<Uuid>> {
+    if !has_table(connection, "kept_orders").await? {
+        return Ok(BTreeSet::new());
+    }
+    let ids = sqlx::query_scalar(
+        "SELECT id FROM kept_orders, unnest(ARRAY[order_id, payment_id]) AS id WHERE id IS NOT NULL",
+    );
+    Ok(ids.fetch_all(connection).await?.into_iter().collect())
+}
+
+/// Adds to [`kept`].
+pub async fn insert_kept(
+    connection: &mut PgConnection,
+    order_id: Uuid,
+    payment_id: Option<Uuid>,
+) -> sqlx::Result<()> {
+    let insert = sqlx::query("INSERT INTO kept_orders VALUES ($1, $2) ON CONFLICT DO NOTHING");
+    let insert = insert.bind(order_id).bind(payment_id);
+    insert.execute(connection).await.map(drop)
+}
+
+/// Makes an order show what its payment owes at `payment_version`, unless it has changed since it was read. Returns
+/// the version of the event that the caller must store, if what the order shows has changed.
+pub async fn set_refund_failure(
+    connection: &mut PgConnection,
+    order: &Order,
+    failure: Option<&str>,
+    payment_version: i64,
+) -> sqlx::Result<Option<i64>> {
+    let update = sqlx::query_scalar(
+        "UPDATE orders SET refund_failure = $3, payment_version = $4, updated_at = now(),
+                version = version + ((refund_failure IS NULL) <> ($3 IS NULL))::int
+          WHERE id = $1 AND version = $2 RETURNING version",
+    );
+    let update = update.bind(order.id).bind(order.version);
+    let version = update.bind(failure).bind(payment_version);
+    let version: Option<i64> = version.fetch_optional(connection).await?;
+    Ok(version.filter(|it| *it > order.version))
 }
 
 /// Adds an order's id and a detail to the audit log for each step that is not there yet.

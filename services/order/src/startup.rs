@@ -94,6 +94,12 @@ pub async fn build(
     let Some(pool) = startup.database(&database, &MIGRATOR).await? else {
         return Ok(None);
     };
+    if tercet_admin::open_installation(&mut startup, &pool)
+        .await
+        .is_none()
+    {
+        return Ok(None);
+    }
     if settings.seed_demo {
         let seed = startup.retry(|| app::seed_demo(&pool), app::Error::is_transient);
         let Some(inserted) = seed.await? else {

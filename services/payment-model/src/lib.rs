@@ -1,6 +1,7 @@
 //! The payment service's states and rows, its lookup of ids and its rules for archiving. The service and the tools
 //! both use them.
 
+pub mod audit;
 mod compat;
 mod model;
 pub mod movements;
@@ -10,9 +11,11 @@ pub mod processor_ids;
 pub mod recovery;
 pub mod rows;
 mod status;
+mod stripe;
 mod trials;
 
 pub use model::MODEL;
 pub use names::{CallFailure, DisputeState, LedgerAccount, Operation, PartialRefundState};
 pub use permission::{GATEWAY_CHECK, Permission};
 pub use status::{InvalidTransition, Status, UnknownStatus};
+pub use stripe::{API_VERSION, EVENT_TYPES};

@@ -8,6 +8,12 @@ use uuid::Uuid;
 
 use crate::Status;
 
+/// The type of the entry in `processor_events` by which a check is requested.
+pub const REQUESTED_CHECK: &str = "tercet.check_requested";
+
+/// The `refund_failure` of a debt from before a restore. Its repayment may be lost, so no saga refunds it.
+pub const MAY_BE_REPAID: &str = "FAILED_BEFORE_RESTORE";
+
 row! {
     /// A payment, and the sagas that it belongs to.
     #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -29,6 +35,13 @@ row! {
         /// The saga that asked for a refund of everything.
         pub refund_saga_id: Option<Uuid>,
         pub is_reopened: bool,
+        pub repaid_minor: i64,
+        pub charged_back_minor: i64,
+        pub refund_failure: Option<String>,
+        /// The card processor's ids of its refunds that have failed.
+        pub failed_refunds: Vec<String>,
+        /// A check that was requested is not done yet.
+        pub is_being_checked: bool,
     }
 }
 
@@ -47,10 +60,49 @@ pub async fn payments(
     let payments = sqlx::query_as(
         "SELECT payment_id AS id, order_id, status AS state, version, amount_minor, currency, captured_minor,
                 refunded_minor, owed_minor, disputed_minor, gateway_intent_id AS intent_id, charge_saga_id,
-                refund_saga_id, is_doubted AS is_reopened
+                refund_saga_id, is_doubted AS is_reopened, repaid_minor, charged_back_minor, refund_failure,
+                ARRAY(SELECT id FROM processor_refunds
+                       WHERE payment_id = payments.payment_id AND status = 'FAILED') AS failed_refunds,
+                payment_id IN (SELECT payment_id FROM processor_events
+                                WHERE next_attempt_at IS NOT NULL AND event_type = $2) IS TRUE AS is_being_checked
          FROM payments WHERE $1::uuid[] IS NULL OR order_id IN (SELECT unnest($1))",
     );
-    payments.bind(order_ids).fetch_all(connection).await
+    let payments = payments.bind(order_ids).bind(REQUESTED_CHECK);
+    payments.fetch_all(connection).await
+}
+
+/// Marks the debt of one payment, or all debts, as [`MAY_BE_REPAID`].
+pub async fn mark_debts(connection: &mut PgConnection, id: Option<Uuid>) -> sqlx::Result<()> {
+    let mark = sqlx::query(
+        "UPDATE payments SET refund_failure = $1
+          WHERE owed_minor > 0 AND refund_failure IS DISTINCT FROM $1 AND ($2::uuid IS NULL OR payment_id = $2)",
+    );
+    let mark = mark.bind(MAY_BE_REPAID).bind(id);
+    mark.execute(connection).await.map(drop)
+}
+
+/// The debts that are marked so: the payment's id, minor units and currency.
+pub async fn debts(connection: &mut PgConnection) -> sqlx::Result<Vec<(Uuid, i64, String)>> {
+    let debts = sqlx::query_as(
+        "SELECT payment_id, owed_minor, currency FROM payments WHERE owed_minor > 0 AND refund_failure = $1
+          ORDER BY payment_id",
+    );
+    debts.bind(MAY_BE_REPAID).fetch_all(connection).await
+}
+
+/// The card processor's events about a lost charge were discarded, so its refunds and disputes are read again. The
+/// check waits until the payment has its capture.
+async fn request_check(connection: &mut PgConnection, capture: &Capture) -> sqlx::Result<()> {
+    let insert = sqlx::query(
+        "INSERT INTO processor_events (id, event_type, intent_id, payment_id)
+         VALUES ('check_' || gen_random_uuid(), $1, $2, $3)",
+    );
+    let insert = insert.bind(REQUESTED_CHECK).bind(&capture.intent_id);
+    insert
+        .bind(capture.payment_id)
+        .execute(connection)
+        .await
+        .map(drop)
 }
 
 /// Those of `ids` that name an archived payment.
@@ -117,9 +169,9 @@ pub async fn insert_lost_payment(
     .bind(charge.map(|(_, step, ..)| step))
     .bind(charge.map(|(.., command_id, _)| command_id))
     .bind(charge.map(|(.., method)| method))
-    .execute(connection)
+    .execute(&mut *connection)
     .await?;
-    Ok(())
+    request_check(connection, capture).await
 }
 
 /// Stores the intent with a payment that was closed without a capture. If it is reopened, the worker looks for

@@ -69,7 +69,11 @@ pub async fn build(
     let Some(pool) = startup.database(&database, &MIGRATIONS).await? else {
         return Ok(None);
     };
+    let Some(installation) = tercet_admin::open_installation(&mut startup, &pool).await else {
+        return Ok(None);
+    };
     let gateway = gateway(&settings).map_err(std::io::Error::other)?;
+    let gateway = gateway.for_installation(installation.id);
     let readiness = startup.readiness();
     let admin = service_with_external_ids(pool.clone(), QUERIES, readiness, gateway.clone());
     let aggregate_type = tercet_payment_model::MODEL.aggregate_type;

@@ -6,6 +6,7 @@
 
 pub mod admin;
 mod compat;
+pub mod endpoints;
 pub mod failure;
 pub mod id_forms;
 pub mod ids;

@@ -123,7 +123,23 @@ pub fn user_name() -> String {
 /// Parses an option that is a point in time.
 pub fn parse_time(text: &str) -> Result<OffsetDateTime, &'static str> {
     let time = OffsetDateTime::parse(text, &Rfc3339);
-    time.map_err(|_| "must be a time with its zone, such as 2026-03-01T09:00:00Z")
+    let time = time.ok().or_else(|| parse_age(text));
+    time.ok_or("must be a time with its zone, such as 2026-03-01T09:00:00Z, or an age, such as 90m, 26h or 7d")
+}
+
+/// The time `90s`, `90m`, `26h` or `7d` ago.
+pub fn parse_age(text: &str) -> Option<OffsetDateTime> {
+    let mut units = [('s', 1), ('m', 60), ('h', 3_600), ('d', 86_400)].into_iter();
+    let (count, seconds) =
+        units.find_map(|(unit, seconds)| Some((text.strip_suffix(unit)?, seconds)))?;
+    let count: u32 = count.parse().ok()?;
+    now().checked_sub(time::Duration::seconds(i64::from(count) * seconds))
+}
+
+/// This machine's clock.
+#[expect(clippy::disallowed_methods, reason = "for times that no database has")]
+pub fn now() -> OffsetDateTime {
+    OffsetDateTime::now_utc()
 }
 
 /// Variables that clap cannot read as options: that they are set means something.
@@ -161,6 +177,12 @@ impl Environment {
             .as_ref()
             .is_some_and(|value| !value.is_empty())
     }
+}
+
+/// A service's name on the command line.
+pub fn parse_service(name: &str) -> Result<Service, String> {
+    let names = Service::ALL.map(|it| it.facts().name).join(", ");
+    Service::named(name).ok_or_else(|| format!("must be one of {names}"))
 }
 
 #[cfg(test)]

@@ -5,7 +5,6 @@
 use crate::{
     audit::Finding,
     health::Group,
-    records::GatewayRefund,
     why::{self, Cause},
 };
 
@@ -36,14 +35,6 @@ impl Finding {
     #[deprecated(since = "0.1.1", note = "renamed to `id_list`")]
     pub fn place(&self) -> String {
         self.id_list()
-    }
-}
-
-impl GatewayRefund {
-    /// Renamed to [`is_by_operator`](Self::is_by_operator).
-    #[deprecated(since = "0.1.1", note = "renamed to `is_by_operator`")]
-    pub fn is_by_a_person(&self) -> bool {
-        self.is_by_operator()
     }
 }
 

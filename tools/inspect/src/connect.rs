@@ -5,19 +5,13 @@ use std::time::Duration;
 use rdkafka::ClientConfig;
 use sqlx::{PgConnection, postgres::PgConnectOptions};
 use tercet_connect::{
-    Variables, http,
+    Variables,
     kafka::{KafkaConsumer, KafkaSettings},
     postgres,
-    tls::{ClientTls, Names},
 };
+pub use tercet_processor::client as gateway;
 
 const KAFKA_REFUSES_WITHIN: Duration = Duration::from_secs(3);
-const GATEWAY: Names<'static> = Names {
-    address: "PAYMENT_GATEWAY_URL",
-    ca: "PAYMENT_GATEWAY_CA_FILE",
-    certificate: "PAYMENT_GATEWAY_CLIENT_CERT_FILE",
-    key: "PAYMENT_GATEWAY_CLIENT_KEY_FILE",
-};
 
 pub fn database_options(url: &str) -> sqlx::Result<PgConnectOptions> {
     postgres::options(url).map_err(sqlx::Error::config)
@@ -56,10 +50,4 @@ pub fn kafka_consumer(
         .set("allow.auto.create.topics", "false");
     configure(&mut config);
     Ok(settings.consumer(&config)?)
-}
-
-/// A client of the card processor at `url`.
-pub fn gateway(url: &str, timeout: Duration) -> anyhow::Result<reqwest::Client> {
-    let tls = ClientTls::read(&Variables::from_env(), GATEWAY)?;
-    Ok(http::client(&url.parse()?, &tls, |it| it.timeout(timeout))?)
 }

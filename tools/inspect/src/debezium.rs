@@ -21,6 +21,10 @@ use crate::{connect, health::ANSWER_WITHIN, topics};
 
 /// Kafka Connect tries the database before it answers.
 const REGISTERED_WITHIN: Duration = Duration::from_secs(100);
+/// `pg_restore --clean` drops and creates it again, as the database's owner.
+const GIVE_PUBLICATION_TO_OWNER: &str = "DO 'BEGIN EXECUTE ''ALTER PUBLICATION outbox OWNER TO '' || \
+    (SELECT datdba::regrole FROM pg_database WHERE datname = current_database()); \
+    EXCEPTION WHEN insufficient_privilege THEN END';\n";
 const TLS: Names<'static> = Names {
     address: "KAFKA_CONNECT_URL",
     ca: "KAFKA_CONNECT_CA_FILE",
@@ -62,6 +66,7 @@ impl Connector {
         let headers = [
             COMMAND_ID_HEADER,
             CORRELATION_ID_HEADER,
+            tercet_model::installation::HEADER,
             OUTCOME_HEADER,
             SAGA_ID_HEADER,
         ];
@@ -84,7 +89,7 @@ impl Connector {
         Ok(Self {
             name: connector.name(),
             config,
-            sql: connector.sql(),
+            sql: connector.sql() + GIVE_PUBLICATION_TO_OWNER,
             role: connector.role,
         })
     }

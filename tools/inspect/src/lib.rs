@@ -9,7 +9,7 @@ pub mod connect;
 pub mod debezium;
 pub mod doctor;
 pub mod ending;
-pub mod endpoints;
+
 #[cfg(test)]
 mod fixture;
 pub mod health;
@@ -19,3 +19,5 @@ pub mod records;
 pub mod schema;
 pub mod topics;
 pub mod why;
+
+pub use tercet_client::endpoints;

@@ -5,12 +5,19 @@ use std::collections::BTreeMap;
 
 use sqlx::PgConnection;
 use tercet_client::service::{PerService, Service};
-use tercet_model::{Model, all, of};
+use tercet_model::{
+    Model,
+    audit::{Aggregates, among},
+    of,
+};
+use tercet_payment_model::audit as payment;
 use uuid::Uuid;
 
 use crate::{
     audit::{Archived, Outbox, TopicSource, Topics},
-    records::{LedgerEntry, Order, Payment, ProcessorRecords, Reservation, Saga, Shard, Stock},
+    records::{
+        Account, LedgerEntry, Order, Payment, ProcessorRecords, Reservation, Saga, Shard, Stock,
+    },
     why::facts::Rows,
 };
 
@@ -20,6 +27,15 @@ pub fn model(service: Service) -> &'static Model {
         Service::Order => &tercet_order_model::MODEL,
         Service::Payment => &tercet_payment_model::MODEL,
         Service::Inventory => &tercet_inventory_model::MODEL,
+    }
+}
+
+/// How the audit finds a service's aggregates.
+pub(crate) fn aggregates(service: Service) -> Aggregates {
+    match service {
+        Service::Order => tercet_order_model::audit::AGGREGATES,
+        Service::Payment => payment::AGGREGATES,
+        Service::Inventory => tercet_inventory_model::audit::AGGREGATES,
     }
 }
 
@@ -58,7 +74,7 @@ pub struct Sources {
     pub order_database: String,
     pub payment_database: String,
     pub inventory_database: String,
-    /// The card processor; its records are at `/sim/books`.
+    /// The card processor.
     pub gateway_url: String,
     pub topics: TopicSource,
 }
@@ -83,7 +99,7 @@ impl Sources {
     }
 }
 
-/// Everything that the audit reads.
+/// Everything that the audit reads about some orders.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct Evidence {
     /// By order id.
@@ -106,29 +122,50 @@ pub struct Evidence {
 }
 
 impl Evidence {
-    /// Reads a service's own tables.
+    /// Reads a service's own rows of the aggregates `ids`.
     pub(crate) async fn read_rows(
         &mut self,
         service: Service,
         snapshot: &mut PgConnection,
+        ids: &[Uuid],
     ) -> sqlx::Result<()> {
         match service {
             Service::Order => {
-                self.orders = by_key(all(snapshot).await?, |it: &Order| it.id);
-                self.sagas = by_key(all(snapshot).await?, |it: &Saga| it.id);
+                self.orders = by_key(among(snapshot, "id", ids).await?, |it: &Order| it.id);
+                self.sagas = by_key(among(snapshot, "order_id", ids).await?, |it: &Saga| it.id);
             }
             Service::Payment => {
-                self.payments = by_key(all(snapshot).await?, |it: &Payment| it.id);
-                self.ledger = all(snapshot).await?;
-                self.read_archived_payments(snapshot).await?;
+                self.payments = by_key(among(snapshot, "id", ids).await?, |it: &Payment| it.id);
+                self.ledger = among(snapshot, "payment_id", ids).await?;
+                // In the same snapshot: each payment is either stored or archived.
+                for (id, kept) in payment::archived_sums(snapshot, ids).await? {
+                    self.archived
+                        .payments
+                        .insert(id, (kept, Account::default()));
+                }
             }
             Service::Inventory => {
-                self.reservations = by_key(all(snapshot).await?, |it: &Reservation| it.id);
-                self.stock = by_key(all(snapshot).await?, |it: &Stock| it.sku.clone());
-                self.shards = all(snapshot).await?;
+                let reservations = among(snapshot, "id", ids).await?;
+                self.reservations = by_key(reservations, |it: &Reservation| it.id);
             }
         }
         Ok(())
+    }
+
+    /// The orders that the participants' rows name.
+    pub(crate) fn order_ids(&self) -> impl Iterator<Item = Uuid> {
+        let payments = self.payments.values().map(|it| it.order_id);
+        payments.chain(self.reservations.values().map(|it| it.order_id))
+    }
+
+    pub(crate) fn append_rows(&mut self, page: &mut Self) {
+        self.orders.append(&mut page.orders);
+        self.sagas.append(&mut page.sagas);
+        self.payments.append(&mut page.payments);
+        self.ledger.append(&mut page.ledger);
+        self.reservations.append(&mut page.reservations);
+        self.stock.append(&mut page.stock);
+        self.shards.append(&mut page.shards);
     }
 
     /// The version of an aggregate: that of its latest event. Callers choose the

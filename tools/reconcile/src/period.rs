@@ -2,6 +2,7 @@
 
 use std::{ops::Range, str::FromStr};
 
+use tercet_client::settings::parse_age;
 use tercet_spreadsheet::Moment;
 use time::{
     Date, Duration, OffsetDateTime, PrimitiveDateTime, format_description::well_known::Rfc3339,
@@ -32,7 +33,15 @@ impl FromStr for Bound {
                 let is_local = !end.is_empty();
                 parse(end).map(|time| Self { time, is_local })
             })
-            .ok_or("write 2026-01-31, 2026-01-31T14:05 or 2026-01-31T14:05:00Z")
+            .or_else(|| {
+                parse_age(text).map(|time| Self {
+                    time,
+                    is_local: false,
+                })
+            })
+            .ok_or(
+                "write 2026-01-31, 2026-01-31T14:05 or 2026-01-31T14:05:00Z, or an age such as 26h",
+            )
     }
 }
 

@@ -1,39 +1,20 @@
 //! The command: its options, and the loop of reading, asking and executing.
 
-use std::{
-    collections::{BTreeMap, HashSet},
-    time::Duration,
-};
-
 use clap::Args;
-use futures::{StreamExt as _, stream};
 use secrecy::SecretString;
 use tercet_client::{
     failure::{Exit, Failure},
     screen::{Screen, table},
     service::Service,
-    settings::{Global, parse_time, user_name},
+    settings::{Global, parse_service, parse_time, user_name},
 };
 use tercet_inspect::{audit::TopicSource, endpoints::Endpoints};
+use tercet_processor::Rate;
 use time::OffsetDateTime;
-use tokio::{
-    sync::Mutex,
-    time::{Instant, sleep},
-};
 use uuid::Uuid;
 
-use crate::{
-    execute::{CALLS_MAX, Executor},
-    facts::{Databases, Outside},
-    guards,
-    plan::{self, Case},
-    record::{Operator, record},
-    report::{self, Line, State},
-    services::{self, ORCHESTRATOR_TOKEN, Services},
-    step::Step,
-};
+use crate::{facts::Databases, plan::Case, report, run::Run, services::ORCHESTRATOR_TOKEN};
 
-const ROUND_EVERY: Duration = Duration::from_millis(500);
 /// As for the services' own fields `actor` and `reason`.
 const TEXT_CHARS_MAX: usize = 500;
 
@@ -45,17 +26,24 @@ be repeated. Exit code 1 if cases are left. More: tercet explain recovery
 
 Examples:
   tercet recover --since 2026-03-01T09:00:00Z --dry-run
-  tercet recover --since 2026-03-01T09:00:00Z --reason \"restored the backup of 09:00\" --yes")]
+  tercet recover --since 2026-03-01T09:00:00Z --reason \"restored the backup of 09:00\" --yes
+  tercet recover --hold inventory")]
 pub struct Recover {
-    /// When the loss began, or earlier: the start of the backup, or when the standby was last up to date
-    #[arg(long, value_name = "TIME", value_parser = parse_time)]
-    since: OffsetDateTime,
+    /// When the loss began: the start of the backup, or when the standby was last up to date
+    #[arg(long, value_name = "TIME", value_parser = parse_time, required_unless_present = "hold")]
+    since: Option<OffsetDateTime>,
+    /// Only mark these databases as restored, before their services start. Needed unless `pg_restore` was used
+    #[arg(long, value_name = "SERVICE", value_parser = parse_service, value_delimiter = ',', conflicts_with_all = ["since", "dry_run"])]
+    hold: Vec<Service>,
+    /// Leave these orders out, for example because they were shipped. A lost one is left out of later runs too
+    #[arg(long, value_name = "ORDER_ID", value_delimiter = ',', num_args = 1..)]
+    pub(crate) except: Vec<Uuid>,
     /// Why you do it; stored with each case
-    #[arg(long, required_unless_present = "dry_run", value_parser = text)]
-    reason: Option<String>,
+    #[arg(long, required_unless_present_any = ["dry_run", "hold"], value_parser = text)]
+    pub(crate) reason: Option<String>,
     /// Who you are; stored with each case
     #[arg(long, env = "USER", default_value_t = user_name(), value_parser = text)]
-    actor: String,
+    pub(crate) actor: String,
     /// Only show the plan
     #[arg(long)]
     dry_run: bool,
@@ -68,12 +56,14 @@ pub struct Recover {
     /// Stop waiting for the services if no case has changed for so long
     #[arg(long = "wait", value_name = "SECONDS", default_value_t = 120)]
     #[arg(value_parser = clap::value_parser!(u64).range(1..=86_400))]
-    wait_seconds: u64,
+    pub(crate) wait_seconds: u64,
     /// With authentication: a token of order-service, for the commands of sagas
     #[arg(long, value_name = "TOKEN", env = ORCHESTRATOR_TOKEN, hide_env_values = true)]
-    orchestrator_token: Option<SecretString>,
+    pub(crate) orchestrator_token: Option<SecretString>,
     #[command(flatten)]
-    endpoints: Endpoints,
+    pub(crate) endpoints: Endpoints,
+    #[command(flatten)]
+    pub(crate) gateway_rate: Rate,
 }
 
 fn text(text: &str) -> Result<String, String> {
@@ -87,20 +77,23 @@ fn text(text: &str) -> Result<String, String> {
 impl Recover {
     pub async fn run(self, global: &Global, screen: &Screen) -> Result<(), Failure> {
         let databases = Databases::connect(self.endpoints.databases.urls()).await;
-        let services = services::connect(global)?;
-        let token = self.orchestrator_token.as_ref();
-        let mut run = Run {
-            databases: databases.map_err(Failure::unreachable)?,
-            participants: services::as_orchestrator(&services, token, global),
-            services,
-            options: &self,
-            screen,
-            done: BTreeMap::new(),
-            errors: BTreeMap::new(),
+        let mut databases = databases.map_err(Failure::unreachable)?;
+        let Some(since) = self.since else {
+            databases
+                .installations()
+                .await
+                .map_err(Failure::unreachable)?;
+            for service in &self.hold {
+                databases.mark(*service, true).await?;
+                screen.message(&format!("The {service} database is marked as restored."));
+            }
+            screen.suggest("tercet recover --since TIME --dry-run");
+            return Ok(());
         };
+        let mut run = Run::new(&self, databases, global, screen)?;
         // Sagas go on meanwhile, and may end in a new case. So everything is read again, until there is none.
         let left = loop {
-            let (outside, cases) = run.find_all().await?;
+            let (outside, cases) = run.find_all(since).await?;
             if !cases.iter().any(Case::can_advance) {
                 break cases;
             }
@@ -114,6 +107,9 @@ impl Recover {
                 break left;
             }
         };
+        if !self.dry_run {
+            run.databases.end_recovery(&left, screen).await?;
+        }
         run.report(&left)
     }
 
@@ -126,7 +122,7 @@ impl Recover {
         self.yes || screen.confirm("Execute this plan?")
     }
 
-    fn topics(&self) -> TopicSource {
+    pub(crate) fn topics(&self) -> TopicSource {
         if self.skip_topics {
             return TopicSource::Unread("--skip-topics".to_owned());
         }
@@ -135,146 +131,4 @@ impl Recover {
             prefix: self.endpoints.topic_prefix.clone(),
         }
     }
-}
-
-struct Run<'a> {
-    options: &'a Recover,
-    screen: &'a Screen,
-    databases: Databases,
-    services: Services,
-    participants: Services,
-    /// By order.
-    done: BTreeMap<Uuid, Vec<Line>>,
-    /// By order: why a step failed in the latest round.
-    errors: BTreeMap<Uuid, String>,
-}
-
-impl Run<'_> {
-    async fn find_all(&mut self) -> Result<(Outside, Vec<Case>), Failure> {
-        let (options, progress) = (self.options, self.screen.progress("comparing"));
-        let topics = options.topics();
-        let outside = self
-            .databases
-            .read_outside(&options.endpoints, &topics, options.since);
-        let outside = outside.await.map_err(Failure::unreachable)?;
-        let cases = self.find(&outside, None).await?;
-        progress.done(&format!("cases: {}", cases.len()));
-        Ok((outside, cases))
-    }
-
-    /// The cases among these orders, or among all. No step gets past the guards.
-    async fn find(
-        &mut self,
-        outside: &Outside,
-        ids: Option<&[Uuid]>,
-    ) -> Result<Vec<Case>, Failure> {
-        let databases = &mut self.databases;
-        let cases = async {
-            let facts = databases.read(outside, ids).await?;
-            let available =
-                tercet_inventory_model::recovery::available(&mut databases.0.inventory).await?;
-            anyhow::Ok(plan::cases(facts, available))
-        };
-        let cases = cases
-            .await
-            .map_err(|it| Failure::unreachable(it.context("cannot read the databases")))?;
-        guards::check_ages(&cases, outside.start)?;
-        guards::check_services(&cases, &self.services).await?;
-        Ok(cases)
-    }
-
-    /// Works on these orders and no others. Returns their cases if those have stopped changing.
-    async fn end(
-        &mut self,
-        outside: &Outside,
-        mut cases: Vec<Case>,
-    ) -> Result<Option<Vec<Case>>, Failure> {
-        let ids: Vec<Uuid> = cases.iter().map(|it| it.facts.id).collect();
-        let progress = self.screen.progress_of("recovering", ids.len());
-        let (mut changed, mut seen, mut fewest) = (Instant::now(), HashSet::new(), usize::MAX);
-        while cases.iter().any(Case::can_advance) {
-            // A case that goes in circles makes no progress.
-            let known = seen.len();
-            seen.extend(report::plan(&cases));
-            if seen.len() > known || cases.len() < fewest {
-                (changed, fewest) = (Instant::now(), fewest.min(cases.len()));
-            } else if changed.elapsed() > Duration::from_secs(self.options.wait_seconds) {
-                progress.failed();
-                return Ok(Some(cases));
-            }
-            self.execute(&cases).await?;
-            sleep(ROUND_EVERY).await;
-            cases = self.find(outside, Some(&ids)).await?;
-            progress.at(ids.len() - cases.len());
-        }
-        progress.done("");
-        Ok(None)
-    }
-
-    async fn execute(&mut self, cases: &[Case]) -> Result<(), Failure> {
-        let options = self.options;
-        let operator = Operator {
-            actor: &options.actor,
-            reason: options.reason.as_deref().unwrap_or_default(),
-        };
-        let topic = Service::Order.topic(&options.endpoints.topic_prefix);
-        let recorded = record(&mut self.databases.0.order, cases, operator, &topic).await;
-        recorded.map_err(|it| it.context("cannot put the cases on record"))?;
-        let executor = &Executor {
-            services: &self.services,
-            participants: &self.participants,
-            payments: Mutex::new(&mut self.databases.0.payment),
-            operator,
-        };
-        let steps: Vec<(&Case, &Step)> = (cases.iter())
-            .flat_map(|case| case.actions().map(move |step| (case, step)))
-            .collect();
-        let results = stream::iter(steps).map(|(case, step)| async move {
-            (case, step, executor.execute(&case.facts, step).await)
-        });
-        let mut results = results.buffer_unordered(CALLS_MAX);
-        self.errors.clear();
-        while let Some((case, step, result)) = results.next().await {
-            let (id, line) = (case.facts.id, Line::new(case, step, State::Done));
-            let done = self.done.entry(id).or_default();
-            match result {
-                Ok(()) if done.contains(&line) => {}
-                Ok(()) => done.push(line),
-                Err(failure) if is_about_credentials(&failure) => {
-                    return Err(failure.advise(format!(
-                        "run it again as an operator, with a token of order-service in {ORCHESTRATOR_TOKEN}"
-                    )));
-                }
-                Err(failure) => drop(self.errors.insert(id, failure.what)),
-            }
-        }
-        Ok(())
-    }
-
-    fn report(mut self, left: &[Case]) -> Result<(), Failure> {
-        let mut open = Vec::new();
-        for case in left {
-            let id = case.facts.id;
-            for step in &case.steps {
-                let sent = Line::new(case, step, State::Done);
-                self.done.entry(id).or_default().retain(|it| *it != sent);
-                open.push(Line::unfinished(case, step, self.errors.get(&id)));
-            }
-        }
-        let lines: Vec<_> = self.done.into_values().flatten().chain(open).collect();
-        self.screen.list(&lines);
-        if left.is_empty() {
-            self.screen.suggest("tercet audit");
-            return Ok(());
-        }
-        let what = format!("cases that have not ended: {}", left.len());
-        Err(Failure::new(Exit::Failed, what)
-            .advise("take the next step of each, and run this again"))
-    }
-}
-
-fn is_about_credentials(failure: &Failure) -> bool {
-    ["UNAUTHENTICATED", "PERMISSION_DENIED"]
-        .iter()
-        .any(|it| failure.has_reason(it))
 }

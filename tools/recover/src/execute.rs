@@ -23,6 +23,7 @@ use tercet_contracts::{
         TurnBackSagaRequest, Wish,
     },
 };
+use tercet_inventory_model::recovery::RECOVERY_METADATA;
 use tercet_order_model::{
     recovery::Order,
     saga::{
@@ -32,6 +33,7 @@ use tercet_order_model::{
 };
 use tercet_payment_model::recovery;
 use tokio::sync::Mutex;
+use tonic::{Request, metadata::MetadataValue};
 use uuid::Uuid;
 
 use crate::{
@@ -102,11 +104,14 @@ impl Executor<'_> {
             Step::Return => self.return_stock(facts).await,
             Step::Cancel => self.cancel(order()?).await,
             Step::Compensate => self.compensate(order()?).await,
-            // The record has executed the first two.
+            // The record has executed those that are actions.
             Step::RecordLostEvents(_)
             | Step::AnnounceLostOrder
+            | Step::ShowDebt
+            | Step::Keep
             | Step::Wait(_)
-            | Step::Ask { .. } => Ok(()),
+            | Step::Ask { .. }
+            | Step::Shortage(_) => Ok(()),
         }
     }
 
@@ -150,7 +155,11 @@ impl Executor<'_> {
             lines: order.lines.iter().map(line).collect(),
             hold_ttl: Some(HOLD_TTL.into()),
         };
-        let send = |it| async move { remote.stock().reserve_stock(it).await };
+        let send = |mut it: Request<_>| async move {
+            it.metadata_mut()
+                .insert(RECOVERY_METADATA, MetadataValue::from_static("true"));
+            remote.stock().reserve_stock(it).await
+        };
         command(
             remote,
             (order.saga_id, RESERVE_STOCK, Forward),

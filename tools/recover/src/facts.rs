@@ -11,13 +11,15 @@ use sqlx::PgConnection;
 use tercet_client::service::{PerService, Service};
 use tercet_inspect::{audit::TopicSource, connect, endpoints::Endpoints, health::bounded, schema};
 use tercet_inventory_model::recovery::{self as inventory, Reservation};
+use tercet_model::installation::Installation;
 use tercet_order_model::recovery::{self as order, Order, Recovered};
 use tercet_payment_model::recovery::{self as payment, Payment};
+use tercet_processor::{Api, Books, Rate};
 use time::OffsetDateTime;
 use uuid::Uuid;
 
 use crate::{
-    processor::{Charge, Charges, Processor},
+    processor::{self, Charge, Charges},
     topics::{self, Latest, Published},
 };
 
@@ -39,6 +41,10 @@ pub(crate) struct Facts {
     pub(crate) published: BTreeMap<Service, Published>,
     /// By service: the version up to which an earlier step has accounted for the published events.
     pub(crate) recovered: BTreeMap<Service, i64>,
+    /// `--except` names it.
+    pub(crate) is_excepted: bool,
+    /// It is lost, and an operator has decided that its money and its stock stay as they are.
+    pub(crate) is_kept: bool,
 }
 
 impl Facts {
@@ -89,7 +95,7 @@ impl Facts {
 pub(crate) struct Outside {
     /// No lost order is older.
     pub(crate) start: OffsetDateTime,
-    topics: Latest,
+    pub(crate) topics: Latest,
     charges: Charges,
 }
 
@@ -116,20 +122,38 @@ impl Databases {
         )))
     }
 
+    pub(crate) async fn installations(&mut self) -> anyhow::Result<PerService<Installation>> {
+        let mut read = async |service: Service| {
+            let found = Installation::find(&mut self.0[service]).await?;
+            found.with_context(|| {
+                format!("the {service} database has no identity yet; run tercet migrate")
+            })
+        };
+        Ok(PerService::new(
+            read(Service::Order).await?,
+            read(Service::Payment).await?,
+            read(Service::Inventory).await?,
+        ))
+    }
+
     pub(crate) async fn read_outside(
         &mut self,
-        endpoints: &Endpoints,
+        (endpoints, rate): (&Endpoints, Rate),
         topics: &TopicSource,
         since: OffsetDateTime,
+        note: &(dyn Fn(&str) + Sync),
     ) -> anyhow::Result<Outside> {
+        let ours = self.installations().await?;
         // Such an order may have been charged after `since`, with an intent from before.
         let start = order::oldest_unfinished(&mut self.0.order, since).await?;
         let start = start.saturating_sub(MARGIN);
-        let charges = Processor::new(endpoints)?.charges(start).await;
+        let api = Api::new(&endpoints.gateway_url, endpoints.gateway_key.clone(), rate)?;
+        let books = Books::new(api, Some(ours.payment.id))?;
+        let charges = processor::charges(books, start, note).await;
         Ok(Outside {
             start,
             charges: charges.context("cannot read the card processor's lists")?,
-            topics: topics::read(topics).await?,
+            topics: topics::read(topics, PerService::from_fn(|it| ours[it].id.to_string())).await?,
         })
     }
 
@@ -141,6 +165,7 @@ impl Databases {
     ) -> sqlx::Result<Vec<Facts>> {
         let before = order::orders(&mut self.0.order, ids).await?;
         let before: BTreeMap<_, _> = before.into_iter().map(|it| (it.id, it)).collect();
+        let is_held = Installation::read(&mut self.0.inventory).await?.is_restored;
         let mut all = BTreeMap::new();
         for payment in payment::payments(&mut self.0.payment, ids).await? {
             let facts = entry(&mut all, payment.order_id);
@@ -152,7 +177,11 @@ impl Databases {
         }
         for order in order::orders(&mut self.0.order, ids).await? {
             let facts = entry(&mut all, order.id);
-            facts.is_moving = !before.get(&order.id).is_some_and(|it| order.is_where(it));
+            // Nothing is reserved during a hold, so such a reservation is lost however the order moves.
+            let lacks_stock =
+                is_held && facts.reservation.is_none() && order.relies_on_reservation();
+            facts.is_moving =
+                !lacks_stock && !before.get(&order.id).is_some_and(|it| order.is_where(it));
             facts.order = Some(order);
         }
         outside.add_to(&mut all);
@@ -163,6 +192,10 @@ impl Databases {
         let mut all: Vec<Facts> = all.into_values().collect();
         self.remove_archived(&mut all).await?;
         add_recovered(&mut all, &order::recovered(&mut self.0.order).await?);
+        let kept = order::kept(&mut self.0.order).await?;
+        for facts in &mut all {
+            facts.is_kept = facts.order.is_none() && kept.contains(&facts.id);
+        }
         Ok(all)
     }
 
@@ -183,7 +216,7 @@ impl Databases {
 
 impl Outside {
     fn add_to(&self, all: &mut BTreeMap<Uuid, Facts>) {
-        for ((service, _), latest) in &self.topics {
+        for ((service, _), latest) in &self.topics.aggregates {
             if let Some(order_id) = latest.order_id {
                 let facts = entry(all, order_id);
                 facts.published.insert(*service, latest.clone());

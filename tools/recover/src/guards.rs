@@ -4,30 +4,115 @@ use futures::{StreamExt as _, TryStreamExt as _, stream};
 use tercet_client::{
     call,
     failure::{Exit, Failure},
-    service::Service,
+    service::{PerService, Service},
 };
 use tercet_contracts::{
     inventory::v1::GetReservationRequest, order::v1::GetOrderRequest,
     payment::v1::GetPaymentRequest,
 };
+use tercet_model::{installation::Installation, outbox};
 use tercet_order_model::OrderState;
 use time::{OffsetDateTime, format_description::well_known::Rfc3339};
 use uuid::Uuid;
 
-use crate::{execute::CALLS_MAX, facts::Facts, plan::Case, services::Services, step::Step};
+use crate::{
+    execute::CALLS_MAX,
+    facts::{Databases, Facts},
+    plan::Case,
+    services::Services,
+    step::Step,
+    topics::Latest,
+};
 
-/// No database can have lost a whole row of an order that was finished before `start`.
-pub(crate) fn check_ages(cases: &[Case], start: OffsetDateTime) -> Result<(), Failure> {
+/// The databases' own events must have gone to the topics that are read.
+pub(crate) async fn check_prefix(databases: &mut Databases, prefix: &str) -> Result<(), Failure> {
+    for service in Service::ALL {
+        let used = outbox::latest_topic(&mut databases.0[service]).await;
+        let (used, read) = (
+            used.map_err(|it| Failure::unreachable(it.into()))?,
+            service.topic(prefix),
+        );
+        if let Some(used) = used.filter(|it| *it != read) {
+            return Err(wrong_topic(
+                service,
+                format!("the {service} database publishes to {used}, not to {read}"),
+            ));
+        }
+    }
+    Ok(())
+}
+
+/// A topic that only other installations have written belongs to them.
+pub(crate) fn check_topics(
+    topics: &Latest,
+    ours: &PerService<Installation>,
+    prefix: &str,
+) -> Result<(), Failure> {
+    for service in Service::ALL {
+        let (named, ours) = (&topics.installations[service], ours[service].id.to_string());
+        if let Some(other) = named.first().filter(|_| !named.contains(&ours)) {
+            let topic = service.topic(prefix);
+            let what = format!(
+                "{topic} belongs to installation {other}, and the {service} database to {ours}"
+            );
+            return Err(wrong_topic(service, what));
+        }
+    }
+    Ok(())
+}
+
+/// A backup has the older rows. So two databases that both have rows share an order, unless they belong to two
+/// installations.
+pub(crate) fn check_together(all: &[Facts]) -> Result<(), Failure> {
+    let new = || {
+        all.iter()
+            .filter(|it| it.recovered.is_empty() && !it.is_moving)
+    };
+    for service in [Service::Payment, Service::Inventory] {
+        let has_row = |it: &Facts| it.version(service).is_some();
+        if new().any(|it| it.order.is_some() && lacks_row(it, service))
+            && new().any(|it| it.order.is_none() && has_row(it))
+            && !all.iter().any(|it| it.order.is_some() && has_row(it))
+        {
+            let what =
+                format!("the order database and the {service} database have no order in common");
+            return Err(wrong_database(service, what));
+        }
+    }
+    Ok(())
+}
+
+/// No database can have lost a whole row of an order that was finished before `start`, or placed before the database
+/// was created.
+pub(crate) fn check_ages(
+    cases: &[Case],
+    start: OffsetDateTime,
+    ours: &PerService<Installation>,
+) -> Result<(), Failure> {
     let new = cases.iter().map(|it| &it.facts);
     let new: Vec<_> = new
         .filter(|it| it.recovered.is_empty() && !it.is_foreign())
         .collect();
+    let text = |at: OffsetDateTime| at.format(&Rfc3339).unwrap_or_default();
     for service in Service::ALL {
         let lacking = new.iter().filter(|it| lacks_row(it, service));
-        let old = lacking.map(|it| (placed_at(it.id), it.id));
-        let old: Vec<_> = old.filter(|(at, _)| *at < start).collect();
-        if let Some((at, id)) = old.iter().min() {
-            let (count, at) = (old.len(), at.format(&Rfc3339).unwrap_or_default());
+        let lacking: Vec<_> = lacking.map(|it| (placed_at(it.id), it.id)).collect();
+        let Some(&(at, id)) = lacking.iter().min() else {
+            continue;
+        };
+        let created = ours[service].created_at;
+        if at < created {
+            let what = format!(
+                "the {service} database was created at {}, so it is no backup of the one that had order {id}",
+                text(created)
+            );
+            return Err(wrong_database(service, what).advise("restore a backup into it"));
+        }
+        if at < start {
+            let (count, at) = (
+                lacking.iter().filter(|(at, _)| *at < start).count(),
+                text(at),
+            );
             let what = format!(
                 "the {service} database lacks rows of {count} orders from before --since; the oldest is {id} of {at}"
             );
@@ -54,8 +139,9 @@ fn lacks_row(facts: &Facts, service: Service) -> bool {
 
 /// An order's id is a `UUIDv7`. Any other counts as old.
 fn placed_at(order_id: Uuid) -> OffsetDateTime {
-    let seconds = order_id.get_timestamp().map_or(0, |it| it.to_unix().0);
-    OffsetDateTime::from_unix_timestamp(seconds.cast_signed()).unwrap_or(OffsetDateTime::UNIX_EPOCH)
+    let (seconds, nanos) = order_id.get_timestamp().map_or((0, 0), |it| it.to_unix());
+    let nanos = i128::from(seconds) * 1_000_000_000 + i128::from(nanos);
+    OffsetDateTime::from_unix_timestamp_nanos(nanos).unwrap_or(OffsetDateTime::UNIX_EPOCH)
 }
 
 /// The running service must lack each row that a step takes for lost. A copy of its database, or a standby that
@@ -111,4 +197,10 @@ fn wrong_database(service: Service, what: String) -> Failure {
     let variable = service.variable("DATABASE_URL");
     let advice = format!("check that {variable} names the database that {service}-service uses");
     Failure::new(Exit::Refused, what).advise(advice)
+}
+
+fn wrong_topic(service: Service, what: String) -> Failure {
+    let advice =
+        format!("check that TOPIC_PREFIX and KAFKA_BROKERS are those of {service}-service");
+    wrong_database(service, what).advise(advice)
 }

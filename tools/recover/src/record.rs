@@ -2,18 +2,20 @@
 
 use std::collections::BTreeMap;
 
-use prost::Name as _;
+use prost::Name;
+use serde::Serialize;
 use sqlx::{Connection as _, PgConnection};
 use tercet_client::service::Service;
-use tercet_contracts::events::v1::OrderCancelled;
+use tercet_contracts::events::v1::{OrderCancelled, OrderRefundFailed, OrderRefundResolved};
 use tercet_order_model::{
     MODEL,
     recovery::{self, Recovered},
 };
 use tercet_outbox::NewEvent;
+use tercet_payment_model::recovery::MAY_BE_REPAID;
 use uuid::Uuid;
 
-use crate::{plan::Case, step::Step};
+use crate::{facts::Facts, plan::Case, step::Step};
 
 /// Who recovers, and why.
 #[derive(Debug, Clone, Copy)]
@@ -23,7 +25,7 @@ pub(crate) struct Operator<'a> {
 }
 
 /// Logs the actions before any is executed, so that an interruption hides none. The same transaction executes those
-/// that are about events.
+/// that change only this database.
 pub(crate) async fn record(
     orders: &mut PgConnection,
     cases: &[Case],
@@ -37,6 +39,13 @@ pub(crate) async fn record(
         for step in case.actions() {
             let (found, action) = case.describe(step);
             log.push((facts.id, format!("{found}: {action}")));
+            match step {
+                Step::Keep => {
+                    recovery::insert_kept(&mut tx, facts.id, facts.id_in(Service::Payment)).await?;
+                }
+                Step::ShowDebt => show_debt(&mut tx, facts, topic).await?,
+                _ => {}
+            }
             for service in Service::ALL {
                 let published = facts.published.get(&service).map_or(0, |it| it.version);
                 let version = match step {
@@ -69,13 +78,58 @@ fn cancelled(order_id: Uuid, version: i64, topic: &str) -> serde_json::Result<Ne
         message: "the shop has lost the order; any payment is refunded".to_owned(),
         missing_lines: Vec::new(),
     };
+    new_event(order_id, version, topic, &event)
+}
+
+async fn show_debt(tx: &mut PgConnection, facts: &Facts, topic: &str) -> anyhow::Result<()> {
+    let Some((order, payment)) = facts.order.as_ref().zip(facts.payment.as_ref()) else {
+        return Ok(());
+    };
+    let failure = payment.refund_failure.as_deref().unwrap_or(MAY_BE_REPAID);
+    let failure = (payment.owed_minor > 0).then_some(failure);
+    let Some(version) = recovery::set_refund_failure(tx, order, failure, payment.version).await?
+    else {
+        return Ok(());
+    };
+    let (order_id, occurred_at) = (order.id.to_string(), None);
+    let event = match failure.map(str::to_owned) {
+        Some(reason) => new_event(
+            order.id,
+            version,
+            topic,
+            &OrderRefundFailed {
+                order_id,
+                occurred_at,
+                reason,
+            },
+        ),
+        None => new_event(
+            order.id,
+            version,
+            topic,
+            &OrderRefundResolved {
+                order_id,
+                occurred_at,
+            },
+        ),
+    };
+    tercet_outbox::enqueue(tx, event?).await?;
+    Ok(())
+}
+
+fn new_event<E: Name + Serialize>(
+    order_id: Uuid,
+    version: i64,
+    topic: &str,
+    event: &E,
+) -> serde_json::Result<NewEvent> {
     Ok(NewEvent {
         event_id: Uuid::now_v7(),
         aggregate_type: MODEL.aggregate_type.to_owned(),
         aggregate_id: order_id.to_string(),
         aggregate_version: version,
         topic: topic.to_owned(),
-        event_type: OrderCancelled::full_name(),
+        event_type: E::full_name(),
         payload: serde_json::to_value(event)?,
         headers: BTreeMap::new(),
     })

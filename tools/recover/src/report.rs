@@ -39,9 +39,10 @@ impl Line {
         Self {
             order_id: case.facts.id_in(Service::Order),
             payment_id: case.facts.id_in(Service::Payment),
-            state: match step {
-                Step::Ask { .. } => State::Undecided,
-                _ => state,
+            state: if step.needs_operator() {
+                State::Undecided
+            } else {
+                state
             },
             step: step.name(),
             found,
@@ -98,11 +99,7 @@ pub(crate) fn summary(cases: &[Case]) -> String {
         .filter_map(|it| it.facts.id_in(Service::Order))
         .collect();
     let mut sums = BTreeMap::<_, i64>::new();
-    for (minor, currency) in cases
-        .iter()
-        .flat_map(Case::actions)
-        .filter_map(Step::refund)
-    {
+    for (minor, currency) in cases.iter().filter_map(Case::refund) {
         *sums.entry(currency).or_default() += minor;
     }
     let sums: Vec<_> = sums

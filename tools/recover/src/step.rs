@@ -1,6 +1,9 @@
 //! What can be done about an order, and how that is said.
 
-use tercet_client::{service::Service, view::money};
+use tercet_client::{
+    service::Service,
+    view::{money, shortage},
+};
 use tercet_payment_model::recovery::Capture;
 use uuid::Uuid;
 
@@ -12,7 +15,7 @@ pub(crate) enum Step {
     RefundLostPayment(Capture, i64),
     /// The payment was closed without a capture, and there was one.
     ReopenPayment(Capture, i64),
-    /// The card processor has refunds that the payment lacks.
+    /// The card processor has refunds, failures of refunds or disputes that the payment lacks.
     CheckPayment,
     /// The undo of the charge of this saga.
     Refund {
@@ -30,6 +33,10 @@ pub(crate) enum Step {
     Return,
     Cancel,
     Compensate,
+    /// The order and its payment differ on whether a failed refund is owed.
+    ShowDebt,
+    /// The order is lost, and the operator leaves it out.
+    Keep,
     /// The topics have events that these services lack.
     RecordLostEvents(Vec<Service>),
     /// The same for an order that does not exist, and whose consumers have not seen it end.
@@ -41,12 +48,58 @@ pub(crate) enum Step {
         found: String,
         next: String,
     },
+    /// Too little is free for a confirmed order, so an operator must decide.
+    Shortage(Shortage),
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct Shortage {
+    pub(crate) sku: String,
+    pub(crate) needed: i64,
+    pub(crate) free: i64,
+    /// The newest orders that have the missing units.
+    pub(crate) later_orders: Vec<Uuid>,
+}
+
+impl Shortage {
+    fn describe(&self) -> (String, String) {
+        let found = format!(
+            "its stock is lost: {}",
+            shortage(&self.sku, self.needed, self.free)
+        );
+        let count = format!(
+            "if more was delivered, add it with tercet stock adjust {}",
+            self.sku
+        );
+        if self.later_orders.is_empty() {
+            return (found, format!("{count}, and run this again"));
+        }
+        let later: Vec<_> = self.later_orders.iter().map(Uuid::to_string).collect();
+        (
+            format!("{found}; later orders have it: {}", later.join(", ")),
+            format!(
+                "cancel the later orders with tercet order cancel, or, {count}; then run this again"
+            ),
+        )
+    }
 }
 
 impl Step {
+    pub(crate) fn needs_operator(&self) -> bool {
+        matches!(self, Self::Ask { .. } | Self::Shortage(_))
+    }
+
+    /// Whether the order needs stock that new orders could take.
+    pub(crate) fn needs_stock(&self) -> bool {
+        matches!(
+            self,
+            Self::Reserve | Self::ReserveAndCommit | Self::Commit | Self::Shortage(_)
+        )
+    }
+
     /// Whether `tercet recover` executes it.
     pub(crate) fn is_action(&self) -> bool {
-        !matches!(self, Self::Wait(_) | Self::Ask { .. })
+        !matches!(self, Self::Wait(_)) && !self.needs_operator()
     }
 
     /// The money that it sends to the customer: minor units and their currency.
@@ -76,7 +129,9 @@ impl Step {
             Self::RecordLostEvents(_) => "RECORD_LOST_EVENTS",
             Self::AnnounceLostOrder => "ANNOUNCE_LOST_ORDER",
             Self::Wait(_) => "WAIT",
-            Self::Ask { .. } => "ASK_OPERATOR",
+            Self::Ask { .. } | Self::Shortage(_) => "ASK_OPERATOR",
+            Self::ShowDebt => "CORRECT_ORDER",
+            Self::Keep => "KEEP_ORDER",
         }
     }
 
@@ -95,7 +150,7 @@ impl Step {
             Self::RefundLostPayment(..) => ("it was charged, and its payment is lost", refund),
             Self::ReopenPayment(..) => ("it was charged, and its payment shows no charge", refund),
             Self::CheckPayment => (
-                "its payment lacks a refund",
+                "its payment lacks a refund, a failure of one or a dispute",
                 "record it; refund the rest if the order is cancelled or lost",
             ),
             Self::Refund { minor: 0, .. } => ("its payment is open", "void it; refund any capture"),
@@ -111,6 +166,18 @@ impl Step {
                 let names: Vec<_> = services.iter().map(|it| it.facts().name).collect();
                 let found = format!("{order}; published events are lost ({})", names.join(", "));
                 return (found, "put them on record".to_owned());
+            }
+            Self::ShowDebt => (
+                "it has missed a change of its payment's debt",
+                "correct the order",
+            ),
+            Self::Keep => (
+                "--except names it",
+                "leave its money and its stock as they are",
+            ),
+            Self::Shortage(shortage) => {
+                let (found, next) = shortage.describe();
+                return (format!("{order}; {found}"), next);
             }
             Self::AnnounceLostOrder => ("it was published", "publish OrderCancelled"),
             Self::Wait(found) => (*found, "wait for it, then end what is left"),

@@ -96,8 +96,7 @@ impl Fixture {
         command
             .args(arguments.split(' '))
             .env_remove("USER")
-            .envs(self.stack.endpoints());
-        command.envs(self.service_urls());
+            .envs(self.operator_variables());
         command.envs(
             variables
                 .iter()

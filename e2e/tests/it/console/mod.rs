@@ -41,6 +41,7 @@ impl Console {
     async fn start(fixture: &Fixture, more: &[(&str, String)]) -> Self {
         let address = SocketAddr::from(([127, 0, 0, 1], free_port()));
         let mut variables = fixture.service_urls();
+        variables.push(("PAYMENT_GATEWAY_URL".to_owned(), fixture.stripe.url.clone()));
         variables.push(("CONSOLE_ADDR".to_owned(), address.to_string()));
         variables.extend(
             more.iter()

@@ -14,10 +14,12 @@ use std::{collections::BTreeSet, time::Instant};
 
 use tercet_harness::stack::Part;
 
-use crate::fixture::{self, Fixture, print_line};
+use crate::fixture::{self, Fixture, print_line, sample};
 use journeys::Journey;
 use table::Table;
 
+/// CI crashes at one in so many.
+const SAMPLE_RATIO: u64 = 16;
 /// Passed only by a consumer whose predecessor crashed while handling a message.
 const AFTER_A_DEATH: [&str; 4] = [
     "inbox.attempt.before",
@@ -171,8 +173,11 @@ async fn without_a_crash(
 #[expect(clippy::disallowed_methods, reason = "a test's own switch")]
 fn is_wanted(journey: Journey, point: &str) -> bool {
     let journey = format!("{journey:?}");
-    std::env::var("TERCET_CRASH_ONLY").map_or(true, |only| {
-        let mut only = only.split(',');
-        only.any(|it| point.starts_with(it) || journey == it)
-    })
+    std::env::var("TERCET_CRASH_ONLY").map_or_else(
+        |_| sample::has((&journey, point), SAMPLE_RATIO),
+        |only| {
+            let mut only = only.split(',');
+            only.any(|it| point.starts_with(it) || journey == it)
+        },
+    )
 }

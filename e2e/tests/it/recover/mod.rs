@@ -1,8 +1,12 @@
 //! A database is restored from an older dump, or Kafka loses a topic. After the commands of docs/recovery.md the audit
 //! is clean, also with the topics, and no money has moved twice.
 
+mod guards;
+mod matrix;
+mod money;
 mod republish;
-mod scene;
+pub(crate) mod scene;
+mod stock;
 
 use std::process::Stdio;
 

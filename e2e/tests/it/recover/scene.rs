@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 
 use serde_json::Value;
-use sqlx::AssertSqlSafe;
+use sqlx::{AssertSqlSafe, Connection as _, PgConnection};
 use tercet_contracts::order::v1::{Order, order::State};
 use tercet_harness::stack::Part;
 use tercet_inspect::records::ProcessorRecords;
@@ -54,9 +54,7 @@ impl Scene {
         };
         let (old, old_cancelled) = (ended(VISA).await, ended(VISA).await);
         let (late_paid, late_cancelled) = (charging(HELD).await, charging(HELD).await);
-        for service in lost {
-            postgres_tool(fixture, *service, "pg_dump", &["--format=custom", "--file"]).await;
-        }
+        back_up(fixture, lost).await;
         let scene = Self {
             old,
             old_cancelled,
@@ -84,11 +82,7 @@ impl Scene {
     }
 
     async fn restore(&self, fixture: &mut Fixture, lost: &[Service]) {
-        for service in lost {
-            fixture.stack.kill9(Part::of(*service)).await.unwrap();
-            let options = ["--clean", "--if-exists", "--single-transaction"];
-            postgres_tool(fixture, *service, "pg_restore", &options).await;
-        }
+        stop_and_restore(fixture, lost).await;
         if !lost.contains(&Service::Order) {
             fixture.api.cancel(&self.unanswered.order_id).await.unwrap();
         }
@@ -180,6 +174,45 @@ impl Scene {
     }
 }
 
+pub(crate) async fn back_up(fixture: &Fixture, services: &[Service]) {
+    for service in services {
+        postgres_tool(fixture, *service, "pg_dump", &["--format=custom", "--file"]).await;
+    }
+}
+
+/// Goes back to the latest backup.
+pub(crate) async fn restore(fixture: &mut Fixture, services: &[Service]) {
+    fixture.published().await;
+    stop_and_restore(fixture, services).await;
+    for service in services.iter().rev() {
+        fixture.stack.restart(Part::of(*service)).await.unwrap();
+    }
+}
+
+pub(super) async fn stop_and_restore(fixture: &mut Fixture, services: &[Service]) {
+    for service in services {
+        fixture.stack.kill9(Part::of(*service)).await.unwrap();
+        let options = [
+            "--clean",
+            "--if-exists",
+            "--single-transaction",
+            "--no-publications",
+        ];
+        postgres_tool(fixture, *service, "pg_restore", &options).await;
+    }
+}
+
+/// Runs statements as the database's owner.
+pub(crate) async fn as_owner(fixture: &Fixture, service: Service, sql: &str) {
+    let mut owner = PgConnection::connect(&fixture.stack.databases()[service].owner_url)
+        .await
+        .unwrap();
+    sqlx::raw_sql(AssertSqlSafe(sql))
+        .execute(&mut owner)
+        .await
+        .unwrap();
+}
+
 /// As docs/recovery.md runs it: as the database's owner, with the dump's file last.
 async fn postgres_tool(fixture: &Fixture, service: Service, tool: &str, options: &[&str]) {
     let file: PathBuf = fixture.stack.directory().join(format!("{service}.dump"));
@@ -195,15 +228,13 @@ async fn postgres_tool(fixture: &Fixture, service: Service, tool: &str, options:
 pub(super) fn command(fixture: &Fixture, line: &str) -> Command {
     let mut command = Command::new(program("tercet"));
     command.arg("--json").args(line.split(' '));
-    command
-        .envs(fixture.stack.endpoints())
-        .envs(fixture.service_urls());
+    command.envs(fixture.operator_variables());
     command.env("USER", "ann").kill_on_drop(true);
     command
 }
 
 /// The exit code, and the data or else the error.
-pub(super) async fn run(fixture: &Fixture, line: &str) -> (i32, Value) {
+pub(crate) async fn run(fixture: &Fixture, line: &str) -> (i32, Value) {
     let output = command(fixture, line).output().await.unwrap();
     let messages = String::from_utf8(output.stderr).unwrap();
     print_line(&format!("tercet {line}: {}\n{messages}", output.status));
@@ -216,7 +247,7 @@ pub(super) fn recover_line(options: &str) -> String {
     format!("recover --since 2020-01-01T00:00:00Z {options}")
 }
 
-pub(super) async fn recover(fixture: &Fixture, options: &str) -> (i32, Value) {
+pub(crate) async fn recover(fixture: &Fixture, options: &str) -> (i32, Value) {
     run(fixture, &recover_line(options)).await
 }
 
@@ -236,7 +267,7 @@ pub(super) async fn number(fixture: &Fixture, service: Service, sql: &str) -> i6
     .await
 }
 
-async fn books(fixture: &Fixture) -> ProcessorRecords {
+pub(super) async fn books(fixture: &Fixture) -> ProcessorRecords {
     let url = fixture.stack.url(Part::Gateway);
     ProcessorRecords::fetch(&url).await.unwrap()
 }
@@ -247,4 +278,43 @@ pub(super) async fn money(fixture: &Fixture) -> (i64, i64) {
     accounts.fold((0, 0), |sums, it| {
         (sums.0 + it.captured(), sums.1 + it.refunded())
     })
+}
+
+/// A system behind the proxy, with stock.
+pub(super) async fn start(name: &str) -> Fixture {
+    let fixture = Fixture::start(name, |options| options).await;
+    let fixture = fixture.with_only_stripes_api().await;
+    fixture.api.offer(SKU, STOCK).await;
+    fixture
+}
+
+/// An order that has ended.
+pub(super) async fn buy(fixture: &Fixture, quantity: i64) -> Order {
+    let order = fixture.api.place(VISA, &[(SKU, quantity)]).await;
+    fixture.api.ended(&order.order_id).await
+}
+
+/// Waits for the end. A service may be starting.
+pub(super) async fn cancel(fixture: &Fixture, order: &Order) {
+    let accepted = async || fixture.api.cancel(&order.order_id).await.ok();
+    eventually("the cancellation is accepted", SOON, accepted).await;
+    assert_eq!(
+        fixture.api.ended(&order.order_id).await.state(),
+        State::Cancelled
+    );
+}
+
+/// Runs `tercet recover` to its end.
+pub(super) async fn recovered(fixture: &Fixture) -> Value {
+    let (exit, lines) = recover(fixture, "--reason restored --yes").await;
+    assert_eq!(exit, 0, "{lines:#}");
+    lines
+}
+
+/// What the card processor has sent back to the customer.
+pub(super) async fn refunded(fixture: &Fixture, order: &Order) -> i64 {
+    books(fixture)
+        .await
+        .of(order.payment_id.parse().unwrap())
+        .refunded()
 }

@@ -31,7 +31,7 @@ impl<P: Publisher> Relay<P> {
         }
         let aggregate = row.aggregate();
         let span = self.spans.add(batch, &row);
-        let record = row.into_record(&self.options.source, &self.options.schema_base);
+        let record = row.into_record(&self.options);
         let topic = record.topic.clone();
         let publisher = Arc::clone(&self.publisher);
         let queued_at = Instant::now();

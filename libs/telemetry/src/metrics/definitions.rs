@@ -47,6 +47,13 @@ pub static PAYMENT_REFUND_PENDING_OLDEST: Gauge = Gauge::new(
 pub static PAYMENT_DISPUTES_OPEN: Gauge =
     Gauge::new("tercet.payment.disputes.open", "", "Disputes that are open");
 
+/// `tercet_inventory_awaits_recovery`
+pub static INVENTORY_AWAITS_RECOVERY: Gauge = Gauge::new(
+    "tercet.inventory.awaits_recovery",
+    "",
+    "1 while the database is restored and not recovered, so that nothing is reserved",
+);
+
 /// `tercet_payment_processor_events_lag_seconds`
 pub static PAYMENT_PROCESSOR_EVENTS_LAG: Gauge = Gauge::new(
     "tercet.payment.processor_events.lag",

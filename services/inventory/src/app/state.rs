@@ -1,6 +1,9 @@
 //! The state that the use cases share.
 
-use std::time::Duration;
+use std::{
+    sync::{Arc, atomic::AtomicBool},
+    time::Duration,
+};
 
 use sqlx::PgPool;
 use tercet_outbox::Wake;
@@ -23,6 +26,7 @@ pub struct App {
     pub(super) commits: Endpoint<Commit>,
     pub(super) releases: Endpoint<Release>,
     pub(super) returns: Endpoint<Return>,
+    pub(super) is_restored: Arc<AtomicBool>,
 }
 
 impl App {
@@ -35,6 +39,7 @@ impl App {
             commits: participant.endpoint(Commit),
             releases: participant.endpoint(Release),
             returns: participant.endpoint(Return),
+            is_restored: Arc::default(),
             participant,
             pool,
         }

@@ -2,10 +2,11 @@
 
 use tercet_admin::OperatorAction;
 use tercet_contracts::inventory::v1::{self as pb, inventory_service_server::InventoryService};
+use tercet_inventory_model::recovery::RECOVERY_METADATA;
 use tercet_participant_proto::command_ack;
 use tonic::{Request, Response, Status};
 
-use super::convert;
+use super::{convert, status};
 use crate::app::App;
 
 /// The service's RPCs.
@@ -26,7 +27,11 @@ impl InventoryService for Server {
         &self,
         request: Request<pb::ReserveStockRequest>,
     ) -> Result<Response<pb::ReserveStockResponse>, Status> {
+        let is_recovery = request.metadata().contains_key(RECOVERY_METADATA);
         let reserve = convert::reserve_stock(request)?;
+        if !is_recovery && self.app.awaits_recovery().await? {
+            return Err(status::recovery_pending());
+        }
         let ack = self.app.reserve_stock(reserve).await?;
         let ack = Some(command_ack(ack.into()));
         Ok(Response::new(pb::ReserveStockResponse { ack }))

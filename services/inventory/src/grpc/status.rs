@@ -10,12 +10,19 @@ use tonic::Status;
 
 use crate::{app::Error, store::StoreError};
 
+const RECOVERY_PENDING: Reason = Reason::new("RECOVERY_PENDING");
 const RESERVATION_EXISTS: Reason = Reason::new("RESERVATION_EXISTS");
 const RESERVATION_NOT_FOUND: Reason = Reason::new("RESERVATION_NOT_FOUND");
 const RESERVATION_STATE: Reason = Reason::new("RESERVATION_STATE");
 const STOCK_NOT_FOUND: Reason = Reason::new("STOCK_NOT_FOUND");
 const STOCK_BELOW_RESERVED: Reason = Reason::new("STOCK_BELOW_RESERVED");
 const ADJUSTMENT_ID_REUSED: Reason = Reason::new("ADJUSTMENT_ID_REUSED");
+
+/// Not UNAVAILABLE: that would open the circuit breaker for the commands that can be executed.
+pub(super) fn recovery_pending() -> Status {
+    let message = "the inventory database was restored, and tercet recover has not ended";
+    Problem::new(ERRORS, Code::FailedPrecondition, RECOVERY_PENDING, message).into_status()
+}
 
 impl From<Error> for Status {
     fn from(error: Error) -> Self {

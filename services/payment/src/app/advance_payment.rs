@@ -16,7 +16,7 @@ use super::{
     record_attempt::FinishedAttempt,
 };
 use crate::{
-    domain::{ChargeOutcome, Origin, Payment, Refund, Status},
+    domain::{ChargeOutcome, NextStep, Origin, Payment, Refund, Status},
     gateway::Gateway,
     store::{
         StoreError, gateway_attempts,
@@ -140,9 +140,29 @@ impl<G: Gateway> Worker<G> {
         record: &Record,
         refund: Refund,
     ) -> AttemptResult {
-        match attempt.refund(record, refund).await {
+        let (intent, mut listed) = match attempt.read_refunds(record, &refund).await {
+            Ok(read) => read,
+            Err(result) => return result,
+        };
+        let mut payment = record.payment.clone();
+        // Other refunds, and failed ones, decide how much is left. While this one is live, nothing is sent.
+        let has_others = listed
+            .refunds
+            .iter()
+            .any(|it| it.refund_id != Some(refund.id));
+        let is_live = matches!(
+            refund.next_step(&listed.refunds),
+            NextStep::Finish | NextStep::Poll
+        );
+        if !is_live && (has_others || payment.owed_minor > 0) {
+            match self.check_refund(attempt, &payment, &intent).await {
+                Ok(checked) => (listed, payment) = checked,
+                Err(result) => return result,
+            }
+        }
+        match attempt.refund(&payment, intent, refund, &listed).await {
             AttemptResult::RefundRefused { refund, reason } => {
-                (self.check_refusal(attempt, &record.payment, refund, reason)).await
+                (self.check_refusal(attempt, &payment, refund, reason)).await
             }
             result => result,
         }

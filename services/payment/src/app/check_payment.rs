@@ -2,7 +2,9 @@
 //! polling, an operator's request and a refused refund all lead here, and nothing else decides about these changes.
 
 use tercet_error_chain::chain;
+use tercet_model::installation::Installation;
 use tercet_participant::Transaction;
+use tercet_payment_model::recovery::{self, MAY_BE_REPAID};
 use tercet_service_kit::owned;
 use tracing::Instrument as _;
 
@@ -73,6 +75,24 @@ impl<G: Gateway> Worker<G> {
         saved.map_err(Error::from)??.ok_or(CheckError::Outdated)
     }
 
+    /// A check during a refund. Returns the payment after it. `Err`: the attempt ends here.
+    pub(super) async fn check_refund(
+        &self,
+        attempt: &mut Attempt<G>,
+        payment: &Payment,
+        intent: &IntentId,
+    ) -> Result<(RefundList, Payment), AttemptResult> {
+        match self.check(attempt, payment, intent).await {
+            Ok((listed, found)) => Ok((listed, found.payment)),
+            Err(CheckError::Gateway(failure)) => Err(unavailable(&failure)),
+            Err(CheckError::Outdated) => Err(undecided(CHECK_INCOMPLETE)),
+            Err(CheckError::App(error)) => {
+                tracing::warn!(error = chain(&error), "check during a refund not saved");
+                Err(undecided(CHECK_INCOMPLETE))
+            }
+        }
+    }
+
     /// A refusal can be final, so it counts only if no refund or dispute explains it. The processor's error
     /// codes do not tell these cases apart.
     pub(super) async fn check_refusal(
@@ -83,22 +103,15 @@ impl<G: Gateway> Worker<G> {
         reason: Reason,
     ) -> AttemptResult {
         let intent = IntentId(payment.gateway_intent_id.clone().unwrap_or_default());
-        let (listed, found) = match self.check(attempt, payment, &intent).await {
+        let (listed, payment) = match self.check_refund(attempt, payment, &intent).await {
             Ok(checked) => checked,
-            Err(CheckError::Gateway(failure)) => return unavailable(&failure),
-            Err(CheckError::Outdated) => return undecided(CHECK_INCOMPLETE),
-            Err(CheckError::App(error)) => {
-                tracing::warn!(error = chain(&error), "check of a refused refund not saved");
-                return undecided(CHECK_INCOMPLETE);
-            }
+            Err(result) => return result,
         };
         match refund.next_step(&listed.refunds) {
             NextStep::Finish => refunded(refund, &listed),
             NextStep::Poll => pending(refund, &listed),
-            _ if refund.amount.minor() > found.payment.remaining_minor() => {
-                AttemptResult::RefundTooLarge(refund)
-            }
-            _ if found.payment.disputed_minor > 0 => {
+            _ if payment.is_exceeded_by(&refund) => AttemptResult::RefundTooLarge(refund),
+            _ if payment.disputed_minor > 0 => {
                 let reason = Reason::from_code("CHARGE_DISPUTED");
                 AttemptResult::RefundRefused { refund, reason }
             }
@@ -124,28 +137,32 @@ impl App {
         if payment.version != before.version {
             return Ok(None);
         }
-        let recorded = checks::load(tx.conn(), payment.id).await?;
-        let mut found = Differences::of_refunds(&payment, recorded, &listed.refunds);
+        let (recorded, requested) = checks::load(tx.conn(), payment.id).await?;
+        let is_lost = |id| !requested.contains(&id);
+        let mut found = Differences::of_refunds(&payment, recorded, &listed.refunds, is_lost);
         let recorded = disputes::of_payment(tx.conn(), payment.id).await?;
         let recorded = recorded.into_iter().map(|it| it.details).collect();
         let changed = found.add_disputes(recorded, listed_disputes);
         if payment.status == Status::Refunding {
             self.wake_pending_refund(tx, listed, &mut found).await?;
         }
-        if found.is_empty() {
-            return Ok(Some(found));
+        if !found.is_empty() {
+            checks::save(tx.conn(), &found).await?;
+            for dispute in &changed {
+                disputes::save(tx.conn(), payment.id, dispute).await?;
+            }
+            save_amounts(tx, &payment, &found.decisions).await?;
+            let calls = calls.iter().map(|call| LoggedCall {
+                payment_id: payment.id,
+                attempt: 1,
+                call,
+            });
+            gateway_attempts::record(tx.last_statement(), &calls.collect::<Vec<_>>());
         }
-        checks::save(tx.conn(), &found).await?;
-        for dispute in &changed {
-            disputes::save(tx.conn(), payment.id, dispute).await?;
+        if found.payment.owed_minor > 0 && Installation::read(tx.conn()).await?.is_restored {
+            recovery::mark_debts(tx.conn(), Some(payment.id.uuid())).await?;
+            found.payment.refund_failure = Some(Reason::from_code(MAY_BE_REPAID));
         }
-        save_amounts(tx, &payment, &found.decisions).await?;
-        let calls = calls.iter().map(|call| LoggedCall {
-            payment_id: payment.id,
-            attempt: 1,
-            call,
-        });
-        gateway_attempts::record(tx.last_statement(), &calls.collect::<Vec<_>>());
         Ok(Some(found))
     }
 

@@ -1,8 +1,9 @@
 //! Get what the processor has reported about one payment.
 
+use tercet_payment_model::recovery::REQUESTED_CHECK;
 use tercet_service_kit::owned;
 
-use super::{App, Error, request_check::REQUESTED_CHECK};
+use super::{App, Error};
 use crate::{
     domain::PaymentId,
     store::{

@@ -45,7 +45,8 @@ impl App {
         let (id, payment_id, amount) = (request.id, request.payment_id, request.amount);
         // Before the refund is read, so that a concurrent duplicate either is visible or waits.
         let record = lock_payment(tx.conn(), payment_id).await?;
-        if let Some(refund) = refunds::find(tx.conn(), id).await? {
+        let checked = refunds::find_checked(tx.conn(), payment_id, id).await?;
+        if let Some(refund) = checked.or(refunds::find(tx.conn(), id).await?) {
             let is_duplicate = (refund.payment_id, refund.amount) == (payment_id, amount);
             return if is_duplicate {
                 Ok(refund)

@@ -1,11 +1,10 @@
 //! An operator's request to check a payment. It is queued like an event of the processor, so it survives a restart
 //! and is repeated until it succeeds.
 
+use tercet_payment_model::recovery::REQUESTED_CHECK;
+
 use super::{App, Error};
 use crate::domain::{EventId, PaymentId, ProcessorEvent};
-
-/// The type of such an event.
-pub(super) const REQUESTED_CHECK: &str = "tercet.check_requested";
 
 impl App {
     /// `false`: nothing was captured, so there is nothing to check.

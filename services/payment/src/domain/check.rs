@@ -5,6 +5,8 @@
 
 use std::collections::{HashMap, HashSet};
 
+use tercet_payment_model::recovery::MAY_BE_REPAID;
+
 use crate::domain::{
     Decision, Dispute, DisputeDetails, DisputeState, EventKind, ListedRefund, Money, Payment,
     Reason, RefundId, RefundState, Status,
@@ -12,6 +14,7 @@ use crate::domain::{
 
 /// Why money is owed that a lost dispute had returned in place of a saga's refund.
 const DISPUTE_WON_LATE: &str = "DISPUTE_WON_LATE";
+const COUNTED_TWICE: &str = "REFUND_COUNTED_TWICE";
 
 /// The processor's lists for one charge, newest first.
 #[derive(Debug, Clone, Default)]
@@ -57,15 +60,17 @@ impl Differences {
                 .collect::<Vec<_>>()
         };
         let disputes = details(std::mem::take(&mut recorded.disputes));
-        let mut found = Self::of_refunds(payment, recorded, &listed.refunds);
+        let mut found = Self::of_refunds(payment, recorded, &listed.refunds, |_| false);
         found.add_disputes(disputes, &details(listed.disputes.clone()));
         found
     }
 
+    /// `is_lost`: whether a refund of ours has no row, because the database was restored.
     pub(crate) fn of_refunds(
         payment: &Payment,
         mut recorded: Recorded,
         listed: &[ListedRefund],
+        is_lost: impl Fn(RefundId) -> bool,
     ) -> Self {
         let mut found = Self {
             payment: payment.clone(),
@@ -94,6 +99,15 @@ impl Differences {
             id.filter(|id| recorded.succeeded.remove(id))
         };
         unknown.retain(|refund| refund.state == RefundState::Failed || claim(refund).is_none());
+        // Earlier releases counted a lost refund again when its request was repeated.
+        let is_counted =
+            |it: &&ListedRefund| recorded.refunds.get(&it.id) == Some(&RefundState::Succeeded);
+        for refund in listed.iter().filter(is_counted) {
+            if let Some(id) = claim(refund) {
+                found.failed.push(id);
+                found.uncount(refund);
+            }
+        }
         unknown.retain(|refund| {
             let id = claim(refund);
             if let Some(id) = id {
@@ -103,13 +117,16 @@ impl Differences {
             id.is_none()
         });
         for refund in unknown.into_iter().rev() {
-            found.add_refund(refund);
+            // Of the attempts of one refund, only the newest can have reached the customer.
+            let newest = listed.iter().find(|it| it.refund_id == refund.refund_id);
+            let is_newest = newest.is_some_and(|it| it.id == refund.id);
+            found.add_refund(refund, is_newest && refund.refund_id.is_some_and(&is_lost));
         }
         found
     }
 
     pub fn is_empty(&self) -> bool {
-        self.refunds.is_empty() && self.disputes.is_empty()
+        self.refunds.is_empty() && self.disputes.is_empty() && self.failed.is_empty()
     }
 
     fn apply(&mut self, decision: Decision) {
@@ -127,22 +144,42 @@ impl Differences {
         }
     }
 
+    /// `refund` counts twice. The customer is owed that amount only if a saga has refunded the rest.
+    fn uncount(&mut self, refund: &ListedRefund) {
+        if let Some(amount) = self.amount_of(refund) {
+            let is_owed = self.payment.status == Status::Refunded && self.payment.must_be_undone();
+            let reason = Reason::from_code(COUNTED_TWICE);
+            self.apply(self.payment.reverse_refund(amount, reason, is_owed));
+        }
+    }
+
     /// `refund` does not count as refunded.
-    fn add_refund(&mut self, refund: &ListedRefund) {
+    fn add_refund(&mut self, refund: &ListedRefund, is_lost: bool) {
         // It does not fit if it failed and was made again, or if it already counts as one of ours.
         let amount = self.amount_of(refund);
         let amount = amount.filter(|it| it.minor() <= self.payment.refundable_minor());
         match (refund.state, amount) {
             (RefundState::Succeeded, Some(amount)) => {
-                self.apply(self.payment.refund_outside(amount));
+                // A lost refund may have followed a lost repayment, so it pays a debt only if nothing else explains it.
+                let (owed, remaining) = (self.payment.owed_minor, self.payment.remaining_minor());
+                let pays_debt =
+                    !is_lost || (amount.minor() == owed && remaining.saturating_sub(owed) != owed);
+                self.apply(self.payment.refund_outside(amount, pays_debt));
                 self.refunds.push(refund.clone());
             }
             // The same result as if a check had seen it before it failed.
             (RefundState::Failed, Some(amount))
                 if refund.is_reversed && refund.refund_id.is_none() =>
             {
-                self.apply(self.payment.refund_outside(amount));
+                self.apply(self.payment.refund_outside(amount, !is_lost));
                 self.fail(refund);
+            }
+            (RefundState::Failed, Some(amount)) if refund.is_reversed && is_lost => {
+                self.apply(self.payment.refund_outside(amount, !is_lost));
+                self.fail(&ListedRefund {
+                    failure_reason: Some(Reason::from_code(MAY_BE_REPAID)),
+                    ..refund.clone()
+                });
             }
             // An attempt of ours that was repeated: only the settlement report has it, out and back.
             (RefundState::Failed, _) if refund.is_reversed => self.refunds.push(refund.clone()),
@@ -237,11 +274,17 @@ impl Payment {
     /// The money is back at the processor, and the customer waits for it. It is not refunded again without an
     /// operator: most refunds fail because the card is closed.
     fn fail_refund(&self, amount: Money, reason: Reason) -> Decision {
+        self.reverse_refund(amount, reason, true)
+    }
+
+    fn reverse_refund(&self, amount: Money, reason: Reason, is_owed: bool) -> Decision {
         let mut after = self.clone();
         after.refunded_minor = self.refunded_minor.saturating_sub(amount.minor());
-        let owed = self.owed_minor.saturating_add(amount.minor());
-        after.owed_minor = owed.min(after.remaining_minor());
-        after.refund_failure = Some(reason.clone());
+        if is_owed {
+            let owed = self.owed_minor.saturating_add(amount.minor());
+            after.owed_minor = owed.min(after.remaining_minor());
+            after.refund_failure = Some(reason.clone());
+        }
         after.update_status();
         let owed_minor = after.owed_minor;
         after.with_events([EventKind::RefundFailed {
@@ -251,10 +294,10 @@ impl Payment {
         }])
     }
 
-    fn refund_outside(&self, amount: Money) -> Decision {
+    fn refund_outside(&self, amount: Money, pays_debt: bool) -> Decision {
         let mut after = self.clone();
         after.refunded_minor = self.refunded_minor.saturating_add(amount.minor());
-        let resolved = after.reduce_owed(amount.minor());
+        let resolved = after.reduce_owed(if pays_debt { amount.minor() } else { 0 });
         after.update_status();
         let refunded = EventKind::RefundedWithoutSaga { amount };
         after.with_events(resolved.into_iter().chain([refunded]))
@@ -295,9 +338,7 @@ impl Payment {
             (Status::Charged, 0) => self.status = Status::Refunded,
             (Status::Refunded, 1..) => {
                 self.status = Status::Charged;
-                // The undo has had its outcome, and must not get a second one.
-                (self.undo, self.reported_reason) = (None, None);
-                self.is_reopened = false;
+                self.forget_undo();
             }
             _ => {}
         }

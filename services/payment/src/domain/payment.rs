@@ -5,6 +5,7 @@
 
 #![warn(clippy::arithmetic_side_effects, clippy::as_conversions)]
 
+use tercet_payment_model::recovery::MAY_BE_REPAID;
 use time::OffsetDateTime;
 
 use crate::domain::{
@@ -185,6 +186,32 @@ impl Payment {
         self.refundable_minor().saturating_sub(otherwise).max(0)
     }
 
+    /// What a saga refunds. A debt from before a restore is left to an operator, who may have paid it in the lost time.
+    pub(crate) fn remainder_minor(&self) -> i64 {
+        match &self.refund_failure {
+            Some(reason) if reason.as_str() == MAY_BE_REPAID => self
+                .remaining_minor()
+                .saturating_sub(self.owed_minor)
+                .max(0),
+            _ => self.remaining_minor(),
+        }
+    }
+
+    /// Whether the customer has got so much back by other means that `refund` is too large.
+    pub(crate) fn is_exceeded_by(&self, refund: &Refund) -> bool {
+        refund.amount.minor()
+            > match refund.origin {
+                Origin::Undo | Origin::Cancel => self.remainder_minor(),
+                Origin::Operator => self.remaining_minor(),
+            }
+    }
+
+    /// The undo has had its outcome, and must not get a second one.
+    pub(super) fn forget_undo(&mut self) {
+        (self.undo, self.reported_reason) = (None, None);
+        self.is_reopened = false;
+    }
+
     /// The customer got `minor` for failed refunds. Returns the event if that ends the debt.
     pub(super) fn reduce_owed(&mut self, minor: i64) -> Option<EventKind> {
         let before = self.owed_minor;
@@ -228,6 +255,10 @@ impl Payment {
             }
             // REFUNDING: an operator's refund is in progress, and the remainder follows.
             Status::Charging | Status::OutcomeUnknown | Status::Refunding => Undo::Wait(after),
+            Status::Charged if self.remainder_minor() == 0 => {
+                let outcome = after.undo_outcome();
+                Undo::Done(after.with_events(outcome))
+            }
             Status::Charged => {
                 after.status = Status::Refunding;
                 Undo::Refund(after)
@@ -284,14 +315,17 @@ impl Payment {
     fn status_without_refund(&self) -> Status {
         match self.remaining_minor() {
             0 => Status::Refunded,
-            _ if self.must_be_undone() => Status::Refunding,
+            _ if self.must_be_undone() && self.remainder_minor() > 0 => Status::Refunding,
             _ => Status::Charged,
         }
     }
 
     /// The outcome for a waiting undo that has nothing left to refund.
-    fn undo_outcome(&self) -> Option<EventKind> {
-        let is_done = self.status == Status::Refunded && self.undo.is_some() && !self.is_reopened;
+    fn undo_outcome(&mut self) -> Option<EventKind> {
+        let is_done = self.status != Status::Refunding && self.undo.is_some() && !self.is_reopened;
+        if self.status == Status::Charged {
+            self.forget_undo();
+        }
         let (amount, changed) = (self.amount, false);
         is_done.then_some(EventKind::Refunded { amount, changed })
     }

@@ -14,6 +14,7 @@ use tercet_connect::{
     Invalid, Reloading, Secret, Variables, http,
     tls::{ClientTls, Names},
 };
+pub use tercet_payment_model::API_VERSION;
 use tercet_payment_model::Permission;
 use tercet_service_kit::breaker::{Breaker, Permit};
 use tercet_telemetry::{
@@ -30,8 +31,6 @@ use super::{
     port::{Failure, UnknownCause},
 };
 
-/// Sent with every call, so that a change of the account's default version changes no answer.
-pub const API_VERSION: &str = "2026-08-26.dahlia";
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
 /// Several times the largest expected answer, a page of a hundred objects.
 const BODY_BYTES_MAX: usize = 1024 * 1024;

@@ -6,22 +6,11 @@ use hmac::{Hmac, KeyInit as _, Mac as _};
 use serde::Deserialize;
 use serde_json::Value;
 use sha2::Sha256;
+use tercet_payment_model::EVENT_TYPES;
 use time::OffsetDateTime;
 
 use crate::domain::{PaymentId, ProcessorEvent};
 
-/// Those that change a refund or a dispute. A charge needs none: its confirm returns the outcome.
-pub(super) const EVENT_TYPES: [&str; 9] = [
-    "refund.created",
-    "refund.updated",
-    "refund.failed",
-    "charge.refund.updated",
-    "charge.dispute.created",
-    "charge.dispute.updated",
-    "charge.dispute.closed",
-    "charge.dispute.funds_withdrawn",
-    "charge.dispute.funds_reinstated",
-];
 /// Between the signature's time and ours. Stripe signs each delivery again.
 const AGE_MAX: Duration = Duration::from_mins(5);
 /// Stripe's limit.

@@ -7,12 +7,14 @@ use secrecy::SecretString;
 use serde::{Deserialize, de::DeserializeOwned};
 use tercet_admin::ExternalIds;
 use tercet_connect::{Invalid, Variables};
+use tercet_payment_model::EVENT_TYPES;
 use tercet_service_kit::startup::Dependency;
 use time::OffsetDateTime;
+use uuid::Uuid;
 
 use super::{
     client::{Answer, HttpClient, InvalidGateway, NO_FIELDS},
-    events::{EVENT_TYPES, Event, is_id},
+    events::{Event, is_id},
     notes::note,
     port::{CreatedRefund, Failure, Gateway, Intent, IntentId, NewIntent, NewRefund, UnknownCause},
     wire,
@@ -31,6 +33,7 @@ const RETRIEVE_INTENT: &str = "GET /v1/payment_intents/{id}";
 #[derive(Debug, Clone)]
 pub struct HttpGateway {
     client: HttpClient,
+    installation: Option<String>,
 }
 
 impl HttpGateway {
@@ -49,7 +52,20 @@ impl HttpGateway {
         variables: &Variables,
     ) -> Result<Self, Invalid> {
         let client = HttpClient::new(base, key, timeout, variables)?;
-        Ok(Self { client })
+        let installation = None;
+        Ok(Self {
+            client,
+            installation,
+        })
+    }
+
+    /// Each intent names the installation, so that others on the same account leave it alone.
+    pub(crate) fn for_installation(self, id: Uuid) -> Self {
+        let installation = Some(id.to_string());
+        Self {
+            installation,
+            ..self
+        }
     }
 
     /// Sends a call that returns an intent, which some errors contain, too. An intent that is not
@@ -84,6 +100,33 @@ impl HttpGateway {
             return Ok(intent);
         }
         Err(failure(&answer, error))
+    }
+
+    async fn create(
+        &self,
+        intent: &NewIntent,
+        installation: Option<&str>,
+    ) -> Result<Intent, Failure> {
+        let payment_id = intent.payment_id;
+        let key = key("create", payment_id, intent.key_number);
+        let request = self
+            .client
+            .post(&["payment_intents"])?
+            .header("idempotency-key", key)
+            .form(&[
+                ("amount", Some(intent.amount.minor().to_string().as_str())),
+                ("currency", Some(&wire::currency(intent.amount))),
+                ("customer", intent.payment_method.customer()),
+                ("payment_method", Some(intent.payment_method.card())),
+                ("payment_method_types[]", Some("card")),
+                ("metadata[payment_id]", Some(&payment_id.to_string())),
+                ("metadata[installation]", installation),
+            ]);
+        let amount = intent.amount;
+        self.send_for_intent("POST /v1/payment_intents", request, |received| {
+            received.metadata.payment_id() == Some(payment_id) && received.has_amount(amount)
+        })
+        .await
     }
 
     /// A key must be repeated with the same fields, also by another version of this service.
@@ -171,25 +214,11 @@ impl Gateway for HttpGateway {
                 detail: format!("not sent: {error}"),
             });
         }
-        let payment_id = intent.payment_id;
-        let key = key("create", payment_id, intent.key_number);
-        let request = self
-            .client
-            .post(&["payment_intents"])?
-            .header("idempotency-key", key)
-            .form(&[
-                ("amount", Some(intent.amount.minor().to_string().as_str())),
-                ("currency", Some(&wire::currency(intent.amount))),
-                ("customer", intent.payment_method.customer()),
-                ("payment_method", Some(intent.payment_method.card())),
-                ("payment_method_types[]", Some("card")),
-                ("metadata[payment_id]", Some(&payment_id.to_string())),
-            ]);
-        let amount = intent.amount;
-        self.send_for_intent("POST /v1/payment_intents", request, |received| {
-            received.metadata.payment_id() == Some(payment_id) && received.has_amount(amount)
-        })
-        .await
+        match self.create(intent, self.installation.as_deref()).await {
+            // An earlier release has used the key, without that field.
+            Err(failure) if failure.is_key_reused() => self.create(intent, None).await,
+            created => created,
+        }
     }
 
     async fn confirm_intent(

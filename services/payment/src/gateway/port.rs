@@ -114,6 +114,11 @@ impl Failure {
         matches!(self, Self::Unknown { cause, .. } if *cause == UnknownCause::StoredError)
     }
 
+    /// The call did nothing, because its key was first used with other fields.
+    pub(crate) fn is_key_reused(&self) -> bool {
+        matches!(self, Self::Unknown { detail, .. } if detail.starts_with("HTTP 400 idempotency_error"))
+    }
+
     /// For how long the processor must not be called.
     pub fn retry_after(&self) -> Duration {
         match self {

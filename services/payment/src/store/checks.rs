@@ -8,8 +8,11 @@ use crate::{
     store::{StoreError, column},
 };
 
-/// Without the [disputes](super::disputes).
-pub async fn load(conn: &mut PgConnection, id: PaymentId) -> Result<Recorded, StoreError> {
+/// Without the [disputes](super::disputes). Also returns the IDs of our refunds in any state.
+pub async fn load(
+    conn: &mut PgConnection,
+    id: PaymentId,
+) -> Result<(Recorded, Vec<RefundId>), StoreError> {
     let ours: Vec<(Uuid, String)> =
         sqlx::query_as("SELECT refund_id, status FROM refunds WHERE payment_id = $1")
             .bind(id.uuid())
@@ -28,12 +31,13 @@ pub async fn load(conn: &mut PgConnection, id: PaymentId) -> Result<Recorded, St
         (id, true) => (id, RefundState::Failed),
         (id, false) => (id, RefundState::Succeeded),
     });
-    Ok(Recorded {
+    let recorded = Recorded {
         open: ours_in("OPEN").next(),
         succeeded: ours_in("SUCCEEDED").collect(),
         refunds: others.collect(),
         disputes: Vec::new(),
-    })
+    };
+    Ok((recorded, ours.iter().map(|(id, _)| (*id).into()).collect()))
 }
 
 /// Saves the differences of the refunds.

@@ -38,7 +38,7 @@ impl<'a> NewRefund<'a> {
         Self {
             id: RefundId::new(),
             payment,
-            amount_minor: payment.remaining_minor(),
+            amount_minor: payment.remainder_minor(),
             origin,
         }
     }
@@ -123,16 +123,38 @@ pub async fn find(
     .bind(id.uuid())
     .fetch_optional(conn)
     .await?;
-    let Some(row) = row else { return Ok(None) };
-    Ok(Some(PartialRefund {
+    row.map(|row| partial(id, &row)).transpose()
+}
+
+fn partial(id: RefundId, row: &PgRow) -> Result<PartialRefund, StoreError> {
+    Ok(PartialRefund {
         id,
         payment_id: row.try_get::<Uuid, _>("payment_id")?.into(),
-        amount: amount(&row, "refunds")?,
+        amount: amount(row, "refunds")?,
         state: PartialRefundState::parse(row.try_get("status")?)
             .unwrap_or(PartialRefundState::Open),
         created_at: row.try_get("created_at")?,
         updated_at: row.try_get("updated_at")?,
-    }))
+    })
+}
+
+/// A refund of ours that a check has found at the processor, after a restore had lost its row.
+pub(crate) async fn find_checked(
+    conn: &mut PgConnection,
+    payment_id: PaymentId,
+    id: RefundId,
+) -> Result<Option<PartialRefund>, StoreError> {
+    // An attempt that failed says nothing about a refund that has its own row.
+    let row = sqlx::query(
+        "SELECT payment_id, it.amount_minor, currency, it.status, it.created_at, it.updated_at
+           FROM processor_refunds it JOIN payments USING (payment_id)
+          WHERE payment_id = $1 AND refund_id = $2
+            AND (it.status = 'SUCCEEDED' OR NOT EXISTS (SELECT FROM refunds WHERE refund_id = $2))
+          ORDER BY it.status = 'SUCCEEDED' DESC LIMIT 1",
+    );
+    let row = row.bind(payment_id.uuid()).bind(id.uuid());
+    let row = row.fetch_optional(conn).await?;
+    row.map(|row| partial(id, &row)).transpose()
 }
 
 pub(super) fn amount(row: &PgRow, table: &'static str) -> Result<Money, StoreError> {

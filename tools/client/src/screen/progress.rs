@@ -1,12 +1,16 @@
 //! Long work: a spinner on a terminal, and one line when it is done.
 
-use std::time::{Duration, Instant};
+use std::{
+    sync::atomic::{AtomicU64, Ordering::Relaxed},
+    time::{Duration, Instant},
+};
 
 use indicatif::{ProgressBar, ProgressStyle};
 
 use super::Screen;
 
 const REDRAW: Duration = Duration::from_millis(100);
+const LOG_EVERY_SECONDS: u64 = 30;
 const SPINNER: &str = "{spinner:.cyan} {msg}  {elapsed}";
 const BAR: &str = "{spinner:.cyan} {msg}  {bar:30.cyan/dim} {human_pos} of {human_len}, \
      {per_sec}  {eta} left";
@@ -18,6 +22,8 @@ pub struct Progress {
     bar: Option<ProgressBar>,
     what: String,
     started: Instant,
+    /// The last period in which a note was printed.
+    logged: AtomicU64,
 }
 
 impl Progress {
@@ -41,6 +47,7 @@ impl Progress {
             bar,
             what: what.to_owned(),
             started: Instant::now(),
+            logged: AtomicU64::new(0),
         }
     }
 
@@ -51,8 +58,12 @@ impl Progress {
         }
     }
 
-    /// The current activity.
+    /// The current activity. Without a terminal, as in a job's log, it is printed twice a minute.
     pub fn note(&self, detail: &str) {
+        let period = self.started.elapsed().as_secs() / LOG_EVERY_SECONDS;
+        if self.bar.is_none() && self.logged.fetch_max(period, Relaxed) < period {
+            self.screen.message(&format!("{}: {detail}", self.what));
+        }
         if let Some(bar) = &self.bar {
             let detail = self.screen.message_style().dim(detail);
             bar.set_message(format!("{}  {detail}", self.what));

@@ -22,7 +22,7 @@ use super::{
 };
 use crate::{
     cards::{self, OnConfirm},
-    model::{Charge, Decline, Intent, IntentStatus},
+    model::{Charge, Decline, Event, Intent, IntentStatus},
     store::Tables,
 };
 
@@ -223,6 +223,7 @@ fn process(
         idempotency_key: request.key.clone(),
         created: now,
     };
+    let was_captured = intent.charge.is_some();
     let response = match behavior_of(intent) {
         OnConfirm::Decline { decline_code } => decline(intent, decline_code),
         OnConfirm::Fail { captures } => fail(intent, captures.then_some(charge)),
@@ -236,6 +237,10 @@ fn process(
             Err(_) => ApiResponse::unexpected_state("confirm", intent),
         },
     };
+    if intent.charge.is_some() && !was_captured {
+        let event = Event::new("payment_intent.succeeded", intent.render(), app::now_ms());
+        tables.list_event(&event.of_request(request.key.as_deref()))?;
+    }
     if behavior_of(intent) == OnConfirm::CaptureThenDispute && response.status.is_success() {
         disputes::save(tables, intent, disputes::Change::OPEN)?;
     }

@@ -46,7 +46,7 @@ pub(crate) async fn list(
     QueryParams(mut params): QueryParams,
 ) -> HandlerResult {
     let (limit, after) = (params.take_limit()?, params.take("starting_after"));
-    let intent = params.take("payment_intent");
+    let (intent, created) = (params.take("payment_intent"), params.take_created()?);
     params.finish()?;
     let records = app.store.read()?;
     let mut disputes = match intent {
@@ -54,6 +54,7 @@ pub(crate) async fn list(
         None => records.disputes()?,
     };
     disputes.retain(|dispute| after.as_ref().is_none_or(|after| dispute.id < *after));
+    disputes.retain(|dispute| created.contains(&dispute.created));
     disputes.sort_by(|a, b| b.id.cmp(&a.id));
     let disputes = disputes.iter().map(Dispute::render);
     Ok(ApiResponse::list("/v1/disputes", disputes, limit))

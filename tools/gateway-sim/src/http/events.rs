@@ -1,4 +1,4 @@
-//! `GET /v1/events`: the changes of refunds and disputes, newest first.
+//! `GET /v1/events`: captures, and the changes of refunds and disputes, newest first.
 
 use axum::extract::State;
 

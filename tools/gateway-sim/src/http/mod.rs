@@ -42,6 +42,7 @@ pub(crate) fn router(app: App) -> Router {
         .route("/v1/disputes", get(disputes::list))
         .route("/v1/disputes/{id}", get(disputes::retrieve))
         .route("/v1/events", get(events::list))
+        .route("/v1/balance_transactions", get(settlement::list))
         .route_layer(middleware::from_fn_with_state(
             app.clone(),
             permissions::enforce,
@@ -52,7 +53,7 @@ pub(crate) fn router(app: App) -> Router {
         ))
         .route_layer(middleware::from_fn(trace_layer::trace))
         .route_layer(middleware::map_response(response::identify))
-        // The following paths are for tests and audits, and not traced.
+        // The following paths are for tests, and not traced.
         .route("/sim/books", get(sim::records))
         .route("/sim/settlement", get(settlement::report))
         .route("/sim/release/{payment_id}", post(sim::release))

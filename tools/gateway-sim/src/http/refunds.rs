@@ -114,7 +114,8 @@ fn refund(
         ..Refund::succeeded(&intent, amount, now)
     };
     tables.put_refund(&refund)?;
-    tables.put_event(&Event::new("refund.created", refund.render(), now_ms))?;
+    let created = Event::new("refund.created", refund.render(), now_ms);
+    tables.put_event(&created.of_request(request.key.as_deref()))?;
     if let Some(at_ms) = refund.settles_at_ms.or(refund.fails_at_ms) {
         tables.put_event(&refund.event(at_ms))?;
     }
@@ -209,7 +210,7 @@ pub(crate) async fn list(
     State(app): State<App>,
     QueryParams(mut params): QueryParams,
 ) -> HandlerResult {
-    let limit = params.take_limit()?;
+    let (limit, created) = (params.take_limit()?, params.take_created()?);
     let (intent, after) = (params.take("payment_intent"), params.take("starting_after"));
     params.finish()?;
     let records = app.store.read()?;
@@ -218,10 +219,14 @@ pub(crate) async fn list(
         refunds.retain(|refund| after.as_ref().is_none_or(|after| refund.id < *after));
         refunds
     } else {
-        records.refunds(after.as_deref(), limit.saturating_add(1))?
+        let is_wanted = |it: &Refund| created.contains(&it.created);
+        records.refunds(after.as_deref(), limit.saturating_add(1), is_wanted)?
     };
     let now_ms = app::now_ms();
-    let refunds = refunds.into_iter().map(|it| it.at(now_ms).render());
+    let refunds = refunds
+        .into_iter()
+        .filter(|it| created.contains(&it.created));
+    let refunds = refunds.map(|it| it.at(now_ms).render());
     Ok(ApiResponse::list("/v1/refunds", refunds, limit))
 }
 

@@ -7,12 +7,14 @@ use axum::{
     response::{IntoResponse, Response},
 };
 use serde::Deserialize;
+use serde_json::{Value, json};
 use tercet_money::{Currency, Money};
 use time::{OffsetDateTime, macros::format_description};
 
 use super::{
     app::{self, App},
-    response::ApiResponse,
+    request::QueryParams,
+    response::{ApiResponse, HandlerResult},
 };
 use crate::{
     model::{Intent, reversal_id, transaction_id},
@@ -60,6 +62,7 @@ struct Line {
     payment_id: Option<String>,
     refund_id: Option<String>,
     created: i64,
+    minor: i64,
 }
 
 pub(crate) async fn report(
@@ -79,6 +82,29 @@ pub(crate) async fn report(
         return Err(ApiResponse::invalid("report_failed", "", message));
     };
     Ok(([(header::CONTENT_TYPE, "text/csv")], text).into_response())
+}
+
+/// `GET /v1/balance_transactions`: the same lines, newest first.
+pub(crate) async fn list(
+    State(app): State<App>,
+    QueryParams(mut params): QueryParams,
+) -> HandlerResult {
+    let (limit, created) = (params.take_limit()?, params.take_created()?);
+    let after = params.take("starting_after");
+    let is_expanded = params.take("expand[]").as_deref() == Some("data.source");
+    params.finish()?;
+    let options = Options {
+        interval_start: created.start,
+        interval_end: Some(created.end),
+        metadata: None,
+    };
+    let lines = lines(&app.store.read()?, &options)?;
+    let mut lines = lines.iter().rev();
+    if let Some(after) = after {
+        lines.find(|it| it.balance_transaction_id == after);
+    }
+    let lines = lines.map(|it| it.render(is_expanded));
+    Ok(ApiResponse::list("/v1/balance_transactions", lines, limit))
 }
 
 /// Oldest first.
@@ -133,7 +159,29 @@ impl Line {
             payment_id: intent.metadata.get("payment_id").cloned(),
             refund_id: None,
             created: at,
+            minor,
         }
+    }
+
+    /// The object in Stripe's format. Its source has only the fields that identify it.
+    fn render(&self, is_expanded: bool) -> Value {
+        // A charge has its intent's metadata, a refund its own, and a dispute none.
+        let is_ours = self.reporting_category == "charge" || self.refund_id.is_some();
+        let payment_id = self.payment_id.as_ref().filter(|_| is_ours);
+        let source = json!({
+            "id": self.source_id,
+            "metadata": {"payment_id": payment_id, "refund_id": self.refund_id},
+            "payment_intent": self.payment_intent_id,
+        });
+        json!({
+            "id": self.balance_transaction_id,
+            "object": "balance_transaction",
+            "amount": self.minor,
+            "created": self.created,
+            "currency": self.currency,
+            "reporting_category": self.reporting_category,
+            "source": if is_expanded { source } else { json!(self.source_id) },
+        })
     }
 
     /// In the order of the headings.

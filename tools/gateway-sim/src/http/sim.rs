@@ -1,4 +1,4 @@
-//! The simulator's own paths, for tests and audits. A real processor does not have them.
+//! The simulator's own paths, for tests. A real processor does not have them.
 
 use std::collections::BTreeMap;
 
@@ -53,7 +53,7 @@ pub(crate) async fn records(State(app): State<App>) -> HandlerResult {
 
 fn render(records: &Reader) -> Result<Value, redb::Error> {
     let mut intents = records.intents(None, usize::MAX, |_| true)?;
-    let mut refunds = records.refunds(None, usize::MAX)?;
+    let mut refunds = records.refunds(None, usize::MAX, |_| true)?;
     // Oldest first.
     intents.reverse();
     refunds.reverse();

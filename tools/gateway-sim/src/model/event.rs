@@ -1,4 +1,4 @@
-//! An event: a refund or a dispute as it was after one change.
+//! An event: an intent, a refund or a dispute as it was after one change.
 
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
@@ -13,6 +13,9 @@ pub(crate) struct Event {
     pub(crate) kind: String,
     pub(crate) created: i64,
     object: Value,
+    /// Null if no request has caused it.
+    #[serde(default)]
+    request: Value,
 }
 
 impl Event {
@@ -23,7 +26,15 @@ impl Event {
             kind: kind.to_owned(),
             created: at_ms / 1_000,
             object,
+            request: Value::Null,
         }
+    }
+
+    /// It was caused by a request, with or without an idempotency key.
+    pub(crate) fn of_request(mut self, key: Option<&str>) -> Self {
+        let id = format!("req_{}", Uuid::now_v7().simple());
+        self.request = json!({"id": id, "idempotency_key": key});
+        self
     }
 
     /// Sorts after the ID of every event that has happened by `now_ms`.
@@ -40,6 +51,7 @@ impl Event {
             "created": self.created,
             "data": {"object": self.object},
             "livemode": false,
+            "request": self.request,
             "type": self.kind,
         })
     }

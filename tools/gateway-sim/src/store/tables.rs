@@ -105,8 +105,13 @@ impl<'txn> Tables<'txn> {
 
     /// Also queues its webhook.
     pub(crate) fn put_event(&mut self, event: &Event) -> Result<(), redb::Error> {
-        put(&mut self.transaction.open_table(EVENTS)?, &event.id, event)?;
+        self.list_event(event)?;
         self.put_unsent(&event.id, event)
+    }
+
+    /// For an event that no webhook is subscribed to.
+    pub(crate) fn list_event(&mut self, event: &Event) -> Result<(), redb::Error> {
+        put(&mut self.transaction.open_table(EVENTS)?, &event.id, event)
     }
 
     pub(crate) fn put_unsent(&mut self, position: &str, event: &Event) -> Result<(), redb::Error> {
@@ -216,8 +221,9 @@ impl Reader {
         &self,
         before: Option<&str>,
         limit: usize,
+        is_wanted: impl Fn(&Refund) -> bool,
     ) -> Result<Vec<Refund>, redb::Error> {
-        newest_first(&self.refunds, before, limit, |_| true)
+        newest_first(&self.refunds, before, limit, is_wanted)
     }
 }
 

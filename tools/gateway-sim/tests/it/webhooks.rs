@@ -39,7 +39,7 @@ async fn webhooks_are_lost_reordered_and_doubled_in_turn() {
     let events = sim.get("/v1/events").await.body;
     assert_eq!(
         events["data"].as_array().unwrap().len(),
-        3,
-        "the list has all"
+        4,
+        "the list has all, and the capture"
     );
 }

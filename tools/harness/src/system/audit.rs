@@ -15,7 +15,10 @@ const PUBLISHED_WITHIN: Duration = Duration::from_secs(15);
 /// Audits everything. No order may be in flight: nothing is excused for being recent.
 pub(crate) async fn audit(stack: &Stack) -> anyhow::Result<Report> {
     all_published(stack).await?;
-    audit::audit(&stack.audit_sources(), Duration::ZERO).await
+    let mut options = audit::Options::from_env(Duration::ZERO);
+    options.gateway_rate = audit::Rate::UNLIMITED;
+    let outcome = audit::run(&stack.audit_sources(), &options, &|_| {}).await;
+    outcome?.into_complete_report()
 }
 
 /// Waits until the broker has acknowledged every event.

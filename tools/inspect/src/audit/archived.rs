@@ -2,9 +2,6 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use sqlx::PgConnection;
-use tercet_order_model::archive;
-use tercet_payment_model::movements;
 use uuid::Uuid;
 
 use super::Evidence;
@@ -25,25 +22,8 @@ impl Archived {
 }
 
 impl Evidence {
-    /// In the snapshot of the payments: each is either stored or archived.
-    pub(crate) async fn read_archived_payments(
-        &mut self,
-        snapshot: &mut PgConnection,
-    ) -> sqlx::Result<()> {
-        for (id, kept) in movements::archived_sums(snapshot).await? {
-            let account = self.books.payments.remove(&id).unwrap_or_default();
-            self.archived.payments.insert(id, (kept, account));
-        }
-        Ok(())
-    }
-
-    /// After everything else: an order is archived before its payment and its reservation, so this finds the
-    /// orders that were still read, and whose other parts were not.
-    pub(super) async fn read_archived_orders(
-        &mut self,
-        database: &mut PgConnection,
-    ) -> sqlx::Result<()> {
-        let ids = archive::all_ids(database).await?;
+    /// Removes the orders whose ids are among the archived ones, with their sagas and events.
+    pub(super) fn exclude_archived(&mut self, ids: Vec<Uuid>) {
         self.archived.ids = ids.into_iter().collect();
         let ids = &self.archived.ids;
         self.orders.retain(|id, _| !ids.contains(id));
@@ -52,6 +32,5 @@ impl Evidence {
             let events = &mut outbox.events;
             events.retain(|event| !self.archived.has(&event.aggregate_id));
         }
-        Ok(())
     }
 }

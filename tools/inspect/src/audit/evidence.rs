@@ -1,25 +1,14 @@
-//! Reads the [`Evidence`].
-//!
-//! Each database is read in one snapshot, one after the other, while orders go on. So an effect is read
-//! before its cause: first the order database, which says what has finished, then the card processor's
-//! records, then the participants. The topics are read last, because they must hold everything that the
-//! databases call published; and the databases must know what was on the topics at the very beginning.
+//! The [`Evidence`] that the invariants judge, and where it is read.
 
 use std::time::Duration;
 
-use anyhow::Context as _;
-use sqlx::{Connection as _, PgConnection};
-use tercet_client::service::{PerService, Service};
-use tercet_order_model::rows::order_versions;
+use tercet_client::service::Service;
 use uuid::Uuid;
 
-use super::{
-    Evidence, Sources,
-    topics::{self, TopicSource, Topics},
-};
+use super::{Evidence, Options, Sources, reader::Reader, topics::TopicSource};
 use crate::{
     endpoints::Endpoints,
-    records::{self, Event, Guard, Order, ProcessorRecords, Saga},
+    records::{Event, Guard, Order, Saga},
 };
 
 impl From<Endpoints> for Sources {
@@ -42,61 +31,34 @@ pub struct Outbox {
 }
 
 impl Evidence {
-    /// Reads all sources.
+    /// Reads all sources into memory. The audit itself judges one page at a time.
     pub async fn gather(sources: &Sources) -> anyhow::Result<Self> {
-        let published = topics::ends(&sources.topics).await?;
-        let mut evidence = Self::default();
-        let databases = sources.databases();
-        evidence.read(Service::Order, databases).await?;
-        evidence.books = ProcessorRecords::fetch(&sources.gateway_url).await?;
-        for service in Service::participants() {
-            evidence.read(service, databases).await?;
+        let options = Options::from_env(Duration::ZERO);
+        let mut reader = Reader::open(sources, &options, &|_| {}).await?;
+        let mut all = reader.empty_page();
+        all.topics.partitions.clear();
+        while let Some((page, _)) = reader.next_page().await? {
+            all.append(page);
         }
-        evidence.topics = Topics::read(&sources.topics, published).await?;
-        let changed = evidence
-            .find_changed_orders(databases[Service::Order])
-            .await;
-        changed.context("the order database")?;
-        Ok(evidence)
+        reader.read_stock(|page| all.append(page)).await?;
+        reader.gaps.require_none().map(|()| all)
     }
 
-    /// Reads one database in one snapshot.
-    async fn read(&mut self, service: Service, databases: PerService<&str>) -> anyhow::Result<()> {
-        let read = async {
-            let mut snapshot = snapshot(databases[service]).await?;
-            crate::schema::require_support(service, &mut snapshot).await?;
-            self.read_rows(service, &mut snapshot).await?;
-            let mut events = records::all(&mut snapshot).await?;
-            tercet_model::outbox::mark_unconfirmed(&mut snapshot, &mut events).await?;
-            let guards = if service.is_participant() {
-                records::all(&mut snapshot).await?
-            } else {
-                Vec::new()
-            };
-            self.outboxes.push(Outbox {
-                service,
-                events,
-                guards,
-            });
-            snapshot.close().await
-        };
-        read.await
-            .with_context(|| format!("the {service} database"))
-    }
-
-    /// An order that has changed since it was read is in flight, however old it looked: what was read after
-    /// it may already belong to the change.
-    async fn find_changed_orders(&mut self, url: &str) -> sqlx::Result<()> {
-        let mut database = crate::connect::database(url).await?;
-        for (id, version) in order_versions(&mut database).await? {
-            let order = self.orders.get_mut(&id);
-            if let Some(order) = order.filter(|order| order.version != version) {
-                order.changed.at = order.changed.now;
+    fn append(&mut self, mut page: Self) {
+        self.append_rows(&mut page);
+        self.books.payments.append(&mut page.books.payments);
+        self.topics.partitions.append(&mut page.topics.partitions);
+        self.archived.ids.append(&mut page.archived.ids);
+        self.archived.payments.append(&mut page.archived.payments);
+        for mut outbox in page.outboxes {
+            match (self.outboxes.iter_mut()).find(|it| it.service == outbox.service) {
+                Some(known) => {
+                    known.events.append(&mut outbox.events);
+                    known.guards.append(&mut outbox.guards);
+                }
+                None => self.outboxes.push(outbox),
             }
         }
-        self.read_archived_orders(&mut database).await?;
-        self.exclude_recovered(&mut database).await?;
-        database.close().await
     }
 
     /// The latest saga of `order`: the one that decides how it ends.
@@ -111,13 +73,4 @@ impl Evidence {
         let there = self.books.of(payment_id).unchanged_for;
         there.is_some_and(|there| there < settle || here.is_some_and(|here| here < settle))
     }
-}
-
-/// A read-only transaction that sees the database as it was when it began. It ends with its connection.
-async fn snapshot(url: &str) -> sqlx::Result<PgConnection> {
-    let mut connection = crate::connect::database(url).await?;
-    sqlx::raw_sql("BEGIN ISOLATION LEVEL REPEATABLE READ, READ ONLY")
-        .execute(&mut connection)
-        .await?;
-    Ok(connection)
 }

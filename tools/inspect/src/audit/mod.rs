@@ -1,13 +1,17 @@
 //! The audit: checks over the services' databases, the topics and the card processor's records that everything
 //! the system did adds up.
 //!
-//! [`Evidence`] is everything that is read, each [invariant](invariants) a pure function over it, and the
-//! [`Report`] says what they found. What changed less than `settle` ago is in flight, and not judged.
+//! [`Evidence`] is what is read about some orders, each [invariant](invariants) a pure function over it, and the
+//! [`Report`] says what they found in all. What changed less than `settle` ago is in flight, and not judged.
 
 mod archived;
 mod evidence;
 mod finding;
+mod gaps;
 pub mod invariants;
+mod outcome;
+mod published;
+mod reader;
 mod recovered;
 mod report;
 mod topics;
@@ -17,16 +21,73 @@ use std::time::Duration;
 pub use archived::Archived;
 pub use evidence::Outbox;
 pub use finding::Finding;
+pub use gaps::LeftOut;
 pub use invariants::Invariant;
+pub use outcome::Outcome;
 pub use report::{Report, Verdict};
-pub use topics::{Publication, TopicSource, Topics};
+use secrecy::SecretString;
+use tercet_connect::Variables;
+pub use tercet_processor::Rate;
+use time::OffsetDateTime;
+pub use topics::{Publication, Record, TopicSource, Topics};
 
+use crate::endpoints::SIMULATOR_KEY;
 pub use crate::models::{Evidence, Sources};
 
-/// Reads everything and judges it.
+/// What an audit reads, and how.
+#[derive(Debug, Clone)]
+#[non_exhaustive]
+pub struct Options {
+    pub settle: Duration,
+    /// Only what is unfinished, or has changed at this time or later.
+    pub since: Option<OffsetDateTime>,
+    /// It must be able to read intents, refunds, disputes and events.
+    pub gateway_key: SecretString,
+    pub gateway_rate: Rate,
+    /// The sources that are known to be unreachable.
+    pub left_out: Vec<LeftOut>,
+}
+
+impl Options {
+    /// Everything, with the key in `PAYMENT_GATEWAY_KEY`.
+    pub fn from_env(settle: Duration) -> Self {
+        let variables = Variables::from_env();
+        let key = variables
+            .get("PAYMENT_GATEWAY_KEY")
+            .unwrap_or(SIMULATOR_KEY);
+        Self {
+            settle,
+            since: None,
+            gateway_key: key.into(),
+            gateway_rate: Rate::default(),
+            left_out: Vec::new(),
+        }
+    }
+}
+
+/// Reads everything and judges it. A source that cannot be read is an error.
 pub async fn audit(sources: &Sources, settle: Duration) -> anyhow::Result<Report> {
-    let evidence = Evidence::gather(sources).await?;
-    Ok(judge(&evidence, settle))
+    let outcome = run(sources, &Options::from_env(settle), &|_| {}).await?;
+    outcome.into_complete_report()
+}
+
+/// Judges what can be read. `note` gets the progress. Only a temporary file that cannot be written is an error.
+pub async fn run(
+    sources: &Sources,
+    options: &Options,
+    note: &(dyn Fn(&str) + Sync),
+) -> anyhow::Result<Outcome> {
+    let mut reader = Box::pin(reader::Reader::open(sources, options, note)).await?;
+    let mut outcome = Outcome::new(judge(&reader.empty_page(), options.settle), options.since);
+    while let Some((page, elapsed)) = reader.next_page().await? {
+        outcome.judge(&page, options.settle.saturating_add(elapsed), &reader.gaps);
+        note(&format!("{} orders", outcome.report.scope.orders));
+    }
+    note("stock");
+    let none = gaps::Gaps(Vec::new());
+    (reader.read_stock(|page| outcome.judge(&page, options.settle, &none))).await?;
+    outcome.other_charges = reader.other_charges();
+    Ok(outcome.finish(reader.gaps))
 }
 
 /// Applies every invariant.

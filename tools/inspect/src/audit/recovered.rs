@@ -1,18 +1,13 @@
 //! The losses that `tercet recover` has put on record are no findings.
 
-use sqlx::PgConnection;
 use tercet_client::service::Service;
-use tercet_order_model::recovery;
+use tercet_order_model::recovery::Recovered;
 
 use super::Evidence;
 
 impl Evidence {
     /// After the topics and all rows.
-    pub(super) async fn exclude_recovered(
-        &mut self,
-        orders: &mut PgConnection,
-    ) -> sqlx::Result<()> {
-        let recovered = recovery::recovered(orders).await?;
+    pub(super) fn exclude_recovered(&mut self, recovered: &Recovered) {
         let version_of = |service, id: &str| recovered.get(&(service, id.parse().ok()?)).copied();
         let is_lost_order = |service, id: &str| {
             let exists = id.parse().is_ok_and(|id| self.orders.contains_key(&id));
@@ -31,6 +26,5 @@ impl Evidence {
                 !(is_recorded && is_lost_order(service, id))
             });
         }
-        Ok(())
     }
 }

@@ -10,7 +10,7 @@ use tercet_client::{
 
 use crate::audit::{Evidence, Finding, invariants};
 
-/// Findings shown of one invariant; the JSON output has them all.
+/// Findings shown of one invariant; the JSON output has more.
 const SHOWN_MAX: usize = 10;
 
 /// The result for one invariant.
@@ -78,6 +78,28 @@ pub struct Scope {
     pub settle_seconds: u64,
 }
 
+impl Scope {
+    pub(super) fn add(&mut self, page: &Evidence) {
+        self.orders += page.orders.len();
+        self.in_flight += page.sagas.values().filter(|it| it.is_live()).count();
+        self.payments += page.payments.len();
+        self.reservations += page.reservations.len();
+        self.events += page
+            .outboxes
+            .iter()
+            .map(|it| it.events.len())
+            .sum::<usize>();
+    }
+}
+
+/// The number of findings of each invariant, for Prometheus.
+pub(super) fn violations(
+    counts: impl Iterator<Item = (&'static str, usize)>,
+) -> anyhow::Result<String> {
+    let help = "Findings of the last audit, by invariant";
+    textfile::gauge("tercet_audit_violations", help, "invariant", counts)
+}
+
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct Report {
     /// Whether every invariant that was judged holds.
@@ -89,16 +111,18 @@ pub struct Report {
 
 impl Report {
     pub(super) fn new(evidence: &Evidence, settle: Duration, verdicts: Vec<Verdict>) -> Self {
+        let mut scope = Scope {
+            orders: 0,
+            in_flight: 0,
+            payments: 0,
+            reservations: 0,
+            events: 0,
+            settle_seconds: settle.as_secs(),
+        };
+        scope.add(evidence);
         Self {
             clean: verdicts.iter().all(|verdict| verdict.findings.is_empty()),
-            scope: Scope {
-                orders: evidence.orders.len(),
-                in_flight: evidence.sagas.values().filter(|it| it.is_live()).count(),
-                payments: evidence.payments.len(),
-                reservations: evidence.reservations.len(),
-                events: evidence.outboxes.iter().map(|it| it.events.len()).sum(),
-                settle_seconds: settle.as_secs(),
-            },
+            scope,
             verdicts,
         }
     }
@@ -113,21 +137,20 @@ impl Report {
     /// For Prometheus: each invariant that could be judged.
     pub fn metrics(&self) -> anyhow::Result<String> {
         let judged = self.verdicts.iter().filter(|it| it.skipped.is_none());
-        textfile::gauge(
-            "tercet_audit_violations",
-            "Findings of the last audit, by invariant",
-            "invariant",
-            judged.map(|verdict| (verdict.invariant, verdict.findings.len())),
-        )
+        violations(judged.map(|verdict| (verdict.invariant, verdict.findings.len())))
     }
 
     pub fn draw(&self, style: TextStyle) -> String {
+        format!("{}\n{}", self.draw_verdicts(style), self.summary(style))
+    }
+
+    pub(super) fn draw_verdicts(&self, style: TextStyle) -> String {
         let mut text = String::new();
         for verdict in &self.verdicts {
             let mark = match (&verdict.skipped, verdict.findings.is_empty()) {
-                (Some(_), _) => style.dim("–"),
+                (Some(_), true) => style.dim("–"),
                 (None, true) => style.good("✓"),
-                (None, false) => style.bad("✗"),
+                (_, false) => style.bad("✗"),
             };
             let name = format!("{:<30}", verdict.invariant);
             let said = verdict.skipped.as_ref().map_or_else(
@@ -147,7 +170,6 @@ impl Report {
                 let _ = writeln!(text, "    and {hidden} more: --output json shows all");
             }
         }
-        let _ = write!(text, "\n{}", self.summary(style));
         text
     }
 
@@ -161,6 +183,8 @@ impl Report {
         let broken = self.findings().count();
         if self.clean {
             format!("{} over {seen}", style.good("everything adds up"))
+        } else if broken == 0 {
+            format!("{}; no findings over {seen}", style.bad("incomplete"))
         } else {
             format!("{} over {seen}", style.bad(&format!("{broken} findings")))
         }

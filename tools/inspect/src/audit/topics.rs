@@ -2,6 +2,7 @@
 
 use std::{
     collections::BTreeMap,
+    ops::Range,
     time::{Duration, Instant},
 };
 
@@ -15,6 +16,7 @@ use rdkafka::{
 };
 use tercet_client::service::Service;
 use tercet_connect::kafka::KafkaConsumer;
+use time::OffsetDateTime;
 use uuid::Uuid;
 
 use crate::{connect, topics};
@@ -64,56 +66,128 @@ pub struct Publication {
 
 /// A topic and one of its partitions.
 type Partition = (String, i32);
-/// Where each partition ended at one moment.
-type Ends = BTreeMap<Partition, i64>;
+/// The offsets to read, of each partition that holds any.
+type Ranges = BTreeMap<Partition, Range<i64>>;
 
-/// Where the topics end now, before the databases are read.
-pub(super) async fn ends(source: &TopicSource) -> anyhow::Result<Ends> {
-    let ends = with_consumer(source, |consumer, prefix| {
-        let (ends, _) = ends_of_all(consumer, prefix)?;
-        Ok(ends)
-    });
-    Ok(ends.await?.unwrap_or_default())
+/// A record, with what is not kept of it.
+#[derive(Debug)]
+#[non_exhaustive]
+pub struct Record<'a> {
+    pub publication: Publication,
+    pub payload: &'a [u8],
+    /// `ce_installation`. A record of an earlier release has none.
+    pub installation: Option<&'a str>,
+    pub(super) partition: i32,
+}
+
+/// Where reading begins.
+#[derive(Debug, Clone, Default)]
+pub(super) struct Position {
+    /// Of the partitions that were read before.
+    next: BTreeMap<Partition, i64>,
+    /// For the others: not their first record, but the first of this time.
+    pub(super) since: Option<OffsetDateTime>,
+    /// Which topic has lost records that were to be read.
+    pub(super) incomplete: Option<String>,
 }
 
 impl Topics {
-    /// Reads everything on them. `before`: where they ended before the databases were read.
-    pub(super) async fn read(source: &TopicSource, before: Ends) -> anyhow::Result<Self> {
-        if let TopicSource::Unread(why) = source {
-            return Ok(Self {
-                partitions: Vec::new(),
-                incomplete: Some(why.clone()),
-            });
-        }
-        let read = with_consumer(source, move |consumer, prefix| {
-            let (ends, incomplete) = ends_of_all(consumer, prefix)?;
-            let mut partitions: BTreeMap<Partition, Vec<Publication>> = BTreeMap::new();
-            read_to(consumer, ends, &before, |partition, record, _| {
-                partitions.entry(partition).or_default().push(record);
-            })?;
-            let partitions = partitions.into_values().collect();
-            Ok(Self {
-                partitions,
-                incomplete,
-            })
-        });
-        Ok(read.await?.unwrap_or_default())
-    }
-
     /// Passes each record that is on them now to `add`, with its payload, and keeps none.
     pub async fn fold<T: Default + Send + 'static>(
         source: &TopicSource,
         add: fn(&mut T, Publication, &[u8]),
     ) -> anyhow::Result<T> {
-        let folded = with_consumer(source, move |consumer, prefix| {
-            let ((ends, _), mut folded) = (ends_of_all(consumer, prefix)?, T::default());
-            read_to(consumer, ends.clone(), &ends, |_, record, payload| {
-                add(&mut folded, record, payload);
-            })?;
-            Ok(folded)
-        });
-        Ok(folded.await?.unwrap_or_default())
+        let add = move |folded: &mut T, it: Record<'_>| add(folded, it.publication, it.payload);
+        Self::fold_records(source, add).await
     }
+
+    /// The same with each whole [`Record`].
+    pub async fn fold_records<T: Default + Send + 'static>(
+        source: &TopicSource,
+        add: impl Fn(&mut T, Record<'_>) + Send + 'static,
+    ) -> anyhow::Result<T> {
+        let add = move |folded: &mut T, record: Record<'_>| {
+            add(folded, record);
+            Ok(())
+        };
+        Position::default().read(source, add).await
+    }
+}
+
+impl Position {
+    /// Reads up to where the topics end now, and moves there.
+    pub(super) async fn read<T: Default + Send + 'static>(
+        &mut self,
+        source: &TopicSource,
+        add: impl Fn(&mut T, Record<'_>) -> anyhow::Result<()> + Send + 'static,
+    ) -> anyhow::Result<T> {
+        let mut position = self.clone();
+        let read = with_consumer(source, move |consumer, prefix| {
+            let (ranges, mut folded) = (position.advance(consumer, prefix)?, T::default());
+            read_ranges(consumer, ranges, |record| add(&mut folded, record))?;
+            Ok((position, folded))
+        });
+        let folded;
+        (*self, folded) = read.await?.unwrap_or_default();
+        Ok(folded)
+    }
+
+    fn advance(&mut self, consumer: &KafkaConsumer, prefix: &str) -> anyhow::Result<Ranges> {
+        let mut ranges = Ranges::new();
+        for topic in topics::names(prefix) {
+            let metadata = consumer.fetch_metadata(Some(&topic), REQUEST_TIMEOUT)?;
+            let partitions = metadata.topics().first().map(MetadataTopic::partitions);
+            let partitions = partitions.unwrap_or_default();
+            ensure!(!partitions.is_empty(), "the topic {topic} does not exist");
+            for partition in partitions {
+                let (low, high) =
+                    consumer.fetch_watermarks(&topic, partition.id(), REQUEST_TIMEOUT)?;
+                let partition = (topic.clone(), partition.id());
+                let start = if let Some(next) = self.next.insert(partition.clone(), high) {
+                    next.max(low)
+                } else {
+                    let start = offset_of(consumer, &partition, self.since, low..high)?;
+                    if start == low && low > 0 {
+                        self.incomplete =
+                            Some(format!("{topic} no longer holds its first records"));
+                    }
+                    start
+                };
+                ranges.extend((start < high).then_some((partition, start..high)));
+            }
+        }
+        Ok(ranges)
+    }
+}
+
+/// The first of `offsets` whose record is from `since` or later.
+fn offset_of(
+    consumer: &KafkaConsumer,
+    (topic, partition): &Partition,
+    since: Option<OffsetDateTime>,
+    offsets: Range<i64>,
+) -> anyhow::Result<i64> {
+    // The embedded broker finds no record by its time.
+    let is_embedded = || {
+        let id = consumer.client().fetch_cluster_id(REQUEST_TIMEOUT);
+        id.is_some_and(|it| it.starts_with(topics::EMBEDDED_CLUSTER_ID))
+    };
+    let Some(since) = since.filter(|_| !is_embedded()) else {
+        return Ok(offsets.start);
+    };
+    let (mut times, ms) = (
+        TopicPartitionList::new(),
+        since.unix_timestamp().max(0) * 1_000,
+    );
+    times.add_partition_offset(topic, *partition, Offset::Offset(ms))?;
+    let found = consumer.offsets_for_times(times, REQUEST_TIMEOUT)?;
+    let found = found
+        .find_partition(topic, *partition)
+        .map(|it| it.offset());
+    Ok(match found {
+        Some(Offset::Offset(offset)) => offset,
+        _ => offsets.end,
+    })
 }
 
 /// On a thread that may block; nothing if there are no topics to read.
@@ -125,45 +199,37 @@ async fn with_consumer<T: Send + 'static>(
         return Ok(None);
     };
     let worked = tokio::task::spawn_blocking(move || {
-        let consumer = connect::kafka_consumer(&brokers, &format!("{prefix}.audit"), |_| {});
+        let consumer = connect::kafka_consumer(&brokers, &format!("{prefix}.audit"), |config| {
+            // By default, it would fetch 64 MB ahead.
+            config
+                .set("queued.max.messages.kbytes", "2048")
+                .set("fetch.max.bytes", "1048576")
+                .set("max.partition.fetch.bytes", "131072")
+                .set("fetch.queue.backoff.ms", "5")
+                // Retention may delete the first records meanwhile.
+                .set("auto.offset.reset", "earliest");
+        });
         let worked = consumer.and_then(|consumer| work(&consumer, &prefix));
         worked.with_context(|| format!("Kafka at {brokers} (KAFKA_BROKERS)"))
     });
     worked.await.context("reading the topics failed")?.map(Some)
 }
 
-/// Where each partition that holds anything ends now, and which topic has lost its first records.
-fn ends_of_all(consumer: &KafkaConsumer, prefix: &str) -> anyhow::Result<(Ends, Option<String>)> {
-    let (mut ends, mut incomplete) = (Ends::new(), None);
-    for topic in topics::names(prefix) {
-        let metadata = consumer.fetch_metadata(Some(&topic), REQUEST_TIMEOUT)?;
-        let partitions = metadata.topics().first().map(MetadataTopic::partitions);
-        let partitions = partitions.unwrap_or_default();
-        ensure!(!partitions.is_empty(), "the topic {topic} does not exist");
-        for partition in partitions {
-            let (low, high) = consumer.fetch_watermarks(&topic, partition.id(), REQUEST_TIMEOUT)?;
-            if low > 0 {
-                incomplete = Some(format!("{topic} no longer holds its first records"));
-            }
-            if high > low {
-                ends.insert((topic.clone(), partition.id()), high);
-            }
-        }
-    }
-    Ok((ends, incomplete))
-}
-
 /// Reads each partition up to its end. All partitions are assigned together: a consumer that is
 /// given others receives nothing for seconds.
-fn read_to(
+fn read_ranges(
     consumer: &KafkaConsumer,
-    mut ends: Ends,
-    before: &Ends,
-    mut each: impl FnMut(Partition, Publication, &[u8]),
+    ranges: Ranges,
+    mut each: impl FnMut(Record<'_>) -> anyhow::Result<()>,
 ) -> anyhow::Result<()> {
-    let mut assignment = TopicPartitionList::new();
-    for (topic, partition) in ends.keys() {
-        assignment.add_partition_offset(topic, *partition, Offset::Beginning)?;
+    let (mut assignment, mut ends) = (TopicPartitionList::new(), BTreeMap::new());
+    for (partition, offsets) in ranges {
+        assignment.add_partition_offset(
+            &partition.0,
+            partition.1,
+            Offset::Offset(offsets.start),
+        )?;
+        ends.insert(partition, offsets.end);
     }
     consumer.assign(&assignment)?;
 
@@ -192,32 +258,31 @@ fn read_to(
         if message.offset() + 1 >= end {
             ends.remove(&partition);
         }
-        let ended_before = before.get(&partition);
-        let came_first = ended_before.is_some_and(|end| message.offset() < *end);
-        if let Some(publication) = publication(&message, came_first) {
-            each(
-                partition,
-                publication,
-                message.payload().unwrap_or_default(),
-            );
+        if let Some(record) = record(&message) {
+            each(record)?;
         }
     }
     Ok(())
 }
 
 /// Nothing if a header is missing: then it is none of our records.
-fn publication(message: &BorrowedMessage<'_>, came_first: bool) -> Option<Publication> {
+fn record<'a>(message: &'a BorrowedMessage<'_>) -> Option<Record<'a>> {
     let headers = message.headers()?;
     let text = |name: &str| {
         let header = headers.iter().find(|header| header.key == name)?;
         std::str::from_utf8(header.value?).ok()
     };
-    Some(Publication {
-        service: topics::service_of(message.topic())?,
-        aggregate_id: String::from_utf8(message.key()?.to_vec()).ok()?,
-        version: text("ce_aggregateversion")?.parse().ok()?,
-        event_id: text("ce_id")?.parse().ok()?,
-        event_type: text("ce_type")?.to_owned(),
-        came_first,
+    Some(Record {
+        publication: Publication {
+            service: topics::service_of(message.topic())?,
+            aggregate_id: String::from_utf8(message.key()?.to_vec()).ok()?,
+            version: text("ce_aggregateversion")?.parse().ok()?,
+            event_id: text("ce_id")?.parse().ok()?,
+            event_type: text("ce_type")?.to_owned(),
+            came_first: true,
+        },
+        payload: message.payload().unwrap_or_default(),
+        installation: text(tercet_model::installation::HEADER),
+        partition: message.partition(),
     })
 }

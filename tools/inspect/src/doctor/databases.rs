@@ -9,7 +9,7 @@ use tercet_postgres_check::{Fault, compatibility::Schema};
 use time::OffsetDateTime;
 use tokio::time::{Instant, timeout};
 
-use super::{Check, Purpose, passwords, replication::Replication, requirements, slot};
+use super::{Check, Purpose, passwords, replication::Replication, requirements, restore, slot};
 use crate::{
     health::{ANSWER_WITHIN, database_error, is_timeout},
     schema,
@@ -41,6 +41,8 @@ pub(super) struct State {
     debezium: Option<debezium::Status>,
     /// Not checked on a schema that the service does not run on: all differences would be listed.
     faults: Option<Result<Vec<Fault>, String>>,
+    /// Checked only on this release's schema.
+    restore: Vec<Check>,
 }
 
 impl Database {
@@ -83,6 +85,7 @@ async fn query(
             replication: None,
             debezium: None,
             faults: None,
+            restore: Vec::new(),
         });
     }
     let skew_ms = in_time(skew(&mut connection)).await?;
@@ -94,6 +97,12 @@ async fn query(
     };
     let schema = schema.map_err(|error| database_error(&error));
     let schema = schema.and_then(|it| it.ok_or_else(|| "permission denied".to_owned()));
+    let restore = match schema {
+        Ok(Schema::Same(_)) => in_time(restore::checks(service, &mut connection))
+            .await
+            .unwrap_or_default(),
+        _ => Vec::new(),
+    };
     let faults = match schema {
         Ok(Schema::Older(_) | Schema::Unsupported(_)) => None,
         _ => Some(requirements::faults(service, connection).await),
@@ -105,6 +114,7 @@ async fn query(
         replication,
         debezium: debezium.ok().and_then(Result::ok),
         faults,
+        restore,
     })
 }
 
@@ -179,6 +189,7 @@ impl Database {
         );
         let faults = state.faults.iter();
         checks.extend(faults.flat_map(|faults| requirements::checks(service, faults)));
+        checks.extend(state.restore.iter().cloned());
         checks
     }
 

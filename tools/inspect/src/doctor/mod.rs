@@ -13,6 +13,7 @@ pub mod programs;
 mod replication;
 mod report;
 mod requirements;
+mod restore;
 mod running;
 mod slot;
 mod topic_replicas;

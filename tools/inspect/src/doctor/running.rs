@@ -1,10 +1,13 @@
 //! The system that runs now: databases, Kafka, the card processor, and the services.
 
+use secrecy::ExposeSecret as _;
+use serde_json::Value;
 use tercet_client::service::{PerService, Service};
 use tercet_order_model::ADMISSION_CHECK;
 
 use super::{Check, Purpose, Setup, catalogue, databases::Database};
 use crate::{
+    connect,
     endpoints::{Endpoint, Endpoints, Part},
     health::{self, ANSWER_WITHIN, Broker, Health, Parts, is_timeout},
     topics,
@@ -27,7 +30,7 @@ impl System {
         let (databases, mut parts, gateway, is_ready) = tokio::join!(
             PerService::join(database),
             Parts::query(&setup.endpoints, ANSWER_WITHIN),
-            simulator(&setup.endpoints.gateway_url),
+            processor(&setup.endpoints),
             PerService::join(|service| health::is_ready(admin[service])),
         );
         parts.gateway = parts.gateway.and(gateway);
@@ -120,23 +123,24 @@ impl System {
     }
 }
 
-/// Whether the card processor's simulator answers, if it is on this machine. Of a real card processor only
-/// the port can be checked.
-async fn simulator(url: &str) -> Result<(), String> {
-    let base = url.trim_end_matches('/');
-    let parsed = reqwest::Url::parse(base).map_err(|_| format!("{url:?} is not a URL"))?;
-    let host = parsed.host_str().unwrap_or_default();
-    if !matches!(host, "127.0.0.1" | "localhost" | "[::1]") {
-        return Ok(());
-    }
-    match health::get(&format!("{base}/healthz"), ANSWER_WITHIN).await? {
-        Ok(answer) if answer.status().is_success() => Ok(()),
-        Ok(answer) => Err(format!("{base}/healthz answers {}", answer.status())),
+/// Whether Stripe's API answers there.
+async fn processor(endpoints: &Endpoints) -> Result<(), String> {
+    let base = endpoints.gateway_url.trim_end_matches('/');
+    reqwest::Url::parse(base).map_err(|_| format!("{base:?} is not a URL"))?;
+    let client = connect::gateway(base, ANSWER_WITHIN).map_err(|it| it.to_string())?;
+    let request = client.get(format!("{base}/v1/payment_intents?limit=1"));
+    let answer = request
+        .bearer_auth(endpoints.gateway_key.expose_secret())
+        .send();
+    let answer = async { answer.await?.json::<Value>().await }.await;
+    match answer {
+        // Whether the services' own key is accepted is a part of payment-service's check.
+        Ok(body) if body.get("data").or(body.pointer("/error/type")).is_some() => Ok(()),
         Err(error) if error.is_connect() => Err(format!("{base} refuses connections")),
         Err(error) if error.is_timeout() => {
             Err(format!("{base} does not answer within {ANSWER_WITHIN:?}"))
         }
-        Err(_) => Err(format!("the program at {base} is no card processor")),
+        _ => Err(format!("the program at {base} is no card processor")),
     }
 }
 

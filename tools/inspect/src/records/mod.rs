@@ -3,9 +3,6 @@
 //!
 //! Where a service is asked instead of its database, its answers are in [`tercet_client::view`].
 
-mod processor;
-
-pub use processor::{Account, Charge, Dispute, GatewayRefund, ProcessorRecords};
 pub use tercet_client::view::short_type;
 pub use tercet_inventory_model::rows::{Reservation, Shard, Stock, StockMovement};
 pub use tercet_model::{
@@ -16,5 +13,6 @@ pub use tercet_model::{
 };
 pub use tercet_order_model::rows::{CancelReason, DeadLetter, MissingLine, Order, Saga};
 pub use tercet_payment_model::rows::{GatewayCall, LedgerEntry, Payment, PendingRefund, Refund};
+pub use tercet_processor::{Account, Charge, Dispute, GatewayRefund, ProcessorRecords};
 
 pub use crate::compat::records::*;

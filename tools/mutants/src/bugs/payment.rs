@@ -20,8 +20,8 @@ pub(super) const BUGS: &[Bug] = &[
     Bug {
         name: "a refund is retried without searching the refunds",
         file: "services/payment/src/app/attempt/refund.rs",
-        before: "if record.attempts > 1 {",
-        after: "if false {",
+        before: "match refund.next_step(&listed.refunds) {",
+        after: "match refund.next_step(&[]) {",
         test: It("refund_payment::refund_with_a_lost_answer_is_searched_before_a_retry"),
     },
     Bug {

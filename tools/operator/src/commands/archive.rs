@@ -6,6 +6,7 @@ use clap::{Args, builder::RangedU64ValueParser};
 use tercet_client::{
     failure::{Exit, Failure},
     screen::Screen,
+    textfile::MetricsFile,
 };
 use tercet_inspect::endpoints::OwnerDatabases;
 
@@ -44,6 +45,9 @@ pub struct Archive {
     yes: bool,
     #[command(flatten)]
     databases: OwnerDatabases,
+
+    #[command(flatten)]
+    metrics: MetricsFile,
 }
 
 /// At least longer than messages can be redelivered or redriven by default.
@@ -76,6 +80,9 @@ impl Archive {
             Ok(summary) => {
                 progress.done("");
                 screen.one(&summary, Summary::draw);
+                if !self.dry_run {
+                    self.metrics.publish("archive", "").await?;
+                }
                 Ok(())
             }
             Err(error) => {

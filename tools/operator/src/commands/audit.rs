@@ -7,20 +7,27 @@ use futures::future::join_all;
 use tercet_client::{
     failure::{Exit, Failure},
     screen::Screen,
+    settings::parse_time,
     textfile::MetricsFile,
 };
 use tercet_inspect::{
-    audit::{self, Report, Sources, TopicSource},
+    audit::{self, LeftOut, Options, Outcome, Rate, Sources, TopicSource},
     endpoints::{Endpoint, Endpoints, Part},
     health,
 };
+use time::OffsetDateTime;
 
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(3);
 
 #[derive(Debug, Args)]
 #[command(after_help = "\
 The variables are the services' own, so that it can run where they run. It reads, and never writes.
-Exit code 1 if any invariant is broken.")]
+Exit code 1 if any invariant is broken. Otherwise 5 if a source could not be read; the others are still checked.
+More: tercet explain audit
+
+Examples:
+  tercet audit
+  tercet audit --since 26h --metrics tercet-audit.prom")]
 pub struct Audit {
     #[command(flatten)]
     endpoints: Endpoints,
@@ -30,6 +37,13 @@ pub struct Audit {
     /// What changed less than so many seconds ago is in flight, and not judged
     #[arg(long = "settle", value_name = "SECONDS", default_value_t = 900)]
     settle_seconds: u64,
+    /// Only what is unfinished, or has changed since this time or within this age, such as 26h
+    #[arg(long, value_name = "TIME", value_parser = parse_time)]
+    since: Option<OffsetDateTime>,
+
+    #[command(flatten)]
+    rate: Rate,
+
     #[command(flatten)]
     metrics: MetricsFile,
 }
@@ -38,56 +52,62 @@ impl Audit {
     pub async fn run(self, screen: &Screen) -> Result<(), Failure> {
         let mut servers = self.endpoints.servers();
         servers.retain(|server| !self.skip_topics || server.part != Part::Kafka);
-        check_connections(&servers).await?;
+        let mut options = Options::from_env(Duration::from_secs(self.settle_seconds));
+        options.left_out = unreachable(&servers).await;
+        if options.left_out.len() == servers.len() && !servers.is_empty() {
+            return Err(incomplete(
+                "cannot connect to anything that is audited",
+                &options.left_out,
+            )
+            .advise("KEEP=1 make demo starts one, and prints them all"));
+        }
+        (options.since, options.gateway_rate) = (self.since, self.rate);
+        options.gateway_key = self.endpoints.gateway_key.clone();
         let mut sources = Sources::from(self.endpoints);
         if self.skip_topics {
             sources.topics = TopicSource::Unread("--skip-topics".to_owned());
         }
-        let settle = Duration::from_secs(self.settle_seconds);
         let progress = screen.progress("audit");
-        progress.note("reading databases, card processor and topics");
-        let report = match audit::audit(&sources, settle).await {
-            Ok(report) => report,
-            Err(error) => {
-                progress.failed();
-                let error = error.context("the audit could not read everything");
-                return Err(Failure::unreachable(error));
-            }
-        };
+        let outcome = audit::run(&sources, &options, &|detail| progress.note(detail)).await?;
         progress.done("read");
-        self.metrics.write(&report.metrics()?)?;
-        screen.one(&report, Report::draw);
-        if report.clean {
-            return Ok(());
+
+        screen.one(&outcome, Outcome::draw);
+        let command = self.since.map_or("full-audit", |_| "audit");
+        self.metrics.publish(command, &outcome.metrics()?).await?;
+        if outcome.finding_count() > 0 {
+            let what = format!("the audit has {} findings", outcome.finding_count());
+            let advice = "each finding names its remedy; after a restore or a failover: tercet explain recovery";
+            Err(Failure::new(Exit::Failed, what).advise(advice))
+        } else if outcome.left_out.is_empty() {
+            Ok(())
+        } else {
+            Err(incomplete(
+                "the audit could not read everything",
+                &outcome.left_out,
+            ))
         }
-        let what = format!("the audit has {} findings", report.findings().count());
-        let advice =
-            "each finding names its remedy; after a restore or a failover: tercet explain recovery";
-        Err(Failure::new(Exit::Failed, what).advise(advice))
     }
 }
 
-/// Fails if a server accepts no connections, and names all that do not.
-async fn check_connections(servers: &[Endpoint]) -> Result<(), Failure> {
+/// The servers that accept no connections.
+async fn unreachable(servers: &[Endpoint]) -> Vec<LeftOut> {
     let errors = servers.iter().map(async |server| {
         let why = health::connect(&server.address, CONNECT_TIMEOUT)
             .await
             .err()?;
-        Some((
-            server.part.to_string(),
+        Some(LeftOut::new(
+            server.part,
             format!("{why} ({})", server.variable),
         ))
     });
-    let errors: Vec<_> = join_all(errors).await.into_iter().flatten().collect();
-    if errors.is_empty() {
-        return Ok(());
-    }
-    let mut failure = Failure::new(
-        Exit::Unreachable,
-        "cannot connect to everything that is audited",
-    )
-    .advise("is the system running? Then set the variables in brackets")
-    .advise("KEEP=1 make demo starts one, and prints them all");
-    failure.details = errors;
-    Err(failure)
+    join_all(errors).await.into_iter().flatten().collect()
+}
+
+fn incomplete(what: &str, left_out: &[LeftOut]) -> Failure {
+    let mut failure = Failure::new(Exit::Unreachable, what);
+    failure.details = (left_out
+        .iter()
+        .map(|it| (it.source.clone(), it.reason.clone())))
+    .collect();
+    failure.advise("is the system running? Then check the variables in brackets")
 }

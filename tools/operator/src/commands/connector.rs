@@ -16,7 +16,7 @@ Examples:
   tercet outbox connector order --register http://connect:8083")]
 pub struct Connector {
     /// The service whose outbox it publishes
-    #[arg(value_name = "SERVICE", value_parser = super::republish::service)]
+    #[arg(value_name = "SERVICE", value_parser = tercet_client::settings::parse_service)]
     service: Service,
     /// Print one part, for a file or a pipe
     #[arg(long, value_name = "PART")]

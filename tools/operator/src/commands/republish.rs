@@ -36,7 +36,7 @@ Examples:
   tercet outbox republish --service payment --since 2026-03-01T09:00:00Z --yes")]
 pub struct Republish {
     /// Only this service's events; may be repeated
-    #[arg(long = "service", value_name = "SERVICE", value_parser = service)]
+    #[arg(long = "service", value_name = "SERVICE", value_parser = tercet_client::settings::parse_service)]
     services: Vec<Service>,
     /// Only the events from this time on, for example 2026-03-01T09:00:00Z
     #[arg(long, value_name = "TIME", value_parser = parse_time)]
@@ -57,11 +57,6 @@ pub struct Republish {
     yes: bool,
     #[command(flatten)]
     databases: Databases,
-}
-
-pub(super) fn service(name: &str) -> Result<Service, String> {
-    let names = Service::ALL.map(|it| it.facts().name).join(", ");
-    Service::named(name).ok_or_else(|| format!("must be one of {names}"))
 }
 
 /// One outbox, and what was done with it.

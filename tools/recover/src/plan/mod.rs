@@ -27,11 +27,28 @@ pub(crate) struct Case {
 impl Case {
     /// Whether it can go on without an operator.
     pub(crate) fn can_advance(&self) -> bool {
-        self.steps.iter().any(|it| !matches!(it, Step::Ask { .. }))
+        self.steps.iter().any(|it| !it.needs_operator())
     }
 
     pub(crate) fn actions(&self) -> impl Iterator<Item = &Step> {
         self.steps.iter().filter(|it| it.is_action())
+    }
+
+    /// The most that its steps, and those that follow from them, send to the customer: minor units and their currency.
+    pub(crate) fn refund(&self) -> Option<(i64, &str)> {
+        let is_undone = (self.facts.order.as_ref()).is_none_or(|it| {
+            it.is_compensating()
+                || matches!(
+                    it.state(),
+                    Some(OrderState::Cancelling | OrderState::Cancelled)
+                )
+        });
+        let refunds = |step: &Step| match step {
+            Step::RestorePayment(_) | Step::CheckPayment | Step::Wait(_) => is_undone,
+            _ => matches!(step, Step::Cancel | Step::Compensate) || step.refund().is_some(),
+        };
+        let refund = payment::refundable(&self.facts).filter(|(minor, _)| *minor > 0);
+        refund.filter(|_| self.steps.iter().any(refunds))
     }
 
     /// What was found for a step, and what is done about it.
@@ -57,31 +74,38 @@ enum Wanted<'a> {
 
 /// `available` has the free stock by SKU; the older orders get it first.
 pub(crate) fn cases(all: Vec<Facts>, mut available: BTreeMap<String, i64>) -> Vec<Case> {
-    let case = |facts| {
-        let steps = steps(&facts, &mut available);
-        (!steps.is_empty()).then_some(Case { facts, steps })
-    };
-    all.into_iter().filter_map(case).collect()
+    let mut planned: Vec<_> = all.iter().map(|it| steps(it, &mut available)).collect();
+    stock::name_later_orders(&all, &mut planned);
+    let cases = all
+        .into_iter()
+        .zip(planned)
+        .filter(|(_, steps)| !steps.is_empty());
+    cases.map(|(facts, steps)| Case { facts, steps }).collect()
 }
 
 fn steps(facts: &Facts, available: &mut BTreeMap<String, i64>) -> Vec<Step> {
     let order = facts.order.as_ref();
-    let mut steps = Vec::new();
-    if let Some(wanted) = wanted(order).filter(|_| !facts.is_moving) {
+    let is_left_out = facts.is_excepted || facts.is_kept;
+    let mut steps =
+        Vec::from_iter((is_left_out && order.is_none() && !facts.is_kept).then_some(Step::Keep));
+    if let Some(wanted) = wanted(order).filter(|_| !facts.is_moving && !is_left_out) {
         steps.extend(order.and_then(|order| order_step(facts, order)));
         steps.extend(payment::step(facts, wanted));
         steps.extend(stock::step(facts, wanted, available));
+        if steps.is_empty() && has_missed_a_debt(facts) {
+            steps.push(Step::ShowDebt);
+        }
     }
     let behind = facts.behind_topics();
     if order.is_none() {
         let latest = facts.published.get(&Service::Order);
         let has_not_ended = latest.is_some_and(|it| !it.is::<OrderCancelled>());
-        if behind.contains(&Service::Order) && has_not_ended {
+        if behind.contains(&Service::Order) && has_not_ended && !is_left_out {
             steps.push(Step::AnnounceLostOrder);
         } else if !behind.is_empty() {
             steps.push(Step::RecordLostEvents(behind));
         }
-    } else if steps.is_empty() && !behind.is_empty() {
+    } else if steps.is_empty() && !behind.is_empty() && !is_left_out {
         // Last, because the other steps publish most of these events again.
         steps.push(if facts.is_moving || order.is_some_and(Order::is_live) {
             Step::Wait("its saga repeats lost steps")
@@ -115,10 +139,19 @@ fn order_step(facts: &Facts, order: &Order) -> Option<Step> {
 fn has_lost_its_cancellation(facts: &Facts, order: &Order) -> bool {
     let refunded_by = facts.payment.as_ref().and_then(|it| it.refund_saga_id);
     let latest = facts.published.get(&Service::Order);
-    let lost_event = latest.filter(|it| it.version > order.version);
+    let lost_event = latest.filter(|it| it.state_version > order.version);
     refunded_by.is_some_and(|saga| !order.saga_ids.contains(&saga))
         || (facts.reservation.as_ref()).is_some_and(|it| it.state() == Some(State::Returned))
         || lost_event.is_some_and(|it| it.is::<OrderCancelling>() || it.is::<OrderCancelled>())
+}
+
+/// An order ignores its payment's events up to the version that it has seen, and a restored payment uses those again.
+fn has_missed_a_debt(facts: &Facts) -> bool {
+    let both = facts.order.as_ref().zip(facts.payment.as_ref());
+    both.is_some_and(|(order, payment)| {
+        order.has_refund_failure != (payment.owed_minor > 0)
+            || order.payment_version > payment.version
+    })
 }
 
 fn ask(found: impl Into<String>, next: impl Into<String>) -> Step {

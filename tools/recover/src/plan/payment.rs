@@ -54,12 +54,11 @@ fn missing(facts: &Facts, charge: Option<&Charge>, wanted: Wanted<'_>) -> Option
             "compare both on the card processor's page",
         ),
         None if charge.kept_minor() == 0 => return None,
-        // Another installation may use the same account.
+        // An earlier release did not name the installation, and another one may use the same account.
         None if facts.is_foreign() => ask(
             format!("only the card processor has {intent} over {amount}"),
             "if it is this shop's, refund it on the card processor's page",
         ),
-        None if charge.has_failed_refund => failed_refund(charge),
         None => Step::RefundLostPayment(capture, charge.kept_minor()),
     })
 }
@@ -78,10 +77,9 @@ fn stored(payment: &Payment, charge: Option<&Charge>, wanted: Wanted<'_>) -> Opt
             ),
         }),
         // An undo asks the card processor only if the payment's rows show an intent, and those may be lost.
-        (Status::Declined | Status::Voided, _) => charge.map(|it| match it.kept_minor() {
-            1.. if it.has_failed_refund => failed_refund(it),
-            kept => Step::ReopenPayment(it.capture.clone(), kept),
-        }),
+        (Status::Declined | Status::Voided, _) => {
+            charge.map(|it| Step::ReopenPayment(it.capture.clone(), it.kept_minor()))
+        }
         (_, Wanted::Open(_)) | (Status::Refunding, Wanted::Kept(_)) => None,
         (Status::Charging | Status::OutcomeUnknown, Wanted::Undone) if !is_undoing => {
             undo(payment, charge)
@@ -89,15 +87,50 @@ fn stored(payment: &Payment, charge: Option<&Charge>, wanted: Wanted<'_>) -> Opt
         (Status::Charging | Status::OutcomeUnknown, _) => {
             Some(Step::Wait("its payment is being checked"))
         }
+        (Status::Refunding, _) if payment.disputed_minor > 0 => Some(disputed()),
         // A failed refund has its own alert and commands.
-        _ if payment.owed_minor > 0 => None,
+        (Status::Refunding, _) if payment.owed_minor > 0 => None,
         (Status::Refunding, _) => Some(Step::Wait("its payment is being refunded")),
-        _ if charge.is_some_and(|it| it.refunded_minor > payment.refunded_minor) => {
-            Some(Step::CheckPayment)
-        }
+        _ if payment.is_being_checked => Some(Step::Wait("its payment is being checked")),
+        _ if charge.is_some_and(|it| has_missed(payment, it)) => Some(Step::CheckPayment),
+        _ if payment.owed_minor > 0 && payment.owed_minor >= unreturned(payment) => None,
         (Status::Charged, Wanted::Undone) => undo(payment, charge),
         (Status::Charged | Status::Refunded, _) => None,
     }
+}
+
+fn has_missed(payment: &Payment, charge: &Charge) -> bool {
+    charge.refunded_minor > payment.refunded_minor
+        || (charge.disputed_minor, charge.charged_back_minor)
+            != (payment.disputed_minor, payment.charged_back_minor)
+        || charge
+            .reversed_refunds
+            .iter()
+            .any(|it| !payment.failed_refunds.contains(it))
+}
+
+fn unreturned(payment: &Payment) -> i64 {
+    payment.amount_minor
+        - payment.refunded_minor
+        - payment.repaid_minor
+        - payment.charged_back_minor
+}
+
+/// What a refund of the rest would send, at most. A charge that is still open may be captured first.
+pub(super) fn refundable(facts: &Facts) -> Option<(i64, &str)> {
+    let payment = facts.payment.as_ref();
+    let repaid = payment.map_or(0, |it| it.repaid_minor);
+    let charges = facts.charges.iter();
+    let listed = charges.map(|it| {
+        (
+            it.kept_minor() - it.charged_back_minor - repaid,
+            &*it.capture.currency,
+        )
+    });
+    let open = payment.filter(|it| !matches!(it.state(), Some(Status::Declined | Status::Voided)));
+    listed
+        .max()
+        .or(open.map(|it| (unreturned(it), &*it.currency)))
 }
 
 fn undo(payment: &Payment, charge: Option<&Charge>) -> Option<Step> {
@@ -105,17 +138,15 @@ fn undo(payment: &Payment, charge: Option<&Charge>) -> Option<Step> {
         Some(it) if it.kept_minor() == 0 && it.pending_minor > 0 => {
             return Some(Step::Wait("its refund is pending at the card processor"));
         }
-        Some(it) if it.kept_minor() > 0 && it.has_failed_refund => return Some(failed_refund(it)),
         Some(it) => it.kept_minor(),
         None => payment.captured_minor - payment.refunded_minor,
     };
     if payment.disputed_minor > 0 {
-        let next = "tercet payment disputes; run this again when the dispute is closed";
-        return Some(ask("its charge is disputed", next));
+        return Some(disputed());
     }
     Some(Step::Refund {
         saga_id: payment.charge_saga_id?,
-        minor: minor.min(payment.amount_minor - payment.refunded_minor),
+        minor: minor.min(unreturned(payment)),
         currency: payment.currency.clone(),
     })
 }
@@ -127,10 +158,7 @@ fn no_charge() -> Step {
     )
 }
 
-/// The record of a repayment by bank transfer may be lost too.
-fn failed_refund(charge: &Charge) -> Step {
-    ask(
-        format!("a refund of {} has failed", charge.capture.intent_id),
-        "unless the customer was paid in another way, refund it on the card processor's page",
-    )
+fn disputed() -> Step {
+    let next = "tercet payment disputes; run this again when the dispute is closed";
+    ask("its charge is disputed", next)
 }

@@ -2,12 +2,14 @@
 
 use std::collections::BTreeMap;
 
-use tercet_client::view::shortage;
-use tercet_inventory_model::State;
-use tercet_order_model::recovery::Order;
+use tercet_inventory_model::{State, recovery::Reservation};
+use tercet_order_model::{OrderState, recovery::Order};
 
 use super::{Wanted, ask};
-use crate::{facts::Facts, step::Step};
+use crate::{
+    facts::Facts,
+    step::{Shortage, Step},
+};
 
 pub(super) fn step(
     facts: &Facts,
@@ -44,12 +46,12 @@ fn take(order: &Order, available: &mut BTreeMap<String, i64>, step: Step) -> Ste
     for (sku, quantity) in &order.lines {
         let free = available.get(sku).copied().unwrap_or_default();
         if free < *quantity {
-            return ask(
-                format!("its stock is lost: {}", shortage(sku, quantity, free)),
-                format!(
-                    "add what was delivered with tercet stock adjust {sku}, and run this again"
-                ),
-            );
+            return Step::Shortage(Shortage {
+                sku: sku.clone(),
+                needed: *quantity,
+                free,
+                later_orders: Vec::new(),
+            });
         }
     }
     for (sku, quantity) in &order.lines {
@@ -58,4 +60,47 @@ fn take(order: &Order, available: &mut BTreeMap<String, i64>, step: Step) -> Ste
             .and_modify(|free| *free -= quantity);
     }
     step
+}
+
+/// Names for each shortage the newest orders that have taken the missing units, and each of them once. `all` is
+/// oldest first, and `planned` has its steps.
+pub(super) fn name_later_orders(all: &[Facts], planned: &mut [Vec<Step>]) {
+    let has_stock = |facts: &&Facts| {
+        let state = facts.reservation.as_ref().and_then(Reservation::state);
+        matches!(state, Some(State::Pending | State::Committed))
+    };
+    let stays = |order: &&Order| {
+        matches!(
+            order.state(),
+            Some(OrderState::Pending | OrderState::Confirmed)
+        )
+    };
+    let mut holders = BTreeMap::<&str, Vec<_>>::new();
+    for order in all
+        .iter()
+        .filter(has_stock)
+        .filter_map(|it| it.order.as_ref().filter(stays))
+    {
+        for (sku, quantity) in &order.lines {
+            holders.entry(sku).or_default().push((order.id, *quantity));
+        }
+    }
+    // What is free, or was named, beyond the needs of the older shortages.
+    let mut spare = BTreeMap::new();
+    for (facts, steps) in all.iter().zip(planned) {
+        for step in steps {
+            let Step::Shortage(shortage) = step else {
+                continue;
+            };
+            let spare = spare.entry(shortage.sku.clone()).or_insert(shortage.free);
+            *spare -= shortage.needed;
+            while *spare < 0
+                && let Some(holders) = holders.get_mut(shortage.sku.as_str())
+                && let Some((id, quantity)) = holders.pop_if(|(id, _)| *id > facts.id)
+            {
+                shortage.later_orders.push(id);
+                *spare += quantity;
+            }
+        }
+    }
 }

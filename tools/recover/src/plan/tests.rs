@@ -44,6 +44,7 @@ fn charge(intent: &str) -> Charge {
 fn publish<E: Name>(facts: &mut Facts, service: Service, version: i64) {
     let latest = Published {
         version,
+        state_version: version,
         event_type: E::full_name(),
         ..Published::default()
     };
@@ -91,14 +92,14 @@ fn lost_order_is_refunded_only_while_money_is_left() {
             (it.order, it.reservation) = (None, None);
             let charge = &mut it.charges[0];
             (charge.refunded_minor, charge.pending_minor) = (refunded, pending);
-            charge.has_failed_refund = has_failed;
+            charge.reversed_refunds = Vec::from_iter(has_failed);
         })
     };
-    assert_eq!(lost(0, 0, false), "REFUND_PAYMENT");
-    assert_eq!(lost(100, 0, false), "CHECK_PAYMENT");
-    assert_eq!(lost(500, 0, false), "CHECK_PAYMENT");
-    assert_eq!(lost(0, 500, false), "WAIT");
-    assert_eq!(lost(0, 0, true), "ASK_OPERATOR");
+    assert_eq!(lost(0, 0, None), "REFUND_PAYMENT");
+    assert_eq!(lost(100, 0, None), "CHECK_PAYMENT");
+    assert_eq!(lost(500, 0, None), "CHECK_PAYMENT");
+    assert_eq!(lost(0, 500, None), "WAIT");
+    assert_eq!(lost(0, 0, Some("re_1".to_owned())), "CHECK_PAYMENT");
 }
 
 #[test]
@@ -136,6 +137,7 @@ fn doubtful_money_is_left_to_an_operator() {
         |it| {
             cancel(it);
             payment(it).disputed_minor = 500;
+            it.charges[0].disputed_minor = 500;
         },
     ];
     for change in changes {
@@ -144,6 +146,7 @@ fn doubtful_money_is_left_to_an_operator() {
     let owed = after(|it| {
         cancel(it);
         payment(it).owed_minor = 500;
+        order(it).has_refund_failure = true;
     });
     assert_eq!(owed, "", "it is no loss");
 }
@@ -180,4 +183,59 @@ fn free_stock_is_planned_for_one_order_only() {
     let cases = cases(vec![facts.clone(), facts], [("CUP".into(), 3)].into());
     let steps: Vec<_> = cases.iter().map(|it| it.steps[0].name()).collect();
     assert_eq!(steps, ["RESTORE_RESERVATION", "ASK_OPERATOR"]);
+}
+
+#[test]
+fn sum_of_a_case_has_the_refunds_that_follow_from_its_steps() {
+    let sum = |change: fn(&mut Facts)| {
+        let mut facts = confirmed();
+        change(&mut facts);
+        let cases = cases(vec![facts], BTreeMap::new());
+        cases[0].refund().map_or(0, |(minor, _)| minor)
+    };
+    assert_eq!(
+        sum(|it| publish::<OrderCancelling>(it, Service::Order, 3)),
+        500
+    );
+    assert_eq!(
+        sum(|it| (it.order, it.charges[0].refunded_minor) = (None, 100)),
+        400
+    );
+    assert_eq!(
+        sum(|it| {
+            cancel(it);
+            it.payment = None;
+        }),
+        500
+    );
+    assert_eq!(sum(|it| it.payment = None), 0);
+    assert_eq!(sum(|it| it.charges[0].disputed_minor = 500), 0);
+}
+
+#[test]
+fn shortages_name_each_later_order_once() {
+    let order_of = |number, has_stock: bool| {
+        let mut facts = confirmed();
+        (facts.id, order(&mut facts).id) = (Uuid::from_u128(number), Uuid::from_u128(number));
+        facts.reservation = facts.reservation.filter(|_| has_stock);
+        facts
+    };
+    let all = [
+        (1, true),
+        (2, false),
+        (3, false),
+        (4, false),
+        (5, true),
+        (6, true),
+    ];
+    let cases = cases(
+        all.map(|(number, has_stock)| order_of(number, has_stock))
+            .into(),
+        BTreeMap::new(),
+    );
+    let later = cases.iter().map(|it| match &it.steps[0] {
+        Step::Shortage(it) => it.later_orders.iter().map(Uuid::as_u128).collect(),
+        other => panic!("{other:?}"),
+    });
+    assert_eq!(later.collect::<Vec<Vec<_>>>(), [vec![6], vec![5], vec![]]);
 }

@@ -119,7 +119,14 @@ impl Shop {
         assert_eq!(text.contains("no difference"), is_clean, "{text}");
         let metrics = self.file("out.prom");
         let is_quiet = |line: &str| line.ends_with(" 0") || line.contains("\"matched\"");
-        assert_eq!(metrics.lines().skip(2).all(is_quiet), is_clean, "{metrics}");
+        assert_eq!(
+            metrics
+                .lines()
+                .filter(|it| it.starts_with("tercet_settlement"))
+                .all(is_quiet),
+            is_clean,
+            "{metrics}"
+        );
         Outcome { json, text, advice }
     }
 

@@ -6,8 +6,8 @@
 //! | CHARGING, `OUTCOME_UNKNOWN` | still wanted | creates and confirms the intent, under its fixed keys |
 //! | CHARGING, `OUTCOME_UNKNOWN` | must be undone | cancels the intent, so that a late confirm captures nothing; no call if no worker got an intent |
 //! | `OUTCOME_UNKNOWN` | was reopened | finds the intent in the processor's list first, then cancels it |
-//! | REFUNDING | this is the first attempt | requests the refund |
-//! | REFUNDING | this is a later one | reads the list of refunds first |
+//! | REFUNDING | the list of refunds has no live one with its ID | requests the refund |
+//! | REFUNDING | it has | saves that one's state |
 
 mod charge;
 mod refund;

@@ -5,44 +5,70 @@ use tercet_crash_point::around;
 use super::{Attempt, AttemptResult, REFUND_PENDING, STORED_ERROR, unavailable, undecided};
 use crate::{
     domain::{
-        DisputeDetails, ListedRefund, NextStep, Operation, Origin, Payment, Reason, Refund,
-        RefundList, RefundState,
+        DisputeDetails, NextStep, Operation, Origin, Payment, Reason, Refund, RefundList,
+        RefundState,
     },
-    gateway::{CreatedRefund, Failure, Gateway, IntentId, NewRefund, UnknownCause},
+    gateway::{CreatedRefund, Failure, Gateway, IntentId, NewRefund},
     store::payments::Record,
 };
 
 /// An operator's refund ends after so many failures, so that the customer can be paid in another way.
 const OPERATOR_KEYS_MAX: i32 = 3;
+const REFUND_ID_REUSED: &str = "REFUND_ID_REUSED";
 
 impl<G: Gateway> Attempt<G> {
-    /// Refunds the money once.
+    /// Refunds the money once. `listed` was read just before, and the payment has recorded its other refunds.
     pub(in crate::app) async fn refund(
         &mut self,
-        record: &Record,
+        payment: &Payment,
+        intent: IntentId,
         refund: Refund,
+        listed: &RefundList,
     ) -> AttemptResult {
+        match refund.next_step(&listed.refunds) {
+            NextStep::Finish => refunded(refund, listed),
+            NextStep::Poll => pending(refund, listed),
+            _ if payment.is_exceeded_by(&refund) => AttemptResult::RefundTooLarge(refund),
+            NextStep::UseNextKey => AttemptResult::KeyTooOld(refund),
+            NextStep::Request => self.request_refund(payment, intent, refund, listed).await,
+        }
+    }
+
+    /// Reads the refunds before each request: a worker that died may have sent it, and a restored database may have
+    /// lost it, or others. `Err`: the attempt ends here.
+    pub(in crate::app) async fn read_refunds(
+        &mut self,
+        record: &Record,
+        refund: &Refund,
+    ) -> Result<(IntentId, RefundList), AttemptResult> {
         let Some(intent_id) = record.payment.gateway_intent_id.clone() else {
             tracing::error!(tercet.payment.id = %record.payment.id, "charged payment has no intent ID");
-            return undecided("INTENT_NOT_KNOWN");
+            return Err(undecided("INTENT_NOT_KNOWN"));
         };
         let intent = IntentId(intent_id);
-        let mut listed = RefundList::default();
-        // A worker that died after its claim may have sent the request, too.
+        let listed = self.list_refunds(&intent).await;
+        let listed = listed.map_err(|failure| not_listed(&record.payment, &failure))?;
         if record.attempts > 1 {
-            listed = match self.list_refunds(&intent).await {
-                Ok(listed) => listed,
-                Err(failure) => return not_listed(&record.payment, &failure),
-            };
-            match refund.next_step(&listed.refunds) {
-                NextStep::Request => {}
-                NextStep::Finish => return refunded(refund, &listed),
-                NextStep::Poll => return pending(refund, &listed),
-                NextStep::UseNextKey => return AttemptResult::KeyTooOld(refund),
-            }
+            return Ok((intent, listed));
         }
-        self.request_refund(&record.payment, intent, refund, &listed.refunds)
-            .await
+        // Nothing was sent yet, so one with this ID is from a call that the operator repeats after a restore.
+        let mut own = listed
+            .refunds
+            .iter()
+            .filter(|it| it.refund_id == Some(refund.id));
+        match own.next() {
+            Some(it) if it.amount_minor != refund.amount.minor() => {
+                let (refund, reason) = (refund.clone(), Reason::from_code(REFUND_ID_REUSED));
+                return Err(AttemptResult::RefundRefused { refund, reason });
+            }
+            Some(it) if it.is_reversed => {
+                return Err(AttemptResult::Refunded(refund.clone(), Some(it.id.clone())));
+            }
+            Some(_) => {}
+            // The usual case is not worth a row in the log.
+            None => drop(self.calls.0.pop()),
+        }
+        Ok((intent, listed))
     }
 
     async fn request_refund(
@@ -50,7 +76,7 @@ impl<G: Gateway> Attempt<G> {
         payment: &Payment,
         intent: IntentId,
         refund: Refund,
-        listed: &[ListedRefund],
+        listed: &RefundList,
     ) -> AttemptResult {
         let request = NewRefund {
             payment_id: payment.id,
@@ -60,9 +86,13 @@ impl<G: Gateway> Attempt<G> {
             idempotency_key: refund.idempotency_key(payment.id),
         };
         // A repeated request returns the refund's first state, even if it has failed since. The list
-        // shows the current one.
+        // shows the current one. One that had succeeded is saved so, and the check of its failure records the debt:
+        // an operator may have paid that already.
         let state_of = |created: &CreatedRefund| {
-            let mut listed = listed.iter();
+            let mut listed = listed
+                .refunds
+                .iter()
+                .filter(|_| created.state == RefundState::Pending);
             let failed = listed.find(|it| it.id == created.id && it.state == RefundState::Failed);
             failed.map_or(created.state, |it| it.state)
         };
@@ -93,14 +123,13 @@ impl<G: Gateway> Attempt<G> {
                     AttemptResult::RefundRefused { refund, reason }
                 }
             }
-            // After a restore, the key may belong to a refund whose row is lost. The processor then rejects every
-            // request under it, without saying that the charge is refunded.
-            Err(Failure::Unknown {
-                cause: UnknownCause::Inconclusive,
-                ..
-            }) if is_made_by_lost_refunds(payment, &refund, listed) => {
-                let reason = Reason::from_code("CHARGE_ALREADY_REFUNDED");
-                AttemptResult::RefundRefused { refund, reason }
+            // After a restore, the key may belong to a refund whose row is lost.
+            Err(failure) if failure.is_key_reused() && listed.is_any_pending() => {
+                AttemptResult::OtherRefundPending(refund)
+            }
+            Err(failure) if failure.is_key_reused() => {
+                let reason = Reason::from_code("IDEMPOTENCY_KEY_USED");
+                AttemptResult::KeySpent { refund, reason }
             }
             Err(failure) => unavailable(&failure),
         }
@@ -128,13 +157,6 @@ impl<G: Gateway> Attempt<G> {
         let listed = self.calls.log(Operation::ListRefunds, list, |_| "LISTED");
         listed.await
     }
-}
-
-/// Whether the processor lists another refund of ours, and has no room left for this one.
-fn is_made_by_lost_refunds(payment: &Payment, refund: &Refund, listed: &[ListedRefund]) -> bool {
-    let mut made = listed.iter().filter(|it| it.state != RefundState::Failed);
-    let room = payment.captured_minor - made.clone().map(|it| it.amount_minor).sum::<i64>();
-    refund.amount.minor() > room && made.any(|it| it.refund_id.is_some_and(|id| id != refund.id))
 }
 
 pub(in crate::app) fn refunded(refund: Refund, listed: &RefundList) -> AttemptResult {

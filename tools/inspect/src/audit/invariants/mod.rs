@@ -15,7 +15,18 @@ mod tests;
 
 use std::time::Duration;
 
-use crate::audit::{Evidence, Finding};
+use tercet_client::service::Service;
+
+use crate::{
+    audit::{Evidence, Finding},
+    endpoints::Part,
+};
+
+const ORDERS: Part = Part::Database(Service::Order);
+const PAYMENTS: Part = Part::Database(Service::Payment);
+const STOCK: Part = Part::Database(Service::Inventory);
+const PROCESSOR: Part = Part::Gateway;
+const KAFKA: Part = Part::Kafka;
 
 #[derive(Debug, Clone, Copy)]
 pub struct Invariant {
@@ -25,6 +36,8 @@ pub struct Invariant {
     pub promise: &'static str,
     /// What to do about a finding. `{order}` stands for the finding's id of that kind.
     remedy: &'static str,
+    /// Without one of these, it is not checked. Of other databases, it checks those that were read.
+    pub(super) needs: &'static [Part],
     /// Finds where it is broken. What changed less than the duration ago is in flight.
     pub(super) check: fn(&Evidence, Duration) -> Vec<Finding>,
     /// Why it cannot be checked.
@@ -42,13 +55,14 @@ impl Invariant {
 }
 
 macro_rules! invariants {
-    ($($name:ident: $check:path $(, unless $skips:path)?, $promise:literal, $remedy:literal;)*) => {
+    ($($name:ident [$($needs:ident),*]: $check:path $(, unless $skips:path)?, $promise:literal, $remedy:literal;)*) => {
         /// All of them, in the order of the report.
         pub const ALL: &[Invariant] = &[$(
             Invariant {
                 name: stringify!($name),
                 promise: $promise,
                 remedy: $remedy,
+                needs: &[$($needs),*],
                 check: $check,
                 skips: invariants!(@skips $($skips)?),
             },
@@ -59,88 +73,88 @@ macro_rules! invariants {
 }
 
 invariants! {
-    SAGA_ENDS_OR_IS_STUCK: sagas::ends_or_is_stuck,
+    SAGA_ENDS_OR_IS_STUCK [ORDERS]: sagas::ends_or_is_stuck,
         "a saga finishes, waits for a pending refund, or is marked STUCK",
         "tercet why {order} names what it waits for; tercet saga retry {saga} sends its command now";
-    SAGA_HAS_TIMER_OR_COMMAND: sagas::has_timer_or_command,
+    SAGA_HAS_TIMER_OR_COMMAND [ORDERS]: sagas::has_timer_or_command,
         "a live saga has a timer or an outstanding command",
         "the row was edited: compare it with tercet saga show {saga}, and put back its command_id";
-    SAGA_AGREES_WITH_ITS_ORDER: sagas::agrees_with_its_order,
+    SAGA_AGREES_WITH_ITS_ORDER [ORDERS]: sagas::agrees_with_its_order,
         "a saga that places an order leaves it CONFIRMED or, compensated, CANCELLED; one that cancels, the reverse",
         "a row was edited or deleted: put it back as tercet order history {order} shows it";
-    CONFIRMED_IS_PAID_ONCE: endings::paid_once,
+    CONFIRMED_IS_PAID_ONCE [ORDERS, PROCESSOR]: endings::paid_once,
         "CONFIRMED means one charge at the card processor over the exact total, refunded only by operators",
         "after a restore, tercet recover --since TIME; else compare tercet payment get {payment} with the card processor's page";
-    CONFIRMED_HAS_ITS_GOODS: endings::has_its_goods,
+    CONFIRMED_HAS_ITS_GOODS [ORDERS, STOCK]: endings::has_its_goods,
         "CONFIRMED means a COMMITTED reservation of exactly the basket",
         "tercet recover --since TIME takes the stock again; if the basket differs, correct it with tercet stock adjust";
-    CANCELLED_GAVE_MONEY_BACK: endings::money_back,
+    CANCELLED_GAVE_MONEY_BACK [ORDERS, PAYMENTS, PROCESSOR]: endings::money_back,
         "CANCELLED means that the customer has all captured money back, and that nothing can be captured any more",
         "tercet recover --since TIME refunds the rest, or records the refund that was made";
-    CANCELLED_HOLDS_NOTHING: endings::holds_nothing,
+    CANCELLED_HOLDS_NOTHING [ORDERS, STOCK]: endings::holds_nothing,
         "CANCELLED means that no stock is reserved or sold for it",
         "tercet recover --since TIME releases or returns the stock";
-    CAPTURED_IS_CONFIRMED: money::captured_is_confirmed,
+    CAPTURED_IS_CONFIRMED [ORDERS, PAYMENTS, PROCESSOR]: money::captured_is_confirmed,
         "money that was captured and not refunded belongs to a confirmed order, or its saga is still live",
         "tercet recover --since TIME refunds it, or records its lost payment; money that names no payment is refunded on the card processor's page";
-    PAYMENT_CHARGED_ONCE: money::charged_once,
+    PAYMENT_CHARGED_ONCE [PROCESSOR]: money::charged_once,
         "the card processor charged a payment at most once, under the charge's own keys",
         "on the card processor's page, refund each charge that tercet payment get {payment} does not name";
-    PAYMENT_REFUNDED_ONCE: money::refunded_once,
+    PAYMENT_REFUNDED_ONCE [PROCESSOR]: money::refunded_once,
         "a saga refunded a payment at most once, and never more was refunded than was captured",
         "tercet payment check {payment} records the refunds; ask the customer for what was too much, and report a bug";
-    REFUND_UNDER_THE_PAYMENT_ID: money::refund_key,
+    REFUND_UNDER_THE_PAYMENT_ID [PROCESSOR]: money::refund_key,
         "a saga's refund is sent under the payment's id, and under another key only after a refusal or an error",
         "find out what else uses the API key; tercet payment check {payment} records the refund";
-    FAILED_REFUNDS_ARE_RESOLVED: money::nothing_is_owed,
+    FAILED_REFUNDS_ARE_RESOLVED [PAYMENTS]: money::nothing_is_owed,
         "the customer of a refund that failed has got the money in another way",
         "refund again with tercet payment refund {payment}, or pay in another way and run tercet payment repaid {payment}";
-    ORDERS_SHOW_FAILED_REFUNDS: money::order_shows_failure,
+    ORDERS_SHOW_FAILED_REFUNDS [ORDERS, PAYMENTS]: money::order_shows_failure,
         "an order shows a failed refund for as long as its payment owes the customer money",
         "redrive the event if tercet inbox list has it; else tercet outbox republish --service payment";
-    PAYMENTS_EQUAL_THE_BOOKS: money::books_agree,
+    PAYMENTS_EQUAL_THE_BOOKS [PAYMENTS, PROCESSOR]: money::books_agree,
         "a payment says the same of captured, refunded and disputed money as the card processor's records",
         "tercet payment check {payment} records refunds and disputes; if it shows no charge, tercet payment reopen {payment}";
-    ARCHIVE_EQUALS_THE_BOOKS: archive::equals_books,
+    ARCHIVE_EQUALS_THE_BOOKS [PAYMENTS, PROCESSOR]: archive::equals_books,
         "the card processor has moved no money for a payment since it was archived",
         "book the difference in your own accounts: no command changes the rows in the file that tercet why {payment} names";
-    LEDGER_SUMS_TO_ZERO: ledger::sums_to_zero,
+    LEDGER_SUMS_TO_ZERO [PAYMENTS]: ledger::sums_to_zero,
         "every transaction of the ledger sums to zero in each currency",
         "the ledger was edited: as its owner, put back the payment's entries from a backup";
-    LEDGER_EQUALS_THE_PAYMENTS: ledger::equals_payments,
+    LEDGER_EQUALS_THE_PAYMENTS [PAYMENTS]: ledger::equals_payments,
         "the ledger has for each payment what was captured and not refunded, disputed and repaid",
         "the ledger or the payment was edited: compare tercet payment get {payment} with the card processor, and put back the rows from a backup";
-    STOCK_EQUALS_ITS_JOURNAL: stock::equals_journal,
+    STOCK_EQUALS_ITS_JOURNAL [STOCK]: stock::equals_journal,
         "on_hand and reserved are the sums of the journal",
         "the stock was edited: set the column to the journal's sum, then record the real count with tercet stock adjust {sku}";
-    RESERVED_EQUALS_THE_HOLDS: stock::equals_holds,
+    RESERVED_EQUALS_THE_HOLDS [STOCK]: stock::equals_holds,
         "reserved is the sum of the PENDING reservations",
         "the stock or a reservation was edited: put back the row as stock_journal has it";
-    STOCK_IS_NEVER_OVERSOLD: stock::never_oversold,
+    STOCK_IS_NEVER_OVERSOLD [STOCK]: stock::never_oversold,
         "on_hand is never below reserved, nor reserved below zero",
         "count the stock, correct it with tercet stock adjust {sku}, and add the constraint stock_never_oversold again";
-    HOLDS_END: stock::holds_end,
+    HOLDS_END [STOCK]: stock::holds_end,
         "a reservation that has expired is released",
         "inventory-service releases it when it runs: tercet doctor --for running";
-    EVENTS_ARE_PUBLISHED: events::published,
+    EVENTS_ARE_PUBLISHED []: events::published,
         "every event reaches the broker, or is quarantined",
         "if tercet outbox list has it, tercet outbox requeue {event}; else tercet doctor --for running";
-    VERSIONS_HAVE_NO_GAPS: events::no_gaps,
+    VERSIONS_HAVE_NO_GAPS [ORDERS]: events::no_gaps,
         "an aggregate's events count up one by one to the aggregate's own version",
         "rows were edited or deleted: put them back from a backup; consumers can read the state with tercet why {aggregate}";
-    COMMANDS_HAVE_ONE_OUTCOME: events::one_outcome,
+    COMMANDS_HAVE_ONE_OUTCOME []: events::one_outcome,
         "a command has one final outcome: its effect happened once",
         "its guard was deleted: check with tercet why {command} whether money or stock moved twice, and report a bug";
-    COMMANDS_ARE_DECIDED: commands::decided,
+    COMMANDS_ARE_DECIDED [ORDERS]: commands::decided,
         "when a saga has finished, every command that a participant accepted has its outcome",
         "start the participant, which finishes it; after a restore, then tercet recover --since TIME";
-    TOPICS_HOLD_EVERY_EVENT: topics::hold_every_event, unless topics::incomplete,
+    TOPICS_HOLD_EVERY_EVENT [KAFKA]: topics::hold_every_event, unless topics::incomplete,
         "every published event is on its topic at least once",
         "tercet outbox republish publishes it again";
-    TOPICS_ARE_IN_VERSION_ORDER: topics::in_version_order, unless topics::incomplete,
+    TOPICS_ARE_IN_VERSION_ORDER [ORDERS, KAFKA]: topics::in_version_order, unless topics::incomplete,
         "of one aggregate, each version is published after the one before it",
         "tercet outbox republish publishes its events again, in order";
-    PUBLISHED_IS_REMEMBERED: topics::is_remembered, unless topics::unread,
+    PUBLISHED_IS_REMEMBERED [ORDERS, KAFKA]: topics::is_remembered, unless topics::unread,
         "a service knows every event that it published: no database was restored to an older state",
         "tercet recover --since TIME ends the case and puts the lost events on record";
 }

@@ -175,6 +175,10 @@ pub(super) fn no_ack(facts: &Facts) -> Option<Finding> {
         saga.attempt
     );
     let command = saga.command_id.as_deref().unwrap_or("the command");
+    let restored = match live.service() {
+        Some(Service::Inventory) => "; after a restore of its database, run tercet recover",
+        _ => "",
+    };
     Some(
         Finding::new(Cause::NoAck, sentence)
             .next(live.next_action())
@@ -183,7 +187,9 @@ pub(super) fn no_ack(facts: &Facts) -> Option<Finding> {
                 "the same happens earlier, after {} sends in a row without an ack",
                 Timing::default().attempts_max
             ))
-            .advise(format!("search the log of {program} for {command}")),
+            .advise(format!(
+                "search the log of {program} for {command}{restored}"
+            )),
     )
 }
 

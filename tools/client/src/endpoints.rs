@@ -4,7 +4,13 @@ use std::fmt;
 
 use clap::Args;
 use secrecy::SecretString;
-use tercet_client::service::{PerService, Service, with_services};
+
+use crate::service::{PerService, Service, with_services};
+
+/// The default of `PAYMENT_GATEWAY_URL`.
+pub const SIMULATOR_URL: &str = "http://127.0.0.1:8090";
+/// The default of `PAYMENT_GATEWAY_KEY`.
+pub const SIMULATOR_KEY: &str = "sk_test_tercet";
 
 /// Declares the groups of options that have one option for each service.
 macro_rules! option_groups {
@@ -89,6 +95,7 @@ with_services!(option_groups);
 
 /// Everything that `tercet why`, `audit`, `trace` and `doctor` connect to.
 #[derive(Debug, Clone, Args)]
+#[non_exhaustive]
 pub struct Endpoints {
     #[command(flatten)]
     pub databases: Databases,
@@ -102,11 +109,11 @@ pub struct Endpoints {
     pub topic_prefix: String,
     /// The card processor
     #[arg(long = "gateway", value_name = "URL")]
-    #[arg(env = "PAYMENT_GATEWAY_URL", default_value = "http://127.0.0.1:8090")]
+    #[arg(env = "PAYMENT_GATEWAY_URL", default_value = SIMULATOR_URL)]
     pub gateway_url: String,
-    /// The card processor's API key, to look up an id of its own
+    /// The card processor's API key; one that can only read is enough
     #[arg(long, value_name = "KEY")]
-    #[arg(env = "PAYMENT_GATEWAY_KEY", default_value = "sk_test_tercet")]
+    #[arg(env = "PAYMENT_GATEWAY_KEY", default_value = SIMULATOR_KEY)]
     #[arg(hide_env_values = true, hide_default_value = true)]
     pub gateway_key: SecretString,
     /// Kafka Connect's REST API, which says why a connector has failed
@@ -116,7 +123,7 @@ pub struct Endpoints {
         env = "KAFKA_CONNECT_URL",
         hide_env_values = true
     )]
-    pub(crate) connect_url: Option<reqwest::Url>,
+    pub connect_url: Option<reqwest::Url>,
     #[command(flatten)]
     admin: AdminAddresses,
 }
@@ -181,7 +188,7 @@ impl Endpoints {
 
 /// Nothing if the URL is not valid, or names a Unix socket.
 fn database_address(url: &str) -> Option<String> {
-    let options = crate::connect::database_options(url).ok()?;
+    let options = tercet_connect::postgres::options(url).ok()?;
     let is_tcp = options.get_socket().is_none();
     is_tcp.then(|| format!("{}:{}", options.get_host(), options.get_port()))
 }

@@ -1,0 +1,75 @@
+//! The identity of a service's database, and whether it has been restored. See docs/recovery.md.
+
+use sqlx::PgConnection;
+use time::OffsetDateTime;
+use uuid::Uuid;
+
+use crate::row;
+
+/// The header of each event that has the identity.
+pub const HEADER: &str = "ce_installation";
+
+macro_rules! location {
+    () => {
+        "(SELECT oid || '/' || 'installation'::regclass::oid FROM pg_database WHERE datname = current_database())"
+    };
+}
+
+row! {
+    #[derive(Debug, Clone, Copy, PartialEq, Eq)]
+    #[non_exhaustive]
+    pub struct Installation {
+        /// A backup has the same one, and a database that was created again has another.
+        pub id: Uuid,
+        pub created_at: OffsetDateTime,
+        /// From a restore or a copy until `tercet recover` has ended.
+        pub is_restored: bool,
+    }
+}
+
+impl Installation {
+    pub async fn read(connection: &mut PgConnection) -> sqlx::Result<Self> {
+        let select = concat!(
+            "SELECT id, created_at, location <> ",
+            location!(),
+            " IS TRUE AS is_restored FROM installation"
+        );
+        sqlx::query_as(select).fetch_one(connection).await
+    }
+
+    /// `None` in a schema that lacks the table.
+    pub async fn find(connection: &mut PgConnection) -> sqlx::Result<Option<Self>> {
+        if !has_table(connection, "installation").await? {
+            return Ok(None);
+        }
+        Self::read(connection).await.map(Some)
+    }
+
+    /// At a service's start. The first one stores where the database is, so that a restore shows later.
+    pub async fn open(connection: &mut PgConnection) -> sqlx::Result<Self> {
+        let is_new = sqlx::query_scalar("SELECT location IS NULL FROM installation");
+        if is_new.fetch_one(&mut *connection).await? {
+            Self::set_restored(connection, false).await?;
+        }
+        Self::read(connection).await
+    }
+
+    pub async fn set_restored(
+        connection: &mut PgConnection,
+        is_restored: bool,
+    ) -> sqlx::Result<()> {
+        let update = concat!(
+            "UPDATE installation SET location = CASE WHEN $1 THEN '' ELSE ",
+            location!(),
+            " END"
+        );
+        let update = sqlx::query(update).bind(is_restored);
+        update.execute(connection).await.map(drop)
+    }
+}
+
+/// The tools also read schemas that are not migrated yet.
+pub async fn has_table(connection: &mut PgConnection, table: &str) -> sqlx::Result<bool> {
+    let exists = sqlx::query_scalar("SELECT to_regclass($1) IS NOT NULL");
+    exists.bind(table).fetch_one(connection).await
+}
