@@ -26,6 +26,8 @@ order:
   autoscaling: { enabled: true }
 
 payment:
+  processor:
+    readKey: { secret: tercet-stripe, key: read-key }
   webhooks:
     enabled: true
     ingress: { enabled: true, host: shop.example.com, tlsSecret: shop-tls }
@@ -33,6 +35,13 @@ payment:
 console:
   pathPrefix: /tercet
   ingress: { enabled: true, host: admin.example.com, tlsSecret: admin-tls }
+
+schedules:
+  pushgatewayUrl: http://pushgateway.monitoring:9091
+  audit: { enabled: true }
+  fullAudit: { enabled: true }
+  reconcile: { enabled: true }
+  archive: { enabled: true, claim: tercet-archive }
 
 test:
   env: { TERCET_OAUTH_CLIENT_ID: shop }

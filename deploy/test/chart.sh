@@ -21,9 +21,13 @@ for values in deploy/test/values.yaml deploy/examples/values.yaml; do
 done
 
 objects=$(render --values deploy/examples/values.yaml)
-for kind in Deployment Job PodDisruptionBudget HorizontalPodAutoscaler Ingress NetworkPolicy PodMonitor PrometheusRule; do
+for kind in Deployment Job CronJob PodDisruptionBudget HorizontalPodAutoscaler Ingress NetworkPolicy PodMonitor PrometheusRule; do
   grep -qx "kind: $kind" <<<"$objects" || fail "the example's values make no $kind"
 done
+[ "$(grep -c 'expr: absent(tercet_job_finished' <<<"$objects")" = 4 ] || fail "a scheduled command that never runs has no alert"
+if render --values deploy/examples/values.yaml --show-only templates/schedules.yaml | grep api-key; then
+  fail "a scheduled command gets the key that can write"
+fi
 if render "${required[@]}" --show-only templates/deployments.yaml | grep migrate-url; then
   fail "a service gets its database's owner"
 fi
@@ -31,6 +35,7 @@ objects=$(render "${required[@]}" --set payment.outboxPublisher=debezium --show-
 [ "$(grep -c 'value: "debezium"' <<<"$objects")" = 1 ] || fail "payment.outboxPublisher does not reach exactly one service"
 
 refuses "image/repository" --set kafka.brokers=kafka:9092
+refuses "PersistentVolumeClaim" "${required[@]}" --set schedules.archive.enabled=true
 refuses "replica" "${required[@]}" --set order.replica=3
 refuses "every visitor an operator" "${required[@]}" --set console.ingress.enabled=true,console.ingress.host=admin.example.com
 echo "chart: ok"

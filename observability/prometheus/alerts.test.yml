@@ -293,16 +293,60 @@ tests:
         exp_samples:
           - { labels: '{severity="ticket"}', value: 1 }
 
-  - name: AuditViolations
+  - name: AuditFindings
     interval: 1m
     input_series:
       - { series: 'tercet_audit_violations{invariant="LEDGER_SUMS_TO_ZERO"}', values: 0x19 1x19 0x19 }
+    alert_rule_test: [{ alertname: AuditFindings, eval_time: 19m }, { alertname: AuditFindings, eval_time: 40m }]
+    promql_expr_test:
+      - expr: sum without (alertname, alertstate) (ALERTS{alertname="AuditFindings",alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - { labels: '{invariant="LEDGER_SUMS_TO_ZERO",severity="ticket"}', value: 1 }
+
+  - name: AuditViolations
+    interval: 1m
+    input_series:
+      - { series: 'tercet_audit_violations{invariant="UNDATED"}', values: 0x19 1x19 0x19 }
+      - { series: 'tercet_audit_violations{invariant="OLD"}', values: 0x19 1x19 0x19 }
+      - { series: 'tercet_audit_oldest_finding_timestamp_seconds{invariant="OLD"}', values: -90000x59 }
+      - { series: 'tercet_audit_findings_amount{invariant="OLD",currency="EUR"}', values: 19x59 }
+      - { series: 'tercet_audit_violations{invariant="LARGE"}', values: 0x19 1x19 0x19 }
+      - { series: 'tercet_audit_oldest_finding_timestamp_seconds{invariant="LARGE"}', values: 600x59 }
+      - { series: 'tercet_audit_findings_amount{invariant="LARGE",currency="EUR"}', values: 100x59 }
+      - { series: 'tercet_audit_violations{invariant="YOUNG_AND_SMALL"}', values: 0x19 1x19 0x19 }
+      - { series: 'tercet_audit_oldest_finding_timestamp_seconds{invariant="YOUNG_AND_SMALL"}', values: 600x59 }
+      - { series: 'tercet_audit_findings_amount{invariant="YOUNG_AND_SMALL",currency="EUR"}', values: 99x59 }
     alert_rule_test: [{ alertname: AuditViolations, eval_time: 19m }, { alertname: AuditViolations, eval_time: 40m }]
     promql_expr_test:
       - expr: sum without (alertname, alertstate) (ALERTS{alertname="AuditViolations",alertstate="firing"})
         eval_time: 20m
         exp_samples:
-          - { labels: '{invariant="LEDGER_SUMS_TO_ZERO",severity="page"}', value: 1 }
+          - { labels: '{invariant="UNDATED",severity="page"}', value: 1 }
+          - { labels: '{invariant="OLD",severity="page"}', value: 1 }
+          - { labels: '{invariant="LARGE",severity="page"}', value: 1 }
+
+  - name: AuditIncomplete
+    interval: 1m
+    input_series:
+      - { series: 'tercet_audit_sources_left_out', values: 0x19 1x19 0x19 }
+    alert_rule_test: [{ alertname: AuditIncomplete, eval_time: 19m }, { alertname: AuditIncomplete, eval_time: 40m }]
+    promql_expr_test:
+      - expr: sum without (alertname, alertstate) (ALERTS{alertname="AuditIncomplete",alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - { labels: '{severity="ticket"}', value: 1 }
+
+  - name: StockAwaitsRecovery
+    interval: 1m
+    input_series:
+      - { series: 'tercet_inventory_awaits_recovery', values: 0x19 1x19 0x19 }
+    alert_rule_test: [{ alertname: StockAwaitsRecovery, eval_time: 19m }, { alertname: StockAwaitsRecovery, eval_time: 40m }]
+    promql_expr_test:
+      - expr: sum without (alertname, alertstate) (ALERTS{alertname="StockAwaitsRecovery",alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - { labels: '{severity="page"}', value: 1 }
 
   - name: SettlementDiffers
     interval: 1m
@@ -320,6 +364,8 @@ tests:
     interval: 1m
     input_series:
       - { series: 'node_textfile_mtime_seconds{file="/metrics/tercet-audit.prom"}', values: -92430x39 2400x19 }
+      - { series: 'tercet_job_finished_timestamp_seconds{command="archive"}', values: -92430x39 2400x19 }
+      - { series: 'tercet_job_finished_timestamp_seconds{command="full-audit"}', values: -690030x39 -200000x19 }
       - { series: 'node_textfile_mtime_seconds{file="/metrics/apt.prom"}', values: -999999x59 }
     alert_rule_test: [{ alertname: ScheduledCheckOverdue, eval_time: 19m }, { alertname: ScheduledCheckOverdue, eval_time: 40m }]
     promql_expr_test:
@@ -327,3 +373,5 @@ tests:
         eval_time: 20m
         exp_samples:
           - { labels: '{file="/metrics/tercet-audit.prom",severity="ticket"}', value: 1 }
+          - { labels: '{command="archive",severity="ticket"}', value: 1 }
+          - { labels: '{command="full-audit",severity="ticket"}', value: 1 }

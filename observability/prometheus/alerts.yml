@@ -232,13 +232,43 @@ groups:
           description: "{{ $value }} events follow a missing version."
           runbook_url: docs/runbooks/OrderHistoryGaps.md
 
-      - alert: AuditViolations
+      - alert: AuditFindings
         expr: max by (invariant) (tercet_audit_violations) > 0
+        labels: { severity: ticket }
+        annotations:
+          summary: The audit has findings
+          description: "The audit has {{ $value }} findings for {{ $labels.invariant }}."
+          runbook_url: docs/runbooks/AuditFindings.md
+
+      # Unless all findings are younger than a day, and their orders add up to less than 100 in each currency.
+      - alert: AuditViolations
+        expr: |
+          max by (invariant) (tercet_audit_violations) > 0
+          unless (
+            time() - min by (invariant) (tercet_audit_oldest_finding_timestamp_seconds) < 24 * 3600
+            unless max by (invariant) (tercet_audit_findings_amount) >= 100
+          )
         labels: { severity: page }
         annotations:
           summary: A guarantee is violated
           description: "The audit has {{ $value }} findings for {{ $labels.invariant }}."
           runbook_url: docs/runbooks/AuditViolations.md
+
+      - alert: AuditIncomplete
+        expr: max(tercet_audit_sources_left_out) > 0
+        labels: { severity: ticket }
+        annotations:
+          summary: The audit cannot read a source
+          description: "The audit has left out {{ $value }} sources."
+          runbook_url: docs/runbooks/AuditIncomplete.md
+
+      - alert: StockAwaitsRecovery
+        expr: max(tercet_inventory_awaits_recovery) > 0
+        labels: { severity: page }
+        annotations:
+          summary: New orders wait for the recovery of the stock
+          description: The inventory database was restored, and tercet recover has not ended.
+          runbook_url: docs/runbooks/StockAwaitsRecovery.md
 
       - alert: SettlementDiffers
         expr: max by (result) (tercet_settlement_movements{result!="matched"}) > 0
@@ -249,9 +279,12 @@ groups:
           runbook_url: docs/runbooks/SettlementDiffers.md
 
       - alert: ScheduledCheckOverdue
-        expr: time() - max by (file) (node_textfile_mtime_seconds{file=~".*tercet-[a-z]+[.]prom"}) > 26 * 3600
+        expr: |
+          time() - max by (command) (tercet_job_finished_timestamp_seconds{command!="full-audit"}) > 26 * 3600
+          or time() - max by (command) (tercet_job_finished_timestamp_seconds) > 8 * 24 * 3600
+          or time() - max by (file) (node_textfile_mtime_seconds{file=~".*tercet-[a-z]+[.]prom"}) > 26 * 3600
         labels: { severity: ticket }
         annotations:
-          summary: The audit or the reconciliation does not run
-          description: "{{ $labels.file }} is {{ $value | humanizeDuration }} old."
+          summary: A scheduled command does not run
+          description: "The last result of {{ $labels.command }}{{ $labels.file }} is {{ $value | humanizeDuration }} old."
           runbook_url: docs/runbooks/ScheduledCheckOverdue.md

@@ -59,6 +59,8 @@ payment:
   processor:
     url: https://api.stripe.com
     key: { secret: tercet-stripe, key: api-key }
+    # A key that can only read, for the toolbox and the scheduled commands. The default is `key`.
+    # readKey: { secret: tercet-stripe, key: read-key }
   # The card processor's webhooks. Without them, polling finds the same changes later.
   webhooks:
     enabled: false
@@ -106,6 +108,23 @@ toolbox:
   resources:
     requests: { cpu: 10m, memory: 32Mi }
     limits: { memory: 1Gi }
+
+# Commands that run on a schedule, in UTC. The alerts expect the full audit weekly, and the others daily.
+schedules:
+  # Such as http://pushgateway.monitoring:9091. It gets their metrics; without it, no alert knows of them.
+  pushgatewayUrl: ""
+  deadlineSeconds: 43200
+  audit: { enabled: false, cron: "0 2 * * *", arguments: [--since=26h] }
+  fullAudit: { enabled: false, cron: "0 6 * * 0", arguments: [] }
+  # Two days, so that one missed run leaves no gap.
+  reconcile: { enabled: false, cron: "0 3 * * *", arguments: [--from=50h, --until=1h] }
+  # It deletes rows. `claim` names the PersistentVolumeClaim that gets their files.
+  archive: { enabled: false, cron: "0 4 * * *", arguments: [], claim: "" }
+  env: {}
+  files: {}
+  resources:
+    requests: { cpu: 250m, memory: 128Mi }
+    limits: { memory: 256Mi }
 
 # Of the jobs for migrations and topics, and of `helm test`.
 jobs:

@@ -29,3 +29,11 @@ app.kubernetes.io/managed-by: {{ (first .).Release.Service }}
 TERCET_{{ upper $service }}_URL: {{ $.Values.grpcScheme }}://{{ include "tercet.name" $ }}-{{ $service }}:{{ $ports.grpc }}
 {{- end }}
 {{- end }}
+
+{{/* The scheduled commands by their key in the values: the name in their metrics, their words, and when one is overdue. */}}
+{{- define "tercet.schedules" -}}
+audit: { name: audit, words: [audit], overdue: 26h }
+fullAudit: { name: full-audit, words: [audit], overdue: 8d }
+reconcile: { name: reconcile, words: [reconcile, --fetch], overdue: 26h }
+archive: { name: archive, words: [archive, --to=/archive, --yes], overdue: 26h }
+{{- end }}

@@ -4,6 +4,7 @@ The template of a pod with one container, at the `restricted` Pod Security level
   own        the component's values, with env, files and resources
   env, files the chart's variables; the user's replace them
   container, spec   further fields, as YAML
+  claim      a PersistentVolumeClaim for /archive
 */}}
 {{- define "tercet.pod" -}}
 {{- $values := .root.Values }}
@@ -59,11 +60,17 @@ spec:
       terminationMessagePolicy: FallbackToLogsOnError
       volumeMounts:
         - { name: tmp, mountPath: /tmp }
+        {{- if .claim }}
+        - { name: archive, mountPath: /archive }
+        {{- end }}
         {{- if $files }}
         - { name: secrets, mountPath: /run/tercet, readOnly: true }
         {{- end }}
   volumes:
     - { name: tmp, emptyDir: {} }
+    {{- with .claim }}
+    - { name: archive, persistentVolumeClaim: { claimName: {{ quote . }} } }
+    {{- end }}
     {{- with $files }}
     # Files, unlike variables, follow a changed Secret.
     - name: secrets
@@ -103,5 +110,21 @@ files:
   {{- end }}
   {{- if ($own.webhooks).enabled }}
   PAYMENT_WEBHOOK_SECRET_FILE: {{ toJson $own.webhooks.signingSecret }}
+  {{- end }}
+{{- end }}
+
+{{/* As YAML: the env and files of an operator's commands. */}}
+{{- define "tercet.operator" -}}
+{{- $processor := .Values.payment.processor }}{{ $services := include "tercet.services" . | fromYaml }}
+env:
+  {{- include "tercet.urls" . | nindent 2 }}
+  PAYMENT_GATEWAY_URL: {{ quote $processor.url }}
+  {{- range $service, $ports := $services }}
+  {{ upper $service }}_ADMIN_ADDR: {{ include "tercet.name" $ }}-{{ $service }}:{{ $ports.admin }}
+  {{- end }}
+files:
+  PAYMENT_GATEWAY_KEY_FILE: {{ toJson ($processor.readKey | default $processor.key) }}
+  {{- range $service, $_ := $services }}
+  {{ upper $service }}_DATABASE_URL_FILE: {{ toJson (get $.Values $service).database.url }}
   {{- end }}
 {{- end }}

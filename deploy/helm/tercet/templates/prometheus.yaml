@@ -26,5 +26,18 @@ metadata:
   name: {{ include "tercet.name" . }}
   labels: {{ toJson $labels }}
 spec:
-  {{- .Files.Get "files/alerts.yml" | nindent 2 }}
+  {{- $groups := (.Files.Get "files/alerts.yml" | fromYaml).groups }}
+  {{- /* Only the chart knows which commands should have a result. */}}
+  {{- $never := list }}
+  {{- range $key, $kind := include "tercet.schedules" . | fromYaml }}
+  {{- if and (get $.Values.schedules $key).enabled $.Values.schedules.pushgatewayUrl }}
+  {{- $rule := dict "alert" "ScheduledCheckOverdue" "for" $kind.overdue "labels" (dict "severity" "ticket") }}
+  {{- $_ := set $rule "expr" (printf "absent(tercet_job_finished_timestamp_seconds{command=%q})" $kind.name) }}
+  {{- $_ = set $rule "annotations" (dict "summary" "A scheduled command does not run" "description" (print $kind.name " has no result.") "runbook_url" "docs/runbooks/ScheduledCheckOverdue.md") }}
+  {{- $never = append $never $rule }}
+  {{- end }}
+  {{- end }}
+  {{- with $never }}{{ $groups = append $groups (dict "name" "tercet-schedules" "rules" .) }}{{ end }}
+  groups:
+    {{- toYaml $groups | nindent 4 }}
 {{- end }}

@@ -7,6 +7,8 @@ use tercet_operator::service::Service;
 use super::{alerts, logs::fail_two_calls, prometheus::Prometheus, read};
 use crate::fixture::{self, Fixture, canaries};
 
+use crate::recover::scene::as_owner;
+
 const SKU: &str = "E2E-DASHBOARD";
 
 #[test]
@@ -36,6 +38,25 @@ fn dashboard_and_alerts_select_metrics_that_are_exported() {
             assert_eq!(code, exit, "{output}");
         }
 
+        // A small, new finding.
+        let change = async |sign| {
+            as_owner(
+                &fixture,
+                Service::Order,
+                &format!("UPDATE orders SET total_minor = total_minor {sign} 1"),
+            )
+            .await;
+        };
+        change('+').await;
+        let line = format!(
+            "audit --skip-topics --settle 0 --since 26h --metrics {path}/tercet-daily.prom"
+        );
+        assert_eq!(fixture.tercet(&line, &[("NO_COLOR", "1")]).await.0, 1);
+        change('-').await;
+        prometheus
+            .labels_of(r#"ALERTS{alertname="AuditFindings"}"#)
+            .await;
+
         check_dashboard(&prometheus).await;
         for rule in alerts::rules() {
             let selectors = selectors(rule["expr"].as_str().unwrap());
@@ -46,7 +67,9 @@ fn dashboard_and_alerts_select_metrics_that_are_exported() {
         }
         check_documented(&fixture).await;
 
-        let firing = prometheus.labels_of(r#"ALERTS{alertstate="firing"}"#).await;
+        let firing = prometheus
+            .labels_of(r#"ALERTS{alertstate="firing",alertname!="AuditFindings"}"#)
+            .await;
         assert_eq!(firing["result"], "missing_there", "{firing}");
         fixture.audit().await;
         let down = r#"ALERTS{alertname="ServiceDown",job="inventory-service"}"#;
