@@ -119,7 +119,7 @@ services:
   gateway-sim:
     <<: *ours
     image: tercet-gateway-sim
-    build: { context: ., target: gateway-sim }
+    build: { context: "${TERCET_BUILD_CONTEXT:-.}", target: gateway-sim }
     command: [gateway-sim]
     environment:
       GATEWAY_ADDR: 0.0.0.0:8090
@@ -190,7 +190,7 @@ services:
   # Creates the topics and exits. All services wait for it.
   topics:
     <<: *ours
-    build: { context: ., target: tercet }
+    build: { context: "${TERCET_BUILD_CONTEXT:-.}", target: tercet }
     command: [tercet, topic, create]
     environment: { KAFKA_BROKERS: "kafka:9092" }
     restart: "no"

@@ -4,11 +4,11 @@
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
-first=6f4737d second=d52e932
+first=6f4737d second=d52e932 third=37db3641
 published_by_first=(crash-point grpc-status idempotency inbox money outbox saga saga-postgres)
 
 fail() { printf 'api-check: %s\n' "$*" >&2; exit 1; }
-for commit in $first $second; do
+for commit in $first $second $third; do
   git cat-file -e "$commit^{commit}" 2>/dev/null ||
     fail "the released commit $commit is not in this clone. If the clone is shallow, run: git fetch --unshallow"
 done
@@ -45,12 +45,13 @@ implement_from_row() {
 
 # unpack COMMIT TREE
 unpack() {
+  local workspace=${1/$first/$second}
   mkdir "$2"
-  git archive $second | tar -xm -C "$2"
+  git archive "$workspace" | tar -xm -C "$2"
   # With today's versions and profiles, the dependencies are already built. The version gives each release
   # artifacts of its own: cargo identifies a crate by its name, its version and its path inside the workspace.
   cp Cargo.lock "$2"
-  git show $second:Cargo.toml | sed -e "s/^version = .*/version = \"0.1.0+$1\"/" -e '/^\[profile/,$d' >"$2/Cargo.toml"
+  git show "$workspace:Cargo.toml" | sed -e "s/^version = .*/version = \"0.1.0+$1\"/" -e '/^\[profile/,$d' >"$2/Cargo.toml"
   sed -n '/^\[profile/,$p' Cargo.toml >>"$2/Cargo.toml"
   [ "$1" = $first ] || return 0
   # The first release's workspace would build the dependencies with other features. So its libraries are put
@@ -80,7 +81,7 @@ compare() {
 
 document . "$work/current"
 key=$({ rustc --version; cat tools/api-check.sh tools/api-inline/src/main.rs; } | cksum | cut -d' ' -f1)
-for commit in $second $first; do
+for commit in $third $second $first; do
   baseline=$work/$commit-$key
   if [ ! -d "$baseline" ]; then
     rm -rf "${work:?}/$commit"*
@@ -88,7 +89,7 @@ for commit in $second $first; do
     CARGO_INCREMENTAL=0 document "$work/$commit" "$baseline"
     rm -r "${work:?}/$commit"
   fi
-  if [ "$commit" = $second ]; then
+  if [ "$commit" != $first ]; then
     for json in "$baseline"/*.json; do compare "$commit" "$json"; done
   else
     for library in "${published_by_first[@]}"; do compare "$commit" "$baseline/tercet_${library//-/_}.json"; done

@@ -4,7 +4,8 @@
 //! and leaves the cores idle. cargo-nextest starts a process for each test, so tests could not share a system.
 //!
 //! A test belongs to `make test-all` by its attribute: `#[ignore = "slow: make test-all"]`, or
-//! `#[ignore = "needs PART: make test-all"]` with a part of `tools/setup.sh`.
+//! `#[ignore = "needs PART: make test-all"]` with a part of `tools/setup.sh`. If `TERCET_SAMPLE` has a commit, that
+//! chooses a third of them.
 #![expect(clippy::print_stdout, reason = "a command")]
 
 mod job;
@@ -13,6 +14,7 @@ mod results;
 use std::{
     collections::{BTreeMap, VecDeque},
     fs,
+    hash::{DefaultHasher, Hash as _, Hasher as _},
     io::{IsTerminal as _, stderr},
     path::Path,
     process::{Command, ExitCode},
@@ -27,6 +29,7 @@ use job::Job;
 use results::Results;
 
 const LATER: &str = ": make test-all";
+const SAMPLE_RATIO: u64 = 3;
 const PROGRAMS_AT_ONCE: usize = 3;
 
 fn main() -> anyhow::Result<ExitCode> {
@@ -66,6 +69,12 @@ fn later_jobs(programs: &[Job]) -> anyhow::Result<(VecDeque<Job>, BTreeMap<Strin
             let Some(reason) = reason.strip_suffix(LATER) else {
                 continue;
             };
+            if !is_in_sample(&name) {
+                *unavailable
+                    .entry("not in this commit's sample: make check-all".to_owned())
+                    .or_default() += 1;
+                continue;
+            }
             match reason.strip_prefix("needs ") {
                 Some(part)
                     if !*is_installed
@@ -81,6 +90,16 @@ fn later_jobs(programs: &[Job]) -> anyhow::Result<(VecDeque<Job>, BTreeMap<Strin
         jobs.extend((!names.is_empty()).then(|| program.only_ignored(names)));
     }
     Ok((jobs, unavailable))
+}
+
+#[expect(clippy::disallowed_methods, reason = "the tests' own switch")]
+fn is_in_sample(test: &str) -> bool {
+    let (seed, mut hasher) = (
+        std::env::var("TERCET_SAMPLE").unwrap_or_default(),
+        DefaultHasher::new(),
+    );
+    (&seed, test).hash(&mut hasher);
+    seed.is_empty() || hasher.finish().is_multiple_of(SAMPLE_RATIO)
 }
 
 /// The script says what it does, and what is missing.
