@@ -14,10 +14,11 @@ use std::time::Instant;
 
 use futures::{StreamExt as _, stream};
 use rand::{SeedableRng as _, rngs::StdRng, seq::SliceRandom as _};
+use tercet_harness::stack::Part;
 use tercet_order_model::Service;
 
 use super::scene::{back_up, recover, restore};
-use crate::fixture::{self, FINISHES_WITHIN, Fixture, print_line, sample};
+use crate::fixture::{self, FINISHES_WITHIN, Fixture, NEVER, print_line, sample};
 use history::Play;
 
 const CELLS_IN_CI: usize = 2;
@@ -65,8 +66,16 @@ impl Cell {
 
     /// Returns what is wrong at its end.
     async fn run(&self, seed: u64) -> Vec<String> {
-        let mut fixture =
-            Fixture::start("restore-matrix", fixture::without_waiting_for_disks).await;
+        let mut fixture = Fixture::start("restore-matrix", |options| {
+            // A charge is held until its release, however slow the machine.
+            let held = NEVER.as_millis().to_string();
+            fixture::without_waiting_for_disks(options).with_variable(
+                Part::Gateway,
+                "GATEWAY_HANG_MS",
+                &held,
+            )
+        })
+        .await;
         let (began, mut random) = (Instant::now(), StdRng::seed_from_u64(seed));
         let mut plays = Play::all(&mut random);
         plays.shuffle(&mut random);
