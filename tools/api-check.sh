@@ -51,7 +51,7 @@ unpack() {
   # With today's versions and profiles, the dependencies are already built. The version gives each release
   # artifacts of its own: cargo identifies a crate by its name, its version and its path inside the workspace.
   cp Cargo.lock "$2"
-  git show "$workspace:Cargo.toml" | sed -e "s/^version = .*/version = \"0.1.0+$1\"/" -e '/^\[profile/,$d' >"$2/Cargo.toml"
+  git show "$workspace:Cargo.toml" | sed -e "/^version = /s/\"\$/+$1\"/" -e '/^\[profile/,$d' >"$2/Cargo.toml"
   sed -n '/^\[profile/,$p' Cargo.toml >>"$2/Cargo.toml"
   [ "$1" = $first ] || return 0
   # The first release's workspace would build the dependencies with other features. So its libraries are put

@@ -49,7 +49,7 @@ fn dashboard_and_alerts_select_metrics_that_are_exported() {
         };
         change('+').await;
         let line = format!(
-            "audit --skip-topics --settle 0 --since 26h --metrics {path}/tercet-daily.prom"
+            "audit --skip-topics --settle 0 --since 26h --metrics {path}/tercet-audit.prom"
         );
         assert_eq!(fixture.tercet(&line, &[("NO_COLOR", "1")]).await.0, 1);
         change('-').await;
