@@ -156,7 +156,7 @@ mixed: build-tests ## 5,000 orders of all kinds while payment-service is killed 
 
 CHAOS_SHORT := --seed 1 --skip-without-namespaces
 CHAOS_LONG := --faults 300 --orders 50000 --rate 50 --programs $(RELEASE)
-chaos: build ## 300 faults in a cluster under 50,000 orders, in release; about 30 minutes [SHORT=1: each kind once; SEED=N; ARGS="--bug asynchronous-standby"]
+chaos: $(if $(SHORT),build-tests,build) ## 300 faults in a cluster under 50,000 orders, in release; about 30 minutes [SHORT=1: each kind once; SEED=N; ARGS="--bug asynchronous-standby"]
 	@tools/setup.sh kafka
 	@tools/setup.sh chaos
 	$(if $(SHORT),,$(CARGO) build --release --package tercet-cli)

@@ -81,7 +81,10 @@ compare() {
 
 document . "$work/current"
 key=$({ rustc --version; cat tools/api-check.sh tools/api-inline/src/main.rs; } | cksum | cut -d' ' -f1)
-for commit in $third $second $first; do
+# Each release passed this check against the earlier ones, so a sample compares only with the last.
+releases=("$third")
+[ -n "${TERCET_SAMPLE:-}" ] || releases+=("$second" "$first")
+for commit in "${releases[@]}"; do
   baseline=$work/$commit-$key
   if [ ! -d "$baseline" ]; then
     rm -rf "${work:?}/$commit"*

@@ -5,7 +5,7 @@
 //!
 //! A test belongs to `make test-all` by its attribute: `#[ignore = "slow: make test-all"]`, or
 //! `#[ignore = "needs PART: make test-all"]` with a part of `tools/setup.sh`. If `TERCET_SAMPLE` has a commit, that
-//! chooses a third of them.
+//! chooses a quarter of them.
 #![expect(clippy::print_stdout, reason = "a command")]
 
 mod job;
@@ -29,7 +29,7 @@ use job::Job;
 use results::Results;
 
 const LATER: &str = ": make test-all";
-const SAMPLE_RATIO: u64 = 3;
+const SAMPLE_RATIO: u64 = 4;
 const PROGRAMS_AT_ONCE: usize = 3;
 
 fn main() -> anyhow::Result<ExitCode> {
