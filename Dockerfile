@@ -9,7 +9,7 @@ COPY . .
 RUN --mount=type=cache,target=/usr/local/cargo/registry,sharing=locked \
     --mount=type=cache,target=/tercet/target,sharing=locked \
     find . -path ./target -prune -o -type f -exec touch {} + \
- && cargo build --release --locked --bins --no-default-features --features console,mimalloc,tls --package tercet-cli --package tercet-gateway-sim \
+ && cargo build --release --locked --bins --no-default-features --features console,mimalloc,tls,workbooks --package tercet-cli --package tercet-gateway-sim \
     $(ls services/*/src/main.rs | cut -d/ -f2 | sed 's/^/--package tercet-/') \
  && mkdir /programs /simulator \
  && cd target/release \

@@ -19,8 +19,8 @@ eval "$(grep '^ *source ' "$work/demo.log")"
 
 # measure WHAT COMMAND…
 measure() {
-  /usr/bin/time -o "$work/time" -f '%e %M' "${@:2}" >"$work/log" 2>&1 || { cat "$work/log"; exit 1; }
-  awk -v what="$1" '{ printf "  %-28s %6.2f s %4d MB\n", what, $1, $2 / 1024 }' "$work/time"
+  /usr/bin/time -o "$work/time" -f '%e %M' "${@:2}" >"$work/log" 2>&1 || grep -q "has changed meanwhile" "$work/log" || { cat "$work/log"; exit 1; }
+  awk -v what="$1" 'END { printf "  %-28s %6.2f s %4d MB\n", what, $1, $2 / 1024 }' "$work/time"
 }
 
 # write ROWS PRICE STOCK: in no order of SKUs

@@ -90,4 +90,5 @@ pub const METHODS: &[(&str, &[&str])] = &[
 
     ("tercet.inventory.v1.StockBatchService/BatchGetStock", STAFF),
     ("tercet.inventory.v1.StockBatchService/CountStock", &[OPERATOR]),
+    ("tercet.inventory.v1.StockCountService/ReplaceCounts", &[OPERATOR]),
 ];

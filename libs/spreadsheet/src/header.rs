@@ -1,7 +1,12 @@
 //! Finds the header, and with it the delimiter.
 
-use std::io::{BufRead, BufReader, Cursor, Read};
+use std::{
+    fs::File,
+    io::{self, BufRead, BufReader, Cursor, Read},
+};
 
+#[cfg(feature = "workbooks")]
+use crate::workbook::sheet;
 use crate::{Problem, ROW_BYTES_MAX, Record, Records, text};
 
 const DELIMITERS: [u8; 4] = *b",;\t|";
@@ -13,12 +18,26 @@ pub const HEADER_ROW_MAX: usize = 100;
 ///
 /// `parse` returns nothing for a record that is not a header, and a problem for one that lacks columns. That problem
 /// is returned if no complete header follows, and `missing` if there is nothing like a header.
+///
+/// With the feature `workbooks`, `file` may be an .xlsx workbook in which one sheet has a header.
 pub fn open<H, R: Read>(
-    file: R,
+    mut file: R,
     parse: impl Fn(&Record<'_>) -> Result<Option<H>, Problem>,
     missing: Problem,
 ) -> Result<(H, Records<impl BufRead>), Problem> {
-    let mut file = text::decode(file)?;
+    let signature = text::read_start(&mut file, 4)?;
+    let is_workbook = signature == b"PK\x03\x04";
+    let file = Cursor::new(signature).chain(file);
+    let source = if is_workbook {
+        Source::Sheet(sheet(
+            file,
+            |start| find(start, &parse, missing.clone()).map(drop),
+            &missing,
+        )?)
+    } else {
+        Source::Text(file)
+    };
+    let mut file = text::decode(source)?;
     let start = text::read_start(&mut file, ROW_BYTES_MAX as u64)?;
     if start.trim_ascii().is_empty() {
         return Err(Problem::new(
@@ -29,6 +48,31 @@ pub fn open<H, R: Read>(
     let (header, delimiter) = find(&start, parse, missing)?;
     let text = BufReader::new(Cursor::new(start).chain(file));
     Ok((header, Records::new(text, delimiter)))
+}
+
+enum Source<R> {
+    Text(R),
+    /// As CSV.
+    Sheet(File),
+}
+
+impl<R: Read> Read for Source<R> {
+    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
+        match self {
+            Self::Text(file) => file.read(buffer),
+            Self::Sheet(file) => file.read(buffer),
+        }
+    }
+}
+
+#[cfg(not(feature = "workbooks"))]
+fn sheet(
+    _: impl Read,
+    _: impl Fn(&[u8]) -> Result<(), Problem>,
+    _: &Problem,
+) -> Result<File, Problem> {
+    let what = "it is a workbook or a ZIP archive, and this program was built without the feature workbooks";
+    Err(Problem::new(what, "save the sheet as CSV"))
 }
 
 fn find<H>(

@@ -10,6 +10,8 @@ mod problem;
 mod records;
 mod safe;
 pub mod text;
+#[cfg(feature = "workbooks")]
+mod workbook;
 
 pub use amount::Decimal;
 pub use date::{DateOrder, Dates, Moment};

@@ -64,6 +64,23 @@ impl Numbers {
         money(cell, &written, &plain, currency)
     }
 
+    /// As [`amount`](Self::amount), but further decimals than the currency has are rounded, a half away from zero.
+    pub fn rounded_amount(&mut self, cell: Cell<'_>, currency: Currency) -> Result<Money, Problem> {
+        let written = Written::split(cell.text);
+        let plain = self.decimal.read(cell, |decimal| written.plain(decimal))?;
+        let end = |it: &String| it.find('.').map(|point| point + 1 + currency.exponent());
+        let Some((kept, rest)) = plain.as_ref().and_then(|it| it.split_at_checked(end(it)?)) else {
+            return self.amount(cell, currency);
+        };
+        let mut money = money(cell, &written, &format!("{kept}0"), currency)?;
+        if rest.starts_with(|it| it >= '5') {
+            money.minor = money
+                .minor
+                .saturating_add(if kept.starts_with('-') { -1 } else { 1 });
+        }
+        Ok(money)
+    }
+
     /// A whole number such as `12`, `12.00` or `1,200`, after all amounts were seen.
     pub fn count(&self, cell: Cell<'_>) -> Result<i64, Problem> {
         let written = Written::split(cell.text);

@@ -30,8 +30,11 @@ pub(crate) fn decode(mut file: impl Read) -> Result<impl Read, Problem> {
     let start = read_start(&mut file, 4)?;
     let refuse = |what: &str, remedy| Err(Problem::new(format!("it is {what}"), remedy));
     let encoding = match start.as_slice() {
-        b"PK\x03\x04" | b"\xd0\xcf\x11\xe0" => {
-            return refuse("a workbook or a ZIP archive", "save the sheet as CSV");
+        b"\xd0\xcf\x11\xe0" => {
+            return refuse(
+                "an .xls workbook, or one with a password",
+                "save the sheet as CSV, or as .xlsx without one",
+            );
         }
         [0x1f, 0x8b, ..] => return refuse("compressed", "unpack it with gunzip"),
         b"%PDF" => return refuse("a PDF", "download it as CSV"),

@@ -10,6 +10,7 @@ use tercet_contracts::{
     inventory::v1::{
         inventory_service_server::InventoryServiceServer,
         stock_batch_service_server::StockBatchServiceServer,
+        stock_count_service_server::StockCountServiceServer,
     },
 };
 use tercet_service_kit::{
@@ -101,6 +102,9 @@ fn grpc_services(app: App) -> GrpcServer {
     let batch = StockBatchServiceServer::new(StockBatch(app.clone()))
         .max_decoding_message_size(MESSAGE_BYTES_MAX)
         .max_encoding_message_size(MESSAGE_BYTES_MAX);
+    let counts = StockCountServiceServer::new(StockBatch(app.clone()))
+        .max_decoding_message_size(MESSAGE_BYTES_MAX)
+        .max_encoding_message_size(MESSAGE_BYTES_MAX);
     let service = InventoryServiceServer::new(Server::new(app))
         .max_decoding_message_size(MESSAGE_BYTES_MAX)
         .max_encoding_message_size(MESSAGE_BYTES_MAX);
@@ -109,4 +113,5 @@ fn grpc_services(app: App) -> GrpcServer {
         .describe(FILE_DESCRIPTOR_SET)
         .service(service)
         .service(batch)
+        .service(counts)
 }

@@ -3,7 +3,9 @@
 use prost::Message;
 use tercet_contracts::{
     catalogue::{BATCH_MAX, NAME_CHARS_MAX, ON_HAND_MAX, v1 as pb},
-    inventory::v1::{BatchGetStockRequest, CountStockRequest, StockCount},
+    inventory::v1::{
+        BatchGetStockRequest, CountReplacement, CountStockRequest, ReplaceCountsRequest, StockCount,
+    },
 };
 use tercet_grpc_status::Code;
 
@@ -107,6 +109,7 @@ pub(super) fn tables(known: &KnownData) -> Vec<MethodTable> {
         import(),
         batch_get_stock(),
         count_stock(),
+        replace_counts(),
     ]
 }
 
@@ -203,6 +206,32 @@ fn count_stock() -> MethodTable {
     by_operator!(
         "tercet.inventory.v1.StockBatchService/CountStock",
         CountStockRequest {
+            counts: vec![count()],
+            ..Default::default()
+        }
+    )
+    .none_of("counts[0].sku", NOT_SKUS, |it, bad| {
+        it.counts[0].sku = bad.into();
+    })
+    .none_of("counts[0].on_hand", [-1, ON_HAND_MAX + 1], |it, bad| {
+        it.counts[0].on_hand = bad;
+    })
+    .none_of("counts", [0, BATCH_MAX + 1], |it, length| {
+        it.counts.resize(length, count());
+    })
+    .bad("a SKU twice", ["counts[1]"], |it| it.counts.push(count()))
+    .done()
+}
+
+fn replace_counts() -> MethodTable {
+    let count = || CountReplacement {
+        sku: OTHER.into(),
+        on_hand: 7,
+        expected_on_hand: 3,
+    };
+    by_operator!(
+        "tercet.inventory.v1.StockCountService/ReplaceCounts",
+        ReplaceCountsRequest {
             counts: vec![count()],
             ..Default::default()
         }

@@ -86,13 +86,14 @@ fn import_writes_only_valid_confirmed_changes() {
     });
 }
 
-/// The import waits for a lock in its first batch. Meanwhile a product of its second one is changed.
+/// The import waits for a lock in its first batch. Meanwhile two products of its second one are changed.
 async fn changes_after_the_preview_stay(fixture: &Fixture) {
     const WAITING: &str = "SELECT 1 FROM pg_stat_activity WHERE datname = current_database() AND wait_event_type = 'Lock'";
-    let path = many(fixture, BATCH_MAX + 1, 7);
+    let path = many(fixture, BATCH_MAX + 2, 7);
     let import = format!("product import {path} --yes");
     succeeds(fixture, &import).await;
     fixture.api.adjust("P-0000", 1).await;
+    fixture.api.adjust("P-0501", -4).await;
     let pool = &fixture.pools.inventory;
     let mut lock = pool.begin().await.unwrap();
     let locking = sqlx::query("SELECT FROM stock WHERE sku = 'P-0000' FOR UPDATE");
@@ -103,11 +104,15 @@ async fn changes_after_the_preview_stay(fixture: &Fixture) {
         })
         .await;
         fixture.api.adjust("P-0500", -2).await;
+        fixture.api.adjust("P-0501", -1).await;
         succeeds(fixture, "product update P-0500 --price 9 --reason dearer").await;
         lock.rollback().await.unwrap();
     };
-    let (output, ()) = tokio::join!(succeeds(fixture, &import), meanwhile);
-    assert_has(&output, "0 created, 1 changed, 500 unchanged");
+    let ((exit, output), ()) = tokio::join!(run(fixture, &import), meanwhile);
+    assert_has(&output, "the count of P-0501 is higher than today's stock");
+    assert_has(&output, "0 created, 1 changed, 501 unchanged");
+    assert_has(&output, "the stock of P-0501 has changed meanwhile");
+    assert_eq!((exit, journal(pool, "P-0501").await), (1, vec![7, -4, -1]));
     assert_eq!(journal(pool, "P-0500").await, [7, -2]);
     assert_has(&succeeds(fixture, "product get P-0500").await, "9.00 EUR");
 }
@@ -174,17 +179,78 @@ MAR-1,'Tis - \"nice\",8.90,EUR,1,
     };
     fixture::run(async {
         let exported = Box::pin(import_and_export(LIST)).await;
-        assert!(exported.starts_with("\u{feff}sku,name,price,currency,stock,retired\n"));
-        assert_has(
-            &exported,
-            "\n'007,\"'=HYPERLINK(\"\"x\"\");'@a, b\",1200,JPY,3,no\n",
+        assert!(
+            exported.starts_with("\u{feff}sku,name,price,currency,stock,retired,stock at export\n")
         );
-        assert_has(&exported, "\n'-A,’Tis – 茶,1.250,KWD,,yes\n");
         assert_has(
             &exported,
-            "\n'MAR-1,\"'Tis - \"\"nice\"\"\",8.90,EUR,1,no\n",
+            "\n'007,\"'=HYPERLINK(\"\"x\"\");'@a, b\",1200,JPY,3,no,3\n",
+        );
+        assert_has(&exported, "\n'-A,’Tis – 茶,1.250,KWD,,yes,0\n");
+        assert_has(
+            &exported,
+            "\n'MAR-1,\"'Tis - \"\"nice\"\"\",8.90,EUR,1,no,1\n",
         );
         assert_eq!(Box::pin(import_and_export(&exported)).await, exported);
+    });
+}
+
+#[test]
+fn edited_export_brings_no_sold_stock_back() {
+    fixture::run(async {
+        let fixture = Fixture::start("edited-export", |options| options).await;
+        let import = async |content: &str| {
+            let path = file(&fixture, "edited.csv", content);
+            run(&fixture, &format!("product import {path} --yes")).await
+        };
+        let list = "sku,name,price,currency,stock\nA,Tin,5,EUR,5\nB,Cup,5,EUR,5\nC,Pot,5,EUR,5\nD,Mat,5,EUR,\n";
+        assert_has(&import(list).await.1, "nobody can order D without stock");
+        let path = file(&fixture, "export.csv", "");
+        succeeds(&fixture, &format!("product export {path}")).await;
+        let order = fixture.api.place(CARD, &[("A", 5), ("B", 2)]).await;
+        fixture.api.ended(&order.order_id).await;
+
+        let edited = fs::read_to_string(&path)
+            .unwrap()
+            .replace("Tin,5.00", "Tin,6.00");
+        let edited = edited
+            .replace("Cup,5.00,EUR,5", "Cup,5.00,EUR,9")
+            .replace("Pot,5.00,EUR,5", "Pot,5.00,EUR,8");
+        let (exit, output) = import(&edited).await;
+        assert_has(&output, "the stock of B has changed meanwhile");
+        let pool = &fixture.pools.inventory;
+        let journals = [
+            journal(pool, "A").await,
+            journal(pool, "B").await,
+            journal(pool, "C").await,
+        ];
+        assert_eq!((exit, journals), (1, [vec![5], vec![5], vec![5, 3]]));
+        let again = fixture.api.place(CARD, &[("A", 1)]).await;
+        assert_eq!(
+            fixture.api.ended(&again.order_id).await.state(),
+            State::Cancelled
+        );
+
+        assert_eq!(import("sku,stock\nA,2\n").await.0, 0);
+        assert_has(&succeeds(&fixture, "product get A").await, "6.00 EUR");
+        assert_eq!(journal(pool, "A").await, [5, 2]);
+        let (_, output) =
+            import("sku,name,price,currency,active\nTIN-1,Tin,6,EUR,1\nB,Cup,5,EUR,0\n").await;
+        assert_has(
+            &output,
+            "A stays on sale, although the new TIN-1 has its name",
+        );
+        assert_has(
+            &output,
+            "B stays on sale, although the file has it as not published",
+        );
+        assert_eq!(
+            run(&fixture, &format!("product export {path}.xlsx"))
+                .await
+                .0,
+            2
+        );
+        fixture.close().await;
     });
 }
 
@@ -235,7 +301,11 @@ fn concurrent_imports_and_orders_keep_the_journal_right() {
         let fixture = Fixture::start("import-orders", |options| options).await;
         let import = async |stock| {
             let path = many(&fixture, BATCH_MAX + 1, stock);
-            succeeds(&fixture, &format!("product import {path} --yes")).await;
+            let (exit, output) = run(&fixture, &format!("product import {path} --yes")).await;
+            assert!(
+                exit == 0 || output.contains("has changed meanwhile"),
+                "{output}"
+            );
         };
         tokio::join!(import(5_000), import(6_000));
         fixture.api.shard("P-0001", 4).await.unwrap();

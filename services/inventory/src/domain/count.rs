@@ -7,6 +7,8 @@ pub(crate) struct Count {
     pub(crate) sku: Sku,
     /// Reserved units included.
     pub(crate) on_hand: i64,
+    /// With another stock on hand than this, the count is outdated and changes nothing.
+    pub(crate) expected: Option<i64>,
 }
 
 /// The effect of a count on the stock.
@@ -26,7 +28,11 @@ impl Count {
         Counted {
             sku: self.sku.clone(),
             before,
-            after: self.on_hand.max(reserved),
+            after: if self.expected.is_some_and(|it| it != before) {
+                before
+            } else {
+                self.on_hand.max(reserved)
+            },
             adjustment_id: None,
         }
     }

@@ -1,9 +1,12 @@
-//! `StockBatchService`.
+//! `StockBatchService` and `StockCountService`.
 
 use tercet_admin::{OperatorAction, parse_batch};
 use tercet_contracts::{
     catalogue::ON_HAND_MAX,
-    inventory::v1::{self as pb, stock_batch_service_server::StockBatchService},
+    inventory::v1::{
+        self as pb, stock_batch_service_server::StockBatchService,
+        stock_count_service_server::StockCountService,
+    },
 };
 use tercet_grpc_status::FieldViolations;
 use tercet_participant_proto::bad_request;
@@ -46,7 +49,13 @@ impl StockBatchService for StockBatch {
         request: Request<pb::CountStockRequest>,
     ) -> Result<Response<pb::CountStockResponse>, Status> {
         let (it, mut violations) = (request.get_ref(), FieldViolations::default());
-        let counts = parse_batch(&mut violations, "counts", &it.counts, |it| &it.sku, count);
+        let counts = parse_batch(
+            &mut violations,
+            "counts",
+            &it.counts,
+            |it| &it.sku,
+            |violations, path, it| count(violations, path, (&it.sku, it.on_hand, None)),
+        );
         let by = OperatorAction::parse(&mut violations, &it.actor, &it.reason);
         violations.into_result().map_err(bad_request)?;
         let results = if it.validate_only {
@@ -59,16 +68,49 @@ impl StockBatchService for StockBatch {
     }
 }
 
-fn count(violations: &mut FieldViolations, path: &str, it: &pb::StockCount) -> Option<Count> {
-    let sku = violations.take(format!("{path}.sku"), Sku::parse(&it.sku));
+#[tonic::async_trait]
+impl StockCountService for StockBatch {
+    async fn replace_counts(
+        &self,
+        request: Request<pb::ReplaceCountsRequest>,
+    ) -> Result<Response<pb::ReplaceCountsResponse>, Status> {
+        let (it, mut violations) = (request.get_ref(), FieldViolations::default());
+        let counts = parse_batch(
+            &mut violations,
+            "counts",
+            &it.counts,
+            |it| &it.sku,
+            |violations, path, it| {
+                count(
+                    violations,
+                    path,
+                    (&it.sku, it.on_hand, Some(it.expected_on_hand)),
+                )
+            },
+        );
+        let by = OperatorAction::parse(&mut violations, &it.actor, &it.reason);
+        violations.into_result().map_err(bad_request)?;
+        let results = self.0.count_stock(counts, by).await?;
+        let results = results.iter().map(counted).collect();
+        Ok(Response::new(pb::ReplaceCountsResponse { results }))
+    }
+}
+
+fn count(
+    violations: &mut FieldViolations,
+    path: &str,
+    (sku, on_hand, expected): (&str, i64, Option<i64>),
+) -> Option<Count> {
+    let sku = violations.take(format!("{path}.sku"), Sku::parse(sku));
     violations.check(
-        (0..=ON_HAND_MAX).contains(&it.on_hand),
+        (0..=ON_HAND_MAX).contains(&on_hand),
         format!("{path}.on_hand"),
         format!("must be 0 to {ON_HAND_MAX}"),
     );
     Some(Count {
         sku: sku?,
-        on_hand: it.on_hand,
+        on_hand,
+        expected,
     })
 }
 

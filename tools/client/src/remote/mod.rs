@@ -21,6 +21,7 @@ use tercet_contracts::{
     inventory::v1::{
         inventory_service_client::InventoryServiceClient,
         stock_batch_service_client::StockBatchServiceClient,
+        stock_count_service_client::StockCountServiceClient,
     },
     order::v1::{
         order_history_service_client::OrderHistoryServiceClient,
@@ -212,6 +213,10 @@ impl Remote {
 
     pub fn stock_batch(&self) -> StockBatchServiceClient<Channel> {
         StockBatchServiceClient::new(self.channel.clone())
+    }
+
+    pub fn stock_counts(&self) -> StockCountServiceClient<Channel> {
+        StockCountServiceClient::new(self.channel.clone())
     }
 
     /// Whether it accepts calls.

@@ -1,23 +1,24 @@
 //! Writes the catalogue with its stock as a file that imports again.
 
-use std::{collections::HashMap, io::Write};
+use std::io::Write;
 
 use anyhow::Context as _;
-use tercet_client::{call, failure::Failure, remote::Remote, screen::Progress};
-use tercet_contracts::{catalogue::v1::Product, inventory::v1::BatchGetStockRequest};
+use tercet_client::{failure::Failure, remote::Remote, screen::Progress};
+use tercet_contracts::catalogue::v1::Product;
 use tercet_money::{Currency, Money};
 use tercet_spreadsheet::{marked, marked_code};
 
-use super::{for_each_page, with_backoff};
+use super::{file::EXPORTED, for_each_page, stock_levels};
 
-/// Without the byte order mark, Excel does not read UTF-8.
-const HEADER: [&str; 6] = [
+/// Without the byte order mark, Excel does not read UTF-8. By the last column an import sees which counts were edited.
+const HEADER: [&str; 7] = [
     "\u{feff}sku",
     "name",
     "price",
     "currency",
     "stock",
     "retired",
+    EXPORTED,
 ];
 const CANNOT_WRITE: &str = "cannot write the export";
 
@@ -32,13 +33,9 @@ pub(crate) async fn export(
     writer.write_record(HEADER).context(CANNOT_WRITE)?;
     for_each_page(order_service, async |products| {
         let skus = products.iter().map(|it| it.sku.clone()).collect();
-        let message = BatchGetStockRequest { skus };
-        let levels =
-            with_backoff(|| call!(inventory, stock_batch.batch_get_stock, message.clone()));
-        let levels = levels.await?.stock.into_iter();
-        let on_hand: HashMap<_, _> = levels.map(|it| (it.sku, it.on_hand)).collect();
+        let levels = stock_levels(inventory, skus).await?;
         for product in &products {
-            let row = row(product, on_hand.get(&product.sku))?;
+            let row = row(product, levels.get(&product.sku).map(|it| &it.on_hand))?;
             writer.write_record(row).context(CANNOT_WRITE)?;
         }
         count += products.len();
@@ -50,17 +47,20 @@ pub(crate) async fn export(
     Ok(count)
 }
 
-fn row(product: &Product, on_hand: Option<&i64>) -> anyhow::Result<[String; 6]> {
+fn row(product: &Product, on_hand: Option<&i64>) -> anyhow::Result<[String; 7]> {
     let price = Money {
         minor: product.unit_price_minor,
         currency: Currency::parse(&product.currency).context(product.sku.clone())?,
     };
+    let on_hand = on_hand.map(i64::to_string).unwrap_or_default();
+    let exported = if on_hand.is_empty() { "0" } else { &on_hand }.to_owned();
     Ok([
         marked_code(&product.sku),
         marked(&product.name),
         price.decimal(),
         product.currency.clone(),
-        on_hand.map(i64::to_string).unwrap_or_default(),
+        on_hand,
         if product.retired() { "yes" } else { "no" }.to_owned(),
+        exported,
     ])
 }

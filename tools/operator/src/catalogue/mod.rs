@@ -3,8 +3,12 @@
 pub(crate) mod export;
 pub(crate) mod file;
 pub(crate) mod import;
+pub(crate) mod summary;
 
-use std::{collections::HashMap, time::Duration};
+use std::{
+    collections::{HashMap, HashSet},
+    time::Duration,
+};
 
 use backon::{ExponentialBuilder, Retryable as _};
 use tercet_client::{
@@ -12,7 +16,10 @@ use tercet_client::{
     failure::Failure,
     remote::{PAGE_SIZE_MAX, Remote},
 };
-use tercet_contracts::catalogue::v1 as pb;
+use tercet_contracts::{
+    catalogue::v1 as pb,
+    inventory::v1::{BatchGetStockRequest, Stock},
+};
 
 /// A SKU that needs more edits than this is another one, not a typing error.
 const EDITS_MAX: usize = 2;
@@ -36,27 +43,68 @@ pub(crate) async fn nearest_sku(
     Ok(nearest.filter(is_near).map(|(_, sku)| sku))
 }
 
-/// A warning for each of these SKUs that is probably meant to be a product's: a spreadsheet drops leading zeros.
-pub(crate) async fn similar_skus(
+/// Warnings about existing products that an import leaves as they are, although the file probably means them. A
+/// spreadsheet drops leading zeros, and a derived SKU changes with the shop's SKU, handle or options.
+pub(crate) async fn overlooked_products(
     order_service: &Remote,
-    new_skus: impl Iterator<Item = &str>,
+    new_products: &[(String, String)],
+    unpublished: &HashSet<String>,
 ) -> Result<Vec<String>, Failure> {
-    let new_skus: HashMap<String, &str> = new_skus.map(|it| (normalized(it), it)).collect();
+    let by_sku: HashMap<_, _> = new_products
+        .iter()
+        .map(|(sku, _)| (normalized(sku), sku))
+        .collect();
+    let by_name: HashMap<_, _> = new_products.iter().map(|(sku, name)| (name, sku)).collect();
     let mut warnings = Vec::new();
-    if new_skus.is_empty() {
+    if new_products.is_empty() && unpublished.is_empty() {
         return Ok(warnings);
     }
     for_each_page(order_service, async |products| {
-        warnings.extend(products.into_iter().filter_map(|pb::Product { sku, .. }| {
-            let new = new_skus.get(&normalized(&sku)).filter(|it| **it != sku)?;
-            Some(format!(
-                "the new SKU {new} differs from the existing {sku} only in case or leading zeros"
-            ))
+        warnings.extend(products.iter().filter_map(|product| {
+            let sku = &product.sku;
+            if let Some(new) = by_sku.get(&normalized(sku)).filter(|it| **it != sku) {
+                return Some(format!("the new SKU {new} differs from the existing {sku} only in case or leading zeros"));
+            }
+            let why = match by_name.get(&product.name) {
+                _ if product.retired() => return None,
+                _ if unpublished.contains(sku) => "the file has it as not published".to_owned(),
+                Some(new) if *new != sku => format!("the new {new} has its name, and may be the same product"),
+                _ => return None,
+            };
+            Some(format!("{sku} stays on sale, although {why}: tercet product retire {sku}"))
         }));
         Ok(())
     })
     .await?;
     Ok(warnings)
+}
+
+/// By SKU.
+pub(crate) async fn all_products(
+    order_service: &Remote,
+) -> Result<HashMap<String, pb::Product>, Failure> {
+    let mut all = HashMap::new();
+    for_each_page(order_service, async |products| {
+        all.extend(products.into_iter().map(|it| (it.sku.clone(), it)));
+        Ok(())
+    })
+    .await?;
+    Ok(all)
+}
+
+/// Without the SKUs that never had stock.
+async fn stock_levels(
+    inventory: &Remote,
+    skus: Vec<String>,
+) -> Result<HashMap<String, Stock>, Failure> {
+    let message = BatchGetStockRequest { skus };
+    let levels = with_backoff(|| call!(inventory, stock_batch.batch_get_stock, message.clone()));
+    Ok(levels
+        .await?
+        .stock
+        .into_iter()
+        .map(|it| (it.sku.clone(), it))
+        .collect())
 }
 
 fn normalized(sku: &str) -> String {

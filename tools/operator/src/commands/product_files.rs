@@ -1,6 +1,7 @@
 //! `tercet product import` and `export`.
 
 use std::{
+    collections::HashMap,
     fs::{File, Permissions},
     io::{self, Read, Write},
     os::unix::fs::PermissionsExt as _,
@@ -20,10 +21,11 @@ use tercet_client::{
 
 use super::pages::Limit;
 use crate::catalogue::{
+    all_products,
     export::export,
     file::{Format, Options, ProductFile, Remarks},
-    import::{self, Summary},
-    similar_skus,
+    import, overlooked_products,
+    summary::Summary,
 };
 
 const STANDARD_STREAM: &str = "-";
@@ -31,15 +33,17 @@ const ROWS_BETWEEN_NOTES: usize = 1_000;
 
 #[derive(Debug, Args)]
 #[command(after_help = "\
-The file has the columns sku, name and price, and optionally currency, stock and retired. Or it is a product
-export of Shopify or WooCommerce. Stock is the count on hand, not a change of it. Products that the file does
-not have stay as they are. If a row is wrong, nothing is written. More: tercet explain catalogue
+The file has the columns sku, name and price, and optionally currency, stock, location and retired. With only sku
+and stock, or sku and price, it changes existing products. Or it is an export of Shopify or WooCommerce. Stock is
+the count on hand, not a change of it. Products that the file does not have stay as they are. If a row is wrong,
+nothing is written. Exit code 1 also if a count was left out because of a sale. More: tercet explain catalogue
 
 Examples:
   tercet product import products.csv --dry-run
-  tercet product import products_export.csv --currency EUR --yes")]
+  tercet product import products_export.csv --currency EUR --yes
+  tercet product import items.xlsx --column sku='Product Code' --column stock=Counted")]
 pub struct Import {
-    /// The CSV file; - for standard input
+    /// The CSV file or .xlsx workbook; - for standard input
     file: PathBuf,
     #[command(flatten)]
     options: Options,
@@ -88,9 +92,10 @@ impl<'a> Report<'a> {
 
 impl Import {
     pub(super) async fn run(self, global: &Global, screen: &Screen) -> Result<(), Failure> {
-        let file = self.read(screen)?;
+        let order_service = Remote::order(global)?;
+        let mut file = self.read(&order_service, screen).await?;
         let import = import::Import {
-            order_service: Remote::order(global)?,
+            order_service,
             inventory: Remote::inventory(global)?,
             actor: self.actor,
             reason: self.reason,
@@ -99,9 +104,16 @@ impl Import {
         // Also with --yes: the services check every batch before the first one is written.
         let progress = screen.progress_of("comparing", file.count);
         let preview = import.preview(&file, &progress).await?;
-        let warnings = similar_skus(&import.order_service, preview.new_skus()).await?;
+        let warnings = overlooked_products(
+            &import.order_service,
+            &preview.new_products,
+            &file.unpublished,
+        )
+        .await?;
         drop(progress);
-        for warning in warnings {
+        let more = warnings.len().saturating_sub(import.listed_max);
+        let more = (more > 0).then(|| format!("{more} more of these; --limit all lists them"));
+        for warning in warnings.into_iter().take(import.listed_max).chain(more) {
             screen.message(&screen.message_style().warn(&format!("warning: {warning}")));
         }
         if self.dry_run || !preview.has_changes() {
@@ -109,12 +121,23 @@ impl Import {
                 preview.draw(style)
             });
             screen.note("nothing was changed");
-            return Ok(());
+            return if self.dry_run {
+                Ok(())
+            } else {
+                check_all_counted(&preview)
+            };
         }
         screen.message(&preview.draw(screen.message_style()));
-        if !self.yes && !screen.confirm("Import these changes?") {
+        let question = match preview.raised.count {
+            0 => "Import these changes?",
+            _ => "Are these counts newer than the last sale? Import these changes?",
+        };
+        if !self.yes && !screen.confirm(question) {
             let what = "the import was not confirmed, and nothing was changed";
             return Err(Failure::usage(what).advise("add --yes to import without a question"));
+        }
+        if file.is_partial {
+            file.refresh(all_products(&import.order_service).await?);
         }
         let progress = screen.progress_of("importing", file.count);
         let done = import
@@ -126,25 +149,32 @@ impl Import {
         progress.done("");
         screen.one(&Report::new(&file, &done), |_, style| done.totals(style));
         screen.suggest("tercet product list");
-        Ok(())
+        check_all_counted(&done)
     }
 
     /// Fails unless the file has products, and all of them are valid.
-    fn read(&self, screen: &Screen) -> Result<ProductFile, Failure> {
-        let (name, input): (String, Box<dyn Read>) = if self.file == Path::new(STANDARD_STREAM) {
-            ("the input".to_owned(), Box::new(io::stdin()))
-        } else {
-            let name = self.file.display().to_string();
-            let file = File::open(&self.file).with_context(|| format!("cannot open {name}"))?;
-            (name, Box::new(file))
-        };
+    async fn read(&self, order_service: &Remote, screen: &Screen) -> Result<ProductFile, Failure> {
+        let (name, input): (String, Box<dyn Read + Send>) =
+            if self.file == Path::new(STANDARD_STREAM) {
+                ("the input".to_owned(), Box::new(io::stdin()))
+            } else {
+                let name = self.file.display().to_string();
+                let file = File::open(&self.file).with_context(|| format!("cannot open {name}"))?;
+                (name, Box::new(file))
+            };
         let progress = screen.progress("reading the file");
-        let file = ProductFile::read(input, self.options, |row| {
+        let file = ProductFile::read(input, &self.options, |row| {
             if row % ROWS_BETWEEN_NOTES == 0 {
                 progress.note(&format!("row {row}"));
             }
         });
-        let file = file.map_err(|error| Failure::unreadable(&name, error))?;
+        let mut file = file.map_err(|error| Failure::unreadable(&name, error))?;
+        let products = if file.is_partial {
+            all_products(order_service).await?
+        } else {
+            HashMap::new()
+        };
+        file.check(products)?;
         file.problems.check(&name)?;
         progress.done(&format!("{}, products: {}", file.format(), file.count));
         for line in file.remarks.lines() {
@@ -156,7 +186,18 @@ impl Import {
                 file.ignored_columns().join(", ")
             ));
         }
-        if file.count == 0 {
+        if !file.suggestion().is_empty() {
+            screen.message(&format!(
+                "    not read, but perhaps meant: {}",
+                file.suggestion()
+            ));
+        }
+        if file.count == 0 && file.is_partial {
+            let failure = Failure::new(Exit::Failed, format!("no product has a SKU of {name}"));
+            return Err(failure.advise(
+                "new products need the columns name and price; --column says what they are called",
+            ));
+        } else if file.count == 0 {
             let failure = Failure::new(Exit::Failed, format!("{name} has no products"));
             return Err(failure.advise("add a row for each product below the header"));
         }
@@ -164,8 +205,36 @@ impl Import {
     }
 }
 
+fn check_all_counted(summary: &Summary) -> Result<(), Failure> {
+    if summary.outdated.count == 0 {
+        return Ok(());
+    }
+    let what = format!(
+        "the stock of {} has changed meanwhile, and its count was not written",
+        summary.outdated.list()
+    );
+    let advice = "all else is imported; compare with tercet stock get SKU, and correct it with tercet stock adjust";
+    Err(Failure::new(Exit::Failed, what).advise(advice))
+}
+
 impl Export {
     pub(super) async fn run(self, global: &Global, screen: &Screen) -> Result<(), Failure> {
+        let ending = self
+            .file
+            .extension()
+            .unwrap_or_default()
+            .to_ascii_lowercase();
+        if ["xlsx", "xlsm", "xlsb", "xls", "ods", "numbers"]
+            .iter()
+            .any(|it| ending == *it)
+        {
+            let failure = Failure::usage(
+                "the export is CSV, and a spreadsheet would refuse it under that name",
+            );
+            return Err(failure.advise(
+                "give it the ending .csv; a spreadsheet opens that, and may save it as .xlsx",
+            ));
+        }
         let (order_service, inventory) = (Remote::order(global)?, Remote::inventory(global)?);
         let progress = screen.progress("exporting");
         if self.file == Path::new(STANDARD_STREAM) {

@@ -29,8 +29,8 @@ use super::payment::{OperatorAction, reopen};
 
 #[derive(Debug, Args)]
 #[command(after_help = "\
-The report is Stripe's \"Itemized balance change from activity\" or the Dashboard's balance history, as CSV, as it
-was downloaded or as a spreadsheet saved it. --fetch needs none. The itemized report's columns:
+The report is Stripe's \"Itemized balance change from activity\" or the Dashboard's balance history, as it was
+downloaded or as a spreadsheet saved it: CSV or .xlsx. --fetch needs none. The itemized report's columns:
   balance_transaction_id, created_utc or created, currency, gross, reporting_category
   to identify every row: payment_metadata[payment_id], refund_metadata[refund_id]
   or else: payment_intent_id, charge_id or source_id

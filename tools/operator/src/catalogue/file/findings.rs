@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 use tercet_client::failure::{Exit, Failure};
 use tercet_spreadsheet::Problem;
 
@@ -10,7 +10,7 @@ const ROW_NUMBERS_MAX: usize = 10;
 const PROBLEMS_MAX: usize = 1_000;
 
 /// Why a row is not a product, or how it was read.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub(super) enum Remark {
     Note,
@@ -20,12 +20,22 @@ pub(super) enum Remark {
     OtherType,
     NotPublished,
     NoPrice,
+    OtherLocation,
+    UnknownSku,
+    NoParent,
     DerivedSku,
     ReplacedSku,
     SharedSku,
     Sale,
     ScheduledSale,
+    UnusedSale,
+    Rounded,
+    Summed,
+    Unavailable,
     NegativeStock,
+    Untracked,
+    Backorders,
+    OutOfStock,
     NoStock,
 }
 
@@ -37,13 +47,33 @@ impl Remark {
             Self::Image => "not a product, a further image",
             Self::Parent => "not a product, the parent of other rows",
             Self::OtherType => "not imported, an external product or one of another type",
-            Self::NotPublished => "not imported, a draft, private or archived",
+            Self::NotPublished => "not imported, a draft, private or archived, or its parent is",
             Self::NoPrice => "not imported, without a price",
+            Self::OtherLocation => "not imported, at another location",
+            Self::UnknownSku => {
+                "not imported: no product has this SKU, and a new one needs a name and a price"
+            }
+            Self::NoParent => {
+                "imported, although its parent is not in the file and may be unpublished"
+            }
             Self::DerivedSku => "without a SKU, so one is derived",
             Self::ReplacedSku => "with a SKU that Tercet cannot use, so another is derived from it",
             Self::SharedSku => "with the SKU of another row, so each gets a derived one",
             Self::Sale => "at the sale price",
             Self::ScheduledSale => "at the regular price, because the sale has dates",
+            Self::UnusedSale => "at the regular price: its sale price or discount is not read",
+            Self::Rounded => "with a rounded price",
+            Self::Summed => "with the sum of its locations; --location chooses one",
+            Self::Unavailable => {
+                "without the units that are committed to the shop's orders or unavailable"
+            }
+            Self::Untracked => {
+                "the shop does not track its stock, so its number never changes stock that exists"
+            }
+            Self::Backorders => {
+                "the shop sells it without stock, which Tercet does not, so its 0 is no count"
+            }
+            Self::OutOfStock => "marked as out of stock, counted as 0",
             Self::NegativeStock => "stock below zero, counted as 0",
             Self::NoStock => "without a count, so the stock stays as it is; new products have none",
         }

@@ -1,91 +1,28 @@
-//! The formats of product files, and their columns.
+//! The header: it decides the format, and where its columns are.
 
 use std::{collections::BTreeMap, fmt};
 
-use serde::{Deserialize, Serialize};
+use serde::Serialize;
 use tercet_spreadsheet::{HEADER_ROW_MAX, Problem, Record, text};
 
-const REMEDY: &str = "name the columns sku, name and price, or export the products from Shopify or WooCommerce in English";
-/// A row with fewer known names is not taken for a header.
+use super::columns::{self, Column, Mapping, Names, PLAIN};
+
+const REMEDY: &str = "name the columns sku, name and price, or say what they are called: --column sku='Product Code'";
+/// A row with fewer known or guessed names is not taken for a header.
 const NAMES_MIN: usize = 2;
 const IGNORED_MAX: usize = 20;
+/// The first columns of a shop's format.
+const REQUIRED: usize = 3;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "lowercase")]
 pub(crate) enum Format {
     Plain,
     Shopify,
+    #[serde(rename = "shopify_inventory")]
+    ShopifyInventory,
     WooCommerce,
 }
-
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-pub(super) enum Column {
-    Sku,
-    Name,
-    Price,
-    Currency,
-    Stock,
-    Retired,
-    Handle,
-    Option1,
-    Option2,
-    Option3,
-    Status,
-    Published,
-    Id,
-    Type,
-    SalePrice,
-    SaleStarts,
-    SaleEnds,
-}
-
-/// Each column with its names, the preferred one first.
-type Names = &'static [(Column, &'static [&'static str])];
-
-const PLAIN: Names = &[
-    (Column::Sku, &["sku"]),
-    (Column::Name, &["name", "product name", "title"]),
-    (Column::Price, &["price", "unit price"]),
-    (Column::Currency, &["currency"]),
-    (Column::Stock, &["stock", "on hand", "quantity", "qty"]),
-    (Column::Retired, &["retired"]),
-];
-
-/// Shopify has renamed its columns, and files of both kinds are in use.
-const SHOPIFY: Names = &[
-    (Column::Handle, &["Handle", "URL handle"]),
-    (Column::Name, &["Title"]),
-    (Column::Price, &["Variant Price", "Price"]),
-    (Column::Sku, &["Variant SKU", "SKU"]),
-    (
-        Column::Stock,
-        &["Variant Inventory Qty", "Inventory quantity"],
-    ),
-    (Column::Option1, &["Option1 Value"]),
-    (Column::Option2, &["Option2 Value"]),
-    (Column::Option3, &["Option3 Value"]),
-    (Column::Status, &["Status"]),
-    (
-        Column::Published,
-        &["Published", "Published on online store"],
-    ),
-];
-
-const WOOCOMMERCE: Names = &[
-    (Column::Sku, &["SKU"]),
-    (Column::Name, &["Name"]),
-    (Column::Price, &["Regular price"]),
-    (Column::Id, &["ID"]),
-    (Column::Type, &["Type"]),
-    (Column::Stock, &["Stock"]),
-    (Column::Published, &["Published"]),
-    (Column::SalePrice, &["Sale price"]),
-    (Column::SaleStarts, &["Date sale price starts"]),
-    (Column::SaleEnds, &["Date sale price ends"]),
-];
-
-/// The first columns of each format.
-const REQUIRED: usize = 3;
 
 #[derive(Debug, Clone)]
 pub(super) struct Header {
@@ -94,8 +31,11 @@ pub(super) struct Header {
     pub format: Format,
     /// Of a plain list: the first names that mean nothing here.
     pub ignored: Vec<String>,
-    /// With its position, and its name as the file spells it.
-    columns: BTreeMap<Column, (usize, String)>,
+    /// The options that would read some of the unused columns. Empty if there is no guess.
+    pub suggestion: String,
+    /// With their positions, and their names as the file spells them. Only attributes and mapped names and counts
+    /// have several.
+    columns: BTreeMap<Column, Vec<(usize, String)>>,
 }
 
 impl Header {
@@ -105,67 +45,136 @@ impl Header {
     }
 
     /// Nothing if the record is not a header.
-    pub(super) fn parse(record: &Record<'_>) -> Result<Option<Self>, Problem> {
+    pub(super) fn parse(
+        record: &Record<'_>,
+        mappings: &[Mapping],
+    ) -> Result<Option<Self>, Problem> {
         let (row, cells) = (record.number, record.cells.iter().map(|it| text::cell(it)));
         let cells: Vec<String> = cells.map(|it| it.replace(char::is_control, " ")).collect();
-        let letters: Vec<String> = cells.iter().map(|it| text::letters(it)).collect();
-        let has = |name: &str| letters.iter().any(|it| it == name);
-        let (format, names) = if has("title") && (has("handle") || has("urlhandle")) {
-            (Format::Shopify, SHOPIFY)
-        } else if has("regularprice") && !has("price") {
-            (Format::WooCommerce, WOOCOMMERCE)
-        } else {
-            (Format::Plain, PLAIN)
-        };
-        let (mut columns, mut twice) = (BTreeMap::new(), None);
+        let keys: Vec<String> = cells.iter().map(|it| columns::key(it, mappings)).collect();
+        let has = |name: &str| keys.iter().any(|it| it == name);
+        let (format, names) = Format::of(has);
+        let mut columns = BTreeMap::new();
         for (column, names) in names {
-            let Some(name) = names.iter().map(|it| text::letters(it)).find(|it| has(it)) else {
-                continue;
-            };
-            let found = cells.iter().enumerate().zip(&letters);
-            for ((at, spelling), _) in found.filter(|(_, it)| **it == name) {
-                twice = columns.insert(*column, (at, spelling.clone())).or(twice);
+            if let Some(name) = names.iter().map(|it| text::letters(it)).find(|it| has(it)) {
+                let found = cells.iter().cloned().enumerate().zip(&keys);
+                columns.insert(
+                    *column,
+                    found
+                        .filter(|(_, key)| **key == name)
+                        .map(|it| it.0)
+                        .collect::<Vec<_>>(),
+                );
             }
         }
-        if columns.len() < NAMES_MIN {
+        let is_used = |name: &String| columns.values().flatten().any(|(_, used)| used == name);
+        let is_ignored = |name: &&String| {
+            matches!(format, Format::Plain | Format::WooCommerce)
+                && !name.is_empty()
+                && !is_used(name)
+        };
+        let ignored: Vec<&String> = cells.iter().filter(is_ignored).collect();
+        let guesses = columns::guess(&ignored, format == Format::WooCommerce, |role| {
+            let role = text::letters(role);
+            let column = PLAIN
+                .iter()
+                .find(|(_, names)| names.contains(&role.as_str()));
+            !column.is_some_and(|(it, _)| columns.contains_key(it))
+                && !has(&role)
+                && mappings.iter().all(|it| it.role != role)
+        });
+        if columns.len() + guesses.len() < NAMES_MIN {
             return Ok(None);
         }
-        if let Some((_, name)) = twice {
-            let what = format!("the header in row {row} has the column {name} twice");
-            return Err(Problem::new(what, "delete or rename one of them"));
-        }
-        let missing = names.iter().take(REQUIRED);
-        let missing = missing.filter(|(column, _)| !columns.contains_key(column));
-        let missing: Vec<&str> = missing
-            .filter_map(|(_, names)| names.first().copied())
-            .collect();
-        if !missing.is_empty() {
-            let what = format!("the header in row {row} lacks {}", missing.join(", "));
-            return Err(Problem::new(what, REMEDY));
-        }
-        let is_used = |name: &String| columns.values().any(|(_, used)| used == name);
-        let is_ignored =
-            |name: &&String| format == Format::Plain && !name.is_empty() && !is_used(name);
-        Ok(Some(Self {
+        let header = Self {
             row,
             width: cells.len(),
             format,
-            ignored: cells
+            ignored: ignored
                 .iter()
-                .filter(is_ignored)
+                .filter(|_| format == Format::Plain)
                 .take(IGNORED_MAX)
-                .cloned()
+                .map(|it| (*it).clone())
                 .collect(),
+            suggestion: columns::options(&guesses),
             columns,
-        }))
+        };
+        if let Some(it) = mappings.iter().find(|it| {
+            !it.name.is_empty() && cells.iter().all(|cell| text::letters(cell) != it.name)
+        }) {
+            let what = format!(
+                "the header in row {row} has no column {} for {}",
+                it.name, it.role
+            );
+            return Err(Problem::new(what, "correct --column"));
+        }
+        header.check_is_unique()?;
+        header.check_is_complete(names)?;
+        Ok(Some(header))
+    }
+
+    fn check_is_unique(&self) -> Result<(), Problem> {
+        for (column, found) in &self.columns {
+            let may_repeat = matches!(column, Column::Name | Column::Stock | Column::Attribute);
+            if let [(_, first), (_, second), ..] = found.as_slice()
+                && (!may_repeat || text::letters(first) == text::letters(second))
+            {
+                let what = format!(
+                    "the header in row {} has the column {first} twice",
+                    self.row
+                );
+                return Err(Problem::new(what, "delete or rename one of them"));
+            }
+        }
+        Ok(())
+    }
+
+    /// A plain list without names or prices changes existing products, unless it seems to have them under other names.
+    fn check_is_complete(&self, names: Names) -> Result<(), Problem> {
+        let missing = names
+            .iter()
+            .take(REQUIRED)
+            .filter(|(column, _)| !self.has(*column));
+        let missing: Vec<&str> = missing
+            .filter_map(|(_, names)| names.first().copied())
+            .collect();
+        let changes = [Column::Price, Column::Stock, Column::Retired];
+        let is_partial = self.format == Format::Plain
+            && self.has(Column::Sku)
+            && changes.iter().any(|it| self.has(*it));
+        if missing.is_empty() || (is_partial && self.suggestion.is_empty()) {
+            return Ok(());
+        }
+        let remedy = match self.format {
+            Format::ShopifyInventory => {
+                "export all states, or name each location's column: --column stock='Main store'"
+                    .to_owned()
+            }
+            _ if self.suggestion.is_empty() => REMEDY.to_owned(),
+            _ => format!(
+                "if this guess is right, add {}; --column ROLE= says that there is none",
+                self.suggestion
+            ),
+        };
+        let what = format!(
+            "the header in row {} lacks {}",
+            self.row,
+            missing.join(", ")
+        );
+        Err(Problem::new(what, remedy))
     }
 
     pub(super) fn has(&self, column: Column) -> bool {
         self.columns.contains_key(&column)
     }
 
+    /// With their names.
+    pub(super) fn positions(&self, column: Column) -> &[(usize, String)] {
+        self.columns.get(&column).map_or(&[], Vec::as_slice)
+    }
+
     pub(super) fn position(&self, column: Column) -> Option<usize> {
-        self.columns.get(&column).map(|(at, _)| *at)
+        self.positions(column).first().map(|(at, _)| *at)
     }
 
     /// As the file spells it, or as a plain list does.
@@ -178,8 +187,27 @@ impl Header {
                 .first()
                 .copied()
         };
-        let own = self.columns.get(&column).map(|(_, name)| name.as_str());
+        let own = self
+            .positions(column)
+            .first()
+            .map(|(_, name)| name.as_str());
         own.or_else(plain).unwrap_or_default()
+    }
+}
+
+impl Format {
+    fn of(has: impl Fn(&str) -> bool) -> (Self, Names) {
+        if has("title") && (has("handle") || has("urlhandle")) {
+            if has("sku") && !has("price") && !has("variantprice") {
+                (Self::ShopifyInventory, columns::SHOPIFY_INVENTORY)
+            } else {
+                (Self::Shopify, columns::SHOPIFY)
+            }
+        } else if has("regularprice") && !has("price") {
+            (Self::WooCommerce, columns::WOOCOMMERCE)
+        } else {
+            (Self::Plain, PLAIN)
+        }
     }
 }
 
@@ -188,6 +216,7 @@ impl fmt::Display for Format {
         f.write_str(match self {
             Self::Plain => "a plain list",
             Self::Shopify => "a Shopify export",
+            Self::ShopifyInventory => "a Shopify inventory export",
             Self::WooCommerce => "a WooCommerce export",
         })
     }

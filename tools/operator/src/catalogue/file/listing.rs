@@ -1,15 +1,14 @@
 //! A product as a file states it, and the checks that make it one that the services accept.
 
+use std::collections::HashMap;
+
 use serde::{Deserialize, Serialize};
 use tercet_contracts::catalogue::{ON_HAND_MAX, SKU_LENGTH_MAX, is_sku, parse_name, v1::Product};
 use tercet_money::{Currency, Money, card};
 use tercet_reconcile::sorter::Keyed;
 use tercet_spreadsheet::{Cell, Numbers, Problem};
 
-use super::{
-    Options,
-    header::{Column, Header},
-};
+use super::{Options, columns::Column, findings::Remark, header::Header};
 
 /// Texts, not yet parsed. Empty where the file has none.
 #[derive(Debug, Clone, Serialize, Deserialize)]
@@ -18,19 +17,39 @@ pub(super) struct Listing {
     pub sku: String,
     /// Replaces a SKU that other rows have too. Empty in a plain list, where that is a mistake.
     pub derived_sku: String,
-    pub name: String,
-    pub price: String,
+    /// `None` without that column: the product keeps its own.
+    pub name: Option<String>,
+    pub price: Option<String>,
     pub price_column: Column,
     pub currency: String,
     pub stock: String,
+    pub exported: String,
+    pub location: String,
     pub retired: String,
+    pub is_for_sale: bool,
+    /// Of a WooCommerce variation.
+    pub parent: String,
+    /// Told only if it is imported.
+    pub remarks: Vec<Remark>,
+}
+
+impl Listing {
+    pub(super) fn is_partial(&self) -> bool {
+        self.name.is_none() || self.price.is_none()
+    }
+
+    pub(super) fn is_same_product(&self, other: &Self) -> bool {
+        let texts =
+            |it: &Self| [&it.sku, &it.derived_sku, &it.currency, &it.retired].map(String::clone);
+        texts(self) == texts(other) && (&self.name, &self.price) == (&other.name, &other.price)
+    }
 }
 
 impl Keyed for Listing {
-    type Key = String;
+    type Key = (String, String);
 
-    fn key(&self) -> String {
-        self.sku.clone()
+    fn key(&self) -> Self::Key {
+        (self.sku.clone(), self.derived_sku.clone())
     }
 }
 
@@ -40,6 +59,9 @@ pub(crate) struct Item {
     pub(crate) product: Product,
     /// Without a count, the stock stays as it is.
     pub(crate) on_hand: Option<i64>,
+    /// What the count was before a person could change it, if the file says so.
+    pub(crate) exported: Option<i64>,
+    pub(super) is_rounded: bool,
 }
 
 #[derive(Debug, Clone)]
@@ -52,44 +74,70 @@ pub(super) struct Parser {
 impl Parser {
     pub(super) fn observe(&mut self, listing: &Listing) {
         let column = self.header.name(listing.price_column);
-        self.numbers
-            .observe(Cell::new(listing.row, column, &listing.price));
+        if let Some(price) = &listing.price {
+            self.numbers.observe(Cell::new(listing.row, column, price));
+        }
     }
 
-    /// The item, or all that is wrong with its row.
-    pub(super) fn parse(&mut self, listing: &Listing) -> Result<Item, Vec<Problem>> {
+    /// The item, or all that is wrong with its row. Nothing for a partial row whose SKU is not among the `products`.
+    pub(super) fn parse(
+        &mut self,
+        listing: &Listing,
+        products: &HashMap<String, Product>,
+    ) -> Result<Option<Item>, Vec<Problem>> {
         let cell = |column, text| Cell::new(listing.row, self.header.name(column), text);
         let mut problems = Vec::new();
         let sku = take(&mut problems, sku(cell(Column::Sku, &listing.sku)));
-        let name = take(&mut problems, name(cell(Column::Name, &listing.name)));
-        let currency = currency(
-            cell(Column::Currency, &listing.currency),
-            self.options.currency,
-        );
-        let price = take(&mut problems, currency).and_then(|currency| {
-            let cell = cell(listing.price_column, &listing.price);
-            take(&mut problems, price(&mut self.numbers, cell, currency))
+        let present = products.get(&listing.sku).filter(|_| listing.is_partial());
+        if listing.is_partial() && present.is_none() {
+            return sku.map(|_| None).ok_or(problems);
+        }
+        let (mut product, mut is_rounded) = (present.cloned().unwrap_or_default(), false);
+        product.sku = sku.unwrap_or_default();
+        if let Some(text) = &listing.name {
+            product.name = take(&mut problems, name(cell(Column::Name, text))).unwrap_or_default();
+        }
+        if let Some(text) = &listing.price {
+            let stated = cell(Column::Currency, &listing.currency);
+            let price = currency(stated, self.options.currency, present).and_then(|currency| {
+                price(
+                    &mut self.numbers,
+                    cell(listing.price_column, text),
+                    currency,
+                    self.options.round,
+                )
+            });
+            if let Some((price, was_rounded)) = take(&mut problems, price) {
+                (product.currency, product.unit_price_minor) =
+                    (price.currency.to_string(), price.minor);
+                is_rounded = was_rounded;
+            }
+        }
+        let [on_hand, exported] = [
+            (Column::Stock, &listing.stock),
+            (Column::Exported, &listing.exported),
+        ]
+        .map(|(column, text)| {
+            let cell =
+                Some(cell(column, text)).filter(|_| !text.is_empty() && !self.options.no_stock);
+            take(&mut problems, on_hand(&self.numbers, cell?))
         });
-        let stock = Some(cell(Column::Stock, &listing.stock));
-        let stock = stock.filter(|it| !it.text.is_empty() && !self.options.no_stock);
-        let on_hand = stock.and_then(|cell| take(&mut problems, on_hand(&self.numbers, cell)));
-        let retired = take(
+        product.retired = take(
             &mut problems,
             retired(cell(Column::Retired, &listing.retired)),
-        );
-        match (sku, name, price) {
-            (Some(sku), Some(name), Some(price)) if problems.is_empty() => Ok(Item {
-                row: listing.row,
-                product: Product {
-                    sku,
-                    name,
-                    currency: price.currency.to_string(),
-                    unit_price_minor: price.minor,
-                    retired: retired.flatten(),
-                },
-                on_hand,
-            }),
-            _ => Err(problems),
+        )
+        .flatten();
+        let item = Item {
+            row: listing.row,
+            product,
+            on_hand,
+            exported,
+            is_rounded,
+        };
+        if problems.is_empty() {
+            Ok(Some(item))
+        } else {
+            Err(problems)
         }
     }
 
@@ -127,9 +175,22 @@ fn name(cell: Cell<'_>) -> Result<String, Problem> {
     Ok(name.to_owned())
 }
 
-fn currency(cell: Cell<'_>, default: Option<Currency>) -> Result<Currency, Problem> {
-    let currency = match default {
+/// A price list without a currency keeps that of the `present` product.
+fn currency(
+    cell: Cell<'_>,
+    default: Option<Currency>,
+    present: Option<&Product>,
+) -> Result<Currency, Problem> {
+    let own = present.and_then(|it| Currency::parse(&it.currency).ok());
+    let currency = match default.or(own) {
         _ if !cell.text.is_empty() => cell.currency()?,
+        Some(default) if let Some(own) = own.filter(|it| *it != default) => {
+            let what = format!("is empty, and the product is sold in {own}, not in {default}");
+            return Err(cell.problem(
+                &what,
+                "leave out --currency, or add a column currency to change it",
+            ));
+        }
         Some(default) => default,
         None => return Err(cell.problem("is not a currency", "fill it in, or add --currency")),
     };
@@ -139,16 +200,29 @@ fn currency(cell: Cell<'_>, default: Option<Currency>) -> Result<Currency, Probl
     Ok(currency)
 }
 
-fn price(numbers: &mut Numbers, cell: Cell<'_>, currency: Currency) -> Result<Money, Problem> {
+/// And whether it was rounded.
+fn price(
+    numbers: &mut Numbers,
+    cell: Cell<'_>,
+    currency: Currency,
+    may_round: bool,
+) -> Result<(Money, bool), Problem> {
     const REMEDY: &str = "write a price such as 8.90";
     if !cell.text.contains(char::is_numeric) {
         return Err(cell.problem("is not a price", REMEDY));
     }
-    let price = numbers.amount(cell, currency)?;
+    let (price, is_rounded) = match numbers.amount(cell, currency) {
+        Ok(exact) => (exact, false),
+        Err(problem) => match numbers.rounded_amount(cell, currency) {
+            Ok(rounded) if may_round => (rounded, true),
+            Ok(_) => return Err(Problem::new(problem.what, "correct it, or add --round")),
+            Err(_) => return Err(problem),
+        },
+    };
     if price.minor <= 0 {
         return Err(cell.problem("must be more than 0", REMEDY));
     }
-    Ok(price)
+    Ok((price, is_rounded))
 }
 
 fn on_hand(numbers: &Numbers, cell: Cell<'_>) -> Result<i64, Problem> {

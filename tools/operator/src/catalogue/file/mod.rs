@@ -4,9 +4,11 @@
 //! `woocommerce`). Listings are sorted by SKU on disk, which finds duplicates with flat memory. Their values are
 //! parsed afterwards, when all prices have decided the decimal separator.
 
+mod columns;
 mod findings;
 mod header;
 mod listing;
+mod locations;
 mod plain;
 mod row;
 mod shop;
@@ -15,24 +17,30 @@ mod shopify;
 mod tests;
 mod woocommerce;
 
-use std::io::Read;
+use std::{
+    collections::{BTreeSet, HashMap, HashSet},
+    io::Read,
+};
 
 use clap::Args;
+use tercet_contracts::catalogue::v1::Product;
 use tercet_money::Currency;
 use tercet_spreadsheet::{Cell, Decimal, Numbers, Problem, Record};
 
+pub(crate) use columns::EXPORTED;
 pub(crate) use findings::{Problems, Remarks};
 pub(crate) use header::Format;
 pub(crate) use listing::Item;
 
+use columns::{Column, Mapping};
 use findings::Remark;
-use header::{Column, Header};
+use header::Header;
 use listing::{Listing, Parser};
 use row::Row;
 use tercet_reconcile::sorter::Sorter;
 
 /// For what a file does not state itself.
-#[derive(Debug, Default, Clone, Copy, Args)]
+#[derive(Debug, Default, Clone, Args)]
 pub(crate) struct Options {
     /// The currency of rows that have none, such as EUR
     #[arg(long, value_name = "CODE", value_parser = currency)]
@@ -43,7 +51,18 @@ pub(crate) struct Options {
     /// Ignore the file's stock, for example because orders were placed since it was counted
     #[arg(long)]
     no_stock: bool,
+    /// Read the column NAME as ROLE, such as sku='Product Code'. Repeat it for each column
+    #[arg(long = "column", value_name = "ROLE=NAME", value_parser = Mapping::parse)]
+    columns: Vec<Mapping>,
+    /// Count only the stock of this location; may be repeated [default: the sum of all]
+    #[arg(long = "location", value_name = "NAME")]
+    locations: Vec<String>,
+    /// Round prices that have more decimals than their currency, a half upwards
+    #[arg(long)]
+    round: bool,
 }
+
+const LOCATIONS_NAMED_MAX: usize = 20;
 
 fn currency(code: &str) -> Result<Currency, String> {
     Cell::new(1, "", code).currency().map_err(|it| it.remedy)
@@ -55,50 +74,73 @@ pub(crate) struct ProductFile {
     pub(crate) remarks: Remarks,
     /// If there are any, the file must not be imported.
     pub(crate) problems: Problems,
+    /// The SKUs that the shop does not sell.
+    pub(crate) unpublished: HashSet<String>,
+    /// Whether a row lacks the name or the price, so that it can only change a product.
+    pub(crate) is_partial: bool,
     parser: Parser,
     listings: Sorter<Listing>,
+    /// What partial rows leave as it is, by SKU.
+    products: HashMap<String, Product>,
+    /// The first ones.
+    locations: BTreeSet<String>,
     /// Of the Shopify product whose variants are being read.
     parent: shopify::Parent,
+    parents: woocommerce::Parents,
 }
 
 impl ProductFile {
-    /// Fails if the file as a whole cannot be read. `progress` gets the number of each row.
+    /// Fails if the file as a whole cannot be read. `progress` gets the number of each row. [`Self::check`] must follow.
     pub(crate) fn read(
         file: impl Read,
-        options: Options,
+        options: &Options,
         progress: impl Fn(usize),
     ) -> anyhow::Result<Self> {
-        let (header, mut records) =
-            tercet_spreadsheet::open(file, Header::parse, Header::missing())?;
-        if options.currency.is_none() && !header.has(Column::Currency) {
+        let parse = |record: &Record<'_>| Header::parse(record, &options.columns);
+        let (header, mut records) = tercet_spreadsheet::open(file, parse, Header::missing())?;
+        let is_whole = header.has(Column::Name) && header.has(Column::Price);
+        if is_whole && options.currency.is_none() && !header.has(Column::Currency) {
             let remedy = "add --currency with the code of its prices, such as --currency EUR";
             return Err(Problem::new("it does not state a currency", remedy).into());
         }
+        let delimiter = records.delimiter();
         let mut file = Self {
             count: 0,
             remarks: Remarks::default(),
             problems: Problems::default(),
+            unpublished: HashSet::new(),
+            is_partial: false,
             parser: Parser {
                 header,
-                numbers: Numbers::new(options.decimal, records.delimiter()),
-                options,
+                numbers: Numbers::new(options.decimal, delimiter),
+                options: options.clone(),
             },
             listings: Sorter::new(),
+            products: HashMap::new(),
+            locations: BTreeSet::new(),
             parent: shopify::Parent::default(),
+            parents: woocommerce::Parents::default(),
         };
-        let delimiter = records.delimiter();
+        let mut unseen = options.locations.clone();
         while let Some(record) = records.read()? {
             progress(record.number);
-            match file.listing(&record, delimiter) {
-                Ok(Some(listing)) => file.push(listing)?,
-                Ok(None) => {}
+            match file.listings_of(&record, delimiter) {
+                Ok(listings) => {
+                    unseen.retain(|name| {
+                        !listings
+                            .iter()
+                            .any(|it| it.location.eq_ignore_ascii_case(name))
+                    });
+                    listings.into_iter().try_for_each(|it| file.push(it))?;
+                }
                 Err(problem) => file.problems.add(record.number, problem),
             }
         }
-        if file.format() != Format::Plain {
-            file.listings = shop::separate_shared_skus(&file.listings, &mut file.remarks)?;
+        if let Some(name) = unseen.first() {
+            let remedy = format!("correct --location; the file has {:?}", file.locations);
+            return Err(Problem::new(format!("it has no location {name:?}"), remedy).into());
         }
-        file.check_values()?;
+        file.combine_rows()?;
         Ok(file)
     }
 
@@ -111,57 +153,36 @@ impl ProductFile {
         &self.parser.header.ignored
     }
 
-    /// By SKU.
-    pub(crate) fn items(&self) -> impl Iterator<Item = anyhow::Result<Item>> {
-        let mut parser = self.parser.clone();
-        self.listings.sorted().map(move |listing| {
-            let item = parser.parse(&listing?);
-            item.map_err(|problems| anyhow::anyhow!("a row is invalid: {problems:?}"))
-        })
+    /// The options that would read some of them.
+    pub(crate) fn suggestion(&self) -> &str {
+        &self.parser.header.suggestion
     }
 
-    /// Nothing if the record is not a product.
-    fn listing(&mut self, record: &Record<'_>, delimiter: u8) -> Result<Option<Listing>, Problem> {
-        let row = Row::new(record, &self.parser.header);
-        if row.is_empty() || record.number == self.parser.header.row {
-            return Ok(None);
-        }
-        if record.number < self.parser.header.row || row.is_note() {
-            return Ok(self.remarks.skip(row.number(), Remark::Note));
-        }
-        // Files may be appended to each other.
-        if !row.has_price()
-            && let Some(next) = Header::parse(record)?
-        {
-            self.parser.header = next;
-            return Ok(None);
-        }
-        row.check_shape(delimiter)?;
-        if row.is_total() {
-            return Ok(self.remarks.skip(row.number(), Remark::Total));
-        }
-        match self.parser.header.format {
-            Format::Plain => Ok(Some(plain::listing(&row))),
-            Format::Shopify => self.parent.listing(&row, &mut self.remarks),
-            Format::WooCommerce => woocommerce::listing(&row, &mut self.remarks),
-        }
-    }
-
-    fn push(&mut self, listing: Listing) -> anyhow::Result<()> {
-        if listing.stock.is_empty() && !self.parser.options.no_stock {
-            self.remarks.add(listing.row, Remark::NoStock);
-        }
-        self.parser.observe(&listing);
-        self.count += 1;
-        self.listings.push(listing)
-    }
-
-    fn check_values(&mut self) -> anyhow::Result<()> {
+    /// Parses the values. A partial file needs the present `products`.
+    pub(crate) fn check(&mut self, products: HashMap<String, Product>) -> anyhow::Result<()> {
+        self.products = products;
+        let is_counting = !self.parser.options.no_stock
+            && (!self.is_partial || self.parser.header.has(Column::Stock));
         let mut first: Option<Listing> = None;
         for listing in self.listings.sorted() {
-            let listing = listing?;
-            for problem in self.parser.parse(&listing).err().into_iter().flatten() {
-                self.problems.add(listing.row, problem);
+            let mut listing = listing?;
+            match self.parser.parse(&listing, &self.products) {
+                Ok(Some(item)) => {
+                    self.count += 1;
+                    listing
+                        .remarks
+                        .extend(item.is_rounded.then_some(Remark::Rounded));
+                    listing
+                        .remarks
+                        .extend((is_counting && item.on_hand.is_none()).then_some(Remark::NoStock));
+                }
+                Ok(None) => listing.remarks = vec![Remark::UnknownSku],
+                Err(problems) => problems
+                    .into_iter()
+                    .for_each(|it| self.problems.add(listing.row, it)),
+            }
+            for remark in &listing.remarks {
+                self.remarks.add(listing.row, *remark);
             }
             match &first {
                 Some(first) if first.sku == listing.sku && !listing.sku.is_empty() => {
@@ -170,6 +191,93 @@ impl ProductFile {
                 }
                 _ => first = Some(listing),
             }
+        }
+        Ok(())
+    }
+
+    /// Takes what has changed since the check, so that it is not written back. The items stay the same ones.
+    pub(crate) fn refresh(&mut self, mut products: HashMap<String, Product>) {
+        products.retain(|sku, _| self.products.contains_key(sku));
+        self.products.extend(products);
+    }
+
+    /// By SKU.
+    pub(crate) fn items(&self) -> impl Iterator<Item = anyhow::Result<Item>> {
+        let mut parser = self.parser.clone();
+        let parse = move |listing: anyhow::Result<Listing>| {
+            let item = parser.parse(&listing?, &self.products);
+            item.map_err(|problems| anyhow::anyhow!("a row is invalid: {problems:?}"))
+        };
+        self.listings
+            .sorted()
+            .map(parse)
+            .filter_map(Result::transpose)
+    }
+
+    /// None if the record is not a product.
+    fn listings_of(&mut self, record: &Record<'_>, delimiter: u8) -> Result<Vec<Listing>, Problem> {
+        let row = Row::new(record, &self.parser.header);
+        if row.is_empty() || record.number == self.parser.header.row {
+            return Ok(Vec::new());
+        }
+        if record.number < self.parser.header.row || row.is_note() {
+            self.remarks.add(row.number(), Remark::Note);
+            return Ok(Vec::new());
+        }
+        // Files may be appended to each other.
+        if !row.has_number()
+            && let Some(next) = Header::parse(record, &self.parser.options.columns)?
+        {
+            self.parser.header = next;
+            return Ok(Vec::new());
+        }
+        row.check_shape(delimiter)?;
+        let listing = match self.parser.header.format {
+            _ if row.is_total() => self.remarks.skip(row.number(), Remark::Total),
+            Format::Plain => Some(plain::listing(&row)),
+            Format::Shopify => self.parent.listing(&row, &mut self.remarks)?,
+            Format::ShopifyInventory => shopify::inventory(&row, &mut self.remarks)?,
+            Format::WooCommerce => self.parents.listing(&row, &mut self.remarks)?,
+        };
+        Ok(listing.map_or_else(Vec::new, |it| locations::of_row(it, &row)))
+    }
+
+    fn push(&mut self, listing: Listing) -> anyhow::Result<()> {
+        let chosen = &self.parser.options.locations;
+        if !listing.location.is_empty() && self.locations.len() < LOCATIONS_NAMED_MAX {
+            self.locations.insert(listing.location.clone());
+        }
+        if !listing.is_for_sale {
+            self.remarks.add(listing.row, Remark::NotPublished);
+            self.unpublished.insert(listing.sku);
+        } else if !chosen.is_empty()
+            && !chosen
+                .iter()
+                .any(|it| it.eq_ignore_ascii_case(&listing.location))
+        {
+            self.remarks.add(listing.row, Remark::OtherLocation);
+        } else {
+            self.parser.observe(&listing);
+            self.is_partial |= listing.is_partial();
+            self.listings.push(listing)?;
+        }
+        Ok(())
+    }
+
+    /// Applies what one row says about others.
+    fn combine_rows(&mut self) -> anyhow::Result<()> {
+        if self.format() == Format::WooCommerce {
+            for listing in std::mem::take(&mut self.listings).sorted() {
+                let mut listing = listing?;
+                self.parents.pass_on_status(&mut listing);
+                self.push(listing)?;
+            }
+        }
+        if self.locations.len() > 1 {
+            self.listings = locations::sum(&self.listings, &self.parser, &mut self.problems)?;
+        }
+        if self.format() != Format::Plain {
+            self.listings = shop::finish(&self.listings)?;
         }
         Ok(())
     }

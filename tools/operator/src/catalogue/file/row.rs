@@ -2,7 +2,7 @@
 
 use tercet_spreadsheet::{Cell, Problem, Record, text};
 
-use super::header::{Column, Header};
+use super::{columns::Column, header::Header};
 
 pub(super) struct Row<'a> {
     record: &'a Record<'a>,
@@ -23,12 +23,33 @@ impl<'a> Row<'a> {
         text::cell(self.bytes(column))
     }
 
-    /// Free text, in one line.
+    /// Of each of its cells: the column's name, and the value.
+    pub(super) fn values(&self, column: Column) -> impl Iterator<Item = (&str, String)> {
+        let found = self.header.positions(column).iter();
+        found.map(|(at, name)| (name.as_str(), text::cell(self.cell(*at))))
+    }
+
+    pub(super) fn has(&self, column: Column) -> bool {
+        self.header.has(column)
+    }
+
+    /// Free text, in one line. Several cells are joined.
     pub(super) fn text(&self, column: Column) -> String {
-        let text = text::verbatim(self.bytes(column));
-        let parts = text.split(['\r', '\n', '\t']).map(str::trim);
-        let parts: Vec<&str> = parts.filter(|it| !it.is_empty()).collect();
-        parts.join(" ")
+        self.texts(column).join(" - ")
+    }
+
+    /// Those that are not empty.
+    pub(super) fn texts(&self, column: Column) -> Vec<String> {
+        let line = |(at, _): &(usize, String)| {
+            let text = text::verbatim(self.cell(*at));
+            let parts = text.split(['\r', '\n', '\t']).map(str::trim);
+            parts
+                .filter(|it| !it.is_empty())
+                .collect::<Vec<_>>()
+                .join(" ")
+        };
+        let lines = self.header.positions(column).iter().map(line);
+        lines.filter(|it| !it.is_empty()).collect()
     }
 
     pub(super) fn problem(&self, column: Column, what: &str, remedy: &str) -> Problem {
@@ -37,9 +58,11 @@ impl<'a> Row<'a> {
     }
 
     fn bytes(&self, column: Column) -> &[u8] {
-        let at = self.header.position(column);
-        let cell = at.and_then(|at| self.record.cells.get(at));
-        cell.copied().unwrap_or_default()
+        self.header.position(column).map_or(&[], |at| self.cell(at))
+    }
+
+    fn cell(&self, at: usize) -> &[u8] {
+        self.record.cells.get(at).copied().unwrap_or_default()
     }
 
     fn filled(&self) -> impl Iterator<Item = String> {
@@ -52,8 +75,16 @@ impl<'a> Row<'a> {
         self.filled().next().is_none()
     }
 
-    pub(super) fn has_price(&self) -> bool {
-        self.value(Column::Price).contains(char::is_numeric)
+    pub(super) fn has_number(&self) -> bool {
+        self.value(self.number_column()).contains(char::is_numeric)
+    }
+
+    fn number_column(&self) -> Column {
+        if self.has(Column::Price) {
+            Column::Price
+        } else {
+            Column::Stock
+        }
     }
 
     fn has_number_as_name(&self) -> bool {
@@ -111,7 +142,10 @@ impl<'a> Row<'a> {
     /// A quote that is not closed turns the rest of its row, and the following rows, into lines of the cell `at`.
     /// Descriptions have lines too, but not with as many cells as a row and a number in place of the price.
     fn has_rows(&self, at: usize, cell: &[u8], delimiter: u8) -> bool {
-        let price_at = self.header.position(Column::Price).unwrap_or_default();
+        let price_at = self
+            .header
+            .position(self.number_column())
+            .unwrap_or_default();
         let is_number = |it: &[u8]| {
             it.iter().any(u8::is_ascii_digit) && !it.iter().any(u8::is_ascii_alphabetic)
         };

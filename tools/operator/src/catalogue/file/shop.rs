@@ -13,43 +13,53 @@ use super::{
 
 const HASH_BYTES: usize = 4;
 
-/// Nothing if it cannot be sold. `identity` names the product in its shop, in case it has no SKU.
+/// Nothing if it has no price. `identity` names the product in its shop, in case it has no SKU.
 pub(super) fn adapt(
     mut listing: Listing,
     identity: &[String],
     remarks: &mut Remarks,
 ) -> Option<Listing> {
-    if listing.price.chars().all(|it| "0.,".contains(it)) {
+    if listing.is_for_sale && listing.price.as_deref().is_some_and(is_zero) {
         return remarks.skip(listing.row, Remark::NoPrice);
     }
     listing.derived_sku = derive_sku(identity);
     if listing.sku.is_empty() && !identity.is_empty() {
-        remarks.add(listing.row, Remark::DerivedSku);
+        listing.remarks.push(Remark::DerivedSku);
         listing.sku.clone_from(&listing.derived_sku);
     } else if !(listing.sku.is_empty() || is_sku(&listing.sku) || is_rounded_number(&listing.sku)) {
-        remarks.add(listing.row, Remark::ReplacedSku);
+        listing.remarks.push(Remark::ReplacedSku);
         listing.sku = derive_sku(&[listing.sku]);
-    }
-    if listing.stock.starts_with('-') {
-        remarks.add(listing.row, Remark::NegativeStock);
-        "0".clone_into(&mut listing.stock);
     }
     Some(listing)
 }
 
+/// A shop that sells a product without stock says nothing about it by 0 or less.
+pub(super) fn sell_without_stock(listing: &mut Listing, remark: Remark) {
+    if !listing.stock.is_empty() && (is_zero(&listing.stock) || listing.stock.starts_with('-')) {
+        listing.stock.clear();
+        listing.remarks.push(remark);
+    }
+}
+
+fn is_zero(number: &str) -> bool {
+    number.chars().all(|it| "0.,".contains(it))
+}
+
 /// Gives each of the rows that share a SKU its derived one. None keeps it, so that the order of the rows does not matter.
-pub(super) fn separate_shared_skus(
-    listings: &Sorter<Listing>,
-    remarks: &mut Remarks,
-) -> anyhow::Result<Sorter<Listing>> {
+/// Stock below zero becomes 0 only here, after the locations were summed.
+pub(super) fn finish(listings: &Sorter<Listing>) -> anyhow::Result<Sorter<Listing>> {
     let (mut separated, mut previous) = (Sorter::new(), String::new());
     let mut sorted = listings.sorted().peekable();
     while let Some(mut listing) = sorted.next().transpose()? {
         let is_next = matches!(sorted.peek(), Some(Ok(next)) if next.sku == listing.sku);
         let is_shared = mem::replace(&mut previous, listing.sku.clone()) == listing.sku || is_next;
         if is_shared && !listing.derived_sku.is_empty() && !is_rounded_number(&listing.sku) {
-            remarks.add(listing.row, Remark::SharedSku);
+            listing.remarks.push(Remark::SharedSku);
             listing.sku.clone_from(&listing.derived_sku);
+        }
+        if listing.stock.starts_with('-') {
+            listing.remarks.push(Remark::NegativeStock);
+            "0".clone_into(&mut listing.stock);
         }
         separated.push(listing)?;
     }

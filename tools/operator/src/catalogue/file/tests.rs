@@ -9,6 +9,8 @@ use tercet_contracts::catalogue::{is_sku, parse_name};
 
 use super::*;
 
+mod meaning;
+
 const PLAIN: &str =
     "sku,name,price,stock\n007,Grüner Tee,1234.50,12\nMUG,Baker’s mug – large,8.90,\n";
 const PLAIN_ITEMS: [&str; 2] = [
@@ -29,6 +31,15 @@ sticker,Sticker,,true,Title,Default Title,,,9,0.00,,active
 whisk,Whisk,,true,Title,Default Title,,WH 1/2,4,7.50,,active
 ";
 
+const INVENTORY: &str = "\
+Handle,Title,Option1 Value,SKU,Location,Committed (not editable),Available (not editable),On hand (current),On hand (new)
+hook,Hook,Default Title,HOOK-1,Shed,2,4,6,
+hook,Hook,Default Title,HOOK-1,Market,0,-1,-1,
+lamp,Lamp,Default Title,LAMP-1,Shed,1,1,2,9
+lamp,Lamp,Default Title,LAMP-1,Market,not stocked,not stocked,not stocked,
+bib,Bib,S,,Shed,0,1,1,
+";
+
 const WOOCOMMERCE: &str = "\u{feff}\
 ID,Type,SKU,Name,Published,\"Date sale price ends\",Stock,\"Sale price\",\"Regular price\",Parent
 10,variable,tin,Tin,1,,30,,,
@@ -40,15 +51,32 @@ ID,Type,SKU,Name,Published,\"Date sale price ends\",Stock,\"Sale price\",\"Regul
 16,grouped,set,Set,1,,,,,
 ";
 
-fn in_euro() -> Options {
-    Options {
-        currency: Currency::parse("EUR").ok(),
-        ..Options::default()
-    }
+fn read(file: impl AsRef<[u8]>) -> ProductFile {
+    read_with(file, &["--currency=EUR"]).unwrap()
 }
 
-fn read(file: impl AsRef<[u8]>) -> ProductFile {
-    ProductFile::read(file.as_ref(), in_euro(), drop).unwrap()
+/// The catalogue has HOOK-1 in euros and LAMP-1 in yen.
+fn read_with(file: impl AsRef<[u8]>, arguments: &[&str]) -> anyhow::Result<ProductFile> {
+    let command = Options::augment_args(clap::Command::new("it").no_binary_name(true));
+    let options =
+        clap::FromArgMatches::from_arg_matches(&command.try_get_matches_from(arguments)?)?;
+    let mut file = ProductFile::read(file.as_ref(), &options, drop)?;
+    let products =
+        [("HOOK-1", "Hook", "EUR"), ("LAMP-1", "Lamp", "JPY")].map(|(sku, name, currency)| {
+            let (sku, name, currency) = (sku.to_owned(), name.to_owned(), currency.to_owned());
+            (
+                sku.clone(),
+                Product {
+                    sku,
+                    name,
+                    currency,
+                    unit_price_minor: 400,
+                    retired: Some(false),
+                },
+            )
+        });
+    file.check(products.into())?;
+    Ok(file)
 }
 
 fn items(file: &ProductFile) -> Vec<String> {
@@ -234,10 +262,10 @@ fn file_without_header_or_currency_is_refused_as_a_whole() {
             "sku,name,price,Price\n",
             "the header in row 1 has the column price twice",
         ),
-        ("Artikelnummer,Name,Regulärer Preis\n", "in English"),
+        ("Kennung,Name,Betrag\n", "--column sku="),
         ("PK\x03\x04", "save the sheet as CSV"),
     ] {
-        let error = ProductFile::read(file.as_bytes(), Options::default(), drop).unwrap_err();
+        let error = ProductFile::read(file.as_bytes(), &Options::default(), drop).unwrap_err();
         assert!(
             error.is::<Problem>() && error.to_string().contains(expected),
             "{error}"
@@ -351,7 +379,7 @@ proptest! {
 
     #[test]
     fn damaged_file_is_refused_or_has_only_valid_products(
-        file in select(&[PLAIN, SHOPIFY, WOOCOMMERCE][..]),
+        file in select(&[PLAIN, SHOPIFY, INVENTORY, WOOCOMMERCE][..]),
         edits in vec((any::<prop::sample::Index>(), select(&b",;\"'\n\r\0 -.09a\xff"[..]), any::<bool>()), 1..6),
     ) {
         let mut bytes = file.as_bytes().to_vec();
@@ -359,7 +387,7 @@ proptest! {
             let at = at.index(bytes.len());
             bytes.splice(at..at + usize::from(!is_inserted), [byte]);
         }
-        match ProductFile::read(bytes.as_slice(), in_euro(), drop) {
+        match read_with(bytes, &["--currency=EUR"]) {
             Err(error) => prop_assert!(error.is::<Problem>(), "{error}"),
             Ok(file) if file.problems.check("it").is_err() => {}
             Ok(file) => {
