@@ -37,7 +37,7 @@ FIRST_BUILD := CARGO_PROFILE_DEV_DEBUG_ASSERTIONS=false
 demo: ## Place ten orders that finish in different ways, then audit [KEEP=1: keeps running; ONLY=expired: one order; FULL=1: prints everything; BROKER=kafka; RELAY=debezium]
 	@tools/setup.sh base
 	@if [ "$(BROKER)" = kafka ]; then tools/setup.sh $(or $(WITH_DEBEZIUM),kafka); fi
-	$(FIRST_BUILD) $(CARGO) build --package tercet-cli --no-default-features --features harness $(if $(KEEP),--features console --features labs)
+	$(FIRST_BUILD) $(CARGO) build --package tercet-cli --no-default-features --features harness $(if $(KEEP),--features console --features labs --features workbooks)
 	@$(TARGET)/tercet demo --broker $(BROKER) --relay $(RELAY) $(if $(KEEP),--keep) $(if $(FULL),--full) $(if $(ONLY),--scenario $(ONLY))
 
 # With the demo's settings, so that either build serves the other.
@@ -84,6 +84,7 @@ compose-e2e: up ## Test the system in Docker: README examples, and end-to-end te
 
 chart: ## Check the Helm chart, without a cluster
 	@tools/setup.sh helm
+	@tools/setup.sh prometheus
 	@PATH="$$PATH:$(TOOLS)" deploy/test/chart.sh
 
 IMAGES ?= localhost
@@ -197,7 +198,7 @@ package: ## Build each library from its package, and with each feature alone
 	$(CARGO) check --package tercet-crash-point --features enabled
 	for feature in clap grpc http kafka postgres rustls tls; do $(CARGO) check --package tercet-connect --features $$feature; done
 	$(CARGO) check --package tercet-saga --features testing
-	$(CARGO) check --package tercet-spreadsheet --features clap
+	for feature in clap workbooks; do $(CARGO) check --package tercet-spreadsheet --features $$feature; done
 	$(CARGO) check --package tercet-testbed --features containers
 
 lint: setup ## rustfmt, clippy and rustdoc with warnings denied, shellcheck, go vet, buf lint and breaking

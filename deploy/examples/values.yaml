@@ -12,8 +12,10 @@ env:
   KAFKA_SASL_MECHANISM: SCRAM-SHA-512
   KAFKA_SASL_USERNAME: tercet
   AUTH_OIDC_ISSUER: https://login.example.com/realms/shop
-  AUTH_JWT_NAME_CLAIM: azp
+  # A customer owns the orders with this name, so it must be theirs alone: see docs/access.md.
+  AUTH_JWT_NAME_CLAIM: preferred_username
   AUTH_JWT_ROLES_CLAIM: realm_access.roles
+  AUTH_ORCHESTRATOR: service-account-order-service
 files:
   PGSSLROOTCERT: { secret: postgres-ca, key: ca.crt }
   KAFKA_SSL_CA_LOCATION: { secret: kafka-cluster-ca-cert, key: ca.crt }

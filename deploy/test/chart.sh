@@ -3,21 +3,26 @@
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 
-chart=deploy/helm/tercet
+# A copy, without the links that Flux would drop.
+work=$(mktemp -d)
+trap 'rm -r "$work"' EXIT
+chart=$work/tercet
+cp -RP deploy/helm/tercet "$work"
+find "$chart" -type l -delete
 required=(--set "image.repository=localhost/tercet,kafka.brokers=kafka:9092")
 
 fail() { echo "chart: $*" >&2; exit 1; }
-render() { helm template tercet $chart "$@" 2> >(grep -v 'symbolic link' >&2); }
+render() { helm template tercet "$chart" "$@"; }
 
 # refuses WORDS ARGUMENT…
 refuses() {
   local said
-  if said=$(helm template tercet $chart "${@:2}" 2>&1); then fail "accepted: ${*:2}"; fi
+  if said=$(render "${@:2}" 2>&1); then fail "accepted: ${*:2}"; fi
   [[ $said == *"$1"* ]] || fail "the refusal of ${*:2} lacks \"$1\": $said"
 }
 
 for values in deploy/test/values.yaml deploy/examples/values.yaml; do
-  said=$(helm lint --strict $chart "${required[@]}" --values $values 2>&1) || fail "$said"
+  said=$(helm lint --strict "$chart" "${required[@]}" --values $values 2>&1) || fail "$said"
 done
 
 objects=$(render --values deploy/examples/values.yaml)
@@ -33,6 +38,23 @@ if render "${required[@]}" --show-only templates/deployments.yaml | grep migrate
 fi
 objects=$(render "${required[@]}" --set payment.outboxPublisher=debezium --show-only templates/deployments.yaml)
 [ "$(grep -c 'value: "debezium"' <<<"$objects")" = 1 ] || fail "payment.outboxPublisher does not reach exactly one service"
+
+objects=$(render "${required[@]}" --set order.replicas=1,order.autoscaling.enabled=true --show-only templates/deployments.yaml)
+[ "$(grep -c '^  replicas: 2' <<<"$objects")" = 3 ] || fail "autoscaling begins below its minimum"
+if render --values deploy/examples/values.yaml --api-versions security.openshift.io/v1 | grep 10001; then
+  fail "OpenShift would refuse a fixed id"
+fi
+for host in $(render "${required[@]}" --set grpcScheme=https | grep -o 'https://tercet-[a-z-]*' | sort -u); do
+  grep -q "\`${host#https://}\`" docs/deploy.md || fail "docs/deploy.md does not say that a certificate needs the name $host"
+done
+
+render --values deploy/examples/values.yaml --namespace production --show-only templates/prometheus.yaml |
+  sed -n '/^  groups:/,$s/^  //p' >"$work/rules.yml"
+if grep -P '\b(up|tercet_\w+|rpc_server_\w+)\b(?!\{helm_release="tercet",namespace="production",)' "$work/rules.yml"; then
+  fail "a rule sees the metrics of other releases"
+fi
+cp deploy/test/rules.test.yml "$work"
+said=$(promtool test rules "$work/rules.test.yml" 2>&1) || fail "$said"
 
 refuses "image/repository" --set kafka.brokers=kafka:9092
 refuses "PersistentVolumeClaim" "${required[@]}" --set schedules.archive.enabled=true

@@ -16,7 +16,7 @@ status=0
 
 fail() { echo "k8s-e2e: $*" >&2; exit 1; }
 k() { kubectl --namespace "$namespace" "$@"; }
-h() { helm --namespace "$namespace" "$@" 2> >(grep -v 'symbolic link' >&2); }
+h() { helm --namespace "$namespace" "$@"; }
 tercet() { k exec deployment/tercet-toolbox -- tercet "$@"; }
 pods() { k get pods --selector "app.kubernetes.io/component=$1" --output 'jsonpath={.items[*].metadata.name}'; }
 

@@ -27,7 +27,8 @@ env: {}
 #   KAFKA_SASL_PASSWORD_FILE: {secret: kafka-user, key: password}
 files: {}
 
-# With `https`, give each service GRPC_TLS_CERT_FILE and GRPC_TLS_KEY_FILE in its `files`.
+# With `https`, give each service GRPC_TLS_CERT_FILE and GRPC_TLS_KEY_FILE in its `files`. A certificate needs the
+# name RELEASE-SERVICE, and those of payment and inventory also RELEASE-SERVICE-pods.
 grpcScheme: http
 # How long the cluster's DNS may cache a Service's addresses. An upgrade lets each new pod run for so long before
 # it stops an old one, so that order-service has found the new pod.
@@ -165,6 +166,7 @@ pod:
   annotations: {}
   nodeSelector: {}
   tolerations: []
+  # On OpenShift, the ids 10001 are left out.
   securityContext:
     runAsNonRoot: true
     runAsUser: 10001

@@ -18,6 +18,13 @@ const UNMET: &str = "
                 ELSE NOT has_column_privilege(relation, of_column, privilege) END
      ORDER BY 1, 2, 3";
 
+/// The schema that has most of the tables which the role does not find, and whether the role may use it.
+const HIDDEN: &str = "
+    SELECT quote_ident(nspname), has_schema_privilege(relnamespace, 'USAGE'), quote_ident(current_user)
+      FROM pg_class JOIN pg_namespace ON pg_namespace.oid = relnamespace
+     WHERE relname = ANY ($1::name[]) AND relkind IN ('r', 'p') AND to_regclass(quote_ident(relname)) IS NULL
+     GROUP BY nspname, relnamespace HAVING count(*) > cardinality($1::name[]) / 2 ORDER BY count(*) DESC LIMIT 1";
+
 const RESTORE: &str = "run the migrations; if it was dropped or renamed after them, restore it";
 
 pub(crate) async fn faults(
@@ -29,13 +36,47 @@ pub(crate) async fn faults(
         .bind(parts(|it| &it.table))
         .bind(parts(|it| &it.column))
         .bind(parts(|it| &it.privilege))
-        .fetch_all(connection)
+        .fetch_all(&mut *connection)
         .await?;
+    if !unmet.is_empty()
+        && let Some(fault) = hidden_schema(requirements, connection).await?
+    {
+        return Ok(vec![fault]);
+    }
     let faults = unmet.iter().map(|(table, column, privilege, role)| {
         let (what, remedy) = describe(table, column, privilege, role);
         requirements.fault(table, what, remedy)
     });
     Ok(faults.collect())
+}
+
+/// PostgreSQL skips a schema of the search path without `USAGE`, and then says that its tables do not exist.
+async fn hidden_schema(
+    requirements: &Requirements,
+    connection: &mut PgConnection,
+) -> sqlx::Result<Option<Fault>> {
+    let mut tables: Vec<&str> = requirements
+        .needs
+        .iter()
+        .map(|it| it.table.as_str())
+        .collect();
+    tables.sort_unstable();
+    tables.dedup();
+    let hidden = sqlx::query_as::<_, (String, bool, String)>(HIDDEN).bind(tables);
+    Ok(hidden.fetch_optional(connection).await?.map(|(schema, has_usage, role)| {
+        let (what, remedy) = if has_usage {
+            (
+                format!("the tables are in schema {schema}, which is not in the search_path of role {role}"),
+                format!("ALTER ROLE {role} SET search_path = {schema}"),
+            )
+        } else {
+            (
+                format!("role {role} lacks USAGE on schema {schema}, which has the tables"),
+                format!("as the owner: GRANT USAGE ON SCHEMA {schema} TO {role}"),
+            )
+        };
+        Fault { what, remedy, is_blocking: true }
+    }))
 }
 
 fn describe(table: &str, column: &str, privilege: &str, role: &str) -> (String, String) {

@@ -25,8 +25,15 @@ spec:
   automountServiceAccountToken: false
   # A Service's variables, such as TERCET_ORDER_PORT, would be read as settings.
   enableServiceLinks: false
+  {{- $pod := deepCopy $values.pod }}
+  {{- /* OpenShift gives each namespace a range of ids, and refuses the image's own. */}}
+  {{- if .root.Capabilities.APIVersions.Has "security.openshift.io/v1" }}
+  {{- range $field, $id := $pod.securityContext }}
+  {{- if eq (toString $id) "10001" }}{{ $_ := unset $pod.securityContext $field }}{{ end }}
+  {{- end }}
+  {{- end }}
   {{- range $field := list "serviceAccountName" "priorityClassName" "nodeSelector" "tolerations" "securityContext" }}
-  {{- with get $values.pod $field }}
+  {{- with get $pod $field }}
   {{ $field }}: {{ toJson . }}
   {{- end }}
   {{- end }}

@@ -44,7 +44,10 @@ metadata:
   labels:
     {{- include "tercet.labels" (list $ $service) | nindent 4 }}
 spec:
-  {{- if not $own.autoscaling.enabled }}
+  {{- if $own.autoscaling.enabled }}
+  {{- /* The present number: an upgrade that removes the field would set it to 1. */}}
+  replicas: {{ lookup "apps/v1" "Deployment" $.Release.Namespace $name | dig "spec" "replicas" 0 | max $own.autoscaling.minReplicas }}
+  {{- else }}
   replicas: {{ $own.replicas }}
   {{- end }}
   minReadySeconds: {{ $.Values.dnsCacheSeconds }}

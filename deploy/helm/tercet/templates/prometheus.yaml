@@ -17,6 +17,7 @@ spec:
         - sourceLabels: [__meta_kubernetes_pod_label_app_kubernetes_io_component]
           targetLabel: job
           replacement: $1-service
+        - { targetLabel: helm_release, replacement: {{ quote .Release.Name }} }
 {{- end }}
 {{- if .Values.prometheus.rules }}
 ---
@@ -38,6 +39,19 @@ spec:
   {{- end }}
   {{- end }}
   {{- with $never }}{{ $groups = append $groups (dict "name" "tercet-schedules" "rules" .) }}{{ end }}
+  {{- /* Each rule sees only this release, or a healthy one would hide this one's outage. */}}
+  {{- $own := dict "namespace" .Release.Namespace }}
+  {{- if .Values.prometheus.podMonitor }}{{ $_ := set $own "helm_release" .Release.Name }}{{ end }}
+  {{- $matchers := "" }}
+  {{- range $label, $value := $own }}{{ $matchers = printf "%s%s=%q," $matchers $label $value }}{{ end }}
+  {{- range $groups }}
+  {{- range .rules }}
+  {{- $expr := regexReplaceAll `\b(tercet_\w+)([^\w{]|$)` .expr "${1}{}${2}" }}
+  {{- $expr = regexReplaceAll `\b(rpc_server_\w+)\[` $expr "${1}{}[" }}
+  {{- $_ := set . "expr" (regexReplaceAll `\b(up|tercet_\w+|rpc_server_\w+|node_\w+)\{` $expr (print "${1}{" $matchers)) }}
+  {{- $_ = merge .labels $own }}
+  {{- end }}
+  {{- end }}
   groups:
     {{- toYaml $groups | nindent 4 }}
 {{- end }}

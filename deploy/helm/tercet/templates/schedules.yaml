@@ -8,7 +8,11 @@
 {{- $_ = set $it.files (print (upper $service) "_MIGRATE_URL_FILE") (get $.Values $service).database.migrateUrl }}
 {{- end }}
 {{- end }}
-{{- with $.Values.schedules.pushgatewayUrl }}{{ $_ := set $it.env "TERCET_PUSHGATEWAY_URL" . }}{{ end }}
+{{- with $.Values.schedules.pushgatewayUrl }}
+{{- /* With the labels by which the rules select. Without them, releases would also replace each other's metrics. */}}
+{{- $url := print (trimSuffix "/" .) (contains "/metrics/job/" . | ternary "" "/metrics/job/tercet") }}
+{{- $_ := set $it.env "TERCET_PUSHGATEWAY_URL" (printf "%s/namespace/%s/helm_release/%s" $url $.Release.Namespace $.Release.Name) }}
+{{- end }}
 {{- $command := concat (list "tercet") $kind.words $schedule.arguments }}
 {{- $it = merge $it (dict "root" $ "component" $kind.name "own" $.Values.schedules "spec" "restartPolicy: Never" "container" (print "command: " (toJson $command))) }}
 ---

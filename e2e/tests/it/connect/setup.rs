@@ -91,6 +91,53 @@ fn setup_needs_no_superuser_and_can_be_repeated() {
     });
 }
 
+/// Amazon RDS has no superuser, and a role that stands for `REPLICATION`.
+#[test]
+#[ignore = "slow: make test-all"]
+fn documented_pipe_creates_the_connectors_role_or_fails() {
+    fixture::run(async {
+        let server = LocalPostgres::start(PostgresOptions::default())
+            .await
+            .unwrap();
+        let address = address_of(server.url());
+        let mut superuser = PgConnection::connect(server.url()).await.unwrap();
+        superuser
+            .execute("CREATE ROLE admin LOGIN CREATEROLE CREATEDB")
+            .await
+            .unwrap();
+        assert!(setup(&address, "order", PASSWORDS).await.status.success());
+        let page = std::fs::read_to_string(root().join("docs/cdc.md")).unwrap();
+        let line = page.lines().find(|it| it.contains("--only sql |")).unwrap();
+        let psql = postgres_bin().unwrap().join("psql");
+        let line = line
+            .replace("HOST", &address)
+            .replace("psql", psql.to_str().unwrap());
+        let line = line.replacen("tercet", program("tercet").to_str().unwrap(), 1);
+        let pipe = async || {
+            Command::new("sh")
+                .args(["-c", &line])
+                .output()
+                .await
+                .unwrap()
+        };
+
+        let refused = pipe().await;
+        let is_named = String::from_utf8_lossy(&refused.stderr).contains("the right to replicate");
+        assert!(!refused.status.success() && is_named, "{refused:?}");
+        let as_on_rds =
+            "CREATE ROLE rds_replication; GRANT rds_replication TO admin WITH ADMIN OPTION";
+        superuser.execute(as_on_rds).await.unwrap();
+        for _ in 0..2 {
+            let output = pipe().await;
+            assert!(output.status.success(), "{output:?}");
+        }
+        let is_member = sqlx::query_scalar::<_, bool>(
+            "SELECT pg_has_role('order_debezium', 'rds_replication', 'MEMBER')",
+        );
+        assert!(is_member.fetch_one(&mut superuser).await.unwrap());
+    });
+}
+
 /// The owner can migrate. The service's role can connect to its own database only, and cannot create a table.
 async fn assert_roles_work(address: &str, service: Service) {
     let url = |role: &str, password: &str| {

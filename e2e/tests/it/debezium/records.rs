@@ -4,7 +4,10 @@ use std::collections::BTreeMap;
 
 use serde_json::Value;
 use tercet_order_model::Service;
-use tercet_testbed::kafka::{self, Record};
+use tercet_testbed::{
+    kafka::{self, Record},
+    local::LocalConnect,
+};
 
 use super::{Logical, SKU};
 use crate::fixture::{self, print_line};
@@ -17,8 +20,18 @@ const UNUSUAL: &str = r#"
 #[test]
 #[ignore = "needs debezium: make test-all"]
 fn debezium_sends_the_records_that_the_relay_sends() {
+    compare_records("cdc-records", false);
+}
+
+#[test]
+#[ignore = "needs debezium: make test-all"]
+fn oldest_debezium_sends_the_same_records() {
+    compare_records("cdc-oldest", true);
+}
+
+fn compare_records(name: &str, is_oldest: bool) {
     fixture::run(async {
-        let mut system = Logical::start("cdc-records", |options| options).await;
+        let mut system = Logical::start(name, |options| options).await;
         let prefix = system.stack.topic_prefix().to_owned();
         let notes = format!("{prefix}.notes");
         kafka::create_topic(&notes, 7).await;
@@ -36,7 +49,12 @@ fn debezium_sends_the_records_that_the_relay_sends() {
             of_relay.insert(topic.clone(), kafka::read_all(&topic).await);
         }
 
-        system.stack.start_connect().await.unwrap();
+        if is_oldest {
+            let connect = LocalConnect::start_oldest(system.stack.brokers(), &prefix).await;
+            system.stack.use_connect(connect.unwrap()).await.unwrap();
+        } else {
+            system.stack.start_connect().await.unwrap();
+        }
         for part in fixture::services() {
             system.set_publisher(part, "debezium").await;
         }

@@ -16,6 +16,46 @@ const SKU: &str = "E2E-DATABASE-CHECK";
 
 #[test]
 #[ignore = "slow: make test-all"]
+fn schema_that_the_role_cannot_see_is_named() {
+    fixture::run(async {
+        let mut fixture = Fixture::start("own-schema", |options| options).await;
+        fixture.api.offer(SKU, 10).await;
+        for (cause, what, repair) in [
+            (
+                "REVOKE USAGE ON SCHEMA public FROM PUBLIC",
+                "lacks USAGE on schema public",
+                "GRANT USAGE ON SCHEMA public TO PUBLIC",
+            ),
+            (
+                "ALTER SCHEMA public RENAME TO shop",
+                "schema shop, which is not in the search_path",
+                "ALTER SCHEMA shop RENAME TO public",
+            ),
+        ] {
+            for (service, part) in [
+                (Service::Order, Part::Order(0)),
+                (Service::Payment, Part::Payment),
+                (Service::Inventory, Part::Inventory),
+            ] {
+                fixture
+                    .stack
+                    .set_variable(part, &service.variable("MIGRATE"), Some("off"))
+                    .unwrap();
+                fixture.stack.kill9(part).await.unwrap();
+                run(&fixture, service, cause).await;
+                fixture.stack.restart_unready(part).await.unwrap();
+                readyz_becomes(&fixture, service, 503, what).await;
+                run(&fixture, service, repair).await;
+                readyz_becomes(&fixture, service, 200, "").await;
+            }
+        }
+        order_is_confirmed(&fixture).await;
+        fixture.close().await;
+    });
+}
+
+#[test]
+#[ignore = "slow: make test-all"]
 fn service_is_unready_until_its_database_is_repaired() {
     fixture::run(async {
         let mut fixture = Fixture::start("database-check", |options| options).await;

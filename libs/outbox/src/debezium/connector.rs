@@ -53,8 +53,9 @@ const FIXED: &[(&str, &str)] = &[
     ("transforms.route.table.field.event.id", "ce_id"),
     ("transforms.route.table.field.event.key", "ce_subject"),
     ("transforms.route.table.field.event.payload", "outbox_value"),
-    // A header that an event lacks is left out.
+    // A header that an event lacks is left out. Before 3.6, Debezium knows only the second of these.
     ("transforms.route.table.field.additional.missing", "ignore"),
+    ("transforms.route.table.fields.additional.error.on.missing", "false"),
     // The router's own copy of the event's id.
     ("transforms.drop.type", "org.apache.kafka.connect.transforms.DropHeaders"),
     ("transforms.drop.headers", "id"),
@@ -63,7 +64,7 @@ const FIXED: &[(&str, &str)] = &[
     ("topic.creation.default.replication.factor", "-1"),
 ];
 
-/// The connector of one outbox, for Debezium 3.7.
+/// The connector of one outbox, for Debezium 3.5.2 or newer.
 #[derive(Debug, Clone)]
 #[non_exhaustive]
 pub struct Connector {
@@ -123,19 +124,34 @@ impl Connector {
         all.map(|(name, value)| (name.to_owned(), value)).collect()
     }
 
-    /// Creates its role, without a password, and its publication. Run it in the outbox's database, as a role that
-    /// may grant `REPLICATION`. It can be repeated.
+    /// Creates its role, without a password, and its publication. Run it in the outbox's database, as a member of its
+    /// owner that may grant `REPLICATION`, or `rds_replication` on Amazon RDS. It can be repeated.
     pub fn sql(&self) -> String {
         let quoted = |name: &str| format!("\"{}\"", name.replace('"', "\"\""));
-        let (role, database) = (quoted(&self.role), quoted(&self.database));
-        let unless_it_exists = |create: String| {
-            let block = format!("BEGIN {create}; EXCEPTION WHEN duplicate_object THEN END");
-            format!("DO '{}';", block.replace('\'', "''"))
-        };
-        format!(
-            "{}\nGRANT CONNECT ON DATABASE {database} TO {role};\n{}\n",
-            unless_it_exists(format!("CREATE ROLE {role} LOGIN REPLICATION")),
-            unless_it_exists(format!("CREATE PUBLICATION {PUBLICATION}")),
-        )
+        let literal = |text: &str| format!("'{}'", text.replace('\'', "''"));
+        let (role, name, database) = (
+            quoted(&self.role),
+            literal(&self.role),
+            quoted(&self.database),
+        );
+        let block = |body: String| format!("DO {};\n", literal(&format!("BEGIN {body} END")));
+        [
+            block(format!("CREATE ROLE {role} LOGIN; EXCEPTION WHEN duplicate_object THEN")),
+            block(format!(
+                "IF to_regrole('rds_replication') IS NOT NULL THEN GRANT rds_replication TO {role};
+  ELSIF NOT (SELECT rolreplication FROM pg_roles WHERE rolname = {name}) THEN ALTER ROLE {role} REPLICATION; END IF;
+  EXCEPTION WHEN insufficient_privilege THEN
+  RAISE '% may not give % the right to replicate', current_user, {name}
+    USING HINT = 'Run this as a superuser, or as a role that has REPLICATION or may grant rds_replication.';"
+            )),
+            // Without the owner's rights, GRANT only warns.
+            block(format!(
+                "GRANT CONNECT ON DATABASE {database} TO {role};
+  IF NOT has_database_privilege({name}, current_database(), 'CONNECT') THEN
+  RAISE 'cannot grant CONNECT: run this in the outbox''s database, as a member of its owner'; END IF;"
+            )),
+            block(format!("CREATE PUBLICATION {PUBLICATION}; EXCEPTION WHEN duplicate_object THEN")),
+        ]
+        .concat()
     }
 }

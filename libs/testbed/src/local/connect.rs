@@ -31,6 +31,18 @@ impl LocalConnect {
     /// # Errors
     /// Java is missing, the jars cannot be downloaded, or it does not start; the error shows the end of its log.
     pub async fn start(brokers: &str, name: &str) -> anyhow::Result<Self> {
+        Self::start_with(brokers, name, &jars::DEBEZIUM).await
+    }
+
+    /// The same with the oldest Debezium that the outbox supports.
+    ///
+    /// # Errors
+    /// As for [`start`](Self::start).
+    pub async fn start_oldest(brokers: &str, name: &str) -> anyhow::Result<Self> {
+        Self::start_with(brokers, name, &jars::OLDEST_DEBEZIUM).await
+    }
+
+    async fn start_with(brokers: &str, name: &str, debezium: &jars::Jars) -> anyhow::Result<Self> {
         let mut connect = Self {
             java: programs::java()?,
             libs: jars::kafka_jars().await?,
@@ -40,7 +52,7 @@ impl LocalConnect {
                 .prefix("tercet-connect-")
                 .tempdir()?,
         };
-        let plugin = jars::DEBEZIUM.get().await?;
+        let plugin = debezium.get().await?;
         let plugins = connect.folder.path().join("plugins");
         std::fs::create_dir(&plugins)?;
         std::os::unix::fs::symlink(plugin, plugins.join("debezium"))?;

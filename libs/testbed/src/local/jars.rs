@@ -13,6 +13,8 @@ pub(super) struct Jars {
     folder: &'static str,
     main_jar: &'static str,
     pom: &'static str,
+    /// Of the main jar, if it is not the pom's.
+    other_version: Option<&'static str>,
 }
 
 /// The broker, its tools and Kafka Connect: 44 MB.
@@ -21,6 +23,7 @@ pub(super) const KAFKA: Jars = Jars {
     folder: "kafka-4.3.1/libs",
     main_jar: "kafka_2.13-4.3.1.jar",
     pom: include_str!("../../kafka-pom.xml"),
+    other_version: None,
 };
 
 pub(super) const DEBEZIUM: Jars = Jars {
@@ -28,6 +31,15 @@ pub(super) const DEBEZIUM: Jars = Jars {
     folder: "debezium-3.7.1/libs",
     main_jar: "debezium-connector-postgres-3.7.1.Final.jar",
     pom: include_str!("../../debezium-pom.xml"),
+    other_version: None,
+};
+
+/// The oldest that docs/cdc.md names.
+pub(super) const OLDEST_DEBEZIUM: Jars = Jars {
+    folder: "debezium-3.5.2/libs",
+    main_jar: "debezium-connector-postgres-3.5.2.Final.jar",
+    other_version: Some("3.5.2.Final"),
+    ..DEBEZIUM
 };
 
 /// The folder of Kafka's jars. Downloads them if they are not in Tercet's cache.
@@ -65,7 +77,10 @@ async fn fetch(jars: &Jars, libs: &Path) -> anyhow::Result<()> {
     let fetched = tempfile::Builder::new()
         .prefix("fetching-")
         .tempdir_in(home)?;
-    std::fs::write(fetched.path().join("pom.xml"), jars.pom)?;
+    let pom = jars.other_version.map_or(jars.pom.to_owned(), |it| {
+        jars.pom.replace("3.7.1.Final", it)
+    });
+    std::fs::write(fetched.path().join("pom.xml"), pom)?;
 
     let output = Command::new(programs::maven()?)
         .args(["-q", "-B", "dependency:copy-dependencies"])

@@ -44,6 +44,11 @@ impl Stack {
             "Debezium needs PostgreSQL with wal_level = logical, and this one has {level}"
         );
         let connect = LocalConnect::start(&self.brokers, &self.options.name).await?;
+        self.use_connect(connect).await
+    }
+
+    /// Gives the connectors to this Kafka Connect, which ends with the stack.
+    pub async fn use_connect(&mut self, connect: LocalConnect) -> anyhow::Result<()> {
         self.connect_url = Some(self.connect.insert(connect).url());
         for service in Service::ALL {
             self.register_connector(service).await?;

@@ -12,7 +12,7 @@ Kafka Connect reaches it, not a connection pooler. More: tercet explain cdc
 
 Examples:
   tercet outbox connector order
-  tercet outbox connector order --only sql | psql postgres://admin@HOST/order
+  tercet outbox connector order --only sql | psql --set ON_ERROR_STOP=1 postgres://admin@HOST/order
   tercet outbox connector order --register http://connect:8083")]
 pub struct Connector {
     /// The service whose outbox it publishes
