@@ -1,4 +1,4 @@
-//! Which amounts a card processor with Stripe's API accepts: <https://docs.stripe.com/currencies>.
+//! Which amounts and tokens a card processor with Stripe's API accepts: <https://docs.stripe.com/currencies>.
 
 use crate::{Currency, Money};
 
@@ -74,6 +74,46 @@ pub fn check_charge(amount: Money) -> Result<(), Unsupported> {
     }
 }
 
+/// Checks that `text`, which should be a card's token, is not something that must never be stored or logged.
+///
+/// # Errors
+/// It has a card number, an API key or an intent's client secret. The error does not repeat it.
+pub fn check_no_secret(text: &str) -> Result<(), &'static str> {
+    const KEYS: [&str; 4] = ["sk_live_", "sk_test_", "rk_live_", "rk_test_"];
+    let digits = text.chars().filter(|it| it.is_numeric()).count();
+    // Also one that is mistyped.
+    let is_number = digits >= 12 && !text.contains(char::is_alphabetic);
+    let mut between_letters = text.split(|it: char| it.is_alphabetic());
+    if is_number || between_letters.any(has_card_number) {
+        Err("must be the card processor's token, never a card number; nothing was stored")
+    } else if text.contains("_secret_")
+        || text
+            .split(':')
+            .any(|id| KEYS.iter().any(|it| id.starts_with(it)))
+    {
+        Err("must be a card's token, not an API key or a client secret; nothing was stored")
+    } else {
+        Ok(())
+    }
+}
+
+/// Whether its first groups of digits are one. An expiry date and a security code may follow.
+fn has_card_number(text: &str) -> bool {
+    let mut digits = Vec::new();
+    let groups = text
+        .split(|it: char| !it.is_ascii_digit())
+        .filter(|it| !it.is_empty());
+    groups.take(8).any(|group| {
+        digits.extend(group.chars().take(20).filter_map(|it| it.to_digit(10)));
+        let luhn = digits.iter().rev().zip([1, 2].into_iter().cycle());
+        let luhn: u32 = luhn
+            .map(|(digit, factor)| digit.saturating_mul(factor))
+            .map(|it| (it / 10).saturating_add(it % 10))
+            .sum();
+        (14..=19).contains(&digits.len()) && luhn.is_multiple_of(10)
+    })
+}
+
 fn min_minor(code: &str) -> i64 {
     match code {
         "GBP" => 30,
@@ -137,6 +177,33 @@ mod tests {
                     "{error}"
                 ),
             }
+        }
+    }
+
+    #[test]
+    fn card_numbers_and_keys_are_no_tokens() {
+        for secret in [
+            "4242424242424242",
+            "4242-4242-4242-4241",
+            "4242 4242 4242 4242",
+            "3782.822463.10005",
+            "visa_4242424242424242",
+            "cus_A1:pm_5555555555554444",
+            "pm_4242424242424242_12_30",
+            "sk_live_A1",
+            "cus_A1:rk_test_A1",
+            "pi_A1_secret_B2",
+        ] {
+            assert!(check_no_secret(secret).is_err(), "{secret}");
+        }
+        for token in [
+            "pm_card_visa",
+            "pm_1Q0PsIJvEtkwdCNYMSaVuRz6",
+            "cus_A1:card_4242",
+            "tok_4242424242424241",
+            "17",
+        ] {
+            assert_eq!(check_no_secret(token), Ok(()), "{token}");
         }
     }
 }

@@ -163,6 +163,38 @@ pub async fn log(conn: &mut PgConnection, saga_id: Uuid, limit: i64) -> sqlx::Re
     rows.iter().map(line).collect()
 }
 
+/// The end of a saga's timeline after the line `seq`: at most `limit` lines, the oldest first.
+///
+/// # Errors
+/// The database is unavailable.
+pub async fn log_end(
+    conn: &mut PgConnection,
+    saga_id: Uuid,
+    seq: i64,
+    limit: i64,
+) -> sqlx::Result<Vec<LogLine>> {
+    let rows = sqlx::query(
+        "SELECT seq, at, entry, step, direction, command_id, detail FROM saga_log
+          WHERE saga_id = $1 AND seq > $2 ORDER BY seq DESC LIMIT $3",
+    );
+    let rows = rows
+        .bind(saga_id)
+        .bind(seq)
+        .bind(limit)
+        .fetch_all(conn)
+        .await?;
+    rows.iter().rev().map(line).collect()
+}
+
+/// How often the outstanding command was sent again, which the timeline records only at powers of two.
+///
+/// # Errors
+/// The database is unavailable, or has no such saga.
+pub async fn resends(conn: &mut PgConnection, saga_id: Uuid) -> sqlx::Result<i32> {
+    let count = sqlx::query_scalar("SELECT greatest(asks, attempt) FROM sagas WHERE id = $1");
+    count.bind(saga_id).fetch_one(conn).await
+}
+
 /// Operators' actions on a saga, the earliest first, at most `limit`.
 ///
 /// # Errors

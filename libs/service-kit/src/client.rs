@@ -233,6 +233,12 @@ pub fn is_credential_refused(status: &Status) -> bool {
 }
 
 fn refusal(status: &Status, credentials: &Credentials) -> Option<String> {
+    if status.message().ends_with("HTTP status code 431") {
+        return Some(
+            "credentials refused: the token is too large; let its issuer leave out groups"
+                .to_owned(),
+        );
+    }
     if is_credential_refused(status) {
         let message = status.message();
         let advice = match credentials.client() {

@@ -18,4 +18,7 @@ pub use model::MODEL;
 pub use names::{CallFailure, DisputeState, LedgerAccount, Operation, PartialRefundState};
 pub use permission::{GATEWAY_CHECK, Permission};
 pub use status::{InvalidTransition, Status, UnknownStatus};
-pub use stripe::{API_VERSION, EVENT_TYPES};
+pub use stripe::{API_VERSION, EVENT_TYPES, is_dispute_adjustment, is_exchange_adjustment};
+
+/// `GetPayment` returns so many of the latest calls to the card processor.
+pub const SHOWN_CALLS_MAX: u8 = 20;

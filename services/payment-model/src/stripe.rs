@@ -15,3 +15,14 @@ pub const EVENT_TYPES: [&str; 9] = [
     "charge.dispute.funds_withdrawn",
     "charge.dispute.funds_reinstated",
 ];
+
+/// Whether a balance transaction with this description is Stripe's correction of a lost dispute for the exchange rate
+/// of the cardholder's bank. The cardholder has the whole disputed amount all the same.
+pub fn is_dispute_adjustment(description: &str) -> bool {
+    description.starts_with("Adjustment of lost dispute")
+}
+
+/// The same where the sizes are known. Rates do not move by a tenth, so a larger one counts as a part that was won.
+pub fn is_exchange_adjustment(description: Option<&str>, minor: i64, withdrawn_minor: u64) -> bool {
+    description.is_some_and(is_dispute_adjustment) && minor.unsigned_abs() <= withdrawn_minor / 10
+}

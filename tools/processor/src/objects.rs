@@ -1,6 +1,7 @@
 //! The fields of Stripe's objects that the tools read. Times are in seconds since the epoch.
 
 use serde::{Deserialize, Serialize};
+use tercet_payment_model::is_exchange_adjustment;
 use uuid::Uuid;
 
 #[derive(Debug, Clone, Serialize, Deserialize)]
@@ -95,12 +96,21 @@ struct Transaction {
     /// That of the account's balance.
     currency: String,
     exchange_rate: Option<f64>,
+    description: Option<String>,
 }
 
 impl Dispute {
     /// What it withholds, in the charge's currency. The status says only whether that is final.
     pub(crate) fn withheld(&self) -> crate::Dispute {
-        let moved = self.balance_transactions.iter().map(|it| self.convert(it));
+        let all = self.balance_transactions.iter();
+        let largest = all
+            .clone()
+            .map(|it| it.amount.unsigned_abs())
+            .max()
+            .unwrap_or_default();
+        let moved =
+            all.filter(|it| !is_exchange_adjustment(it.description.as_deref(), it.amount, largest));
+        let moved = moved.map(|it| self.convert(it));
         let is_returned = moved.clone().any(|it| it > 0);
         let amount = (-moved.sum::<i64>()).max(0);
         let status = match self.status.as_str() {
@@ -173,6 +183,11 @@ mod tests {
             |amount: i64, rate| json!({"amount": amount, "currency": "gbp", "exchange_rate": rate});
         for (status, moved, expected) in [
             ("warning_needs_response", json!([]), (0, "under_review")),
+            (
+                "lost",
+                json!([eur(-5_000), {"amount": 50, "currency": "eur", "description": "Adjustment of lost dispute for ch_1"}]),
+                (5_000, "lost"),
+            ),
             (
                 "in_arbitration",
                 json!([eur(-5_000)]),

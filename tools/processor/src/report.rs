@@ -6,11 +6,12 @@ use futures::TryStreamExt as _;
 use serde::Deserialize;
 use serde_json::Value;
 use tercet_money::{Currency, Money};
+use tercet_payment_model::is_dispute_adjustment;
 use time::{OffsetDateTime, format_description::well_known::Rfc3339};
 
 use crate::Api;
 
-const HEADINGS: [&str; 11] = [
+const HEADINGS: [&str; 12] = [
     "balance_transaction_id",
     "created_utc",
     "currency",
@@ -22,6 +23,7 @@ const HEADINGS: [&str; 11] = [
     "refund_metadata[refund_id]",
     "customer_facing_currency",
     "customer_facing_amount",
+    "description",
 ];
 
 #[derive(Deserialize)]
@@ -32,6 +34,7 @@ struct Transaction {
     currency: String,
     amount: i64,
     reporting_category: String,
+    description: Option<String>,
     /// A charge, a refund, a dispute, a payout, …
     source: Value,
 }
@@ -80,6 +83,9 @@ impl Transaction {
             text("/metadata/refund_id"),
             currency.unwrap_or_default(),
             amount.unwrap_or_default(),
+            self.description
+                .filter(|it| is_dispute_adjustment(it))
+                .unwrap_or_default(),
         ])
     }
 }

@@ -3,6 +3,7 @@
 
 mod access;
 mod collector;
+mod customers;
 mod environment;
 pub(crate) mod files;
 mod grpc;

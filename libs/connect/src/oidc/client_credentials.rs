@@ -15,6 +15,8 @@ use crate::{Invalid, Secret, Variables};
 
 /// The shortest time between two requests for a token.
 const PAUSE: Duration = Duration::from_secs(5);
+/// While every token is refused. Providers limit the tokens of a month.
+const PAUSE_MAX: Duration = Duration::from_mins(30);
 /// If the response has no `expires_in`.
 const LIFETIME_DEFAULT: Duration = Duration::from_mins(5);
 const LIFETIME_MAX: Duration = Duration::from_hours(24);
@@ -87,7 +89,8 @@ impl ClientCredentials {
             endpoint,
             parameters,
         };
-        let tokens = Refreshing::new("access token", PAUSE, move || client.fetch());
+        let tokens =
+            Refreshing::with_backoff("access token", PAUSE..=PAUSE_MAX, move || client.fetch());
         Ok(Some(Self { id, tokens }))
     }
 

@@ -4,6 +4,7 @@
 
 use std::{
     fmt,
+    ops::RangeInclusive,
     panic::{RefUnwindSafe, UnwindSafe},
     sync::{
         Arc, LazyLock, OnceLock,
@@ -13,6 +14,9 @@ use std::{
 };
 
 use tokio::sync::watch;
+
+/// The longest delay after a failure, unless the pause is longer. A failed fetch uses no quota.
+const RETRY_DELAY_MAX: Duration = Duration::from_mins(1);
 
 /// The state of a [`Refreshing`].
 #[derive(Debug)]
@@ -45,8 +49,17 @@ impl<T: Send + Sync + 'static> Refreshing<T> {
         pause: Duration,
         fetch: impl FnMut() -> Result<(T, Duration), String> + Send + 'static,
     ) -> Self {
+        Self::with_backoff(what, pause..=pause, fetch)
+    }
+
+    /// The pause doubles with each fetch in a row that has failed or was requested.
+    pub(super) fn with_backoff(
+        what: &'static str,
+        pauses: RangeInclusive<Duration>,
+        fetch: impl FnMut() -> Result<(T, Duration), String> + Send + 'static,
+    ) -> Self {
         Self(Arc::new(LazyLock::new(Box::new(move || {
-            start(what, pause, fetch)
+            start(what, pauses, fetch)
         }))))
     }
 
@@ -83,7 +96,7 @@ impl<T: Send + Sync + 'static> Refreshing<T> {
 
 fn start<T: Send + Sync + 'static>(
     what: &'static str,
-    pause: Duration,
+    pauses: RangeInclusive<Duration>,
     mut fetch: impl FnMut() -> Result<(T, Duration), String> + Send + 'static,
 ) -> Running<T> {
     let (sender, state) = watch::channel(Fetched {
@@ -94,19 +107,27 @@ fn start<T: Send + Sync + 'static>(
     let (requests, requested) = mpsc::sync_channel(1);
     let first_ended = Arc::new(OnceLock::new());
     let ended = Arc::clone(&first_ended);
+    let (shortest, longest) = pauses.into_inner();
     std::thread::spawn(move || {
+        let mut pause = shortest;
         loop {
             // This fetch serves all requests so far.
             let _ = requested.try_recv();
             let (began, result) = (Instant::now(), fetch());
-            let next_after = result.as_ref().map_or(pause, |(_, after)| *after);
+            let has_failed = result.is_err();
+            let next_after = result
+                .as_ref()
+                .map_or(pause.min(RETRY_DELAY_MAX), |(_, after)| *after);
             sender.send_modify(|it| it.record(what, began, result.map(|(value, _)| value)));
             let _ = ended.set(());
-            std::thread::sleep(pause);
-            let request = requested.recv_timeout(next_after.saturating_sub(pause));
-            if request == Err(RecvTimeoutError::Disconnected) {
-                return;
-            }
+            // The backoff never delays a renewal that is due.
+            let slept = pause.min(next_after).max(shortest);
+            std::thread::sleep(slept);
+            pause = match requested.recv_timeout(next_after.saturating_sub(slept)) {
+                Err(RecvTimeoutError::Disconnected) => return,
+                Err(RecvTimeoutError::Timeout) if !has_failed => shortest,
+                _ => (pause * 2).min(longest),
+            };
         }
     });
     Running {
@@ -179,5 +200,25 @@ mod tests {
             times.extend(fetched.try_iter());
         }
         assert!(times.windows(2).all(|it| it[1] - it[0] >= PAUSE));
+    }
+
+    #[test]
+    fn requests_and_failures_in_a_row_double_the_pause() {
+        const PAUSE: Duration = Duration::from_millis(10);
+        for result in [Ok(((), NEVER)), Err("refused".to_owned())] {
+            let (fetches, fetched) = mpsc::channel();
+            let value = Refreshing::with_backoff("it", PAUSE..=PAUSE * 8, move || {
+                let _ = fetches.send(Instant::now());
+                result.clone()
+            });
+            let mut times = Vec::new();
+            while times.len() < 6 {
+                value.request();
+                times.extend(fetched.recv_timeout(PAUSE));
+            }
+            for (pair, factor) in times.windows(2).zip([1, 2, 4, 8, 8]) {
+                assert!(pair[1] - pair[0] >= PAUSE * factor, "{times:?}");
+            }
+        }
     }
 }

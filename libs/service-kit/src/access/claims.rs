@@ -15,6 +15,17 @@ const NAME_CLAIM: &str = "AUTH_JWT_NAME_CLAIM";
 const ROLES_CLAIM: &str = "AUTH_JWT_ROLES_CLAIM";
 /// The client that a token was issued to: in RFC 9068 and Cognito, in OIDC, in Okta, and in Entra ID's version 1.
 const CLIENT_CLAIMS: [&str; 4] = ["client_id", "azp", "cid", "appid"];
+/// Several people can have the same value, as in [`CLIENT_CLAIMS`].
+const SHARED_CLAIMS: [&str; 8] = [
+    "aud",
+    "iss",
+    "tid",
+    "org_id",
+    "name",
+    "given_name",
+    "family_name",
+    "nickname",
+];
 /// The limit of `sub` in `OpenID` Connect.
 const NAME_BYTES_MAX: usize = 255;
 
@@ -72,14 +83,39 @@ impl ClaimRules {
         let roles = values.flat_map(|value| match value {
             Value::Array(roles) => roles.iter().filter_map(Value::as_str).collect(),
             Value::String(roles) => roles.split_whitespace().collect(),
+            Value::Object(roles) => roles
+                .iter()
+                .filter(|(_, it)| !it.is_null() && **it != false)
+                .map(|(role, _)| role.as_str())
+                .collect(),
             _ => Vec::new(),
         });
         let roles = roles.filter_map(|role| role.strip_prefix(&self.role_prefix));
-        Ok(Caller {
+        let caller = Caller {
             name: name.to_owned(),
             roles: roles.map(str::to_owned).collect(),
             roles_variable: ROLES_CLAIM,
-        })
+        };
+        if caller.has_any(&["customer"]) && !caller.has_any(&["service", "operator"]) {
+            self.check_name_is_personal(claims)?;
+        }
+        Ok(caller)
+    }
+
+    /// A customer owns all that has their name.
+    fn check_name_is_personal(&self, claims: &Value) -> Result<(), String> {
+        let claim = self.name_claim.as_str();
+        let is_unverified = |it: &Value| *it == false || it == "false";
+        let why = if CLIENT_CLAIMS.contains(&claim) || SHARED_CLAIMS.contains(&claim) {
+            "which several people can share"
+        } else if claim == "email" && claims.get("email_verified").is_some_and(is_unverified) {
+            "which this token has not verified"
+        } else {
+            return Ok(());
+        };
+        Err(format!(
+            "the role customer needs a name of its own, and {NAME_CLAIM} is {claim}, {why}; set it to sub"
+        ))
     }
 
     /// A token for another audience is never accepted, whichever client has it.
@@ -166,6 +202,13 @@ mod tests {
                 json!({ "aud": "api://tercet", "oid": "7", "scp": "read customer" }),
                 "7 read customer",
             ),
+            // Zitadel
+            (
+                "ROLES_CLAIM=urn:zitadel:iam:org:project:roles",
+                json!({ "aud": "tercet", "urn:zitadel:iam:org:project:roles": {
+                    "customer": { "7": "shop.example" }, "operator": false, "service": null } }),
+                "ada customer",
+            ),
             // Okta
             (
                 "AUDIENCE=api://default ROLES_CLAIM=groups,scp",
@@ -175,6 +218,31 @@ mod tests {
         ] {
             assert_eq!(caller(settings, claims), expected, "{settings}");
         }
+    }
+
+    #[test]
+    fn customer_is_refused_under_a_name_that_others_can_have() {
+        let claims = |claim: &str, role| {
+            let mut claims = json!({ "aud": "tercet", "roles": [role], "email_verified": false });
+            claims[claim] = json!("tercet");
+            claims
+        };
+        for claim in CLIENT_CLAIMS
+            .into_iter()
+            .chain(SHARED_CLAIMS)
+            .chain(["email"])
+        {
+            let settings = format!("NAME_CLAIM={claim}");
+            let found = caller(&settings, claims(claim, "customer"));
+            assert!(found.ends_with("set it to sub"), "{claim}: {found}");
+            assert_eq!(
+                caller(&settings, claims(claim, "service")),
+                "tercet service"
+            );
+        }
+        let mut verified = claims("email", "customer");
+        verified["email_verified"] = json!(true);
+        assert_eq!(caller("NAME_CLAIM=email", verified), "tercet customer");
     }
 
     #[test]

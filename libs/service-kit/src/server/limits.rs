@@ -21,7 +21,7 @@ pub struct Limits {
     pub keepalive_timeout: Duration,
     /// The age at which a client is asked to reconnect, so that new instances get their share of the calls.
     pub connection_age_max: Duration,
-    /// The size of all headers of a call.
+    /// The size of all headers of a call. A token with a few hundred groups has 20 kB.
     pub header_bytes_max: u32,
 }
 
@@ -34,7 +34,7 @@ impl Default for Limits {
             keepalive_interval: Duration::from_secs(10),
             keepalive_timeout: Duration::from_secs(5),
             connection_age_max: Duration::from_hours(1),
-            header_bytes_max: 16 * 1024,
+            header_bytes_max: 64 * 1024,
         }
     }
 }

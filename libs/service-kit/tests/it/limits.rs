@@ -69,7 +69,7 @@ async fn settings_contain_the_limits() {
         .collect();
     for expected in [
         (MAX_CONCURRENT_STREAMS, 256),
-        (MAX_HEADER_LIST_SIZE, 16_384),
+        (MAX_HEADER_LIST_SIZE, 65_536),
     ] {
         assert!(settings.contains(&expected), "{settings:?}");
     }

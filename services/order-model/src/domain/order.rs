@@ -101,6 +101,15 @@ impl Order {
 }
 
 impl CancelReason {
+    /// Customers see it. The operator's own reason is only in the audit log.
+    pub fn by_operator() -> Self {
+        Self {
+            reason: "CANCELLED_BY_OPERATOR".to_owned(),
+            message: "cancelled by the shop".to_owned(),
+            missing_lines: Vec::new(),
+        }
+    }
+
     pub fn by_customer() -> Self {
         Self {
             reason: "CANCELLED_BY_CUSTOMER".to_owned(),

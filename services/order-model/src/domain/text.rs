@@ -83,6 +83,7 @@ impl PaymentMethod {
     pub fn parse_new(text: &str) -> Result<Self, String> {
         const FORMS: &str = "must be a card's token, such as pm_card_visa, or cus_…:pm_… for a saved card; \
                              an id may contain only letters, digits, '-', '_' and '.'";
+        tercet_money::card::check_no_secret(text)?;
         match Self::parse(text) {
             Ok(_) if text.starts_with(CUSTOMER) && !text.contains(':') => Err(FORMS.to_owned()),
             Err(InvalidText::NotACode) => Err(FORMS.to_owned()),

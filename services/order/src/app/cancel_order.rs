@@ -58,7 +58,8 @@ impl App {
         if let Some(earlier) = idempotent::claim_or_replay(&mut tx, claim, self.key_ttl).await? {
             return Ok(earlier);
         }
-        let compensating = self.compensate(&mut tx, id).await?;
+        let is_operator = operator.is_some();
+        let compensating = self.compensate(&mut tx, id, is_operator).await?;
         // The state may have changed since it was read; from here on the row is locked.
         let mut order = lock(&mut tx, id).await?;
         if let Some(operator) = operator {
@@ -69,6 +70,9 @@ impl App {
         }
         let started = if order.order.state == OrderState::Confirmed {
             let started = self.start_cancel(&mut tx, &order.order).await?;
+            if is_operator {
+                orders::mark_operator_cancel(&mut tx, id).await?;
+            }
             order = lock(&mut tx, id).await?;
             Some(started)
         } else {
@@ -89,6 +93,7 @@ impl App {
         &self,
         conn: &mut PgConnection,
         id: OrderId,
+        is_operator: bool,
     ) -> Result<Option<FollowUp>, Error> {
         let found = orders::find_saga(conn, id).await?;
         let (saga_id, state) = found.ok_or(Error::OrderNotFound(id))?;
@@ -97,7 +102,11 @@ impl App {
         }
         let CancelReason {
             reason, message, ..
-        } = CancelReason::by_customer();
+        } = if is_operator {
+            CancelReason::by_operator()
+        } else {
+            CancelReason::by_customer()
+        };
         // This locks the saga. Every transaction locks the saga before its order.
         let failure = Failure::new(reason, message);
         match self.engine.cancel(conn, saga_id.uuid(), failure).await? {

@@ -38,6 +38,10 @@ pub(crate) fn place_order(request: Request<pb::PlaceOrderRequest>) -> PlaceOrder
     };
     match key {
         _ if request.validate_only => PlaceOrder::Check(draft),
+        // The key's row would have a hash of it, from which a card number is soon found.
+        Ok(_) if tercet_money::card::check_no_secret(&draft.payment_method).is_err() => {
+            PlaceOrder::Check(draft)
+        }
         Ok(key) => PlaceOrder::Once(draft, key),
         Err(violation) => {
             draft.rejected.push(violation);

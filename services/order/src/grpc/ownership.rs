@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use tercet_contracts::{ERRORS, access::STAFF};
+use tercet_contracts::{ERRORS, access::STAFF, order::v1 as pb};
 use tercet_grpc_status::{Code, Problem};
 use tercet_service_kit::{access::Caller, server::PERMISSION_DENIED};
 use tonic::Status;
@@ -35,6 +35,16 @@ pub(super) async fn check(app: &App, id: OrderId) -> Result<(), Error> {
         return Err(Error::OrderNotFound(id));
     }
     Ok(())
+}
+
+/// Removes from an order what the caller may not see: with a saved card's `cus_…`, anyone could charge that card.
+pub(super) fn redaction() -> impl Fn(&mut pb::Order) + Send + 'static {
+    let is_customer = customer().is_some();
+    move |order| {
+        if is_customer && let Some((_, card)) = order.payment_method.split_once(':') {
+            order.payment_method = card.to_owned();
+        }
+    }
 }
 
 fn customer() -> Option<Arc<Caller>> {

@@ -34,7 +34,9 @@ impl OrderService for Orders {
         let request = convert::place_order(request);
         let placed = self.app.place_order(request).await?;
         let replayed = placed.is_replayed();
-        Ok(with_replayed(convert::placed(placed), replayed))
+        let mut response = convert::placed(placed);
+        response.order.iter_mut().for_each(ownership::redaction());
+        Ok(with_replayed(response, replayed))
     }
 
     async fn get_order(
@@ -44,9 +46,9 @@ impl OrderService for Orders {
         let id = convert::order_id(&request.into_inner().order_id)?;
         ownership::check(&self.app, id).await?;
         let order = or_archived(&self.app, self.app.get_order(id).await).await?;
-        Ok(Response::new(pb::GetOrderResponse {
-            order: Some(convert::snapshot(order)),
-        }))
+        let mut order = Some(convert::snapshot(order));
+        order.iter_mut().for_each(ownership::redaction());
+        Ok(Response::new(pb::GetOrderResponse { order }))
     }
 
     async fn list_orders(
@@ -57,10 +59,9 @@ impl OrderService for Orders {
         ownership::restrict(&mut request.customer_id)?;
         let list = convert::list_orders(&request)?;
         let page = self.app.list_orders(list).await?;
-        Ok(Response::new(convert::order_page(
-            page,
-            &request.customer_id,
-        )))
+        let mut page = convert::order_page(page, &request.customer_id);
+        page.orders.iter_mut().for_each(ownership::redaction());
+        Ok(Response::new(page))
     }
 
     async fn cancel_order(
@@ -72,9 +73,9 @@ impl OrderService for Orders {
         ownership::check(&self.app, request.order_id).await?;
         let cancelled = self.app.cancel_order_by(request, operator).await;
         let cancelled = or_archived(&self.app, cancelled).await?;
-        let response = pb::CancelOrderResponse {
-            order: Some(convert::snapshot(cancelled.snapshot)),
-        };
+        let mut order = Some(convert::snapshot(cancelled.snapshot));
+        order.iter_mut().for_each(ownership::redaction());
+        let response = pb::CancelOrderResponse { order };
         Ok(with_replayed(response, cancelled.replayed))
     }
 
@@ -88,8 +89,10 @@ impl OrderService for Orders {
         let id = convert::order_id(&request.into_inner().order_id)?;
         ownership::check(&self.app, id).await?;
         let watch = or_archived(&self.app, self.app.watch_order(id).await).await?;
-        let states = watch.into_stream().map(|state| {
-            let order = Some(convert::snapshot(state?));
+        let redact = ownership::redaction();
+        let states = watch.into_stream().map(move |state| {
+            let mut order = Some(convert::snapshot(state?));
+            order.iter_mut().for_each(&redact);
             Ok(pb::WatchOrderResponse { order })
         });
         Ok(Response::new(Box::pin(states)))

@@ -11,7 +11,7 @@ use super::{
     place_order::{self, PlaceOrder},
 };
 use crate::{
-    domain::{CancelReason, OrderId, OrderState, SagaId},
+    domain::{OrderId, OrderState, SagaId},
     messaging::events,
     store::orders,
 };
@@ -68,7 +68,7 @@ pub(crate) async fn cancel_order(
             events::cancel_refused(&order, reason, topic)?
         }
         cancel_order::Local::MarkCancelled => {
-            let reason = CancelReason::by_customer();
+            let reason = orders::cancel_reason(conn, id).await?;
             let order = orders::cancel(conn, id, OrderState::Cancelling, &reason).await?;
             events::cancelled(&order, &reason, topic)?
         }

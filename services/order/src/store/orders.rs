@@ -165,6 +165,29 @@ pub async fn begin_cancel(
     changed_order(conn, id, changed, OrderState::Cancelling).await
 }
 
+/// Records that an operator has started the order's latest cancel saga.
+pub(crate) async fn mark_operator_cancel(
+    conn: &mut PgConnection,
+    id: OrderId,
+) -> Result<(), StoreError> {
+    let mark =
+        sqlx::query("UPDATE orders SET operator_cancel_saga_id = cancel_saga_id WHERE id = $1");
+    mark.bind(id.uuid()).execute(conn).await?;
+    Ok(())
+}
+
+/// By who has started its latest cancel saga.
+pub(crate) async fn cancel_reason(
+    conn: &mut PgConnection,
+    id: OrderId,
+) -> Result<CancelReason, StoreError> {
+    let marked = sqlx::query(
+        "SELECT FROM orders WHERE id = $1 AND operator_cancel_saga_id = cancel_saga_id",
+    );
+    let marked = marked.bind(id.uuid()).fetch_optional(conn).await?;
+    Ok(marked.map_or_else(CancelReason::by_customer, |_| CancelReason::by_operator()))
+}
+
 /// CANCELLING becomes CONFIRMED again. The version is raised with the event that has the reason.
 pub async fn revert_cancel(conn: &mut PgConnection, id: OrderId) -> Result<(), StoreError> {
     let changed = sqlx::query(returning!(

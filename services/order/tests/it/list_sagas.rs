@@ -45,7 +45,7 @@ async fn log_that_is_cut_says_so() {
     let fixture = Fixture::new().await;
     let saga_id = fixture.placed_order().await.saga_id;
     let fill = "INSERT INTO saga_log (saga_id, entry, step, direction, detail)
-                SELECT id, 'WAITING', step, direction, '' FROM sagas, generate_series(1, 1000)";
+                SELECT id, 'WAITING', step, direction, n FROM sagas, generate_series(1, 1500) AS n ORDER BY n";
     sqlx::query(fill)
         .execute(fixture.database.pool())
         .await
@@ -53,7 +53,11 @@ async fn log_that_is_cut_says_so() {
     let mut sagas = fixture.service.sagas.clone();
     let found = sagas.get_saga(pb::GetSagaRequest { saga_id }).await;
     let log = found.unwrap().into_inner().log;
-    assert_eq!((log.len(), &*log[1000].entry), (1001, "NOT_SHOWN"));
+    assert_eq!(
+        (&*log[0].entry, &*log[100].entry),
+        ("SAGA_STARTED", "NOT_SHOWN")
+    );
+    assert!(log.len() <= 1002 && log.iter().any(|it| it.detail == "1500"));
 }
 
 #[tokio::test]

@@ -12,8 +12,6 @@ use crate::{
     },
 };
 
-const CALLS_MAX: i64 = 20;
-
 /// A payment, with what is needed to discuss it with the processor's support.
 #[derive(Debug, Clone)]
 pub struct PaymentDetails {
@@ -33,7 +31,12 @@ impl App {
             Ok(PaymentDetails {
                 payment: found.ok_or(Error::PaymentNotFound(id))?.payment,
                 disputes: disputes.into_iter().map(|it| it.details.dispute).collect(),
-                calls: gateway_attempts::latest(&mut conn, id, CALLS_MAX).await?,
+                calls: gateway_attempts::latest(
+                    &mut conn,
+                    id,
+                    tercet_payment_model::SHOWN_CALLS_MAX.into(),
+                )
+                .await?,
             })
         })
         .await?

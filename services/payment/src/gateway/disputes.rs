@@ -2,6 +2,7 @@
 //! final.
 
 use serde::Deserialize;
+use tercet_payment_model::is_exchange_adjustment;
 
 use super::wire::time;
 use crate::domain::{self, Currency, DisputeDetails, DisputeState, Money, Reason};
@@ -28,6 +29,7 @@ struct Transaction {
     currency: String,
     /// An amount in the dispute's currency, times this, is `amount`.
     exchange_rate: Option<f64>,
+    description: Option<String>,
     #[serde(default)]
     created: i64,
 }
@@ -77,6 +79,12 @@ impl Dispute {
         };
         // One with only a fee has the amount 0.
         let mut moving: Vec<_> = transactions.iter().filter(|it| it.amount != 0).collect();
+        let largest = moving
+            .iter()
+            .map(|it| it.amount.unsigned_abs())
+            .max()
+            .unwrap_or_default();
+        moving.retain(|it| !is_exchange_adjustment(it.description.as_deref(), it.amount, largest));
         moving.sort_by_key(|it| (it.created, it.amount > 0));
         let withdrawal = moving.iter().find(|it| it.amount < 0);
         let converted = moving
@@ -160,6 +168,19 @@ mod tests {
     fn fees_and_the_order_of_the_list_change_nothing() {
         let found = read("won", &in_euros(&[5_000, 0, -5_000]));
         assert_eq!(found, (Won, vec![-5_000, 5_000]));
+    }
+
+    #[test]
+    fn adjustment_for_the_exchange_rate_is_not_owed_to_the_customer() {
+        for (amount, movements) in [
+            (50, vec![-5_000]),
+            (-50, vec![-5_000]),
+            (1_200, vec![-5_000, 1_200]),
+        ] {
+            let mut transactions = in_euros(&[-5_000, amount]);
+            transactions[1]["description"] = json!("Adjustment of lost dispute for ch_1");
+            assert_eq!(read("lost", &transactions), (Lost, movements));
+        }
     }
 
     #[test]

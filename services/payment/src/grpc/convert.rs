@@ -43,8 +43,13 @@ pub fn charge_payment(
     let id = violations.take("payment_id", PaymentId::parse(&request.payment_id));
     let order_id = violations.take("order_id", OrderId::parse(&request.order_id));
     let amount = money(request.amount_minor, &request.currency, &mut violations);
-    let method = PaymentMethod::parse(&request.payment_method);
-    let method = violations.take("payment_method", method);
+    let method = tercet_money::card::check_no_secret(&request.payment_method);
+    let method = violations.take("payment_method", method).and_then(|()| {
+        violations.take(
+            "payment_method",
+            PaymentMethod::parse(&request.payment_method),
+        )
+    });
     let parsed = (|| {
         Some(ChargePayment {
             command: command?,

@@ -34,6 +34,22 @@ pub(super) fn explain(service: &str, url: &str, method: &str, status: &Status) -
             "set TERCET_TOKEN, or TERCET_OAUTH_CLIENT_ID, or GRPC_TLS_CLIENT_CERT_FILE and GRPC_TLS_CLIENT_KEY_FILE"
                 .to_owned(),
         );
+    } else if status.code() == Code::Unimplemented {
+        failure.advice.insert(0, format!(
+            "{service} is of an older release than this command, or its URL is that of another service"
+        ));
+    } else if let Some((_, http_status)) = status.message().split_once("HTTP status code ") {
+        if http_status == "431" {
+            failure.what =
+                format!("the token is too large for {service}, or for a proxy before it");
+            failure.advice.push(
+                "a service takes 64 KiB of headers: let the issuer leave out groups".to_owned(),
+            );
+        } else {
+            failure.advice.push(format!(
+                "that is no gRPC server: check the URL of {service}"
+            ));
+        }
     } else if reason.is_none() && exit == Exit::Failed && url.starts_with("http://") {
         failure.advice.push(format!(
             "if {service} uses TLS, its URL must begin with https://"
@@ -181,6 +197,23 @@ mod tests {
             "order-service did not answer: tcp connect error"
         );
         assert_eq!(failure.advice.len(), 1);
+    }
+
+    #[test]
+    fn only_a_broken_connection_gets_advice_about_tls() {
+        let missing = "grpc-status header missing, mapped from HTTP status code";
+        for (code, message, expected) in [
+            (Code::Unknown, "transport error", "TLS"),
+            (Code::Unimplemented, "", "older release"),
+            (Code::Unknown, &format!("{missing} 431"), "64 KiB"),
+            (Code::Internal, &format!("{missing} 400"), "no gRPC server"),
+        ] {
+            let advice = failure(code, message, ErrorDetails::new()).advice;
+            assert!(
+                advice.len() == 1 && advice[0].contains(expected),
+                "{advice:?}"
+            );
+        }
     }
 
     #[test]

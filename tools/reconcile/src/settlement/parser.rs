@@ -5,6 +5,7 @@ use std::io::Read;
 use clap::Args;
 use serde::{Deserialize, Serialize};
 use tercet_money::{Currency, Money};
+use tercet_payment_model::is_dispute_adjustment;
 use tercet_spreadsheet::{
     Cell, DateOrder, Dates, Decimal, Moment, Numbers, Problem, escaped, text,
 };
@@ -134,7 +135,13 @@ impl<F: FnMut(Reported, References) -> anyhow::Result<()>> Parser<F> {
         let created = self.created(row)?;
         let of_account = row.cell(Column::Currency).currency()?;
         let gross = self.amount(row.cell(Column::Gross), of_account)?;
-        let name = text::keyword(row.cell(Column::Category).text);
+        let mut name = text::keyword(row.cell(Column::Category).text);
+        // The ledger has no gains and losses from exchange rates.
+        if (name == "adjustment" || name.starts_with("dispute"))
+            && is_dispute_adjustment(row.cell(Column::Description).text)
+        {
+            "other_adjustment".clone_into(&mut name);
+        }
         let Some(category) = category(row, &name, gross)? else {
             self.check_is_of_account(&name, row)?;
             if let Some(gross) = gross {

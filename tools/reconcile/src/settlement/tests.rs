@@ -389,6 +389,10 @@ fn types_of_the_balance_history_have_their_categories() {
         ("adjustment,pyr_1,5,", Some("refund_failure")),
         ("adjustment,ch_1,5,REFUND FAILURE", Some("refund_failure")),
         ("adjustment,du_1,0,", None),
+        (
+            "adjustment,du_1,0.50,Adjustment of lost dispute for ch_1",
+            None,
+        ),
         ("adjustment,,5,Credit", None),
         ("stripe_fee,,-5,", None),
         ("payout_failure,po_1,5,", None),

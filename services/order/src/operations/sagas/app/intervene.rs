@@ -90,7 +90,7 @@ impl App {
     }
 }
 
-/// The reason that the customer sees. The operator's reason is only shown to operators.
 pub(crate) fn failure() -> Failure {
-    Failure::new("CANCELLED_BY_OPERATOR", "cancelled by the shop")
+    let it = crate::domain::CancelReason::by_operator();
+    Failure::new(it.reason, it.message)
 }

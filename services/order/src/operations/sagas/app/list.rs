@@ -1,6 +1,8 @@
 //! List sagas, and show one with its timeline.
 
-use tercet_saga::Status;
+use sqlx::PgConnection;
+use tercet_order_model::NOT_SHOWN;
+use tercet_saga::{Entry, Status};
 use tercet_saga_postgres::admin::{
     self, InterventionView, LogLine, SagaView, Selection, Sort, StuckGroup,
 };
@@ -9,8 +11,9 @@ use uuid::Uuid;
 
 use crate::app::{App, Error, SagaError, split_page};
 
-/// A saga whose participant comes and goes for days adds entries all the time.
-const LOG_ENTRIES_MAX: u16 = 1_000;
+/// A saga whose participant comes and goes for days adds entries all the time. So many are shown.
+const LOG_START: i64 = 100;
+const LOG_END: u16 = 900;
 /// For lists that stay short: what operators did, and the combinations of steps and reasons.
 const ALL: i64 = i64::MAX;
 
@@ -86,13 +89,7 @@ impl App {
             let mut conn = app.pool.acquire().await?;
             let found = admin::find(&mut conn, id).await?;
             let saga = found.ok_or(SagaError::NotFound(id))?;
-            let one_more = i64::from(LOG_ENTRIES_MAX) + 1;
-            let mut log = admin::log(&mut conn, saga.saga_id, one_more).await?;
-            if let Some(line) = log.get_mut(usize::from(LOG_ENTRIES_MAX)) {
-                "NOT_SHOWN".clone_into(&mut line.entry);
-                "later entries are not shown; the table saga_log has them"
-                    .clone_into(&mut line.detail);
-            }
+            let log = log(&mut conn, &saga).await?;
             let interventions = admin::interventions(&mut conn, saga.saga_id, ALL).await?;
             Ok(SagaTimeline {
                 saga,
@@ -102,4 +99,37 @@ impl App {
         })
         .await
     }
+}
+
+/// Its start and its end, with a line that says what is left out, and with the present number of resends.
+async fn log(conn: &mut PgConnection, saga: &SagaView) -> Result<Vec<LogLine>, Error> {
+    let (id, is_live) = (saga.saga_id, saga.command_id.is_some());
+    let mut log = admin::log(conn, id, LOG_START).await?;
+    let after = log.last().map_or(0, |it| it.seq);
+    let mut end = admin::log_end(conn, id, after, i64::from(LOG_END) + 1).await?;
+    if end.len() > LOG_END.into()
+        && let Some(line) = end.first_mut()
+    {
+        NOT_SHOWN.clone_into(&mut line.entry);
+        line.detail = format!(
+            "only the first {LOG_START} and the last {LOG_END} entries are shown; the table saga_log has all"
+        );
+    }
+    log.extend(end);
+    let resends = admin::resends(conn, id).await?;
+    if is_live
+        && resends.count_ones() > 1
+        && let Some(last) = log.last()
+    {
+        log.push(LogLine {
+            seq: last.seq + 1,
+            at: saga.updated_at,
+            entry: Entry::AskedAgain.as_str().to_owned(),
+            step: saga.step.clone(),
+            direction: saga.direction.clone(),
+            command_id: saga.command_id.clone(),
+            detail: format!("command of {} sent again ({resends})", saga.step),
+        });
+    }
+    Ok(log)
 }
