@@ -47,6 +47,8 @@ async function lists(me, { hostile, confirmed, ids }) {
     await me.reads(shown);
   }
   await me.search(hostile);
+  await me.inspect("search-customer", "CONFIRMED", "tercet order list --customer");
+  await me.search(`${hostile}?`);
   await me.inspect("search", "no service has this id", hostile);
   await me.visit("/nothing", 404);
   await me.inspect("not-found", "no page at this address");
@@ -61,7 +63,7 @@ async function sagas(me, { hostile, stuck, waiting }, other) {
   await me.press(hostile);
   await me.inspect("sagas", hostile, "oldest first");
   await me.press(stuck[0]);
-  await me.inspect("order-stuck", "an operator must act", "What to do", hostile, "Compensation is not possible");
+  await me.inspect("order-stuck", "STUCK PENDING", "an operator must act", "What to do", hostile, "Compensation is not possible");
 
   await me.press("Retry");
   await other.visit(me.page.url());

@@ -39,6 +39,8 @@ const WITH_SYSTEM: &[(&str, usize)] = &[
     ("product export {products}", 0),
     ("product import {products} --yes", 0),
     ("stock list", 0),
+    ("stock get E2E-CLI", 0),
+    ("stock get NO-SUCH-SKU", 3),
     ("stock adjust E2E-CLI 1 --reason found", 0),
     ("stock adjust E2E-CLI -999 --reason lost", 4),
     ("stock shard E2E-CLI 2", 0),
@@ -183,8 +185,11 @@ fn every_command_is_in_a_table() {
             .arg("-h")
             .output();
         let help = String::from_utf8(help.unwrap().stdout).unwrap();
-        let listed = help.lines().skip_while(|line| *line != "Commands:").skip(1);
-        let names = listed.map_while(|line| line.strip_prefix("  ")?.split(' ').next());
+        let listed = help
+            .lines()
+            .skip_while(|line| !["Commands:", "Try it:"].contains(line));
+        let listed = listed.take_while(|line| !line.ends_with("ptions:"));
+        let names = listed.filter_map(|line| line.strip_prefix("  ")?.split(' ').next());
         commands.extend(
             names
                 .filter(|name| !["", "help"].contains(name))

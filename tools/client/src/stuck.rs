@@ -2,7 +2,7 @@
 
 use std::fmt::Display;
 
-use tercet_saga::{NO_ACK, RESTORED, TIME_IS_UP};
+use tercet_saga::{COMMAND_REJECTED, NO_ACK, RESTORED, TIME_IS_UP};
 
 /// The way out for one saga.
 #[derive(Debug, Clone, PartialEq, Eq, serde::Serialize)]
@@ -15,6 +15,17 @@ pub struct Remedy {
 
 /// `program` is the one that has the saga's outstanding command.
 pub fn remedy(id: impl Display, reason: &str, is_backward: bool, program: &str) -> Remedy {
+    remedy_by_capture(id, reason, is_backward, program, true)
+}
+
+/// The same where it is known whether money was captured.
+pub fn remedy_by_capture(
+    id: impl Display,
+    reason: &str,
+    is_backward: bool,
+    program: &str,
+    is_captured: bool,
+) -> Remedy {
     let retried =
         Some("it is still retried: an outcome of the outstanding command ends it at any time");
     let (next, advice) = match reason {
@@ -40,6 +51,19 @@ pub fn remedy(id: impl Display, reason: &str, is_backward: bool, program: &str) 
             Some(format!(
                 "find out why {program} does not answer; then it continues, immediately with \
                  `tercet saga retry {id} --reason WHY`"
+            )),
+        ),
+        COMMAND_REJECTED => (
+            retried,
+            Some(format!(
+                "{program} rejects the command: its log and `tercet saga show {id}` say why"
+            )),
+        ),
+        _ if is_backward && !is_captured => (
+            retried,
+            Some(format!(
+                "no captured money is recorded, so there is no refund to settle: remove the cause that {program} \
+                 reports (tercet explain {reason}), and the saga continues"
             )),
         ),
         _ if is_backward => (

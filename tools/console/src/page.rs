@@ -24,7 +24,7 @@ use crate::{
 };
 
 /// A token is the longest field.
-const FORM_BYTES_MAX: usize = 32 * 1024;
+const FORM_BYTES_MAX: usize = 96 * 1024;
 
 pub(crate) type Answer<T = Page> = Result<T, Problem>;
 
@@ -51,7 +51,7 @@ pub(crate) async fn serve(
     let Ok(form) = to_bytes(body, FORM_BYTES_MAX).await else {
         return (
             StatusCode::PAYLOAD_TOO_LARGE,
-            "the form is larger than 32 KiB\n",
+            "the form is larger than 96 KiB\n",
         )
             .into_response();
     };

@@ -16,14 +16,15 @@ pub(crate) enum AnyCommand {
     Lab(tercet_labs::Arguments),
     /// Find what a restored or failed-over database has lost, and end each case
     Recover(Box<tercet_recover::Recover>),
-    /// Say what an error's reason, a cause or an alert means and what to do, or print a page of the manual
+    /// Say what a code, an alert or a word means and what to do, or print a page of the manual
     #[command(after_help = "\
 Examples:
   tercet explain REFUND_TOO_LARGE    # the reason of an error
   tercet explain HOLD_EXPIRED        # why an order was cancelled
   tercet explain LOCK_HELD           # a cause that `tercet why` names
   tercet explain SagasStuck          # an alert
-  tercet explain retention           # a page of the manual")]
+  tercet explain pivot               # a word of the glossary
+  tercet explain retention            # a page of the manual")]
     Explain {
         /// What to explain; without it, the pages are listed
         #[arg(value_name = "REASON")]

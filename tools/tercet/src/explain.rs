@@ -6,8 +6,14 @@ use tercet_client::{
     screen::{Record, Screen, Tone},
 };
 
+use tercet_inspect::audit::{Finding, invariants};
+
 /// Names and Markdown texts.
 const PAGES: &[(&str, &str)] = include!(concat!(env!("OUT_DIR"), "/pages.rs"));
+/// How the first heading of a table with definitions begins.
+const KINDS: [&str; 8] = [
+    "reason", "cause", "state", "entry", "code", "action", "variable", "word",
+];
 /// A name that is less similar is not suggested.
 const SIMILARITY_MIN: f64 = 0.6;
 
@@ -63,10 +69,29 @@ pub(crate) fn print(asked: &str, screen: &Screen) -> Result<(), Failure> {
 
 fn entries() -> impl Iterator<Item = (&'static str, String)> {
     let pages = PAGES.iter().map(|(name, text)| (*name, (*text).to_owned()));
-    pages.chain(PAGES.iter().flat_map(|(name, text)| codes(name, text)))
+    let invariants = invariants::ALL.iter().map(|it| {
+        let ids = Finding::about("order", "ORDER", "")
+            .with("saga", "SAGA")
+            .with("payment", "PAYMENT");
+        let remedy = it.remedy(
+            &ids.with("sku", "SKU")
+                .with("event", "EVENT")
+                .with("command", "COMMAND")
+                .with("aggregate", "ID"),
+        );
+        let text = format!(
+            "**the audit checks:** {}\n**what to do:** {remedy}\nMore: tercet explain audit",
+            it.promise
+        );
+        (it.name, text)
+    });
+    pages
+        .chain(PAGES.iter().flat_map(|(name, text)| codes(name, text)))
+        .chain(invariants)
 }
 
-/// The codes in the first column of a page's tables of reasons and causes, each with its row.
+/// The names in the first column of the tables that define them, each with its row. A code may have several meanings,
+/// so the heading says where it stands.
 fn codes(page: &str, text: &'static str) -> Vec<(&'static str, String)> {
     let (mut codes, mut headings) = (Vec::new(), Vec::new());
     for line in text.lines() {
@@ -77,12 +102,21 @@ fn codes(page: &str, text: &'static str) -> Vec<(&'static str, String)> {
         let cells: Vec<_> = row.split('|').map(str::trim).collect();
         if headings.is_empty() {
             headings = cells;
-        } else if matches!(headings.first(), Some(&("reason" | "cause"))) {
+        } else if let Some(kind) = headings
+            .first()
+            .and_then(|it| it.split(' ').next())
+            .filter(|it| KINDS.contains(it))
+        {
             let facts = headings.iter().zip(&cells).filter(|it| !it.1.is_empty());
             let facts = facts.map(|(heading, cell)| format!("**{heading}:** {cell}\n"));
             let text = format!("{}More: tercet explain {page}", facts.collect::<String>());
-            let words = cells.first().into_iter().flat_map(|it| it.split('`'));
-            codes.extend(words.filter(|it| is_code(it)).map(|it| (it, text.clone())));
+            let (first, is_word) = (cells.first().copied().unwrap_or_default(), kind == "word");
+            let names = first.split(if is_word { ',' } else { '`' }).map(str::trim);
+            codes.extend(
+                names
+                    .filter(|it| is_code(it) || (is_word && !it.starts_with('-')))
+                    .map(|it| (it, text.clone())),
+            );
         }
     }
     codes

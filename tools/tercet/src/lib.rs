@@ -8,6 +8,7 @@ pub mod commands;
 mod compat;
 mod completions;
 mod explain;
+mod help;
 #[cfg(feature = "harness")]
 pub mod serve;
 mod usage;
@@ -39,7 +40,7 @@ pub async fn run() -> ExitCode {
 }
 
 fn parse(arguments: &[OsString]) -> Result<Arguments<AnyCommand>, clap::Error> {
-    let command = Arguments::<AnyCommand>::command();
+    let command = help::with_groups(Arguments::<AnyCommand>::command());
     let (mut command, unreadable) = read_secret_files(command, arguments, &Variables::from_env());
     let matches = command.try_get_matches_from_mut(arguments)?;
     match unreadable.first() {

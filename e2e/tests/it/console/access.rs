@@ -69,7 +69,7 @@ fn only_complete_forms_of_its_own_pages_change_anything() {
             let request = headers.iter().fold(console.adjust("forged", id), with);
             assert_eq!(status(request).await, expected, "{headers:?}");
         }
-        for (reason, expected) in [(" ", 400), ("a\0", 422), (&"x".repeat(33_000), 413)] {
+        for (reason, expected) in [(" ", 400), ("a\0", 422), (&"x".repeat(99_000), 413)] {
             assert_eq!(
                 status(console.adjust(reason, id).header("origin", &url)).await,
                 expected

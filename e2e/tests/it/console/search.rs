@@ -82,6 +82,8 @@ fn idempotency_key_of_any_caller_is_found_by_operators_only() {
             );
             let page = Some(format!("/orders/{order_id}"));
             assert_eq!(console.search(&key, &operator).await.1, page);
+            let list = Some(format!("/orders?customer={customer}"));
+            assert_eq!(console.search(customer, &operator).await.1, list);
             let refused = console.search(&key, &issuer.token("ada", "customer")).await;
             assert_eq!(refused, (StatusCode::FORBIDDEN, None));
         }

@@ -5,7 +5,7 @@ use std::fmt::Write as _;
 use console::Style;
 use textwrap::{Options, WordSplitter};
 
-/// Longer lines are hard to read. Files and pipes get this width, too.
+/// Longer lines are hard to read. Files and pipes get this width too, except for tables.
 const COLUMNS_MAX: usize = 100;
 /// Beside an id there must be room for a word.
 const COLUMNS_MIN: usize = 60;
@@ -29,6 +29,7 @@ pub enum Tone {
 pub struct TextStyle {
     on: bool,
     columns: usize,
+    is_terminal: bool,
 }
 
 impl TextStyle {
@@ -41,6 +42,7 @@ impl TextStyle {
         Self {
             on,
             columns: COLUMNS_MAX,
+            is_terminal: false,
         }
     }
 
@@ -48,7 +50,15 @@ impl TextStyle {
     #[must_use]
     pub fn on_columns(self, columns: usize) -> Self {
         let columns = columns.clamp(COLUMNS_MIN, COLUMNS_MAX);
-        Self { columns, ..self }
+        Self {
+            columns,
+            is_terminal: true,
+            ..self
+        }
+    }
+
+    pub(super) fn is_terminal(self) -> bool {
+        self.is_terminal
     }
 
     pub fn columns(self) -> usize {

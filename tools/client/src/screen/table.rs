@@ -1,7 +1,7 @@
 //! Tables for people: no borders, a header, and colour by meaning.
 
 use comfy_table::{
-    Attribute, Cell, CellAlignment, Color, ColumnConstraint, ContentArrangement, Table,
+    Attribute, Cell, CellAlignment, Color, ColumnConstraint, ContentArrangement, Table, Width,
 };
 use serde::Serialize;
 
@@ -21,25 +21,43 @@ pub fn table<R: Record>(records: &[R], style: TextStyle) -> String {
         return style.dim(R::EMPTY);
     }
     let headings = R::HEADINGS.iter();
+    let rows: Vec<_> = records.iter().map(Record::cells).collect();
     let mut table = Table::new();
     table
         .load_style(comfy_table::presets::NOTHING)
-        .set_content_arrangement(ContentArrangement::Dynamic)
+        .set_content_arrangement(if style.is_terminal() {
+            ContentArrangement::Dynamic
+        } else {
+            ContentArrangement::Disabled
+        })
         .set_width(u16::try_from(style.columns()).unwrap_or(u16::MAX))
         .set_header(headings.map(|text| Cell::new(text).add_attribute(Attribute::Dim)))
-        .add_rows(
-            records
-                .iter()
-                .map(|record| record.cells().into_iter().map(cell)),
-        );
+        .add_rows(rows.iter().map(|row| row.iter().cloned().map(cell)));
     if style.is_on() {
         table.enforce_styling();
     } else {
         table.force_no_tty();
     }
-    // The id must be copyable, so other columns are wrapped instead.
-    if let Some(id) = table.column_mut(0) {
-        id.set_constraint(ColumnConstraint::ContentWidth);
+    // Ids and codes must be copyable, so a cell is wrapped only between words.
+    for (at, column) in table.column_iter_mut().enumerate() {
+        let texts = rows
+            .iter()
+            .filter_map(|row| row.get(at))
+            .map(|(text, _)| text.as_str());
+        let words = texts
+            .chain(R::HEADINGS.get(at).copied())
+            .flat_map(|it| it.split(' '));
+        let longest = words
+            .map(console::measure_text_width)
+            .max()
+            .unwrap_or_default();
+        let width = u16::try_from(longest)
+            .unwrap_or(u16::MAX)
+            .saturating_add(column.padding_width());
+        column.set_constraint(match at {
+            0 => ColumnConstraint::ContentWidth,
+            _ => ColumnConstraint::LowerBoundary(Width::Fixed(width)),
+        });
     }
     let lines = table.lines().map(|line| line.trim_end().to_owned());
     lines.collect::<Vec<_>>().join("\n")
@@ -89,7 +107,19 @@ mod tests {
     fn id_is_never_wrapped() {
         let id = "01a22e25-74f5-764f-9d7f-74b1eeaa7d93";
         let row = Row(id, Tone::Plain, "word ".repeat(30));
-        assert!(table(&[row], TextStyle::PLAIN).contains(id));
+        assert!(table(&[row], TextStyle::PLAIN.on_columns(60)).contains(id));
+    }
+
+    #[test]
+    fn code_is_never_broken_and_a_pipe_gets_one_line_for_each_row() {
+        let code = "CANCELLED_BY_OPERATOR_".repeat(3);
+        let rows = [Row("CUP", Tone::Plain, format!("{code} {code}"))];
+        let narrow = table(&rows, TextStyle::PLAIN.on_columns(60));
+        assert_eq!(
+            (narrow.matches(&code).count(), narrow.lines().count()),
+            (2, 3)
+        );
+        assert_eq!(table(&rows, TextStyle::PLAIN).lines().count(), 2);
     }
 
     #[test]

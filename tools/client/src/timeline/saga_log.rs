@@ -9,6 +9,11 @@ pub fn saga_entry(entry: &str, step: &str, detail: &str) -> Option<(Tone, String
     describe(entry, (step, false), detail)
 }
 
+/// From the detail of an entry `ASKED_AGAIN`. Not every resend has an entry.
+pub fn resend_count(detail: &str) -> Option<usize> {
+    detail.strip_suffix(')')?.rsplit_once('(')?.1.parse().ok()
+}
+
 pub(super) fn describe(
     entry: &str,
     (step, is_undo): (&str, bool),
@@ -30,10 +35,16 @@ pub(super) fn describe(
     match entry.parse().ok()? {
         Entry::StepStarted => Some((Tone::Dim, format!("▸ {step}"))),
         Entry::UndoStarted => Some((Tone::Dim, format!("◂ undo {step}"))),
-        Entry::AskedAgain => Some((
-            Tone::Dim,
-            format!("command sent again: {command} (it takes effect once)"),
-        )),
+        Entry::AskedAgain => {
+            let count = resend_count(detail).filter(|it| *it > 1);
+            let count = count
+                .map(|it| format!(", {it} times so far"))
+                .unwrap_or_default();
+            Some((
+                Tone::Dim,
+                format!("command sent again: {command} (it takes effect once){count}"),
+            ))
+        }
         Entry::CancelRequested => with_detail(Tone::Warn, "cancel requested"),
         Entry::TurnedBack => with_detail(Tone::Warn, "compensates"),
         Entry::StepUnknown => with_detail(Tone::Warn, &format!("{step} unknown")),

@@ -30,7 +30,7 @@ pub(super) async fn cancel<'a>(form: &'a Form<'a>) -> Result<Plan<'a>, Failure> 
         format!("/orders/{}", order.order_id),
     );
     Ok(Plan {
-        effect: "Cancels the order as its customer could: any charge is refunded, and the stock is returned.".into(),
+        effect: "Cancels the order in the name of the shop: any charge is refunded, and the stock is returned.".into(),
         facts: vec![
             ("Order", order.order_id.clone()),
             ("State", format!("{}: {}", order.state, order.stage)),

@@ -86,7 +86,19 @@ impl Records<'_> {
                 "event": events.get(&(moment.at, moment.who)).map(|it| self.event(it, customer)),
             })
         };
-        timeline.moments().iter().map(row).collect()
+        let fold = |run: &[Moment]| match run {
+            [first, _, _, ..] => {
+                let (first, repeats) = (row(first), run.iter().map(row).collect::<Vec<_>>());
+                vec![
+                    json!({ "time": first.get("time"), "offset": first.get("offset"), "repeats": repeats }),
+                ]
+            }
+            _ => run.iter().map(row).collect(),
+        };
+        runs_of_repeats(timeline.moments())
+            .into_iter()
+            .flat_map(fold)
+            .collect()
     }
 
     /// Each by the clock of its own database.
@@ -135,6 +147,47 @@ impl Records<'_> {
     }
 }
 
+/// Moments in a row that each repeat an earlier one, but for its numbers, stay together. All others stand alone.
+fn runs_of_repeats(moments: &[Moment]) -> Vec<&[Moment]> {
+    let mut seen = BTreeSet::new();
+    let mut is_repeat = |it: &Moment| {
+        let text = it
+            .what
+            .split(", ")
+            .next()
+            .unwrap_or_default()
+            .replace(char::is_numeric, "");
+        !seen.insert((it.who, text)) && it.who != Who::Operator
+    };
+    let repeats: Vec<bool> = moments.iter().map(&mut is_repeat).collect();
+    let mut rest = moments;
+    let runs = repeats.chunk_by(|one, next| *one && *next);
+    runs.filter_map(|run| rest.split_off(..run.len())).collect()
+}
+
 fn time(time: Option<Timestamp>) -> Option<OffsetDateTime> {
     OffsetDateTime::try_from(time?).ok()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_repeats_in_a_row_are_folded() {
+        let texts = [
+            "refund: refused",
+            "sent again",
+            "refund: refused",
+            "sent again, 2 times so far",
+            "refund: refused",
+            "refund: succeeded",
+        ];
+        let moments = texts.map(|it| Moment::new(OffsetDateTime::UNIX_EPOCH, Who::Gateway, it));
+        let lengths: Vec<_> = runs_of_repeats(&moments)
+            .iter()
+            .map(|it| it.len())
+            .collect();
+        assert_eq!(lengths, [1, 1, 3, 1]);
+    }
 }

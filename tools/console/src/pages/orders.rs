@@ -16,10 +16,11 @@ use tercet_contracts::{
     admin::v1::{AuditEntry, ListAuditEntriesRequest},
     inventory::v1::{GetReservationRequest, reservation},
     order::v1 as pb,
-    payment::v1::{GatewayCall, GetPaymentRequest},
+    payment::v1::{GatewayCall, GetPaymentRequest, GetPaymentResponse},
     saga::v1::{Direction, GetSagaRequest, GetSagaResponse},
 };
 use tercet_order_model::saga::StepInfo;
+use tercet_payment_model::SHOWN_CALLS_MAX;
 use tercet_service_kit::clock::{Clock as _, SystemClock};
 use time::{OffsetDateTime, format_description::well_known::Rfc3339};
 
@@ -103,14 +104,18 @@ pub(crate) async fn show(visit: Visit, Path(id): Path<String>) -> Answer {
         actions: &actions.concat(),
     };
     let customer = customer(&visit, &order.customer_id);
+    let is_captured = payment
+        .as_ref()
+        .is_none_or(|it| it.iter().any(has_captured));
     let data = json!({
         "order": order,
         "is_live": is_changing(&order),
         "customer": customer,
         "basket": order.basket(),
         "because": order.cancel_reason.as_ref().map(CancelView::sentence),
-        "sagas": sagas.iter().rev().filter_map(|it| saga(&visit, it, records.calls)).collect::<Vec<_>>(),
+        "sagas": sagas.iter().rev().filter_map(|it| saga(&visit, it, records.calls, is_captured)).collect::<Vec<_>>(),
         "timeline": records.rows(&customer),
+        "shown_calls": (records.calls.len() >= SHOWN_CALLS_MAX.into()).then_some(SHOWN_CALLS_MAX),
         "payment": payment.map(|it| json!({ "found": it.map(PaymentDetails::from) })),
         "reservation": keep(reservation, &mut failures).map(|it| json!({ "found": it.map(reservation_name) })),
     });
@@ -118,6 +123,10 @@ pub(crate) async fn show(visit: Visit, Path(id): Path<String>) -> Answer {
     Ok(Page::new("order.html", data)
         .command(&command)
         .failures(failures))
+}
+
+fn has_captured(answer: &GetPaymentResponse) -> bool {
+    answer.payment.iter().any(|it| it.captured_minor > 0)
 }
 
 /// Its last events reach the history after it has finished.
@@ -136,14 +145,27 @@ fn customer(visit: &Visit, id: &str) -> String {
     }
 }
 
-fn saga(visit: &Visit, answer: &GetSagaResponse, calls: &[GatewayCall]) -> Option<Value> {
+fn saga(
+    visit: &Visit,
+    answer: &GetSagaResponse,
+    calls: &[GatewayCall],
+    is_captured: bool,
+) -> Option<Value> {
     let saga = answer.saga.as_ref()?;
     let view = SagaView::from(saga.clone());
     let jaeger = visit.console.settings.jaeger_url.trim_end_matches('/');
     let program =
         StepInfo::find(&saga.step).map_or("its participant", |it| it.service.facts().program);
     let is_backward = saga.direction() == Direction::Backward;
-    let remedy = || stuck::remedy(&saga.saga_id, &saga.stuck_reason, is_backward, program);
+    let remedy = || {
+        stuck::remedy_by_capture(
+            &saga.saga_id,
+            &saga.stuck_reason,
+            is_backward,
+            program,
+            is_captured,
+        )
+    };
     Some(json!({
         "compensate_refusal": compensate_refusal(&view),
         "close_refusal": close_refusal(&view),

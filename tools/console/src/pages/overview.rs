@@ -12,7 +12,7 @@ use tercet_client::{
 };
 use tercet_contracts::{
     admin::v1::{FindIdRequest, ListAuditEntriesRequest},
-    order::v1::GetLastHourRequest,
+    order::v1::{GetLastHourRequest, ListOrdersRequest},
 };
 
 use super::orders::keep;
@@ -72,6 +72,19 @@ pub(crate) async fn search(visit: Visit) -> Answer<Response> {
             _ => continue,
         };
         return Ok(Redirect::to(&format!("{prefix}{}", encode(&found.id))).into_response());
+    }
+    let customer_id = visit.get("q").trim();
+    let of_customer = ListOrdersRequest {
+        page_size: 1,
+        page_token: String::new(),
+        customer_id: customer_id.to_owned(),
+    };
+    // Not every text is a customer's id, so a refusal says nothing.
+    let orders = call!(visit.remotes.order, orders.list_orders, of_customer).await;
+    if failures.is_empty() && orders.is_ok_and(|it| !it.orders.is_empty()) {
+        return Ok(
+            Redirect::to(&format!("/orders?customer={}", encode(customer_id))).into_response(),
+        );
     }
     let page = Page::new("search.html", json!({}))
         .command(&Command::new("why").argument(visit.get("q").trim()));

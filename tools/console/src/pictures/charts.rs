@@ -45,7 +45,7 @@ pub(crate) fn of(minutes: &[Minute]) -> Vec<Value> {
             &endings.join(", "),
             minutes,
             ENDINGS,
-            |it| format!("{it} in a minute"),
+            |it| it.to_string(),
         ),
         chart("Latency", &latency, minutes, LATENCY, seconds),
         chart(
@@ -67,18 +67,17 @@ fn chart(
 ) -> Value {
     let height = |minute: &Minute| series.iter().map(|(_, _, part)| part(minute)).sum::<f64>();
     let highest = minutes.iter().map(height).fold(0.0, f64::max);
+    let top = axis_top(highest);
     let mut bars = Vec::new();
     for (column, minute) in minutes.iter().enumerate() {
-        let mut top = 0.0;
+        let mut sum = 0.0;
         for (_, tone, part) in series.iter().filter(|(_, _, part)| part(minute) > 0.0) {
-            top += part(minute);
-            let (y, height) = (
-                percent(highest - top, highest),
-                percent(part(minute), highest),
-            );
+            sum += part(minute);
+            let (y, height) = (percent(top - sum, top), percent(part(minute), top));
             bars.push(json!({ "x": column, "y": y, "height": height, "tone": tone }));
         }
     }
+    let ticks = [top, top / 2.0, 0.0].map(|it| if it > 0.0 { unit(it) } else { "0".to_owned() });
     let legend = series
         .iter()
         .map(|(name, tone, _)| json!({ "name": name, "tone": tone }));
@@ -86,10 +85,21 @@ fn chart(
         "title": title,
         "summary": summary,
         "highest": unit(highest),
+        "ticks": ticks,
         "columns": minutes.len(),
         "bars": bars,
         "legend": legend.collect::<Vec<_>>(),
     })
+}
+
+/// The next round number whose half is round too. Counts and seconds both get whole halves from 2 on.
+fn axis_top(highest: f64) -> f64 {
+    if highest <= 0.0 {
+        return 2.0;
+    }
+    let unit = 10_f64.powf((highest / 2.0).log10().floor()).max(0.001);
+    let top = (highest / 2.0 / unit).ceil() * unit * 2.0;
+    if highest >= 1.0 { top.max(2.0) } else { top }
 }
 
 #[cfg(test)]
@@ -105,7 +115,11 @@ mod tests {
         };
         let chart = &of(&[minute(3, 1), minute(0, 0), minute(2, 0)])[0];
         assert_eq!(chart["summary"], "5 confirmed, 1 cancelled, 0 unfinished");
-        assert_eq!(chart["highest"], "4 in a minute");
+        assert_eq!(chart["ticks"], json!(["4", "2", "0"]));
+        assert_eq!(
+            [1.0, 7.0, 130.0].map(|it| axis_top(it).to_string()),
+            ["2", "8", "140"]
+        );
         assert_eq!(
             chart["bars"],
             json!([

@@ -1,14 +1,14 @@
 //! A saga over time: a lane for each service and one for the card processor, with a bar for each command.
 
 use serde_json::{Value, json};
-use tercet_client::{service::Service, view::figure};
+use tercet_client::{service::Service, timeline::resend_count, view::figure};
 use tercet_contracts::{
     payment::v1::GatewayCall,
     saga::v1::{Direction, Saga, SagaLogEntry},
     wkt::Timestamp,
 };
 use tercet_order_model::saga::StepInfo;
-use tercet_payment_model::CallFailure;
+use tercet_payment_model::{CallFailure, SHOWN_CALLS_MAX};
 use tercet_saga::Entry;
 use time::OffsetDateTime;
 
@@ -28,6 +28,10 @@ struct Bar {
     end: Option<f64>,
     /// When it was sent again.
     retries: Vec<f64>,
+    /// The log's own count: it has an entry only for some of them.
+    resends: Option<usize>,
+    /// Whether there may have been more of them than are known.
+    is_cut: bool,
     /// Its result, unless that is success.
     problem: Option<String>,
 }
@@ -57,7 +61,9 @@ pub(crate) fn of(
     let is_during = |it: &&GatewayCall| {
         (-CLOCK_SKEW_SECONDS..=total + CLOCK_SKEW_SECONDS).contains(&offset(it.record_time))
     };
-    bars.extend(operations(calls.iter().filter(is_during), offset));
+    let is_cut = calls.len() >= SHOWN_CALLS_MAX.into();
+    let operations = operations(calls.iter().filter(is_during), offset);
+    bars.extend(operations.into_iter().map(|it| Bar { is_cut, ..it }));
 
     let mut names = Service::ALL.map(|it| it.facts().program).to_vec();
     // The card processor is next to the service that calls it.
@@ -66,7 +72,10 @@ pub(crate) fn of(
         let bars = bars.iter().filter(|it| it.lane == name);
         json!({ "name": name, "bars": bars.map(|it| it.shown(saga, total)).collect::<Vec<_>>() })
     });
-    json!({ "total": duration(total), "lanes": lanes.collect::<Vec<_>>() })
+    let ticks = [0.0, 25.0, 50.0, 75.0, 100.0].map(|x| {
+        json!({ "x": x, "label": if x > 0.0 { duration(total * x / 100.0) } else { "0".to_owned() } })
+    });
+    json!({ "total": duration(total), "ticks": ticks, "lanes": lanes.collect::<Vec<_>>() })
 }
 
 /// From the first send of each command until the saga has its outcome.
@@ -90,7 +99,10 @@ fn commands(log: &[SagaLogEntry], offset: impl Fn(Option<Timestamp>) -> f64) -> 
             ));
         } else if let Some(bar) = bars.last_mut().filter(|it| it.end.is_none()) {
             match entry {
-                Entry::AskedAgain | Entry::Retried => bar.retries.push(at),
+                Entry::AskedAgain | Entry::Retried => {
+                    bar.retries.push(at);
+                    bar.resends = resend_count(&it.detail).or(bar.resends);
+                }
                 Entry::StepSucceeded | Entry::UndoSucceeded => bar.finish(at, None),
                 Entry::StepRefused => bar.finish(at, Some("refused")),
                 Entry::StepUnknown => bar.finish(at, Some("unknown")),
@@ -136,6 +148,8 @@ impl Bar {
             start,
             end: None,
             retries: Vec::new(),
+            resends: None,
+            is_cut: false,
             problem: None,
         }
     }
@@ -151,8 +165,16 @@ impl Bar {
         );
         let mut words = vec![self.name.clone()];
         words.extend((took > 0.0).then(|| duration(took)));
-        match self.retries.len() {
+        // Only of the outstanding command is the present count known.
+        let is_cut = self.is_cut || (!is_running && self.resends > Some(1));
+        let known = self.resends.unwrap_or(self.retries.len());
+        match if is_running {
+            known
+        } else {
+            known.max(self.retries.len())
+        } {
             0 => {}
+            count if is_cut => words.push(format!("{count}+ retries")),
             1 => words.push("1 retry".to_owned()),
             count => words.push(format!("{count} retries")),
         }
@@ -183,6 +205,28 @@ mod tests {
 
     fn at(ms: i64) -> OffsetDateTime {
         OffsetDateTime::UNIX_EPOCH + time::Duration::milliseconds(ms)
+    }
+
+    #[test]
+    fn retries_are_counted_as_the_saga_counts_them() {
+        let saga = Saga {
+            status: Status::Running.into(),
+            ..Saga::default()
+        };
+        let entry = |entry: &str, count| SagaLogEntry {
+            entry: entry.to_owned(),
+            step: "charge-payment".to_owned(),
+            detail: format!("command of charge-payment sent again ({count})"),
+            ..SagaLogEntry::default()
+        };
+        let mut log = vec![entry("STEP_STARTED", 0)];
+        log.extend([1, 2, 4, 7].map(|it| entry("ASKED_AGAIN", it)));
+        let label = |log: &[SagaLogEntry]| {
+            of(&saga, log, &[], at(0))["lanes"][2]["bars"][0]["label"].clone()
+        };
+        assert_eq!(label(&log), "charge-payment · 7 retries · running");
+        log[4] = entry("STEP_SUCCEEDED", 0);
+        assert_eq!(label(&log), "charge-payment · 4+ retries");
     }
 
     #[test]

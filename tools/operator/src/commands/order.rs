@@ -94,7 +94,7 @@ pub struct Cancel {
     /// The order's id
     #[arg(value_name = "ORDER_ID")]
     order_id: String,
-    /// Why an operator does it; with it, the cancellation is written to the audit log
+    /// Why an operator does it; with it or with an operator's credential, the cancellation is recorded as an operator's
     #[arg(long)]
     reason: Option<String>,
     /// Who you are

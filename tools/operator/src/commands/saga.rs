@@ -66,7 +66,19 @@ impl Saga {
                 Ok(())
             }
             Self::Show { saga_id } => {
-                screen.one(&fetch(&remote, saga_id).await?, SagaWithLog::draw);
+                let saga = fetch(&remote, saga_id).await?;
+                screen.one(&saga, SagaWithLog::draw);
+                if let Some(cut) = saga
+                    .log
+                    .iter()
+                    .find(|it| it.entry == tercet_order_model::NOT_SHOWN)
+                {
+                    screen.message(
+                        &screen
+                            .message_style()
+                            .warn(&format!("warning: {}", cut.detail)),
+                    );
+                }
                 Ok(())
             }
             Self::Retry(args) => args.retry(&remote, screen).await,

@@ -1,4 +1,4 @@
-//! `tercet stock`: list, adjust, shard.
+//! `tercet stock`: list, get, adjust, shard.
 
 use clap::{Args, Subcommand};
 use tercet_client::{
@@ -6,7 +6,7 @@ use tercet_client::{
     failure::{Exit, Failure},
     ids, products,
     remote::{Remote, required, with_operator},
-    screen::Screen,
+    screen::{Screen, table},
     send,
     settings::{Global, user_name},
     view::StockView,
@@ -25,6 +25,11 @@ pub enum Stock {
     List {
         #[command(flatten)]
         limit: Limit,
+    },
+    /// Show the stock of one SKU
+    Get {
+        /// The stock keeping unit
+        sku: String,
     },
     /// Add to or subtract from the stock on hand; refused below what is reserved
     #[command(after_help = "\
@@ -71,8 +76,14 @@ pub struct Adjust {
 impl Stock {
     pub async fn run(self, global: &Global, screen: &Screen) -> Result<(), Failure> {
         let remote = Remote::inventory(global)?;
+        let is_get = matches!(self, Self::Get { .. });
         let stock = match self {
             Self::List { limit } => return list(&remote, screen, limit).await,
+            Self::Get { sku } => {
+                call!(remote, stock.get_stock, pb::GetStockRequest { sku })
+                    .await?
+                    .stock
+            }
             Self::Adjust(args) => args.run(global, &remote, screen).await?,
             Self::Shard {
                 sku,
@@ -85,7 +96,12 @@ impl Stock {
                 send!(remote, stock.shard_stock, request).await?.stock
             }
         };
-        screen.list(&[StockView::from(required(stock, "stock")?)]);
+        let stock = StockView::from(required(stock, "stock")?);
+        if is_get {
+            screen.one(&stock, |it, style| table(std::slice::from_ref(it), style));
+        } else {
+            screen.list(&[stock]);
+        }
         Ok(())
     }
 }

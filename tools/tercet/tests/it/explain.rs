@@ -1,6 +1,6 @@
 //! `tercet explain`, in a folder without the repository.
 
-use std::{fs, path::Path, process::Command};
+use std::{collections::BTreeSet, fs, path::Path, process::Command};
 
 use clap::ValueEnum as _;
 use tercet_inspect::why::Cause;
@@ -63,6 +63,80 @@ fn name_is_understood_as_people_type_it() {
     let (exit, text) = explain(&["REFUND_TO_LARGE"]);
     assert_eq!(exit, 3);
     assert!(text.contains("tercet explain REFUND_TOO_LARGE"), "{text}");
+}
+
+#[test]
+fn code_with_two_meanings_says_where_each_stands() {
+    let (_, text) = explain(&["INSUFFICIENT_FUNDS"]);
+    let places = ["a cancelled order", "a pending refund"].map(|it| text.find(it));
+    assert!(places[0].is_some() && places[0] < places[1], "{text}");
+}
+
+#[test]
+fn words_of_the_glossary_and_guarantees_of_the_audit_are_explained() {
+    for (name, words) in [
+        ("undo", "reverses"),
+        ("Dead letter", "never"),
+        ("glossary", "pivot"),
+        ("HOLDS_END", "released"),
+    ] {
+        assert!(explain(&[name]).1.contains(words), "{name}");
+    }
+}
+
+/// What follows these in the sources is stored or printed.
+const BEFORE_A_CODE: [&str; 8] = [
+    "=> \"",
+    " = \"",
+    "from_code(\"",
+    "Failure::new(\"",
+    "Reason::new(\"",
+    "refused(\"",
+    "undecided(\"",
+    "record(&mut tx, \"",
+];
+/// Variables, placeholders of options, and kinds of ids.
+#[rustfmt::skip]
+const NO_CODES: [&str; 17] = [
+    "PAYMENT_", "PAYMENT_GATEWAY_KEY", "TERCET_", "TERCET_ORCHESTRATOR_TOKEN", "INVENTORY_", "USER", "SCREAMING_SNAKE_CASE",
+    "ORDER_ID", "SECONDS", "SERVICE", "TIME", "TOKEN", "EUR", "ORDER", "PAYMENT", "STOCK", "ORDER_",
+];
+
+#[test]
+fn every_code_in_the_sources_is_explained() {
+    let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..");
+    let folders = [
+        "services",
+        "libs/saga/src",
+        "libs/saga-postgres/src",
+        "libs/inbox/src",
+        "libs/command-guard/src",
+        "tools/recover/src",
+    ];
+    let (mut paths, mut codes) = (folders.map(|it| root.join(it)).to_vec(), BTreeSet::new());
+    while let Some(path) = paths.pop() {
+        let name = path.file_name().unwrap().to_str().unwrap();
+        if path.is_dir() && !name.contains("test") {
+            paths.extend(fs::read_dir(&path).unwrap().map(|it| it.unwrap().path()));
+        } else if path.extension().is_some_and(|it| it == "rs")
+            && !name.contains("test")
+            && name != "settings.rs"
+        {
+            let text = fs::read_to_string(&path).unwrap();
+            let code = text.split("#[cfg(test)]").next().unwrap();
+            let literals = BEFORE_A_CODE.iter().flat_map(|it| code.split(it).skip(1));
+            let literals = literals.map(|it| it.split('"').next().unwrap().to_owned());
+            codes.extend(literals.filter(|it| {
+                it.len() > 2 && it.chars().all(|it| it.is_ascii_uppercase() || it == '_')
+            }));
+        }
+    }
+    assert!(
+        codes.len() > 100 && codes.contains("CANNOT_CONNECT"),
+        "{codes:?}"
+    );
+    codes.retain(|code| !NO_CODES.contains(&code.as_str()) && explain(&[code]).0 != 0);
+    assert!(codes.is_empty(), "add them to docs/codes.md: {codes:?}");
 }
 
 #[test]

@@ -108,8 +108,8 @@ fn payment(facts: &Facts) -> Option<Evidence> {
         moved
     };
     let (id, amount, state) = (payment.id, sum(payment.amount_minor), &payment.state);
-    let since = moment(payment.changed);
-    let fact = format!("payment {id}: {amount} {state} since {since}; {moved}");
+    let changed = moment(payment.changed);
+    let fact = format!("payment {id}: {amount} {state}, changed {changed}; {moved}");
     Some(super::evidence(fact, source))
 }
 
@@ -117,8 +117,8 @@ fn payment(facts: &Facts) -> Option<Evidence> {
 fn refund(facts: &Facts) -> Option<Evidence> {
     let (refund, payment) = (facts.refund()?, facts.payment()?);
     let amount = money(refund.amount_minor, &payment.currency);
-    let (id, state, since) = (refund.id, &refund.state, moment(refund.changed));
-    let fact = format!("refund {id}: {amount} {state} since {since}");
+    let (id, state, changed) = (refund.id, &refund.state, moment(refund.changed));
+    let fact = format!("refund {id}: {amount} {state}, changed {changed}");
     Some(super::evidence(fact, "payment database, refunds"))
 }
 

@@ -12,7 +12,7 @@ use crate::why::words::moment;
 
 pub(super) fn state(facts: &Facts) -> Option<Finding> {
     let order = facts.order()?;
-    let (name, since) = (order_name(facts), moment(order.changed));
+    let name = order_name(facts);
     let finished = "nothing: it has finished";
     match (order.state(), Live::of(facts)) {
         (Some(OrderState::Confirmed), None) => {
@@ -24,9 +24,8 @@ pub(super) fn state(facts: &Facts) -> Option<Finding> {
                     money(it.charged_back_minor, &it.currency)
                 )
             });
-            let sentence = format!(
-                "{name} is CONFIRMED since {since}: paid, and its stock is sold{lost}{refused}."
-            );
+            let sentence =
+                format!("{name} is CONFIRMED: paid, and its stock is sold{lost}{refused}.");
             Some(Finding::new(Cause::Confirmed, sentence).next(finished))
         }
         (Some(OrderState::Cancelled), None) => {
@@ -46,9 +45,8 @@ pub(super) fn state(facts: &Facts) -> Option<Finding> {
                 .chain(missing)
                 .collect::<Vec<_>>()
                 .join("; ");
-            let sentence = format!(
-                "{name} is CANCELLED since {since}: {why}; nothing is reserved, and no money is kept."
-            );
+            let sentence =
+                format!("{name} is CANCELLED: {why}; nothing is reserved, and no money is kept.");
             Some(Finding::new(Cause::Cancelled, sentence).next(finished))
         }
         (_, Some(live)) => {
@@ -71,12 +69,12 @@ pub(super) fn state(facts: &Facts) -> Option<Finding> {
                     return Some(parked(
                         live,
                         cause,
-                        &format!("{name} {because}{waits} since {since}"),
+                        &format!("{name} {because}{waits} for {since}"),
                     ));
                 }
                 None => format!("nothing{known} blocks it"),
             };
-            let sentence = format!("{name} {because}{waits} since {since}; {blocked}.");
+            let sentence = format!("{name} {because}{waits} for {since}; {blocked}.");
             Some(Finding::new(cause, sentence).next(live.next_action()))
         }
         _ => None,

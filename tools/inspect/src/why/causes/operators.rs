@@ -1,6 +1,6 @@
 //! Sagas that wait for an operator, or that an operator closed.
 
-use tercet_client::stuck;
+use tercet_client::{service::Service, stuck};
 use tercet_saga::TIME_IS_UP;
 
 use super::{Cause, Facts, Finding, Live, order_name};
@@ -27,7 +27,7 @@ pub(super) fn stuck(facts: &Facts) -> Option<Finding> {
         Cause::Stuck
     };
     let sentence = format!(
-        "{} waits for an operator: it is STUCK at {} since {}, because of {reason}.",
+        "{} waits for an operator: it is STUCK at {}, which began at {}, because of {reason}.",
         order_name(facts),
         awaited(saga),
         moment(saga.step_since)
@@ -50,7 +50,13 @@ pub(super) fn stuck(facts: &Facts) -> Option<Finding> {
         TIME_IS_UP => finding.because(live.timeout(), "order database, sagas"),
         _ => finding,
     };
-    let remedy = stuck::remedy(id, reason, saga.is_backward(), live.program());
+    let is_captured = facts
+        .payment()
+        .map_or(facts.rows(Service::Payment).is_none(), |it| {
+            it.captured_minor > 0
+        });
+    let remedy =
+        stuck::remedy_by_capture(id, reason, saga.is_backward(), live.program(), is_captured);
     let finding = remedy.next.into_iter().fold(finding, Finding::next);
     Some(remedy.advice.into_iter().fold(finding, Finding::advise))
 }

@@ -48,8 +48,11 @@ pub(super) fn open(facts: &Facts) -> Option<Finding> {
         )
     });
     let (waits, since) = match (live, refund) {
-        (Some(live), _) => (live.waits(), live.saga.step_since),
-        (None, Some(refund)) => ("waits for an operator's refund".to_owned(), refund.changed),
+        (Some(live), _) => (
+            live.waits(),
+            format!(" since {}", moment(live.saga.step_since)),
+        ),
+        (None, Some(_)) => ("waits for an operator's refund".to_owned(), String::new()),
         (None, None) => return None,
     };
     let is_pending = facts.rows(Service::Payment)?.pending_refund.is_some();
@@ -85,12 +88,8 @@ pub(super) fn open(facts: &Facts) -> Option<Finding> {
         (None, Ok(())) => return None,
     };
     let amount = refund.map_or(payment.amount_minor, |refund| refund.amount_minor);
-    let (order, amount, since) = (
-        order_name(facts),
-        money(amount, &payment.currency),
-        moment(since),
-    );
-    let sentence = format!("{order} {waits} of {amount} since {since}, and {why}.");
+    let (order, amount) = (order_name(facts), money(amount, &payment.currency));
+    let sentence = format!("{order} {waits} of {amount}{since}, and {why}.");
     let finding = explain(Finding::new(cause, sentence), payment, failed);
     Some(match live {
         Some(live) => finding.next(live.timeout()),
@@ -168,10 +167,17 @@ fn http_status(call: &GatewayCall) -> Option<u16> {
     detail.get(..3)?.parse().ok()
 }
 
-/// The card processor's own explanation of its latest refusal, also if the order has finished.
+/// The card processor's own explanation of its latest refusal, also if the order has finished. Nothing once such a
+/// call has succeeded.
 pub(super) fn refusal(facts: &Facts) -> Option<Evidence> {
-    let mut calls = facts.rows(Service::Payment)?.calls.iter().rev();
-    let call = calls.find(|call| matches!(http_status(call), Some(400..=404)))?;
+    let calls = &facts.rows(Service::Payment)?.calls;
+    let is_refusal = |call: &GatewayCall| matches!(http_status(call), Some(400..=404));
+    let call = calls.iter().rfind(|call| is_refusal(call))?;
+    let mut later = calls.iter().rev().take_while(|it| !is_refusal(it));
+    let is_refunded = facts.payment().and_then(Payment::state) == Some(Status::Refunded);
+    if is_refunded || later.any(|it| it.operation == call.operation && it.failure().is_none()) {
+        return None;
+    }
     let source = "payment database, gateway_attempts";
     Some(super::evidence(describe(call), source))
 }

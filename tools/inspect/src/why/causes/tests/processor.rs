@@ -104,3 +104,41 @@ fn payment_without_an_attempt_waits_for_the_rate_limit() {
     assert!(diagnosis.sentence.contains("rate limit"), "{diagnosis:#?}");
     assert!(!has_evidence(&diagnosis, "tried"), "{diagnosis:#?}");
 }
+
+#[test]
+fn refusal_is_not_shown_after_the_refund_has_succeeded() {
+    let diagnosis = after(|facts| {
+        part_refund(facts, "SUCCEEDED");
+        call(facts, "REFUND", "REFUSED", REFUSAL);
+        let calls = &mut rows(facts, Service::Payment).calls;
+        calls.push(calls[0].clone());
+        (calls[1].result, calls[1].detail) = ("SUCCEEDED".to_owned(), None);
+    });
+    assert!(!has_evidence(&diagnosis, REFUSAL), "{diagnosis:#?}");
+}
+
+#[test]
+fn settling_a_refund_is_advised_only_if_money_was_captured() {
+    for (reason, captured, is_advised) in [
+        ("CHARGE_DISPUTED", 500, true),
+        ("CHARGE_DISPUTED", 0, false),
+        ("COMMAND_REJECTED", 500, false),
+    ] {
+        let diagnosis = after(|facts| {
+            undoing(facts);
+            saga(facts).stuck_reason = Some(reason.to_owned());
+            payment(facts).captured_minor = captured;
+        });
+        let is_found = diagnosis.advice.iter().any(|it| it.starts_with("settle"));
+        assert_eq!(is_found, is_advised, "{diagnosis:#?}");
+    }
+}
+
+#[test]
+fn last_change_is_not_called_the_start_of_a_state() {
+    let diagnosis = after(|facts| part_refund(facts, "SUCCEEDED"));
+    assert!(
+        !diagnosis.sentence.contains("since") && !has_evidence(&diagnosis, "since"),
+        "{diagnosis:#?}"
+    );
+}
