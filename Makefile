@@ -132,12 +132,12 @@ ROWS ?= 1000000
 bench-reconcile: build ## Measure the time and peak memory of `tercet reconcile`, in release [ROWS=1000000]
 	@tools/setup.sh kafka
 	$(CARGO) build --release --package tercet-cli
-	$(TESTBED) tools/bench-reconcile.sh $(RELEASE)/tercet $(ROWS)
+	$(TESTBED) e2e/bench-reconcile.sh $(RELEASE)/tercet $(ROWS)
 
 bench-import: build ## Measure the time and peak memory of `tercet product import` and `export`, in release [PRODUCTS="10000 100000"]
 	@tools/setup.sh kafka
 	$(CARGO) build --release --package tercet-cli
-	$(TESTBED) tools/bench-import.sh $(RELEASE)/tercet $(or $(PRODUCTS),10000 100000)
+	$(TESTBED) e2e/bench-import.sh $(RELEASE)/tercet $(or $(PRODUCTS),10000 100000)
 
 bench-services: build-tests ## Measure what a command costs each service
 	$(TESTBED) $(CARGO) test --workspace --test it -- --ignored --nocapture --test-threads 1 cost:: throughput::
@@ -204,19 +204,19 @@ package: ## Build each library from its package, and with each feature alone
 lint: setup ## rustfmt, clippy and rustdoc with warnings denied, shellcheck, go vet, buf lint and breaking
 	$(CARGO) fmt --all --check
 	@tools/setup.sh shellcheck
-	shellcheck .ci/run deploy/test/*.sh tools/api-check.sh tools/bench-import.sh
+	shellcheck .ci/run deploy/test/*.sh e2e/api-check.sh e2e/bench-import.sh
 	if command -v go >/dev/null; then cd tools/harness/dbos && diff -u main.go <(gofmt main.go) && nice -n 19 go vet .; fi
 	$(CARGO) clippy --workspace --all-targets -- -D warnings
 	RUSTDOCFLAGS="-D warnings" $(CARGO) doc --workspace --no-deps --quiet
 	@$(MAKE) --no-print-directory proto
 
 api: setup ## Compare the public API of every package with the releases
-	@tools/api-check.sh
+	@e2e/api-check.sh
 
 proto: ## buf lint, and buf breaking against the committed baseline
 	@tools/setup.sh buf
-	@tools/buf.sh lint proto
-	@tools/buf.sh breaking proto --against proto/baseline.binpb
+	@e2e/buf.sh lint proto
+	@e2e/buf.sh breaking proto --against proto/baseline.binpb
 
 fmt: ## Format everything
 	$(CARGO) fmt --all

@@ -64,7 +64,7 @@ fn layers_use_only_allowed_layers() {
 #[test]
 fn domain_and_saga_definitions_are_pure() {
     let mut wrong = Vec::new();
-    for service in services().chain(["order-model"]) {
+    for service in services().chain(["order/model"]) {
         let dependencies = dependencies(&root().join("services").join(service));
         assert!(dependencies.contains(&"sqlx".to_owned()), "{service}");
         let model = format!("tercet_{service}_model");
@@ -105,10 +105,11 @@ fn only_store_app_and_saga_run_sql() {
 
 #[test]
 fn libraries_do_not_depend_on_services() {
-    let packages = ["services", "tools"].map(|it| folders_in(&root().join(it)));
+    let packages = ["services", "services/shared", "tools"].map(|it| folders_in(&root().join(it)));
     let packages = packages.concat().into_iter().filter(|it| is_package(it));
     let mut outside: Vec<String> = packages.map(|it| package_name(&it)).collect();
     outside.push("tercet_contracts".to_owned());
+    outside.extend(services().map(|it| format!("tercet_{it}_model")));
     let strangers = |name: &String| outside.contains(name);
     for library in folders_in(&root().join("libs")) {
         let known: Vec<_> = dependencies(&library)
@@ -175,7 +176,7 @@ impl Source {
     }
 
     fn is_definition(&self) -> bool {
-        self.service == "order-model" && self.is_in("saga")
+        self.service == "order/model" && self.is_in("saga")
     }
 
     fn shown(&self) -> String {

@@ -64,9 +64,11 @@ fn crash_point_names_are_unique() {
 
 /// Everything that makes data durable in production, by file; except the function itself.
 fn sources() -> Vec<(String, String)> {
-    let folders = ["libs", "services"].map(|folder| root().join(folder));
+    let folders = ["libs", "services", "services/shared"].map(|folder| root().join(folder));
     let packages = folders.iter().flat_map(|folder| folders_in(folder));
     packages
+        .flat_map(|package| [package.join("model"), package])
+        .filter(|package| package.join("src").exists())
         .filter(|package| !package.ends_with("crash-point") && !package.ends_with("testbed"))
         .flat_map(|package| code_below(&package.join("src")))
         .map(|(path, code)| (path.display().to_string(), code))

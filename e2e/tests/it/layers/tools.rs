@@ -16,9 +16,7 @@ use super::{
 const LINES_MAX: usize = 8_000;
 
 /// Paths below `tools` that may have SQL, steps and states.
-const EXCEPTIONS: [&str; 2] = [
-    // The planted bugs are snippets of the services' code.
-    "mutants/src/bugs",
+const EXCEPTIONS: [&str; 1] = [
     // The benchmark fills tables, and its baseline does an order's work in plain SQL.
     "harness/src/load",
 ];

@@ -66,7 +66,7 @@ unpack() {
   implement_from_row "$2" row Row
 }
 
-# compare COMMIT BASELINE_JSON: prints the breaks that tools/api-check.known does not list.
+# compare COMMIT BASELINE_JSON: prints the breaks that e2e/api-check.known does not list.
 compare() {
   local crate status=0 found
   crate=$(basename "$2" .json)
@@ -76,11 +76,11 @@ compare() {
   found=$(awk -v at="$1 $crate" '/^--- / { lint = $2 == "failure" ? $3 : "" } /^$/ { listed = 0 }
     listed && lint && /^  [^ ]/ { print at, lint, substr($0, 3) } /^Failed in:/ { listed = 1 }' "$work/report")
   [ $status = 0 ] || [ -n "$found" ] || { cat "$work/report" >&2; fail "cargo-semver-checks failed for $crate"; }
-  [ -z "$found" ] || grep -vFf <(grep '^[0-9a-f]' tools/api-check.known) <<<"$found" || true
+  [ -z "$found" ] || grep -vFf <(grep '^[0-9a-f]' e2e/api-check.known) <<<"$found" || true
 }
 
 document . "$work/current"
-key=$({ rustc --version; cat tools/api-check.sh tools/api-inline/src/main.rs; } | cksum | cut -d' ' -f1)
+key=$({ rustc --version; cat e2e/api-check.sh e2e/api-inline/src/main.rs; } | cksum | cut -d' ' -f1)
 # Each release passed this check against the earlier ones, so a sample compares only with the last.
 releases=("$third")
 [ -n "${TERCET_SAMPLE:-}" ] || releases+=("$second" "$first")
