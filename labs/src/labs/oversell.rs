@@ -27,7 +27,7 @@ pub(super) const LAB: Lab = Lab {
     }],
     in_tercet: "Tercet puts the check into the UPDATE. PostgreSQL locks the row, and evaluates the condition again \
                 on its newest version. No changed row means sold out.",
-    files: &["services/inventory/src/store/stock.rs"],
+    files: &["services/inventory/src/store/reservations/reserve.rs"],
 };
 
 // Naive: all read 100, and all write 99.

@@ -5,10 +5,24 @@ use crate::bug::{Bug, It};
 pub(super) const BUGS: &[Bug] = &[
     Bug {
         name: "stock is counted without a lock",
-        file: "services/inventory/src/store/reservations.rs",
-        before: "s.shard = w.shard\n              ORDER BY s.shard, s.sku FOR UPDATE OF s",
+        file: "services/inventory/src/store/reservations/reserve.rs",
+        before: "s.shard = w.shard\n          ORDER BY s.shard, s.sku FOR UPDATE OF s",
         after: "s.shard = w.shard",
         test: It("reserve_stock::stock_removed_during_the_lock_wait_is_missing"),
+    },
+    Bug {
+        name: "stock is taken without the condition",
+        file: "services/inventory/src/store/reservations/reserve.rs",
+        before: "AND on_hand - reserved >= wanted.quantity",
+        after: "",
+        test: It("reserve_stock::stock_removed_during_the_lock_wait_is_missing"),
+    },
+    Bug {
+        name: "a refused basket keeps the lines that had stock",
+        file: "services/inventory/src/store/reservations/reserve.rs",
+        before: "if taken.is_empty() {",
+        after: "if taken.len() < 1000 {",
+        test: It("reserve_stock::missing_stock_refuses_the_basket_and_lists_all_missing_lines"),
     },
     Bug {
         name: "stock of other shards is not gathered",

@@ -2,135 +2,27 @@
 //! and journal in one statement, for one command or for many.
 
 mod change;
+mod reserve;
 mod row;
 
-use std::{
-    collections::{BTreeMap, HashMap},
-    time::Duration,
-};
+use std::collections::HashMap;
 
 use sqlx::{PgConnection, Row as _};
 use uuid::Uuid;
 
-pub use self::change::{Change, change};
 use self::row::{missing, reservation};
+pub use self::{
+    change::{Change, change},
+    reserve::{ReserveResult, Wanted, reserve},
+};
 use super::error::StoreError;
-use crate::domain::{Basket, EventKind, MissingLine, OrderId, Reservation, ReservationId, Sku};
+use crate::domain::{MissingLine, OrderId, Reservation, ReservationId};
 
 /// Violated if another saga uses the same reservation id: a repeated command stops at its guard.
 const PRIMARY_KEY: &str = "reservations_pkey";
 
 /// Cannot happen while the caller holds the row lock.
 const LOCKED_STATE_CHANGED: &str = "a reservation's state changed while its row was locked";
-
-/// A basket, and for whom it is reserved.
-#[derive(Debug)]
-pub struct Wanted<'a> {
-    pub id: ReservationId,
-    pub order_id: OrderId,
-    pub saga_id: Uuid,
-    pub basket: &'a Basket,
-    pub ttl: Duration,
-    /// If there are any, the basket is refused.
-    pub missing_lines: Vec<MissingLine>,
-}
-
-/// The result of [`reserve`].
-#[derive(Debug)]
-pub enum ReserveResult {
-    /// The outcome of each basket.
-    Written(Vec<EventKind>),
-    /// Nothing is written. The stock rows are locked, and have these available units.
-    TooFew { available: BTreeMap<Sku, i64> },
-}
-
-/// Reserves whole baskets, and inserts their reservations. For one line, this is a conditional decrement of the
-/// available stock:
-///
-/// ```sql
-/// UPDATE stock SET reserved = reserved + $quantity WHERE sku = $sku AND on_hand - reserved >= $quantity
-/// ```
-///
-/// The statement does that for all lines or for none. `locked` locks the stock rows in SKU order, and reads them as
-/// they are *after* the wait for the locks. `fits` is the condition, for all baskets together. `taken` is the update.
-///
-/// The update computes both columns from `locked`, never from the table. PostgreSQL first builds the
-/// new row from the version *before* the wait. If a concurrent transaction has just released stock, that
-/// row would violate the table's CHECK (or fail a condition on it). The values in `locked` are the latest,
-/// because their rows are locked.
-///
-/// A SKU has one row, with `shard` 0. Only a hot SKU has several [`shards`](super::shards). For it, `wanted` picks a
-/// random one that seems to have enough stock, or else the fullest.
-pub async fn reserve(
-    conn: &mut PgConnection,
-    wanted: &[Wanted<'_>],
-) -> Result<ReserveResult, StoreError> {
-    let of_each_line = |it: &Wanted<'_>| {
-        let line = (it.id.uuid(), !it.missing_lines.is_empty());
-        vec![line; it.basket.skus().len()]
-    };
-    let (line_ids, refused): (Vec<Uuid>, Vec<bool>) = wanted.iter().flat_map(of_each_line).unzip();
-    let rows = sqlx::query(
-        "WITH line AS MATERIALIZED (
-             SELECT * FROM unnest($6::uuid[], $7::text[], $8::bigint[], $9::bool[])
-                      AS line (reservation_id, sku, quantity, is_refused)
-         ), wanted AS MATERIALIZED (
-             SELECT sku, quantity, coalesce(
-                    (SELECT shard FROM stock WHERE stock.sku = total.sku
-                      ORDER BY least(on_hand - reserved, quantity) DESC, random() LIMIT 1), 0) AS shard
-               FROM (SELECT sku, sum(quantity)::bigint AS quantity
-                       FROM line WHERE NOT is_refused GROUP BY sku) AS total
-         ), locked AS MATERIALIZED (
-             SELECT s.sku, s.shard, s.on_hand, s.reserved, s.on_hand - s.reserved AS available,
-                    w.quantity
-               FROM wanted w JOIN stock s ON s.sku = w.sku AND s.shard = w.shard
-              ORDER BY s.shard, s.sku FOR UPDATE OF s
-         ), fits AS MATERIALIZED (
-             SELECT count(*) FILTER (WHERE available >= quantity) = (SELECT count(*) FROM wanted)
-                    AS all_baskets FROM locked
-         ), taken AS (
-             UPDATE stock s SET on_hand = l.on_hand, reserved = l.reserved + l.quantity
-               FROM locked l, fits
-              WHERE s.sku = l.sku AND s.shard = l.shard AND all_baskets
-             RETURNING s.sku
-         ), reservation AS (
-             INSERT INTO reservations
-                    (id, order_id, saga_id, state, version, expires_at, missing_lines)
-             SELECT id, order_id, saga_id, CASE WHEN missing IS NULL THEN 'PENDING' ELSE 'REFUSED' END,
-                    1, CASE WHEN missing IS NULL THEN now() + make_interval(secs => ttl) END, missing
-               FROM fits, unnest($1::uuid[], $2::uuid[], $3::uuid[], $4::float8[], $5::jsonb[])
-                          AS basket (id, order_id, saga_id, ttl, missing)
-              WHERE all_baskets
-             RETURNING id, expires_at
-         ), lines AS (
-             INSERT INTO reservation_lines (reservation_id, sku, quantity, shard)
-             SELECT reservation_id, line.sku, line.quantity, coalesce(shard, 0)
-               FROM fits, line LEFT JOIN wanted ON wanted.sku = line.sku WHERE all_baskets
-         ), journal AS (
-             INSERT INTO stock_journal (sku, movement, on_hand_delta, reserved_delta, reservation_id)
-             SELECT sku, 'RESERVED', 0, quantity, reservation_id
-               FROM fits, line WHERE all_baskets AND NOT is_refused
-         )
-         SELECT id, expires_at, NULL AS sku, NULL::bigint AS available,
-                (SELECT count(*) FROM taken) = (SELECT count(*) FROM wanted) AS all_taken
-           FROM reservation
-          UNION ALL
-         SELECT NULL, NULL, sku, available, true FROM locked, fits WHERE NOT all_baskets",
-    )
-    .bind(column(wanted, |it| it.id.uuid()))
-    .bind(column(wanted, |it| it.order_id.uuid()))
-    .bind(column(wanted, |it| it.saga_id))
-    .bind(column(wanted, |it| it.ttl.as_secs_f64()))
-    .bind(column(wanted, row::missing_column))
-    .bind(line_ids)
-    .bind(column(wanted, |it| it.basket.skus()).concat())
-    .bind(column(wanted, |it| it.basket.quantities()).concat())
-    .bind(refused)
-    .fetch_all(conn)
-    .await
-    .map_err(|error| map_conflict(wanted.first().map(|it| it.id), error))?;
-    row::reserve_result(&rows, wanted)
-}
 
 /// The start of every query that reads reservations.
 macro_rules! select {
@@ -206,8 +98,11 @@ pub async fn find(
 }
 
 /// Takes the stock of an EXPIRED reservation if all of it is still available. If not, returns the missing
-/// lines. The version increases in both cases, because both have an event. Computed from `locked`, as in
-/// [`reserve`]. The caller has gathered the stock in shard 0.
+/// lines. The version increases in both cases, because both have an event. The caller has gathered the stock in
+/// shard 0.
+///
+/// Both columns are computed from `locked`, which has the rows as they are after the wait for their locks. From the
+/// table, PostgreSQL would first build the new row from the version before the wait, which may violate the CHECK.
 pub async fn commit_expired(
     conn: &mut PgConnection,
     id: ReservationId,

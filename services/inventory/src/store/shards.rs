@@ -78,7 +78,7 @@ pub async fn set_count(
     Ok(())
 }
 
-/// Both columns are computed from `locked`, as in [`reserve`](super::reservations::reserve).
+/// Both columns are computed from `locked`, as in [`commit_expired`](super::reservations::commit_expired).
 async fn move_available(
     conn: &mut PgConnection,
     skus: &[&str],

@@ -7,7 +7,7 @@ use tercet_testbed::postgres::StatementLog;
 use crate::support::{Fixture, Saga, TOPIC, TTL_MAX, accepted};
 
 #[tokio::test]
-async fn reserving_and_committing_take_ten_statements() {
+async fn reserving_and_committing_take_eleven_statements() {
     let fixture = Fixture::with(&[("MUG", 100), ("TEA", 100)]).await;
     let log = StatementLog::of(&fixture.database().pool_as("inventory_service").await).await;
     let app = App::new(log.pool().clone(), Wake::default(), TOPIC.into(), TTL_MAX);
@@ -16,10 +16,10 @@ async fn reserving_and_committing_take_ten_statements() {
         accepted(saga.reserve(&app, &[("MUG", 1), ("TEA", 2)]).await);
         accepted(saga.commit(&app).await);
     });
-    // The guard; the reservation with its stock; the outcome.
-    let reserve = ["BEGIN", "INSERT", "SELECT", "SELECT", "COMMIT"];
+    // The guard; the lock; the stock with its reservation; the outcome.
+    let reserve = vec!["BEGIN", "INSERT", "SELECT", "SELECT", "SELECT", "COMMIT"];
     // The guard; the lock; the change with its outcome.
-    let commit = ["BEGIN", "INSERT", "SELECT", "SELECT", "COMMIT"];
+    let commit = vec!["BEGIN", "INSERT", "SELECT", "SELECT", "COMMIT"];
     assert_eq!(statements.await, [reserve, commit].concat());
     fixture.check_invariants().await;
 }

@@ -1,14 +1,10 @@
 //! Parses reservations and their missing lines from rows.
 
-use std::collections::{BTreeMap, HashMap};
-
 use sqlx::{Row as _, postgres::PgRow, types::Json};
-use time::OffsetDateTime;
 use uuid::Uuid;
 
-use super::{ReserveResult, Wanted};
 use crate::{
-    domain::{EventKind, Line, MissingLine, Quantity, Reservation, Sku, State},
+    domain::{Line, MissingLine, Quantity, Reservation, Sku, State},
     store::error::StoreError,
 };
 
@@ -20,48 +16,14 @@ pub(super) struct MissingRow {
 }
 
 /// The value of the column `missing_lines`.
-pub(super) fn missing_column(wanted: &Wanted<'_>) -> Option<Json<Vec<MissingRow>>> {
+pub(super) fn missing_column(lines: &[MissingLine]) -> Option<Json<Vec<MissingRow>>> {
     let row = |line: &MissingLine| MissingRow {
         sku: line.sku.to_string(),
         requested: line.requested,
         available: line.available,
     };
-    let rows: Vec<MissingRow> = wanted.missing_lines.iter().map(row).collect();
+    let rows: Vec<MissingRow> = lines.iter().map(row).collect();
     (!rows.is_empty()).then_some(Json(rows))
-}
-
-/// Each row is a reservation that was written, or, if none was, the available stock of a SKU.
-pub(super) fn reserve_result(
-    rows: &[PgRow],
-    wanted: &[Wanted<'_>],
-) -> Result<ReserveResult, StoreError> {
-    let (mut expiries, mut available) = (HashMap::new(), BTreeMap::new());
-    for row in rows {
-        if let Some(text) = row.try_get::<Option<&str>, _>("sku")? {
-            available.insert(sku(text)?, row.try_get("available")?);
-        } else if row.try_get("all_taken")? {
-            let expires_at: Option<OffsetDateTime> = row.try_get("expires_at")?;
-            expiries.insert(row.try_get::<Uuid, _>("id")?, expires_at);
-        }
-    }
-    if expiries.is_empty() {
-        return Ok(ReserveResult::TooFew { available });
-    }
-    let kind = |it: &Wanted<'_>| match expiries.get(&it.id.uuid()) {
-        Some(Some(expires_at)) => Ok(EventKind::Reserved {
-            lines: it.basket.lines().collect(),
-            expires_at: *expires_at,
-        }),
-        Some(None) => Ok(EventKind::ReservationRefused {
-            missing_lines: it.missing_lines.clone(),
-        }),
-        None => Err(StoreError::Inconsistent {
-            id: it.id,
-            reason: "it was not inserted",
-        }),
-    };
-    let kinds = wanted.iter().map(kind).collect::<Result<_, _>>()?;
-    Ok(ReserveResult::Written(kinds))
 }
 
 pub(super) fn missing(rows: Option<Json<Vec<MissingRow>>>) -> Result<Vec<MissingLine>, StoreError> {
@@ -99,7 +61,7 @@ pub(super) fn reservation(row: &PgRow) -> Result<Reservation, StoreError> {
     })
 }
 
-fn sku(text: &str) -> Result<Sku, StoreError> {
+pub(super) fn sku(text: &str) -> Result<Sku, StoreError> {
     Sku::parse(text).map_err(|error| corrupt(&error))
 }
 
