@@ -80,6 +80,12 @@ impl Job {
         }
     }
 
+    pub(crate) fn skip(&mut self, names: &[&str]) {
+        self.arguments.push("--exact".to_owned());
+        self.arguments
+            .extend(names.iter().map(|it| format!("--skip={it}")));
+    }
+
     /// The same program with these ignored tests.
     pub(crate) fn only_ignored(&self, names: Vec<String>) -> Self {
         Self {

@@ -8,6 +8,7 @@
 //! chooses a quarter of them.
 #![expect(clippy::print_stdout, reason = "a command")]
 
+mod containers;
 mod job;
 mod results;
 
@@ -43,8 +44,9 @@ fn main() -> anyhow::Result<ExitCode> {
     let logs = std::env::current_exe()?.with_file_name("test-logs");
     fs::create_dir_all(&logs).with_context(|| format!("cannot create {}", logs.display()))?;
 
-    let programs = Job::of_programs()?;
+    let mut programs = Job::of_programs()?;
     let mut total = Results::default();
+    containers::skip_local_tests(&mut programs, &mut total);
     if has_first {
         let jobs = [Job::of_docs()].into_iter().chain(programs.iter().cloned());
         total.add(run(jobs.collect(), &logs)?);

@@ -42,6 +42,7 @@ pub(super) async fn postgres() -> anyhow::Result<Container> {
 
 pub(super) async fn kafka() -> anyhow::Result<Container> {
     let image = Kafka::default()
+        .with_jvm_image()
         .with_tag(KAFKA_TAG)
         .with_env_var("KAFKA_AUTO_CREATE_TOPICS_ENABLE", "false")
         .with_env_var("KAFKA_GROUP_INITIAL_REBALANCE_DELAY_MS", "0");

@@ -27,8 +27,12 @@ impl Backends {
     /// # Errors
     /// Programs are missing, or a server does not start.
     pub async fn start(watch: impl Fn(Step<'_>)) -> anyhow::Result<Self> {
-        let (postgres, kafka) = tokio::try_join!(postgres(&watch), kafka(&watch))?;
-        Ok(Self { postgres, kafka })
+        // Not `try_join`: a container whose start is dropped would stay.
+        let (postgres, kafka) = tokio::join!(postgres(&watch), kafka(&watch));
+        Ok(Self {
+            postgres: postgres?,
+            kafka: kafka?,
+        })
     }
 }
 

@@ -1,0 +1,56 @@
+//! The tests that `make test` leaves out if its servers are containers.
+
+use crate::{job::Job, results::Results};
+
+const REASON: &str = "needs PostgreSQL and Java on this machine: make setup test";
+
+/// They start a server of their own, or use PostgreSQL's programs. By test program.
+const NEED_LOCAL_SERVERS: &[(&str, &[&str])] = &[
+    (
+        "e2e-e2e",
+        &[
+            "every_command::every_command_prints_json_and_has_its_exit_code",
+            "recover::lost_orders_are_refunded_and_their_stock_is_freed",
+            "released_api::renamed::testbed",
+            "released_api::results::private_postgres_is_gone_after_it_was_dropped",
+        ],
+    ),
+    (
+        "labs-lib",
+        &["report::tests::naive_sides_fail_and_protected_sides_hold"],
+    ),
+    (
+        "service-kit-it",
+        &[
+            "outage::calls_are_unavailable_while_the_server_is_frozen_and_succeed_afterwards",
+            "startup::the_pool_reconnects_after_the_server_was_demoted",
+        ],
+    ),
+    ("tercet-it", &["renamed::renamed_program_runs_the_demo"]),
+    (
+        "testbed-it",
+        &[
+            "exec::started_servers_are_stopped_after_a_signal",
+            "local::a_killed_postgres_is_resumed_with_its_data",
+            "local::postgres_is_durable_and_removed_on_drop",
+            "orphans::children_and_their_data_are_removed_after_their_parent_was_killed",
+        ],
+    ),
+];
+
+/// Takes them out of the programs, and counts them as skipped.
+#[expect(clippy::disallowed_methods, reason = "the Makefile's switch")]
+pub(crate) fn skip_local_tests(programs: &mut [Job], total: &mut Results) {
+    if std::env::var("TERCET_CONTAINERS")
+        .unwrap_or_default()
+        .is_empty()
+    {
+        return;
+    }
+    for (name, tests) in NEED_LOCAL_SERVERS {
+        for program in programs.iter_mut().filter(|it| it.name == *name) {
+            program.skip(tests);
+            *total.skipped.entry(REASON.to_owned()).or_default() += tests.len();
+        }
+    }
+}
