@@ -16,10 +16,11 @@ use nix::unistd::geteuid;
 use tercet_testbed::local;
 use tokio::process::Command;
 
-use crate::{cluster, command, options::Options};
-
-/// For all data and logs. It is in memory, and exists only inside the namespaces.
-pub(crate) const FOLDER: &str = "/dev/shm/tercet-chaos";
+use crate::{
+    cluster::{self, FOLDER},
+    command,
+    options::Options,
+};
 
 /// Whether this is the copy inside the namespaces. Only there may it mount and change the firewall.
 pub(crate) fn is_inside() -> bool {

@@ -9,7 +9,7 @@ use crate::{
     clients::{self, Clients, Record},
     cluster::{self, Cluster},
     faults, final_checks,
-    options::Options,
+    options::{Bug, Options},
     report,
     schedule::{self, Round},
     wait::until,
@@ -57,7 +57,8 @@ struct Run<'a> {
 
 impl Run<'_> {
     async fn execute(&self) -> anyhow::Result<()> {
-        let cluster = Cluster::start(self.options).await?;
+        let is_synchronous = self.options.bug != Some(Bug::AsynchronousStandby);
+        let cluster = Cluster::start(self.options.tercet()?, is_synchronous).await?;
         import_products(&cluster).await?;
         let mut clients = Clients::new(self.record.clone())?;
         let mut recoveries = Vec::new();

@@ -3,8 +3,7 @@
 use std::time::Duration;
 
 use sqlx::PgPool;
-use tercet_connect::Variables;
-use tercet_outbox::{Error, Health, KafkaPublisher, Relay, RelayOptions, Wake, debezium::Mode};
+use tercet_outbox::{Error, Health, KafkaPublisher, Relay, RelayOptions, Wake};
 
 use crate::startup::Startup;
 
@@ -14,18 +13,6 @@ const OUTBOX: &str = "outbox";
 const DELIVERY_TIMEOUT: Duration = Duration::from_secs(2);
 /// Events are small, and a backlog is published faster in large batches.
 const EVENTS_IN_FLIGHT_MAX: usize = 4096;
-
-const PUBLISHER: &str = "OUTBOX_PUBLISHER";
-/// The variable, for `--help`.
-pub const HELP: &str = "\
-Outbox (a variable only; see `tercet explain cdc`):
-  OUTBOX_PUBLISHER: relay or debezium [default: relay]";
-
-pub(crate) fn mode(variables: &Variables) -> Result<Mode, String> {
-    let mode = variables.get(PUBLISHER).map(str::parse).transpose();
-    mode.map(Option::unwrap_or_default)
-        .map_err(|why| format!("{PUBLISHER}: {why}"))
-}
 
 impl Startup {
     /// Adds a header to every record of a [`relay`](Self::relay) that is started afterwards.

@@ -123,7 +123,7 @@ impl Startup {
         let security = Security::read(&variables).map_err(invalid)?;
         let retention = Retention::read(&variables).map_err(invalid)?;
         let runs_trials = database::runs_trials(&variables).map_err(std::io::Error::other)?;
-        let outbox_mode = crate::relay::mode(&variables).map_err(std::io::Error::other)?;
+        let outbox_mode = crate::settings::outbox::mode(&variables).map_err(std::io::Error::other)?;
         let grpc = Reserved::new(grpc)?;
         let (admin, admin_addr) = bind(admin).await?;
         let readiness = Readiness::new([DATABASE, GRPC]);

@@ -8,17 +8,21 @@ use tercet_client::service::{PerService, Service};
 use tercet_model::{
     Model,
     audit::{Aggregates, among},
+    locks::Lock,
     of,
 };
 use tercet_payment_model::audit as payment;
 use uuid::Uuid;
 
 use crate::{
-    audit::{Archived, Outbox, TopicSource, Topics},
-    records::{
-        Account, LedgerEntry, Order, Payment, ProcessorRecords, Reservation, Saga, Shard, Stock,
+    audit::{
+        archived::Archived,
+        topics::{TopicSource, Topics},
     },
-    why::facts::Rows,
+    records::{
+        Account, DeadLetter, Event, GatewayCall, Guard, LedgerEntry, Order, Payment, PendingRefund,
+        ProcessorRecords, Refund, Reservation, Saga, Shard, Stock,
+    },
 };
 
 /// The description of a service's database.
@@ -37,6 +41,35 @@ pub(crate) fn aggregates(service: Service) -> Aggregates {
         Service::Payment => payment::AGGREGATES,
         Service::Inventory => tercet_inventory_model::audit::AGGREGATES,
     }
+}
+
+/// The rows of one database; each service has its own kinds of them.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Rows {
+    pub order: Option<Order>,
+    /// The latest.
+    pub saga: Option<Saga>,
+    pub dead_letters: Vec<DeadLetter>,
+    pub payment: Option<Payment>,
+    pub refunds: Vec<Refund>,
+    pub pending_refund: Option<PendingRefund>,
+    pub calls: Vec<GatewayCall>,
+    pub reservation: Option<Reservation>,
+    pub guards: Vec<Guard>,
+    pub events: Vec<Event>,
+    /// Only if Debezium is to publish, and does not.
+    pub connector: Option<Connector>,
+    /// Transactions that hold rows which the order needs.
+    pub locks: Vec<Lock>,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Connector {
+    pub status: tercet_outbox::debezium::Status,
+    /// The id and the bytes of the largest unconfirmed event, if no connector runs.
+    pub largest: Option<(Uuid, i32)>,
+    /// Why its task has failed, or why that is not known.
+    pub failure: Option<String>,
 }
 
 impl Rows {
@@ -66,6 +99,15 @@ impl Rows {
             },
         })
     }
+}
+
+/// A service's events, and its decisions about commands.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Outbox {
+    pub service: Service,
+    /// By aggregate and version.
+    pub events: Vec<Event>,
+    pub guards: Vec<Guard>,
 }
 
 /// Where the audit reads.

@@ -21,10 +21,8 @@ pub(crate) use network::{Cut, Network, toxiproxy_program};
 pub(crate) use postgres::Postgres;
 pub(crate) use services::{Services, Tercet};
 
-use crate::{
-    isolation::FOLDER,
-    options::{Bug, Options},
-};
+/// For all data and logs. It is in memory, and exists only inside the namespaces.
+pub(crate) const FOLDER: &str = "/dev/shm/tercet-chaos";
 
 /// Concurrent faults concern different servers, so none waits for a lock.
 #[derive(Debug)]
@@ -37,12 +35,11 @@ pub(crate) struct Cluster {
 }
 
 impl Cluster {
-    pub(crate) async fn start(options: &Options) -> anyhow::Result<Self> {
+    pub(crate) async fn start(tercet: PathBuf, is_synchronous: bool) -> anyhow::Result<Self> {
         fs::create_dir_all(logs())?;
-        let tercet = Tercet::new(options.tercet()?);
+        let tercet = Tercet::new(tercet);
         let network = Network::start().await?;
         let database = async {
-            let is_synchronous = options.bug != Some(Bug::AsynchronousStandby);
             let postgres = Postgres::start(is_synchronous).await?;
             let urls = tercet.create_databases(&postgres).await?;
             anyhow::Ok((postgres, urls))

@@ -5,6 +5,7 @@
 //! `X_FILE` can name a file with the value of the variable `X`.
 
 mod gather;
+pub(crate) mod outbox;
 mod retention;
 mod security;
 mod service;
@@ -19,7 +20,7 @@ use clap::{CommandFactory, Parser};
 use tercet_connect::{Variables, arguments::read_secret_files};
 
 #[doc(hidden)]
-pub use crate::relay::HELP as OUTBOX_HELP;
+pub use outbox::HELP as OUTBOX_HELP;
 pub use retention::Retention;
 #[doc(no_inline)]
 pub use secrecy::SecretString;
@@ -133,7 +134,7 @@ pub(crate) fn parse_service<T: Parser>(
     problems.extend(Retention::read(&variables).err().unwrap_or_default());
     let trials = crate::database::runs_trials(&variables);
     problems.extend(trials.err().as_ref().map(ToString::to_string));
-    problems.extend(crate::relay::mode(&variables).err());
+    problems.extend(outbox::mode(&variables).err());
     try_parse_with(arguments, check, problems).map_err(|stop| print(&stop).into())
 }
 

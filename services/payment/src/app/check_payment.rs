@@ -11,7 +11,8 @@ use tracing::Instrument as _;
 use super::{
     App, Error, Worker,
     attempt::{Attempt, AttemptResult, STORED_ERROR, pending, refunded, unavailable, undecided},
-    state::{lock_payment, save_amounts},
+    state::lock_payment,
+    transition::save_amounts,
 };
 use crate::{
     domain::{

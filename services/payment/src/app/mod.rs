@@ -28,6 +28,21 @@ mod state;
 mod transition;
 mod worker_queue;
 
+use std::sync::Arc;
+
+use sqlx::PgPool;
+use tercet_batching::{Batcher, Limits};
+use tercet_outbox::Wake;
+use tercet_participant::{Endpoint, Participant, Transaction};
+use tercet_telemetry::propagation::current_headers;
+use tokio::sync::Notify;
+
+use self::{charge_payment::Charge, record_attempt::Results, refund_payment::Refund, state::Inner};
+use crate::{
+    domain::{Origin, Payment},
+    store::payments::{self, Change, Lease, Record, Work},
+};
+
 pub use advance_payment::Worker;
 pub use charge_payment::ChargePayment;
 pub use error::Error;
@@ -37,6 +52,61 @@ pub use processor_events::EventOptions;
 pub use record_repayment::RecordRepayment;
 pub use refund_part::RefundPart;
 pub use refund_payment::RefundPayment;
-pub use state::App;
 pub use tercet_participant::Ack;
 pub use worker_queue::{QueueReceiver, QueueSender, worker_queue};
+
+/// The use cases are its methods. Cheap to clone.
+#[derive(Debug, Clone)]
+pub struct App {
+    inner: Arc<Inner>,
+    charges: Endpoint<Charge>,
+    undos: Endpoint<Refund>,
+    cancels: Endpoint<Refund>,
+    results: Batcher<Results>,
+}
+
+impl App {
+    /// This process leases payments under `lease`, and hands them to the worker through `queue`.
+    pub fn new(pool: PgPool, wake: Wake, topic: String, lease: Lease, queue: QueueSender) -> Self {
+        let inner = Arc::new(Inner {
+            participant: Participant::new(pool.clone(), wake, topic),
+            pool,
+            lease,
+            queue,
+            event_stored: Notify::new(),
+        });
+        let participant = &inner.participant;
+        let refunds = |origin| {
+            let inner = Arc::clone(&inner);
+            participant.endpoint(Refund { inner, origin })
+        };
+        Self {
+            charges: participant.endpoint(Charge(Arc::clone(&inner))),
+            undos: refunds(Origin::Undo),
+            cancels: refunds(Origin::Cancel),
+            results: Batcher::new(Results(Arc::clone(&inner)), Limits::default()),
+            inner,
+        }
+    }
+
+    /// Saves a change that leaves work at the processor. The worker of this process continues after the commit.
+    async fn save_and_lease(
+        &self,
+        tx: &mut Transaction,
+        before: &Record,
+        after: &Payment,
+    ) -> Result<Payment, Error> {
+        let change = Change {
+            from: before.payment.status,
+            after,
+            undo: before.undo.as_ref(),
+            work: Work::Continue,
+            trace_context: Some(&current_headers()),
+            charge_id: None,
+        };
+        let leased = payments::update(tx.conn(), change, &self.inner.lease).await?;
+        let saved = leased.payment.clone();
+        self.inner.queue.send_after_commit(tx, leased);
+        Ok(saved)
+    }
+}

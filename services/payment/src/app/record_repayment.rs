@@ -3,10 +3,7 @@
 
 use tercet_service_kit::owned;
 
-use super::{
-    App, Error,
-    state::{lock_payment, save_amounts},
-};
+use super::{App, Error, state::lock_payment, transition::save_amounts};
 use crate::{
     domain::{Money, OperatorAction, Payment, PaymentId},
     store::operator_actions::{self, Action},

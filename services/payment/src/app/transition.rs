@@ -7,7 +7,7 @@ use tracing::Span;
 
 use super::{Error, state::Inner};
 use crate::{
-    domain::{CommandRef, Decision, Origin, PaymentEvent, ReplyTo},
+    domain::{CommandRef, Decision, Origin, Payment, PaymentEvent, ReplyTo},
     messaging::events,
     store::{
         StoreError,
@@ -72,8 +72,26 @@ impl Transition<'_> {
     }
 }
 
+/// Saves changes of a locked payment that no command waits for. One statement each: the ledger has a
+/// transaction for every statement.
+pub(super) async fn save_amounts(
+    tx: &mut Transaction,
+    before: &Payment,
+    decisions: &[Decision],
+) -> Result<(), Error> {
+    let mut from = before.status;
+    for decision in decisions {
+        payments::update_amounts(tx.conn(), from, &decision.payment).await?;
+        from = decision.payment.status;
+        for event in &decision.events {
+            add_event(tx, event, None, None)?;
+        }
+    }
+    Ok(())
+}
+
 /// Adds the event to the transaction, as the reply to the payment's `charge` or `undo` if it is one.
-pub(super) fn add_event(
+fn add_event(
     tx: &mut Transaction,
     event: &PaymentEvent,
     charge: Option<&CommandRef>,

@@ -2,7 +2,7 @@
 
 use std::{sync::Arc, time::Duration};
 
-use axum::http::StatusCode;
+use axum::{extract::FromRef, http::StatusCode};
 use time::OffsetDateTime;
 use tokio::sync::watch;
 use tokio_util::{sync::CancellationToken, task::TaskTracker};
@@ -23,8 +23,8 @@ pub(crate) struct App {
     pub(crate) settings: Arc<Settings>,
     /// Notifies held confirms that a payment was released or an intent cancelled.
     pub(crate) changes: watch::Sender<()>,
-    pub(super) permissions: Permissions,
-    pub(super) rate_limits: RateLimits,
+    permissions: Permissions,
+    rate_limits: RateLimits,
     keys_in_use: KeysInUse,
     tasks: TaskTracker,
     shutdown: CancellationToken,
@@ -107,4 +107,16 @@ pub(crate) fn now_seconds() -> i64 {
 
 pub(crate) fn now_ms() -> i64 {
     i64::try_from(now().unix_timestamp_nanos() / 1_000_000).unwrap_or(i64::MAX)
+}
+
+impl FromRef<App> for Permissions {
+    fn from_ref(app: &App) -> Self {
+        app.permissions.clone()
+    }
+}
+
+impl FromRef<App> for RateLimits {
+    fn from_ref(app: &App) -> Self {
+        app.rate_limits.clone()
+    }
 }

@@ -15,7 +15,6 @@ use serde::Deserialize;
 use serde_json::json;
 
 use super::{
-    app::App,
     request::authorize,
     response::{ApiResponse, HandlerResult},
 };
@@ -51,7 +50,7 @@ impl Permissions {
 }
 
 pub(super) async fn enforce(
-    State(app): State<App>,
+    State(permissions): State<Permissions>,
     request: Request,
     next: Next,
 ) -> Result<Response, ApiResponse> {
@@ -65,7 +64,7 @@ pub(super) async fn enforce(
         "read"
     };
     let permission = format!("{resource}_{access}");
-    if app.permissions.lacks(key, resource) || app.permissions.lacks(key, &permission) {
+    if permissions.lacks(key, resource) || permissions.lacks(key, &permission) {
         return Err(ApiResponse::forbidden(&permission));
     }
     Ok(next.run(request).await)
@@ -81,7 +80,7 @@ pub(crate) struct Restrictions {
 
 /// Changes what a key lacks, as its owner can in Stripe's Dashboard.
 pub(crate) async fn set(
-    State(app): State<App>,
+    State(permissions): State<Permissions>,
     Path(key): Path<String>,
     Query(Restrictions { without }): Query<Restrictions>,
 ) -> HandlerResult {
@@ -95,6 +94,6 @@ pub(crate) async fn set(
         ));
     }
     let response = ApiResponse::ok(json!({ "without": without }));
-    app.permissions.lock().insert(key, without);
+    permissions.lock().insert(key, without);
     Ok(response)
 }

@@ -17,7 +17,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::json;
 use tokio::time::Instant;
 
-use super::{app::App, response::ApiResponse};
+use super::response::ApiResponse;
 
 /// In calls per second; `None` is no limit.
 #[derive(Debug, Clone, Copy, Default, Serialize, Deserialize)]
@@ -98,13 +98,13 @@ impl RateLimits {
 }
 
 pub(super) async fn enforce(
-    State(app): State<App>,
+    State(rate_limits): State<RateLimits>,
     path: MatchedPath,
     request: Request,
     next: Next,
 ) -> Response {
     let endpoint = format!("{} {}", request.method(), path.as_str());
-    let refusal = app.rate_limits.lock().call(endpoint, Instant::now());
+    let refusal = rate_limits.lock().call(endpoint, Instant::now());
     match refusal {
         // Like Stripe, without `Retry-After`.
         Some(reason) => {
@@ -115,13 +115,16 @@ pub(super) async fn enforce(
     }
 }
 
-pub(crate) async fn set(State(app): State<App>, Query(limits): Query<Limits>) -> ApiResponse {
-    app.rate_limits.lock().limits = limits;
+pub(crate) async fn set(
+    State(rate_limits): State<RateLimits>,
+    Query(limits): Query<Limits>,
+) -> ApiResponse {
+    rate_limits.lock().limits = limits;
     ApiResponse::ok(json!(limits))
 }
 
-pub(crate) async fn calls(State(app): State<App>) -> ApiResponse {
-    let usage = app.rate_limits.lock();
+pub(crate) async fn calls(State(rate_limits): State<RateLimits>) -> ApiResponse {
+    let usage = rate_limits.lock();
     ApiResponse::ok(json!({
         "calls": usage.account.calls,
         "limited": usage.account.limited,

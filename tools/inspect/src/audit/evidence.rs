@@ -2,13 +2,12 @@
 
 use std::time::Duration;
 
-use tercet_client::service::Service;
 use uuid::Uuid;
 
 use super::{Evidence, Options, Sources, reader::Reader, topics::TopicSource};
 use crate::{
     endpoints::Endpoints,
-    records::{Event, Guard, Order, Saga},
+    records::{Order, Saga},
 };
 
 impl From<Endpoints> for Sources {
@@ -19,15 +18,6 @@ impl From<Endpoints> for Sources {
         };
         Self::new(endpoints.databases.urls(), endpoints.gateway_url, topics)
     }
-}
-
-/// A service's events, and its decisions about commands.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Outbox {
-    pub service: Service,
-    /// By aggregate and version.
-    pub events: Vec<Event>,
-    pub guards: Vec<Guard>,
 }
 
 impl Evidence {

@@ -4,7 +4,7 @@
 //! [`Evidence`] is what is read about some orders, each [invariant](invariants) a pure function over it, and the
 //! [`Report`] says what they found in all. What changed less than `settle` ago is in flight, and not judged.
 
-mod archived;
+pub(crate) mod archived;
 mod evidence;
 mod finding;
 mod gaps;
@@ -14,12 +14,11 @@ mod published;
 mod reader;
 mod recovered;
 mod report;
-mod topics;
+pub(crate) mod topics;
 
 use std::time::Duration;
 
 pub use archived::Archived;
-pub use evidence::Outbox;
 pub use finding::Finding;
 pub use gaps::LeftOut;
 pub use invariants::Invariant;
@@ -32,7 +31,7 @@ use time::OffsetDateTime;
 pub use topics::{Publication, Record, TopicSource, Topics};
 
 use crate::endpoints::SIMULATOR_KEY;
-pub use crate::models::{Evidence, Sources};
+pub use crate::models::{Evidence, Outbox, Sources};
 
 /// What an audit reads, and how.
 #[derive(Debug, Clone)]

@@ -5,13 +5,11 @@ pub use tercet_model::locks::Lock;
 use uuid::Uuid;
 
 use super::id::Kind;
+pub use crate::models::{Connector, Rows};
 use crate::{
     health::Parts,
     models::model,
-    records::{
-        DeadLetter, Event, GatewayCall, Guard, Order, Payment, PendingRefund, Refund, Reservation,
-        Saga,
-    },
+    records::{Order, Payment, Refund, Reservation, Saga},
 };
 
 #[derive(Debug, Clone, PartialEq)]
@@ -68,35 +66,6 @@ impl Ids {
         let key = model(service).key;
         key.pick(Some(self.order), self.payment, self.reservation)
     }
-}
-
-/// The rows of one database; each service has its own kinds of them.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Rows {
-    pub order: Option<Order>,
-    /// The latest.
-    pub saga: Option<Saga>,
-    pub dead_letters: Vec<DeadLetter>,
-    pub payment: Option<Payment>,
-    pub refunds: Vec<Refund>,
-    pub pending_refund: Option<PendingRefund>,
-    pub calls: Vec<GatewayCall>,
-    pub reservation: Option<Reservation>,
-    pub guards: Vec<Guard>,
-    pub events: Vec<Event>,
-    /// Only if Debezium is to publish, and does not.
-    pub connector: Option<Connector>,
-    /// Transactions that hold rows which the order needs.
-    pub locks: Vec<Lock>,
-}
-
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Connector {
-    pub status: tercet_outbox::debezium::Status,
-    /// The id and the bytes of the largest unconfirmed event, if no connector runs.
-    pub largest: Option<(Uuid, i32)>,
-    /// Why its task has failed, or why that is not known.
-    pub failure: Option<String>,
 }
 
 impl Facts {

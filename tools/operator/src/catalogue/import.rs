@@ -17,7 +17,7 @@ use tercet_contracts::{
 use super::{
     file::{Item, ProductFile},
     stock_levels,
-    summary::Summary,
+    summary::{Parts, Stock, Summary},
     with_backoff,
 };
 
@@ -29,32 +29,6 @@ pub(crate) struct Import {
     pub(crate) reason: String,
     /// How many changes a summary lists.
     pub(crate) listed_max: usize,
-}
-
-/// Which parts of an item the preview found changed.
-#[derive(Debug, Clone, Copy)]
-pub(super) struct Parts {
-    pub(super) product: bool,
-    /// The stock that the preview showed, if the count replaces it.
-    pub(super) recounted_from: Option<i64>,
-}
-
-/// What happens to an item's stock.
-#[derive(Debug, Clone, Copy)]
-pub(super) enum Stock {
-    Kept,
-    /// There is none, and no count.
-    Lacking,
-    /// The count is based on a stock that has changed since.
-    Outdated {
-        seen: i64,
-        now: i64,
-    },
-    Counted {
-        before: i64,
-        after: i64,
-        is_new: bool,
-    },
 }
 
 impl Import {

@@ -4,10 +4,33 @@ use serde::Serialize;
 use tercet_client::screen::{Record, TextStyle, Tone, hanging, table};
 use tercet_contracts::catalogue::v1::ImportedProduct;
 
-use super::{
-    file::{EXPORTED, Item},
-    import::{Parts, Stock},
-};
+use super::file::{EXPORTED, Item};
+
+/// Which parts of an item the preview found changed.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Parts {
+    pub(super) product: bool,
+    /// The stock that the preview showed, if the count replaces it.
+    pub(super) recounted_from: Option<i64>,
+}
+
+/// What happens to an item's stock.
+#[derive(Debug, Clone, Copy)]
+pub(super) enum Stock {
+    Kept,
+    /// There is none, and no count.
+    Lacking,
+    /// The count is based on a stock that has changed since.
+    Outdated {
+        seen: i64,
+        now: i64,
+    },
+    Counted {
+        before: i64,
+        after: i64,
+        is_new: bool,
+    },
+}
 
 /// So many new products are compared with the existing ones.
 const NEW_PRODUCTS_MAX: usize = 10_000;

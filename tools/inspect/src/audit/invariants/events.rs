@@ -3,7 +3,7 @@
 use std::{collections::BTreeMap, time::Duration};
 
 use crate::{
-    audit::{Evidence, Finding, evidence::Outbox},
+    audit::{Evidence, Finding, Outbox},
     records::Event,
 };
 
