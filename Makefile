@@ -59,8 +59,9 @@ up: ## Run the system in Docker, with Kafka and Jaeger; returns when it is ready
 down: ## Stop the system in Docker [DATA=drop: also delete its data]
 	docker compose -f docker-compose.yml -f docker-compose.debezium.yml --profile observability down $(if $(filter drop,$(DATA)),--volumes)
 
-test: build-tests ## Unit, integration and the main end-to-end tests, on real PostgreSQL and Kafka
-	@$(TESTBED) $(TARGET)/suite
+test: export TERCET_CONTAINERS = $(shell tools/setup.sh containers)
+test: build-tests ## Unit, integration and the main end-to-end tests, on real PostgreSQL and Kafka: local ones, or else in Docker
+	@$(if $(TERCET_CONTAINERS),$(CARGO) run --quiet --package tercet-testbed --features containers -- exec --,$(TESTBED)) $(TARGET)/suite
 
 test-all: build-tests ## Also the slow tests, and those that need Jaeger, Stripe's mock, Prometheus or a browser [REST=1: only these]
 	@$(TESTBED) $(TARGET)/suite $(if $(REST),--rest,--all)
@@ -199,13 +200,16 @@ package: ## Build each library from its package, and with each feature alone
 	for feature in clap grpc http kafka postgres rustls tls; do $(CARGO) check --package tercet-connect --features $$feature; done
 	$(CARGO) check --package tercet-saga --features testing
 	for feature in clap workbooks; do $(CARGO) check --package tercet-spreadsheet --features $$feature; done
+	for feature in testing tls; do $(CARGO) check --package tercet-sdk --features $$feature; done
 	$(CARGO) check --package tercet-testbed --features containers
 
-lint: setup ## rustfmt, clippy and rustdoc with warnings denied, shellcheck, go vet, buf lint and breaking
+lint: setup ## rustfmt, clippy and rustdoc with warnings denied, shellcheck, go vet, ruff, mypy, buf lint and breaking
 	$(CARGO) fmt --all --check
 	@tools/setup.sh shellcheck
 	shellcheck .ci/run deploy/test/*.sh e2e/api-check.sh e2e/bench-import.sh
 	if command -v go >/dev/null; then cd tools/harness/dbos && diff -u main.go <(gofmt main.go) && nice -n 19 go vet .; fi
+	@tools/setup.sh python
+	cd examples/python-inventory && for tool in generate.py "-m ruff format --check" "-m ruff check" "-m mypy"; do $(TOOLS)/example-python $$tool; done
 	$(CARGO) clippy --workspace --all-targets -- -D warnings
 	RUSTDOCFLAGS="-D warnings" $(CARGO) doc --workspace --no-deps --quiet
 	@$(MAKE) --no-print-directory proto

@@ -13,7 +13,7 @@ use std::{
 use prost::Message;
 
 /// The modules of these packages are in `src`, because they have more than the messages and services.
-const OWN_MODULES: [&str; 2] = ["catalogue", "events"];
+const OWN_MODULES: [&str; 3] = ["catalogue", "events", "saga"];
 
 /// Every `.proto` file below `folder`, sorted so that the generated code is the same on every machine.
 fn proto_files(folder: &Path) -> io::Result<Vec<PathBuf>> {
@@ -63,6 +63,7 @@ fn main() -> Result<(), Box<dyn Error>> {
     prost
         .enable_type_names()
         .compile_well_known_types()
+        .extern_path(".tercet.saga.v1", "::tercet_protocol::v1")
         // Serialized with `Z`, where pbjson-types writes `+00:00`.
         .extern_path(".google.protobuf.Timestamp", "crate::wkt::Timestamp")
         .extern_path(".google.protobuf", "::pbjson_types");

@@ -17,6 +17,8 @@
 #   setup.sh keycloak  Keycloak, fetched once by Maven into Tercet's cache
 #   setup.sh debezium  Java and Maven, for Kafka Connect (Debezium's jars are fetched once, outside the checkout)
 #   setup.sh helm    Helm, for `make chart`: conda-forge's build, in Tercet's cache
+#   setup.sh python  the packages of the participant in Python, with ruff and mypy, in Tercet's cache
+#   setup.sh containers  prints "yes" if `make test` takes its servers from Docker: it runs, and a local one is missing
 #   setup.sh semver  cargo-semver-checks, for `make api`, built once by cargo into Tercet's cache (minutes)
 set -euo pipefail
 
@@ -60,7 +62,7 @@ base() {
   have cargo || fail "Rust is missing. Install it from https://rustup.rs, then run this again."
   have cc || install "a C compiler" "librdkafka is built from source: install gcc or clang, and make." gcc g++ make libc6-dev
   have make || install make "Install GNU make." make
-  [ -n "$(postgres_dir)" ] || install "PostgreSQL's server" \
+  [ -n "$(postgres_dir)${TERCET_CONTAINERS:-}" ] || install "PostgreSQL's server" \
     "Install PostgreSQL 15 or newer (Debian: postgresql, macOS: brew install postgresql@17), or set TERCET_POSTGRES_BIN to the folder of initdb." postgresql
 }
 
@@ -71,6 +73,7 @@ openssl_headers() {
 }
 
 kafka() {
+  [ -z "${TERCET_CONTAINERS:-}" ] || return 0
   have java || install Java "Install a Java runtime, 17 or newer." openjdk-17-jre-headless
   ls "$cache"/kafka-4.3.1/libs/kafka_2.13-4.3.1.jar >/dev/null 2>&1 && return
   have mvn || install Maven "Install Maven: it fetches Kafka's jars." maven
@@ -264,7 +267,32 @@ semver_tool() {
   ln -sf "$root/bin/cargo-semver-checks" "$cache/bin/"
 }
 
+python_tools() {
+  have python3 && python3 -c 'import sys; sys.exit(sys.version_info < (3, 11))' || fail "Python 3.11 or newer is missing."
+  local example root
+  example=$(dirname "$0")/../examples/python-inventory
+  root=$cache/python-$(cat "$example"/requirements*.txt | cksum | cut -d ' ' -f 1)
+  if [ ! -f "$root/installed" ]; then
+    echo "setup: installing the Python example's packages, once"
+    python3 -c 'import ensurepip' 2>/dev/null || install "Python's venv" "Install it (Debian: python3-venv)." python3-venv
+    python3 -m venv "$root"
+    "$root/bin/pip" install --quiet --disable-pip-version-check -r "$example/requirements.txt" -r "$example/requirements-lint.txt" ||
+      fail "pip could not install them."
+    touch "$root/installed"
+  fi
+  mkdir -p "$cache/bin"
+  printf '#!/usr/bin/env bash\nexec %q "$@"\n' "$root/bin/python" >"$cache/bin/example-python.$$"
+  chmod +x "$cache/bin/example-python.$$"
+  mv "$cache/bin/example-python.$$" "$cache/bin/example-python"
+}
+
+containers() {
+  if { [ -z "$(postgres_dir)" ] || ! have java; } && docker version >/dev/null 2>&1; then echo yes; fi
+}
+
 case "${1:-base}" in
+  python) python_tools ;;
+  containers) containers ;;
   base | kafka) "${1:-base}" ;;
   openssl) openssl_headers ;;
   buf) buf_tool ;;
@@ -280,5 +308,5 @@ case "${1:-base}" in
   helm) helm_tool ;;
   semver) semver_tool ;;
   shellcheck) have shellcheck || install ShellCheck "Install it: https://www.shellcheck.net." shellcheck ;;
-  *) fail "unknown part: $1 (base, openssl, kafka, buf, jaeger, stripe, prometheus, pgbouncer, chaos, keycloak, debezium, helm, semver, shellcheck, browser or grpcurl)" ;;
+  *) fail "unknown part: $1 (base, openssl, kafka, buf, jaeger, stripe, prometheus, pgbouncer, chaos, keycloak, debezium, helm, python, containers, semver, shellcheck, browser or grpcurl)" ;;
 esac

@@ -4,10 +4,7 @@
 pub const CUSTOMER: &str = "customer";
 /// Another program, such as a shop, that acts for any customer.
 pub const SERVICE: &str = "service";
-/// A person who runs the system.
-pub const OPERATOR: &str = "operator";
-/// The one service that sends the commands of sagas: order-service.
-pub const ORCHESTRATOR: &str = "orchestrator";
+pub use tercet_protocol::{OPERATOR, ORCHESTRATOR};
 
 /// The roles that see the data of all customers.
 pub const STAFF: &[&str] = &[SERVICE, OPERATOR];

@@ -5,10 +5,13 @@
 
 pub mod access;
 pub mod catalogue;
-pub mod command;
-pub mod wkt;
 
-use tercet_grpc_status::ErrorDomain;
+pub use tercet_protocol::{ERROR_DOMAIN, ERROR_PAGES, ERRORS, command, wkt};
+
+/// The package `tercet.saga.v1`, which every saga uses.
+pub mod saga {
+    pub use tercet_protocol::v1;
+}
 
 // A module for each other package, such as `order::v1` for `tercet.order.v1`.
 include!(concat!(env!("OUT_DIR"), "/packages.rs"));
@@ -24,9 +27,6 @@ pub mod events {
 /// The descriptors of all packages, for gRPC reflection.
 pub const FILE_DESCRIPTOR_SET: &[u8] = include_bytes!(concat!(env!("OUT_DIR"), "/tercet.binpb"));
 
-/// `ErrorInfo.domain` of every error. Must not change: clients match on it.
-pub const ERROR_DOMAIN: &str = "tercet.dev";
-
 /// The metadata key of the idempotency key.
 pub const IDEMPOTENCY_KEY: &str = "idempotency-key";
 
@@ -35,12 +35,6 @@ pub const ACTOR: &str = "tercet-actor";
 
 /// The same for the operator's reason.
 pub const REASON: &str = "tercet-reason";
-
-/// The page of an `ErrorInfo.reason` is this path in the repository, followed by the reason and `.md`.
-pub const ERROR_PAGES: &str = "docs/errors/";
-
-/// The domain of all errors, with their pages.
-pub const ERRORS: ErrorDomain = ErrorDomain::new(ERROR_DOMAIN).with_help_pages(ERROR_PAGES);
 
 #[cfg(doctest)]
 #[doc = include_str!("../README.md")]

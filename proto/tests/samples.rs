@@ -275,6 +275,12 @@ fn later_events() -> Vec<&'static str> {
             occurred_at: at(0),
             reason: "EXPIRED_OR_CANCELED_CARD".into(),
         }),
+        check(OrderStuck {
+            order_id: order_id.clone(),
+            occurred_at: at(0),
+            step: "charge-payment".into(),
+            reason: "TIME_IS_UP".into(),
+        }),
         check(OrderRefundResolved {
             order_id,
             occurred_at: at(0),

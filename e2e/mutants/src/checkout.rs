@@ -119,10 +119,8 @@ impl Checkout {
 
     /// Returns the test program, or the compiler's errors.
     async fn build(&self, bug: &Bug) -> anyhow::Result<Result<PathBuf, String>> {
-        let package = format!(
-            "tercet-{}",
-            bug.folder().rsplit('/').next().unwrap_or_default()
-        );
+        let (_, folder) = bug.folder().split_once('/').unwrap_or_default();
+        let package = format!("tercet-{}", folder.replace('/', "-"));
         let kind: &[&str] = match bug.test {
             Test::Unit(_) => &["--lib"],
             Test::It(_) => &["--test", "it"],

@@ -148,6 +148,9 @@ const WITHOUT_SYSTEM: &[(&str, usize)] = &[
     ("outbox connector payment", 0),
     ("outbox connector warehouse", 2),
     ("load --orders 0", 2),
+    ("new 7up", 2),
+    ("participant check {closed}", 2),
+    ("participant check http://127.0.0.1:1 --sku CUP", 5),
     ("serve nothing", 2),
 ];
 

@@ -32,6 +32,8 @@
 //! * [`mixed`]: orders of all kinds while payment-service is killed.
 //! * [`observability`]: alerts, runbooks and the dashboard on a real Prometheus; failures in the logs.
 //! * [`order_history`]: the read model of all events, and `tercet tail`.
+//! * [`own_saga`]: the command and the console on an orchestrator without the shop.
+//! * [`participant_check`]: the check on our participants and on the one in Python, which also serves real orders.
 //! * [`paused_service`]: an order service is paused while its orders continue, and resumes.
 //! * [`protocol`]: docs/protocol.md against the descriptors, real records and real acks.
 //! * [`recover`]: `tercet recover` after the restore of each database, the restore matrix, and `tercet outbox republish`.
@@ -94,6 +96,8 @@ mod mixed;
 mod observability;
 mod order_history;
 mod overload;
+mod own_saga;
+mod participant_check;
 mod paused_service;
 mod protocol;
 mod readme;

@@ -33,7 +33,7 @@ pub(super) const LAB: Lab = Lab {
     in_tercet: "In Tercet, an instance that takes over a saga raises its epoch, and every command carries it. \
                 A participant rejects a command with a lower epoch than it has seen.",
     files: &[
-        "libs/saga-postgres/src/timers.rs",
+        "libs/saga-postgres/src/timers/fire.rs",
         "libs/command-guard/src/forward.rs",
     ],
 };

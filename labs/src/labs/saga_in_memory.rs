@@ -31,7 +31,7 @@ pub(super) const LAB: Lab = Lab {
                 instance fires. So a command may be sent twice, and each service does it once.",
     files: &[
         "services/order/model/src/saga/place_order.rs",
-        "libs/saga-postgres/src/transition.rs",
+        "libs/saga-postgres/src/transitions/advance.rs",
         "labs/src/kit/shop.rs",
     ],
 };

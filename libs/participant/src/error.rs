@@ -36,7 +36,7 @@ impl Error {
     pub fn is_transient(&self) -> bool {
         match self {
             Self::Aborted => true,
-            Self::Database(error) => tercet_service_kit::database::is_transient(error),
+            Self::Database(error) => tercet_statements::is_transient(error),
             Self::Guard(error) => error.is_transient(),
             Self::Outbox(error) => error.is_transient(),
             Self::AlreadyUndone | Self::StaleEpoch { .. } | Self::Event(_) => false,

@@ -7,13 +7,13 @@
 use std::{fmt, mem, sync::Arc, time::Duration};
 
 use sqlx::{PgConnection, PgPool, Postgres};
-use tercet_batching::{Batch, Batcher, Job, Limits};
+use tercet_batching::{Batch, Batcher, Job, Limits, detached};
 use tercet_command_guard::{
     Admission, BackwardAdmission, CommandKey, Decision, Direction, Kept, KeptOutcome,
     admit_backward_all, admit_forward_all, keep_outcomes_in,
 };
 use tercet_outbox::{Appended, Enqueued, NewEvent, Wake, enqueue_in};
-use tercet_service_kit::owned;
+
 use tercet_statements::{BatchPool, Statement};
 use uuid::Uuid;
 
@@ -100,10 +100,10 @@ impl<H: Handler> Endpoint<H> {
     /// finishes even if this future is dropped.
     pub async fn submit(&self, key: CommandKey, command: H::Command) -> Result<Ack, H::Error> {
         let batcher = self.0.clone();
-        match owned(async move { batcher.submit((key, command)).await }).await {
-            Ok(Ok(ack)) => Ok(ack?),
-            Ok(Err(tercet_batching::Error::Failed(error))) => Err(error),
-            Ok(Err(tercet_batching::Error::Aborted)) | Err(_) => Err(Error::Aborted.into()),
+        match detached(async move { batcher.submit((key, command)).await }).await {
+            Some(Ok(ack)) => Ok(ack?),
+            Some(Err(tercet_batching::Error::Failed(error))) => Err(error),
+            Some(Err(tercet_batching::Error::Aborted)) | None => Err(Error::Aborted.into()),
         }
     }
 }

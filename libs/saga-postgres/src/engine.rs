@@ -3,11 +3,12 @@
 use std::{fmt, marker::PhantomData, sync::Arc};
 
 use sqlx::{PgConnection, PgPool};
+use tercet_crash_point::commit;
 use tercet_saga::{Definition, DefinitionId, Failure, Input, Judgement, Saga};
 use tercet_statements::Statement;
 use tokio::{sync::watch, time::Instant};
 use tokio_util::sync::CancellationToken;
-use tracing::Span;
+
 use uuid::Uuid;
 
 use crate::{
@@ -15,12 +16,12 @@ use crate::{
     delivery::Delivery,
     error::Error,
     intervention::Intervention,
-    kind::{AfterCommit, Kind, Registered},
     options::EngineOptions,
     participants::{OutcomeEvent, Participants, SagaRef},
-    shared::Shared,
-    transition::Started,
-    versions,
+    parts::Parts,
+    registry::{AfterCommit, Kind, Registered, Registry},
+    store,
+    transitions::{NewSaga, Started, Transitions, intervene},
 };
 
 /// Runs the sagas of one database: all kinds that are registered with it. Cheap to clone.
@@ -28,7 +29,7 @@ use crate::{
 /// `Engine`, without type arguments, is made by [`builder`](Engine::builder) and runs any number of kinds.
 /// `Engine<S, P>` is made by [`new`](Engine::new) and runs one, so that `start` needs no type.
 pub struct Engine<S = AnyKind, P = AnyKind> {
-    shared: Arc<Shared>,
+    parts: Arc<Parts>,
     kind: PhantomData<fn() -> (S, P)>,
 }
 
@@ -51,17 +52,6 @@ pub struct EngineBuilder {
 pub struct FollowUp<S = AnyKind> {
     after_commit: AfterCommit,
     kind: PhantomData<fn() -> S>,
-}
-
-/// A saga for [`Engine::start_all`].
-#[derive(Clone, Debug)]
-pub struct NewSaga<D> {
-    /// Its id, and what it is about.
-    pub saga: SagaRef,
-    /// [`Saga::Data`].
-    pub data: D,
-    /// The caller's span. The saga's log lines and local steps belong to it.
-    pub span: Span,
 }
 
 /// Sagas whose rows are a part of a statement: see [`Engine::start_in`].
@@ -114,7 +104,7 @@ impl Engine {
         saga: SagaRef,
         data: K::Data,
     ) -> Result<FollowUp, Error> {
-        let started = self.shared.start::<K>(conn, saga, data).await;
+        let started = Started::one::<K>(self.registry(), conn, saga, data).await;
         started.map(FollowUp::new)
     }
 
@@ -128,7 +118,8 @@ impl Engine {
         conn: &mut PgConnection,
         sagas: Vec<NewSaga<K::Data>>,
     ) -> Result<Vec<FollowUp>, Error> {
-        let started = self.shared.start_all::<K>(conn, sagas).await?;
+        let started = Started::new::<K>(self.registry(), sagas)?;
+        let started = started.insert(conn).await?;
         Ok(started.into_iter().map(FollowUp::new).collect())
     }
 
@@ -142,7 +133,7 @@ impl Engine {
         statement: &mut Statement,
         sagas: Vec<NewSaga<K::Data>>,
     ) -> Result<Starting, Error> {
-        let started = self.shared.first_transitions::<K>(sagas)?;
+        let started = Started::new::<K>(self.registry(), sagas)?;
         started.insert_in(statement);
         Ok(Starting(started))
     }
@@ -169,12 +160,7 @@ impl EngineBuilder {
 
     /// Makes the engine. Commands go out while [`Engine::run`] runs.
     pub fn build(self) -> Engine {
-        Engine::over(Shared::new(
-            self.pool,
-            self.kinds,
-            self.options,
-            self.batch_connections,
-        ))
+        Engine::over(self)
     }
 }
 
@@ -188,7 +174,7 @@ impl<S: Saga, P: Participants<S>> Engine<S, P> {
         options: impl Into<EngineOptions>,
     ) -> Self {
         let builder = Engine::builder(pool, options).saga(definition, participants);
-        Self::over(Shared::new(builder.pool, builder.kinds, builder.options, 0))
+        Self::over(builder)
     }
 
     /// Starts a saga in the caller's transaction: its row, its timeline and the local steps before its first
@@ -202,7 +188,7 @@ impl<S: Saga, P: Participants<S>> Engine<S, P> {
         saga: SagaRef,
         data: S::Data,
     ) -> Result<FollowUp<S>, Error> {
-        let started = self.shared.start::<S>(conn, saga, data).await;
+        let started = Started::one::<S>(self.registry(), conn, saga, data).await;
         started.map(FollowUp::new)
     }
 
@@ -216,7 +202,8 @@ impl<S: Saga, P: Participants<S>> Engine<S, P> {
         conn: &mut PgConnection,
         sagas: Vec<NewSaga<S::Data>>,
     ) -> Result<Vec<FollowUp<S>>, Error> {
-        let started = self.shared.start_all::<S>(conn, sagas).await?;
+        let started = Started::new::<S>(self.registry(), sagas)?;
+        let started = started.insert(conn).await?;
         Ok(started.into_iter().map(FollowUp::new).collect())
     }
 
@@ -227,17 +214,23 @@ impl<S: Saga, P: Participants<S>> Engine<S, P> {
             version: 0,
             hash: String::new(),
         };
-        self.shared.definitions().next().unwrap_or(&NONE) // `new` registers it
+        self.registry().definitions().next().unwrap_or(&NONE) // `new` registers it
     }
 }
 
 /// The methods for every kind of saga.
 impl<S, P> Engine<S, P> {
-    fn over(shared: Shared) -> Self {
+    fn over(it: EngineBuilder) -> Self {
+        let registry = Registry::new(it.kinds);
+        let parts = Parts::new(it.pool, registry, it.options, it.batch_connections);
         Self {
-            shared: Arc::new(shared),
+            parts: Arc::new(parts),
             kind: PhantomData,
         }
+    }
+
+    fn registry(&self) -> &Registry {
+        &self.parts.transitions.registry
     }
 
     /// Stores the hash of each registered definition's steps, or compares it with the stored one. Call it
@@ -246,14 +239,14 @@ impl<S, P> Engine<S, P> {
     /// # Errors
     /// [`Error::StepsChanged`]: raise [`Saga::VERSION`], and register the old steps beside the new ones.
     pub async fn register(&self) -> Result<(), Error> {
-        let shared = Arc::clone(&self.shared);
+        let parts = Arc::clone(&self.parts);
         let register = async move {
-            for definition in shared.definitions() {
-                versions::register(&shared.pool, definition).await?;
+            for definition in parts.transitions.registry.definitions() {
+                store::register(&parts.pool, definition).await?;
             }
             Ok(())
         };
-        self.shared.tasks.transaction(register).await
+        self.parts.tasks.transaction(register).await
     }
 
     /// Sends commands, fires timers and resumes orphaned sagas until `shutdown`; then finishes what is in
@@ -264,7 +257,7 @@ impl<S, P> Engine<S, P> {
     /// # Errors
     /// None.
     pub async fn run(&self, shutdown: CancellationToken) -> Result<(), Error> {
-        self.shared.work(&shutdown).await;
+        self.parts.run(&shutdown).await;
         Ok(())
     }
 
@@ -272,7 +265,7 @@ impl<S, P> Engine<S, P> {
     /// participants answer with outcomes is finished then. For tests and scripts, instead of
     /// [`run`](Self::run): it fires no timer.
     pub async fn drain(&self) {
-        self.shared.drain().await;
+        self.parts.sender.drain().await;
     }
 
     /// Asks whether a new saga could be finished soon. Call it before the transaction that starts one: it costs no
@@ -281,17 +274,17 @@ impl<S, P> Engine<S, P> {
     /// # Errors
     /// The engine is overloaded, or its backlog is full. An outage alone is no reason.
     pub fn admit(&self) -> Result<Admission, Overloaded> {
-        self.shared.admit()
+        self.parts.gate.admit()
     }
 
     /// Replaces the default limits of [`admit`](Self::admit).
     pub fn set_admission_limits(&self, limits: AdmissionLimits) {
-        self.shared.window().limits = limits;
+        self.parts.gate.window().limits = limits;
     }
 
     /// The last refusal of [`admit`](Self::admit), for five seconds, while [`run`](Self::run) runs.
     pub fn overload(&self) -> watch::Receiver<Option<Overloaded>> {
-        self.shared.overload.subscribe()
+        self.parts.gate.overload.subscribe()
     }
 
     /// Compensates a saga in the caller's transaction, if that is still possible: see the judgement. Locks
@@ -305,16 +298,16 @@ impl<S, P> Engine<S, P> {
         saga_id: Uuid,
         failure: Failure,
     ) -> Result<(Judgement, FollowUp<S>), Error> {
-        let row = self.shared.lock(conn, saga_id).await?;
+        let row = Transitions::lock(conn, saga_id).await?;
         let cancel = Input::Cancel(failure);
-        let (judgement, after_commit) = self.shared.advance(conn, &row, cancel, None).await?;
+        let (judgement, after_commit) = self.parts.transitions.advance(conn, row, cancel).await?;
         Ok((judgement, FollowUp::new(after_commit)))
     }
 
     /// Does what a committed transaction asked for. Never blocks: a command that does not fit in the queue
     /// is sent by the saga's timer.
     pub fn follow_up(&self, follow_up: FollowUp<S>) {
-        self.shared.follow_up(follow_up.after_commit);
+        self.parts.transitions.follow_up(follow_up.after_commit);
     }
 
     /// Delivers an outcome to its saga, of any kind: inbox row, transition and local steps are one
@@ -324,8 +317,8 @@ impl<S, P> Engine<S, P> {
     /// # Errors
     /// Transient ones: try again. [`Error::Unreadable`]: never again.
     pub async fn outcome(&self, outcome: OutcomeEvent) -> Result<Delivery, Error> {
-        self.shared.window().event_arrived(Instant::now());
-        self.shared.outcome(outcome).await
+        self.parts.gate.window().event_arrived(Instant::now());
+        self.parts.outcomes.submit(outcome).await
     }
 
     /// Sends a saga's outstanding command again now, for example because an operator discarded the event with
@@ -334,7 +327,9 @@ impl<S, P> Engine<S, P> {
     /// # Errors
     /// The database is unavailable.
     pub async fn ask_now(&self, saga_id: Uuid, command_id: &str) -> Result<(), Error> {
-        self.shared.ask_now(saga_id, command_id.to_owned()).await
+        let (parts, command_id) = (Arc::clone(&self.parts), command_id.to_owned());
+        let ask = async move { parts.timers.ask_now(saga_id, &command_id).await };
+        self.parts.tasks.transaction(ask).await
     }
 
     /// Applies an operator's intervention, and records who requested it and why. The same request is refused
@@ -344,7 +339,15 @@ impl<S, P> Engine<S, P> {
     /// [`Error::Refused`] says why it is not possible. Or there is no such saga, or its row cannot be run
     /// here.
     pub async fn intervene(&self, intervention: Intervention) -> Result<(), Error> {
-        self.shared.intervene(intervention).await
+        let parts = Arc::clone(&self.parts);
+        let transaction = async move {
+            let mut tx = parts.pool.begin().await?;
+            let applied = intervene(&parts.transitions, &mut tx, intervention).await;
+            let applied = commit("saga.intervene", tx, applied).await?;
+            parts.transitions.follow_up(applied);
+            Ok(())
+        };
+        self.parts.tasks.transaction(transaction).await
     }
 
     /// [`intervene`](Self::intervene) in the caller's transaction, which must not commit after an error.
@@ -356,7 +359,7 @@ impl<S, P> Engine<S, P> {
         conn: &mut PgConnection,
         intervention: Intervention,
     ) -> Result<FollowUp<S>, Error> {
-        let applied = self.shared.apply_intervention(conn, intervention).await;
+        let applied = intervene(&self.parts.transitions, conn, intervention).await;
         applied.map(FollowUp::new)
     }
 
@@ -366,9 +369,9 @@ impl<S, P> Engine<S, P> {
     /// # Errors
     /// The database is unavailable.
     pub async fn fire_due_timers(&self) -> Result<usize, Error> {
-        let shared = Arc::clone(&self.shared);
-        let fire = async move { shared.fire_timers(None).await };
-        self.shared.tasks.run(fire).await
+        let parts = Arc::clone(&self.parts);
+        let fire = async move { parts.timers.fire_timers(None).await };
+        self.parts.tasks.run(fire).await
     }
 
     /// Resumes orphaned sagas, those whose timer is missing or long overdue, under a higher epoch. Returns
@@ -377,16 +380,16 @@ impl<S, P> Engine<S, P> {
     /// # Errors
     /// The database is unavailable.
     pub async fn resume_idle(&self) -> Result<usize, Error> {
-        let shared = Arc::clone(&self.shared);
-        let resume = async move { shared.resume_orphaned(None).await };
-        self.shared.tasks.run(resume).await
+        let parts = Arc::clone(&self.parts);
+        let resume = async move { parts.timers.resume_orphaned(None).await };
+        self.parts.tasks.run(resume).await
     }
 }
 
 impl<S, P> Clone for Engine<S, P> {
     fn clone(&self) -> Self {
         Self {
-            shared: Arc::clone(&self.shared),
+            parts: Arc::clone(&self.parts),
             kind: PhantomData,
         }
     }
@@ -394,10 +397,10 @@ impl<S, P> Clone for Engine<S, P> {
 
 impl<S, P> fmt::Debug for Engine<S, P> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let definitions: Vec<_> = self.shared.definitions().collect();
+        let definitions: Vec<_> = self.registry().definitions().collect();
         f.debug_struct("Engine")
             .field("definitions", &definitions)
-            .field("options", &self.shared.options)
+            .field("options", &self.parts.timers.options)
             .finish_non_exhaustive()
     }
 }

@@ -7,45 +7,39 @@ mod compat;
 mod delivery;
 mod engine;
 mod error;
-mod intervene;
 mod intervention;
-mod kind;
 mod metrics;
 mod options;
-mod other_version;
-mod outcomes;
 mod parking;
 mod participants;
-mod participants_fn;
-mod quarantine;
+mod parts;
 mod queue;
-mod row;
+mod registry;
 mod sender;
-mod shared;
 mod store;
 mod tasks;
 mod timers;
-mod transition;
-mod versions;
-mod window;
-mod worker;
+mod transitions;
 
 pub use admission::{Admission, AdmissionLimits, Overloaded};
 #[allow(deprecated, reason = "the former name keeps working")]
 pub use compat::Fed;
 pub use delivery::Delivery;
-pub use engine::{AnyKind, Engine, EngineBuilder, FollowUp, NewSaga, Starting};
+pub use engine::{AnyKind, Engine, EngineBuilder, FollowUp, Starting};
 pub use error::Error;
 pub use intervention::{Action, Intervention, Refusal};
 pub use options::EngineOptions;
-pub use other_version::OtherVersion;
 pub use participants::{
-    Ack, BoxError, LocalStep, OnCommit, OutcomeEvent, Outgoing, Participants, ReadError, SagaRef,
-    SendError,
+    Ack, BoxError, LocalStep, OnCommit, OtherVersion, OutcomeEvent, Outgoing, Participants,
+    ParticipantsFn, ReadError, SagaRef, SendError, Stuck, participants_fn,
 };
-pub use participants_fn::{ParticipantsFn, participants_fn};
-pub use quarantine::{CORRUPT_ROW, UNKNOWN_DEFINITION};
+pub use store::{CORRUPT_ROW, UNKNOWN_DEFINITION};
 pub use tercet_inbox::INBOX_SCHEMA;
+pub use transitions::NewSaga;
 
 /// The tables, for a migration of your own, beside [`INBOX_SCHEMA`].
 pub const SCHEMA: &str = include_str!("../schema.sql");
+
+/// For a later migration, if a step [may wait](tercet_saga::Step::may_wait). Without it, the engine reads all sleeping
+/// sagas every two seconds.
+pub const SLEEP_INDEX: &str = include_str!("../sleep_index.sql");

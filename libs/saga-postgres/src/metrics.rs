@@ -8,18 +8,18 @@ use opentelemetry::{
 };
 use tercet_saga::{Direction, Status};
 
-use crate::{admission::Overloaded, store::Live};
+use crate::store::Live;
 
 /// From a saga without delays to one that waits half an hour for a participant.
 const SECONDS: [f64; 13] = [
     0.01, 0.02, 0.05, 0.1, 0.2, 0.5, 1.0, 2.0, 5.0, 15.0, 60.0, 300.0, 1_800.0,
 ];
 
-const BUSY: &str = "busy";
-const BACKLOG: &str = "backlog";
+pub(crate) const BUSY: &str = "busy";
+pub(crate) const BACKLOG: &str = "backlog";
 
 /// Created with the engine: set the global meter provider first.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(crate) struct Metrics {
     live: Gauge<i64>,
     oldest: Gauge<f64>,
@@ -57,14 +57,14 @@ impl Metrics {
             live: meter
                 .i64_gauge("tercet.sagas")
                 .with_description(
-                    "Live sagas by status; STUCK are those that an operator must act on",
+                    "Live sagas by status; STUCK are those that an operator must act on, ASLEEP wait for a person",
                 )
                 .build(),
             oldest: meter
                 .f64_gauge("tercet.saga.oldest_live")
                 .with_unit("s")
                 .with_description(
-                    "Age of the oldest live saga that is neither stuck nor in a long wait",
+                    "Age of the oldest live saga that is neither stuck, asleep nor in a long wait",
                 )
                 .build(),
             duration: meter
@@ -82,7 +82,13 @@ impl Metrics {
 
     pub(crate) fn live(&self, live: Live) {
         let kind = KeyValue::new("kind", live.kind);
-        for (status, count) in live.counts {
+        let counts = [
+            ("RUNNING", live.running),
+            ("COMPENSATING", live.compensating),
+            ("STUCK", live.stuck),
+            ("ASLEEP", live.asleep),
+        ];
+        for (status, count) in counts {
             self.live
                 .record(count, &[kind.clone(), KeyValue::new("status", status)]);
         }
@@ -94,11 +100,7 @@ impl Metrics {
         self.wait.record(longest_wait.as_secs_f64(), &[]);
     }
 
-    pub(crate) fn refused(&self, why: Overloaded) {
-        let reason = match why {
-            Overloaded::Busy { .. } => BUSY,
-            Overloaded::Backlog { .. } => BACKLOG,
-        };
+    pub(crate) fn refused(&self, reason: &'static str) {
         self.refused.add(1, &[KeyValue::new("reason", reason)]);
     }
 

@@ -1,27 +1,139 @@
-//! Sends commands, and saves what the participants' answers mean for the saga.
+//! Sends the queued commands, and passes the participants' answers on to the sagas.
 
-use std::{collections::HashMap, sync::Arc};
+use std::{
+    sync::{Arc, Mutex, MutexGuard, PoisonError},
+    time::Duration,
+};
 
-use sqlx::Row as _;
-use tercet_batching::{Batch, Job};
-use tercet_crash_point::{around, commit};
+use tercet_crash_point::around;
 use tercet_error_chain::chain;
 use tercet_saga::{Input, SendFailure};
-use tokio::time::{Instant, timeout};
+use tokio::{
+    sync::{OwnedSemaphorePermit, Semaphore},
+    time::{Instant, timeout, timeout_at},
+};
+use tokio_util::sync::CancellationToken;
 use tracing::Instrument as _;
 use uuid::Uuid;
 
 use crate::{
+    admission::Gate,
     error::Error,
+    metrics::Metrics,
+    options::EngineOptions,
+    parking::Unreachable,
     participants::{Ack, OutcomeEvent, SendError},
-    shared::{LOCK_TIMEOUT, Queued, Shared},
-    store,
+    queue::Queue,
+    tasks::Tasks,
+    transitions::{Answers, Outcomes, Queued, Transitions},
 };
 
-impl Shared {
+/// How long queued commands are still sent after the shutdown. By then their timers are due, by default.
+const SEND_AFTER_SHUTDOWN: Duration = Duration::from_secs(2);
+
+/// The part of the engine that calls participants.
+pub(crate) struct Sender {
+    queue: Arc<Queue<Queued>>,
+    /// One for each send in progress.
+    places: Arc<Semaphore>,
+    send_timeout: Duration,
+    unreachable: Mutex<Unreachable>,
+    outcomes: Outcomes,
+    answers: Answers,
+    gate: Arc<Gate>,
+    tasks: Tasks,
+    metrics: Metrics,
+}
+
+impl Sender {
+    pub(crate) fn new(
+        transitions: &Arc<Transitions>,
+        outcomes: Outcomes,
+        tasks: Tasks,
+        metrics: Metrics,
+        options: &EngineOptions,
+    ) -> Self {
+        Self {
+            queue: Arc::clone(&transitions.queue),
+            places: Arc::new(Semaphore::new(options.sends_max.max(1))),
+            send_timeout: options.send_timeout,
+            unreachable: Mutex::default(),
+            outcomes,
+            answers: Answers::new(Arc::clone(transitions), tasks.clone()),
+            gate: Arc::clone(&transitions.gate),
+            tasks,
+            metrics,
+        }
+    }
+
+    /// The steps whose participants could not be connected to.
+    pub(crate) fn unreachable(&self) -> MutexGuard<'_, Unreachable> {
+        (self.unreachable.lock()).unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Sends commands as they are queued, until `shutdown`.
+    pub(crate) async fn run(self: &Arc<Self>, shutdown: &CancellationToken) {
+        loop {
+            let next = async {
+                let place = Arc::clone(&self.places).acquire_owned().await.ok()?;
+                Some((place, self.queue.next().await))
+            };
+            let next = tokio::select! {
+                biased;
+                () = shutdown.cancelled() => return,
+                next = next => next,
+            };
+            let Some((place, command)) = next else { return };
+            self.spawn_send(command, place);
+        }
+    }
+
+    /// Waits for all that is in progress, and sends the commands that are queued or that it causes. Otherwise their
+    /// sagas would wait for their timers.
+    pub(crate) async fn finish(self: &Arc<Self>) {
+        let deadline = Instant::now() + SEND_AFTER_SHUTDOWN;
+        loop {
+            while Instant::now() < deadline
+                && let Some(command) = self.queue.pop()
+                && let Ok(Ok(place)) =
+                    timeout_at(deadline, Arc::clone(&self.places).acquire_owned()).await
+            {
+                self.spawn_send(command, place);
+            }
+            self.tasks.finish().await;
+            self.answers.finish().await;
+            self.outcomes.finish().await;
+            if self.queue.is_empty() || Instant::now() >= deadline {
+                return;
+            }
+        }
+    }
+
+    /// [`Engine::drain`](crate::Engine::drain)
+    pub(crate) async fn drain(self: &Arc<Self>) {
+        while let Some(command) = self.queue.pop() {
+            let sender = Arc::clone(self);
+            // A task of its own: a dropped caller must not cancel a transaction.
+            let send = async move {
+                sender.send(command).await;
+                Ok(())
+            };
+            let _ = self.tasks.run(send).await;
+        }
+    }
+
+    fn spawn_send(self: &Arc<Self>, command: Queued, place: OwnedSemaphorePermit) {
+        let sender = Arc::clone(self);
+        self.tasks.spawn(async move {
+            sender.send(command).await;
+            drop(place);
+            sender.gate.room.notify_waiters();
+        });
+    }
+
     /// Sends one command and saves its answer, if that is worth a commit. If anything fails, the saga's
     /// timer sends again.
-    pub(crate) async fn send(self: &Arc<Self>, queued: Queued) {
+    async fn send(&self, queued: Queued) {
         let Queued {
             kind,
             saga,
@@ -30,7 +142,7 @@ impl Shared {
         let (step, direction, again) = (command.step, command.direction, command.again);
         let command_id = command.id.clone();
         // A participant that never answers must not keep its place, nor delay a shutdown.
-        let limit = self.options.send_timeout;
+        let limit = self.send_timeout;
         // The limit starts with the send, not at the crash point before it.
         let send = async { timeout(limit, command.into_call()).await };
         let answer = around("saga.send", send)
@@ -40,9 +152,9 @@ impl Shared {
         let was_connected = !matches!(answer, Err(SendError::CannotConnect(_)));
         (self.unreachable()).record(Instant::now(), step, was_connected);
         if !was_connected {
-            self.window().leave(saga.saga_id);
+            self.gate.window().leave(saga.saga_id);
         } else if again && matches!(answer, Ok(Ack::Decided(_))) {
-            self.window().rescued(Instant::now());
+            self.gate.window().rescued(Instant::now());
         }
         // The timer is set as if it had been acked: a first ack is not worth a commit.
         if matches!(answer, Ok(Ack::Accepted | Ack::InProgress)) && !again {
@@ -53,103 +165,37 @@ impl Shared {
         save.instrument(span).await;
     }
 
-    async fn save_answer(
-        self: &Arc<Self>,
-        saga_id: Uuid,
-        command_id: String,
-        answer: Result<Ack, SendError>,
-    ) {
+    async fn save_answer(&self, saga_id: Uuid, command_id: String, answer: Result<Ack, SendError>) {
         if let Err(error) = &answer {
             tracing::info!(tercet.command.id = command_id, %error, "command not acknowledged");
         }
         let command = command_id.clone();
-        let saved = match answer {
-            Ok(Ack::Decided(outcome)) => self.outcome(outcome).await.map(drop),
-            Ok(Ack::Accepted | Ack::InProgress) => {
-                self.apply_input(saga_id, Input::Acked { command_id }).await
-            }
-            Err(error) => self.apply_input(saga_id, input_of(command_id, error)).await,
+        let input = match answer {
+            Ok(Ack::Accepted | Ack::InProgress) => Input::Acked { command_id },
+            Err(error) => input_of(command_id, error),
+            Ok(Ack::Decided(outcome)) => match self.outcomes.submit(outcome).await {
+                Ok(_) => return,
+                // An invalid ack counts as none.
+                Err(error @ Error::Unreadable { .. }) => {
+                    not_saved(&command, &error);
+                    let kind = SendFailure::NoAck;
+                    Input::SendFailed { command_id, kind }
+                }
+                Err(error) => return not_saved(&command, &error),
+            },
         };
-        if let Err(error) = saved {
-            tracing::warn!(
-                tercet.command.id = command,
-                error = %chain(&error),
-                "command outcome not saved, will retry"
-            );
+        if let Err(error) = self.answers.submit(saga_id, input).await {
+            not_saved(&command, &error);
         }
-    }
-
-    async fn apply_input(
-        self: &Arc<Self>,
-        saga_id: Uuid,
-        input: Input<&'static OutcomeEvent>,
-    ) -> Result<(), Error> {
-        let answer = Answer {
-            engine: Arc::clone(self),
-            saga_id,
-            input,
-        };
-        self.answers
-            .submit(answer)
-            .await
-            .map_err(|error| match error {
-                tercet_batching::Error::Failed(error) => error,
-                tercet_batching::Error::Aborted => Error::Panicked { saga_id },
-            })
-    }
-
-    /// One transaction for the answers of different sagas.
-    async fn apply_inputs(&self, jobs: &[Job<Answer>]) -> Result<(), Error> {
-        let mut tx = self.batches.begin(jobs.len(), LOCK_TIMEOUT).await?;
-        let advanced = async {
-            let ids: Vec<Uuid> = jobs.iter().map(|job| job.item.saga_id).collect();
-            let mut rows = HashMap::<Uuid, _>::new();
-            for row in store::lock_all(&mut tx, &ids).await? {
-                rows.insert(row.try_get("id")?, row);
-            }
-            let mut inputs = Vec::with_capacity(jobs.len());
-            for Job { item, span } in jobs {
-                let saga_id = item.saga_id;
-                let row = rows.get(&saga_id).ok_or(Error::Unknown { saga_id })?;
-                inputs.push((row, item.input.clone(), span.clone()));
-            }
-            self.advance_all(&mut tx, inputs, None).await
-        }
-        .await;
-        for (_, after_commit) in commit("saga.input", tx, advanced).await? {
-            self.follow_up(after_commit);
-        }
-        Ok(())
     }
 }
 
-/// Saves the answers that arrive together in one transaction.
-pub(crate) struct Answers;
-
-/// An ack or a failed send, on its way to its saga.
-pub(crate) struct Answer {
-    engine: Arc<Shared>,
-    saga_id: Uuid,
-    input: Input<&'static OutcomeEvent>,
-}
-
-impl Batch for Answers {
-    type Item = Answer;
-    type Key = Uuid;
-    type Output = ();
-    type Error = Error;
-
-    fn key(&self, answer: &Answer) -> Uuid {
-        answer.saga_id
-    }
-
-    async fn run(&self, jobs: &[Job<Answer>]) -> Result<Vec<()>, Error> {
-        if let Some(Job { item: first, .. }) = jobs.first() {
-            let apply = first.engine.apply_inputs(jobs);
-            first.engine.tasks.liveness.watch(apply).await?;
-        }
-        Ok(vec![(); jobs.len()])
-    }
+fn not_saved(command_id: &str, error: &Error) {
+    tracing::warn!(
+        tercet.command.id = command_id,
+        error = %chain(error),
+        "command outcome not saved, will retry"
+    );
 }
 
 /// The saga's input for a send without an ack.

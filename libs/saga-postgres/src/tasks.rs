@@ -12,6 +12,7 @@ use crate::error::Error;
 
 /// The transactions in progress. A dropped caller must not cancel one halfway: sqlx would give the
 /// connection, with the open transaction on it, to the next borrower.
+#[derive(Clone)]
 pub(crate) struct Tasks {
     tracker: TaskTracker,
     /// Ends transactions that wait for an unresponsive database.

@@ -268,7 +268,11 @@ impl<S: Saga> Outstanding<'_, S> {
         if self.next.now < self.next.deadline(self.step) {
             return self.next.retry(self.step);
         }
-        if self.next.no_engine_was_running() {
+        if self.next.is_asleep() && self.next.may_give_up(self.step) {
+            if self.next.instance.next_action_at <= Some(self.next.deadline(self.step)) {
+                return self.ask_a_last_time();
+            }
+        } else if self.next.no_engine_was_running() {
             return self.restart_budget();
         }
         if self.next.may_give_up(self.step) {
@@ -281,6 +285,20 @@ impl<S: Saga> Outstanding<'_, S> {
             self.next.mark_stuck(TIME_IS_UP, detail);
         }
         self.next.retry(self.step)
+    }
+
+    /// A sleeping saga has not asked for its outcome, whose event may be lost. The timer is set beyond the deadline,
+    /// so the step is given up when it fires. Any answer but the outcome makes it due at once.
+    fn ask_a_last_time(&mut self) -> Result<(), Unrunnable> {
+        let detail = format!(
+            "{} has waited to its limit; asked once more",
+            self.step.name
+        );
+        self.next.log(Entry::AskedAgain, detail);
+        self.next.instance.wait = Wait::Sent;
+        let patience = self.next.definition.timing().ask_cap;
+        self.next.instance.next_action_at = Some(later(self.next.now, patience));
+        self.next.resend(self.step)
     }
 
     /// The participant may have decided long ago; if this database was restored, the saga may even have

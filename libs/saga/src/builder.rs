@@ -264,16 +264,22 @@ impl<'a, S: Saga> TransitionBuilder<'a, S> {
         reason.is_some_and(|it| S::LONG_WAITS.contains(&it)) && !self.is_before_pivot(step)
     }
 
-    /// The reason of a long wait outlasts failed sends and acks: the participant reports it only once.
+    pub(crate) fn is_asleep(&self) -> bool {
+        self.definition.is_asleep(&self.instance)
+    }
+
+    /// The reason of a long wait or a sleep outlasts failed sends and acks: the participant reports it only once.
     pub(crate) fn lasting_reason(&self, step: &Step<S>) -> Option<String> {
         let reason = self.instance.waiting_reason.clone();
-        reason.filter(|_| self.is_long_wait(step))
+        reason.filter(|_| self.is_long_wait(step) || self.is_asleep())
     }
 
     /// The wait before the next send that asks for the outcome.
     pub(crate) fn ask_delay(&self, step: &Step<S>) -> std::time::Duration {
         let timing = self.definition.timing();
-        if self.is_long_wait(step) {
+        if self.is_asleep() && self.may_give_up(step) {
+            std::time::Duration::MAX // until its deadline
+        } else if self.is_long_wait(step) {
             timing.long_ask_delay(self.instance.asks)
         } else {
             timing.ask_delay(self.instance.asks)
@@ -343,12 +349,16 @@ impl<'a, S: Saga> TransitionBuilder<'a, S> {
         if self.is_long_wait(step) {
             return later(self.now, std::time::Duration::MAX);
         }
+        if let Some(limit) = step.wait_max.filter(|_| self.is_asleep()) {
+            return later(self.instance.step_since, limit);
+        }
         let budget = self.definition.budget(step, self.instance.direction);
         let own = later(self.instance.step_since, budget);
         let all = later(
             self.instance.started_at,
             self.definition.budget_before_pivot(),
         );
+        let all = later(all, self.definition.waits_before(step));
         // If the common budget was spent while no engine was running, a step that starts after that has its
         // own: no step is given up before it can be answered.
         let answered_by = later(self.instance.step_since, self.definition.timing().first_try);

@@ -4,7 +4,8 @@ use std::{any::type_name, fmt, time::Duration};
 
 use crate::{
     error::DefinitionError,
-    instance::Direction,
+    input::OUTCOME_PENDING,
+    instance::{Direction, Instance},
     retry::Timing,
     rules,
     step::{Class, Saga, Step},
@@ -35,6 +36,7 @@ impl<S: Saga> Definition<S> {
         rules::names::<S>(&steps)?;
         rules::order(&steps)?;
         rules::undos(&steps)?;
+        rules::waits(&steps)?;
         timing.check(&steps.iter().map(|step| step.name).collect::<Vec<_>>())?;
         let definition = Self {
             hash: rules::hash(&steps),
@@ -76,6 +78,21 @@ impl<S: Saga> Definition<S> {
     /// The waits in force.
     pub fn timing(&self) -> &Timing {
         &self.timing
+    }
+
+    /// Whether the saga sleeps at a step that [may wait](Step::may_wait). It then needs no work and no attention.
+    pub fn is_asleep<D>(&self, saga: &Instance<D>) -> bool {
+        let reason = saga.waiting_reason.as_deref();
+        reason.is_some_and(|it| it != OUTCOME_PENDING)
+            && saga.direction == Direction::Forward
+            && (self.find(&saga.step)).is_some_and(|(_, step)| step.wait_max.is_some())
+    }
+
+    /// How long the steps before this one may sleep together.
+    pub(crate) fn waits_before(&self, step: &Step<S>) -> Duration {
+        let earlier = self.steps.iter().take_while(|it| it.name != step.name);
+        let limits = earlier.filter_map(|it| it.wait_max);
+        limits.fold(Duration::ZERO, Duration::saturating_add)
     }
 
     pub(crate) fn steps(&self) -> &[Step<S>] {

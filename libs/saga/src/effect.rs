@@ -62,6 +62,9 @@ pub struct SendCommand<C> {
     pub command: C,
 }
 
+/// In the place of an [`Entry`], for the lines that a long timeline leaves out when it is shown.
+pub const NOT_SHOWN: &str = "NOT_SHOWN";
+
 /// One line of a saga's timeline.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct LogEntry {

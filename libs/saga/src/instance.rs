@@ -57,6 +57,15 @@ impl<D> Instance<D> {
     /// The run without its data, the data, and what was learned: a driver of several kinds of sagas keeps
     /// their runs in one form.
     pub fn into_parts(self) -> (Instance<()>, D, Option<D>) {
+        self.replace_data((), None)
+    }
+
+    /// The same run with other data: the reverse of [`into_parts`](Self::into_parts).
+    pub fn with_data<E>(self, data: E, learned: Option<E>) -> Instance<E> {
+        self.replace_data(data, learned).0
+    }
+
+    fn replace_data<E>(self, data: E, learned: Option<E>) -> (Instance<E>, D, Option<D>) {
         let run = Instance {
             saga_id: self.saga_id,
             status: self.status,
@@ -70,8 +79,8 @@ impl<D> Instance<D> {
             asks: self.asks,
             epoch: self.epoch,
             version: self.version,
-            data: (),
-            learned: None,
+            data,
+            learned,
             failure: self.failure,
             started_at: self.started_at,
             step_since: self.step_since,

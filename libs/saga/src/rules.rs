@@ -98,6 +98,18 @@ pub(crate) fn undos<S: Saga>(steps: &[Step<S>]) -> Result<(), DefinitionError> {
     Ok(())
 }
 
+/// Only a step that can be given up may wait for a person.
+pub(crate) fn waits<S: Saga>(steps: &[Step<S>]) -> Result<(), DefinitionError> {
+    let cannot_wait = |step: &&Step<S>| {
+        let can_be_given_up = step.class == Class::Compensatable && !step.is_local();
+        (step.wait_max).is_some_and(|limit| limit.is_zero() || !can_be_given_up)
+    };
+    match steps.iter().find(cannot_wait) {
+        Some(step) => Err(DefinitionError::CannotWait { step: step.name }),
+        None => Ok(()),
+    }
+}
+
 /// Changes whenever other steps than those that a running saga started with would continue it.
 pub(crate) fn hash<S: Saga>(steps: &[Step<S>]) -> String {
     let mut digest = Sha256::new();

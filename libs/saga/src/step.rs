@@ -104,6 +104,7 @@ pub struct Step<S: Saga> {
     pub(crate) forward: Action<S>,
     pub(crate) undo: Option<Undo<S>>,
     pub(crate) budget: Option<Duration>,
+    pub(crate) wait_max: Option<Duration>,
 }
 
 pub(crate) enum Action<S: Saga> {
@@ -150,6 +151,7 @@ impl<S: Saga> Step<S> {
             forward,
             undo: None,
             budget: None,
+            wait_max: None,
         }
     }
 
@@ -187,6 +189,18 @@ impl<S: Saga> Step<S> {
     pub fn budget(self, budget: Duration) -> Self {
         Self {
             budget: Some(budget),
+            ..self
+        }
+    }
+
+    /// Lets a command before the pivot wait for a person. When its participant reports [`Notice::Waiting`], the saga
+    /// sleeps until an outcome, a cancel, or `limit` after the step started. Then it asks once more for the outcome,
+    /// and compensates if there is none. The limit replaces the step's budget, and is added to the
+    /// [common one](Saga::budget_before_pivot).
+    #[must_use]
+    pub fn may_wait(self, limit: Duration) -> Self {
+        Self {
+            wait_max: Some(limit),
             ..self
         }
     }
@@ -229,6 +243,7 @@ impl<S: Saga> Step<S> {
                 Undo::By(action) => Undo::By(convert(action)),
             }),
             budget: self.budget,
+            wait_max: self.wait_max,
         }
     }
 }

@@ -14,7 +14,7 @@ use sqlx::migrate::{MigrateError, Migration, MigrationType, Migrator};
 use sqlx::postgres::{PgConnectOptions, PgConnection, PgPool, PgPoolOptions};
 use sqlx::{ConnectOptions, Connection, SqlStr};
 use tercet_connect::postgres;
-pub use tercet_statements::begin_for;
+pub use tercet_statements::{begin_for, is_transient};
 
 pub(crate) use health::DatabaseHealth;
 pub(crate) use login::Login;
@@ -227,25 +227,6 @@ pub(crate) async fn connect_once(options: &PgConnectOptions) -> Result<PgConnect
 async fn disconnect(connection: PgConnection) {
     if let Err(error) = connection.close().await {
         tracing::debug!(%error, "connection was not closed cleanly");
-    }
-}
-
-/// Whether the same work may succeed later. Everything is transient except errors in the data (class 22),
-/// constraint violations (class 23), and errors of the client itself.
-pub fn is_transient(error: &sqlx::Error) -> bool {
-    match error {
-        sqlx::Error::Database(database) => !matches!(
-            database.code().as_deref().and_then(|code| code.get(..2)),
-            Some("22" | "23")
-        ),
-        sqlx::Error::RowNotFound
-        | sqlx::Error::TypeNotFound { .. }
-        | sqlx::Error::ColumnNotFound(_)
-        | sqlx::Error::ColumnDecode { .. }
-        | sqlx::Error::Decode(_)
-        | sqlx::Error::Encode(_)
-        | sqlx::Error::Configuration(_) => false,
-        _ => true,
     }
 }
 

@@ -60,6 +60,11 @@ fn spawn(work: BoxFuture<'static, ()>) -> JoinHandle<()> {
     WORK.spawn(work.in_current_span())
 }
 
+/// Makes the work that libraries detach, such as a participant's commands, owned work too.
+pub(crate) fn own_detached_work() {
+    tercet_batching::spawn_detached_with(spawn);
+}
+
 /// Waits until all owned work is finished.
 pub(crate) async fn finished() {
     WORK.close(); // lets wait() return; later work still runs and is waited for

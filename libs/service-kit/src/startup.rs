@@ -22,6 +22,7 @@ use tokio_util::sync::CancellationToken;
 
 use crate::admin_http::{self, Readiness};
 use crate::chain;
+use crate::client::Peer;
 use crate::database::{
     self, DatabaseHealth, DatabaseProbe, Login, MigrateMode, PoolSettings, RequirementsCheck,
 };
@@ -123,7 +124,8 @@ impl Startup {
         let security = Security::read(&variables).map_err(invalid)?;
         let retention = Retention::read(&variables).map_err(invalid)?;
         let runs_trials = database::runs_trials(&variables).map_err(std::io::Error::other)?;
-        let outbox_mode = crate::settings::outbox::mode(&variables).map_err(std::io::Error::other)?;
+        let outbox_mode =
+            crate::settings::outbox::mode(&variables).map_err(std::io::Error::other)?;
         let grpc = Reserved::new(grpc)?;
         let (admin, admin_addr) = bind(admin).await?;
         let readiness = Readiness::new([DATABASE, GRPC]);
@@ -310,6 +312,15 @@ impl Startup {
     ) {
         self.on_change(health, move |readiness, it| {
             readiness.set_optional(name, state(it));
+        });
+    }
+
+    /// Finds the instances of another service until the shutdown, and shows in `/readyz` if it refuses this one.
+    pub fn follow_peer(&mut self, name: &'static str, peer: &Peer) {
+        self.follow_optional(name, peer.refusal(), Clone::clone);
+        let (peer, workers) = (peer.clone(), self.shutdown.workers());
+        self.tasks.spawn(name, async move {
+            workers.run_until_cancelled(peer.follow_instances()).await;
         });
     }
 

@@ -3,8 +3,10 @@
 
 mod pool;
 mod statement;
+mod transient;
 mod unprepared;
 
 pub use pool::{BatchPool, begin_for};
 pub use statement::{Column, Part, Results, Statement};
+pub use transient::is_transient;
 pub use unprepared::fetch_unprepared;

@@ -134,6 +134,41 @@ pub(crate) mod domain {
 
 pub(crate) mod grpc {
     pub use tercet_contracts::ERRORS;
+    use tercet_contracts::saga::v1::{self as pb, saga_admin_service_server::SagaAdminService};
+    use tonic::{Request, Response, Status};
+
+    use crate::app::App;
+
+    /// Now `tercet_sdk::admin::SagaAdmin`.
+    #[derive(Clone, Debug)]
+    pub struct SagaAdmin(tercet_sdk::admin::SagaAdmin<App>);
+
+    impl SagaAdmin {
+        pub fn new(app: App) -> Self {
+            Self(tercet_sdk::admin::SagaAdmin::new(app.pool.clone(), app))
+        }
+    }
+
+    macro_rules! pass_on {
+        ($($rpc:ident($request:ident) -> $response:ident;)*) => {
+            #[tonic::async_trait]
+            impl SagaAdminService for SagaAdmin {$(
+                async fn $rpc(&self, request: Request<pb::$request>) -> Result<Response<pb::$response>, Status> {
+                    self.0.$rpc(request).await
+                }
+            )*}
+        };
+    }
+
+    pass_on! {
+        list_sagas(ListSagasRequest) -> ListSagasResponse;
+        search_sagas(SearchSagasRequest) -> SearchSagasResponse;
+        list_stuck_groups(ListStuckGroupsRequest) -> ListStuckGroupsResponse;
+        get_saga(GetSagaRequest) -> GetSagaResponse;
+        retry_saga(RetrySagaRequest) -> RetrySagaResponse;
+        turn_back_saga(TurnBackSagaRequest) -> TurnBackSagaResponse;
+        close_saga(CloseSagaRequest) -> CloseSagaResponse;
+    }
 }
 
 pub(crate) mod messaging {

@@ -22,6 +22,7 @@ use tercet_inbox::{Consumer, ConsumerOptions, check_retention_of};
 use tercet_order_model::{ADMISSION_CHECK, Service};
 use tercet_saga::DefinitionError;
 use tercet_saga_postgres::{EngineOptions, Overloaded};
+use tercet_sdk::admin::SagaAdmin;
 use tercet_service_kit::{
     chain,
     client::Peer,
@@ -34,7 +35,7 @@ use tercet_service_kit::{
 use crate::{
     MIGRATOR, Settings,
     app::{self, App, REDRIVE_AGE_MAX, WatchOptions, Watchers},
-    grpc::{BulkJobs, InboxAdmin, Orders, SagaAdmin},
+    grpc::{BulkJobs, InboxAdmin, Orders},
     operations::{
         catalogue::grpc::Catalogue,
         history::{app::HistoryProjector, grpc::OrderHistory, messaging::TopicReader},
@@ -209,12 +210,7 @@ fn peers(
             Credentials::read(&Variables::from_env(), setting).map_err(std::io::Error::other)?;
         let peer = Peer::with_credentials(name, url, credentials)
             .map_err(|source| StartError::Url { setting, source })?;
-        startup.follow_optional(name, peer.refusal(), Clone::clone);
-        let (following, workers) = (peer.clone(), startup.shutdown.workers());
-        startup.tasks.spawn(name, async move {
-            let follow = following.follow_instances();
-            workers.run_until_cancelled(follow).await;
-        });
+        startup.follow_peer(name, &peer);
         peers.insert(service, peer);
     }
     Ok(peers)
@@ -275,7 +271,7 @@ fn grpc_services(app: App) -> GrpcServer {
     let reports = OrderReportServiceServer::new(OrderReports::new(app.clone()))
         .max_decoding_message_size(MESSAGE_BYTES_MAX)
         .max_encoding_message_size(MESSAGE_BYTES_MAX);
-    let admin = SagaAdminServiceServer::new(SagaAdmin::new(app.clone()))
+    let admin = SagaAdminServiceServer::new(SagaAdmin::new(app.pool.clone(), app.clone()))
         .max_decoding_message_size(MESSAGE_BYTES_MAX)
         .max_encoding_message_size(MESSAGE_BYTES_MAX);
     let bulk_jobs = BulkJobServiceServer::new(BulkJobs(app.clone()))

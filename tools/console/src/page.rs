@@ -149,6 +149,7 @@ impl Page {
             "signed_in_as": visit.session.as_ref().map(|it| &it.name),
             "has_token": visit.has_token,
             "has_playground": visit.console.playground.is_some(),
+            "has_only_sagas": visit.console.settings.has_only_sagas,
             "last_actor": visit.cookie(ACTOR_COOKIE),
             "request_id": ids::fresh(),
         });

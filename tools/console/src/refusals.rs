@@ -8,10 +8,11 @@ pub(crate) fn retry_refusal(saga: &SagaView) -> Option<&'static str> {
     (!saga.is_live()).then_some("The saga is finished.")
 }
 
-/// At a step of another program version, the service decides.
+/// At a step of another program or version, the service decides.
 pub(crate) fn compensate_refusal(saga: &SagaView) -> Option<&'static str> {
     let is_compensating = saga.status() == Status::Compensating;
-    let is_at_pivot = StepInfo::find(&saga.step).is_some_and(|step| !step.is_before_pivot());
+    let is_at_pivot = saga.is_of_an_order()
+        && StepInfo::find(&saga.step).is_some_and(|step| !step.is_before_pivot());
     retry_refusal(saga)
         .or(is_compensating.then_some("The saga is being compensated already."))
         .or(is_at_pivot.then_some("The saga has reached its pivot, and can only go forward."))

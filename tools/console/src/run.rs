@@ -9,6 +9,7 @@ use tercet_client::{
     admin::Remotes,
     failure::{Exit, Failure},
     probe,
+    remote::Remote,
     screen::Screen,
     settings::Global,
 };
@@ -23,7 +24,8 @@ use crate::{Server, Settings};
 #[command(after_help = "\
 If the services have authentication on, each person signs in with their own token. The console never sends
 TERCET_TOKEN. CONSOLE_TLS_CERT_FILE and CONSOLE_TLS_KEY_FILE turn on HTTPS. CONSOLE_PATH_PREFIX serves the pages
-below a path, such as /tercet. More: tercet explain console")]
+below a path, such as /tercet. With TERCET_SAGAS_URL it has only the saga pages, for your own orchestrator.
+More: tercet explain console")]
 pub struct Arguments {
     #[command(flatten)]
     settings: Settings,
@@ -42,7 +44,7 @@ enum Command {
 
 impl Arguments {
     /// Serves until SIGTERM or SIGINT.
-    pub async fn run(self, global: &Global, screen: &Screen) -> Result<ExitCode, Failure> {
+    pub async fn run(mut self, global: &Global, screen: &Screen) -> Result<ExitCode, Failure> {
         if let Some(Command::Healthcheck) = self.command {
             if ServerTls::read(&Variables::from_env(), "CONSOLE_TLS", "http/1.1")
                 .is_ok_and(|it| it.is_some())
@@ -59,8 +61,13 @@ impl Arguments {
         let telemetry = tercet_telemetry::init("console", "console", self.log_format);
         let _flushed_on_drop = telemetry.context("cannot set up logs and traces")?;
         let shutdown = Shutdown::on_signals(Duration::ZERO).context("cannot listen for signals")?;
-        let server =
-            Server::bind(self.settings, Remotes::connect(global)?, global.timeout()).await?;
+        let own = Remote::own_orchestrator(global)?;
+        self.settings.has_only_sagas = own.is_some();
+        let remotes = match own {
+            Some(own) => Remotes::from_fn(|_| own.clone()),
+            None => Remotes::connect(global)?,
+        };
+        let server = Server::bind(self.settings, remotes, global.timeout()).await?;
         let url = server.url().to_owned();
         screen.next(&json!({ "url": url }), |_, _| format!("console: {url}"));
         server

@@ -19,9 +19,10 @@ use tokio_util::sync::CancellationToken;
 use crate::{
     actions, guard, page,
     pages::{
-        self, bulk_jobs, messages, orders, overview, payments, products, sagas, sign_in, stock,
+        self, bulk_jobs, messages, orders, overview, payments, playground, products, sagas,
+        sign_in, stock,
     },
-    playground::{self, Playground},
+    playground::Playground,
     prefix::{HEALTH_PATHS, Prefix},
     sessions::Sessions,
     state::{Console, Settings},
@@ -123,17 +124,13 @@ fn router(console: Arc<Console>) -> Router {
     (health.iter()).fold(router, |it, path| it.route(path, get(async || "ok\n")))
 }
 
-fn pages(console: &Arc<Console>) -> Router {
-    let asset = |kind: &'static str, text: &'static str| {
-        get(move || async move { ([(CONTENT_TYPE, kind)], text) })
-    };
+fn shop_pages() -> Router {
     Router::new()
         .route("/", get(overview::show))
         .route("/search", get(overview::search))
         .route("/audit-log", get(overview::audit_log))
         .route("/orders", get(orders::list))
         .route("/orders/{id}", get(orders::show))
-        .route("/sagas", get(sagas::list))
         .route("/dead-letters", get(messages::dead_letters))
         .route("/dead-letters/{id}", get(messages::dead_letter))
         .route("/quarantined-events", get(messages::quarantined_events))
@@ -144,6 +141,21 @@ fn pages(console: &Arc<Console>) -> Router {
         .route("/disputes", get(payments::disputes))
         .route("/payments", get(payments::list))
         .route("/payments/{id}", get(payments::show))
+}
+
+fn pages(console: &Arc<Console>) -> Router {
+    let asset = |kind: &'static str, text: &'static str| {
+        get(move || async move { ([(CONTENT_TYPE, kind)], text) })
+    };
+    let own = if console.settings.has_only_sagas {
+        Router::new()
+            .route("/", get(async || Redirect::to("/sagas")))
+            .route("/search", get(sagas::search))
+    } else {
+        shop_pages()
+    };
+    own.route("/sagas", get(sagas::list))
+        .route("/sagas/{id}", get(sagas::show))
         .route(
             "/actions/{name}",
             get(actions::preview).post(actions::perform),

@@ -28,6 +28,9 @@ pub struct Settings {
     /// Where Jaeger's web page is, for the links to traces
     #[arg(long, value_name = "URL", env = "TERCET_JAEGER_URL", default_value = JAEGER_URL, value_parser = http_url)]
     pub(crate) jaeger_url: String,
+    /// The remotes are an orchestrator of other sagas than the shop's.
+    #[arg(skip)]
+    pub(crate) has_only_sagas: bool,
 }
 
 impl Settings {
@@ -37,6 +40,7 @@ impl Settings {
             addr: ([127, 0, 0, 1], 0).into(),
             hosts: Vec::new(),
             jaeger_url: JAEGER_URL.to_owned(),
+            has_only_sagas: false,
         }
     }
 }

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use prost::Name;
 use serde::Deserialize;
 use tercet_client::service::{PerService, Service};
-use tercet_contracts::events::v1::{OrderRefundFailed, OrderRefundResolved};
+use tercet_contracts::events::v1::{OrderRefundFailed, OrderRefundResolved, OrderStuck};
 use tercet_inspect::audit::{Record, TopicSource, Topics};
 use uuid::Uuid;
 
@@ -70,6 +70,7 @@ fn add(latest: &mut Latest, record: Record<'_>) {
     let notices = [
         OrderRefundFailed::full_name(),
         OrderRefundResolved::full_name(),
+        OrderStuck::full_name(),
     ];
     if event.version >= known.state_version && !notices.contains(&event.event_type) {
         (known.state_version, known.event_type) = (event.version, event.event_type);

@@ -2,10 +2,14 @@
 
 use std::process::ExitCode;
 
-use clap::Subcommand;
-use tercet_client::{failure::Failure, screen::Screen, settings::Global};
+use clap::{CommandFactory as _, Subcommand};
+use tercet_client::{
+    failure::Failure,
+    screen::Screen,
+    settings::{Arguments, Global},
+};
 
-use crate::{commands::Command, explain};
+use crate::{commands::Command, completions, explain, new::New};
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum AnyCommand {
@@ -16,6 +20,11 @@ pub(crate) enum AnyCommand {
     Lab(tercet_labs::Arguments),
     /// Find what a restored or failed-over database has lost, and end each case
     Recover(Box<tercet_recover::Recover>),
+    /// Write a small project with a saga of your own
+    New(New),
+    /// Test a participant in any language against the protocol
+    #[command(subcommand)]
+    Participant(Box<tercet_operator::Participant>),
     /// Say what a code, an alert or a word means and what to do, or print a page of the manual
     #[command(after_help = "\
 Examples:
@@ -35,10 +44,18 @@ Examples:
 impl AnyCommand {
     pub(crate) async fn run(self, global: &Global, screen: &Screen) -> Result<ExitCode, Failure> {
         match self {
-            Self::Public(command) => return command.run(global, screen).await,
+            Self::Public(command) => match *command {
+                // For all commands, not only the public ones.
+                Command::Completions { shell } => {
+                    completions::print(shell, Arguments::<Self>::command(), global, screen);
+                }
+                command => return command.run(global, screen).await,
+            },
             #[cfg(feature = "labs")]
             Self::Lab(lab) => Box::pin(lab.run(screen)).await?,
             Self::Recover(recover) => Box::pin(recover.run(global, screen)).await?,
+            Self::New(new) => new.run(screen)?,
+            Self::Participant(check) => Box::pin(check.run(global, screen)).await?,
             Self::Explain { name: Some(name) } => explain::print(&name, screen)?,
             Self::Explain { name: None } => explain::list(screen),
         }

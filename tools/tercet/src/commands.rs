@@ -11,7 +11,6 @@ use tercet_client::{
 use tercet_inspect::doctor::{Check, Purpose};
 use tercet_operator::commands::Command as Operator;
 
-use crate::any_command::AnyCommand;
 pub use crate::compat::commands::*;
 
 /// A command and its arguments.
@@ -64,12 +63,7 @@ impl Command {
             #[cfg(feature = "console")]
             Self::Console(console) => return console.run(global, screen).await,
             Self::Completions { shell } => {
-                crate::completions::print(
-                    shell,
-                    Arguments::<AnyCommand>::command(),
-                    global,
-                    screen,
-                );
+                crate::completions::print(shell, Arguments::<Self>::command(), global, screen);
             }
         }
         Ok(ExitCode::SUCCESS)

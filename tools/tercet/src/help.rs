@@ -7,12 +7,13 @@ use tercet_client::screen::wrap;
 
 /// A command that is in none of them comes last.
 #[rustfmt::skip]
-const GROUPS: [(&str, &[&str]); 6] = [
+const GROUPS: [(&str, &[&str]); 7] = [
     ("Try it", &["demo", "lab", "load", "serve", "broker"]),
     ("Run the shop", &["order", "product", "stock", "payment", "console"]),
     ("Find out what happened", &["why", "explain", "overview", "tail", "trace", "audit-log"]),
     ("Repair", &["saga", "bulk", "outbox", "inbox", "recover"]),
     ("Check and maintain", &["doctor", "audit", "reconcile", "archive", "topic"]),
+    ("Your own saga", &["new", "participant"]),
     ("Other", &["completions"]),
 ];
 const NAME_COLUMNS: usize = 13;

@@ -9,6 +9,7 @@ mod compat;
 mod completions;
 mod explain;
 mod help;
+mod new;
 #[cfg(feature = "harness")]
 pub mod serve;
 mod usage;

@@ -6,11 +6,13 @@ mod inbox;
 mod inventory;
 mod money;
 mod order;
+mod order_model;
 mod outbox;
 mod participant;
 mod payment;
 mod saga;
 mod saga_postgres;
+mod sdk;
 
 use crate::bug::Bug;
 
@@ -23,8 +25,10 @@ pub(crate) const ALL: &[&[Bug]] = &[
     outbox::BUGS,
     saga_postgres::BUGS,
     participant::BUGS,
+    sdk::BUGS,
     inventory::BUGS,
     payment::BUGS,
+    order_model::BUGS,
     order::BUGS,
 ];
 

@@ -97,7 +97,11 @@ fn tables(known: &KnownData) -> Vec<MethodTable> {
 fn requests() -> BTreeMap<String, MessageDescriptor> {
     let contracts = DescriptorPool::decode(FILE_DESCRIPTOR_SET).unwrap();
     let mut requests = BTreeMap::new();
-    for service in contracts.services() {
+    // Only the SDK's services have this one.
+    for service in contracts
+        .services()
+        .filter(|it| it.name() != "ParticipantService")
+    {
         for method in service.methods() {
             let name = format!("{}/{}", service.full_name(), method.name());
             requests.insert(name, method.input());

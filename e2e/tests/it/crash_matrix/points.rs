@@ -17,7 +17,11 @@ pub(super) fn in_sources() -> BTreeSet<String> {
 
 fn names() -> Vec<String> {
     let sources = sources();
-    sources.iter().flat_map(|(_, it)| names_in(it)).collect()
+    // The three services do not use the SDK's own transactions.
+    let sources = sources
+        .iter()
+        .filter(|(file, _)| !file.contains("libs/sdk/"));
+    sources.flat_map(|(_, it)| names_in(it)).collect()
 }
 
 fn names_in(code: &str) -> Vec<String> {

@@ -84,6 +84,18 @@ fn model_crates_use_neither_tonic_nor_kafka() {
 }
 
 #[test]
+fn sdk_needs_nothing_of_the_shop_and_participant_no_service_kit() {
+    let lock = fs::read_to_string(root().join("Cargo.lock")).unwrap();
+    let libraries = folders_in(&root().join("libs"));
+    let libraries: Vec<String> = libraries.iter().map(|it| package_name(it)).collect();
+    let mut others = needed_by("tercet-sdk", &lock);
+    assert!(others.contains("tercet-participant"));
+    others.retain(|it| it.starts_with("tercet") && !libraries.contains(&it.replace('-', "_")));
+    assert_eq!(others, BTreeSet::new());
+    assert!(!needed_by("tercet-participant", &lock).contains("tercet-service-kit"));
+}
+
+#[test]
 fn console_depends_on_no_tool_but_the_client() {
     let tools: Vec<String> = tools().map(|it| package_name(&it)).collect();
     let mut used = dependencies(&root().join("tools/console"));

@@ -34,6 +34,8 @@ fn page_lists_every_command() {
             commands.extend(is_command.then_some(name));
         }
     }
+    // It has a section of its own.
+    assert!(commands.remove("tercet.saga.v1.ParticipantService/Execute"));
     assert_eq!(page::column("Commands", "RPC"), commands);
     let replies = page::column("Commands", "replies");
     assert!(replies.is_subset(&page::column("Events", "event")));

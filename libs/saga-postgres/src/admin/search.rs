@@ -11,7 +11,7 @@ use tercet_statements::fetch_unprepared;
 use time::OffsetDateTime;
 use uuid::Uuid;
 
-use super::{SagaView, VIEW, view};
+use super::view::{SagaView, VIEW, view};
 
 /// The condition of the partial indexes, as they write it.
 const LIVE: &str = "status IN ('RUNNING', 'COMPENSATING')";
@@ -40,6 +40,40 @@ pub struct Selection {
     pub older_than: Option<Duration>,
     /// Only those that started at most so long ago.
     pub newer_than: Option<Duration>,
+}
+
+/// Which sagas to list: those that fit every field that is set.
+#[derive(Clone, Debug, Default)]
+pub struct Filter {
+    /// Only these.
+    pub status: Option<Status>,
+    /// Only stuck ones.
+    pub stuck_only: bool,
+    /// Only those that are stuck for this reason.
+    pub stuck_reason: Option<String>,
+    /// Only those at this step.
+    pub step: Option<String>,
+    /// Only those after this one in the list: start time and id of a page's last saga.
+    pub after: Option<(OffsetDateTime, Uuid)>,
+}
+
+/// The newest sagas first, at most `limit`.
+///
+/// # Errors
+/// The database is unavailable.
+pub async fn list(
+    conn: &mut PgConnection,
+    filter: &Filter,
+    limit: i64,
+) -> sqlx::Result<Vec<SagaView>> {
+    let selection = Selection {
+        status: filter.status,
+        stuck_only: filter.stuck_only,
+        stuck_reason: filter.stuck_reason.clone(),
+        step: filter.step.clone(),
+        ..Selection::default()
+    };
+    search(conn, &selection, Sort::NewestFirst, filter.after, limit).await
 }
 
 /// The order of a list, by start time.

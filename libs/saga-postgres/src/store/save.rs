@@ -2,11 +2,12 @@
 
 use serde_json::Value;
 use sqlx::{PgConnection, postgres::PgDatabaseError, types::Json};
-use tercet_saga::{DefinitionId, Instance, LogEntry};
+use tercet_saga::{DefinitionId, Instance, LogEntry, Wait};
 use tercet_statements::Statement;
 use time::OffsetDateTime;
 use uuid::Uuid;
 
+use super::row::ASLEEP;
 use crate::{error::Error, participants::SagaRef};
 
 const ONE_LIVE_SAGA: &str = "sagas_one_live_a_subject";
@@ -17,6 +18,8 @@ pub(crate) struct Save {
     pub(crate) version: i64,
     pub(crate) instance: Instance<()>,
     pub(crate) learned: Option<Value>,
+    /// It waits for a person.
+    pub(crate) is_asleep: bool,
     /// New lines of the timeline.
     pub(crate) log: Vec<LogEntry>,
 }
@@ -27,8 +30,15 @@ impl Save {
         self.instance.version != self.version || !self.log.is_empty()
     }
 
+    fn wait(&self) -> &'static str {
+        match self.instance.wait {
+            Wait::Acked if self.is_asleep => ASLEEP,
+            wait => wait.as_str(),
+        }
+    }
+
     /// The error if the row has another version.
-    pub(super) fn conflict(&self) -> Error {
+    fn conflict(&self) -> Error {
         Error::VersionConflict {
             saga_id: self.instance.saga_id,
             version: self.version,
@@ -171,7 +181,7 @@ pub(crate) async fn save(
 }
 
 /// The CTE `saga_saved` has the ids of those that were at their version. The timelines grow in any case.
-pub(super) fn save_in(statement: &mut Statement, saves: &[&Save], lease: Option<Lease<'_>>) {
+fn save_in(statement: &mut Statement, saves: &[&Save], lease: Option<Lease<'_>>) {
     statement
         .with(SAVE)
         .bind(column(saves, |it| it.instance.saga_id))
@@ -181,7 +191,7 @@ pub(super) fn save_in(statement: &mut Statement, saves: &[&Save], lease: Option<
         .bind(column(saves, |it| it.instance.step.as_str()))
         .bind(column(saves, |it| it.instance.direction.as_str()))
         .bind(column(saves, |it| it.instance.command_id.as_deref()))
-        .bind(column(saves, |it| it.instance.wait.as_str()))
+        .bind(column(saves, |it| it.wait()))
         .bind(column(saves, |it| it.instance.waiting_reason.as_deref()))
         .bind(column(saves, |it| as_i32(it.instance.attempt)))
         .bind(column(saves, |it| as_i32(it.instance.asks)))

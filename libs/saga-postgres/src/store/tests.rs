@@ -1,9 +1,12 @@
 use serde_json::Value;
-use tercet_saga::{Direction, Instance, Status, Wait};
+use sqlx::PgConnection;
+use tercet_saga::{DefinitionId, Direction, Instance, Status, Wait};
 use tercet_testbed::postgres::{TestDatabase, waits_for_a_lock};
+use time::OffsetDateTime;
+use uuid::Uuid;
 
 use super::*;
-use crate::participants::SagaRef;
+use crate::{error::Error, participants::SagaRef};
 
 /// A saga at version 1, without a timeline.
 fn started(saga_id: Uuid) -> Save {
@@ -32,6 +35,7 @@ fn started(saga_id: Uuid) -> Save {
         version: 1,
         instance,
         learned: None,
+        is_asleep: false,
         log: Vec::new(),
     }
 }
@@ -65,19 +69,21 @@ async fn batch_locks_sagas_in_the_order_of_their_ids() {
         insert_started(&mut conn, saga_id).await;
     }
     let mut first = database.pool().begin().await.unwrap();
-    lock_all(&mut first, &[low]).await.unwrap();
+    lock(&mut first, &[low], Rival::Wait).await.unwrap();
 
     let pool = database.pool().clone();
     #[expect(clippy::disallowed_methods, reason = "awaited below")]
     let crossed = tokio::spawn(async move {
         let mut tx = pool.begin().await.unwrap();
-        let rows = lock_all(&mut tx, &[high, Uuid::nil(), low]).await.unwrap();
-        let ids = rows.iter().map(|row| sqlx::Row::get::<Uuid, _>(row, "id"));
+        let rows = lock(&mut tx, &[high, Uuid::nil(), low], Rival::Wait)
+            .await
+            .unwrap();
+        let ids = rows.iter().map(|row| row.saga.saga_id);
         ids.collect::<Vec<_>>()
     });
     waits_for_a_lock(database.pool()).await;
-    let free = lock(&mut first, high, Rival::Skip).await;
-    assert!(free.unwrap().is_some());
+    let free = lock(&mut first, &[high], Rival::Skip).await;
+    assert_eq!(free.unwrap().len(), 1);
     first.commit().await.unwrap();
     assert_eq!(crossed.await.unwrap(), [low, high]);
 }
@@ -151,7 +157,7 @@ async fn plans_made_while_the_table_is_small_use_its_index() {
         .unwrap();
     let saga_id = Uuid::now_v7();
     insert_started(&mut tx, saga_id).await;
-    lock_all(&mut tx, &[saga_id]).await.unwrap();
+    lock(&mut tx, &[saga_id], Rival::Wait).await.unwrap();
     save(&mut tx, &[&started(saga_id)], None).await.unwrap();
     let event_id = Uuid::now_v7();
     record_and_lock(&mut tx, &[event_id], &[saga_id])
@@ -176,15 +182,7 @@ async fn page_of_a_backlog_is_read_without_the_rest() {
             'CANNOT_CONNECT', 0, 0, 1, 1, '{}', now(), now(), now() + n * interval '1 min', now()
           FROM generate_series(-2000, 2000) AS n";
     sqlx::query(backlog).execute(database.pool()).await.unwrap();
-    let trip = DefinitionId {
-        kind: "trip".to_owned(),
-        version: 1,
-        hash: "hash".to_owned(),
-    };
-    let rows_read = async |conn: &mut PgConnection| -> i64 {
-        let read = "SELECT seq_tup_read + idx_tup_fetch FROM pg_stat_xact_user_tables WHERE relname = 'sagas'";
-        sqlx::query_scalar(read).fetch_one(conn).await.unwrap()
-    };
+    let trip = trip();
 
     let mut tx = begin_scan(database.pool()).await.unwrap();
     let before = rows_read(&mut tx).await;
@@ -194,4 +192,43 @@ async fn page_of_a_backlog_is_read_without_the_rest() {
     let read = rows_read(&mut tx).await - before;
     assert!(read < 100, "{read}");
     tx.rollback().await.unwrap();
+}
+
+#[tokio::test]
+async fn timers_read_none_of_100_000_sleeping_sagas() {
+    let database = TestDatabase::from_sql("sagas", &[crate::SCHEMA, crate::SLEEP_INDEX]).await;
+    let asleep = "INSERT INTO sagas (id, kind, subject_id, definition_version, definition_hash, status, step,
+            direction, command_id, wait, attempt, asks, epoch, version, data, started_at, step_since, next_action_at,
+            updated_at)
+        SELECT gen_random_uuid(), 'trip', gen_random_uuid(), 1, 'hash', 'RUNNING', 'book', 'FORWARD', 'command',
+            'ASLEEP', 0, 0, 1, 1, '{}', now(), now(), now() + interval '1 hour' + n * interval '10 ms', now()
+          FROM generate_series(1, 100000) AS n;
+        ANALYZE sagas";
+    sqlx::raw_sql(asleep)
+        .execute(database.pool())
+        .await
+        .unwrap();
+
+    let (mut tx, trip) = (begin_scan(database.pool()).await.unwrap(), trip());
+    let before = rows_read(&mut tx).await;
+    let (due, _) = due(&mut tx, [&trip].into_iter(), None, 200).await.unwrap();
+    let parked = parked(&mut tx, [&trip].into_iter(), 2.0, &[], 200).await;
+    assert_eq!((due.len(), parked.unwrap().len()), (0, 0));
+    let read = rows_read(&mut tx).await - before;
+    assert!(read < 10, "{read}");
+    tx.rollback().await.unwrap();
+}
+
+fn trip() -> DefinitionId {
+    DefinitionId {
+        kind: "trip".to_owned(),
+        version: 1,
+        hash: "hash".to_owned(),
+    }
+}
+
+async fn rows_read(conn: &mut PgConnection) -> i64 {
+    let read =
+        "SELECT seq_tup_read + idx_tup_fetch FROM pg_stat_xact_user_tables WHERE relname = 'sagas'";
+    sqlx::query_scalar(read).fetch_one(conn).await.unwrap()
 }

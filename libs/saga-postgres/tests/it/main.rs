@@ -20,6 +20,7 @@ mod registry;
 mod released_api;
 mod shutdown;
 
+mod sleep;
 mod support;
 mod timers;
 mod trip;

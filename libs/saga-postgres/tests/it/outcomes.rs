@@ -205,9 +205,9 @@ async fn outcome_that_waited_for_the_row_sees_the_saved_command() {
     );
 }
 
-/// For example by a timer. The first attempt to save the outcome must leave neither an inbox row nor a timeline.
+/// For example by a timer.
 #[tokio::test]
-async fn outcome_is_applied_to_a_saga_that_changed_after_it_was_read() {
+async fn outcome_is_applied_to_a_saga_that_changed_while_it_waited() {
     // Without and with a local step.
     for (says, entry, notes) in [
         ("DONE", "STEP_SUCCEEDED", 0),
@@ -237,7 +237,7 @@ async fn outcome_is_applied_to_a_saga_that_changed_after_it_was_read() {
 /// The lock order of all instances: the rival may need the saga next.
 #[tokio::test]
 async fn outcome_that_waits_for_its_inbox_row_has_not_locked_its_saga() {
-    // An outcome that is applied, and one that is late: they take different statements.
+    // An outcome that is applied, and one that is late.
     for step in ["book-hotel", "rent-car"] {
         let fixture = Fixture::new().await;
         let engine = fixture.engine("a");

@@ -17,6 +17,7 @@ mod operator;
 mod random_runs;
 mod shape;
 mod simulation;
+mod sleep;
 mod sweep;
 mod trip;
 mod waits;

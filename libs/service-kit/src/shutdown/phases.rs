@@ -23,6 +23,7 @@ struct Inner {
 impl Shutdown {
     /// A shutdown that may take `grace` in total and starts with [`begin`](Self::begin).
     pub fn new(grace: Duration) -> Self {
+        crate::owned::own_detached_work();
         let inner = Inner {
             grace,
             begun: CancellationToken::new(),

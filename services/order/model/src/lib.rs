@@ -22,5 +22,4 @@ pub const ADMISSION_CHECK: &str = "admission";
 /// `GetOrderHistory` returns at most so many events of one order.
 pub const HISTORY_EVENTS_MAX: u16 = 1_000;
 
-/// In a saga's timeline, the entry that stands for those that are left out.
-pub const NOT_SHOWN: &str = "NOT_SHOWN";
+pub use tercet_saga::NOT_SHOWN;

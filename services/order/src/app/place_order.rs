@@ -2,14 +2,16 @@
 
 use std::{collections::HashMap, sync::Arc, time::Duration};
 
+use sqlx::PgConnection;
 use tercet_batching::{Batch, Job};
 use tercet_crash_point::durable;
 use tercet_idempotency::{Calls, Claim, Fingerprint, Key, RequestHash};
-use tercet_outbox::enqueue_in;
+use tercet_outbox::{Appended, enqueue_in};
 use tercet_saga::Direction;
-use tercet_saga_postgres::{NewSaga, SagaRef};
+use tercet_saga_postgres::{FollowUp, NewSaga, SagaRef};
 use tercet_statements::{BatchPool, Statement};
 use tercet_telemetry::propagation;
+use time::OffsetDateTime;
 use tracing::Span;
 
 use super::{App, Error, Inner, Response, Snapshot, idempotent};
@@ -113,27 +115,38 @@ impl Placing {
             return Ok(calls.into_results());
         };
 
-        let mut writes = Statement::new();
-        let orders = store::orders::insert_in(&mut writes, priced, now);
-        let (mut sagas, mut new_events) = (Vec::new(), Vec::new());
-        for (call, order) in calls.fresh().zip(&orders) {
-            let _trace = call.span.enter();
-            sagas.push(self.new_saga(order));
-            new_events.push(events::placed(order, &app.order_topic)?);
-        }
-        let starting = app.engine.start_in::<Saga>(&mut writes, sagas)?;
-        let enqueued = enqueue_in(&mut writes, new_events)?;
-        let responses = orders.into_iter().map(first_response).collect();
-        let written = calls.complete(&mut tx, writes, responses).await?;
-        let appended = enqueued.appended(&written)?;
-        let first_commands = starting.finish(&mut tx).await?;
+        let (events, first_commands) = self.write(&mut tx, &mut calls, priced, now).await?;
         durable("order.place", tx.commit()).await?;
 
-        app.wake.committed(appended);
+        app.wake.committed(events);
         for command in first_commands {
             app.engine.follow_up(command);
         }
         Ok(calls.into_results())
+    }
+
+    /// Saves the orders with their sagas, their events and the keys' responses, in one statement. Returns what must
+    /// follow the commit.
+    async fn write(
+        &self,
+        conn: &mut PgConnection,
+        calls: &mut Calls<'_, Call, Response>,
+        priced: Vec<(OrderIds, NewOrder)>,
+        now: OffsetDateTime,
+    ) -> Result<(Vec<Appended>, Vec<FollowUp>), Error> {
+        let mut statement = Statement::new();
+        let orders = store::orders::insert_in(&mut statement, priced, now);
+        let (mut sagas, mut new_events) = (Vec::new(), Vec::new());
+        for (call, order) in calls.fresh().zip(&orders) {
+            let _trace = call.span.enter();
+            sagas.push(self.new_saga(order));
+            new_events.push(events::placed(order, &self.app.order_topic)?);
+        }
+        let sagas = self.app.engine.start_in::<Saga>(&mut statement, sagas)?;
+        let events = enqueue_in(&mut statement, new_events)?;
+        let responses = orders.into_iter().map(first_response).collect();
+        let written = calls.complete(conn, statement, responses).await?;
+        Ok((events.appended(&written)?, sagas.finish(conn).await?))
     }
 
     /// The saga's data has all that its commands and their undos need. It continues the current trace.

@@ -8,6 +8,4 @@ pub(crate) mod status;
 pub use server::Orders;
 
 pub use crate::compat::grpc::*;
-pub use crate::operations::{
-    bulk_jobs::grpc::BulkJobs, dead_letters::grpc::InboxAdmin, sagas::grpc::SagaAdmin,
-};
+pub use crate::operations::{bulk_jobs::grpc::BulkJobs, dead_letters::grpc::InboxAdmin};

@@ -5,7 +5,8 @@ use std::time::Duration;
 use tercet_contracts::ERRORS;
 use tercet_grpc_status::{Code, FieldViolations, Problem, Reason};
 use tercet_order_model::archive::Tombstone;
-use tercet_saga_postgres::{Overloaded, Refusal};
+use tercet_saga_postgres::Overloaded;
+use tercet_sdk::admin::{self, Why};
 use tercet_service_kit::server::{OVERLOADED, internal, unavailable};
 use tonic::Status;
 
@@ -16,14 +17,9 @@ use crate::{
 
 const INVALID_REQUEST: Reason = Reason::new("INVALID_REQUEST");
 const ORDER_NOT_FOUND: Reason = Reason::new("ORDER_NOT_FOUND");
-const SAGA_NOT_FOUND: Reason = Reason::new("SAGA_NOT_FOUND");
 const DEAD_LETTER_NOT_FOUND: Reason = Reason::new("DEAD_LETTER_NOT_FOUND");
 const DEAD_LETTER_TOO_OLD: Reason = Reason::new("DEAD_LETTER_TOO_OLD");
 const DEAD_LETTER_STILL_POISON: Reason = Reason::new("DEAD_LETTER_STILL_POISON");
-const SAGA_CHANGED: Reason = Reason::new("SAGA_CHANGED");
-const SAGA_PAST_PIVOT: Reason = Reason::new("SAGA_PAST_PIVOT");
-const SAGA_STATE: Reason = Reason::new("SAGA_STATE");
-const SAGA_UNRUNNABLE: Reason = Reason::new("SAGA_UNRUNNABLE");
 const BULK_JOB_NOT_FOUND: Reason = Reason::new("BULK_JOB_NOT_FOUND");
 const BULK_JOB_ID_REUSED: Reason = Reason::new("BULK_JOB_ID_REUSED");
 const BULK_JOB_NOT_STARTABLE: Reason = Reason::new("BULK_JOB_NOT_STARTABLE");
@@ -111,27 +107,14 @@ fn order_not_found(id: OrderId, why: &str) -> Problem {
         .resource("Order", id.to_string())
 }
 
-/// Retrying the same call does not help with any of these.
 fn saga_problem(error: SagaError) -> Problem {
-    let (code, reason, id) = match error {
-        SagaError::NotFound(id) => (Code::NotFound, SAGA_NOT_FOUND, id),
-        SagaError::OnlyCancelled(id) => (Code::FailedPrecondition, SAGA_STATE, id),
-        SagaError::Unrunnable(id) => (Code::FailedPrecondition, SAGA_UNRUNNABLE, id),
-        SagaError::Refused { saga_id, refusal } => match refusal {
-            Refusal::Changed { .. } => (Code::Aborted, SAGA_CHANGED, saga_id),
-            Refusal::PastPivot => (Code::FailedPrecondition, SAGA_PAST_PIVOT, saga_id),
-            _ => (Code::FailedPrecondition, SAGA_STATE, saga_id),
-        },
+    let (id, why) = match error {
+        SagaError::NotFound(id) => (id, Why::NotFound),
+        SagaError::OnlyCancelled(id) => (id, Why::State),
+        SagaError::Unrunnable(id) => (id, Why::Unrunnable),
+        SagaError::Refused { saga_id, refusal } => (saga_id, Why::Refused(refusal)),
     };
-    let problem = problem(code, reason, error.to_string()).with("saga_id", id.to_string());
-    match error {
-        SagaError::NotFound(_) => problem.resource("Saga", id.to_string()),
-        SagaError::Refused {
-            refusal: Refusal::Changed { version },
-            ..
-        } => problem.with("version", version.to_string()),
-        _ => problem.precondition("STATE", format!("sagas/{id}"), error.to_string()),
-    }
+    admin::problem(id, why, &error.to_string())
 }
 
 /// `InvalidArgument` with all field violations.

@@ -6,7 +6,7 @@ use tercet_contracts::{
     command::{CORRELATION_ID_HEADER, SAGA_ID_HEADER},
     events::v1::{
         MissingLine, OrderCancelRefused, OrderCancelled, OrderCancelling, OrderConfirmed,
-        OrderPlaced, OrderRefundFailed, OrderRefundResolved, PricedLine,
+        OrderPlaced, OrderRefundFailed, OrderRefundResolved, OrderStuck, PricedLine,
     },
 };
 use tercet_outbox::NewEvent;
@@ -115,6 +115,21 @@ pub fn refund_failure(
             reason,
         },
     )
+}
+
+pub(crate) fn stuck(
+    order: &Order,
+    step: &str,
+    reason: &str,
+    topic: &str,
+) -> Result<NewEvent, serde_json::Error> {
+    let event = OrderStuck {
+        order_id: order.id.to_string(),
+        occurred_at: None,
+        step: step.to_owned(),
+        reason: reason.to_owned(),
+    };
+    new_event(order, topic, &event)
 }
 
 /// The database sets `occurred_at` when the event is inserted.

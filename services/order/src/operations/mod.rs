@@ -5,7 +5,6 @@
 pub(crate) mod bulk_jobs;
 pub(crate) mod catalogue;
 pub(crate) mod dead_letters;
-mod filters;
 pub(crate) mod history;
 pub(crate) mod reports;
 pub(crate) mod sagas;

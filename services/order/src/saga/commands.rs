@@ -1,23 +1,18 @@
 //! Commands: domain → the RPC that sends them.
 
-use std::time::Duration;
-
 use futures::future::BoxFuture;
 use tercet_contracts::{
     inventory::v1::{self as inventory, inventory_service_client::InventoryServiceClient},
     payment::v1::{self as payment, payment_service_client::PaymentServiceClient},
     saga::v1 as pb,
 };
-use tercet_saga::Direction;
 use tercet_saga_postgres::Outgoing;
+use tercet_sdk::protocol::client::{DEADLINE, context};
 use tercet_service_kit::{client::Peer, server::MESSAGE_BYTES_MAX};
 use tonic::{Status, transport::Channel};
 
 use super::{cancel_order, place_order};
 use crate::domain::Sku;
-
-/// A participant only saves a command and acks it, so this is enough.
-pub(super) const DEADLINE: Duration = Duration::from_secs(5);
 
 type Response<'a> = BoxFuture<'a, Result<Option<pb::CommandAck>, Status>>;
 
@@ -167,20 +162,6 @@ pub(super) fn place_order_rpc<'a>(
                 currency: currency.to_string(),
             },
         ),
-    }
-}
-
-fn context<C>(outgoing: &Outgoing<C>) -> pb::CommandContext {
-    let direction = match outgoing.direction {
-        Direction::Forward => pb::Direction::Forward,
-        Direction::Backward => pb::Direction::Backward,
-    };
-    pb::CommandContext {
-        saga_id: outgoing.saga_id.to_string(),
-        command_id: outgoing.command_id.clone(),
-        step: outgoing.step.to_owned(),
-        direction: direction.into(),
-        epoch: outgoing.epoch,
     }
 }
 

@@ -3,7 +3,7 @@
 
 use sqlx::PgConnection;
 use tercet_outbox::{Appended, enqueue, enqueue_all};
-use tercet_saga_postgres::{BoxError, LocalStep};
+use tercet_saga_postgres::{BoxError, LocalStep, Stuck};
 use tracing::info_span;
 
 use super::{
@@ -73,6 +73,25 @@ pub(crate) async fn cancel_order(
             events::cancelled(&order, &reason, topic)?
         }
     };
+    enqueue(conn, event).await?;
+    Ok(())
+}
+
+/// Publishes that the order's saga is stuck. An order that is missing or corrupt may be the reason, and must not keep
+/// the saga from being marked.
+pub(super) async fn publish_stuck(
+    conn: &mut PgConnection,
+    stuck: &Stuck,
+    topic: &str,
+) -> Result<(), BoxError> {
+    let id = stuck.saga.subject_id.into();
+    match orders::load(conn, id).await {
+        Ok(Some(_)) => {}
+        Err(error) if error.is_transient() => return Err(error.into()),
+        Ok(None) | Err(_) => return Ok(()),
+    }
+    let order = orders::raise_version(conn, id).await?;
+    let event = events::stuck(&order, &stuck.step, &stuck.reason, topic)?;
     enqueue(conn, event).await?;
     Ok(())
 }

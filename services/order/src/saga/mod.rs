@@ -2,7 +2,6 @@
 //!
 //! `place_order` and `cancel_order` are the definitions, from `tercet-order-model`. They do no IO.
 
-mod acks;
 mod commands;
 mod consumer;
 mod engine;
@@ -10,6 +9,7 @@ mod failed_refunds;
 pub(crate) mod local_steps;
 mod participants;
 pub mod replies;
+mod reply_check;
 
 pub use consumer::Outcomes;
 pub use engine::engine;

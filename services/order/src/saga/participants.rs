@@ -7,19 +7,18 @@ use tercet_order_model::{Service, saga::StepInfo};
 use tercet_outbox::Wake;
 use tercet_saga_postgres::{
     Ack, BoxError, LocalStep, OnCommit, OutcomeEvent, Outgoing, Participants, ReadError, SagaRef,
-    SendError,
+    SendError, Stuck,
 };
+use tercet_sdk::protocol::client::{self, in_trace};
 use tercet_service_kit::client::Peer;
-use tercet_telemetry::propagation;
 use tracing::{Instrument as _, Span};
 
 use super::{
-    acks,
     cancel_order::{self, CancelOrder, ConfirmedOrder},
-    commands::{self, DEADLINE, Rpc},
+    commands::{self, Rpc},
     local_steps,
     place_order::{self, OrderInProgress, PlaceOrder},
-    replies,
+    replies, reply_check,
 };
 
 /// A reservation's time starts with its transaction, and the event's time is taken later in it.
@@ -50,6 +49,16 @@ impl Services {
         }
     }
 
+    async fn publish_stuck(
+        &self,
+        conn: &mut PgConnection,
+        stuck: &Stuck,
+    ) -> Result<OnCommit, BoxError> {
+        local_steps::publish_stuck(conn, stuck, &self.order_topic).await?;
+        let wake = self.wake.clone();
+        Ok(OnCommit::new(move || wake.notify()))
+    }
+
     /// The participant that the saga's definition names for this step.
     fn peer(&self, step: &str) -> Result<&Peer, SendError> {
         StepInfo::find(step)
@@ -59,11 +68,7 @@ impl Services {
 }
 
 async fn call(peer: &Peer, rpc: Rpc<'_>, span: Span) -> Result<Ack, SendError> {
-    // The server enforces `DEADLINE`; this limit is for a server that no longer responds.
-    let limit = DEADLINE + Duration::from_secs(1);
-    // The guard decides a command once, whichever instances get it.
-    let response = peer.call_idempotent(span, rpc.name, limit, rpc.send).await;
-    acks::ack(response.map_err(|status| acks::error(&status))?)
+    client::ack(client::call(peer, span, rpc.name, rpc.send).await?)
 }
 
 impl Participants<CancelOrder> for Services {
@@ -73,12 +78,29 @@ impl Participants<CancelOrder> for Services {
         call(peer, rpc, command_span(&outgoing)).await
     }
 
+    async fn stuck(&self, conn: &mut PgConnection, stuck: &Stuck) -> Result<OnCommit, BoxError> {
+        self.publish_stuck(conn, stuck).await
+    }
+
     fn span(&self, saga: &SagaRef, occasion: &'static str) -> Span {
         saga_span(saga, occasion)
     }
 
     fn read(&self, outcome: &OutcomeEvent) -> Result<cancel_order::Reply, ReadError> {
         replies::read(outcome)
+    }
+
+    fn read_for(
+        &self,
+        outcome: &OutcomeEvent,
+        order: &ConfirmedOrder,
+    ) -> Result<cancel_order::Reply, ReadError> {
+        let reply = Participants::<CancelOrder>::read(self, outcome)?;
+        reply_check::check(
+            outcome,
+            (order.order_id, order.payment_id, order.reservation_id),
+        )?;
+        Ok(reply)
     }
 
     async fn run_local(
@@ -106,6 +128,10 @@ impl Participants<PlaceOrder> for Services {
         call(peer, rpc, command_span(&outgoing)).await
     }
 
+    async fn stuck(&self, conn: &mut PgConnection, stuck: &Stuck) -> Result<OnCommit, BoxError> {
+        self.publish_stuck(conn, stuck).await
+    }
+
     fn span(&self, saga: &SagaRef, occasion: &'static str) -> Span {
         saga_span(saga, occasion)
     }
@@ -122,6 +148,19 @@ impl Participants<PlaceOrder> for Services {
             );
         }
         replies::read(outcome)
+    }
+
+    fn read_for(
+        &self,
+        outcome: &OutcomeEvent,
+        order: &OrderInProgress,
+    ) -> Result<place_order::Reply, ReadError> {
+        let reply = Participants::<PlaceOrder>::read(self, outcome)?;
+        reply_check::check(
+            outcome,
+            (order.order_id, order.payment_id, order.reservation_id),
+        )?;
+        Ok(reply)
     }
 
     async fn run_local(
@@ -161,9 +200,7 @@ fn command_span<C>(outgoing: &Outgoing<C>) -> Span {
         tercet.saga.epoch = outgoing.epoch,
         tercet.command.id = outgoing.command_id,
     );
-    // The parent is stored with the saga, so commands stay in its trace after a restart.
-    propagation::set_parent(&span, &trace_context(outgoing.traceparent.clone()));
-    span
+    in_trace(span, outgoing.traceparent.as_deref())
 }
 
 fn saga_span(saga: &SagaRef, occasion: &'static str) -> Span {
@@ -173,13 +210,5 @@ fn saga_span(saga: &SagaRef, occasion: &'static str) -> Span {
         tercet.order.id = %saga.subject_id,
         tercet.saga.id = %saga.saga_id,
     );
-    propagation::set_parent(&span, &trace_context(saga.traceparent.clone()));
-    span
-}
-
-fn trace_context(traceparent: Option<String>) -> BTreeMap<String, String> {
-    traceparent
-        .map(|value| ("traceparent".to_owned(), value))
-        .into_iter()
-        .collect()
+    in_trace(span, saga.traceparent.as_deref())
 }

@@ -2,10 +2,11 @@
 
 use std::{fs, path::Path};
 
-const FILES_MAX: usize = 20;
+/// Twenty for the order, and five for its refund.
+const FILES_MAX: usize = 25;
 
 #[test]
-fn guide_names_at_most_twenty_files_and_functions_that_exist() {
+fn guide_names_few_files_and_functions_that_exist() {
     let docs = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../docs");
     let guide = fs::read_to_string(docs.join("follow-one-order.md")).unwrap();
     let rows = guide.lines().map(|line| line.split(" | ").collect());

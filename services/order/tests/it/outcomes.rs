@@ -197,6 +197,9 @@ async fn other_events_are_skipped() {
     for other in ["tercet.events.v1.ReservationExpired", "some.other.Type"] {
         let mut event = outcome(&order, "reserve-stock:forward", &reserved);
         event.headers.insert("ce_type".to_owned(), other.to_owned());
+        event
+            .headers
+            .insert("ce_outcome".to_owned(), "info".to_owned());
         assert_eq!(fixture.handle(event).await.unwrap(), Handled::Skipped);
     }
     assert_eq!(fixture.count(INBOX_ROWS).await, 0);
@@ -249,7 +252,31 @@ async fn invalid_outcomes_move_to_dead_letters() {
     malformed.payload = b"{".to_vec();
     let mut without_id = good.clone();
     without_id.headers.remove("ce_id");
+    let mut unknown_type = good.clone();
+    unknown_type
+        .headers
+        .insert("ce_type".to_owned(), "some.other.Type".to_owned());
+    let about = |field: &str| {
+        let mut message = good.clone();
+        message.payload = format!(r#"{{"{field}":"{}"}}"#, Uuid::now_v7()).into_bytes();
+        message
+    };
+    let released = events::ReservationReleased::default();
+    let charged = events::PaymentCharged::default();
     for (what, message) in [
+        ("unknown type", unknown_type),
+        ("another order", about("orderId")),
+        ("another order, in proto's spelling", about("order_id")),
+        ("another reservation", about("reservationId")),
+        ("another payment", about("paymentId")),
+        (
+            "the undo's reply",
+            outcome(&order, "reserve-stock:forward", &released),
+        ),
+        (
+            "another step's reply",
+            outcome(&order, "reserve-stock:forward", &charged),
+        ),
         ("unknown saga", unknown_saga),
         ("malformed", malformed),
         ("without id", without_id),
@@ -257,6 +284,7 @@ async fn invalid_outcomes_move_to_dead_letters() {
         let result = fixture.handle(message).await;
         assert!(matches!(result, Err(HandleError::Poison(_))), "{what}");
     }
+    assert_eq!(fixture.count(TRANSITIONS).await, 1);
     assert_eq!(fixture.count(INBOX_ROWS).await, 0);
 }
 

@@ -53,10 +53,10 @@ async fn confirmed_order_takes_a_fixed_number_of_statements() {
     });
     // The key; the prices; the order with its saga, its event and the response.
     let mut expected = vec!["BEGIN", "INSERT", "SELECT", "SELECT", "COMMIT"];
-    // The saga is read, and saved with the inbox row.
-    expected.extend(["SELECT", "SELECT"].repeat(steps.len() - 1));
+    // The saga is locked, and saved with the inbox row.
+    expected.extend(["BEGIN", "SELECT", "SELECT", "COMMIT"].repeat(steps.len() - 1));
     // The same, with the order and its event.
-    expected.extend(["SELECT", "BEGIN", "SELECT", "UPDATE", "SELECT", "COMMIT"]);
+    expected.extend(["BEGIN", "SELECT", "SELECT", "UPDATE", "SELECT", "COMMIT"]);
     assert_eq!(statements.await, expected);
     let confirmed = fixture.count("SELECT count(*) FROM orders WHERE state = 'CONFIRMED'");
     assert_eq!(confirmed.await, 10);

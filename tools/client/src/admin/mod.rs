@@ -32,24 +32,38 @@ impl Remotes {
         PerService::from_fn(|service| Remote::of(service, global)).transpose()
     }
 
-    /// Calls all services concurrently.
+    /// Calls all services concurrently. A [foreign](Remote::is_foreign) participant has nothing to answer.
     pub async fn ask_all<'a, T, F: Future<Output = Result<Vec<T>, Failure>>>(
         &'a self,
         ask: impl Fn(Service, &'a Remote) -> F,
     ) -> Answers<T> {
         let (mut answers, mut failures) = (Vec::new(), Vec::new());
-        for answer in join_all(Service::ALL.map(|it| ask(it, &self[it]))).await {
+        let all = join_all(Service::ALL.map(|it| ask(it, &self[it]))).await;
+        for (service, answer) in Service::ALL.into_iter().zip(all) {
             match answer {
                 Ok(answer) => answers.extend(answer),
+                Err(failure) if self.is_foreign(service, &failure).await => {}
                 Err(failure) => failures.push(failure),
             }
         }
         (answers, failures)
     }
 
+    async fn is_foreign(&self, service: Service, failure: &Failure) -> bool {
+        service != Service::Order
+            && failure.has_reason("UNIMPLEMENTED")
+            && self[service].is_foreign().await
+    }
+
     pub async fn overview(&self) -> Answers<OverviewView> {
         self.ask_all(|service, remote| async move {
-            let overview = call!(remote, admin.get_overview, pb::GetOverviewRequest {}).await?;
+            let overview = match call!(remote, admin.get_overview, pb::GetOverviewRequest {}).await
+            {
+                Err(failure) if self.is_foreign(service, &failure).await => {
+                    pb::GetOverviewResponse::default()
+                }
+                answer => answer?,
+            };
             Ok(vec![OverviewView::new(service, overview)])
         })
         .await

@@ -13,7 +13,8 @@ use tercet_connect::{
 use tercet_contracts::{
     ACTOR, IDEMPOTENCY_KEY, REASON,
     admin::v1::{
-        admin_service_client::AdminServiceClient, outbox_service_client::OutboxServiceClient,
+        GetOverviewRequest, admin_service_client::AdminServiceClient,
+        outbox_service_client::OutboxServiceClient,
     },
     bulk::v1::bulk_job_service_client::BulkJobServiceClient,
     catalogue::v1::catalogue_service_client::CatalogueServiceClient,
@@ -32,7 +33,10 @@ use tercet_contracts::{
         payment_admin_service_client::PaymentAdminServiceClient,
         payment_service_client::PaymentServiceClient,
     },
-    saga::v1::saga_admin_service_client::SagaAdminServiceClient,
+    saga::v1::{
+        participant_service_client::ParticipantServiceClient,
+        saga_admin_service_client::SagaAdminServiceClient,
+    },
 };
 use tonic::{
     Request, Response, Status,
@@ -52,6 +56,7 @@ use crate::{
 /// The largest page that the services send.
 pub const PAGE_SIZE_MAX: u16 = 200;
 
+const SAGAS_URL: &str = "TERCET_SAGAS_URL";
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(3);
 const KEEPALIVE_INTERVAL: Duration = Duration::from_secs(10);
 const KEEPALIVE_TIMEOUT: Duration = Duration::from_secs(5);
@@ -112,6 +117,17 @@ impl Remote {
     /// The inventory service of the command line.
     pub fn inventory(global: &Global) -> Result<Self, Failure> {
         Self::of(Service::Inventory, global)
+    }
+
+    /// The orchestrator of other sagas than the shop's, if `TERCET_SAGAS_URL` names one.
+    pub fn own_orchestrator(global: &Global) -> Result<Option<Self>, Failure> {
+        let variables = Variables::from_env();
+        let connect = |url| {
+            let credentials = Credentials::read(&variables, SAGAS_URL)
+                .map_err(|error| Failure::usage(error.to_string()))?;
+            Self::with_credentials("orchestrator", url, global.timeout(), credentials)
+        };
+        variables.get(SAGAS_URL).map(connect).transpose()
     }
 
     /// The program `service` at `url`, each call limited to `timeout`.
@@ -187,6 +203,10 @@ impl Remote {
         SagaAdminServiceClient::new(self.channel.clone())
     }
 
+    pub fn participant(&self) -> ParticipantServiceClient<Channel> {
+        ParticipantServiceClient::new(self.channel.clone())
+    }
+
     pub fn inbox(&self) -> InboxAdminServiceClient<Channel> {
         InboxAdminServiceClient::new(self.channel.clone())
     }
@@ -224,6 +244,13 @@ impl Remote {
         let request = self.request(HealthCheckRequest::default());
         let answer = HealthClient::new(self.channel.clone()).check(request).await;
         answer.is_ok_and(|answer| answer.get_ref().status() == ServingStatus::Serving)
+    }
+
+    /// Whether it serves, but has no admin API: a participant that implements the protocol and no more.
+    pub async fn is_foreign(&self) -> bool {
+        let request = self.request(GetOverviewRequest {});
+        let answer = self.admin().get_overview(request).await;
+        answer.is_err_and(|it| it.code() == tonic::Code::Unimplemented) && self.serves().await
     }
 
     /// A request with a deadline that is sent along, unlike an endpoint's timeout.

@@ -34,6 +34,7 @@ pub(super) fn sentence(event_type: &str, payload: &Value) -> (Tone, String) {
         "OrderCancelling" => (Tone::Warn, "is being cancelled".to_owned()),
         "OrderCancelRefused" => (Tone::Warn, format!("stays confirmed: {reason}")),
         "OrderCancelled" => (Tone::Bad, format!("cancelled: {reason}")),
+        "OrderStuck" => (Tone::Bad, format!("needs an operator: {reason}")),
         "StockReserved" => (Tone::Plain, format!("reserved {}", lines(payload))),
         "ReservationRefused" => {
             let missing = missing(payload);

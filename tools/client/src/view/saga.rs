@@ -125,6 +125,11 @@ impl SagaView {
         is_live(&self.status)
     }
 
+    /// Whether it is one of the shop's. Of any other, `order_id` is the subject.
+    pub fn is_of_an_order(&self) -> bool {
+        tercet_order_model::saga::kinds().contains(&self.kind.as_str())
+    }
+
     /// The status, and whether it waits for an operator.
     pub fn standing(&self) -> String {
         if self.stuck_reason.is_empty() {
@@ -160,7 +165,14 @@ impl SagaView {
                 ("because", self.failure_reason.clone()),
                 ("step", step.trim().to_owned()),
                 ("command", self.command_id.clone()),
-                ("order", self.order_id.clone()),
+                (
+                    if self.is_of_an_order() {
+                        "order"
+                    } else {
+                        "subject"
+                    },
+                    self.order_id.clone(),
+                ),
                 ("started", clock(self.create_time.as_deref())),
                 ("changed", clock(self.update_time.as_deref())),
                 ("next timer", clock(self.next_action_time.as_deref())),

@@ -41,8 +41,13 @@ pub(super) async fn compensate<'a>(form: &'a Form<'a>) -> Result<Plan<'a>, Failu
     let (saga, saga_id, wish) = fetch(form).await?;
     let request = pb::TurnBackSagaRequest { saga_id, wish };
     let call = async move { call!(form.visit.remotes.order, sagas.turn_back_saga, request).await };
+    let effect = if saga.is_of_an_order() {
+        "Compensates the saga: any charge is refunded, the stock is released, and the order is cancelled."
+    } else {
+        "Compensates the saga: its steps are undone, the last one first."
+    };
     Ok(Plan {
-        effect: "Compensates the saga: any charge is refunded, the stock is released, and the order is cancelled.".into(),
+        effect: effect.into(),
         refusal: compensate_refusal(&saga),
         ..plan(&saga, "Compensate the saga", "saga compensate", call)
     })
@@ -60,13 +65,6 @@ pub(super) async fn close<'a>(form: &'a Form<'a>) -> Result<Plan<'a>, Failure> {
         }
     };
     let (saga, saga_id, wish) = fetch(form).await?;
-    let order = orders::fetch(form.visit, &saga.order_id).await?;
-    let payment = optional(payments::fetch(form.visit, &order.payment_id).await)?;
-    let payment = payment.map(|it| it.payment);
-    let stock = orders::reservation_state(form.visit, &order).await?;
-    let is_settled = is_settled(end, payment.as_ref().map(PaymentView::state), stock);
-    let kept = payment.as_ref().map_or(0, kept_minor);
-    let or_none = |state: Option<String>| state.unwrap_or_else(|| "none".to_owned());
     let request = pb::CloseSagaRequest {
         saga_id,
         wish,
@@ -74,6 +72,32 @@ pub(super) async fn close<'a>(form: &'a Form<'a>) -> Result<Plan<'a>, Failure> {
     };
     let call = async move { call!(form.visit.remotes.order, sagas.close_saga, request).await };
     let mut plan = plan(&saga, "Close the saga", "saga close", call);
+    if !saga.is_of_an_order() {
+        let end = if end == OrderEnd::Confirmed {
+            "done"
+        } else {
+            "undone"
+        };
+        return Ok(Plan {
+            effect: format!(
+                "Ends the saga as FAILED, and treats its steps as {end}. No further command is sent. This cannot be undone."
+            ),
+            warning: Some(format!(
+                "First make sure at its participants that the steps are {end}."
+            )),
+            refusal: close_refusal(&saga),
+            confirmation: Some(saga.saga_id),
+            command: plan.command.option("as", end),
+            ..plan
+        });
+    }
+    let order = orders::fetch(form.visit, &saga.order_id).await?;
+    let payment = optional(payments::fetch(form.visit, &order.payment_id).await)?;
+    let payment = payment.map(|it| it.payment);
+    let stock = orders::reservation_state(form.visit, &order).await?;
+    let is_settled = is_settled(end, payment.as_ref().map(PaymentView::state), stock);
+    let kept = payment.as_ref().map_or(0, kept_minor);
+    let or_none = |state: Option<String>| state.unwrap_or_else(|| "none".to_owned());
     plan.facts.extend([
         ("Payment", or_none(payment.map(|it| it.state))),
         ("Money kept", money(kept, &order.currency)),
@@ -137,9 +161,14 @@ fn plan<'a, T>(
         ..
     } = saga;
     let command = Command::new(command).argument(&saga.saga_id);
+    let (subject, back) = if saga.is_of_an_order() {
+        ("Order", format!("/orders/{}", saga.order_id))
+    } else {
+        ("Subject", format!("/sagas/{}", saga.saga_id))
+    };
     Plan {
         facts: vec![
-            ("Order", saga.order_id.clone()),
+            (subject, saga.order_id.clone()),
             ("Saga", format!("{}, {status}", saga.kind)),
             (
                 "Step",
@@ -150,6 +179,6 @@ fn plan<'a, T>(
         ],
         // Not the version: it rises whenever a timer resends the command, also while a reason is typed.
         seen: format!("{status} {command_id} {stuck_reason} {epoch}"),
-        ..Plan::new(title, command, format!("/orders/{}", saga.order_id), call)
+        ..Plan::new(title, command, back, call)
     }
 }

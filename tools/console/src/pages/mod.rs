@@ -6,6 +6,7 @@ mod order_timeline;
 pub(crate) mod orders;
 pub(crate) mod overview;
 pub(crate) mod payments;
+pub(crate) mod playground;
 pub(crate) mod products;
 pub(crate) mod sagas;
 pub(crate) mod sign_in;
@@ -29,4 +30,8 @@ pub(crate) fn optional<T>(answer: Result<T, Failure>) -> Result<Option<T>, Failu
 
 fn views<V: From<M>, M>(messages: Vec<M>) -> Vec<V> {
     messages.into_iter().map(V::from).collect()
+}
+
+fn keep<T>(answer: Result<T, Failure>, failures: &mut Vec<Failure>) -> Option<T> {
+    answer.map_err(|failure| failures.push(failure)).ok()
 }

@@ -21,7 +21,7 @@ use tercet_contracts::{
 };
 use time::OffsetDateTime;
 
-use super::orders::keep;
+use super::keep;
 use crate::visit::Visit;
 
 /// What the services have stored about an order.

@@ -25,7 +25,7 @@ use tercet_service_kit::clock::{Clock as _, SystemClock};
 use time::{OffsetDateTime, format_description::well_known::Rfc3339};
 
 use super::{
-    optional,
+    keep, optional,
     order_timeline::{Records, fetch_headers},
     views,
 };
@@ -217,8 +217,4 @@ async fn audit_entries(remote: &Remote, target: &str) -> Result<Vec<AuditEntry>,
             return Ok(entries);
         }
     }
-}
-
-pub(super) fn keep<T>(answer: Result<T, Failure>, failures: &mut Vec<Failure>) -> Option<T> {
-    answer.map_err(|failure| failures.push(failure)).ok()
 }

@@ -15,7 +15,7 @@ use tercet_contracts::{
     order::v1::{GetLastHourRequest, ListOrdersRequest},
 };
 
-use super::orders::keep;
+use super::keep;
 use crate::{
     command::Command,
     page::{Answer, Page},

@@ -10,7 +10,7 @@ use tercet_client::{
 };
 use tercet_contracts::payment::v1 as pb;
 
-use super::{orders::keep, views};
+use super::{keep, views};
 use crate::{
     command::Command,
     page::{Answer, Page},

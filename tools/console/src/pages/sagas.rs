@@ -1,10 +1,12 @@
-//! The stuck groups, and the sagas that a filter selects.
+//! The stuck groups, the sagas that a filter selects, and one saga without its order.
 
+use axum::{extract::Path, response::Redirect};
 use serde_json::json;
 use tercet_client::{
     admin::SagaFilter,
     call,
-    view::{SagaView, StuckGroupView},
+    remote::required,
+    view::{InterventionView, SagaLogView, SagaView, StuckGroupView},
 };
 use tercet_contracts::saga::v1 as pb;
 
@@ -12,7 +14,8 @@ use super::views;
 use crate::{
     command::Command,
     page::{Answer, Page},
-    visit::Visit,
+    refusals::{close_refusal, compensate_refusal},
+    visit::{Visit, encode},
 };
 
 pub(crate) async fn list(visit: Visit) -> Answer {
@@ -55,4 +58,28 @@ pub(crate) async fn list(visit: Visit) -> Answer {
         "next": visit.link_with("page", &page.next_page_token),
     });
     Ok(Page::new("sagas.html", data).command(&command))
+}
+
+/// By its own id or its subject's.
+pub(crate) async fn show(visit: Visit, Path(saga_id): Path<String>) -> Answer {
+    let found = call!(
+        visit.remotes.order,
+        sagas.get_saga,
+        pb::GetSagaRequest { saga_id }
+    )
+    .await?;
+    let saga = SagaView::from(required(found.saga, "saga")?);
+    let data = json!({
+        "saga": saga,
+        "is_live": saga.is_live(),
+        "compensate_refusal": compensate_refusal(&saga),
+        "close_refusal": close_refusal(&saga),
+        "log": views::<SagaLogView, _>(found.log),
+        "interventions": views::<InterventionView, _>(found.interventions),
+    });
+    Ok(Page::new("saga.html", data).command(&Command::new("saga show").argument(&saga.saga_id)))
+}
+
+pub(crate) async fn search(visit: Visit) -> Redirect {
+    Redirect::to(&format!("/sagas/{}", encode(visit.get("q").trim())))
 }

@@ -1,8 +1,8 @@
 //! Signing in and out.
 
 use axum::response::{IntoResponse as _, Redirect, Response};
-use tercet_client::{call, failure::Failure};
-use tercet_contracts::admin::v1::GetOverviewRequest;
+use tercet_client::{call, failure::Failure, remote::Remote};
+use tercet_contracts::{admin::v1::GetOverviewRequest, saga::v1::ListStuckGroupsRequest};
 
 use crate::{
     page::Page,
@@ -17,15 +17,21 @@ pub(crate) async fn sign_in(visit: Visit) -> Response {
         local_path(visit.get("next")),
     );
     let remotes = visit.remotes_for(&token);
-    let (names, failures) = remotes
-        .ask_all(|_, remote| async move {
-            Ok(vec![
-                call!(remote, admin.get_overview, GetOverviewRequest {})
-                    .await?
-                    .caller,
-            ])
-        })
-        .await;
+    let (names, failures) = if visit.console.settings.has_only_sagas {
+        // This API does not say who calls. It records the token's own name with each action.
+        match call!(
+            remotes.order,
+            sagas.list_stuck_groups,
+            ListStuckGroupsRequest {}
+        )
+        .await
+        {
+            Ok(_) => (vec!["operator".to_owned()], Vec::new()),
+            Err(failure) => (Vec::new(), vec![failure]),
+        }
+    } else {
+        remotes.ask_all(|_, remote| caller(remote)).await
+    };
     let Some(name) = names.into_iter().find(|name| !name.is_empty()) else {
         let off = || Failure::usage("the services have authentication off: no token is needed");
         return Page::sign_in(next, Some(failures.into_iter().next().unwrap_or_else(off)))
@@ -37,6 +43,11 @@ pub(crate) async fn sign_in(visit: Visit) -> Response {
         Redirect::to(next),
     )
         .into_response()
+}
+
+async fn caller(remote: &Remote) -> Result<Vec<String>, Failure> {
+    let overview = call!(remote, admin.get_overview, GetOverviewRequest {}).await?;
+    Ok(vec![overview.caller])
 }
 
 pub(crate) async fn sign_out(visit: Visit) -> Response {

@@ -2,8 +2,13 @@
 
 use secrecy::ExposeSecret as _;
 use serde_json::Value;
-use tercet_client::service::{PerService, Service};
+use tercet_client::{
+    remote::Remote,
+    service::{PerService, Service},
+};
+use tercet_connect::grpc::Credentials;
 use tercet_order_model::ADMISSION_CHECK;
+use tokio::time::timeout;
 
 use super::{Check, Purpose, Setup, catalogue, databases::Database};
 use crate::{
@@ -19,6 +24,8 @@ pub(super) struct System {
     parts: Parts,
     /// Whether `/readyz` is 200. It is also while an optional check fails.
     is_ready: PerService<bool>,
+    /// A participant that is not ours has neither our `/readyz` nor our database.
+    is_foreign: PerService<bool>,
 }
 
 impl System {
@@ -27,17 +34,20 @@ impl System {
         let (urls, owners) = (setup.endpoints.databases.urls(), &setup.migrate_urls);
         let admin = setup.endpoints.admin();
         let database = |service| Database::query(service, urls[service], &owners[service]);
-        let (databases, mut parts, gateway, is_ready) = tokio::join!(
+        let (databases, mut parts, gateway, is_ready, is_foreign) = tokio::join!(
             PerService::join(database),
             Parts::query(&setup.endpoints, ANSWER_WITHIN),
             processor(&setup.endpoints),
             PerService::join(|service| health::is_ready(admin[service])),
+            PerService::join(|service| is_foreign(service, &setup.grpc[service])),
         );
         parts.gateway = parts.gateway.and(gateway);
+        let is_foreign = PerService::from_fn(|it| is_foreign[it] && parts.services[it].is_err());
         Self {
             databases,
             parts,
             is_ready,
+            is_foreign,
         }
     }
 
@@ -50,6 +60,7 @@ impl System {
     /// Whether a part answers as itself.
     pub(super) fn answers(&self, part: Part) -> bool {
         match part {
+            Part::Database(service) | Part::Service(service) if self.is_foreign[service] => true,
             Part::Database(service) => self.databases[service].is_postgres,
             Part::Kafka => self.parts.broker.is_ok(),
             Part::Gateway => self.parts.gateway.is_ok(),
@@ -90,7 +101,10 @@ impl System {
     /// None unless both databases answer.
     pub(super) async fn catalogue_checks(&self, setup: &Setup) -> Vec<Check> {
         let services = [Service::Order, Service::Inventory];
-        if services.iter().any(|it| self.databases[*it].state.is_err()) {
+        if services
+            .iter()
+            .any(|it| self.is_foreign[*it] || self.databases[*it].state.is_err())
+        {
             return Vec::new();
         }
         let urls = setup.endpoints.databases.urls();
@@ -103,7 +117,10 @@ impl System {
             let found = "not running: no database and no service answers";
             return vec![Check::ok(purpose, "system", found)];
         }
-        let databases = self.databases.iter();
+        let databases = self
+            .databases
+            .iter()
+            .filter(|(it, _)| !self.is_foreign[*it]);
         let mut checks: Vec<Check> = databases
             .flat_map(|(_, database)| database.checks(setup.skew_max))
             .collect();
@@ -118,8 +135,29 @@ impl System {
             ),
         });
         let services = self.parts.services.iter();
-        checks.extend(services.map(|(it, health)| readiness(it, health, self.is_ready[it])));
+        checks.extend(services.map(|(it, health)| {
+            if self.is_foreign[it] {
+                let found = format!(
+                    "another implementation serves at {}; its data is not checked",
+                    setup.grpc[it]
+                );
+                return Check::ok(purpose, it.facts().program, found);
+            }
+            readiness(it, health, self.is_ready[it])
+        }));
         checks
+    }
+}
+
+/// `address` is `host:port`, so it is asked without TLS, and therefore without a credential.
+async fn is_foreign(service: Service, address: &str) -> bool {
+    let (program, url) = (service.facts().program, format!("http://{address}"));
+    let remote = Remote::with_credentials(program, &url, ANSWER_WITHIN, Credentials::default());
+    match remote {
+        Ok(remote) if service != Service::Order => {
+            timeout(ANSWER_WITHIN, remote.is_foreign()).await == Ok(true)
+        }
+        _ => false,
     }
 }
 

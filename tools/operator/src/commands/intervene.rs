@@ -29,16 +29,19 @@ pub struct Intervention {
 pub struct Close {
     #[command(flatten)]
     intervention: Intervention,
-    /// The state in which its order ends. First settle in payment and inventory what that means there
-    #[arg(long, value_enum)]
+    /// The state in which its order ends. First settle in payment and inventory what that means there.
+    /// For your own saga: --as done, or --as undone
+    #[arg(long, alias = "as", value_enum)]
     order: Order,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 pub enum Order {
     /// Paid, and its stock is sold; refused while money is being refunded or stock returned
+    #[value(alias = "done")]
     Confirmed,
     /// Nothing is reserved and no money kept: refund it with `tercet payment refund`
+    #[value(alias = "undone")]
     Cancelled,
 }
 

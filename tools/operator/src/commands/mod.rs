@@ -52,7 +52,10 @@ pub enum Command {
     #[command(subcommand)]
     Topic(topic::Topic),
     /// Read the sagas that run the orders, and retry, compensate or close them
-    #[command(subcommand)]
+    #[command(
+        subcommand,
+        after_help = "For your own sagas, set TERCET_SAGAS_URL to their orchestrator's gRPC address."
+    )]
     Saga(saga::Saga),
     /// Read the dead letters, and handle them again
     #[command(subcommand)]

@@ -31,7 +31,7 @@ pub enum Saga {
     },
     /// Send its outstanding command again now
     Retry(Intervention),
-    /// Undo what was done and cancel the order; refused once its stock is being committed
+    /// Undo what was done, which cancels an order; refused once the saga has reached its pivot
     #[command(name = "compensate", alias = "turn-back")]
     TurnBack(Intervention),
     /// Close a STUCK saga manually, as FAILED
@@ -51,7 +51,9 @@ pub struct List {
 
 impl Saga {
     pub async fn run(self, global: &Global, screen: &Screen) -> Result<(), Failure> {
-        let remote = Remote::order(global)?;
+        let own = Remote::own_orchestrator(global)?;
+        let is_shop = own.is_none();
+        let remote = own.map_or_else(|| Remote::order(global), Ok)?;
         match self {
             Self::List(args) => args.run(&remote, screen).await,
             Self::Groups => {
@@ -62,7 +64,9 @@ impl Saga {
                 );
                 let groups = answer.await?.groups.into_iter().map(StuckGroupView::from);
                 screen.list(&groups.collect::<Vec<_>>());
-                screen.suggest("tercet bulk retry --stuck-reason REASON --dry-run");
+                if is_shop {
+                    screen.suggest("tercet bulk retry --stuck-reason REASON --dry-run");
+                }
                 Ok(())
             }
             Self::Show { saga_id } => {

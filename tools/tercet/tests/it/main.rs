@@ -11,6 +11,7 @@
 mod command_line;
 mod demo;
 mod explain;
+mod new;
 mod reconcile;
 mod reconcile_exports;
 mod renamed;

@@ -4,7 +4,7 @@
 use serde::{Deserialize, Serialize};
 use tercet_saga::{Failure, Notice, Saga, Step, Verdict};
 
-use super::steps::{OrderSaga, OrderStep, Wording, of_version};
+use super::about::{About, OrderSaga};
 use crate::{
     Service,
     domain::{Currency, OrderId, PaymentId, ReservationId},
@@ -73,57 +73,6 @@ pub struct CancelOrder;
 
 // === definition ===
 
-impl OrderSaga for CancelOrder {
-    fn order_steps() -> Vec<OrderStep<Self>> {
-        vec![
-            OrderStep {
-                step: Step::compensatable_local(MARK_CANCELLING, |_| Local::MarkCancelling)
-                    .undo_local(|_| Local::MarkConfirmed),
-                since: 1,
-                service: Service::Order,
-                forward: Wording {
-                    stage: "being cancelled",
-                    awaited: "its cancellation to begin",
-                },
-                backward: Some(Wording {
-                    stage: "order is being confirmed again",
-                    awaited: "its confirmation",
-                }),
-            },
-            OrderStep {
-                step: Step::pivot(REFUND_PAYMENT, refund_payment),
-                since: 1,
-                service: Service::Payment,
-                forward: Wording {
-                    stage: "being cancelled: payment is being refunded",
-                    awaited: "its refund",
-                },
-                backward: None,
-            },
-            OrderStep {
-                step: Step::retriable(RETURN_STOCK, return_stock),
-                since: 1,
-                service: Service::Inventory,
-                forward: Wording {
-                    stage: "being cancelled: stock is being returned",
-                    awaited: "its stock to be returned",
-                },
-                backward: None,
-            },
-            OrderStep {
-                step: Step::retriable_local(MARK_CANCELLED, |_| Local::MarkCancelled),
-                since: 1,
-                service: Service::Order,
-                forward: Wording {
-                    stage: "being cancelled",
-                    awaited: "its cancellation to finish",
-                },
-                backward: None,
-            },
-        ]
-    }
-}
-
 impl Saga for CancelOrder {
     const NAME: &'static str = "cancel-order";
     const VERSION: u32 = 1;
@@ -134,12 +83,30 @@ impl Saga for CancelOrder {
     type Reply = Reply;
 
     fn steps() -> Vec<Step<Self>> {
-        of_version(Self::VERSION)
+        vec![
+            Step::compensatable_local(MARK_CANCELLING, |_| Local::MarkCancelling)
+                .undo_local(|_| Local::MarkConfirmed),
+            Step::pivot(REFUND_PAYMENT, refund_payment),
+            Step::retriable(RETURN_STOCK, return_stock),
+            Step::retriable_local(MARK_CANCELLED, |_| Local::MarkCancelled),
+        ]
     }
 
     fn compensated(_: &ConfirmedOrder, failure: &Failure) -> Option<Local> {
         Some(Local::PublishRefusal(failure.reason.clone()))
     }
+}
+
+// Who does each step, the order's stage while it runs, and what the order then waits for.
+impl OrderSaga for CancelOrder {
+    #[rustfmt::skip]
+    const ABOUT: &'static [About] = &[
+        About::new(MARK_CANCELLING, Service::Order, "being cancelled", "its cancellation to begin")
+            .undo("order is being confirmed again", "its confirmation"),
+        About::new(REFUND_PAYMENT, Service::Payment, "being cancelled: payment is being refunded", "its refund"),
+        About::new(RETURN_STOCK, Service::Inventory, "being cancelled: stock is being returned", "its stock to be returned"),
+        About::new(MARK_CANCELLED, Service::Order, "being cancelled", "its cancellation to finish"),
+    ];
 }
 
 // === steps ===

@@ -1,11 +1,13 @@
 //! The definitions of an order's sagas. They do no IO.
 
+mod about;
 pub mod budgets;
 pub mod cancel_order;
 pub mod place_order;
 mod steps;
 
-pub use steps::{OrderSaga, OrderStep, Previous, StepInfo, Wording, awaited, kinds, stage};
+pub use about::{About, OrderSaga, OrderStep, Previous, Wording};
+pub use steps::{StepInfo, awaited, kinds, stage};
 pub use tercet_saga::{Class, Direction};
 
 /// The reason of `RefundDelayed` while the card processor has accepted a refund and not finished it. That can take

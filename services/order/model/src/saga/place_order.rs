@@ -8,7 +8,7 @@ use serde_json::json;
 use tercet_saga::{Failure, Notice, Saga, Step, Verdict};
 use time::OffsetDateTime;
 
-use super::steps::{OrderSaga, OrderStep, Wording, of_version};
+use super::about::{About, OrderSaga};
 use crate::{
     Service,
     domain::{
@@ -119,59 +119,6 @@ pub struct PlaceOrder;
 
 // === definition ===
 
-impl OrderSaga for PlaceOrder {
-    fn order_steps() -> Vec<OrderStep<Self>> {
-        vec![
-            OrderStep {
-                step: Step::compensatable(RESERVE_STOCK, reserve_stock).undo(release_reservation),
-                since: 1,
-                service: Service::Inventory,
-                forward: Wording {
-                    stage: "stock is being reserved",
-                    awaited: "its stock to be reserved",
-                },
-                backward: Some(Wording {
-                    stage: "stock is being released",
-                    awaited: "its stock to be released",
-                }),
-            },
-            OrderStep {
-                step: Step::compensatable(CHARGE_PAYMENT, charge_payment).undo(refund_payment),
-                since: 1,
-                service: Service::Payment,
-                forward: Wording {
-                    stage: "payment is being confirmed",
-                    awaited: "its payment",
-                },
-                backward: Some(Wording {
-                    stage: "payment is being refunded",
-                    awaited: "its refund",
-                }),
-            },
-            OrderStep {
-                step: Step::pivot(COMMIT_STOCK, commit_reservation),
-                since: 1,
-                service: Service::Inventory,
-                forward: Wording {
-                    stage: "stock is being committed",
-                    awaited: "its stock to be committed",
-                },
-                backward: None,
-            },
-            OrderStep {
-                step: Step::retriable_local(CONFIRM_ORDER, confirm_order),
-                since: 1,
-                service: Service::Order,
-                forward: Wording {
-                    stage: "order is being confirmed",
-                    awaited: "its confirmation",
-                },
-                backward: None,
-            },
-        ]
-    }
-}
-
 impl Saga for PlaceOrder {
     const NAME: &'static str = "place-order";
     const VERSION: u32 = 1;
@@ -182,12 +129,30 @@ impl Saga for PlaceOrder {
     type Reply = Reply;
 
     fn steps() -> Vec<Step<Self>> {
-        of_version(Self::VERSION)
+        vec![
+            Step::compensatable(RESERVE_STOCK, reserve_stock).undo(release_reservation),
+            Step::compensatable(CHARGE_PAYMENT, charge_payment).undo(refund_payment),
+            Step::pivot(COMMIT_STOCK, commit_reservation),
+            Step::retriable_local(CONFIRM_ORDER, confirm_order),
+        ]
     }
 
     fn compensated(_: &OrderInProgress, failure: &Failure) -> Option<Local> {
         Some(cancel_order(failure))
     }
+}
+
+// Who does each step, the order's stage while it runs, and what the order then waits for.
+impl OrderSaga for PlaceOrder {
+    #[rustfmt::skip]
+    const ABOUT: &'static [About] = &[
+        About::new(RESERVE_STOCK, Service::Inventory, "stock is being reserved", "its stock to be reserved")
+            .undo("stock is being released", "its stock to be released"),
+        About::new(CHARGE_PAYMENT, Service::Payment, "payment is being confirmed", "its payment")
+            .undo("payment is being refunded", "its refund"),
+        About::new(COMMIT_STOCK, Service::Inventory, "stock is being committed", "its stock to be committed"),
+        About::new(CONFIRM_ORDER, Service::Order, "order is being confirmed", "its confirmation"),
+    ];
 }
 
 // === steps and compensations, in the order in which they run ===

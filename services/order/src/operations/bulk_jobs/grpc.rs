@@ -8,12 +8,14 @@ use tercet_contracts::bulk::v1::{
 };
 use tercet_grpc_status::FieldViolations;
 use tercet_saga::Status as SagaStatus;
+use tercet_sdk::admin::FilterParser;
 use tonic::{Request, Response, Status};
 use uuid::Uuid;
 
 use super::{
     app::{BulkAction, PrepareBulkJob},
     store::{
+        bulk_items::DeadLetterFilter,
         bulk_items::{Item, Target},
         bulk_jobs::Job,
     },
@@ -21,7 +23,6 @@ use super::{
 use crate::{
     app::App,
     grpc::{convert, status},
-    operations::filters::FilterParser,
 };
 
 const LIMIT_DEFAULT: i32 = 500;
@@ -134,8 +135,14 @@ fn prepare(request: pb::PrepareBulkJobRequest) -> Result<PrepareBulkJob, Status>
     let action = request.action();
     let (mut sagas, saga_text) =
         FilterParser::new(&mut violations, "sagas").sagas(&request.sagas.unwrap_or_default());
-    let (letters, letter_text) = FilterParser::new(&mut violations, "dead_letters")
-        .dead_letters(&request.dead_letters.unwrap_or_default());
+    let filter = request.dead_letters.unwrap_or_default();
+    let mut parser = FilterParser::new(&mut violations, "dead_letters");
+    let letters = DeadLetterFilter {
+        message_type: parser.text("message_type", &filter.message_type),
+        error_contains: parser.text("error_contains", &filter.error_contains),
+        older_than: parser.age("older_than", filter.older_than),
+    };
+    let letter_text = parser.into_text();
     sagas.live_only = true;
     let action = match action {
         Action::Unspecified => Err(("action", "must be RETRY, TURN_BACK or REDRIVE")),

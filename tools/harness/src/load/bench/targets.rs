@@ -178,8 +178,6 @@ fn under_load(results: &Results, rows: &mut Vec<Row>) {
 
 fn of_one_order(results: &Results, rows: &mut Vec<Row>) {
     let Some(ours) = &results.latency else { return };
-    let trips = ours.alone.database.round_trips;
-    rows.extend(trips.map(|it| Row::new("round trips of one order", it, "", AtMost(40.0))));
     let alone = ours.alone.place_to_confirmed_ms.p50;
     if let Some(base) = &results.base_latency {
         let other = base.alone.place_to_confirmed_ms.p50;

@@ -1,7 +1,10 @@
-use tercet_saga::{Definition, DefinitionId, Timing};
+use tercet_saga::{Definition, DefinitionId, Saga, Step, Timing};
 
 use super::*;
-use crate::saga::place_order::{self, Local, OrderInProgress};
+use crate::saga::{
+    About, OrderStep, Previous,
+    place_order::{self, Local, OrderInProgress},
+};
 
 fn id<S: Saga>() -> DefinitionId {
     Definition::<S>::build(Timing::default()).unwrap().id()
@@ -31,7 +34,7 @@ impl Saga for NextPlaceOrder {
     type Reply = place_order::Reply;
 
     fn steps() -> Vec<Step<Self>> {
-        of_version(Self::VERSION)
+        Self::order_steps().into_iter().map(|it| it.step).collect()
     }
 }
 
@@ -39,20 +42,17 @@ impl OrderSaga for NextPlaceOrder {
     fn order_steps() -> Vec<OrderStep<Self>> {
         let kept = PlaceOrder::order_steps().into_iter().map(|it| OrderStep {
             step: it.step.for_version(),
-            since: it.since,
-            service: it.service,
-            forward: it.forward,
-            backward: it.backward,
+            about: it.about,
         });
         let added = OrderStep {
             step: Step::retriable_local("send-receipt", |_| Local::ConfirmOrder),
-            since: Self::VERSION,
-            service: Service::Order,
-            forward: Wording {
-                stage: "receipt is being sent",
-                awaited: "its receipt",
-            },
-            backward: None,
+            about: About::new(
+                "send-receipt",
+                Service::Order,
+                "receipt is being sent",
+                "its receipt",
+            )
+            .since(Self::VERSION),
         };
         kept.chain([added]).collect()
     }
@@ -65,12 +65,24 @@ fn previous_version_is_the_definition_before_the_new_step() {
 }
 
 fn assert_steps_are_described<S: OrderSaga>() {
+    assert_eq!(
+        S::order_steps().len(),
+        S::steps().len(),
+        "ABOUT needs an entry for each step, in their order"
+    );
     for it in S::order_steps() {
         let name = it.step.name();
-        assert!(it.since <= S::VERSION, "{name} never runs: raise VERSION");
+        assert!(
+            it.about.since <= S::VERSION,
+            "{name} is of a later version: raise VERSION"
+        );
         assert_eq!(StepInfo::find(name).unwrap().saga, S::NAME, "{name}");
-        assert_eq!(it.backward.is_some(), it.step.has_undo(), "{name}");
-        assert_eq!(it.service.is_participant(), !it.step.is_local(), "{name}");
+        assert_eq!(it.about.backward.is_some(), it.step.has_undo(), "{name}");
+        assert_eq!(
+            it.about.service.is_participant(),
+            !it.step.is_local(),
+            "{name}"
+        );
     }
 }
 

@@ -1,21 +1,11 @@
-//! List sagas, and show one with its timeline.
+//! List sagas, and show one with its timeline, for programs that use the app. The RPCs are in `tercet-sdk`.
 
-use sqlx::PgConnection;
-use tercet_order_model::NOT_SHOWN;
-use tercet_saga::{Entry, Status};
-use tercet_saga_postgres::admin::{
-    self, InterventionView, LogLine, SagaView, Selection, Sort, StuckGroup,
-};
+use tercet_saga::Status;
+use tercet_saga_postgres::admin::{self, InterventionView, LogLine, SagaView, Selection, Sort};
 use tercet_service_kit::page_token::TimePosition;
 use uuid::Uuid;
 
 use crate::app::{App, Error, SagaError, split_page};
-
-/// A saga whose participant comes and goes for days adds entries all the time. So many are shown.
-const LOG_START: i64 = 100;
-const LOG_END: u16 = 900;
-/// For lists that stay short: what operators did, and the combinations of steps and reasons.
-const ALL: i64 = i64::MAX;
 
 #[derive(Clone, Debug)]
 pub struct ListSagas {
@@ -48,16 +38,7 @@ impl App {
         let mut selection = Selection::default();
         (selection.status, selection.step) = (request.status, request.step);
         (selection.stuck_only, selection.stuck_reason) = (request.stuck_only, request.stuck_reason);
-        let page = (request.page_size, request.after);
-        self.search_sagas(selection, Sort::NewestFirst, page).await
-    }
-
-    pub(crate) async fn search_sagas(
-        &self,
-        selection: Selection,
-        sort: Sort,
-        (page_size, after): (u32, Option<TimePosition>),
-    ) -> Result<SagaPage, Error> {
+        let (sort, page_size, after) = (Sort::NewestFirst, request.page_size, request.after);
         self.run_to_completion(|app| async move {
             let mut conn = app.pool.acquire().await?;
             let (after, limit) = (after.map(|it| (it.at, it.id)), i64::from(page_size) + 1);
@@ -76,21 +57,14 @@ impl App {
         .await
     }
 
-    pub(crate) async fn list_stuck_groups(&self) -> Result<Vec<StuckGroup>, Error> {
-        self.run_to_completion(|app| async move {
-            Ok(admin::stuck_groups(&mut *app.pool.acquire().await?, ALL).await?)
-        })
-        .await
-    }
-
     /// `id` is a saga's or an order's.
     pub async fn get_saga(&self, id: Uuid) -> Result<SagaTimeline, Error> {
         self.run_to_completion(move |app| async move {
             let mut conn = app.pool.acquire().await?;
             let found = admin::find(&mut conn, id).await?;
             let saga = found.ok_or(SagaError::NotFound(id))?;
-            let log = log(&mut conn, &saga).await?;
-            let interventions = admin::interventions(&mut conn, saga.saga_id, ALL).await?;
+            let log = admin::timeline(&mut conn, &saga).await?;
+            let interventions = admin::interventions(&mut conn, saga.saga_id, i64::MAX).await?;
             Ok(SagaTimeline {
                 saga,
                 log,
@@ -99,37 +73,4 @@ impl App {
         })
         .await
     }
-}
-
-/// Its start and its end, with a line that says what is left out, and with the present number of resends.
-async fn log(conn: &mut PgConnection, saga: &SagaView) -> Result<Vec<LogLine>, Error> {
-    let (id, is_live) = (saga.saga_id, saga.command_id.is_some());
-    let mut log = admin::log(conn, id, LOG_START).await?;
-    let after = log.last().map_or(0, |it| it.seq);
-    let mut end = admin::log_end(conn, id, after, i64::from(LOG_END) + 1).await?;
-    if end.len() > LOG_END.into()
-        && let Some(line) = end.first_mut()
-    {
-        NOT_SHOWN.clone_into(&mut line.entry);
-        line.detail = format!(
-            "only the first {LOG_START} and the last {LOG_END} entries are shown; the table saga_log has all"
-        );
-    }
-    log.extend(end);
-    let resends = admin::resends(conn, id).await?;
-    if is_live
-        && resends.count_ones() > 1
-        && let Some(last) = log.last()
-    {
-        log.push(LogLine {
-            seq: last.seq + 1,
-            at: saga.updated_at,
-            entry: Entry::AskedAgain.as_str().to_owned(),
-            step: saga.step.clone(),
-            direction: saga.direction.clone(),
-            command_id: saga.command_id.clone(),
-            detail: format!("command of {} sent again ({resends})", saga.step),
-        });
-    }
-    Ok(log)
 }

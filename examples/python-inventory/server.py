@@ -1,0 +1,106 @@
+"""A stand-in for inventory-service: its four commands and the health check."""
+
+import argparse
+import logging
+import os
+import signal
+import threading
+from collections.abc import Callable
+from concurrent.futures import ThreadPoolExecutor
+from sqlite3 import Connection
+from typing import Any
+
+import grpc
+from google.rpc import error_details_pb2, status_pb2  # type: ignore[import-untyped]
+from grpc_health.v1 import health, health_pb2_grpc
+from grpc_status import rpc_status
+
+import guard
+import stock
+from database import Database
+from outbox import Event, Relay
+from tercet.inventory.v1 import inventory_service_pb2 as rpc
+
+SERVICE = "tercet.inventory.v1.InventoryService"
+COMMANDS: dict[str, tuple[str, Callable[[Connection, Any], Event]]] = {
+    "ReserveStock": ("forward", stock.reserve),
+    "ReleaseReservation": ("backward", stock.release),
+    "CommitReservation": ("forward", stock.commit),
+    "ReturnStock": ("forward", stock.take_back),
+}
+DRAIN_SECONDS = 5
+
+
+def handler(name: str, database: Database, relay: Relay) -> "grpc.RpcMethodHandler[Any, Any]":
+    direction, work = COMMANDS[name]
+    request_type, response_type = getattr(rpc, f"{name}Request"), getattr(rpc, f"{name}Response")
+
+    def call(request: Any, context: grpc.ServicerContext) -> Any:
+        try:
+            with database.transaction() as db:
+                ack = guard.decide(db, request.context, direction, lambda: work(db, request))
+        except guard.CommandError as error:
+            context.abort_with_status(status(error))
+        # Only now is the command stored, and may be acknowledged.
+        relay.wake.set()
+        return response_type(ack=ack)
+
+    return grpc.unary_unary_rpc_method_handler(
+        call, request_type.FromString, response_type.SerializeToString
+    )
+
+
+def status(error: guard.CommandError) -> grpc.Status:
+    info = error_details_pb2.ErrorInfo(
+        reason=error.reason, domain="tercet.dev", metadata=error.metadata
+    )
+    result = status_pb2.Status(code=error.code.value[0], message=error.message)
+    result.details.add().Pack(info)
+    return rpc_status.to_status(result)
+
+
+def stock_line(text: str) -> tuple[str, int]:
+    sku, quantity = text.split("=")
+    if int(quantity) < 0:
+        raise ValueError(text)
+    return sku, int(quantity)
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument(
+        "stock", nargs="*", type=stock_line, metavar="SKU=QUANTITY", help="stock of a new SKU"
+    )
+    parser.add_argument("--database", default="inventory.db", help="SQLite's file")
+    arguments = parser.parse_args()
+    address = os.environ.get("INVENTORY_GRPC_ADDR", "127.0.0.1:50053")
+    brokers = os.environ.get("KAFKA_BROKERS", "127.0.0.1:19092")
+    topic = os.environ.get("TOPIC_PREFIX", "tercet") + ".inventory.events.v1"
+    logging.basicConfig(level=logging.INFO)
+
+    database = Database(arguments.database)
+    with database.transaction() as db:
+        db.executemany("INSERT INTO stock VALUES (?, ?) ON CONFLICT DO NOTHING", arguments.stock)
+    relay = Relay(database, brokers, topic)
+    threading.Thread(target=relay.run, daemon=True).start()
+
+    # By default a second process could listen on the same port, with another database.
+    server = grpc.server(ThreadPoolExecutor(), options=[("grpc.so_reuseport", 0)])
+    handlers = {name: handler(name, database, relay) for name in COMMANDS}
+    server.add_generic_rpc_handlers([grpc.method_handlers_generic_handler(SERVICE, handlers)])
+    checks = health.HealthServicer()
+    health_pb2_grpc.add_HealthServicer_to_server(checks, server)
+    server.add_insecure_port(address)
+
+    stopping = threading.Event()
+    for number in (signal.SIGINT, signal.SIGTERM):
+        signal.signal(number, lambda *_: stopping.set())
+    server.start()
+    logging.info("serving at %s, publishing to %s", address, topic)
+    stopping.wait()
+    checks.enter_graceful_shutdown()
+    server.stop(DRAIN_SECONDS).wait()
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,29 @@
+#![doc = include_str!("../README.md")]
+
+pub mod command;
+pub mod wkt;
+
+use tercet_grpc_status::ErrorDomain;
+
+/// The package `tercet.saga.v1`.
+pub mod v1 {
+    tonic::include_proto!("tercet.saga.v1");
+}
+
+/// Its descriptors, for gRPC reflection.
+pub const FILE_DESCRIPTOR_SET: &[u8] = include_bytes!(concat!(env!("OUT_DIR"), "/saga.binpb"));
+
+/// `ErrorInfo.domain` of every error. Must not change: clients match on it.
+pub const ERROR_DOMAIN: &str = "tercet.dev";
+
+/// The page of an `ErrorInfo.reason` is this path in the repository, followed by the reason and `.md`.
+pub const ERROR_PAGES: &str = "docs/errors/";
+
+/// The domain of all errors, with their pages.
+pub const ERRORS: ErrorDomain = ErrorDomain::new(ERROR_DOMAIN).with_help_pages(ERROR_PAGES);
+
+/// The role of a person who runs the system.
+pub const OPERATOR: &str = "operator";
+
+/// The role of the service that sends the commands of sagas.
+pub const ORCHESTRATOR: &str = "orchestrator";

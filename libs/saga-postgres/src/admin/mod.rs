@@ -1,0 +1,9 @@
+//! Sagas as operators see them. Reads only; to change one, see [`Intervention`](crate::Intervention).
+
+mod search;
+mod view;
+
+pub use search::{Filter, Selection, Sort, StuckGroup, count, list, lock, search, stuck_groups};
+pub use view::{
+    InterventionView, LogLine, SagaView, find, interventions, log, log_end, resends, timeline,
+};

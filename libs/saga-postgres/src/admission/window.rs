@@ -1,0 +1,266 @@
+//! The sagas that are in progress, and how many more fit. PURE.
+//!
+//! An engine that finishes 400 sagas per second and has 400 in progress needs a second for the next one. So the window
+//! holds as many as finish within [`AdmissionLimits::wait_max`] at the measured pace, on any machine. Each engine
+//! measures its own sagas, so that several need not agree on anything.
+//!
+//! A saga that waits for something that is away keeps no one busy, and does not count. It is a part of the backlog,
+//! which has a fixed limit.
+
+use std::{collections::HashMap, time::Duration};
+
+use tokio::time::Instant;
+use uuid::Uuid;
+
+use super::limits::{AdmissionLimits, Overloaded};
+
+/// The window of an engine that has no pace yet. A burst of this size is always admitted.
+const SIZE_MIN: usize = 256;
+/// The pace is an average over about this time.
+const PACE_MEMORY: Duration = Duration::from_secs(2);
+/// Something is away if sagas have waited for it so long, and none got an answer.
+const AWAY_AFTER: Duration = Duration::from_secs(2);
+/// How long an outcome that came with an ack instead of an event counts as a sign that events are away.
+const RESCUE_MEMORY: Duration = Duration::from_secs(5);
+/// A saga that stays at one step for so long has a problem of its own.
+const STEP_MAX: Duration = Duration::from_secs(30);
+/// How long after a full page of timers more are assumed to wait.
+const BEHIND_FOR: Duration = Duration::from_secs(1);
+
+#[derive(Debug)]
+pub(crate) struct Window {
+    pub(crate) limits: AdmissionLimits,
+    sagas: HashMap<Uuid, Place>,
+    steps: HashMap<String, Step>,
+    /// Admitted, and not committed yet.
+    starting: usize,
+    /// Live sagas of all engines: the last count, and this engine's changes since.
+    live: usize,
+    /// Sagas finished per second, at `pace_at`.
+    pace: f64,
+    pace_at: Instant,
+    last_event: Option<Instant>,
+    last_rescue: Option<Instant>,
+    last_full_page: Option<Instant>,
+}
+
+#[derive(Debug)]
+struct Place {
+    step: String,
+    since: Instant,
+    /// It entered with its start, not from the backlog.
+    is_new: bool,
+}
+
+#[derive(Debug, Default)]
+struct Step {
+    sagas: usize,
+    new_sagas: usize,
+    /// Since when sagas wait here while none gets an outcome.
+    silent_since: Option<Instant>,
+}
+
+impl Step {
+    fn is_away(&self, now: Instant) -> bool {
+        is_older(self.silent_since, AWAY_AFTER, now) == Some(true)
+    }
+}
+
+impl Window {
+    pub(crate) fn new(now: Instant) -> Self {
+        Self {
+            limits: AdmissionLimits::default(),
+            sagas: HashMap::new(),
+            steps: HashMap::new(),
+            starting: 0,
+            live: 0,
+            pace: 0.0,
+            pace_at: now,
+            last_event: None,
+            last_rescue: None,
+            last_full_page: None,
+        }
+    }
+
+    /// Holds a place for a new saga, until [`started`](Self::started).
+    pub(crate) fn admit(&mut self, now: Instant) -> Result<(), Overloaded> {
+        if self.live + self.starting >= self.limits.backlog_max {
+            return Err(Overloaded::Backlog { waiting: self.live });
+        }
+        let (size, in_progress) = (self.size(now), self.in_progress(now));
+        let fits = if is_older(self.last_full_page, BEHIND_FOR, now) == Some(false) {
+            // Sagas that have begun wait for a place: they get three quarters of them.
+            in_progress < size / 2 || self.count(now, |step| step.new_sagas) < size / 4
+        } else {
+            in_progress < size
+        };
+        if !fits {
+            return Err(Overloaded::Busy { in_progress });
+        }
+        self.starting += 1;
+        Ok(())
+    }
+
+    /// An admitted saga was committed, or not.
+    pub(crate) fn started(&mut self) {
+        self.starting -= 1;
+    }
+
+    /// The places for sagas whose timers are due.
+    pub(crate) fn room(&self, now: Instant) -> usize {
+        self.size(now).saturating_sub(self.in_progress(now))
+    }
+
+    pub(crate) fn in_progress(&self, now: Instant) -> usize {
+        self.count(now, |step| step.sagas)
+    }
+
+    /// The longest time for which a saga in progress has been at its step.
+    pub(crate) fn longest_wait(&self, now: Instant) -> Duration {
+        let places = self.sagas.values();
+        let counted = places.filter(|place| !self.is_away(&place.step, now));
+        let waits = counted.map(|place| now - place.since);
+        waits.max().unwrap_or_default()
+    }
+
+    /// The saga's command for this step is about to be sent. `is_new`: it has just started.
+    pub(crate) fn enter(&mut self, now: Instant, saga_id: Uuid, step: &str, is_new: bool) {
+        self.live += usize::from(is_new);
+        let is_there = self.sagas.get(&saga_id).is_some_and(|it| it.step == step);
+        if is_there {
+            return;
+        }
+        let is_new = self.leave(saga_id).unwrap_or(is_new);
+        if self.events_are_away(now) {
+            return;
+        }
+        let counts = self.steps.entry(step.to_owned()).or_default();
+        counts.sagas += 1;
+        counts.new_sagas += usize::from(is_new);
+        counts.silent_since.get_or_insert(now);
+        let place = Place {
+            step: step.to_owned(),
+            since: now,
+            is_new,
+        };
+        self.sagas.insert(saga_id, place);
+    }
+
+    /// Frees the saga's place. Returns whether it was a new one, if it had a place.
+    pub(crate) fn leave(&mut self, saga_id: Uuid) -> Option<bool> {
+        let place = self.sagas.remove(&saga_id)?;
+        let counts = self.steps.get_mut(&place.step)?;
+        counts.sagas -= 1;
+        counts.new_sagas -= usize::from(place.is_new);
+        Some(place.is_new)
+    }
+
+    /// Some saga got the outcome of this step. Call it after that saga has moved.
+    pub(crate) fn answered(&mut self, now: Instant, step: &str) {
+        if let Some(step) = self.steps.get_mut(step) {
+            step.silent_since = (step.sagas > 0).then_some(now);
+        }
+    }
+
+    /// Also for a saga that falls asleep: it needs no more work for now.
+    pub(crate) fn finished(&mut self, now: Instant, saga_id: Uuid) {
+        self.live = self.live.saturating_sub(1);
+        if self.leave(saga_id).is_some() {
+            self.pace = self.pace(now) + 1.0 / PACE_MEMORY.as_secs_f64();
+            self.pace_at = now;
+        }
+    }
+
+    /// A saga that waited for a person has work again.
+    pub(crate) fn woke(&mut self) {
+        self.live += 1;
+    }
+
+    /// An outcome arrived as an event.
+    pub(crate) fn event_arrived(&mut self, now: Instant) {
+        self.last_event = Some(now);
+    }
+
+    /// An outcome came with the ack of a repeated command, because its event had not.
+    pub(crate) fn rescued(&mut self, now: Instant) {
+        self.last_rescue = Some(now);
+    }
+
+    /// More timers are due than were fired.
+    pub(crate) fn timers_are_behind(&mut self, now: Instant) {
+        self.last_full_page = Some(now);
+    }
+
+    pub(crate) fn count_live(&mut self, live: usize) {
+        self.live = live;
+    }
+
+    /// Frees the places of sagas that wait for something else. The latest ones at a step that is away stay, to show
+    /// when it is back.
+    pub(crate) fn expire(&mut self, now: Instant) {
+        let events_are_away = self.events_are_away(now);
+        let expired = self.sagas.iter().filter(|(_, place)| {
+            let is_away = self.is_away(&place.step, now);
+            events_are_away || now - place.since >= if is_away { AWAY_AFTER } else { STEP_MAX }
+        });
+        for saga_id in expired.map(|(id, _)| *id).collect::<Vec<_>>() {
+            self.leave(saga_id);
+        }
+    }
+
+    /// The sagas that have been at their step for this time, with that step. Another engine may have moved them.
+    pub(crate) fn unmoved_for(&self, now: Instant, time: Duration) -> Vec<(Uuid, String)> {
+        let unmoved = self.sagas.iter().filter(|(_, it)| now - it.since >= time);
+        unmoved.map(|(id, it)| (*id, it.step.clone())).collect()
+    }
+
+    /// The saga was at the step `from`, and its row is now at `to`, or finished. No effect if this engine has moved it
+    /// meanwhile.
+    pub(crate) fn found(&mut self, now: Instant, saga_id: Uuid, from: &str, to: Option<&str>) {
+        let is_unmoved = self.sagas.get(&saga_id).is_some_and(|it| it.step == from);
+        if !is_unmoved || to == Some(from) {
+            return;
+        }
+        match to {
+            Some(step) => self.enter(now, saga_id, step, false),
+            None => self.finished(now, saga_id),
+        }
+        self.answered(now, from);
+    }
+
+    #[expect(
+        clippy::cast_possible_truncation,
+        clippy::cast_sign_loss,
+        reason = "not negative, and the cast saturates"
+    )]
+    fn size(&self, now: Instant) -> usize {
+        SIZE_MIN.max((self.pace(now) * self.limits.wait_max.as_secs_f64()) as usize)
+    }
+
+    fn pace(&self, now: Instant) -> f64 {
+        self.pace * (-(now - self.pace_at).div_duration_f64(PACE_MEMORY)).exp()
+    }
+
+    fn count(&self, now: Instant, of: fn(&Step) -> usize) -> usize {
+        let steps = self.steps.values().filter(|step| !step.is_away(now));
+        self.starting + steps.map(of).sum::<usize>()
+    }
+
+    fn is_away(&self, step: &str, now: Instant) -> bool {
+        self.steps.get(step).is_some_and(|step| step.is_away(now))
+    }
+
+    /// Without the broker, each step waits until its command is repeated. Sagas are slow then, and nothing is busy.
+    fn events_are_away(&self, now: Instant) -> bool {
+        is_older(self.last_rescue, RESCUE_MEMORY, now) == Some(false)
+            && is_older(self.last_event, AWAY_AFTER, now) != Some(false)
+    }
+}
+
+/// `None` if it never happened.
+fn is_older(moment: Option<Instant>, age: Duration, now: Instant) -> Option<bool> {
+    moment.map(|moment| now - moment >= age)
+}
+
+#[cfg(test)]
+mod tests;

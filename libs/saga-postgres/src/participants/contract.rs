@@ -1,0 +1,256 @@
+//! The trait to implement for a kind of saga: how its commands are sent, its outcomes read, its local steps run.
+
+use std::{collections::BTreeMap, error::Error, fmt, future::Future};
+
+use sqlx::PgConnection;
+use tercet_saga::{Direction, Saga};
+use tracing::{Instrument as _, Span};
+use uuid::Uuid;
+
+/// Any error.
+pub type BoxError = Box<dyn Error + Send + Sync + 'static>;
+
+/// Sends commands, reads outcomes, and runs the steps in the saga's own database.
+pub trait Participants<S: Saga>: Send + Sync + 'static {
+    /// Sends one command. Called after the commit that saved it, never inside a transaction, and possibly
+    /// several times for the same command. Give the call a deadline of its own: after
+    /// [`send_timeout`](crate::EngineOptions::send_timeout) it is dropped and counts as one without an ack.
+    fn send(
+        &self,
+        command: Outgoing<S::Command>,
+    ) -> impl Future<Output = Result<Ack, SendError>> + Send;
+
+    /// Parses an outcome into the saga's reply.
+    ///
+    /// # Errors
+    /// It can never be read: the message belongs with the dead letters.
+    fn read(&self, outcome: &OutcomeEvent) -> Result<S::Reply, ReadError>;
+
+    /// [`read`](Self::read) with the saga's data, to check that the outcome is about the same things.
+    ///
+    /// # Errors
+    /// Those of `read`.
+    fn read_for(&self, outcome: &OutcomeEvent, _data: &S::Data) -> Result<S::Reply, ReadError> {
+        self.read(outcome)
+    }
+
+    /// Runs a local step inside the transaction that saves the transition. The saga's row is locked.
+    fn run_local(
+        &self,
+        conn: &mut PgConnection,
+        saga: &SagaRef,
+        data: &S::Data,
+        local: S::Local,
+    ) -> impl Future<Output = Result<(), BoxError>> + Send;
+
+    /// Runs the local steps of all sagas that advance in one transaction, in this order. By default one after the
+    /// other, with [`run_local`](Self::run_local). Implement it if one statement can change the rows of all.
+    ///
+    /// After an error, the transaction is rolled back, and each saga is advanced again in one of its own.
+    fn run_local_all(
+        &self,
+        conn: &mut PgConnection,
+        steps: Vec<LocalStep<'_, S>>,
+    ) -> impl Future<Output = Result<OnCommit, BoxError>> + Send {
+        async move {
+            for step in steps {
+                let run = self.run_local(conn, step.saga, step.data, step.local);
+                run.instrument(step.span.clone()).await?;
+            }
+            Ok(OnCommit::default())
+        }
+    }
+
+    /// Called in the transaction that marks a saga as stuck, or gives it a new reason: the place to write an event to
+    /// an outbox. The saga's row is locked.
+    fn stuck(
+        &self,
+        _conn: &mut PgConnection,
+        _stuck: &Stuck,
+    ) -> impl Future<Output = Result<OnCommit, BoxError>> + Send {
+        async { Ok(OnCommit::default()) }
+    }
+
+    /// The span for the saga's log lines and its trace where there is no caller's span. The `occasion` is
+    /// `timer`, `resume`, or `answer` (to a command).
+    fn span(&self, _saga: &SagaRef, _occasion: &'static str) -> Span {
+        Span::none()
+    }
+
+    /// Called after a transaction with a local step has committed, for example to wake a relay. A crash may
+    /// prevent the call: it must not matter.
+    fn committed(&self) {}
+}
+
+/// Which saga a local step belongs to.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct SagaRef {
+    /// The saga.
+    pub saga_id: Uuid,
+    /// Its subject, for example an order.
+    pub subject_id: Uuid,
+    /// The W3C trace context that it continues.
+    pub traceparent: Option<String>,
+}
+
+impl SagaRef {
+    /// A new saga about this subject, without a trace.
+    pub fn new(subject_id: Uuid) -> Self {
+        Self {
+            saga_id: Uuid::now_v7(),
+            subject_id,
+            traceparent: None,
+        }
+    }
+}
+
+/// A saga that needs an operator.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Stuck {
+    /// The saga.
+    pub saga: SagaRef,
+    /// [`Saga::NAME`].
+    pub kind: String,
+    /// Where it is.
+    pub step: String,
+    /// Why, `UPPER_SNAKE`.
+    pub reason: String,
+}
+
+/// A local step to be run, with its saga.
+pub struct LocalStep<'a, S: Saga> {
+    /// The saga. Its row is locked.
+    pub saga: &'a SagaRef,
+    /// The saga's data.
+    pub data: &'a S::Data,
+    /// The local step.
+    pub local: S::Local,
+    /// The span of the outcome, call or timer that caused the step.
+    pub span: &'a Span,
+}
+
+impl<S: Saga> fmt::Debug for LocalStep<'_, S> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("LocalStep")
+            .field("saga", self.saga)
+            .field("local", &self.local)
+            .finish_non_exhaustive()
+    }
+}
+
+/// The work that [`Participants::run_local_all`] leaves for after the commit, for example events to be handed to a relay.
+/// After a rollback or a crash it is not run. The default does nothing.
+#[derive(Default)]
+pub struct OnCommit(Option<Box<dyn FnOnce() + Send + Sync>>);
+
+impl OnCommit {
+    /// `action` must not block.
+    pub fn new(action: impl FnOnce() + Send + Sync + 'static) -> Self {
+        Self(Some(Box::new(action)))
+    }
+
+    /// This action, and then `next`.
+    pub(crate) fn then(self, next: Self) -> Self {
+        Self::new(|| {
+            self.run();
+            next.run();
+        })
+    }
+
+    pub(crate) fn run(self) {
+        if let Some(action) = self.0 {
+            action();
+        }
+    }
+}
+
+impl fmt::Debug for OnCommit {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("OnCommit").finish_non_exhaustive()
+    }
+}
+
+/// A command to be sent.
+#[derive(Clone, Debug, PartialEq)]
+pub struct Outgoing<C> {
+    /// The saga that sends it.
+    pub saga_id: Uuid,
+    /// The saga's subject.
+    pub subject_id: Uuid,
+    /// The idempotency key: the same for every send of this command.
+    pub command_id: String,
+    /// The step.
+    pub step: &'static str,
+    /// Whether the step is done or undone.
+    pub direction: Direction,
+    /// The epoch it is sent under.
+    pub epoch: i64,
+    /// The W3C trace context that the saga continues.
+    pub traceparent: Option<String>,
+    /// The command itself.
+    pub command: C,
+}
+
+/// A participant's event about a command: from a topic, or stored by the participant and returned with an
+/// ack. It counts once, by whichever way it comes first.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct OutcomeEvent {
+    /// The event's identity.
+    pub event_id: Uuid,
+    /// The payload's type.
+    pub event_type: String,
+    /// The saga it names.
+    pub saga_id: Uuid,
+    /// The command that the event names, not the one whose ack returned it.
+    pub command_id: String,
+    /// The event's body.
+    pub payload: Vec<u8>,
+    /// The event's own headers.
+    pub headers: BTreeMap<String, String>,
+}
+
+/// A participant's answer to a command.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Ack {
+    /// New. The outcome will come as an event.
+    Accepted,
+    /// Accepted before, and still in progress.
+    InProgress,
+    /// Finished: this is the outcome.
+    Decided(OutcomeEvent),
+}
+
+/// A send that ended without an ack. None of these proves that the command did not arrive.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum SendError {
+    /// Send again.
+    #[error("no ack: {0}")]
+    NoAck(String),
+    /// There was no connection. Send again soon; the attempt is not counted.
+    #[error("cannot connect: {0}")]
+    CannotConnect(String),
+    /// Sending again will not change the answer.
+    #[error("rejected: {0}")]
+    Rejected(String),
+    /// The participant has a higher epoch of this saga.
+    #[error("stale epoch: the saga is at epoch {highest}")]
+    StaleEpoch {
+        /// The participant's epoch.
+        highest: i64,
+    },
+    /// The step was undone before this forward command came.
+    #[error("the step was already undone")]
+    AlreadyUndone,
+}
+
+/// An outcome that can never be read.
+#[derive(Debug, thiserror::Error)]
+#[error("{what}")]
+pub struct ReadError {
+    /// A description of the problem.
+    pub what: String,
+    /// Why.
+    #[source]
+    pub source: Option<BoxError>,
+}

@@ -1,0 +1,146 @@
+//! Connects the parts of an engine, and runs their loops.
+//!
+//! ```text
+//! outcomes, operators ──▶ transitions ──▶ queue ──▶ sender ──▶ participants
+//!              timers ──▶  ▲      │                   │
+//!                          │      └──▶ gate           │
+//!                          └───────── answers ────────┘
+//! ```
+
+use std::{sync::Arc, time::Duration};
+
+use sqlx::PgPool;
+use tercet_error_chain::chain;
+use tercet_statements::BatchPool;
+use tokio::time::{MissedTickBehavior, interval};
+use tokio_util::sync::CancellationToken;
+
+use crate::{
+    admission::{Gate, SURVEY_INTERVAL},
+    error::Error,
+    metrics::Metrics,
+    options::EngineOptions,
+    queue::Queue,
+    registry::Registry,
+    sender::Sender,
+    tasks::Tasks,
+    timers::Timers,
+    transitions::{Outcomes, Transitions},
+};
+
+const COUNT_INTERVAL: Duration = Duration::from_secs(10);
+/// After the database was unavailable.
+const PAUSE_AFTER_FAILURE: Duration = Duration::from_secs(1);
+
+/// Each part has its own state, and knows only those above it here.
+pub(crate) struct Parts {
+    pub(crate) pool: PgPool,
+    pub(crate) tasks: Tasks,
+    pub(crate) gate: Arc<Gate>,
+    pub(crate) transitions: Arc<Transitions>,
+    pub(crate) outcomes: Outcomes,
+    pub(crate) sender: Arc<Sender>,
+    pub(crate) timers: Timers,
+}
+
+impl Parts {
+    pub(crate) fn new(
+        pool: PgPool,
+        registry: Registry,
+        options: EngineOptions,
+        batch_connections: u32,
+    ) -> Self {
+        let (tasks, metrics) = (Tasks::new(&pool, options.answer_timeout), Metrics::new());
+        let gate = Arc::new(Gate::new(metrics.clone()));
+        let transitions = Arc::new(Transitions {
+            registry,
+            batches: BatchPool::new(&pool, batch_connections),
+            gate: Arc::clone(&gate),
+            queue: Arc::new(Queue::new(options.queue_max)),
+        });
+        let outcomes = Outcomes::new(Arc::clone(&transitions), tasks.clone());
+        let sender = Sender::new(
+            &transitions,
+            outcomes.clone(),
+            tasks.clone(),
+            metrics,
+            &options,
+        );
+        let sender = Arc::new(sender);
+        let timers = Timers {
+            pool: pool.clone(),
+            liveness: tasks.liveness.clone(),
+            options,
+            transitions: Arc::clone(&transitions),
+            sender: Arc::clone(&sender),
+        };
+        Self {
+            pool,
+            tasks,
+            gate,
+            transitions,
+            outcomes,
+            sender,
+            timers,
+        }
+    }
+
+    /// [`Engine::run`](crate::Engine::run)
+    pub(crate) async fn run(self: &Arc<Self>, shutdown: &CancellationToken) {
+        let options = &self.timers.options;
+        // Scans run in tasks of their own: a shutdown ends them between two transactions, never in one.
+        let timers = repeat(shutdown, options.timer_interval, || {
+            let (parts, until) = (Arc::clone(self), shutdown.clone());
+            let fire = async move { parts.timers.fire_timers(Some(&until)).await.map(drop) };
+            self.tasks.run(fire)
+        });
+        let resume = repeat(shutdown, options.resume_interval, || {
+            let (parts, until) = (Arc::clone(self), shutdown.clone());
+            self.tasks.run(async move {
+                let resumed = parts.timers.resume_orphaned(Some(&until)).await?;
+                if resumed > 0 {
+                    tracing::warn!(resumed, "resumed orphaned sagas");
+                }
+                Ok(())
+            })
+        });
+        let count = repeat(shutdown, Some(COUNT_INTERVAL), || {
+            let it = Arc::clone(self);
+            let count = async move { it.gate.count(&it.pool, &it.transitions.registry).await };
+            self.tasks.transaction(count)
+        });
+        let survey = repeat(shutdown, Some(SURVEY_INTERVAL), || {
+            let parts = Arc::clone(self);
+            let survey = async move { parts.gate.survey(&parts.pool).await };
+            self.tasks.transaction(survey)
+        });
+        tokio::join!(self.sender.run(shutdown), timers, resume, count, survey);
+        self.sender.finish().await;
+    }
+}
+
+async fn repeat<F>(
+    shutdown: &CancellationToken,
+    every: Option<Duration>,
+    mut work: impl FnMut() -> F,
+) where
+    F: Future<Output = Result<(), Error>>,
+{
+    let Some(every) = every else { return };
+    let mut ticks = interval(every);
+    ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
+    loop {
+        tokio::select! {
+            biased;
+            () = shutdown.cancelled() => return,
+            _ = ticks.tick() => {}
+        }
+        if let Err(error) = work().await {
+            tracing::warn!(error = %chain(&error), "cannot read sagas, retrying");
+            tokio::select! {
+                () = shutdown.cancelled() => return,
+                () = tokio::time::sleep(PAUSE_AFTER_FAILURE) => {}
+            }
+        }
+    }
+}

@@ -1,0 +1,270 @@
+//! The only implementation of [`Kind`]: it calls the pure `advance`, and takes the types off the result.
+
+use std::{
+    any::{Any, TypeId},
+    sync::{Arc, Mutex, PoisonError},
+};
+
+use futures::{FutureExt as _, future::BoxFuture};
+use serde_json::Value;
+use sqlx::PgConnection;
+use tercet_saga::{
+    Definition, DefinitionId, Effect, Entry, Input, Instance, Jitter, LogEntry, Saga, SendCommand,
+    SendFailure, Timing, Transition, advance, start,
+};
+use time::OffsetDateTime;
+use tokio::time::Instant;
+use tracing::Span;
+
+use super::kind::{AfterCommit, Change, Command, Kind, LocalSteps};
+use crate::{
+    error::Error,
+    parking::{PARKED_MAX, Retries},
+    participants::{
+        BoxError, LocalStep, OnCommit, OutcomeEvent, Outgoing, Participants, SagaRef, Stuck,
+    },
+    store::{SagaRow, Save, State},
+};
+
+pub(crate) struct Registered<S: Saga, P> {
+    id: DefinitionId,
+    definition: Definition<S>,
+    /// The same steps, with the wait of a [parked](crate::parking) saga.
+    parked: Option<Definition<S>>,
+    retries: Mutex<Retries>,
+    participants: P,
+}
+
+impl<S: Saga, P: Participants<S>> Registered<S, P> {
+    pub(crate) fn new(definition: Definition<S>, participants: P) -> Self {
+        let mut parked = definition.timing().clone();
+        parked.cap_cannot_connect = parked.cap_cannot_connect.max(PARKED_MAX);
+        Self {
+            id: definition.id(),
+            definition,
+            parked: Definition::build(parked).ok(),
+            retries: Mutex::default(),
+            participants,
+        }
+    }
+
+    fn definition_for(&self, input: &Input<S::Reply>) -> &Definition<S> {
+        let retries = || self.retries.lock().unwrap_or_else(PoisonError::into_inner);
+        let cannot_connect =
+            matches!(input, Input::SendFailed { kind, .. } if *kind == SendFailure::CannotConnect);
+        match &self.parked {
+            Some(parked) if cannot_connect && retries().must_park(Instant::now()) => parked,
+            _ => &self.definition,
+        }
+    }
+
+    /// The transition without its types. `version` is that of the saga before it.
+    fn change(
+        self: Arc<Self>,
+        saga: SagaRef,
+        version: i64,
+        transition: Transition<S>,
+        now: OffsetDateTime,
+    ) -> Result<Change, Error> {
+        let Transition {
+            instance,
+            effects,
+            log,
+            judgement,
+        } = transition;
+        let is_asleep = self.definition.is_asleep(&instance);
+        let is_marked = log.iter().any(|line| line.entry == Entry::Stuck);
+        let reason = instance.stuck_reason.clone().filter(|_| is_marked);
+        let stuck = reason.map(|reason| Stuck {
+            saga: saga.clone(),
+            kind: S::NAME.to_owned(),
+            step: instance.step.clone(),
+            reason,
+        });
+        let (instance, data, learned) = instance.into_parts();
+        let save = Save {
+            version,
+            learned: learned.as_ref().map(serde_json::to_value).transpose()?,
+            is_asleep,
+            log,
+            instance,
+        };
+        let (mut locals, mut command, mut finished) = (Vec::new(), None, None);
+        for effect in effects {
+            match effect {
+                Effect::RunLocal(local) => locals.push(local),
+                Effect::Send(send) => command = Some(Arc::clone(&self).command(&saga, send)),
+                Effect::Finish(status) => {
+                    let age = (now - save.instance.started_at).unsigned_abs();
+                    finished = Some((status, age));
+                }
+            }
+        }
+        let after_commit = AfterCommit {
+            kind: Arc::clone(&self) as Arc<dyn Kind>,
+            saga,
+            ran_local_steps: !locals.is_empty(),
+            on_commit: OnCommit::default(),
+            command,
+            is_start: false,
+            was_asleep: false,
+            is_asleep,
+            answered: None,
+            finished,
+        };
+        let data = learned.unwrap_or(data);
+        Ok(Change {
+            judgement,
+            local_steps: (!locals.is_empty())
+                .then(|| Box::new((data, locals)) as Box<dyn Any + Send>),
+            save: save.changes_anything().then_some(save),
+            stuck,
+            after_commit,
+        })
+    }
+
+    fn command(self: Arc<Self>, saga: &SagaRef, send: SendCommand<S::Command>) -> Command {
+        let outgoing = Outgoing {
+            saga_id: saga.saga_id,
+            subject_id: saga.subject_id,
+            command_id: send.command_id.clone(),
+            step: send.step,
+            direction: send.direction,
+            epoch: send.epoch,
+            traceparent: saga.traceparent.clone(),
+            command: send.command,
+        };
+        Command {
+            id: send.command_id,
+            step: send.step,
+            direction: send.direction,
+            again: send.again,
+            call: Mutex::new(async move { self.participants.send(outgoing).await }.boxed()),
+        }
+    }
+}
+
+impl<S: Saga, P: Participants<S>> Kind for Registered<S, P> {
+    fn definition(&self) -> &DefinitionId {
+        &self.id
+    }
+
+    fn timing(&self) -> &Timing {
+        self.definition.timing()
+    }
+
+    fn long_waits(&self) -> &'static [&'static str] {
+        S::LONG_WAITS
+    }
+
+    fn is(&self, saga_type: TypeId) -> bool {
+        saga_type == TypeId::of::<S>()
+    }
+
+    fn start(
+        self: Arc<Self>,
+        saga: SagaRef,
+        data: Box<dyn Any + Send>,
+    ) -> Result<(Change, Value), Error> {
+        let data = data.downcast::<S::Data>();
+        let data = *data.map_err(|_| Error::NotRegistered { kind: S::NAME })?;
+        let json = serde_json::to_value(&data)?;
+        // Times are relative to the start: see `store::insert`.
+        let now = OffsetDateTime::UNIX_EPOCH;
+        let started = start(&self.definition, saga.saga_id, data, now);
+        let version = started.instance.version;
+        let mut change = self.change(saga, version, started, now)?;
+        change.after_commit.is_start = true;
+        Ok((change, json))
+    }
+
+    fn advance(
+        self: Arc<Self>,
+        row: SagaRow,
+        input: Input<&OutcomeEvent>,
+    ) -> Result<Change, Error> {
+        let (saga, now) = (row.saga, row.now);
+        let state @ State {
+            was_quarantined, ..
+        } = row.state?;
+        let before = state.typed::<S::Data>()?;
+        let input = input.try_map(|outcome| {
+            let reply = self.participants.read_for(outcome, &before.data);
+            reply.map_err(|source| Error::Unreadable {
+                event_id: outcome.event_id,
+                source,
+            })
+        })?;
+        let jitter = Jitter::new(rand::random());
+        let is_outcome = matches!(input, Input::Outcome { .. });
+        let mut transition = advance(self.definition_for(&input), &before, input, now, jitter)
+            .map_err(|source| Error::Unrunnable {
+                saga_id: saga.saga_id,
+                source,
+            })?;
+        if was_quarantined {
+            transition.log.insert(0, end_of_quarantine(&before));
+        }
+        let was_asleep = self.definition.is_asleep(&before);
+        let has_moved = transition.instance.command_id != before.command_id;
+        let mut change = self.change(saga, before.version, transition, now)?;
+        let is_answered = is_outcome && (has_moved || change.after_commit.is_asleep);
+        change.after_commit.was_asleep = was_asleep;
+        change.after_commit.answered = is_answered.then_some(before.step);
+        Ok(change)
+    }
+
+    fn run_local_steps<'a>(
+        &'a self,
+        conn: &'a mut PgConnection,
+        steps: Vec<LocalSteps>,
+    ) -> BoxFuture<'a, Result<OnCommit, BoxError>> {
+        let run = async move {
+            let mut transitions = Vec::with_capacity(steps.len());
+            for LocalSteps { saga, span, steps } in steps {
+                let steps = steps.downcast::<(S::Data, Vec<S::Local>)>();
+                let (data, locals) = *steps.map_err(|_| "local steps of another kind of saga")?;
+                transitions.push((saga, span, data, locals));
+            }
+            let mut steps = Vec::with_capacity(transitions.len());
+            for (saga, span, data, locals) in &mut transitions {
+                let (saga, span, data) = (&*saga, &*span, &*data);
+                steps.extend(locals.drain(..).map(|local| LocalStep {
+                    saga,
+                    data,
+                    local,
+                    span,
+                }));
+            }
+            self.participants.run_local_all(conn, steps).await
+        };
+        run.boxed()
+    }
+
+    fn stuck<'a>(
+        &'a self,
+        conn: &'a mut PgConnection,
+        stuck: &'a Stuck,
+    ) -> BoxFuture<'a, Result<OnCommit, BoxError>> {
+        self.participants.stuck(conn, stuck).boxed()
+    }
+
+    fn span(&self, saga: &SagaRef, occasion: &'static str) -> Span {
+        self.participants.span(saga, occasion)
+    }
+
+    fn committed(&self) {
+        self.participants.committed();
+    }
+}
+
+/// The timeline's entry for the end of a quarantine.
+fn end_of_quarantine<D>(instance: &Instance<D>) -> LogEntry {
+    LogEntry {
+        entry: Entry::Unstuck,
+        step: instance.step.clone(),
+        direction: instance.direction,
+        command_id: instance.command_id.clone(),
+        detail: "it can be run again".to_owned(),
+    }
+}

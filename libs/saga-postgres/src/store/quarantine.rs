@@ -1,0 +1,52 @@
+//! Marks a saga that cannot be run.
+
+use std::time::Duration;
+
+use sqlx::{PgConnection, Row as _};
+use uuid::Uuid;
+
+use super::row::saga_ref;
+use crate::participants::Stuck;
+
+/// Leaves the rest of the row as it is, its version too: once repaired, the saga is live. If its timer is no
+/// longer due, another engine has run it meanwhile. Returns the saga if the reason is new.
+pub(crate) async fn mark_quarantined(
+    conn: &mut PgConnection,
+    saga_id: Uuid,
+    reason: &str,
+    detail: &str,
+    retry_after: Option<Duration>,
+) -> sqlx::Result<Option<Stuck>> {
+    let newly = sqlx::query(
+        "WITH found AS (
+             SELECT id, kind, subject_id, traceparent, stuck_reason, step, direction, command_id FROM sagas
+              WHERE id = $1 AND status IN ('RUNNING', 'COMPENSATING')
+                AND (next_action_at IS NULL OR next_action_at <= clock_timestamp())
+                AND ($4::float8 IS NOT NULL OR stuck_reason IS DISTINCT FROM $2)
+                FOR UPDATE SKIP LOCKED
+         ), marked AS (
+             UPDATE sagas SET stuck_reason = $2,
+                    next_action_at = coalesce(clock_timestamp() + make_interval(secs => $4),
+                                              next_action_at)
+               FROM found WHERE sagas.id = found.id
+         ), logged AS (
+             INSERT INTO saga_log (saga_id, entry, step, direction, command_id, detail)
+             SELECT id, 'STUCK', step, direction, command_id, $2 || ': ' || $3
+               FROM found WHERE stuck_reason IS DISTINCT FROM $2
+         )
+         SELECT * FROM found WHERE stuck_reason IS DISTINCT FROM $2",
+    )
+    .bind(saga_id)
+    .bind(reason)
+    .bind(detail)
+    .bind(retry_after.map(|pause| pause.as_secs_f64()))
+    .fetch_optional(conn)
+    .await?;
+    let Some(row) = newly else { return Ok(None) };
+    Ok(Some(Stuck {
+        saga: saga_ref(&row)?,
+        kind: row.try_get("kind")?,
+        step: row.try_get("step")?,
+        reason: reason.to_owned(),
+    }))
+}

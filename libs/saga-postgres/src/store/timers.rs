@@ -1,0 +1,163 @@
+//! Finds the sagas whose time has come, and moves timers.
+
+use sqlx::{PgConnection, PgPool, Postgres, Transaction};
+use tercet_saga::{DefinitionId, recovery::Candidate};
+use time::OffsetDateTime;
+use uuid::Uuid;
+
+use super::row::{self, CORRUPT_ROW};
+use crate::error::Error;
+
+/// A transaction for [`due`] or [`parked`], to be rolled back. In it they walk the timers' index, and stop after a page.
+/// The statistics know nothing of a sudden backlog, so the planner would read and sort all of it for each page.
+pub(crate) async fn begin_scan(pool: &PgPool) -> Result<Transaction<'static, Postgres>, Error> {
+    let begin = "BEGIN; SET LOCAL enable_bitmapscan = off; SET LOCAL enable_sort = off; SET LOCAL jit = off";
+    Ok(pool.begin_with(begin).await?)
+}
+
+/// Where a scan for due timers continues. `until` is when it started, so that it ends; `last` is what it read
+/// last, so that it gets past sagas that stay due.
+#[derive(Clone, Copy)]
+pub(crate) struct Scan {
+    until: OffsetDateTime,
+    last: (OffsetDateTime, Uuid),
+}
+
+/// A page of sagas of these definitions whose timer is due, the longest overdue first, and where to continue.
+pub(crate) async fn due<'a>(
+    conn: &mut PgConnection,
+    definitions: impl Iterator<Item = &'a DefinitionId>,
+    scan: Option<Scan>,
+    limit: i64,
+) -> Result<(Vec<Uuid>, Option<Scan>), Error> {
+    // Not `clock_timestamp()`: it cannot bound an index scan, so every waiting saga would be read.
+    let rows: Vec<(Uuid, OffsetDateTime, OffsetDateTime)> = sqlx::query_as(
+        "SELECT id, next_action_at, coalesce($2, statement_timestamp()) FROM sagas
+          WHERE status IN ('RUNNING', 'COMPENSATING')
+            AND next_action_at BETWEEN coalesce($3::timestamptz, '-infinity') AND coalesce($2, statement_timestamp())
+            AND ($3::timestamptz IS NULL OR (next_action_at, id) > ($3, $4::uuid))
+            AND kind || ' ' || definition_version || ' ' || definition_hash = ANY ($1)
+          ORDER BY next_action_at, id LIMIT $5",
+    )
+    .bind(texts(definitions))
+    .bind(scan.map(|scan| scan.until))
+    .bind(scan.map(|scan| scan.last.0))
+    .bind(scan.map(|scan| scan.last.1))
+    .bind(limit)
+    .fetch_all(conn)
+    .await?;
+    let next = rows.last().map(|&(id, at, until)| Scan {
+        until,
+        last: (at, id),
+    });
+    Ok((rows.into_iter().map(|(id, ..)| id).collect(), next))
+}
+
+/// A page of live sagas of these kinds whose timer is missing or overdue, in any version of their definition.
+pub(crate) async fn idle(
+    conn: &mut PgConnection,
+    kinds: &[&str],
+    overdue_seconds: f64,
+    after: Uuid,
+    limit: i64,
+) -> Result<Vec<Result<(Candidate, OffsetDateTime), Error>>, Error> {
+    let rows = sqlx::query(
+        "SELECT id, kind, definition_version, definition_hash, status, next_action_at, lease_until,
+                clock_timestamp() AS read_at
+           FROM sagas
+          WHERE status IN ('RUNNING', 'COMPENSATING') AND kind = ANY ($1) AND id > $2
+            AND (next_action_at IS NULL
+                 OR next_action_at <= clock_timestamp() - make_interval(secs => $3))
+          ORDER BY id LIMIT $4",
+    )
+    .bind(kinds)
+    .bind(after)
+    .bind(overdue_seconds)
+    .bind(limit)
+    .fetch_all(conn)
+    .await?;
+    Ok(rows.iter().map(row::candidate).collect())
+}
+
+/// Moves the timer of a saga whose step failed, so that it does not delay others. The rest of the row stays
+/// as it is: once repaired, the saga is live and has a timer.
+pub(crate) async fn postpone(
+    conn: &mut PgConnection,
+    saga_id: Uuid,
+    seconds: f64,
+) -> Result<(), Error> {
+    sqlx::query(
+        "UPDATE sagas SET next_action_at = clock_timestamp() + make_interval(secs => $2)
+          WHERE id = $1 AND status IN ('RUNNING', 'COMPENSATING')
+            AND (next_action_at IS NULL OR next_action_at <= clock_timestamp())",
+    )
+    .bind(saga_id)
+    .bind(seconds)
+    .execute(conn)
+    .await?;
+    Ok(())
+}
+
+/// Makes the timer of a saga due now, if this command is outstanding.
+pub(crate) async fn make_due(
+    conn: &mut PgConnection,
+    saga_id: Uuid,
+    command_id: &str,
+) -> Result<(), Error> {
+    sqlx::query(
+        "UPDATE sagas SET next_action_at = clock_timestamp()
+          WHERE id = $1 AND command_id = $2 AND status IN ('RUNNING', 'COMPENSATING')",
+    )
+    .bind(saga_id)
+    .bind(command_id)
+    .execute(conn)
+    .await?;
+    Ok(())
+}
+
+/// A page of [parked](crate::parking) sagas of these definitions, except at these steps. A saga that is not parked
+/// waits for `retry_seconds` at most.
+pub(crate) async fn parked<'a>(
+    conn: &mut PgConnection,
+    definitions: impl Iterator<Item = &'a DefinitionId>,
+    retry_seconds: f64,
+    except: &[&str],
+    limit: i64,
+) -> Result<Vec<Uuid>, Error> {
+    Ok(sqlx::query_scalar(
+        "SELECT id FROM sagas
+          WHERE status IN ('RUNNING', 'COMPENSATING') AND wait = 'CANNOT_CONNECT' AND step <> ALL ($3)
+            AND next_action_at > now() AND next_action_at > updated_at + make_interval(secs => $2)
+            AND kind || ' ' || definition_version || ' ' || definition_hash = ANY ($1)
+            AND stuck_reason IS DISTINCT FROM $5
+          ORDER BY next_action_at LIMIT $4",
+    )
+    .bind(texts(definitions))
+    .bind(retry_seconds)
+    .bind(except)
+    .bind(limit)
+    .bind(CORRUPT_ROW)
+    .fetch_all(conn)
+    .await?)
+}
+
+/// Makes the timers of these parked sagas due now, unless another transaction has them.
+pub(crate) async fn wake(conn: &mut PgConnection, saga_ids: &[Uuid]) -> Result<(), Error> {
+    sqlx::query(
+        "UPDATE sagas SET next_action_at = now()
+          WHERE id = ANY (ARRAY(
+                SELECT saga.id FROM unnest($1::uuid[]) AS wanted (id),
+                       LATERAL (SELECT id FROM sagas WHERE sagas.id = wanted.id AND wait = 'CANNOT_CONNECT'
+                                   AND next_action_at > now() FOR UPDATE SKIP LOCKED) AS saga))",
+    )
+    .bind(saga_ids)
+    .execute(conn)
+    .await?;
+    Ok(())
+}
+
+/// One text for each, so that it is a plain filter: a join could cost the order of the index.
+fn texts<'a>(definitions: impl Iterator<Item = &'a DefinitionId>) -> Vec<String> {
+    let text = |it: &DefinitionId| format!("{} {} {}", it.kind, it.version, it.hash);
+    definitions.map(text).collect()
+}

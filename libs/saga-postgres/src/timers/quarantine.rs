@@ -1,0 +1,57 @@
+//! Sagas that cannot be run here: the row is corrupt, or was started by steps that this program does not
+//! have. Each is marked with the reason, alone, and continues once it can be run.
+
+use std::time::Duration;
+
+use sqlx::PgPool;
+use tercet_crash_point::commit;
+use tercet_error_chain::chain;
+use uuid::Uuid;
+
+use crate::{
+    error::Error,
+    participants::OnCommit,
+    registry::Registry,
+    store::{self, CORRUPT_ROW, UNKNOWN_DEFINITION},
+};
+
+/// When a corrupt row is tried again.
+const RETRY_AFTER: Duration = Duration::from_mins(5);
+
+/// Marks the saga, and reports it if the reason is new.
+pub(super) async fn quarantine(pool: &PgPool, registry: &Registry, saga_id: Uuid, why: &Error) {
+    let (reason, retry_after) = match why {
+        // It stays due: a program that has its steps finds it immediately, and no other reads it.
+        Error::UnknownDefinition { .. } => (UNKNOWN_DEFINITION, None),
+        _ => (CORRUPT_ROW, Some(RETRY_AFTER)),
+    };
+    let detail = chain(why);
+    let marked = async {
+        let mut tx = pool.begin().await?;
+        let mark = async {
+            let mark = store::mark_quarantined(&mut tx, saga_id, reason, &detail, retry_after);
+            let Some(stuck) = mark.await? else {
+                return Ok(None);
+            };
+            // Any version of its kind can report it.
+            let kind = (registry.kinds()).find(|it| it.definition().kind == stuck.kind);
+            let Some(kind) = kind else {
+                return Ok(Some(OnCommit::default()));
+            };
+            let report = kind.stuck(&mut tx, &stuck).await.map(Some);
+            report.map_err(|source| Error::Local { saga_id, source })
+        };
+        let marked = mark.await;
+        commit("saga.set_aside", tx, marked).await
+    };
+    match marked.await {
+        Ok(Some(on_commit)) => {
+            tracing::error!(tercet.saga.id = %saga_id, error = detail, "saga quarantined: {reason}");
+            on_commit.run();
+        }
+        Ok(None) => {}
+        Err(error) => {
+            tracing::warn!(tercet.saga.id = %saga_id, error = %chain(&error), "cannot quarantine saga");
+        }
+    }
+}

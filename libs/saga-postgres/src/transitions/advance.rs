@@ -1,0 +1,181 @@
+//! Advances any number of sagas in one transaction, and does what must follow its commit.
+
+use std::{mem, ptr, sync::Arc, time::Duration};
+
+use sqlx::{PgConnection, Postgres, Transaction};
+use tercet_saga::{Entry, Input, Judgement, LogEntry};
+use tercet_statements::BatchPool;
+use tracing::{Instrument as _, Span};
+use uuid::Uuid;
+
+use crate::{
+    admission::Gate,
+    error::Error,
+    participants::{OutcomeEvent, SagaRef},
+    queue::Queue,
+    registry::{AfterCommit, Change, Command, Kind, LocalSteps, Registry},
+    store::{self, Lease, Rival, SagaRow, Save},
+};
+
+/// In a batch, one locked saga must not delay the others for long.
+const LOCK_TIMEOUT: Duration = Duration::from_millis(50);
+
+/// The part of the engine that changes sagas.
+pub(crate) struct Transitions {
+    pub(crate) registry: Registry,
+    pub(crate) batches: BatchPool,
+    /// Learns of each committed transition.
+    pub(crate) gate: Arc<Gate>,
+    /// Gets their commands.
+    pub(crate) queue: Arc<Queue<Queued>>,
+}
+
+/// A saved command that waits to be sent.
+pub(crate) struct Queued {
+    pub(crate) kind: Arc<dyn Kind>,
+    pub(crate) saga: SagaRef,
+    pub(crate) command: Command,
+}
+
+impl Transitions {
+    /// A transaction for this number of sagas.
+    pub(crate) async fn begin(&self, sagas: usize) -> sqlx::Result<Transaction<'static, Postgres>> {
+        self.batches.begin(sagas, LOCK_TIMEOUT).await
+    }
+
+    /// The saga's row, locked until the caller's transaction ends.
+    pub(crate) async fn lock(conn: &mut PgConnection, saga_id: Uuid) -> Result<SagaRow, Error> {
+        let mut rows = store::lock(conn, &[saga_id], Rival::Wait).await?;
+        rows.pop().ok_or(Error::Unknown { saga_id })
+    }
+
+    /// [`advance_all`](Self::advance_all) for one saga.
+    pub(crate) async fn advance(
+        &self,
+        conn: &mut PgConnection,
+        row: SagaRow,
+        input: Input<&OutcomeEvent>,
+    ) -> Result<(Judgement, AfterCommit), Error> {
+        let input = vec![(row, input, Span::current())];
+        only(self.advance_all(conn, input, None).await?)
+    }
+
+    /// Gives one input to each saga of these locked rows, within its span: advances all, saves all, then
+    /// runs their local steps. An error is one of the whole transaction.
+    pub(crate) async fn advance_all(
+        &self,
+        conn: &mut PgConnection,
+        inputs: Vec<(SagaRow, Input<&OutcomeEvent>, Span)>,
+        lease: Option<Lease<'_>>,
+    ) -> Result<Vec<(Judgement, AfterCommit)>, Error> {
+        let mut changes = Vec::with_capacity(inputs.len());
+        for (row, input, span) in inputs {
+            let kind = self.registry.kind_of(&row)?;
+            let change = span.in_scope(|| kind.advance(row, input))?;
+            changes.push((change, span));
+        }
+        let saves: Vec<&Save> = changes
+            .iter()
+            .filter_map(|(it, _)| it.save.as_ref())
+            .collect();
+        store::save(conn, &saves, lease).await?;
+        run_own_code(conn, changes).await
+    }
+
+    /// Does what a committed transition asked for. Never blocks: a command that does not fit in the queue
+    /// is sent by the saga's timer.
+    pub(crate) fn follow_up(&self, done: AfterCommit) {
+        self.gate.moved(&done);
+        done.on_commit.run();
+        if done.ran_local_steps {
+            done.kind.committed();
+        }
+        let Some(command) = done.command else { return };
+        let queued = Queued {
+            kind: done.kind,
+            saga: done.saga,
+            command,
+        };
+        if let Some(Queued { command, .. }) = self.queue.push(queued, done.is_start) {
+            tracing::warn!(
+                tercet.command.id = command.id,
+                "queue is full: command not sent, will retry"
+            );
+        }
+    }
+}
+
+/// The result for a slice of one.
+pub(super) fn only<T>(results: Vec<T>) -> Result<T, Error> {
+    let result = results.into_iter().next();
+    result.ok_or(Error::Database(sqlx::Error::RowNotFound))
+}
+
+/// The second half of transitions, once they are saved: local steps, and the reports of stuck sagas. Sagas of one kind
+/// run their local steps together.
+pub(super) async fn run_own_code(
+    conn: &mut PgConnection,
+    changes: Vec<(Change, Span)>,
+) -> Result<Vec<(Judgement, AfterCommit)>, Error> {
+    let mut done = Vec::with_capacity(changes.len());
+    let (mut waiting, mut stuck) = (Vec::new(), Vec::new());
+    for (change, span) in changes {
+        let after_commit = change.after_commit;
+        let saga = &after_commit.saga;
+        if let Some(save) = change.save {
+            span.in_scope(|| log_timeline(saga.saga_id, &save.log));
+        }
+        if let Some(it) = change.stuck {
+            stuck.push((done.len(), it, span.clone()));
+        }
+        if let Some(steps) = change.local_steps {
+            let saga = saga.clone();
+            let steps = LocalSteps { saga, span, steps };
+            waiting.push((Arc::clone(&after_commit.kind), steps));
+        }
+        done.push((change.judgement, after_commit));
+    }
+    while let Some((kind, first)) = waiting.first() {
+        // Of several, any may have failed. Each is run again alone, and then this is its id.
+        let (kind, saga_id) = (Arc::clone(kind), first.saga.saga_id);
+        let (same, others): (Vec<_>, Vec<_>) = waiting
+            .into_iter()
+            .partition(|(other, _)| ptr::eq(other.definition(), kind.definition()));
+        waiting = others;
+        let steps = same.into_iter().map(|(_, steps)| steps).collect();
+        let run = kind.run_local_steps(conn, steps).await;
+        let on_commit = run.map_err(|source| Error::Local { saga_id, source })?;
+        if let Some((_, first)) = done.iter_mut().find(|(_, it)| it.saga.saga_id == saga_id) {
+            first.on_commit = on_commit;
+        }
+    }
+    for (index, stuck, span) in stuck {
+        let Some((_, it)) = done.get_mut(index) else {
+            continue;
+        };
+        let saga_id = stuck.saga.saga_id;
+        let report = it.kind.stuck(conn, &stuck).instrument(span).await;
+        let on_commit = report.map_err(|source| Error::Local { saga_id, source })?;
+        it.on_commit = mem::take(&mut it.on_commit).then(on_commit);
+    }
+    Ok(done)
+}
+
+fn log_timeline(saga_id: Uuid, log: &[LogEntry]) {
+    for line in log {
+        tracing::debug!(
+            tercet.saga.id = %saga_id,
+            tercet.saga.step = line.step,
+            tercet.command.id = line.command_id,
+            entry = %line.entry,
+            "{}", line.detail
+        );
+        if line.entry == Entry::Stuck {
+            tracing::error!(
+                tercet.saga.id = %saga_id,
+                tercet.saga.step = line.step,
+                "saga stuck, an operator must act: {}", line.detail
+            );
+        }
+    }
+}

@@ -1,0 +1,14 @@
+//! Lock, advance, save, follow up: the path of every input to a saga.
+
+mod advance;
+mod answers;
+mod intervene;
+mod outcomes;
+mod start;
+
+pub(crate) use advance::{Queued, Transitions};
+pub(crate) use answers::Answers;
+pub(crate) use intervene::intervene;
+pub(crate) use outcomes::Outcomes;
+pub use start::NewSaga;
+pub(crate) use start::Started;

@@ -1,0 +1,157 @@
+//! Outcomes of commands. Those that arrive together are delivered in one transaction.
+
+use std::{
+    collections::{HashMap, HashSet},
+    sync::Arc,
+};
+
+use sqlx::PgConnection;
+use tercet_batching::{Batch, Batcher, Job, Limits};
+use tercet_crash_point::commit;
+use tercet_error_chain::chain;
+use tercet_saga::{Input, Judgement};
+use tracing::Span;
+use uuid::Uuid;
+
+use super::advance::Transitions;
+use crate::{
+    delivery::Delivery, error::Error, participants::OutcomeEvent, registry::AfterCommit, store,
+    tasks::Tasks,
+};
+
+type Arrival = Job<Arc<OutcomeEvent>>;
+
+/// Takes outcomes, whether they come as events or with acks.
+#[derive(Clone)]
+pub(crate) struct Outcomes {
+    batcher: Batcher<Deliver>,
+    deliver: Deliver,
+}
+
+#[derive(Clone)]
+struct Deliver {
+    transitions: Arc<Transitions>,
+    tasks: Tasks,
+}
+
+impl Outcomes {
+    pub(crate) fn new(transitions: Arc<Transitions>, tasks: Tasks) -> Self {
+        let deliver = Deliver { transitions, tasks };
+        let batcher = Batcher::new(deliver.clone(), Limits::default());
+        Self { batcher, deliver }
+    }
+
+    /// [`Engine::outcome`](crate::Engine::outcome)
+    pub(crate) async fn submit(&self, outcome: OutcomeEvent) -> Result<Delivery, Error> {
+        let outcome = Arc::new(outcome);
+        let delivered = match self.batcher.submit(Arc::clone(&outcome)).await {
+            Ok(delivery) => Ok(delivery),
+            Err(tercet_batching::Error::Failed(error)) => Err(error),
+            Err(tercet_batching::Error::Aborted) => self.repeat_panic(outcome).await,
+        };
+        match delivered {
+            Err(Error::Unknown { .. }) => Ok(Delivery::UnknownSaga),
+            Err(error @ Error::Early { .. }) => {
+                tracing::warn!(%error, "saga is older than its participants: database may have been restored");
+                Ok(Delivery::Early)
+            }
+            Err(Error::UnknownDefinition { .. }) => Ok(Delivery::OtherSteps),
+            Err(error) if error.is_about_the_row() => {
+                tracing::error!(error = %chain(&error), "outcome not applied: the saga's row must be repaired");
+                Ok(Delivery::Unrunnable)
+            }
+            delivered => delivered,
+        }
+    }
+
+    /// Delivers it again in a task of the engine, whose error has the panic.
+    async fn repeat_panic(&self, item: Arc<OutcomeEvent>) -> Result<Delivery, Error> {
+        let (deliver, span) = (self.deliver.clone(), Span::current());
+        let alone = async move { deliver.run(&[Job { item, span }]).await };
+        let deliveries = self.deliver.tasks.run(alone).await?;
+        Ok(deliveries.first().copied().unwrap_or(Delivery::Duplicate))
+    }
+
+    /// Waits for those in progress.
+    pub(crate) async fn finish(&self) {
+        self.batcher.finish().await;
+    }
+}
+
+impl Batch for Deliver {
+    type Item = Arc<OutcomeEvent>;
+    type Key = Uuid;
+    type Output = Delivery;
+    type Error = Error;
+
+    /// The second outcome of a saga may depend on the first.
+    fn key(&self, outcome: &Self::Item) -> Uuid {
+        outcome.saga_id
+    }
+
+    fn bytes(&self, outcome: &Self::Item) -> usize {
+        outcome.payload.len()
+    }
+
+    async fn run(&self, outcomes: &[Arrival]) -> Result<Vec<Delivery>, Error> {
+        let deliver = Box::pin(self.deliver(outcomes));
+        self.tasks.liveness.watch(deliver).await
+    }
+}
+
+impl Deliver {
+    /// One transaction for outcomes of different sagas: all of them, or none. Returns what became of each, in
+    /// their order.
+    async fn deliver(&self, outcomes: &[Arrival]) -> Result<Vec<Delivery>, Error> {
+        let mut tx = self.transitions.begin(outcomes.len()).await?;
+        let applied = self.apply(&mut tx, outcomes).await;
+        let mut deliveries = HashMap::new();
+        for (delivery, after_commit) in commit("saga.outcome", tx, applied).await? {
+            deliveries.insert(after_commit.saga.saga_id, delivery);
+            self.transitions.follow_up(after_commit);
+        }
+        let delivery = |outcome: &Arrival| {
+            let applied = deliveries.remove(&outcome.item.saga_id);
+            applied.unwrap_or(Delivery::Duplicate)
+        };
+        Ok(outcomes.iter().map(delivery).collect())
+    }
+
+    /// Returns what became of those that are no duplicates.
+    async fn apply(
+        &self,
+        conn: &mut PgConnection,
+        outcomes: &[Arrival],
+    ) -> Result<Vec<(Delivery, AfterCommit)>, Error> {
+        // An event that names two sagas counts for the first.
+        let mut events = HashSet::new();
+        let outcomes = outcomes.iter().filter(|it| events.insert(it.item.event_id));
+        let outcomes: HashMap<Uuid, _> = outcomes.map(|it| (it.item.saga_id, it)).collect();
+        let ids = outcomes.iter().map(|(id, it)| (it.item.event_id, *id));
+        let (events, sagas): (Vec<Uuid>, Vec<Uuid>) = ids.unzip();
+        let (mut inputs, mut commands) = (Vec::new(), Vec::new());
+        for row in store::record_and_lock(conn, &events, &sagas).await? {
+            let saga_id = row.saga.saga_id;
+            let Job { item, span } = outcomes.get(&saga_id).ok_or(Error::Unknown { saga_id })?;
+            let (command_id, reply) = (item.command_id.clone(), &**item);
+            commands.push(&item.command_id);
+            inputs.push((row, Input::Outcome { command_id, reply }, span.clone()));
+        }
+        let advanced = self.transitions.advance_all(conn, inputs, None).await?;
+        let mut applied = Vec::with_capacity(advanced.len());
+        for (command_id, (judgement, after_commit)) in commands.into_iter().zip(advanced) {
+            let delivery = match judgement {
+                Judgement::Applied => Delivery::Applied,
+                // With an inbox row it would be a duplicate when the saga sends the command, and never
+                // applied.
+                Judgement::Early => {
+                    let command_id = command_id.clone();
+                    return Err(Error::Early { command_id });
+                }
+                _ => Delivery::Late,
+            };
+            applied.push((delivery, after_commit));
+        }
+        Ok(applied)
+    }
+}

@@ -1,0 +1,98 @@
+//! Starts sagas: their rows, their timelines, and the local steps before their first commands.
+
+use std::sync::Arc;
+
+use serde_json::Value;
+use sqlx::PgConnection;
+use tercet_saga::Saga;
+use tercet_statements::Statement;
+use tracing::Span;
+
+use super::advance::{only, run_own_code};
+use crate::{
+    error::Error,
+    participants::SagaRef,
+    registry::{AfterCommit, Change, Kind, Registry},
+    store::{self, New},
+};
+
+/// A saga for [`Engine::start_all`](crate::Engine::start_all).
+#[derive(Clone, Debug)]
+pub struct NewSaga<D> {
+    /// Its id, and what it is about.
+    pub saga: SagaRef,
+    /// [`Saga::Data`].
+    pub data: D,
+    /// The caller's span. The saga's log lines and local steps belong to it.
+    pub span: Span,
+}
+
+/// New sagas of one kind, each after its first transition.
+pub(crate) struct Started {
+    kind: Arc<dyn Kind>,
+    changes: Vec<(Change, Span)>,
+    /// The data of each.
+    data: Vec<Value>,
+}
+
+impl Started {
+    /// Makes their first transitions. Changes nothing yet.
+    pub(crate) fn new<S: Saga>(
+        registry: &Registry,
+        sagas: Vec<NewSaga<S::Data>>,
+    ) -> Result<Self, Error> {
+        let kind = registry.kind_for::<S>()?;
+        let (mut changes, mut all_data) = (Vec::new(), Vec::new());
+        for NewSaga { saga, data, span } in sagas {
+            let (change, data) = span.in_scope(|| Arc::clone(&kind).start(saga, Box::new(data)))?;
+            changes.push((change, span));
+            all_data.push(data);
+        }
+        Ok(Self {
+            kind,
+            changes,
+            data: all_data,
+        })
+    }
+
+    /// Inserts them with a statement of their own, and [finishes](Self::finish).
+    pub(crate) async fn insert(self, conn: &mut PgConnection) -> Result<Vec<AfterCommit>, Error> {
+        store::insert(conn, self.kind.definition(), &self.rows()).await?;
+        self.finish(conn).await
+    }
+
+    /// Starts one saga, in the current span.
+    pub(crate) async fn one<S: Saga>(
+        registry: &Registry,
+        conn: &mut PgConnection,
+        saga: SagaRef,
+        data: S::Data,
+    ) -> Result<AfterCommit, Error> {
+        let span = Span::current();
+        let started = Self::new::<S>(registry, vec![NewSaga { saga, data, span }])?;
+        only(started.insert(conn).await?)
+    }
+
+    /// Adds their rows and timelines to `statement`.
+    pub(crate) fn insert_in(&self, statement: &mut Statement) {
+        store::insert_in(statement, self.kind.definition(), &self.rows());
+    }
+
+    /// Runs the local steps before their first commands, once they are inserted.
+    pub(crate) async fn finish(self, conn: &mut PgConnection) -> Result<Vec<AfterCommit>, Error> {
+        let started = run_own_code(conn, self.changes).await?;
+        Ok(started.into_iter().map(|(_, started)| started).collect())
+    }
+
+    fn rows(&self) -> Vec<New<'_>> {
+        let sagas = self.changes.iter().zip(&self.data);
+        let rows = sagas.filter_map(|((change, _), data)| {
+            Some(New {
+                saga: &change.after_commit.saga,
+                save: change.save.as_ref()?,
+                data,
+            })
+        });
+        rows.collect()
+    }
+}

@@ -1,0 +1,147 @@
+//! An operator's wish to change a saga, who fulfils it, and why it may be refused.
+
+use tercet_grpc_status::{Code, FieldViolations, Problem, Reason};
+use tercet_protocol::{ERRORS, v1 as pb};
+use tercet_saga::{EndState, Failure};
+use tercet_saga_postgres::{Action, Engine, Error, Intervention, Refusal};
+use tercet_service_kit::{
+    access,
+    server::{internal, unavailable},
+};
+use tonic::Status;
+use uuid::Uuid;
+
+use super::filter::remark;
+use crate::protocol::server::complete;
+
+const SAGA_NOT_FOUND: Reason = Reason::new("SAGA_NOT_FOUND");
+const SAGA_CHANGED: Reason = Reason::new("SAGA_CHANGED");
+const SAGA_PAST_PIVOT: Reason = Reason::new("SAGA_PAST_PIVOT");
+const SAGA_STATE: Reason = Reason::new("SAGA_STATE");
+const SAGA_UNRUNNABLE: Reason = Reason::new("SAGA_UNRUNNABLE");
+
+/// A valid request to change a saga.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct Wish {
+    /// The saga.
+    pub saga_id: Uuid,
+    /// What to do.
+    pub operation: Operation,
+    /// Who.
+    pub actor: String,
+    /// Why.
+    pub reason: String,
+    /// The version that the operator saw. If the saga has changed since, nothing is done.
+    pub expected_version: i64,
+}
+
+/// What an operator wants.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Operation {
+    /// Send the outstanding command now.
+    Retry,
+    /// Undo the steps.
+    Compensate,
+    /// End a stuck saga as CONFIRMED, which is done, or as CANCELLED, which is undone.
+    Close(EndState),
+}
+
+/// Fulfils wishes. An [`Engine`] does so without rules of its own.
+pub trait Intervene: Send + Sync + 'static {
+    /// Changes the saga, or says with a [`problem`] why not.
+    fn fulfil(&self, wish: Wish) -> impl Future<Output = Result<(), Status>> + Send;
+}
+
+impl Intervene for Engine {
+    async fn fulfil(&self, wish: Wish) -> Result<(), Status> {
+        let failure = Failure::new("CANCELLED_BY_OPERATOR", "an operator has ended the saga");
+        let saga_id = wish.saga_id;
+        let intervention = Intervention {
+            saga_id,
+            expected_version: wish.expected_version,
+            actor: wish.actor,
+            reason: wish.reason,
+            action: match wish.operation {
+                Operation::Retry => Action::Retry,
+                Operation::Compensate => Action::TurnBack(failure),
+                Operation::Close(end) => Action::Close { end, failure },
+            },
+        };
+        self.intervene(intervention).await.map_err(|error| {
+            let why = match error {
+                Error::Unknown { .. } => Why::NotFound,
+                Error::Refused { refusal, .. } => Why::Refused(refusal),
+                _ if error.is_about_the_row() => Why::Unrunnable,
+                _ if error.is_transient() => return unavailable(ERRORS, &error).into(),
+                _ => return internal(ERRORS, &error).into(),
+            };
+            problem(saga_id, why, &error.to_string()).into()
+        })
+    }
+}
+
+/// Why a saga is not shown or changed. Retrying the same call helps with none of these.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Why {
+    /// There is no such saga.
+    NotFound,
+    /// Its row is corrupt, or has steps that this program lacks.
+    Unrunnable,
+    /// The engine refuses.
+    Refused(Refusal),
+    /// A rule of the orchestrator forbids it in this state.
+    State,
+}
+
+/// The error of a call, with its reason and details.
+pub fn problem(saga_id: Uuid, why: Why, message: &str) -> Problem {
+    let (code, reason) = match why {
+        Why::NotFound => (Code::NotFound, SAGA_NOT_FOUND),
+        Why::Unrunnable => (Code::FailedPrecondition, SAGA_UNRUNNABLE),
+        Why::Refused(Refusal::Changed { .. }) => (Code::Aborted, SAGA_CHANGED),
+        Why::Refused(Refusal::PastPivot) => (Code::FailedPrecondition, SAGA_PAST_PIVOT),
+        Why::Refused(_) | Why::State => (Code::FailedPrecondition, SAGA_STATE),
+    };
+    let problem = Problem::new(ERRORS, code, reason, message).with("saga_id", saga_id.to_string());
+    match why {
+        Why::NotFound => problem.resource("Saga", saga_id.to_string()),
+        Why::Refused(Refusal::Changed { version }) => problem.with("version", version.to_string()),
+        _ => problem.precondition("STATE", format!("sagas/{saga_id}"), message),
+    }
+}
+
+impl Wish {
+    /// The wish, or all its invalid fields. `operation` is `None` if the field `order_end` is invalid.
+    pub(super) fn parse(
+        saga_id: &str,
+        wish: Option<pb::Wish>,
+        operation: Option<Operation>,
+    ) -> Result<Self, Status> {
+        let (wish, mut violations) = (wish.unwrap_or_default(), FieldViolations::default());
+        let saga_id = Uuid::try_parse(saga_id).map_err(|_| "must be the UUID of a saga");
+        let saga_id = violations.take("saga_id", saga_id);
+        let actor = violations.take("wish.actor", remark(&access::actor(&wish.actor)));
+        let reason = violations.take("wish.reason", remark(&wish.reason));
+        let description = "must be the current version of the saga, 1 or more";
+        violations.check(
+            wish.expected_version >= 1,
+            "wish.expected_version",
+            description,
+        );
+        let operation = operation.ok_or("must be CONFIRMED or CANCELLED");
+        let operation = violations.take("order_end", operation);
+        let parsed = || {
+            Some(Self {
+                saga_id: saga_id?,
+                operation: operation?,
+                actor: actor?,
+                reason: reason?,
+                expected_version: wish.expected_version,
+            })
+        };
+        complete(parsed(), violations)
+    }
+}

@@ -1,0 +1,159 @@
+//! What a saga's steps ask for, and what participants reply.
+
+use prost::Name as _;
+use serde_json::{Value, json};
+use tercet_protocol::v1::{StepDone, StepRefused, StepWaiting};
+use tercet_saga::{Failure, Notice, Verdict};
+use tercet_saga_postgres::BoxError;
+
+/// A saga's `type Command`: a call of one handler of one participant.
+#[derive(Clone, Debug, PartialEq)]
+#[non_exhaustive]
+pub struct Command {
+    /// As given to [`Service::participant`](crate::Service::participant).
+    pub participant: &'static str,
+    /// As given to [`Service::command`](crate::Service::command) or [`Service::undo`](crate::Service::undo).
+    pub name: &'static str,
+    /// The handler's argument.
+    pub payload: Value,
+}
+
+impl Command {
+    /// `payload` is a text, a number, or anything made with [`json!`].
+    pub fn new(participant: &'static str, name: &'static str, payload: impl Into<Value>) -> Self {
+        Self {
+            participant,
+            name,
+            payload: payload.into(),
+        }
+    }
+}
+
+/// A saga's `type Local`: one statement on the orchestrator's own database, in the transaction that saves the saga.
+/// `$1` is the subject's id, and `$2` the saga's data as `jsonb`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Sql(pub &'static str);
+
+/// A saga's `type Reply`, and the result of a handler. A refusal is a reply, not an error.
+#[derive(Clone, Debug, PartialEq)]
+#[non_exhaustive]
+pub enum Reply {
+    /// The step took effect. [`Saga::learn`](crate::Saga::learn) can keep the value for later steps.
+    Done(Value),
+    /// The step left no effect, and the saga compensates.
+    Refused(Failure),
+    /// The command stays open for this reason, until [`Running::decide`](crate::Running::decide).
+    Waiting(String),
+}
+
+impl Reply {
+    /// [`Done`](Self::Done) without a value.
+    pub fn done() -> Self {
+        Self::Done(Value::Null)
+    }
+
+    /// `reason` is for programs, in `UPPER_SNAKE`, and `message` for people.
+    pub fn refused(reason: impl Into<String>, message: impl Into<String>) -> Self {
+        Self::Refused(Failure::new(reason, message))
+    }
+
+    /// `reason` is in `UPPER_SNAKE`. The saga sleeps if its step [may wait](crate::Step::may_wait).
+    pub fn waiting(reason: impl Into<String>) -> Self {
+        Self::Waiting(reason.into())
+    }
+
+    /// The type and the body of its event.
+    pub(crate) fn to_event(&self) -> (String, Value) {
+        match self {
+            Self::Done(Value::Null) => (StepDone::full_name(), json!({})),
+            Self::Done(result) => (StepDone::full_name(), json!({ "result": result })),
+            Self::Refused(Failure {
+                reason, message, ..
+            }) => (
+                StepRefused::full_name(),
+                json!({ "reason": reason, "message": message }),
+            ),
+            Self::Waiting(reason) => (StepWaiting::full_name(), json!({ "reason": reason })),
+        }
+    }
+
+    pub(crate) fn from_event(event_type: &str, payload: &[u8]) -> Result<Self, BoxError> {
+        let mut body: serde_json::Map<String, Value> = serde_json::from_slice(payload)?;
+        // PostgreSQL stores no NUL, so the saga could never be saved.
+        if body.values().any(has_nul) {
+            return Err("it contains the character NUL".into());
+        }
+        let text = |field| body.get(field).and_then(Value::as_str);
+        let reason = || {
+            text("reason")
+                .filter(|it| !it.is_empty())
+                .ok_or("it has no reason")
+        };
+        match event_type
+            .strip_prefix(StepDone::PACKAGE)
+            .and_then(|it| it.strip_prefix('.'))
+        {
+            Some(StepDone::NAME) => Ok(Self::Done(body.remove("result").unwrap_or_default())),
+            Some(StepRefused::NAME) => Ok(Self::refused(
+                reason()?,
+                text("message").unwrap_or_default(),
+            )),
+            Some(StepWaiting::NAME) => Ok(Self::waiting(reason()?)),
+            _ => Err("it is no StepDone, StepRefused or StepWaiting".into()),
+        }
+    }
+}
+
+fn has_nul(value: &Value) -> bool {
+    match value {
+        Value::String(text) => text.contains('\0'),
+        Value::Array(items) => items.iter().any(has_nul),
+        Value::Object(fields) => {
+            (fields.iter()).any(|(name, it)| name.contains('\0') || has_nul(it))
+        }
+        Value::Null | Value::Bool(_) | Value::Number(_) => false,
+    }
+}
+
+impl tercet_saga::Reply for Reply {
+    fn verdict(&self) -> Verdict {
+        match self {
+            Self::Done(_) => Verdict::Succeeded,
+            Self::Refused(failure) => Verdict::Refused(failure.clone()),
+            Self::Waiting(reason) => Verdict::Info(Notice::Waiting(reason.clone())),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn each_reply_is_read_as_it_was_written() {
+        for reply in [
+            Reply::done(),
+            Reply::Done(json!({ "seat": "4A" })),
+            Reply::refused("SOLD_OUT", "none is left"),
+            Reply::waiting("APPROVAL"),
+        ] {
+            let (event_type, body) = reply.to_event();
+            let read = Reply::from_event(&event_type, body.to_string().as_bytes());
+            assert_eq!(read.unwrap(), reply);
+        }
+    }
+
+    #[test]
+    fn other_events_are_no_replies() {
+        for (event_type, body) in [
+            ("tercet.saga.v1.StepDone", "[]"),
+            ("tercet.saga.v1.StepDone", r#"{"result":["\u0000"]}"#),
+            ("tercet.saga.v1.StepRefused", "{}"),
+            ("tercet.saga.v1.StepWaiting", r#"{"reason":7}"#),
+            ("shop.StepDone", "{}"),
+        ] {
+            let read = Reply::from_event(event_type, body.as_bytes());
+            assert!(read.is_err(), "{event_type} {body}: {read:?}");
+        }
+    }
+}

@@ -1,0 +1,37 @@
+//! Why a service cannot do what it was asked.
+
+use std::fmt;
+
+use tercet_error_chain::chain;
+use tercet_saga_postgres::BoxError;
+
+/// Any error: `?` converts to it. It prints with its causes, also when `main` returns it.
+pub struct Error(BoxError);
+
+/// The result of a handler, and of a service's methods.
+pub type Result<T = ()> = std::result::Result<T, Error>;
+
+impl Error {
+    /// The error itself, for example to look for an [`Overloaded`](tercet_saga_postgres::Overloaded).
+    pub fn get_ref(&self) -> &(dyn std::error::Error + Send + Sync + 'static) {
+        &*self.0
+    }
+}
+
+impl<E: Into<BoxError>> From<E> for Error {
+    fn from(error: E) -> Self {
+        Self(error.into())
+    }
+}
+
+impl fmt::Display for Error {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&chain(self.get_ref()))
+    }
+}
+
+impl fmt::Debug for Error {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        fmt::Display::fmt(self, f)
+    }
+}

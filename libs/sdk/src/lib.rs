@@ -1,0 +1,30 @@
+#![doc = include_str!("../README.md")]
+#![warn(missing_docs)]
+
+pub mod admin;
+mod command;
+mod config;
+mod error;
+mod orchestrator;
+mod participant;
+pub mod protocol;
+mod running;
+mod schema;
+mod service;
+mod topic;
+
+pub use command::{Command, Reply, Sql};
+pub use config::Config;
+pub use error::{Error, Result};
+pub use participant::{Call, Decision, Handler};
+pub use running::Running;
+pub use service::Service;
+
+pub use serde_json::{self, Value, json};
+pub use sqlx;
+#[cfg(feature = "testing")]
+pub use tercet_saga::testing;
+pub use tercet_saga::{Failure, Saga, Status, Step, Timing};
+pub use tercet_saga_postgres::admin::{LogLine, SagaView};
+pub use tokio;
+pub use uuid::Uuid;

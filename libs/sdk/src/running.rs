@@ -1,0 +1,157 @@
+//! What a program does with a service that has started.
+
+use std::{net::SocketAddr, time::Duration};
+
+use sqlx::{PgPool, Postgres, Transaction};
+use tercet_crash_point::commit;
+use tercet_participant::Participant;
+use tercet_saga::{Failure, Judgement, Saga};
+use tercet_saga_postgres::{
+    Engine, SagaRef,
+    admin::{self, LogLine, SagaView},
+};
+use tercet_service_kit::{
+    owned,
+    shutdown::{Ended, Shutdown},
+    startup::Application,
+};
+use tercet_telemetry::propagation;
+use tokio::task::JoinHandle;
+use uuid::Uuid;
+
+use crate::{error::Result, participant::Decision};
+
+/// Between two looks at a saga. The pause doubles from the first to the second.
+const PAUSES: [Duration; 2] = [Duration::from_millis(5), Duration::from_millis(500)];
+
+/// A [`Service`](crate::Service) that has started. End it with [`stop`](Self::stop): a crash loses nothing either, but
+/// its sagas then wait for their timers.
+#[derive(Debug)]
+pub struct Running {
+    grpc_addr: SocketAddr,
+    shutdown: Shutdown,
+    tasks: JoinHandle<std::result::Result<(), Ended>>,
+    pool: PgPool,
+    engine: Engine,
+    participant: Participant,
+}
+
+impl Running {
+    #[expect(clippy::disallowed_methods, reason = "`stop` awaits it")]
+    pub(crate) fn new(
+        application: Application,
+        shutdown: Shutdown,
+        pool: PgPool,
+        engine: Engine,
+        participant: Participant,
+    ) -> Self {
+        Self {
+            grpc_addr: application.grpc_addr,
+            tasks: tokio::spawn(application.run()),
+            shutdown,
+            pool,
+            engine,
+            participant,
+        }
+    }
+
+    /// Its gRPC server, without TLS: for an orchestrator, for `tercet saga` and for the console.
+    pub fn url(&self) -> String {
+        format!("http://{}", self.grpc_addr)
+    }
+
+    /// Its database.
+    pub fn db(&self) -> &PgPool {
+        &self.pool
+    }
+
+    /// Starts a saga about `subject_id`, and returns the saga's id.
+    ///
+    /// # Errors
+    /// The engine is overloaded, the subject has a live saga, or the database is unavailable.
+    pub async fn start<S: Saga>(&self, subject_id: Uuid, data: S::Data) -> Result<Uuid> {
+        let pool = self.pool.clone();
+        let tx = owned(async move { pool.begin().await }).await??;
+        self.commit_and_start::<S>(tx, subject_id, data).await
+    }
+
+    /// [`start`](Self::start) in your transaction on [`db`](Self::db), and commits it: your rows and the saga are
+    /// saved both or neither.
+    pub async fn commit_and_start<S: Saga>(
+        &self,
+        mut tx: Transaction<'static, Postgres>,
+        subject_id: Uuid,
+        data: S::Data,
+    ) -> Result<Uuid> {
+        let (place, engine) = (self.engine.admit()?, self.engine.clone());
+        let mut saga = SagaRef::new(subject_id);
+        saga.traceparent = propagation::current_headers().remove("traceparent");
+        let saga_id = saga.saga_id;
+        let start = async move {
+            let started = engine.start::<S>(&mut tx, saga, data).await;
+            engine.follow_up(commit("orchestrator.start", tx, started).await?);
+            drop(place);
+            Ok(saga_id)
+        };
+        owned(start).await?
+    }
+
+    /// Compensates a saga. False if it has reached its pivot, compensates already, or is finished.
+    pub async fn cancel(&self, saga_id: Uuid, why: Failure) -> Result<bool> {
+        let (pool, engine) = (self.pool.clone(), self.engine.clone());
+        let cancel = async move {
+            let mut tx = pool.begin().await?;
+            let cancelled = engine.cancel(&mut tx, saga_id, why).await;
+            let (judgement, follow_up) = commit("orchestrator.cancel", tx, cancelled).await?;
+            engine.follow_up(follow_up);
+            Ok(judgement == Judgement::Applied)
+        };
+        owned(cancel).await?
+    }
+
+    /// The saga with this id, or the latest one about this subject.
+    pub async fn saga(&self, id: Uuid) -> Result<SagaView> {
+        let found = admin::find(&mut *self.pool.acquire().await?, id).await?;
+        Ok(found.ok_or_else(|| format!("there is no saga {id}"))?)
+    }
+
+    /// [`saga`](Self::saga), as soon as it is finished or stuck.
+    pub async fn finished(&self, id: Uuid) -> Result<SagaView> {
+        let [mut pause, pause_max] = PAUSES;
+        loop {
+            let saga = self.saga(id).await?;
+            if saga.command_id.is_none() || saga.stuck_reason.is_some() {
+                return Ok(saga);
+            }
+            tokio::time::sleep(pause).await;
+            pause = pause_max.min(pause * 2);
+        }
+    }
+
+    /// What has happened to a saga, the oldest line first.
+    pub async fn timeline(&self, saga: &SagaView) -> Result<Vec<LogLine>> {
+        Ok(admin::timeline(&mut *self.pool.acquire().await?, saga).await?)
+    }
+
+    /// Begins to decide a command whose handler has replied that it waits. `id` is that handler's
+    /// [`Call::id`](crate::Call::id). `None` if it is decided or undone already.
+    pub async fn decide(&self, id: &str) -> Result<Option<Decision>> {
+        let (participant, id) = (self.participant.clone(), id.to_owned());
+        owned(async move { Decision::begin(&participant, &id).await }).await?
+    }
+
+    /// Answers the calls in progress, finishes the work, and publishes the last events.
+    pub async fn stop(self) -> Result {
+        self.shutdown.begin();
+        Ok(self.tasks.await??)
+    }
+
+    /// Runs until SIGTERM or SIGINT, or until a part of the service fails. Then [stops](Self::stop).
+    pub async fn until_signal(self) -> Result {
+        let signal = Shutdown::on_signals(Duration::ZERO)?.begun();
+        signal
+            .run_until_cancelled(self.shutdown.begun().cancelled())
+            .await;
+        self.stop().await
+    }
+}

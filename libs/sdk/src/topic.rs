@@ -1,0 +1,41 @@
+//! Creates the topics that a service writes and reads.
+
+use std::time::Duration;
+
+use rdkafka::{
+    admin::{AdminClient, AdminOptions, NewTopic, TopicReplication},
+    error::{KafkaResult, RDKafkaErrorCode},
+};
+use tercet_connect::kafka::KafkaSettings;
+
+const TIMEOUT: Duration = Duration::from_secs(3);
+/// For partitions and replicas.
+const BROKERS_DEFAULT: i32 = -1;
+
+/// A failure is only logged: the topics may exist, and sagas also finish without them.
+pub(crate) async fn create(kafka: &KafkaSettings, brokers: &str, topics: &[String]) {
+    if let Err(error) = try_create(kafka, brokers, topics).await {
+        tracing::warn!(%error, ?topics, "cannot create topics; create those that are missing");
+    }
+}
+
+async fn try_create(kafka: &KafkaSettings, brokers: &str, topics: &[String]) -> KafkaResult<()> {
+    let config = kafka.client_config(brokers);
+    let admin: AdminClient<_> = config.create_with_context(kafka.tokens())?;
+    let new = |name| {
+        NewTopic::new(
+            name,
+            BROKERS_DEFAULT,
+            TopicReplication::Fixed(BROKERS_DEFAULT),
+        )
+    };
+    let topics: Vec<_> = topics.iter().map(String::as_str).map(new).collect();
+    let options = AdminOptions::new().request_timeout(Some(TIMEOUT));
+    for result in admin.create_topics(&topics, &options).await? {
+        match result {
+            Ok(_) | Err((_, RDKafkaErrorCode::TopicAlreadyExists)) => {}
+            Err((_, code)) => return Err(rdkafka::error::KafkaError::AdminOp(code)),
+        }
+    }
+    Ok(())
+}

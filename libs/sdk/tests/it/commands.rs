@@ -1,0 +1,93 @@
+//! Single commands, as any orchestrator may send them.
+
+use std::time::Duration;
+
+use tercet_grpc_status::decode;
+use tercet_protocol::{
+    command::command_id,
+    v1::{
+        self as pb, Direction, command_ack::State,
+        participant_service_client::ParticipantServiceClient,
+    },
+};
+use tercet_sdk::Uuid;
+use tercet_service_kit::client::{channel, request};
+use tonic::{Code, Status};
+
+use crate::library::Library;
+
+async fn send(
+    library: &Library,
+    saga_id: Uuid,
+    name: &str,
+    payload: &str,
+) -> Result<State, Status> {
+    let direction = if name == "put-back" {
+        Direction::Backward
+    } else {
+        Direction::Forward
+    };
+    let message = pb::ExecuteRequest {
+        context: Some(pb::CommandContext {
+            saga_id: saga_id.to_string(),
+            command_id: command_id(saga_id, "take", direction),
+            step: "take".to_owned(),
+            direction: direction.into(),
+            epoch: 1,
+        }),
+        name: name.to_owned(),
+        subject_id: Uuid::nil().to_string(),
+        payload: payload.to_owned(),
+    };
+    let mut shelf = ParticipantServiceClient::new(channel(&library.shelf.url()).unwrap());
+    let response = shelf
+        .execute(request(message, Duration::from_secs(10)))
+        .await?;
+    Ok(response.into_inner().ack.unwrap().state())
+}
+
+#[tokio::test]
+async fn undo_runs_once_and_only_after_a_command_that_took_effect() {
+    let library = Library::open().await;
+    for (title, journal) in [
+        (r#""plain""#, &["taken", "put back"][..]),
+        (r#""missing""#, &[]),
+    ] {
+        let saga_id = Uuid::now_v7();
+        for name in ["take", "put-back"] {
+            for state in [State::Accepted, State::Decided] {
+                assert_eq!(send(&library, saga_id, name, title).await.unwrap(), state);
+            }
+        }
+        assert_eq!(library.journal(saga_id).await, journal);
+    }
+
+    let (overtaken, title) = (Uuid::now_v7(), r#""plain""#);
+    send(&library, overtaken, "put-back", title).await.unwrap();
+    let late = send(&library, overtaken, "take", title).await.unwrap_err();
+    assert_eq!(decode(&late).reason, "STEP_ALREADY_UNDONE");
+    assert_eq!(library.journal(overtaken).await, [""; 0]);
+    library.close().await;
+}
+
+#[tokio::test]
+async fn bad_command_names_its_cause_and_leaves_nothing() {
+    let library = Library::open().await;
+    for (name, payload, code, says) in [
+        (
+            "steal",
+            "1",
+            Code::InvalidArgument,
+            "hand-over, put-back, take",
+        ),
+        ("take", "1", Code::InvalidArgument, "expected a string"),
+        ("take", r#""cursed""#, Code::Internal, ""),
+    ] {
+        let saga_id = Uuid::now_v7();
+        let error = send(&library, saga_id, name, payload).await.unwrap_err();
+        assert_eq!(error.code(), code);
+        assert!(error.message().contains(says), "{error}");
+        assert_eq!(library.journal(saga_id).await, [""; 0]);
+    }
+    library.close().await;
+}

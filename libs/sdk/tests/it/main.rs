@@ -1,0 +1,12 @@
+//! Services of the SDK on real PostgreSQL, gRPC and Kafka.
+#![allow(
+    clippy::unwrap_used,
+    clippy::expect_used,
+    clippy::panic,
+    clippy::indexing_slicing,
+    reason = "tests"
+)]
+
+mod commands;
+mod library;
+mod sagas;

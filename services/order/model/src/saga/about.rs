@@ -1,0 +1,120 @@
+//! What the service and the tools know about a saga beside its steps: who does each, and how people read it.
+
+use std::{marker::PhantomData, time::Duration};
+
+use tercet_saga::{Failure, Saga, Step};
+
+use crate::Service;
+
+/// A saga whose steps the service and the tools can describe.
+pub trait OrderSaga: Saga {
+    /// One entry for each of [`Saga::steps`], in their order.
+    const ABOUT: &'static [About] = &[];
+
+    /// The steps with their entries.
+    fn order_steps() -> Vec<OrderStep<Self>> {
+        let steps = Self::steps().into_iter().zip(Self::ABOUT);
+        let steps = steps.filter(|(step, about)| step.name() == about.step);
+        steps
+            .map(|(step, &about)| OrderStep { step, about })
+            .collect()
+    }
+}
+
+/// A step with what is known about it.
+#[derive(Debug)]
+pub struct OrderStep<S: Saga> {
+    pub(super) step: Step<S>,
+    pub(super) about: About,
+}
+
+/// Who does a step, and how people read it.
+#[derive(Clone, Copy, Debug)]
+pub struct About {
+    step: &'static str,
+    pub(super) service: Service,
+    /// The first version of the saga that has the step.
+    pub(super) since: u32,
+    pub(super) forward: Wording,
+    /// For a step that has an undo.
+    pub(super) backward: Option<Wording>,
+}
+
+impl About {
+    /// `stage` and `awaited` are those of [`Wording`].
+    pub(super) const fn new(
+        step: &'static str,
+        service: Service,
+        stage: &'static str,
+        awaited: &'static str,
+    ) -> Self {
+        Self {
+            step,
+            service,
+            since: 1,
+            forward: Wording { stage, awaited },
+            backward: None,
+        }
+    }
+
+    /// For a step that was added in this version of its saga.
+    #[must_use]
+    pub const fn since(mut self, version: u32) -> Self {
+        self.since = version;
+        self
+    }
+
+    /// The wording of its undo.
+    pub(super) const fn undo(mut self, stage: &'static str, awaited: &'static str) -> Self {
+        self.backward = Some(Wording { stage, awaited });
+        self
+    }
+}
+
+/// How people read that a step, or its undo, is running.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Wording {
+    /// The `stage` of the order: "stock is being reserved".
+    pub stage: &'static str,
+    /// Follows "the order waits for": "its stock to be reserved".
+    pub awaited: &'static str,
+}
+
+/// The version before `S`: it lacks the steps that `S` added. The service runs it beside `S`, so that the sagas that
+/// were started before a deployment finish.
+#[derive(Debug)]
+pub struct Previous<S>(PhantomData<S>);
+
+impl<S: OrderSaga> Previous<S> {
+    /// A saga's first version has none before it.
+    pub const EXISTS: bool = S::VERSION > 1;
+}
+
+impl<S: OrderSaga> Saga for Previous<S> {
+    const NAME: &'static str = S::NAME;
+    const VERSION: u32 = S::VERSION - 1;
+    const LONG_WAITS: &'static [&'static str] = S::LONG_WAITS;
+    type Data = S::Data;
+    type Command = S::Command;
+    type Local = S::Local;
+    type Reply = S::Reply;
+
+    fn steps() -> Vec<Step<Self>> {
+        let steps = S::order_steps().into_iter();
+        let steps = steps.filter(|it| it.about.since <= Self::VERSION);
+        steps.map(|it| it.step.for_version()).collect()
+    }
+
+    fn learn(data: &mut S::Data, reply: &S::Reply) {
+        S::learn(data, reply);
+    }
+
+    fn compensated(data: &S::Data, failure: &Failure) -> Option<S::Local> {
+        S::compensated(data, failure)
+    }
+
+    fn budget_before_pivot() -> Duration {
+        S::budget_before_pivot()
+    }
+}
