@@ -149,6 +149,7 @@ const WITHOUT_SYSTEM: &[(&str, usize)] = &[
     ("outbox connector warehouse", 2),
     ("load --orders 0", 2),
     ("new 7up", 2),
+    ("participant check 127.0.0.1:1 --sku CUP", 2),
     ("participant check {closed}", 2),
     ("participant check http://127.0.0.1:1 --sku CUP", 5),
     ("serve nothing", 2),

@@ -103,6 +103,10 @@ fn command_and_console_work_without_the_shop() {
             "participant check {} --name office --command book --undo withdraw",
             office.url()
         );
+        assert_eq!(
+            tercet(&check.replace("book", "boko"), &variables).await.0,
+            2
+        );
         assert_eq!(run(check).await.as_array().unwrap().len(), 9);
         staff.stop().await.unwrap();
         office.stop().await.unwrap();

@@ -30,7 +30,7 @@ use crate::{
     admin::SagaAdmin,
     command::{Command, Reply, Sql},
     config::Config,
-    error::Result,
+    error::{Error, Result},
     orchestrator::{EXECUTE, Orchestrator, Outcomes},
     participant::{Commands, Handler, Named, Typed},
     running::Running,
@@ -201,10 +201,11 @@ impl Service {
             },
         };
         let migrator = schema::migrator(&self.migrations);
-        Ok(startup
-            .database(&database, &migrator)
-            .await?
-            .ok_or(STOPPED)?)
+        let pool = startup.database(&database, &migrator).await.map_err(|error| {
+ let (name, why) = (self.config.name, Error::from(error));
+ format!("{name} needs a database of its own, and cannot use the one in its DATABASE_URL: {why}")
+})?;
+        Ok(pool.ok_or(STOPPED)?)
     }
 
     fn endpoints(&self, pool: &PgPool, participant: &Participant) -> Result<Commands> {

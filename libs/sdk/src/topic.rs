@@ -3,10 +3,12 @@
 use std::time::Duration;
 
 use rdkafka::{
+    ClientContext,
     admin::{AdminClient, AdminOptions, NewTopic, TopicReplication},
     error::{KafkaResult, RDKafkaErrorCode},
 };
 use tercet_connect::kafka::KafkaSettings;
+use tokio::task::spawn_blocking;
 
 const TIMEOUT: Duration = Duration::from_secs(3);
 /// For partitions and replicas.
@@ -22,6 +24,12 @@ pub(crate) async fn create(kafka: &KafkaSettings, brokers: &str, topics: &[Strin
 async fn try_create(kafka: &KafkaSettings, brokers: &str, topics: &[String]) -> KafkaResult<()> {
     let config = kafka.client_config(brokers);
     let admin: AdminClient<_> = config.create_with_context(kafka.tokens())?;
+    // Asking is enough for `tercet broker`, which has no admin API, and for a user who may not create topics.
+    let names = topics.to_vec();
+    let asked = spawn_blocking(move || (names.iter().all(|it| exists(&admin, it)), admin)).await;
+    let Ok((false, admin)) = asked else {
+        return Ok(());
+    };
     let new = |name| {
         NewTopic::new(
             name,
@@ -38,4 +46,9 @@ async fn try_create(kafka: &KafkaSettings, brokers: &str, topics: &[String]) -> 
         }
     }
     Ok(())
+}
+
+fn exists<C: ClientContext>(admin: &AdminClient<C>, topic: &str) -> bool {
+    let metadata = admin.inner().fetch_metadata(Some(topic), TIMEOUT);
+    metadata.is_ok_and(|it| it.topics().iter().any(|it| !it.partitions().is_empty()))
 }

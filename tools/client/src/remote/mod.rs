@@ -156,7 +156,12 @@ impl Remote {
                 .keep_alive_timeout(KEEPALIVE_TIMEOUT)
                 .keep_alive_while_idle(true)
         };
-        let channel = grpc::channel(url, &credentials.tls, configure).map_err(|error| {
+        let channel = if url.contains("://") {
+            grpc::channel(url, &credentials.tls, configure).map_err(|it| it.to_string())
+        } else {
+            Err("it has no scheme".to_owned())
+        };
+        let channel = channel.map_err(|error| {
             Failure::usage(format!("{url:?} is not the URL of a gRPC server: {error}"))
                 .advise("write it like http://127.0.0.1:50051")
         })?;

@@ -14,6 +14,8 @@ use tercet_client::{
     screen::{Record, Screen, Tone},
     settings::Global,
 };
+use tercet_contracts::saga::v1::Direction;
+use tonic::Code;
 
 use self::{
     events::Topic,
@@ -110,6 +112,7 @@ impl Check {
             Failure::unreachable(error).advise("check --brokers and --topic-prefix")
         })?;
 
+        try_once(Saga::new(&remote, &step, wait), screen).await?;
         let progress = screen.progress_of("checking the participant", Rule::ALL.len() + 1);
         let (mut verdicts, mut outcomes) = (Vec::new(), Vec::new());
         for (done, rule) in Rule::ALL.into_iter().enumerate() {
@@ -128,6 +131,31 @@ impl Check {
         progress.done(&format!("{} events", records.len()));
         Ok(verdicts)
     }
+}
+
+/// A mistake in the arguments is no fault of the participant. Everything else is left to the rules.
+async fn try_once(mut saga: Saga<'_>, screen: &Screen) -> Result<(), Failure> {
+    let answer = saga.send(Direction::Forward, 1).await;
+    if answer
+        .as_ref()
+        .is_err_and(|it| matches!(it.code(), Code::InvalidArgument | Code::Unimplemented))
+    {
+        return Err(Failure::usage(format!(
+            "the participant does not take this command: {}",
+            step::describe(&answer)
+        ))
+        .advise("check the URL and the options that name the step"));
+    }
+    let _ = saga.decided(Direction::Forward, 1).await;
+    let _ = saga.undo().await;
+    let name = saga.outcomes.first().map_or("", |it| &it.stored.event_type);
+    if name.ends_with("Refused") || name.ends_with("Declined") {
+        let warning = format!(
+            "warning: the outcome is {name}, so no undo has work to do; choose a command that succeeds"
+        );
+        screen.message(&screen.message_style().warn(&warning));
+    }
+    Ok(())
 }
 
 impl Verdict {
