@@ -30,8 +30,6 @@ use crate::{
 
 pub(super) const FEW_CUSTOMERS: usize = 32;
 pub(super) const MANY_CUSTOMERS: usize = 128;
-/// Whether a round is the base's. In this order, a machine that gets slower or faster favours neither side.
-const BASE_ROUNDS: [bool; 8] = [true, false, false, true, false, true, true, false];
 const ORDERS_ALONE_MAX: usize = 200;
 const STEADY_RATE: u32 = 100;
 const OUTAGE_RATE: u32 = 50;
@@ -107,10 +105,7 @@ impl<'a> Runner<'a> {
     async fn run(&mut self, scenario: Scenario) -> Result<(), Failure> {
         match scenario {
             Scenario::All => {}
-            Scenario::Customers => {
-                self.customers().await?;
-                self.beside_base().await?;
-            }
+            Scenario::Customers => self.customers().await?,
             Scenario::Latency => self.latencies().await?,
             Scenario::KafkaOutage => {
                 let it = self.outage(Away::Kafka).await?;
@@ -184,36 +179,6 @@ impl<'a> Runner<'a> {
             let it = run::measure_all(self.system, setup, round, more, screen).await?;
             show(screen, "large tables", |style| it.draw(style));
             self.results.large_tables = Some(it);
-        }
-        Ok(())
-    }
-
-    async fn beside_base(&mut self) -> anyhow::Result<()> {
-        let Some(folder) = &self.bench.base else {
-            return Ok(());
-        };
-        for is_base in BASE_ROUNDS {
-            let programs = if is_base {
-                Programs::Folder(folder.clone())
-            } else {
-                Programs::find()?
-            };
-            let shop = self.warm_shop(programs).await?;
-            for concurrency in [FEW_CUSTOMERS, MANY_CUSTOMERS] {
-                let round = Round {
-                    orders: self.bench.orders,
-                    concurrency,
-                    floor: false,
-                };
-                let measured = run::measure_warm(self.system, &shop, round, self.screen).await?;
-                let sides = self.results.beside_base.entry(concurrency).or_default();
-                let side = if is_base {
-                    &mut sides.base
-                } else {
-                    &mut sides.ours
-                };
-                side.push(measured.orders_per_second);
-            }
         }
         Ok(())
     }

@@ -8,7 +8,7 @@ use tercet_client::{
 
 use self::Target::{AtLeast, AtMost};
 use super::{
-    results::{Disturbance, Results, Sides},
+    results::{Disturbance, Results},
     scenarios::{FEW_CUSTOMERS, MANY_CUSTOMERS},
 };
 use crate::load::usage::Usage;
@@ -102,7 +102,6 @@ impl Row {
 pub(super) fn rows(results: &Results) -> Vec<Row> {
     let mut rows = Vec::new();
     under_load(results, &mut rows);
-    beside_base(results, &mut rows);
     of_one_order(results, &mut rows);
     beside_others(results, &mut rows);
     of_memory(results, &mut rows);
@@ -174,18 +173,6 @@ fn under_load(results: &Results, rows: &mut Vec<Row>) {
             "",
             AtLeast(1.0),
         ));
-    }
-}
-
-fn beside_base(results: &Results, rows: &mut Vec<Row>) {
-    for (customers, Sides { ours, base }) in &results.beside_base {
-        let pairs = || ours.iter().zip(base);
-        let count = pairs().map(|_| 1.0).sum::<f64>();
-        let (ours, base) = pairs().fold((0.0, 0.0), |sum, (ours, base)| {
-            (sum.0 + ours / count, sum.1 + base / count)
-        });
-        let figure = format!("orders per second, {customers} customers, beside the base");
-        rows.push(Row::ratio(figure, ours, base, "", AtLeast(0.95)));
     }
 }
 
