@@ -85,6 +85,7 @@ fn every_page_leads_only_to_pages_under_the_prefix() {
         ];
         let order = scene["confirmed"].as_str().unwrap();
         let mut starts = vec![format!("{PREFIX}/"), format!("{PREFIX}/search?q={order}")];
+        starts.push(format!("{PREFIX}/sagas/{order}"));
         for (path, form) in [("/bulk-jobs", &job[..]), ("/actions/adjust-stock", &adjust)] {
             let response = post(url, path, form).await;
             assert_eq!(response.status(), 303, "{path}");
@@ -98,8 +99,9 @@ fn every_page_leads_only_to_pages_under_the_prefix() {
         let source = include_str!("../../../../tools/console/src/server.rs");
         let routes = source.split(".route(").skip(1);
         let routes = routes.filter_map(|it| it.trim_start().strip_prefix('"')?.split('"').next());
-        // Only the demo has the playground.
-        for route in routes.filter(|it| !it.starts_with("/sign-") && *it != "/playground") {
+        // Only the demo has the playground. The shop's pages link to a saga's order, not to its page.
+        let unlinked = ["/playground", "/sagas/{id}"];
+        for route in routes.filter(|it| !it.starts_with("/sign-") && !unlinked.contains(it)) {
             let is_reached = match route.split_once('{') {
                 Some((start, _)) => paths.iter().any(|it| it.starts_with(start)),
                 None => paths.contains(route),
