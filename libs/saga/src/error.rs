@@ -72,12 +72,6 @@ pub enum DefinitionError {
         /// The step.
         step: &'static str,
     },
-    /// At its limit the saga compensates, and only a participant can say that it waits.
-    #[error("step {step}: only a command before the pivot may wait, and for more than zero")]
-    CannotWait {
-        /// The step.
-        step: &'static str,
-    },
     /// A budget was set for a step that does not exist.
     #[error("a budget is set for {step:?}, which is no step of this saga")]
     BudgetForNoStep {
@@ -95,6 +89,12 @@ pub enum DefinitionError {
     ZeroWait {
         /// The setting.
         setting: &'static str,
+    },
+    /// At its limit the saga compensates, and only a participant can say that it waits.
+    #[error("step {step}: only a command before the pivot may wait, and for more than zero")]
+    CannotWait {
+        /// The step.
+        step: &'static str,
     },
 }
 
