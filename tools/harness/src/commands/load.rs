@@ -67,7 +67,7 @@ pub struct Load {
     /// Number of waiting sagas in the drain
     #[arg(long, value_name = "N", default_value_t = 50_000, value_parser = value_parser!(u32).range(1..=300_000), requires = "scenario")]
     waiting: u32,
-    /// Also measure the latency of the service programs and gateway-sim in this folder
+    /// Also measure the service programs and gateway-sim in this folder
     #[arg(long, value_name = "FOLDER", requires = "scenario")]
     base: Option<PathBuf>,
     /// Write bench.json and the plot bench.svg into this folder

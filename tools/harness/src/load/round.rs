@@ -11,6 +11,17 @@ pub struct Round {
     pub floor: bool,
 }
 
+impl Round {
+    /// Without the SQL baseline.
+    pub(super) fn of(orders: usize, concurrency: usize) -> Self {
+        Self {
+            orders,
+            concurrency,
+            floor: false,
+        }
+    }
+}
+
 pub(super) fn rate(orders: usize, seconds: f64) -> f64 {
     float(orders) / seconds
 }

@@ -60,17 +60,7 @@ pub(crate) async fn run_rate(
     let measured = setup.run(screen, async |system| {
         let shop = Arc::new(setup.open_shop(system, screen).await?);
         let orders = usize::try_from(u64::from(rate) * duration.as_secs()).unwrap_or(usize::MAX);
-        warm_up(
-            system,
-            &shop,
-            Round {
-                orders,
-                concurrency: WARM_UP_CUSTOMERS,
-                floor: false,
-            },
-            screen,
-        )
-        .await?;
+        warm_up(system, &shop, Round::of(orders, WARM_UP_CUSTOMERS), screen).await?;
         let summary = traffic::offer(system, &shop, rate, duration, screen).await?;
         screen.one(&summary, Summary::draw);
         summary.ensure_finished()?;

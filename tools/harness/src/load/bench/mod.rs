@@ -31,7 +31,7 @@ use super::{Comparisons, Setup};
 pub(crate) enum Scenario {
     /// Every scenario
     All,
-    /// 32 and 128 customers, beside the SQL baseline and --peer; then --old-orders and --backlog
+    /// 32 and 128 customers, beside the SQL baseline, --peer and --base; then --old-orders and --backlog
     Customers,
     /// One order alone and 100 per second, beside --base; one order alone beside --peer
     Latency,

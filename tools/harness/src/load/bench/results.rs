@@ -21,6 +21,8 @@ pub(super) struct Results {
     /// With old orders or pending events.
     pub(super) large_tables: Option<comparisons::Results>,
     pub(super) peer_alone: Option<Peer>,
+    /// By the number of customers.
+    pub(super) beside_base: BTreeMap<usize, Sides>,
     pub(super) base_latency: Option<Latency>,
     pub(super) latency: Option<Latency>,
     pub(super) kafka_outage: Option<Disturbance>,
@@ -37,6 +39,13 @@ pub(super) struct Results {
 pub(super) struct Latency {
     pub(super) alone: Report,
     pub(super) steady: Summary,
+}
+
+/// The orders per second of each round.
+#[derive(Debug, Default, Serialize)]
+pub(super) struct Sides {
+    pub(super) ours: Vec<f64>,
+    pub(super) base: Vec<f64>,
 }
 
 /// An overload or an outage.

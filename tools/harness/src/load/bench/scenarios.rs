@@ -14,7 +14,7 @@ use super::{
     Bench, Scenario,
     capacity::{self, Length},
     disturbances::{self, Away},
-    results::{Disturbance, Failed, Latency, Results},
+    results::{Disturbance, Failed, Latency, Results, Sides},
 };
 use crate::{
     load::{
@@ -30,6 +30,8 @@ use crate::{
 
 pub(super) const FEW_CUSTOMERS: usize = 32;
 pub(super) const MANY_CUSTOMERS: usize = 128;
+/// Whether a round is the base's. In this order, a machine that gets slower or faster favours neither side.
+const BASE_ROUNDS: [bool; 8] = [true, false, false, true, false, true, true, false];
 const ORDERS_ALONE_MAX: usize = 200;
 const STEADY_RATE: u32 = 100;
 const OUTAGE_RATE: u32 = 50;
@@ -103,35 +105,35 @@ impl<'a> Runner<'a> {
     }
 
     async fn run(&mut self, scenario: Scenario) -> Result<(), Failure> {
+        let screen = self.screen;
         match scenario {
             Scenario::All => {}
-            Scenario::Customers => self.customers().await?,
+            Scenario::Customers => {
+                self.customers().await?;
+                self.beside_base().await?;
+            }
             Scenario::Latency => self.latencies().await?,
+            Scenario::Capacity => self.capacity().await?,
             Scenario::KafkaOutage => {
                 let it = self.outage(Away::Kafka).await?;
-                report(self.screen, scenario, self.results.kafka_outage.insert(it))?;
+                report(screen, scenario, self.results.kafka_outage.insert(it))?;
             }
             Scenario::PaymentOutage => {
                 let it = self.outage(Away::Service(Part::Payment)).await?;
-                report(
-                    self.screen,
-                    scenario,
-                    self.results.payment_outage.insert(it),
-                )?;
+                report(screen, scenario, self.results.payment_outage.insert(it))?;
             }
-            Scenario::Capacity => self.capacity().await?,
             Scenario::Overload3 => {
                 let it = self.overload(3).await?;
-                report(self.screen, scenario, self.results.overload_3.insert(it))?;
+                report(screen, scenario, self.results.overload_3.insert(it))?;
             }
             Scenario::Overload10 => {
                 let it = self.overload(10).await?;
-                report(self.screen, scenario, self.results.overload_10.insert(it))?;
+                report(screen, scenario, self.results.overload_10.insert(it))?;
             }
             Scenario::Drain => {
                 let shop = self.shared_shop().await?;
-                let it = disturbances::drain(self.system, &shop, self.bench.waiting, self.screen)
-                    .await?;
+                let it =
+                    disturbances::drain(self.system, &shop, self.bench.waiting, screen).await?;
                 show(self.screen, "drain", |style| it.draw(style));
                 self.results.drain = Some(it);
             }
@@ -167,11 +169,7 @@ impl<'a> Runner<'a> {
         }
         if bench.more.old_orders.or(bench.more.backlog).is_some() {
             self.renew(Programs::find()?).await?;
-            let round = Round {
-                orders: bench.orders,
-                concurrency: MANY_CUSTOMERS,
-                floor: false,
-            };
+            let round = Round::of(bench.orders, MANY_CUSTOMERS);
             let more = Comparisons {
                 peer: None,
                 ..bench.more.clone()
@@ -179,6 +177,24 @@ impl<'a> Runner<'a> {
             let it = run::measure_all(self.system, setup, round, more, screen).await?;
             show(screen, "large tables", |style| it.draw(style));
             self.results.large_tables = Some(it);
+        }
+        Ok(())
+    }
+
+    async fn beside_base(&mut self) -> anyhow::Result<()> {
+        let (bench, screen) = (self.bench, self.screen);
+        let Some(folder) = &bench.base else {
+            return Ok(());
+        };
+        for is_base in BASE_ROUNDS {
+            let base = is_base.then(|| Ok(Programs::Folder(folder.clone())));
+            let shop = self.warm_shop(base.unwrap_or_else(Programs::find)?).await?;
+            for customers in [FEW_CUSTOMERS, MANY_CUSTOMERS] {
+                let round = Round::of(bench.orders, customers);
+                let measured = run::measure_warm(self.system, &shop, round, screen).await?;
+                let Sides { ours, base } = self.results.beside_base.entry(customers).or_default();
+                if is_base { base } else { ours }.push(measured.orders_per_second);
+            }
         }
         Ok(())
     }
@@ -197,11 +213,7 @@ impl<'a> Runner<'a> {
     }
 
     async fn latencies(&mut self) -> anyhow::Result<()> {
-        let alone = Round {
-            orders: self.bench.orders.min(ORDERS_ALONE_MAX),
-            concurrency: 1,
-            floor: false,
-        };
+        let alone = Round::of(self.bench.orders.min(ORDERS_ALONE_MAX), 1);
         if let Some(folder) = self.bench.base.clone() {
             let measured = async {
                 let shop = self.warm_shop(Programs::Folder(folder)).await?;
@@ -235,27 +247,14 @@ impl<'a> Runner<'a> {
     }
 
     async fn outage(&mut self, away: Away) -> anyhow::Result<Disturbance> {
-        let (shop, rate) = (
-            self.shared_shop().await?,
-            self.bench.rate.unwrap_or(OUTAGE_RATE),
-        );
-        disturbances::outage(
-            self.system,
-            &shop,
-            away,
-            rate,
-            self.bench.duration,
-            self.screen,
-        )
-        .await
+        let (bench, shop) = (self.bench, self.shared_shop().await?);
+        let rate = bench.rate.unwrap_or(OUTAGE_RATE);
+        disturbances::outage(self.system, &shop, away, rate, bench.duration, self.screen).await
     }
 
     async fn capacity(&mut self) -> anyhow::Result<()> {
-        let (shop, short, long) = (
-            self.shared_shop().await?,
-            self.fraction(15),
-            self.fraction(4),
-        );
+        let shop = self.shared_shop().await?;
+        let (short, long) = (self.fraction(15), self.fraction(4));
         let Self {
             system,
             results,
@@ -284,15 +283,8 @@ impl<'a> Runner<'a> {
     async fn overload(&mut self, factor: u32) -> anyhow::Result<Disturbance> {
         let capacity = self.results.capacity.context("the capacity is unknown")?;
         let shop = self.shared_shop().await?;
-        disturbances::overload(
-            self.system,
-            &shop,
-            capacity,
-            factor,
-            self.bench.duration,
-            self.screen,
-        )
-        .await
+        let (duration, screen) = (self.bench.duration, self.screen);
+        disturbances::overload(self.system, &shop, capacity, factor, duration, screen).await
     }
 
     /// A part of the duration, in whole seconds.
@@ -312,11 +304,7 @@ impl<'a> Runner<'a> {
     async fn warm_shop(&mut self, programs: Programs) -> anyhow::Result<Arc<Shop>> {
         self.renew(programs).await?;
         let shop = self.setup.open_shop(self.system, self.screen).await?;
-        let round = Round {
-            orders: self.bench.orders,
-            concurrency: WARM_UP_CUSTOMERS,
-            floor: false,
-        };
+        let round = Round::of(self.bench.orders, WARM_UP_CUSTOMERS);
         run::warm_up(self.system, &shop, round, self.screen).await?;
         Ok(Arc::new(shop))
     }

@@ -8,10 +8,10 @@ use tercet_client::{
 
 use self::Target::{AtLeast, AtMost};
 use super::{
-    results::{Disturbance, Results},
+    results::{Disturbance, Results, Sides},
     scenarios::{FEW_CUSTOMERS, MANY_CUSTOMERS},
 };
-use crate::load::usage::Usage;
+use crate::load::{round::float, usage::Usage};
 
 #[derive(Debug, Serialize)]
 pub(super) struct Row {
@@ -102,6 +102,7 @@ impl Row {
 pub(super) fn rows(results: &Results) -> Vec<Row> {
     let mut rows = Vec::new();
     under_load(results, &mut rows);
+    beside_base(results, &mut rows);
     of_one_order(results, &mut rows);
     beside_others(results, &mut rows);
     of_memory(results, &mut rows);
@@ -173,6 +174,14 @@ fn under_load(results: &Results, rows: &mut Vec<Row>) {
             "",
             AtLeast(1.0),
         ));
+    }
+}
+
+fn beside_base(results: &Results, rows: &mut Vec<Row>) {
+    for (customers, Sides { ours, base }) in &results.beside_base {
+        let [ours, base] = [ours, base].map(|it| it.iter().sum::<f64>() / float(it.len()));
+        let figure = format!("orders per second, {customers} customers, beside the base");
+        rows.push(Row::ratio(figure, ours, base, "", AtLeast(0.95)));
     }
 }
 
