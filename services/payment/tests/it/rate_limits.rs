@@ -1,11 +1,14 @@
 //! More charges than the processor's rate limits allow.
 
+use std::time::Duration;
+
 use futures::{StreamExt as _, stream};
 use serde_json::Value;
-use tercet_payment::App;
+use tercet_outbox::Wake;
+use tercet_payment::{App, Lease, worker_queue};
 use tercet_testbed::eventually;
 
-use crate::fixture::{Fixture, Saga, WITHIN};
+use crate::fixture::{Fixture, Saga, TOPIC, WITHIN};
 
 /// Those of a sandbox.
 const LIMITS: &str = "account=25&endpoint=25";
@@ -44,6 +47,22 @@ async fn send_charges(apps: &[App], count: usize) -> Vec<Saga> {
     sagas
 }
 
+/// Charges that all begin to wait in the table at the same moment, however slowly they were sent.
+async fn backlog(fixture: &Fixture, count: usize) -> Vec<Saga> {
+    let lease = Lease {
+        owner: "idle".to_owned(),
+        length: Duration::from_hours(1),
+    };
+    let (pool, (sender, _queue)) = (fixture.service_pool.clone(), worker_queue());
+    let idle = App::new(pool, Wake::default(), TOPIC.to_owned(), lease, sender);
+    let sagas = send_charges(&[idle], count).await;
+    let release = "UPDATE payments SET attempts = 0, lease_owner = NULL, lease_until = '-infinity'
+                    WHERE lease_owner = 'idle'";
+    let released = sqlx::query(release).execute(fixture.database.pool());
+    released.await.unwrap();
+    sagas
+}
+
 #[tokio::test]
 #[ignore = "slow: make test-all"]
 async fn two_instances_get_few_429s_and_a_refund_overtakes_their_charges() {
@@ -61,7 +80,7 @@ async fn two_instances_get_few_429s_and_a_refund_overtakes_their_charges() {
     .await;
     let [calls_before, limited_before] = calls(&fixture).await;
 
-    sagas.extend(send_charges(&apps, 320).await);
+    sagas.extend(backlog(&fixture, 320).await);
     refunded.send_refund(&apps[0]).await;
     fixture.wait_for(refunded, "REFUNDED").await;
     let overtaken = 400 - charged(&fixture).await;

@@ -46,12 +46,15 @@ async fn backlog_of_a_dead_process_takes_fewer_statements_than_payments() {
 
     let log = log_statements(&mut fixture).await;
     fixture.run(fixture.instance("a"));
-    eventually("all payments are charged", WITHIN, async || {
-        let open = sqlx::query("SELECT FROM payments WHERE status <> 'CHARGED' LIMIT 1");
-        let open = open.fetch_optional(&pool).await.unwrap();
-        open.is_none().then_some(())
-    })
-    .await;
+    // The time limit is for each tenth: it notices a worker that stands still, and no slow machine.
+    for tenths in 1..=10 {
+        eventually("more payments are charged", WITHIN, async || {
+            let charged = sqlx::query("SELECT FROM payments WHERE status = 'CHARGED'");
+            let charged = charged.fetch_all(&pool).await.unwrap().len();
+            (charged * 10 >= PAYMENTS * tenths).then_some(())
+        })
+        .await;
+    }
     let statements = log.take().len();
     assert!(statements < PAYMENTS, "{statements} statements");
 }
