@@ -2,7 +2,7 @@
 
 use crate::{job::Job, results::Results};
 
-const REASON: &str = "needs PostgreSQL and Java on this machine: make setup test";
+const REASON: &str = "needs PostgreSQL and Java on this machine: see CONTRIBUTING.md";
 
 /// They start a server of their own, or use PostgreSQL's programs. By test program.
 const NEED_LOCAL_SERVERS: &[(&str, &[&str])] = &[

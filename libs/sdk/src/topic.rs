@@ -5,7 +5,7 @@ use std::time::Duration;
 use rdkafka::{
     ClientContext,
     admin::{AdminClient, AdminOptions, NewTopic, TopicReplication},
-    error::{KafkaResult, RDKafkaErrorCode},
+    error::{KafkaError, KafkaResult, RDKafkaErrorCode},
 };
 use tercet_connect::kafka::KafkaSettings;
 use tokio::task::spawn_blocking;
@@ -22,12 +22,11 @@ pub(crate) async fn create(kafka: &KafkaSettings, brokers: &str, topics: &[Strin
 }
 
 async fn try_create(kafka: &KafkaSettings, brokers: &str, topics: &[String]) -> KafkaResult<()> {
-    let config = kafka.client_config(brokers);
-    let admin: AdminClient<_> = config.create_with_context(kafka.tokens())?;
+    let admin = kafka.admin(brokers).await?;
     // Asking is enough for `tercet broker`, which has no admin API, and for a user who may not create topics.
     let names = topics.to_vec();
     let asked = spawn_blocking(move || (names.iter().all(|it| exists(&admin, it)), admin)).await;
-    let Ok((false, admin)) = asked else {
+    let (false, admin) = asked.map_err(|_| KafkaError::Canceled)? else {
         return Ok(());
     };
     let new = |name| {
@@ -42,7 +41,7 @@ async fn try_create(kafka: &KafkaSettings, brokers: &str, topics: &[String]) -> 
     for result in admin.create_topics(&topics, &options).await? {
         match result {
             Ok(_) | Err((_, RDKafkaErrorCode::TopicAlreadyExists)) => {}
-            Err((_, code)) => return Err(rdkafka::error::KafkaError::AdminOp(code)),
+            Err((_, code)) => return Err(KafkaError::AdminOp(code)),
         }
     }
     Ok(())

@@ -78,3 +78,36 @@ pub(super) fn check(
     }
     Ok(())
 }
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeMap;
+
+    use tercet_order_model::{
+        Service,
+        saga::{Direction, StepInfo},
+    };
+
+    use super::*;
+
+    #[test]
+    fn no_command_of_any_saga_takes_a_reply_to_none() {
+        let id = Uuid::from_u128(1);
+        let remote = StepInfo::all().iter();
+        for step in remote.filter(|it| it.service != Service::Order) {
+            let undo = step.has_undo().then_some(Direction::Backward);
+            for direction in [Direction::Forward].into_iter().chain(undo) {
+                let outcome = OutcomeEvent {
+                    event_id: id,
+                    event_type: "tercet.events.v1.ReservationExpired".to_owned(),
+                    saga_id: id,
+                    command_id: tercet_saga::command_id(id, step.name, direction),
+                    payload: b"{}".to_vec(),
+                    headers: BTreeMap::new(),
+                };
+                let checked = check(&outcome, (id.into(), id.into(), id.into()));
+                assert!(checked.is_err(), "REPLIES lacks {}", outcome.command_id);
+            }
+        }
+    }
+}
