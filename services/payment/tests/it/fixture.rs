@@ -89,14 +89,20 @@ impl Fixture {
         self.instance_with(owner, &self.sim.url(), SHORT_TIMEOUT)
     }
 
-    pub(crate) fn instance_with(&self, owner: &str, gateway: &str, timeout: Duration) -> Instance {
+    /// The use cases, without a worker.
+    pub(crate) fn app(&self, owner: &str, lease: Duration) -> (App, QueueReceiver) {
         let (sender, queue) = worker_queue();
         let lease = Lease {
             owner: owner.to_owned(),
-            length: LEASE,
+            length: lease,
         };
         let pool = self.service_pool.clone();
         let app = App::new(pool, Wake::default(), TOPIC.to_owned(), lease, sender);
+        (app, queue)
+    }
+
+    pub(crate) fn instance_with(&self, owner: &str, gateway: &str, timeout: Duration) -> Instance {
+        let (app, queue) = self.app(owner, LEASE);
         let key = SecretString::from("sk_test_1");
         let gateway = HttpGateway::new(gateway, key, timeout).unwrap();
         Instance {

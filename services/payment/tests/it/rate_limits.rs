@@ -4,11 +4,10 @@ use std::time::Duration;
 
 use futures::{StreamExt as _, stream};
 use serde_json::Value;
-use tercet_outbox::Wake;
-use tercet_payment::{App, Lease, worker_queue};
+use tercet_payment::App;
 use tercet_testbed::eventually;
 
-use crate::fixture::{Fixture, Saga, TOPIC, WITHIN};
+use crate::fixture::{Fixture, Saga, WITHIN};
 
 /// Those of a sandbox.
 const LIMITS: &str = "account=25&endpoint=25";
@@ -49,12 +48,7 @@ async fn send_charges(apps: &[App], count: usize) -> Vec<Saga> {
 
 /// Charges that all begin to wait in the table at the same moment, however slowly they were sent.
 async fn backlog(fixture: &Fixture, count: usize) -> Vec<Saga> {
-    let lease = Lease {
-        owner: "idle".to_owned(),
-        length: Duration::from_hours(1),
-    };
-    let (pool, (sender, _queue)) = (fixture.service_pool.clone(), worker_queue());
-    let idle = App::new(pool, Wake::default(), TOPIC.to_owned(), lease, sender);
+    let (idle, _queue) = fixture.app("idle", Duration::from_hours(1));
     let sagas = send_charges(&[idle], count).await;
     let release = "UPDATE payments SET attempts = 0, lease_owner = NULL, lease_until = '-infinity'
                     WHERE lease_owner = 'idle'";
