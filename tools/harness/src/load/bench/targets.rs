@@ -323,8 +323,17 @@ mod tests {
 
     #[test]
     fn table_has_met_missed_and_failed_rows() {
+        let sides = |ours: &[f64], base: &[f64]| Sides {
+            ours: ours.to_vec(),
+            base: base.to_vec(),
+        };
         let results = Results {
             capacity: Some(500),
+            beside_base: [
+                (32, sides(&[90.0, 100.0], &[80.0, 120.0])),
+                (128, sides(&[200.0, 176.0], &[190.0, 210.0])),
+            ]
+            .into(),
             overload_3: Some(overload(450.0, 3_000.0, 100.0, Some(5.5))),
             overload_10: Some(overload(400.0, 61_000.0, 130.0, None)),
             failures: vec![Failed {
@@ -349,6 +358,8 @@ mod tests {
                 "back to normal after 3 × capacity|5.50 s|≤ 5 s|missed",
                 "confirmed per second at 10 × capacity|0.80 × (400 / 500)|≥ 0.9 ×|missed",
                 "p99 of accepted orders at 10 × capacity|61.0 s|≤ 3 s|missed",
+                "orders per second, 32 customers, beside the base|0.95 × (95 / 100)|≥ 0.95 ×|met",
+                "orders per second, 128 customers, beside the base|0.94 × (188 / 200)|≥ 0.95 ×|missed",
                 "peak memory of order-service|130.0 MB|≤ 128 MB|missed",
                 "memory after 10 ×, beside 3 × capacity|1.30 × (130 / 100 MB)|≤ 1.1 ×|missed",
                 "overload-10|||failed",
