@@ -349,7 +349,10 @@ impl<'a, S: Saga> TransitionBuilder<'a, S> {
         if self.is_long_wait(step) {
             return later(self.now, std::time::Duration::MAX);
         }
-        if let Some(limit) = step.wait_max.filter(|_| self.is_asleep()) {
+        if let Some(limit) = step
+            .wait_limit(&self.instance.data)
+            .filter(|_| self.is_asleep())
+        {
             return later(self.instance.step_since, limit);
         }
         let budget = self.definition.budget(step, self.instance.direction);
@@ -358,7 +361,7 @@ impl<'a, S: Saga> TransitionBuilder<'a, S> {
             self.instance.started_at,
             self.definition.budget_before_pivot(),
         );
-        let all = later(all, self.definition.waits_before(step));
+        let all = later(all, self.definition.waits_before(step, &self.instance.data));
         // If the common budget was spent while no engine was running, a step that starts after that has its
         // own: no step is given up before it can be answered.
         let answered_by = later(self.instance.step_since, self.definition.timing().first_try);

@@ -8,7 +8,7 @@ use crate::{
     instance::{Direction, Instance},
     retry::Timing,
     rules,
-    step::{Class, Saga, Step},
+    step::{Class, Saga, Step, WaitLimit},
 };
 
 /// A checked list of steps with its waits. Nothing runs without one.
@@ -50,7 +50,7 @@ impl<S: Saga> Definition<S> {
     /// Replaces the limit of each step that [may wait](Step::may_wait), for example by a setting.
     pub fn with_wait_limit(mut self, limit: Duration) -> Result<Self, DefinitionError> {
         for step in &mut self.steps {
-            step.wait_max = step.wait_max.map(|_| limit);
+            step.wait_max = step.wait_max.as_ref().map(|_| WaitLimit::Fixed(limit));
         }
         rules::waits(&self.steps)?;
         Ok(self)
@@ -98,9 +98,9 @@ impl<S: Saga> Definition<S> {
     }
 
     /// How long the steps before this one may sleep together.
-    pub(crate) fn waits_before(&self, step: &Step<S>) -> Duration {
+    pub(crate) fn waits_before(&self, step: &Step<S>, data: &S::Data) -> Duration {
         let earlier = self.steps.iter().take_while(|it| it.name != step.name);
-        let limits = earlier.filter_map(|it| it.wait_max);
+        let limits = earlier.filter_map(|it| it.wait_limit(data));
         limits.fold(Duration::ZERO, Duration::saturating_add)
     }
 

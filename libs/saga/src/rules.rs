@@ -1,12 +1,12 @@
 //! The rules for a list of steps, and the hash that identifies it.
 
-use std::fmt::Write as _;
+use std::{fmt::Write as _, time::Duration};
 
 use sha2::{Digest, Sha256};
 
 use crate::{
     error::DefinitionError,
-    step::{Action, Class, Saga, Step, Undo},
+    step::{Action, Class, Saga, Step, Undo, WaitLimit},
 };
 
 /// Names are kebab-case and unique, there is a step, and versions count from 1.
@@ -102,7 +102,8 @@ pub(crate) fn undos<S: Saga>(steps: &[Step<S>]) -> Result<(), DefinitionError> {
 pub(crate) fn waits<S: Saga>(steps: &[Step<S>]) -> Result<(), DefinitionError> {
     let cannot_wait = |step: &&Step<S>| {
         let can_be_given_up = step.class == Class::Compensatable && !step.is_local();
-        (step.wait_max).is_some_and(|limit| limit.is_zero() || !can_be_given_up)
+        let is_zero = matches!(step.wait_max, Some(WaitLimit::Fixed(Duration::ZERO)));
+        is_zero || (step.wait_max.is_some() && !can_be_given_up)
     };
     match steps.iter().find(cannot_wait) {
         Some(step) => Err(DefinitionError::CannotWait { step: step.name }),

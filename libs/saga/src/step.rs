@@ -104,7 +104,12 @@ pub struct Step<S: Saga> {
     pub(crate) forward: Action<S>,
     pub(crate) undo: Option<Undo<S>>,
     pub(crate) budget: Option<Duration>,
-    pub(crate) wait_max: Option<Duration>,
+    pub(crate) wait_max: Option<WaitLimit<S::Data>>,
+}
+
+pub(crate) enum WaitLimit<D> {
+    Fixed(Duration),
+    FromData(fn(&D) -> Duration),
 }
 
 pub(crate) enum Action<S: Saga> {
@@ -200,9 +205,26 @@ impl<S: Saga> Step<S> {
     #[must_use]
     pub fn may_wait(self, limit: Duration) -> Self {
         Self {
-            wait_max: Some(limit),
+            wait_max: Some(WaitLimit::Fixed(limit)),
             ..self
         }
+    }
+
+    /// Like [`may_wait`](Self::may_wait), with a limit that each saga has in its data. So a changed setting does not
+    /// affect those that sleep already.
+    #[must_use]
+    pub fn may_wait_for(self, limit: fn(&S::Data) -> Duration) -> Self {
+        Self {
+            wait_max: Some(WaitLimit::FromData(limit)),
+            ..self
+        }
+    }
+
+    pub(crate) fn wait_limit(&self, data: &S::Data) -> Option<Duration> {
+        self.wait_max.as_ref().map(|limit| match limit {
+            WaitLimit::Fixed(limit) => *limit,
+            WaitLimit::FromData(limit) => limit(data),
+        })
     }
 
     /// The name that rows and commands carry.

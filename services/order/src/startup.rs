@@ -152,8 +152,7 @@ async fn start_workers(
     );
     let options = EngineOptions::new(owner);
     let seconds = challenge_seconds(&Variables::from_env()).map_err(std::io::Error::other)?;
-    let engine =
-        saga::engine_with_challenges(pool.clone(), settings.timing(), seconds, services, options)?;
+    let engine = saga::engine(pool.clone(), settings.timing(), services, options)?;
     let register = startup.retry(
         || engine.register(),
         tercet_saga_postgres::Error::is_transient,

@@ -1,9 +1,7 @@
 //! The saga engine with this service's kinds of sagas.
 
-use std::time::Duration;
-
 use sqlx::PgPool;
-use tercet_order_model::saga::{OrderSaga, Previous, budgets};
+use tercet_order_model::saga::{OrderSaga, Previous};
 use tercet_saga::{Definition, DefinitionError, Saga, Timing};
 use tercet_saga_postgres::{Engine, EngineBuilder, EngineOptions, OtherVersion, Participants};
 
@@ -11,7 +9,7 @@ use super::{
     cancel_order::CancelOrder,
     participants::Services,
     place_order::{CHARGE_PAYMENT, PlaceOrder},
-    place_with_hold::{HOLD_PAYMENT, PlaceWithHold, sleep_limit},
+    place_with_hold::{HOLD_PAYMENT, PlaceWithHold},
     variants::{CancelFree, PlaceFree, PlaceWithReference},
 };
 use crate::store::BATCH_CONNECTIONS;
@@ -19,18 +17,7 @@ use crate::store::BATCH_CONNECTIONS;
 /// `timing` has the step budgets of [`PlaceOrder`]. A hold gets that of the charge.
 pub fn engine(
     pool: PgPool,
-    timing: Timing,
-    services: Services,
-    options: EngineOptions,
-) -> Result<Engine, DefinitionError> {
-    let seconds = budgets::CHALLENGE.default_seconds;
-    engine_with_challenges(pool, timing, seconds, services, options)
-}
-
-pub(crate) fn engine_with_challenges(
-    pool: PgPool,
     mut timing: Timing,
-    challenge_seconds: u32,
     services: Services,
     options: EngineOptions,
 ) -> Result<Engine, DefinitionError> {
@@ -39,12 +26,7 @@ pub(crate) fn engine_with_challenges(
     if let Some(&budget) = timing.budgets.get(CHARGE_PAYMENT) {
         timing = timing.budget(HOLD_PAYMENT, budget);
     }
-    let kinds = Kinds {
-        timing,
-        // Not less: this instance also continues the orders of those that have the default.
-        sleep_limit: sleep_limit(challenge_seconds.max(budgets::CHALLENGE.default_seconds)),
-        services,
-    };
+    let kinds = Kinds { timing, services };
     let builder = Engine::builder(pool, options).batch_connections(BATCH_CONNECTIONS);
     let builder = kinds.register::<PlaceOrder, PlaceOrder>(builder)?;
     let builder = kinds.register::<PlaceWithHold, PlaceWithHold>(builder)?;
@@ -57,7 +39,6 @@ pub(crate) fn engine_with_challenges(
 
 struct Kinds {
     timing: Timing,
-    sleep_limit: Duration,
     services: Services,
 }
 
@@ -82,6 +63,6 @@ impl Kinds {
     fn definition<S: Saga>(&self) -> Result<Definition<S>, DefinitionError> {
         let (steps, mut timing) = (S::steps(), self.timing.clone());
         (timing.budgets).retain(|name, _| steps.iter().any(|step| step.name() == name));
-        Definition::build(timing)?.with_wait_limit(self.sleep_limit)
+        Definition::build(timing)
     }
 }

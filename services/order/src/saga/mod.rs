@@ -13,7 +13,6 @@ mod reply_check;
 
 pub use consumer::Outcomes;
 pub use engine::engine;
-pub(crate) use engine::engine_with_challenges;
 pub use failed_refunds::FailedRefunds;
 pub use participants::Services;
 pub use tercet_order_model::saga::{cancel_order, place_order};

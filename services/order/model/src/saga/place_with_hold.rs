@@ -94,7 +94,7 @@ impl Saga for PlaceWithHold {
         vec![
             Step::compensatable(RESERVE_STOCK, reserve_stock).undo(release_reservation),
             Step::compensatable(HOLD_PAYMENT, hold_payment)
-                .may_wait(sleep_limit(budgets::CHALLENGE.default_seconds))
+                .may_wait_for(|it: &Checkout| sleep_limit(it.challenge_seconds))
                 .undo(undo_payment),
             Step::compensatable(SELL_STOCK, commit_reservation).undo(return_stock),
             Step::pivot(CAPTURE_PAYMENT, capture_payment),

@@ -47,3 +47,21 @@ fn refused_capture_undoes_all_three_steps() {
     }));
     saga.ends(Ending::Compensated { because });
 }
+
+#[test]
+fn saga_sleeps_for_the_time_that_its_order_was_given() {
+    for challenge_seconds in [30, 7200] {
+        let data = Checkout {
+            challenge_seconds,
+            ..an_order().into()
+        };
+        let mut saga: Conversation<PlaceWithHold> = Dialogue::start(data);
+        saga.asks_step(RESERVE_STOCK)
+            .answer(Reply::Common(Common::StockReserved { expires_at: None }));
+        saga.asks_step(HOLD_PAYMENT)
+            .answer(Reply::PaymentChallenged);
+        saga.wait(Duration::from_secs(challenge_seconds.into()))
+            .sends_nothing();
+        saga.wait(Duration::from_mins(1)).asks_again();
+    }
+}
