@@ -34,7 +34,7 @@ WITH_DEBEZIUM := $(if $(filter-out relay debezium,$(RELAY)),$(error RELAY must b
 BROKER ?= $(if $(WITH_DEBEZIUM),kafka,embedded)
 # The first build is shorter without debug assertions.
 FIRST_BUILD := CARGO_PROFILE_DEV_DEBUG_ASSERTIONS=false
-demo: ## Place twelve orders that finish in different ways, then audit [KEEP=1: keeps running; ONLY=expired: one order; FULL=1: prints everything; BROKER=kafka; RELAY=debezium]
+demo: ## Place thirteen orders that finish in different ways, then audit [KEEP=1: keeps running; ONLY=expired: one order; FULL=1: prints everything; BROKER=kafka; RELAY=debezium]
 	@tools/setup.sh base
 	@if [ "$(BROKER)" = kafka ]; then tools/setup.sh $(or $(WITH_DEBEZIUM),kafka); fi
 	$(FIRST_BUILD) $(CARGO) build --package tercet-cli --no-default-features --features harness $(if $(KEEP),--features console --features labs --features workbooks)

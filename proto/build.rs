@@ -71,6 +71,16 @@ fn main() -> Result<(), Box<dyn Error>> {
     let packages = files.file.iter().filter_map(|it| it.package.as_deref());
     fs::write(out.join("packages.rs"), modules(&packages.collect())?)?;
 
+    let order_events = files
+        .file
+        .iter()
+        .filter(|it| it.name().ends_with("/order_events.proto"));
+    let order_events: Vec<_> = order_events
+        .flat_map(|it| &it.message_type)
+        .filter_map(|it| it.name.as_ref())
+        .collect();
+    fs::write(out.join("order_events.rs"), format!("&{order_events:?}"))?;
+
     generate(files.clone(), &out.join("current"), true)?;
     files.file.retain(|it| !GROWN.contains(&it.package()));
     files.merge(&*fs::read("released.binpb")?)?;

@@ -22,7 +22,10 @@ files:
   KAFKA_SASL_PASSWORD_FILE: { secret: tercet, key: password }
 
 order:
-  env: { TERCET_OAUTH_CLIENT_ID: order-service }
+  env:
+    TERCET_OAUTH_CLIENT_ID: order-service
+    # Without it, a customer can cancel any order that the warehouse has not reported.
+    ORDER_CUSTOMER_CANCEL_HOURS: "1"
   files:
     TERCET_OAUTH_CLIENT_SECRET_FILE: { secret: tercet-oauth, key: order-service }
   autoscaling: { enabled: true }

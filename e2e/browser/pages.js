@@ -8,6 +8,7 @@ Operator.run(async (me, scene, open) => {
   await lists(me, scene);
   await sagas(me, scene, await open());
   await moneyAndStock(me, scene);
+  await afterTheSale(me, scene);
   await products(me, scene, await open());
   await messages(me, scene);
   await bulkJobs(me);
@@ -85,6 +86,32 @@ async function sagas(me, { hostile, stuck, waiting }, other) {
   await me.inspect("compensate", "the order is cancelled");
   await me.confirm("Compensate the saga");
   await me.reads(DONE, "CANCELLED_BY_OPERATOR");
+}
+
+async function afterTheSale(me, { hostile, confirmed }) {
+  await me.press("Shipping", "nav");
+  await me.inspect("shipping", "1 × TEA-GREEN-100G");
+  await me.press(confirmed);
+  for (const action of ["Claim the order", "Give the claim back"]) {
+    await me.press(action);
+    await me.confirm(action);
+  }
+  await me.type("Tracking number", "<b>JD1</b>");
+  await me.press("Report a parcel");
+  await me.confirm("Report the parcel");
+  await me.type("Lines that come back", "TEA-GREEN-100G=1");
+  await me.page.getByLabel("Unsellable").selectOption("yes");
+  await me.press("Take a return");
+  await me.inspect("return", "Refunds 8.90 EUR");
+  await me.confirm("Take the return");
+  await me.waitsFor("unsellable, 6.40 EUR of 8.90 EUR, COMPLETED");
+  await me.inspect("order-returned", "<b>JD1</b>", "Saga return-lines");
+
+  await me.press("Webhooks", "nav");
+  await me.inspect("webhooks", hostile, "given up");
+  await me.press("Send again");
+  await me.confirm("Send again");
+  await me.reads("must be one of ORDER_WEBHOOKS");
 }
 
 async function moneyAndStock(me, { confirmed, cancellable, declined, owed, disputed, pending }) {

@@ -5,7 +5,7 @@ const { Operator } = require("./operator");
 
 Operator.run(async (me, { inventoryPid }) => {
   await me.visit("/");
-  await me.inspect("picture-overview", "6 confirmed, 6 cancelled, 0 unfinished", "0 unfinished now");
+  await me.inspect("picture-overview", "7 confirmed, 6 cancelled, 0 unfinished", "0 unfinished now");
   await me.press("Playground", "nav");
   await me.inspect("playground", "inventory-service");
   await confirmed(me);

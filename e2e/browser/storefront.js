@@ -37,6 +37,10 @@ Operator.run(async (stranger, scene, open) => {
   await click(passed, "Approve");
   await passed.waitsFor("Your order is confirmed");
   assert.equal(passed.page.url(), passed.order.href);
+  await passed.waitsFor("confirmed; shipped");
+  await click(passed, "Return one PASSED");
+  await passed.waitsFor("€10.00 refunded");
+  assert.equal((await stranger.page.request.post("/webhook", { data: { type: "unsigned" } })).status(), 401);
 
   const failed = await buy("FAILED");
   await click(failed, "Reject");

@@ -10,15 +10,20 @@ from typing import Any, TypeVar
 import httpx
 from flask import Flask, abort, make_response, redirect, request, send_file, url_for
 from pydantic import BaseModel, ValidationError
+from standardwebhooks import Webhook, WebhookVerificationError
 from werkzeug import Response
 
 from tercet import Client, models
 from tercet.api.order_service import (
     check_challenge,
+    claim_order,
     get_challenge,
+    get_order,
     list_orders,
     list_products,
     place_order,
+    report_shipment,
+    return_lines,
 )
 
 CURRENCY = "EUR"
@@ -131,6 +136,39 @@ def back_from_bank(reference: str) -> Response:
     with suppress(httpx.TransportError):
         check_challenge.sync(own_order_id(reference), client=client)
     return redirect(url_for("page", order=reference))
+
+
+@app.post("/webhook")
+def webhook() -> str:
+    """Plays the warehouse. An event may come twice, and both calls can be repeated."""
+    secret = os.environ.get("ORDER_WEBHOOK_SHOP_SECRET") or abort(503)
+    try:
+        event = Webhook(secret).verify(request.get_data(), dict(request.headers))
+    except (WebhookVerificationError, ValueError):
+        abort(401)
+    order_id, reference = event["data"]["orderId"], event["data"].get("reference", "")
+    if event["type"] != "tercet.events.v1.OrderConfirmed" or not reference.startswith("WEB-"):
+        return "not for this shop"
+    claim = claim_order.sync_detailed(order_id, client=client)
+    if claim.status_code == 400:
+        return "the customer was first"
+    ok(claim.parsed)
+    parcel = models.ReportShipmentRequest(tracking_number=f"PARCEL-{reference}")
+    ok(report_shipment.sync(order_id, client=client, body=parcel))
+    return "shipped"
+
+
+@app.get("/orders/<reference>")
+def show(reference: str) -> dict[str, Any]:
+    return ok(get_order.sync(own_order_id(reference), client=client)).to_dict()
+
+
+@app.post("/orders/<reference>/returns/<sku>/<int:number>")
+def take_back(reference: str, sku: str, number: int) -> dict[str, Any]:
+    """A real shop does this when the goods have arrived. A second click has the same number."""
+    body, key = models.ReturnLinesRequest(lines=[models.Units(sku, "1")]), f"web-{number}"
+    order_id = own_order_id(reference)
+    return ok(return_lines.sync(order_id, client=client, body=body, idempotency_key=key)).to_dict()
 
 
 @app.errorhandler(ValidationError)

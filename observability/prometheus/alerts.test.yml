@@ -260,6 +260,28 @@ tests:
         exp_samples:
           - { labels: '{severity="ticket"}', value: 1 }
 
+  - name: OrdersUnclaimed
+    interval: 1m
+    input_series:
+      - { series: 'tercet_order_unclaimed_oldest_seconds', values: 259200x19 259201x19 0x19 }
+    alert_rule_test: [{ alertname: OrdersUnclaimed, eval_time: 21m }, { alertname: OrdersUnclaimed, eval_time: 40m }]
+    promql_expr_test:
+      - expr: sum without (alertname, alertstate) (ALERTS{alertname="OrdersUnclaimed",alertstate="firing"})
+        eval_time: 22m
+        exp_samples:
+          - { labels: '{severity="ticket"}', value: 1 }
+
+  - name: WebhooksUndelivered
+    interval: 1m
+    input_series:
+      - { series: 'tercet_webhook_undelivered_oldest_seconds', values: 3600x19 3601x19 0x19 }
+    alert_rule_test: [{ alertname: WebhooksUndelivered, eval_time: 21m }, { alertname: WebhooksUndelivered, eval_time: 40m }]
+    promql_expr_test:
+      - expr: sum without (alertname, alertstate) (ALERTS{alertname="WebhooksUndelivered",alertstate="firing"})
+        eval_time: 22m
+        exp_samples:
+          - { labels: '{severity="ticket"}', value: 1 }
+
   - name: DisputesOpen
     interval: 1m
     input_series:

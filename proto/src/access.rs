@@ -4,17 +4,20 @@
 pub const CUSTOMER: &str = "customer";
 /// Another program, such as a shop, that acts for any customer.
 pub const SERVICE: &str = "service";
+/// Reads orders, claims them and reports their parcels. It moves no money.
+pub const WAREHOUSE: &str = "warehouse";
 pub use tercet_protocol::{OPERATOR, ORCHESTRATOR};
 
 /// The roles that see the data of all customers.
 pub const STAFF: &[&str] = &[SERVICE, OPERATOR];
 const ALL: &[&str] = &[CUSTOMER, SERVICE, OPERATOR];
+const SHIPPERS: &[&str] = &[WAREHOUSE, OPERATOR];
 
 /// Each method with its roles. A method that is not listed is denied.
 #[rustfmt::skip]
 pub const METHODS: &[(&str, &[&str])] = &[
     ("tercet.order.v1.OrderService/PlaceOrder", ALL),
-    ("tercet.order.v1.OrderService/GetOrder", ALL),
+    ("tercet.order.v1.OrderService/GetOrder", &[CUSTOMER, SERVICE, OPERATOR, WAREHOUSE]),
     ("tercet.order.v1.OrderService/ListOrders", ALL),
     ("tercet.order.v1.OrderService/CancelOrder", ALL),
     ("tercet.order.v1.OrderService/WatchOrder", ALL),
@@ -22,6 +25,14 @@ pub const METHODS: &[(&str, &[&str])] = &[
     // Not for operators: only the customer may see the secret.
     ("tercet.order.v1.OrderService/GetChallenge", &[CUSTOMER, SERVICE]),
     ("tercet.order.v1.OrderService/CheckChallenge", ALL),
+    ("tercet.order.v1.OrderService/ListWaitingOrders", SHIPPERS),
+    ("tercet.order.v1.OrderService/ClaimOrder", SHIPPERS),
+    ("tercet.order.v1.OrderService/ReleaseClaim", SHIPPERS),
+    ("tercet.order.v1.OrderService/ReportShipment", SHIPPERS),
+    ("tercet.order.v1.OrderService/ReturnLines", ALL),
+
+    ("tercet.order.v1.WebhookService/ListFailedDeliveries", &[OPERATOR]),
+    ("tercet.order.v1.WebhookService/ResendDeliveries", &[OPERATOR]),
 
     ("tercet.catalogue.v1.CatalogueService/GetProduct", STAFF),
     ("tercet.catalogue.v1.CatalogueService/ListCatalogue", STAFF),
@@ -70,6 +81,7 @@ pub const METHODS: &[(&str, &[&str])] = &[
     ("tercet.payment.v1.PaymentService/CapturePayment", &[ORCHESTRATOR]),
     ("tercet.payment.v1.PaymentService/GetPaymentChallenge", &[ORCHESTRATOR]),
     ("tercet.payment.v1.PaymentService/RefundPayment", &[ORCHESTRATOR]),
+    ("tercet.payment.v1.PaymentService/RefundReturn", &[ORCHESTRATOR]),
     ("tercet.payment.v1.PaymentService/GetPayment", STAFF),
     ("tercet.payment.v1.PaymentService/ListPayments", STAFF),
     ("tercet.payment.v1.PaymentService/ListFailedRefunds", STAFF),
@@ -85,6 +97,7 @@ pub const METHODS: &[(&str, &[&str])] = &[
     ("tercet.inventory.v1.InventoryService/CommitReservation", &[ORCHESTRATOR]),
     ("tercet.inventory.v1.InventoryService/ReleaseReservation", &[ORCHESTRATOR]),
     ("tercet.inventory.v1.InventoryService/ReturnStock", &[ORCHESTRATOR]),
+    ("tercet.inventory.v1.RestockService/RestockLines", &[ORCHESTRATOR]),
     ("tercet.inventory.v1.InventoryService/GetReservation", STAFF),
     ("tercet.inventory.v1.InventoryService/GetStock", STAFF),
     ("tercet.inventory.v1.InventoryService/ListStock", STAFF),

@@ -28,6 +28,9 @@ pub mod events {
 /// The descriptors of all packages, for gRPC reflection.
 pub const FILE_DESCRIPTOR_SET: &[u8] = include_bytes!(concat!(env!("OUT_DIR"), "/tercet.binpb"));
 
+/// The events of the order topic, without their package.
+pub const ORDER_EVENTS: &[&str] = include!(concat!(env!("OUT_DIR"), "/order_events.rs"));
+
 /// The metadata key of the idempotency key.
 pub const IDEMPOTENCY_KEY: &str = "idempotency-key";
 

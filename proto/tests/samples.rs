@@ -10,7 +10,7 @@ use prost::Name;
 use serde::{Serialize, de::DeserializeOwned};
 use serde_json::{Value, json};
 use tercet_contracts::{
-    current::events::v1::{PaymentChallenged, PaymentHeld},
+    current::events::v1::{self as current, PaymentChallenged, PaymentHeld},
     events::v1::*,
     message,
     wkt::Timestamp,
@@ -305,6 +305,48 @@ fn later_events() -> Vec<&'static str> {
     ]
 }
 
+fn after_sale_events() -> [&'static str; 9] {
+    macro_rules! sample {
+        ($name:ident $(, $field:ident: $value:expr)*) => {
+            check(message!(current::$name { order_id: ORDER.into(), occurred_at: at(0) $(, $field: $value)* }))
+        };
+    }
+    let lines = || {
+        vec![message!(current::StockLine {
+            sku: "MUG-STONE".into(),
+            quantity: 1
+        })]
+    };
+    let parcel = || {
+        Some(message!(current::Shipment {
+            number: 1,
+            tracking_number: "JD0146".into(),
+            lines: lines()
+        }))
+    };
+    let taken = |refunded_minor, reason: &str| {
+        Some(message!(current::OrderReturn {
+            return_id: EVENT.into(),
+            key: "rma-7".into(),
+            lines: lines(),
+            amount_minor: 1_900,
+            refunded_minor,
+            reason: reason.into()
+        }))
+    };
+    [
+        sample!(OrderClaimed),
+        sample!(OrderClaimReleased),
+        sample!(OrderShipped, shipment: parcel()),
+        sample!(OrderDelivered, shipment: parcel()),
+        sample!(OrderUndeliverable, shipment: parcel()),
+        sample!(OrderReturning, order_return: taken(0, "")),
+        sample!(OrderReturned, order_return: taken(1_900, "")),
+        sample!(OrderReturnRefused, order_return: taken(0, "CHARGE_DISPUTED")),
+        sample!(LinesRestocked, reservation_id: RESERVATION.into(), lines: lines()),
+    ]
+}
+
 #[test]
 fn every_event_matches_its_golden_sample() {
     let mut names: BTreeSet<&str> = BTreeSet::new();
@@ -312,6 +354,7 @@ fn every_event_matches_its_golden_sample() {
     names.extend(inventory_events());
     names.extend(payment_events());
     names.extend(later_events());
+    names.extend(after_sale_events());
     names.insert(check(EventDiscarded {
         event_id: EVENT.into(),
         occurred_at: at(0),

@@ -52,7 +52,7 @@ fn killed_services_restart_and_every_order_finishes() {
 
         let endings = report["scenarios"].as_array().unwrap();
         let good = endings.iter().filter(|ending| ending["ok"] == true);
-        assert_eq!((good.count(), endings.len()), (12, 12), "{report:#}");
+        assert_eq!((good.count(), endings.len()), (13, 13), "{report:#}");
         assert_eq!(report["audit"]["clean"], true, "{report:#}");
         assert!(children.lines().count() >= Service::ALL.len(), "{children}");
         let left = shell(&format!("ps -o args= -p {}", children.replace('\n', ","))).await;

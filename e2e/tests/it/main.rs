@@ -61,6 +61,7 @@
     reason = "tests"
 )]
 
+mod after_sale;
 mod archive;
 mod audit;
 mod audit_without_system;
@@ -121,4 +122,5 @@ mod tampering;
 mod trace_shape;
 mod unresponsive_database;
 mod watch_order;
+mod webhooks;
 mod why;

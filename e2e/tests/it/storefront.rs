@@ -11,7 +11,7 @@ use tercet_testbed::{
 use crate::{
     console::{browse, browser},
     evidence::Story,
-    fixture::{self, FINISHES_WITHIN, Fixture, PRICE_MINOR, SOON},
+    fixture::{self, FINISHES_WITHIN, Fixture, PRICE_MINOR, SOON, receiver::SECRET},
     json::Api,
     layers::root,
 };
@@ -31,15 +31,19 @@ const PURCHASES: [(&str, Option<&str>); 5] = [
 #[ignore = "needs storefront-browser: make test-all"]
 fn only_a_passed_challenge_moves_money_and_stock() {
     fixture::run(async {
-        let (fixture, api) =
-            crate::json::start("storefront", &[("ORDER_CHALLENGE_SECONDS", "30")]).await;
+        let address = SocketAddr::from(([127, 0, 0, 1], free_port()));
+        let url = format!("http://{address}/webhook");
+        let variables = [
+            ("ORDER_CHALLENGE_SECONDS", "30"),
+            ("ORDER_WEBHOOKS", "shop"),
+            ("ORDER_WEBHOOK_SHOP_URL", &url),
+            ("ORDER_WEBHOOK_SHOP_SECRET", SECRET),
+        ];
+        let (fixture, api) = crate::json::start("storefront", &variables).await;
         for (sku, _) in PURCHASES {
             fixture.api.offer(sku, 10).await;
         }
-        let (address, log) = (
-            SocketAddr::from(([127, 0, 0, 1], free_port())),
-            fixture.stack.directory().join("storefront.log"),
-        );
+        let log = fixture.stack.directory().join("storefront.log");
         let mut shop = Process::start(ProcessOptions {
             name: "storefront".to_owned(),
             program: built("storefront-python").expect("tools/setup.sh storefront"),
@@ -51,6 +55,7 @@ fn only_a_passed_challenge_moves_money_and_stock() {
             ],
             variables: vec![
                 ("ORDER_HTTP_ADDR".to_owned(), api.address.clone()),
+                ("ORDER_WEBHOOK_SHOP_SECRET".to_owned(), SECRET.to_owned()),
                 ("STOREFRONT_PORT".to_owned(), address.port().to_string()),
             ],
             log: log.clone(),
@@ -88,14 +93,19 @@ async fn assert_money_and_stock(fixture: &Fixture, api: &Api) {
         list["orders"].as_array().unwrap(),
     );
     assert_eq!([intents.len(), orders.len()], [PURCHASES.len(); 2]);
-    assert_eq!(books["refunds"], json!([]));
+    let refunds = books["refunds"].as_array().unwrap();
+    assert!(
+        refunds.len() == 1 && refunds[0]["amount"] == PRICE_MINOR,
+        "{refunds:?}"
+    );
     for (sku, reason) in PURCHASES {
         let order = orders
             .iter()
             .find(|it| it["lines"][0]["sku"] == sku)
             .unwrap();
         assert_eq!(order["cancelReason"]["reason"].as_str(), reason, "{order}");
-        let (captured, on_hand) = reason.map_or((TOTAL_MINOR, 8), |_| (0, 10));
+        let (captured, on_hand) =
+            reason.map_or((TOTAL_MINOR, 8 + i64::from(sku == "PASSED")), |_| (0, 10));
         let intent = intents
             .iter()
             .find(|it| it["reference"] == order["reference"])

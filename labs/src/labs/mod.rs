@@ -1,5 +1,6 @@
 //! The labs, one file each. A file begins with its story, and then has both sides.
 
+mod cancel_or_claim;
 mod check_then_insert;
 mod choreography;
 mod double_refund;
@@ -23,7 +24,7 @@ mod write_skew;
 use crate::lab::Lab;
 
 /// In the order of docs/learn.md.
-pub(crate) const ALL: [&Lab; 19] = [
+pub(crate) const ALL: [&Lab; 20] = [
     &dual_write::LAB,
     &lost_ack::LAB,
     &check_then_insert::LAB,
@@ -34,6 +35,7 @@ pub(crate) const ALL: [&Lab; 19] = [
     &double_refund::LAB,
     &late_challenge::LAB,
     &oversell::LAB,
+    &cancel_or_claim::LAB,
     &ghost_reservation::LAB,
     &saga_in_memory::LAB,
     &undo_first::LAB,

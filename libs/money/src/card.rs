@@ -51,10 +51,15 @@ pub fn check_currency(currency: Currency) -> Result<(), Unsupported> {
     }
 }
 
+/// Every charge and refund is a multiple of this.
+pub fn step_minor(currency: Currency) -> i64 {
+    if currency.exponent() == 3 { 10 } else { 1 }
+}
+
 /// Checks the amount of a refund.
 pub fn check_refund(amount: Money) -> Result<(), Unsupported> {
     check_currency(amount.currency)?;
-    if amount.currency.exponent() == 3 && amount.minor % 10 != 0 {
+    if amount.minor.checked_rem(step_minor(amount.currency)) != Some(0) {
         return Err(Unsupported::ThirdDecimal(amount));
     }
     Ok(())

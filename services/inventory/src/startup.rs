@@ -9,6 +9,7 @@ use tercet_contracts::{
     access::METHODS,
     inventory::v1::{
         inventory_service_server::InventoryServiceServer,
+        restock_service_server::RestockServiceServer,
         stock_batch_service_server::StockBatchServiceServer,
         stock_count_service_server::StockCountServiceServer,
     },
@@ -105,6 +106,9 @@ fn grpc_services(app: App) -> GrpcServer {
     let counts = StockCountServiceServer::new(StockBatch(app.clone()))
         .max_decoding_message_size(MESSAGE_BYTES_MAX)
         .max_encoding_message_size(MESSAGE_BYTES_MAX);
+    let restocks = RestockServiceServer::new(Server::new(app.clone()))
+        .max_decoding_message_size(MESSAGE_BYTES_MAX)
+        .max_encoding_message_size(MESSAGE_BYTES_MAX);
     let service = InventoryServiceServer::new(Server::new(app))
         .max_decoding_message_size(MESSAGE_BYTES_MAX)
         .max_encoding_message_size(MESSAGE_BYTES_MAX);
@@ -114,4 +118,5 @@ fn grpc_services(app: App) -> GrpcServer {
         .service(service)
         .service(batch)
         .service(counts)
+        .service(restocks)
 }

@@ -12,6 +12,7 @@ use tercet_service_kit::{server::JsonApi, settings};
 
 pub use tercet_service_kit::program::Command;
 
+use crate::operations::webhooks::gateway::Endpoint;
 use crate::saga::place_order::{CHARGE_PAYMENT, RESERVE_STOCK};
 
 tercet_service_kit::service_settings! {
@@ -21,7 +22,9 @@ tercet_service_kit::service_settings! {
     /// ORDER_BACKLOG_MAX are unfinished (default: 100000). These two are variables only; see docs/overload.md.
     ///
     /// More variables: ORDER_HTTP_ADDR serves the orders as JSON, for the web pages of ORDER_HTTP_CORS_ORIGINS too.
-    /// A customer has ORDER_CHALLENGE_SECONDS for 3-D Secure (default: 900).
+    /// A customer has ORDER_CHALLENGE_SECONDS for 3-D Secure (default: 900). They may cancel a confirmed order for
+    /// ORDER_CUSTOMER_CANCEL_HOURS (default: until it is claimed). ORDER_WEBHOOKS names the endpoints that get the
+    /// events of orders; see docs/webhooks.md.
     #[allow(clippy::doc_markdown, reason = "the text of --help")]
     pub struct Settings for "order-service" {
         prefix: "ORDER",
@@ -112,6 +115,8 @@ impl Settings {
         let invalid = [
             challenge_seconds(&variables).err(),
             json_api(&variables).err(),
+            cancel_hours(&variables).err(),
+            Endpoint::read_all(&variables).err(),
         ];
         problems.extend(invalid.iter().flatten().map(Invalid::to_string));
         if self.hold_is_short() && !self.allow_short_hold {
@@ -205,6 +210,13 @@ pub(crate) fn challenge_seconds(variables: &Variables) -> Result<u32, Invalid> {
         Some(Ok(seconds @ 1..=86_400)) => Ok(seconds),
         Some(_) => Err(Invalid::new(name, "must be a whole number from 1 to 86400")),
     }
+}
+
+pub(crate) fn cancel_hours(variables: &Variables) -> Result<Option<u32>, Invalid> {
+    let name = tercet_order_model::CANCEL_HOURS_VARIABLE;
+    variables
+        .parse(name)
+        .map_err(|_| Invalid::new(name, "must be a whole number of hours, in digits only"))
 }
 
 pub(crate) fn json_api(variables: &Variables) -> Result<Option<JsonApi>, Invalid> {

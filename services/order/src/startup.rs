@@ -11,7 +11,7 @@ use tercet_contracts::{
     catalogue::v1::catalogue_service_server::CatalogueServiceServer,
     current::order::v1::{
         order_report_service_server::OrderReportServiceServer,
-        order_service_server::OrderServiceServer,
+        order_service_server::OrderServiceServer, webhook_service_server::WebhookServiceServer,
     },
     inbox::v1::inbox_admin_service_server::InboxAdminServiceServer,
     order::v1::order_history_service_server::OrderHistoryServiceServer,
@@ -40,9 +40,10 @@ use crate::{
         catalogue::grpc::Catalogue,
         history::{app::HistoryProjector, grpc::OrderHistory, messaging::TopicReader},
         reports::grpc::OrderReports,
+        webhooks::{app::Webhooks, gateway::Endpoint},
     },
     saga::{self, Services},
-    settings::{admission_limits, challenge_seconds, json_api},
+    settings::{admission_limits, cancel_hours, challenge_seconds, json_api},
     store::admin::QUERIES,
 };
 
@@ -108,6 +109,9 @@ pub async fn build(
         };
         tracing::info!(inserted, "demo products inserted");
     }
+    let Some(webhooks) = start_webhooks(settings, &pool, &mut startup).await? else {
+        return Ok(None);
+    };
     let Some(app) = start_workers(settings, pool, &mut startup).await? else {
         return Ok(None);
     };
@@ -117,14 +121,17 @@ pub async fn build(
     startup
         .tasks
         .intake("bulk-jobs", app.clone().run_bulk_jobs(keep, intake));
+    let waiting = app.clone().watch_waiting(startup.shutdown.intake());
+    startup.tasks.intake("waiting-orders", waiting);
     let admin = tercet_admin::service(app.pool.clone(), QUERIES, startup.readiness());
     let aggregate_type = tercet_order_model::MODEL.aggregate_type;
     let outbox = tercet_admin::outbox_service(app.pool.clone(), SOURCE, aggregate_type);
-    let mut services = grpc_services(app).service(admin).service(outbox);
+    let mut services = grpc_services(app, webhooks).service(admin).service(outbox);
     if let Some(api) = json_api(&Variables::from_env()).map_err(std::io::Error::other)? {
-        let api = api
-            .statuses(HTTP_STATUSES)
-            .header(IDEMPOTENCY_KEY, &["PlaceOrder", "CancelOrder"]);
+        let api = api.statuses(HTTP_STATUSES).header(
+            IDEMPOTENCY_KEY,
+            &["PlaceOrder", "CancelOrder", "ReturnLines"],
+        );
         services = services.json(api)?;
     }
     Ok(Some(startup.serve(services)?))
@@ -188,7 +195,11 @@ async fn start_workers(
         cancel_flights: SingleFlight::new(),
     };
     let app = App::with_key_ttl(inner, startup.retention.idempotency_keys);
-    Ok(Some(app.with_challenges(payment, seconds)))
+    let hours = cancel_hours(&Variables::from_env()).map_err(std::io::Error::other)?;
+    Ok(Some(
+        app.with_challenges(payment, seconds)
+            .with_cancel_hours(hours),
+    ))
 }
 
 /// For `/readyz`. The texts have no numbers, because each change is logged.
@@ -229,18 +240,11 @@ fn start_consumer(settings: &Settings, app: &App, startup: &mut Startup) {
     let topics: Vec<String> = Service::participants()
         .map(|service| service.topic(&settings.topic_prefix))
         .collect();
-    let mut options = ConsumerOptions::new(
-        &settings.kafka_brokers,
-        settings.consumer_group(),
-        topics,
-        &settings.instance_id,
-    );
+    let mut options = consumer_options(settings, startup, settings.consumer_group(), topics);
     // More than there are connections, because outcomes that arrive together share a transaction: enough for the
     // batch that is being saved and the next one.
     options.concurrency_max = 256;
-    options.keep = startup.retention.inbox;
-    options.kafka = startup.security.kafka.clone();
-    options.session_timeout = (options.kafka.session_timeout()).unwrap_or(options.session_timeout);
+
     let fallback = Duration::from_hours(settings.topic_retention_hours.into());
     let check = check_inbox_retention(options.clone(), fallback, startup.shutdown.clone());
     startup.tasks.intake("retention-check", check);
@@ -249,6 +253,72 @@ fn start_consumer(settings: &Settings, app: &App, startup: &mut Startup) {
     startup.follow_optional(INBOX, consumer.health(), tercet_inbox::Health::as_result);
     let intake = startup.shutdown.intake();
     startup.tasks.intake(INBOX, consumer.run(intake));
+}
+
+fn consumer_options(
+    settings: &Settings,
+    startup: &Startup,
+    group: String,
+    topics: Vec<String>,
+) -> ConsumerOptions {
+    let mut options = ConsumerOptions::new(
+        &settings.kafka_brokers,
+        group,
+        topics,
+        &settings.instance_id,
+    );
+    options.keep = startup.retention.inbox;
+    options.kafka = startup.security.kafka.clone();
+    options.session_timeout = (options.kafka.session_timeout()).unwrap_or(options.session_timeout);
+    options
+}
+
+/// Without an endpoint, the topic is not read. `None` if the shutdown began first.
+async fn start_webhooks(
+    settings: &Settings,
+    pool: &PgPool,
+    startup: &mut Startup,
+) -> Result<Option<Webhooks>, StartError> {
+    let endpoints = Endpoint::read_all(&Variables::from_env()).map_err(std::io::Error::other)?;
+    let (webhooks, intake) = (
+        Webhooks::new(pool.clone(), endpoints),
+        startup.shutdown.intake(),
+    );
+    let upkeep = webhooks
+        .clone()
+        .run_upkeep(startup.retention.webhooks, intake.clone());
+    startup.tasks.intake("webhook-upkeep", upkeep);
+    if webhooks.names().is_empty() {
+        return Ok(Some(webhooks));
+    }
+    let registered = startup
+        .retry(|| webhooks.register(), app::Error::is_transient)
+        .await;
+    if registered.map_err(std::io::Error::other)?.is_none() {
+        return Ok(None);
+    }
+    let group = format!("{}.webhooks", settings.consumer_group());
+    let mut options = consumer_options(
+        settings,
+        startup,
+        group,
+        vec![Service::Order.topic(&settings.topic_prefix)],
+    );
+    // The other connections are for orders.
+    options.concurrency_max = 2;
+    let consumer = Consumer::new(options, pool.clone(), webhooks.clone()).leave_group_on_shutdown();
+    startup.follow_optional(
+        "webhooks",
+        consumer.health(),
+        tercet_inbox::Health::as_result,
+    );
+    startup
+        .tasks
+        .intake("webhook-inbox", consumer.run(intake.clone()));
+    startup
+        .tasks
+        .intake("webhooks", webhooks.clone().deliver(intake));
+    Ok(Some(webhooks))
 }
 
 fn start_history(settings: &Settings, app: &App, startup: &mut Startup) {
@@ -270,7 +340,7 @@ fn start_history(settings: &Settings, app: &App, startup: &mut Startup) {
         .intake("history", projector.run(startup.shutdown.intake()));
 }
 
-fn grpc_services(app: App) -> GrpcServer {
+fn grpc_services(app: App, webhooks: Webhooks) -> GrpcServer {
     let orders = OrderServiceServer::new(Orders::new(app.clone()))
         .max_decoding_message_size(MESSAGE_BYTES_MAX)
         .max_encoding_message_size(MESSAGE_BYTES_MAX);
@@ -292,6 +362,9 @@ fn grpc_services(app: App) -> GrpcServer {
     let inbox = InboxAdminServiceServer::new(InboxAdmin::new(app))
         .max_decoding_message_size(MESSAGE_BYTES_MAX)
         .max_encoding_message_size(MESSAGE_BYTES_MAX);
+    let webhooks = WebhookServiceServer::new(webhooks)
+        .max_decoding_message_size(MESSAGE_BYTES_MAX)
+        .max_encoding_message_size(MESSAGE_BYTES_MAX);
     GrpcServer::new(ERRORS)
         .access(METHODS)
         .describe(FILE_DESCRIPTOR_SET)
@@ -302,6 +375,7 @@ fn grpc_services(app: App) -> GrpcServer {
         .service(admin)
         .service(bulk_jobs)
         .service(inbox)
+        .service(webhooks)
 }
 
 /// Logs if a message can be delivered again after its inbox row was purged. That does no harm here: a saga applies

@@ -5,6 +5,8 @@
 //! answer as JSON and as text. A command prints through one [`screen::Screen`]: data to stdout, the rest to stderr.
 
 pub mod admin;
+pub mod after_sale;
+pub mod checkup;
 mod compat;
 pub mod endpoints;
 pub mod failure;

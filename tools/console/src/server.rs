@@ -134,6 +134,8 @@ fn shop_pages() -> Router {
         .route("/dead-letters", get(messages::dead_letters))
         .route("/dead-letters/{id}", get(messages::dead_letter))
         .route("/quarantined-events", get(messages::quarantined_events))
+        .route("/webhooks", get(messages::webhooks))
+        .route("/shipping", get(orders::waiting))
         .route("/bulk-jobs", get(bulk_jobs::list).post(bulk_jobs::prepare))
         .route("/bulk-jobs/{id}", get(bulk_jobs::show))
         .route("/products", get(products::list))

@@ -5,12 +5,14 @@ use std::collections::BTreeMap;
 
 use sqlx::PgConnection;
 use tercet_client::service::{PerService, Service};
+use tercet_inventory_model::rows::Restocked;
 use tercet_model::{
     Model,
     audit::{Aggregates, among},
     locks::Lock,
     of,
 };
+use tercet_order_model::{domain::AfterSale, rows::Sold};
 use tercet_payment_model::audit as payment;
 use uuid::Uuid;
 
@@ -219,6 +221,32 @@ impl Evidence {
             Service::Payment => self.payments.get(&id).map(|payment| payment.version),
             Service::Inventory => self.reservations.get(&id).map(|it| it.version),
         }
+    }
+}
+
+/// What has happened after the sales of some [`Evidence`], which is released and cannot have it.
+#[derive(Debug, Default)]
+pub(crate) struct Sales {
+    pub(crate) orders: BTreeMap<Uuid, AfterSale>,
+    pub(crate) restocked: Vec<Restocked>,
+}
+
+impl Sales {
+    pub(crate) async fn read_rows(
+        &mut self,
+        service: Service,
+        snapshot: &mut PgConnection,
+        ids: &[Uuid],
+    ) -> sqlx::Result<()> {
+        match service {
+            Service::Order => {
+                let sold = among::<Sold>(snapshot, "id", ids).await?;
+                self.orders = sold.into_iter().map(|it| (it.id, it.after_sale)).collect();
+            }
+            Service::Inventory => self.restocked = among(snapshot, "reservation_id", ids).await?,
+            Service::Payment => {}
+        }
+        Ok(())
     }
 }
 

@@ -10,6 +10,7 @@ mod compat;
 mod outbox_views;
 mod participant_check;
 
+pub use commands::webhook::Webhook;
 pub use compat::*;
 pub use participant_check::Participant;
 

@@ -38,6 +38,9 @@ pub struct Recover {
     /// Leave these orders out, for example because they were shipped. A lost one is left out of later runs too
     #[arg(long, value_name = "ORDER_ID", value_delimiter = ',', num_args = 1..)]
     pub(crate) except: Vec<Uuid>,
+    /// Refund these lost orders and return their stock, although they were claimed or shipped
+    #[arg(long, value_name = "ORDER_ID", value_delimiter = ',', num_args = 1..)]
+    pub(crate) refund_shipped: Vec<Uuid>,
     /// Why you do it; stored with each case
     #[arg(long, required_unless_present_any = ["dry_run", "hold"], value_parser = text)]
     pub(crate) reason: Option<String>,

@@ -12,10 +12,10 @@ use tercet_client::{
 };
 use tercet_contracts::{
     command::command_id,
-    current::order::v1::CheckChallengeRequest,
+    current::order::v1::{CheckChallengeRequest, ReturnLinesRequest, Units},
     inventory::v1::{
         CommitReservationRequest, ReleaseReservationRequest, ReserveStockRequest,
-        ReturnStockRequest, StockLine,
+        RestockLinesRequest, ReturnStockRequest, StockLine,
     },
     message,
     order::v1::CancelOrderRequest,
@@ -27,11 +27,13 @@ use tercet_contracts::{
 };
 use tercet_inventory_model::recovery::RECOVERY_METADATA;
 use tercet_order_model::{
+    domain::Return,
     recovery::Order,
     saga::{
         budgets::CHALLENGE,
         cancel_order::RETURN_STOCK,
         place_order::{CHARGE_PAYMENT, RESERVE_STOCK},
+        return_lines::RESTOCK_LINES,
     },
 };
 use tercet_payment_model::recovery::{self, Capture};
@@ -107,12 +109,15 @@ impl Executor<'_> {
             Step::Commit => self.commit(order()?).await,
             Step::Release { saga_id } => self.release(facts, *saga_id).await,
             Step::Return => self.return_stock(facts).await,
+            Step::Restock(returns) => self.restock(order()?, returns).await,
+            Step::RepeatReturn(lost) => self.repeat_return(order()?, lost).await,
             Step::Cancel => self.cancel(order()?).await,
             Step::Compensate => self.compensate(order()?).await,
             // The record has executed those that are actions.
             Step::RecordLostEvents(_)
             | Step::AnnounceLostOrder
             | Step::ShowDebt
+            | Step::RestoreAfterSale(_)
             | Step::Keep
             | Step::Wait(_)
             | Step::Ask { .. }
@@ -163,10 +168,6 @@ impl Executor<'_> {
 
     async fn reserve(&self, order: &Order) -> Result<(), Failure> {
         let remote = &self.participants.inventory;
-        let line = |(sku, quantity): (&String, &i64)| StockLine {
-            sku: sku.clone(),
-            quantity: *quantity,
-        };
         let message = |context| ReserveStockRequest {
             context,
             reservation_id: order.reservation_id.to_string(),
@@ -229,6 +230,47 @@ impl Executor<'_> {
         command(remote, (saga_id, RETURN_STOCK, Forward), message, send).await
     }
 
+    async fn restock(&self, order: &Order, returns: &[Return]) -> Result<(), Failure> {
+        let remote = &self.participants.inventory;
+        for lost in returns {
+            let message = |context| RestockLinesRequest {
+                context,
+                reservation_id: order.reservation_id.to_string(),
+                order_id: order.id.to_string(),
+                lines: lost.lines.iter().map(line).collect(),
+                unsellable: lost.is_unsellable,
+            };
+            let send = |it| async move { remote.restock().restock_lines(it).await };
+            command(remote, (lost.id, RESTOCK_LINES, Forward), message, send).await?;
+        }
+        Ok(())
+    }
+
+    async fn repeat_return(&self, order: &Order, lost: &Return) -> Result<(), Failure> {
+        let lines = lost.lines.iter().map(|(sku, &quantity)| {
+            message!(Units {
+                sku: sku.clone(),
+                quantity
+            })
+        });
+        let message = message!(ReturnLinesRequest {
+            order_id: order.id.to_string(),
+            lines: lines.collect(),
+            unsellable: lost.is_unsellable,
+            refund_shipping: lost.refunds_shipping,
+            unshipped: lost.dropped == lost.lines
+        });
+        let remote = &self.services.order;
+        let request = with_operator(
+            remote.keyed(message, &lost.key)?,
+            self.operator.actor,
+            self.operator.reason,
+        );
+        send!(remote, current_orders.return_lines, request)
+            .await
+            .map(drop)
+    }
+
     async fn cancel(&self, order: &Order) -> Result<(), Failure> {
         let (remote, order_id) = (&self.services.order, order.id.to_string());
         // One key, so that a cancellation whose refund is refused does not begin again in each round.
@@ -263,4 +305,11 @@ fn saved(result: sqlx::Result<()>) -> Result<(), Failure> {
             .context("cannot write to the payment database")
             .into()
     })
+}
+
+fn line((sku, &quantity): (&String, &i64)) -> StockLine {
+    StockLine {
+        sku: sku.clone(),
+        quantity,
+    }
 }

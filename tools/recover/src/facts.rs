@@ -29,6 +29,7 @@ const MARGIN: time::Duration = time::Duration::minutes(5);
 
 /// One order, whichever of its parts exist.
 #[derive(Debug, Clone, Default)]
+#[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub(crate) struct Facts {
     /// The order's id. If only the card processor knows the payment, the payment's.
     pub(crate) id: Uuid,
@@ -44,6 +45,8 @@ pub(crate) struct Facts {
     pub(crate) recovered: BTreeMap<Service, i64>,
     /// `--except` names it.
     pub(crate) is_excepted: bool,
+    /// `--refund-shipped` names it.
+    pub(crate) may_refund_shipped: bool,
     /// It is lost, and an operator has decided that its money and its stock stay as they are.
     pub(crate) is_kept: bool,
 }

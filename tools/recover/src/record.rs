@@ -14,6 +14,7 @@ use tercet_contracts::{
 use tercet_order_model::{
     MODEL,
     recovery::{self, Recovered},
+    shipping,
 };
 use tercet_outbox::NewEvent;
 use tercet_payment_model::recovery::MAY_BE_REPAID;
@@ -48,6 +49,12 @@ pub(crate) async fn record(
                     recovery::insert_kept(&mut tx, facts.id, facts.id_in(Service::Payment)).await?;
                 }
                 Step::ShowDebt => show_debt(&mut tx, facts, topic).await?,
+                Step::RestoreAfterSale(after) => {
+                    if let Some(order) = &facts.order {
+                        shipping::save(&mut tx, (order.id, order.version), &order.lines, after, 0)
+                            .await?;
+                    }
+                }
                 _ => {}
             }
             for service in Service::ALL {

@@ -105,6 +105,7 @@ impl<'a> Run<'a> {
         }
         for facts in &mut facts {
             facts.is_excepted = except.contains(&facts.id);
+            facts.may_refund_shipped = self.options.refund_shipped.contains(&facts.id);
         }
         let cases = plan::cases(facts, available);
         guards::check_ages(&cases, outside.start, &ours)?;

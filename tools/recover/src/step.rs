@@ -4,6 +4,7 @@ use tercet_client::{
     service::Service,
     view::{money, shortage},
 };
+use tercet_order_model::domain::{AfterSale, Return};
 use tercet_payment_model::recovery::Capture;
 use uuid::Uuid;
 
@@ -37,6 +38,12 @@ pub(crate) enum Step {
         saga_id: Uuid,
     },
     Return,
+    /// Completed returns that the stock journal lacks.
+    Restock(Vec<Return>),
+    /// What the order must have, by its topic.
+    RestoreAfterSale(AfterSale),
+    /// It had begun and not ended. Its key gives it the same id, so no money or stock moves twice.
+    RepeatReturn(Return),
     Cancel,
     Compensate,
     /// The order and its payment differ on whether a failed refund is owed.
@@ -131,13 +138,14 @@ impl Step {
             Self::CheckPayment | Self::CheckHold | Self::Wake => "CHECK_PAYMENT",
             Self::ReleaseHold(_) => "RELEASE_HOLD",
             Self::Reserve | Self::ReserveAndCommit | Self::Commit => "RESTORE_RESERVATION",
-            Self::Release { .. } | Self::Return => "FREE_STOCK",
+            Self::Release { .. } | Self::Return | Self::Restock(_) => "FREE_STOCK",
             Self::Cancel | Self::Compensate => "CANCEL_ORDER",
             Self::RecordLostEvents(_) => "RECORD_LOST_EVENTS",
             Self::AnnounceLostOrder => "ANNOUNCE_LOST_ORDER",
             Self::Wait(_) => "WAIT",
             Self::Ask { .. } | Self::Shortage(_) => "ASK_OPERATOR",
-            Self::ShowDebt => "CORRECT_ORDER",
+            Self::ShowDebt | Self::RestoreAfterSale(_) => "CORRECT_ORDER",
+            Self::RepeatReturn(_) => "REPEAT_RETURN",
             Self::Keep => "KEEP_ORDER",
         }
     }
@@ -170,6 +178,11 @@ impl Step {
             Self::Commit => ("its stock is not sold", "take the stock again"),
             Self::Release { .. } => ("its stock is reserved", "release the stock"),
             Self::Return => ("its stock is sold", "return the stock"),
+            Self::Restock(_) => ("the stock lacks a return", "restock it"),
+            Self::RestoreAfterSale(_) => {
+                ("its claim, a parcel or a return is lost", "record it again")
+            }
+            Self::RepeatReturn(_) => ("a return that had begun is lost", "begin it again"),
             Self::Cancel => ("its cancellation is lost", "cancel it again"),
             Self::Compensate => ("a step of its saga was undone", "compensate the saga"),
             Self::RecordLostEvents(services) => {

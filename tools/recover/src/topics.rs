@@ -5,8 +5,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use prost::Name;
 use serde::Deserialize;
 use tercet_client::service::{PerService, Service};
-use tercet_contracts::events::v1::{OrderRefundFailed, OrderRefundResolved, OrderStuck};
+use tercet_contracts::{
+    current::events::v1 as pb,
+    events::v1::{OrderRefundFailed, OrderRefundResolved, OrderStuck},
+    message,
+};
 use tercet_inspect::audit::{Record, TopicSource, Topics};
+use tercet_order_model::domain::{AfterSale, Change, Return, Shipment, ShipmentState, Units};
 use uuid::Uuid;
 
 /// What an aggregate has published.
@@ -18,6 +23,10 @@ pub(crate) struct Published {
     /// The version and the type of the latest event that can have changed its state.
     pub(crate) state_version: i64,
     pub(crate) event_type: String,
+    /// The sum of an order's events after the sale.
+    pub(crate) after_sale: AfterSale,
+    /// The version of its latest claim or release.
+    pub(crate) claim_version: i64,
 }
 
 impl Published {
@@ -67,6 +76,12 @@ fn add(latest: &mut Latest, record: Record<'_>) {
         known.order_id = payload.ok().map(|it| it.order_id);
     }
     known.version = known.version.max(event.version);
+    if let Some(change) = change(&event.event_type, payload) {
+        if matches!(change, Change::Claimed | Change::Released) {
+            known.claim_version = event.version;
+        }
+        known.after_sale.apply(change);
+    }
     let notices = [
         OrderRefundFailed::full_name(),
         OrderRefundResolved::full_name(),
@@ -74,5 +89,50 @@ fn add(latest: &mut Latest, record: Record<'_>) {
     ];
     if event.version >= known.state_version && !notices.contains(&event.event_type) {
         (known.state_version, known.event_type) = (event.version, event.event_type);
+    }
+}
+
+/// `None` for any other event.
+fn change(event_type: &str, payload: &[u8]) -> Option<Change> {
+    let units = |lines: Vec<pb::StockLine>| -> Units {
+        lines.into_iter().map(|it| (it.sku, it.quantity)).collect()
+    };
+    // The three events of a parcel have the same fields, and so have those of a return.
+    let parcel = |state| {
+        let it = serde_json::from_slice::<pb::OrderShipped>(payload)
+            .ok()?
+            .shipment?;
+        Some(Change::Shipment(message!(Shipment {
+            number: it.number,
+            tracking_number: it.tracking_number,
+            lines: units(it.lines),
+            state
+        })))
+    };
+    let taken = |is_completed: bool| {
+        let it = serde_json::from_slice::<pb::OrderReturned>(payload)
+            .ok()?
+            .order_return?;
+        Some(Change::Return(message!(Return {
+            id: it.return_id.parse().ok()?,
+            key: it.key,
+            lines: units(it.lines),
+            dropped: units(it.dropped_lines),
+            is_unsellable: it.unsellable,
+            refunds_shipping: it.refund_shipping,
+            amount_minor: it.amount_minor,
+            refunded_minor: is_completed.then_some(it.refunded_minor),
+            refusal: Some(it.reason).filter(|it| !it.is_empty())
+        })))
+    };
+    match tercet_client::view::short_type(event_type) {
+        pb::OrderClaimed::NAME => Some(Change::Claimed),
+        pb::OrderClaimReleased::NAME => Some(Change::Released),
+        pb::OrderShipped::NAME => parcel(ShipmentState::InTransit),
+        pb::OrderDelivered::NAME => parcel(ShipmentState::Delivered),
+        pb::OrderUndeliverable::NAME => parcel(ShipmentState::Undeliverable),
+        pb::OrderReturning::NAME | pb::OrderReturnRefused::NAME => taken(false),
+        pb::OrderReturned::NAME => taken(true),
+        _ => None,
     }
 }

@@ -20,6 +20,9 @@ pub(crate) enum AnyCommand {
     Lab(tercet_labs::Arguments),
     /// Find what a restored or failed-over database has lost, and end each case
     Recover(Box<tercet_recover::Recover>),
+    /// List the webhooks that have not arrived, and send them again
+    #[command(subcommand)]
+    Webhook(Box<tercet_operator::Webhook>),
     /// Write a small project with a saga of your own
     New(New),
     /// Test a participant in any language against the protocol
@@ -54,6 +57,7 @@ impl AnyCommand {
             #[cfg(feature = "labs")]
             Self::Lab(lab) => Box::pin(lab.run(screen)).await?,
             Self::Recover(recover) => Box::pin(recover.run(global, screen)).await?,
+            Self::Webhook(webhook) => Box::pin(webhook.run(global, screen)).await?,
             Self::New(new) => new.run(screen)?,
             Self::Participant(check) => Box::pin(check.run(global, screen)).await?,
             Self::Explain { name: Some(name) } => explain::print(&name, screen)?,

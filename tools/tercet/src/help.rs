@@ -11,7 +11,7 @@ const GROUPS: [(&str, &[&str]); 7] = [
     ("Try it", &["demo", "lab", "load", "serve", "broker"]),
     ("Run the shop", &["order", "product", "stock", "payment", "console"]),
     ("Find out what happened", &["why", "explain", "overview", "tail", "trace", "audit-log"]),
-    ("Repair", &["saga", "bulk", "outbox", "inbox", "recover"]),
+    ("Repair", &["saga", "bulk", "outbox", "inbox", "webhook", "recover"]),
     ("Check and maintain", &["doctor", "audit", "reconcile", "archive", "topic"]),
     ("Your own saga", &["new", "participant"]),
     ("Other", &["completions"]),

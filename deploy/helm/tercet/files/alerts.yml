@@ -206,6 +206,24 @@ groups:
           description: "A refund has been pending for {{ $value | humanizeDuration }}."
           runbook_url: docs/runbooks/RefundPendingForDays.md
 
+      - alert: OrdersUnclaimed
+        expr: max(tercet_order_unclaimed_oldest_seconds) > 3 * 86400
+        for: 2m
+        labels: { severity: ticket }
+        annotations:
+          summary: A paid order waits for the warehouse
+          description: "An order has been unclaimed for {{ $value | humanizeDuration }}."
+          runbook_url: docs/runbooks/OrdersUnclaimed.md
+
+      - alert: WebhooksUndelivered
+        expr: max(tercet_webhook_undelivered_oldest_seconds) > 3600
+        for: 2m
+        labels: { severity: ticket }
+        annotations:
+          summary: An endpoint does not take its events
+          description: "An event has been undelivered for {{ $value | humanizeDuration }}."
+          runbook_url: docs/runbooks/WebhooksUndelivered.md
+
       - alert: DisputesOpen
         expr: max(tercet_payment_disputes_open) > 0
         for: 2m

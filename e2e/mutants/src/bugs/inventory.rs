@@ -4,6 +4,20 @@ use crate::bug::{Bug, It};
 
 pub(super) const BUGS: &[Bug] = &[
     Bug {
+        name: "a cancel restocks returned units again",
+        file: "services/inventory/src/store/reservations/restock.rs",
+        before: "quantity = quantity - units, ",
+        after: "",
+        test: It("return_stock::cancel_returns_only_what_returns_have_left"),
+    },
+    Bug {
+        name: "broken goods of a return count as stock",
+        file: "services/inventory/src/store/reservations/restock.rs",
+        before: "ELSE 0 END",
+        after: "ELSE units END",
+        test: It("return_stock::cancel_returns_only_what_returns_have_left"),
+    },
+    Bug {
         name: "the undo of a commit returns stock that was not sold",
         file: "services/inventory/src/domain/reservation.rs",
         before: "unwrap_or(ReturnAction::Nothing)",

@@ -4,6 +4,61 @@ use crate::bug::{Bug, It, Unit};
 
 pub(super) const BUGS: &[Bug] = &[
     Bug {
+        name: "a shipped order is cancelled after its release",
+        file: "services/order/src/domain/sale/mod.rs",
+        before: "is_with_warehouse()",
+        after: "is_claimed",
+        test: Unit(
+            "domain::sale::tests::customer_gets_no_money_for_what_is_claimed_or_shipped_or_after_the_limit",
+        ),
+    },
+    Bug {
+        name: "a customer returns shipped units",
+        file: "services/order/src/domain/sale/returns.rs",
+        before: "request.only_unshipped || party != Party::Shop",
+        after: "request.only_unshipped",
+        test: Unit(
+            "domain::sale::tests::customer_gets_no_money_for_what_is_claimed_or_shipped_or_after_the_limit",
+        ),
+    },
+    Bug {
+        name: "an order that is being cancelled is claimed",
+        file: "services/order/src/domain/sale/shipping.rs",
+        before: "self.check_confirmed()?;",
+        after: "",
+        test: Unit("domain::sale::tests::only_a_confirmed_order_is_claimed_shipped_or_returned"),
+    },
+    Bug {
+        name: "a carrier's early report takes all lines",
+        file: "services/order/src/domain/sale/shipping.rs",
+        before: " && !is_from_carrier",
+        after: "",
+        test: Unit("domain::sale::tests::reports_lead_to_the_same_parcels_in_any_order_and_twice"),
+    },
+    Bug {
+        name: "each return is rounded alone, and a cent is lost",
+        file: "services/order/src/domain/sale/returns.rs",
+        before: "let before = self.after().returned(sku);",
+        after: "let before = 0;",
+        test: Unit("domain::sale::tests::returns_agree_with_a_plain_model_of_money_and_units"),
+    },
+    Bug {
+        name: "a unit is returned twice",
+        file: "services/order/src/domain/sale/returns.rs",
+        before: "check_within(lines, &kept)?;",
+        after: "",
+        test: Unit("domain::sale::tests::returns_agree_with_a_plain_model_of_money_and_units"),
+    },
+    Bug {
+        name: "shipping costs are refunded twice",
+        file: "services/order/src/domain/sale/returns.rs",
+        before: "any(|it| it.refunds_shipping)",
+        after: "any(|_| false)",
+        test: Unit(
+            "domain::sale::tests::share_has_the_tax_and_discount_of_its_line_and_a_part_of_the_order_s",
+        ),
+    },
+    Bug {
         name: "a higher total than the expected one is charged",
         file: "services/order/src/domain/terms.rs",
         before: "minor != order.total.minor",

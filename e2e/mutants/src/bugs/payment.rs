@@ -4,6 +4,27 @@ use crate::bug::{Bug, It};
 
 pub(super) const BUGS: &[Bug] = &[
     Bug {
+        name: "a return pays the debt of a failed refund",
+        file: "services/payment/src/domain/returns.rs",
+        before: "reduce_owed(0)",
+        after: "reduce_owed(amount.minor())",
+        test: It("refund_return::return_waits_for_another_refund_and_leaves_its_debt"),
+    },
+    Bug {
+        name: "a return ignores what was refunded before",
+        file: "services/payment/src/domain/returns.rs",
+        before: "self.remaining_minor()",
+        after: "self.captured_minor",
+        test: It("refund_return::return_gets_only_what_an_unknown_outside_refund_has_left"),
+    },
+    Bug {
+        name: "a return's lost refund is opened again",
+        file: "services/payment/src/app/refund_return.rs",
+        before: "checked.or(",
+        after: "None.or(",
+        test: It("refund_return::refund_that_a_restore_has_lost_is_not_made_again"),
+    },
+    Bug {
         name: "a challenge captures without its saga",
         file: "services/payment/src/gateway/http.rs",
         before: r#"then_some("manual")"#,

@@ -5,6 +5,7 @@
 //! byte by byte ([`wire`]), and all databases are compared before and after ([`digest`]).
 
 mod admin;
+mod after_sale;
 mod catalogue;
 mod checkout;
 mod command;
@@ -88,6 +89,9 @@ fn tables(known: &KnownData) -> Vec<MethodTable> {
         inbox::tables,
         payment::tables,
         checkout::tables,
+        after_sale::tables,
+        after_sale::webhook_tables,
+        after_sale::command_tables,
         inventory::tables,
     ];
     let mut tables: Vec<MethodTable> = services.iter().flat_map(|tables| tables(known)).collect();

@@ -112,7 +112,7 @@ pub(super) async fn scene(fixture: &mut Fixture) -> Value {
     })
 }
 
-/// One stuck reason, and three dead letters.
+/// One stuck reason, a webhook of an endpoint that is gone, and three dead letters.
 async fn add_hostile_rows(fixture: &Fixture, stuck: &Order) {
     // Otherwise the next refusal would replace the hostile reason.
     let keep_reason = "CREATE TRIGGER keep BEFORE UPDATE ON sagas FOR EACH ROW
@@ -126,7 +126,9 @@ async fn add_hostile_rows(fixture: &Fixture, stuck: &Order) {
             .unwrap();
     }
     let hostile_rows = "
-        WITH saga AS (UPDATE sagas SET stuck_reason = $1 WHERE id = $2::uuid)
+        WITH saga AS (UPDATE sagas SET stuck_reason = $1 WHERE id = $2::uuid),
+             webhook AS (INSERT INTO webhook_deliveries (endpoint, order_id, event_id, event_type, body, next_attempt_at, error)
+                         VALUES ('gone', $2::uuid, $2::uuid, 'OrderPlaced', '', NULL, $1))
         INSERT INTO dead_letters (consumer, topic, partition, kafka_offset, key, payload, headers, error)
         SELECT 'order-service', 'events', 0, number, $1, convert_to($1, 'UTF8'), jsonb_build_object($1, $1), $1
           FROM generate_series(1, 3) AS number";
@@ -247,6 +249,7 @@ async fn assert_audit_log(fixture: &Fixture) {
         ("ADJUST_STOCK", 1),
         ("CANCEL_BULK_JOB", 1),
         ("CANCEL_ORDER", 1),
+        ("CLAIM_ORDER", 1),
         ("CLOSE_AS_UNDONE", 1),
         ("CREATE_PRODUCT", 1),
         ("DISCARD", 1),
@@ -254,11 +257,14 @@ async fn assert_audit_log(fixture: &Fixture) {
         ("REBUILD_HISTORY", 1),
         ("REDRIVE", 3),
         ("REFUND_PART", 1),
+        ("RELEASE_CLAIM", 1),
         ("REPAYMENT", 1),
+        ("REPORT_SHIPMENT", 1),
         ("REQUEUE", 1),
         ("RESTORE_PRODUCT", 1),
         ("RETIRE_PRODUCT", 1),
         ("RETRY", 4),
+        ("RETURN_LINES", 1),
         ("SHARD_STOCK", 1),
         ("START_BULK_JOB", 4),
         ("TURN_BACK", 2),

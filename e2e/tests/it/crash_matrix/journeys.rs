@@ -2,6 +2,7 @@
 //! a moment, and describes its result in the same words every time.
 
 mod admin;
+pub(super) mod after_sale;
 mod catalogue;
 mod history;
 mod holds;
@@ -74,6 +75,12 @@ pub(super) enum Journey {
     Abandoned,
     /// The hold has expired at its capture: the sale is undone.
     NotCaptured,
+    /// An order is shipped, and comes back.
+    Returned,
+    /// The same, but the processor refuses the refund.
+    NotReturned,
+    /// An event reaches an endpoint that has failed.
+    Webhook,
 }
 
 /// The reservation outlasts every restart, and the processor's timeout is long enough for a
@@ -104,7 +111,7 @@ const AFTER_AN_EVENT: [&str; 3] = [
     "gateway.list_disputes.",
 ];
 /// For each crash on those journeys.
-const CONFIRMED_BEFORE: usize = 30;
+const CONFIRMED_BEFORE: usize = 60;
 
 pub(super) async fn prepare(system: &System) {
     system.api.offer(SKU, 10_000).await;
@@ -118,7 +125,7 @@ pub(super) async fn prepare(system: &System) {
 }
 
 impl Journey {
-    pub(super) const OF_ORDERS: [Self; 20] = [
+    pub(super) const OF_ORDERS: [Self; 22] = [
         Self::History,
         Self::Forward,
         Self::Back,
@@ -139,6 +146,8 @@ impl Journey {
         Self::Captured,
         Self::Abandoned,
         Self::NotCaptured,
+        Self::Returned,
+        Self::NotReturned,
     ];
     pub(super) const OF_ODD_EVENTS: [Self; 4] = [
         Self::Poison,
@@ -163,6 +172,9 @@ impl Journey {
             Self::Forward | Self::Back => true,
             Self::Captured | Self::Abandoned | Self::NotCaptured => {
                 holds::STEPS.iter().any(|it| point.starts_with(it))
+            }
+            Self::Returned | Self::NotReturned => {
+                after_sale::STEPS.iter().any(|it| point.starts_with(it))
             }
             Self::Cancelled | Self::Kept => {
                 STEPS_OF_A_CANCEL.iter().any(|it| point.starts_with(it))
@@ -204,6 +216,9 @@ impl Journey {
             Self::Reopen => reopen(system).await,
             Self::Cancelled => cancelled(system, CANCELLED).await,
             Self::Kept => cancelled(system, KEPT).await,
+            Self::Returned => after_sale::returned(system, CANCELLED).await,
+            Self::NotReturned => after_sale::returned(system, KEPT).await,
+            Self::Webhook => after_sale::webhook(system, CANCELLED).await,
         }
     }
 }
@@ -358,17 +373,21 @@ async fn reopen(system: &System) -> Vec<String> {
     ended(system, &order).await
 }
 
-/// The order is confirmed before the first crash.
-async fn cancelled(system: &System, card: &'static str) -> Vec<String> {
+/// The id of an order that was confirmed before the first crash.
+async fn confirmed_before(system: &System, card: &'static str) -> String {
     let confirmed = "
         SELECT id::text FROM orders
-         WHERE state = 'CONFIRMED' AND payment_method = $1 AND cancel_saga_id IS NULL
+         WHERE state = 'CONFIRMED' AND payment_method = $1 AND cancel_saga_id IS NULL AND after_sale IS NULL
          ORDER BY created_at LIMIT 1";
-    let order_id: String = eventually("a confirmed order remains", SOON, async || {
+    eventually("a confirmed order remains", SOON, async || {
         let confirmed = sqlx::query_scalar(confirmed).bind(card);
         confirmed.fetch_optional(&system.pools.order).await.ok()?
     })
-    .await;
+    .await
+}
+
+async fn cancelled(system: &System, card: &'static str) -> Vec<String> {
+    let order_id = confirmed_before(system, card).await;
     let key = Uuid::now_v7().to_string();
     let order = eventually(
         "the cancellation is accepted",

@@ -15,7 +15,7 @@ use std::{collections::BTreeSet, time::Instant};
 use tercet_harness::stack::Part;
 
 use crate::fixture::{self, Fixture, print_line, sample};
-use journeys::Journey;
+use journeys::{Journey, after_sale::set_webhooks};
 use table::Table;
 
 /// CI crashes at one in so many.
@@ -55,6 +55,9 @@ fn every_crash_point_is_survived() {
         }
         matrix.die_twice(&mut fixture).await;
         matrix.die_at_the_end(&mut fixture).await;
+        set_webhooks(&mut fixture, true).await;
+        matrix.go(&mut fixture, Journey::Webhook).await;
+        set_webhooks(&mut fixture, false).await;
         fixture.audit().await;
         // These journeys leave data that the audit rejects.
         for journey in Journey::OF_ODD_EVENTS {

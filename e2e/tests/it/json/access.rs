@@ -12,17 +12,23 @@ use crate::{
     fixture::{self, FINISHES_WITHIN, Fixture, canaries::CUSTOMER},
 };
 
-/// The statuses without a token, for an unknown role, another customer, the order's customer, a service and an operator.
+/// The statuses without a token, for an unknown role, another customer, the order's customer, a service, an operator
+/// and the warehouse. 400: the order is not confirmed.
 #[rustfmt::skip]
-const ROUTES: [(&str, &str, [u16; 6]); 8] = [
-    ("GET",  "/v1/products",                          [401, 403, 200, 200, 200, 200]),
-    ("GET",  "/v1/orders",                            [401, 403, 200, 200, 200, 200]),
-    ("POST", "/v1/orders",                            [401, 403, 403, 200, 200, 200]),
-    ("GET",  "/v1/orders/{order_id}",                 [401, 403, 404, 200, 200, 200]),
-    ("GET",  "/v1/orders/{order_id}:watch",           [401, 403, 404, 200, 200, 200]),
-    ("GET",  "/v1/orders/{order_id}/challenge",       [401, 403, 404, 200, 200, 403]),
-    ("POST", "/v1/orders/{order_id}/challenge:check", [401, 403, 404, 200, 200, 200]),
-    ("POST", "/v1/orders/{order_id}:cancel",          [401, 403, 404, 200, 200, 200]),
+const ROUTES: [(&str, &str, [u16; 7]); 13] = [
+    ("GET",  "/v1/products",                          [401, 403, 200, 200, 200, 200, 403]),
+    ("GET",  "/v1/orders",                            [401, 403, 200, 200, 200, 200, 403]),
+    ("POST", "/v1/orders",                            [401, 403, 403, 200, 200, 200, 403]),
+    ("GET",  "/v1/orders/{order_id}",                 [401, 403, 404, 200, 200, 200, 200]),
+    ("GET",  "/v1/orders/{order_id}:watch",           [401, 403, 404, 200, 200, 200, 403]),
+    ("GET",  "/v1/orders/{order_id}/challenge",       [401, 403, 404, 200, 200, 403, 403]),
+    ("POST", "/v1/orders/{order_id}/challenge:check", [401, 403, 404, 200, 200, 200, 403]),
+    ("GET",  "/v1/orders:waiting",                    [401, 403, 403, 403, 403, 200, 200]),
+    ("POST", "/v1/orders/{order_id}:claim",           [401, 403, 403, 403, 403, 400, 400]),
+    ("POST", "/v1/orders/{order_id}:release",         [401, 403, 403, 403, 403, 200, 200]),
+    ("POST", "/v1/orders/{order_id}:ship",            [401, 403, 403, 403, 403, 400, 400]),
+    ("POST", "/v1/orders/{order_id}:return",          [401, 403, 404, 400, 400, 400, 403]),
+    ("POST", "/v1/orders/{order_id}:cancel",          [401, 403, 404, 200, 200, 200, 403]),
 ];
 
 #[test]
@@ -30,7 +36,14 @@ fn every_route_checks_role_owner_and_certificate() {
     fixture::run(async {
         let (files, issuer) = (Files::new(), Issuer::es256());
         let keys = files.write("jwks", &issuer.jwks());
-        let (mut fixture, api) = start("json-access", &[("AUTH_JWKS_FILE", &keys)]).await;
+        let (mut fixture, api) = start(
+            "json-access",
+            &[
+                ("AUTH_JWKS_FILE", &keys),
+                ("ORDER_CUSTOMER_CANCEL_HOURS", "0"),
+            ],
+        )
+        .await;
         let document = api.read("/openapi.json").await;
         let paths = document["paths"].as_object().unwrap().values();
         assert_eq!(
@@ -48,14 +61,17 @@ fn every_route_checks_role_owner_and_certificate() {
             caller("shop", "service"),
         );
         let (guest, operator) = (caller("eve", "guest"), caller("ann", "operator"));
+        let warehouse = caller("depot", "warehouse");
         let id = owner.challenged().await;
         for (method, path, expected) in ROUTES {
             let mut statuses = Vec::new();
-            for caller in [&api, &guest, &other, &owner, &shop, &operator] {
+            for caller in [&api, &guest, &other, &owner, &shop, &operator, &warehouse] {
                 let mut request =
                     caller.request(method.parse().unwrap(), &path.replace("{order_id}", &id));
                 if (method, path) == ("POST", "/v1/orders") {
                     request = request.json(&basket());
+                } else if path.ends_with(":return") {
+                    request = request.json(&json!({"lines": basket()["lines"]}));
                 }
                 statuses.push(
                     send(request.header("Idempotency-Key", Uuid::now_v7().to_string()))
@@ -77,12 +93,40 @@ fn every_route_checks_role_owner_and_certificate() {
         send(owner.place("cheaper", &cheaper))
             .await
             .assert_error(403, "PERMISSION_DENIED");
-        send(shop.place("cheaper", &cheaper)).await.ok();
+        let placed = send(shop.place("cheaper", &cheaper)).await.ok();
+        fixture.all_ended(FINISHES_WITHIN).await;
+        let path = format!(
+            "/v1/orders/{}",
+            placed["order"]["orderId"].as_str().unwrap()
+        );
+        assert!(!warehouse.read(&path).await.to_string().contains("pm_card"));
+        only_the_shop_refunds_after_the_limit(&path, &owner, &shop).await;
         fixture.all_ended(FINISHES_WITHIN).await;
 
         certificate_gives_the_role(&mut fixture, &api, &files).await;
         fixture.close().await;
     });
+}
+
+async fn only_the_shop_refunds_after_the_limit(path: &str, owner: &Api, shop: &Api) {
+    let post = |api: &Api, action, body| {
+        send(
+            api.request(http::Method::POST, &format!("{path}:{action}"))
+                .header("Idempotency-Key", "late")
+                .json(&body),
+        )
+    };
+    let lines = json!({"lines": basket()["lines"]});
+    post(owner, "cancel", json!({}))
+        .await
+        .assert_error(400, "CANCEL_TOO_LATE");
+    post(owner, "return", lines.clone())
+        .await
+        .assert_error(400, "CANCEL_TOO_LATE");
+    post(owner, "return", json!({"refundShipping": true}))
+        .await
+        .assert_error(403, "PERMISSION_DENIED");
+    post(shop, "return", lines).await.ok();
 }
 
 async fn certificate_gives_the_role(fixture: &mut Fixture, api: &Api, files: &Files) {

@@ -8,7 +8,7 @@ use tercet_testbed::eventually;
 use tokio::time::timeout;
 use uuid::Uuid;
 
-use super::processor;
+use super::{after_sale, processor};
 use crate::fixture::{
     Basket, FINISHES_WITHIN, System,
     checkout::{self, CHALLENGED},
@@ -61,12 +61,18 @@ pub(super) enum Kind {
     ChallengeCancelled,
     /// It costs nothing.
     Free,
+    /// The carrier reports before the warehouse. Two of three units come back, beside an operator's refund.
+    Shipped,
+    /// One of three units is dropped, and then a claim and a cancel race.
+    Dropped,
 }
 
 /// Out of a hundred orders.
-const SHARES: [(Kind, usize); 26] = [
-    (Kind::Paid, 10),
-    (Kind::Declined, 10),
+const SHARES: [(Kind, usize); 28] = [
+    (Kind::Paid, 5),
+    (Kind::Shipped, 6),
+    (Kind::Dropped, 4),
+    (Kind::Declined, 5),
     (Kind::Held, 7),
     (Kind::HeldThenCancelled, 2),
     (Kind::CaptureRefused, 2),
@@ -121,6 +127,11 @@ const HELD: [&str; 5] = [
     "pm_sim_capture_acts_then_times_out",
     "pm_sim_capture_500_stored_once",
 ];
+const RETURNED: [&str; 3] = [
+    "pm_card_visa",
+    "pm_sim_refund_pending",
+    "pm_sim_refund_acts_then_times_out",
+];
 const NOT_CAPTURED: [&str; 2] = ["pm_sim_capture_refused", "pm_sim_hold_expires"];
 const OF_ANOTHER: [&str; 2] = ["pm_card_visa_of_ada", "cus_eve:pm_card_visa_of_ada"];
 
@@ -130,8 +141,8 @@ const CONFIRMED: &str = "CONFIRMED";
 const CANCELLED: &str = "CANCELLED_BY_CUSTOMER";
 
 /// Enough products that concurrent orders rarely wait for each other.
-const PRODUCTS: usize = 50;
-const PLENTY: i64 = 1_000_000;
+pub(super) const PRODUCTS: usize = 50;
+pub(super) const PLENTY: i64 = 1_000_000;
 
 pub(super) struct Customers<'a>(&'a System);
 
@@ -159,6 +170,7 @@ impl<'a> Customers<'a> {
             | Kind::ChallengeAbandoned
             | Kind::ChallengeCancelled => self.answer_bank(kind, hold(CHALLENGED).await).await,
             Kind::Free => self.0.check_out(checkout::free(&sku, 1)).await,
+            Kind::Shipped | Kind::Dropped => api.place(RETURNED[turn % 3], &[(&sku, 3)]).await,
             Kind::StoredError => api.place(STORED_ERROR[turn % 3], &lines).await,
             Kind::RefundWithStoredError => {
                 api.place(REFUND_WITH_STORED_ERROR[turn % 2], &lines).await
@@ -222,6 +234,8 @@ impl<'a> Customers<'a> {
         let system = self.0;
         match kind {
             Kind::HeldThenCancelled | Kind::RefundWithStoredError => {}
+            Kind::Shipped => return after_sale::ship_and_return(system, order).await,
+            Kind::Dropped => return after_sale::drop_and_race(system, order).await,
             Kind::RefundedOutside => system.refund_outside(&order, "300").await,
             Kind::Disputed => {
                 system.dispute(&order, "needs_response").await;
@@ -330,6 +344,7 @@ impl Kind {
             Self::Held
             | Self::ChallengePassed
             | Self::Free
+            | Self::Shipped
             | Self::Paid
             | Self::Unanswered
             | Self::HeldAnew
@@ -348,7 +363,9 @@ impl Kind {
             Self::CardOfAnother => ending == "INVALID_REQUEST_ERROR",
             Self::Declined => ending == "CARD_DECLINED",
             Self::SoldMeanwhile => ending == "HOLD_EXPIRED",
-            Self::ChallengeCancelled | Self::Cancelled => [CONFIRMED, CANCELLED].contains(&ending),
+            Self::ChallengeCancelled | Self::Cancelled | Self::Dropped => {
+                [CONFIRMED, CANCELLED].contains(&ending)
+            }
         }
     }
 }

@@ -1,8 +1,9 @@
 //! Orders of all kinds at the same time while payment-service is killed repeatedly, the processor limits
 //! the rate of calls, and its webhooks are lost, doubled, reordered and wrongly signed. Each order finishes
 //! as its kind must, the audit has no findings during and after the run, and the processor's report
-//! has no differences.
+//! has no differences. The shop's own endpoint fails and hangs, and gets every event.
 
+mod after_sale;
 mod customers;
 mod processor;
 
@@ -19,7 +20,10 @@ use tokio::sync::watch;
 
 use crate::{
     debezium::Logical,
-    fixture::{self, Fixture, System, long_timings, print_line, without_waiting_for_disks},
+    fixture::{
+        self, Fixture, System, long_timings, print_line, receiver::Receiver,
+        without_waiting_for_disks,
+    },
     settlement,
 };
 use customers::{Customers, Ending, Kind};
@@ -42,8 +46,10 @@ type Progress = watch::Receiver<usize>;
 #[ignore = "slow: make test-all"]
 fn mixed_orders_finish_while_payment_is_killed() {
     fixture::run(async {
-        let mut fixture = Fixture::start("mixed", |it| without_waiting_for_disks(adjust(it))).await;
-        Box::pin(run(&mut fixture)).await;
+        let shop = Receiver::start(unreliable).await;
+        let mut fixture =
+            Fixture::start("mixed", |it| without_waiting_for_disks(adjust(it, &shop))).await;
+        Box::pin(run(&mut fixture, &shop)).await;
         fixture.close().await;
         print_line("mixed: the audit at the end is clean");
     });
@@ -53,14 +59,25 @@ fn mixed_orders_finish_while_payment_is_killed() {
 #[ignore = "needs debezium: make test-all"]
 fn mixed_orders_finish_while_debezium_is_killed_too() {
     fixture::run(async {
-        let mut system = Logical::start("cdc-mixed", |it| adjust(it).with_debezium()).await;
-        Box::pin(run(&mut system)).await;
+        let shop = Receiver::start(unreliable).await;
+        let mut system = Logical::start("cdc-mixed", |it| adjust(it, &shop).with_debezium()).await;
+        Box::pin(run(&mut system, &shop)).await;
         system.close().await;
         print_line("mixed: the audit at the end is clean");
     });
 }
 
-fn adjust(options: StackOptions) -> StackOptions {
+fn unreliable(request: usize) -> Option<u16> {
+    (request % 200 != 1).then_some(if request.is_multiple_of(10) { 503 } else { 200 })
+}
+
+fn adjust(options: StackOptions, shop: &Receiver) -> StackOptions {
+    let options = shop
+        .variables("SHOP")
+        .iter()
+        .fold(options, |it, (name, value)| {
+            it.with_variable(Part::Order(0), name, value)
+        });
     let options = options
         .with_variable(Part::Gateway, "GATEWAY_WEBHOOK_FAULTS", WEBHOOK_FAULTS)
         .with_variable(Part::Payment, "PAYMENT_EVENT_POLL_MS", "3000");
@@ -70,7 +87,7 @@ fn adjust(options: StackOptions) -> StackOptions {
     })
 }
 
-async fn run(fixture: &mut Fixture) {
+async fn run(fixture: &mut Fixture, shop: &Receiver) {
     let (orders, kills) = short_or_long((200, 2), (5_000, 10));
     let began = Instant::now();
     let (stack, system) = fixture.parts();
@@ -97,7 +114,12 @@ async fn run(fixture: &mut Fixture) {
         began.elapsed()
     ));
     processor::assert_records(fixture, &endings).await;
+    after_sale::assert_stock(fixture, &endings).await;
     report(endings);
+    let (events, requests) = (shop.has_all(fixture, "").await, shop.requests());
+    print_line(&format!(
+        "mixed: all {events} events reached the shop in order, in {requests} requests"
+    ));
     let there: i64 = sqlx::query_scalar("SELECT count(*) FROM orders")
         .fetch_one(&fixture.pools.order)
         .await

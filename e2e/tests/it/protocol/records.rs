@@ -62,6 +62,9 @@ async fn send_every_command(fixture: &Fixture) {
     let partly_refunded = api.place("pm_card_visa", &[(SKU, 1)]).await;
     api.ended(&partly_refunded.order_id).await;
     fixture.refund_part(&partly_refunded, 1).await;
+    fixture.ship(&partly_refunded).await.unwrap();
+    let unit = fixture::after_sale::units_back(&partly_refunded, 1);
+    fixture.take_back("a", unit).await.unwrap();
 
     fixture.all_ended(FINISHES_WITHIN).await;
     fixture.published().await;

@@ -267,7 +267,7 @@ pub(super) async fn number(fixture: &Fixture, service: Service, sql: &str) -> i6
     .await
 }
 
-pub(super) async fn books(fixture: &Fixture) -> ProcessorRecords {
+pub(crate) async fn books(fixture: &Fixture) -> ProcessorRecords {
     let url = fixture.stack.url(Part::Gateway);
     ProcessorRecords::fetch(&url).await.unwrap()
 }

@@ -34,7 +34,12 @@ impl DatabaseChange {
     }
 }
 
-pub(super) const ALL: &[DatabaseChange] = &[
+pub(super) const ALL: &[DatabaseChange] = &[DatabaseChange { what: "an order shows a return of more than was sold, which never happened", service: "order",
+sql: r#"UPDATE orders SET after_sale = '{"is_claimed": false, "shipments": [], "returns": [{
+                    "id": "{paid.hold}", "key": "a", "lines": {"E2E-TAMPERING": 2}, "dropped": {}, "is_unsellable": false,
+                    "refunds_shipping": false, "amount_minor": 9, "refunded_minor": 9}]}'
+                 WHERE id = '{paid.order}'"#,
+found: &["SHIPPED_AND_RETURNED_WAS_SOLD order {paid.order}", "RETURN_REFUNDED_ONCE order {paid.order}", "RETURN_RESTOCKED_ONCE order {paid.order}"] },
     DatabaseChange {
         what: "a customer is owed money, and the order does not show it",
         service: "payment",

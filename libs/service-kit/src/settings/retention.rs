@@ -23,6 +23,8 @@ pub struct Retention {
     pub bulk_jobs: Duration,
     /// The ids of the card processor's events.
     pub processor_events: Duration,
+    /// Webhooks that never arrived.
+    pub webhooks: Duration,
 }
 
 impl Retention {
@@ -31,7 +33,8 @@ impl Retention {
 Retention (variables only; see `tercet explain retention`):
   RETENTION_OUTBOX_DAYS [default: 7], RETENTION_INBOX_DAYS [default: 14],
   RETENTION_IDEMPOTENCY_KEYS_DAYS [default: 1], RETENTION_HISTORY_DAYS [default: 90],
-  RETENTION_BULK_JOBS_DAYS [default: 30], RETENTION_PROCESSOR_EVENTS_DAYS [default: 30]";
+  RETENTION_BULK_JOBS_DAYS [default: 30], RETENTION_PROCESSOR_EVENTS_DAYS [default: 30],
+  RETENTION_WEBHOOKS_DAYS [default: 30]";
 
     /// Reads the variables, and returns all problems together.
     pub fn read(variables: &Variables) -> Result<Self, Vec<String>> {
@@ -59,6 +62,8 @@ Retention (variables only; see `tercet explain retention`):
             history: days("HISTORY", 90, 1),
             bulk_jobs: days("BULK_JOBS", 30, 1),
             processor_events: days("PROCESSOR_EVENTS", 30, 1),
+            // Longer than they are retried.
+            webhooks: days("WEBHOOKS", 30, 4),
         };
         if problems.is_empty() {
             Ok(retention)

@@ -54,6 +54,26 @@ pub static PAYMENT_HOLDS: Gauge = Gauge::new(
     "Holds that wait for their customer or their capture",
 );
 
+/// `tercet_order_unclaimed_oldest_seconds`
+pub static ORDER_UNCLAIMED_OLDEST: Gauge = Gauge::new(
+    "tercet.order.unclaimed.oldest",
+    "s",
+    "Age of the oldest confirmed order that the warehouse has not claimed; 0 until its first claim",
+);
+
+/// `tercet_webhook_attempts_total{endpoint, result}`
+pub static WEBHOOK_ATTEMPTS: Counter = Counter::new(
+    "tercet.webhook.attempts",
+    "Requests to the shop's webhook endpoints",
+);
+
+/// `tercet_webhook_undelivered_oldest_seconds{endpoint}`
+pub static WEBHOOK_UNDELIVERED_OLDEST: Gauge = Gauge::new(
+    "tercet.webhook.undelivered.oldest",
+    "s",
+    "Age of the oldest event that the endpoint has not acknowledged",
+);
+
 /// `tercet_inventory_awaits_recovery`
 pub static INVENTORY_AWAITS_RECOVERY: Gauge = Gauge::new(
     "tercet.inventory.awaits_recovery",

@@ -22,6 +22,8 @@ row! {
         pub state: String,
         pub version: i64,
         pub saga_id: Option<Uuid>,
+        /// The returns in its journal.
+        pub return_ids: Vec<Uuid>,
     }
 }
 
@@ -38,7 +40,10 @@ pub async fn reservations(
     order_ids: Option<&[Uuid]>,
 ) -> sqlx::Result<Vec<Reservation>> {
     let reservations = sqlx::query_as(
-        "SELECT id, order_id, state, version, saga_id FROM reservations
+        "SELECT id, order_id, state, version, saga_id,
+                ARRAY(SELECT split_part(movement, ' ', 2)::uuid FROM stock_journal
+                       WHERE reservation_id = reservations.id AND starts_with(movement, 'RETURN ')) AS return_ids
+         FROM reservations
          WHERE $1::uuid[] IS NULL OR order_id IN (SELECT unnest($1))",
     );
     reservations.bind(order_ids).fetch_all(connection).await

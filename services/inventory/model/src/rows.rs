@@ -28,9 +28,11 @@ row! {
 }
 
 impl Stored for Reservation {
+    // `to_jsonb`, because a schema that is not migrated yet lacks the column.
     const SELECT: &'static str = "
         SELECT id, order_id, state, version, ARRAY[updated_at, now()] AS changed,
-               coalesce((SELECT jsonb_object_agg(sku, quantity) FROM reservation_lines
+               coalesce((SELECT jsonb_object_agg(sku, quantity + coalesce((to_jsonb(line)->'returned')::bigint, 0))
+                           FROM reservation_lines line
                           WHERE reservation_id = reservations.id), '{}') AS lines,
                CASE WHEN expires_at IS NOT NULL THEN ARRAY[expires_at, now()] END AS expires
           FROM reservations WHERE $1::uuid IS NULL OR id = $1";
@@ -57,6 +59,24 @@ impl Stored for StockMovement {
     const SELECT: &'static str = "
         SELECT sku, sum(on_hand_delta)::bigint AS on_hand, sum(reserved_delta)::bigint AS reserved
           FROM stock_journal WHERE $1::uuid IS NULL OR reservation_id = $1 GROUP BY sku ORDER BY sku";
+}
+
+row! {
+    /// What one return has added to the stock of one SKU; read by the reservation's id.
+    #[derive(Debug, Clone, PartialEq, Eq)]
+    #[non_exhaustive]
+    pub struct Restocked {
+        pub reservation_id: Uuid,
+        pub return_id: Uuid,
+        pub sku: String,
+        pub on_hand: i64,
+    }
+}
+
+impl Stored for Restocked {
+    const SELECT: &'static str = "
+        SELECT reservation_id, split_part(movement, ' ', 2)::uuid AS return_id, sku, on_hand_delta AS on_hand
+          FROM stock_journal WHERE starts_with(movement, 'RETURN ') AND ($1::uuid IS NULL OR reservation_id = $1)";
 }
 
 row! {

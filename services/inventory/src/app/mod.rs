@@ -14,6 +14,7 @@ mod get_stock;
 mod list_stock;
 mod release_reservation;
 mod reserve_stock;
+mod restock_lines;
 mod restore;
 mod return_stock;
 mod seed_demo;

@@ -11,7 +11,7 @@ use tercet_participant::{Direction, Endpoint, Participant};
 
 use super::{
     commit_reservation::Commit, release_reservation::Release, reserve_stock::Reserve,
-    return_stock::Return,
+    restock_lines::Restock, return_stock::Return,
 };
 
 /// All commands lock the same stock rows, so under load it is normal to wait for as long as a large batch takes.
@@ -27,6 +27,7 @@ pub struct App {
     pub(super) releases: Endpoint<Release>,
     pub(super) returns: Endpoint<Return>,
     pub(super) undone_commits: Endpoint<Return>,
+    pub(super) restocks: Endpoint<Restock>,
     pub(super) is_restored: Arc<AtomicBool>,
 }
 
@@ -41,6 +42,7 @@ impl App {
             releases: participant.endpoint(Release),
             returns: participant.endpoint(Return(Direction::Forward)),
             undone_commits: participant.endpoint(Return(Direction::Backward)),
+            restocks: participant.endpoint(Restock),
             is_restored: Arc::default(),
             participant,
             pool,

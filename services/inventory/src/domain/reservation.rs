@@ -107,7 +107,7 @@ impl Reservation {
         self.return_stock().unwrap_or(ReturnAction::Nothing)
     }
 
-    fn wrong_state(&self, action: &'static str) -> WrongState {
+    pub(crate) fn wrong_state(&self, action: &'static str) -> WrongState {
         WrongState {
             id: self.id,
             state: self.state,

@@ -120,6 +120,22 @@ pub fn return_stock(
     command_with_ids(call, context, direction, ids)
 }
 
+pub(super) fn restock_lines(
+    call: Request<pb::RestockLinesRequest>,
+) -> Result<(CommandKey, ReservationId, OrderId, Option<Basket>), Status> {
+    let mut violations = FieldViolations::default();
+    let context = call.get_ref().context.as_ref();
+    let command = command_key(&call, context, Direction::Forward, &mut violations);
+    let request = call.into_inner();
+    let id = reservation_id(&request.reservation_id, &mut violations);
+    let order_id = order_id(&request.order_id, &mut violations);
+    let basket = Some(request.lines)
+        .filter(|it| !it.is_empty())
+        .and_then(|it| basket(it, &mut violations));
+    let parsed = (|| Some((command?, id?, order_id?, basket)))();
+    complete(parsed, violations)
+}
+
 fn command_with_ids<T>(
     call: &Request<T>,
     context: Option<&CommandContext>,

@@ -1,7 +1,9 @@
 //! One short function per RPC: parse the request, call the use case, build the response.
 
 use tercet_admin::OperatorAction;
-use tercet_contracts::inventory::v1::{self as pb, inventory_service_server::InventoryService};
+use tercet_contracts::inventory::v1::{
+    self as pb, inventory_service_server::InventoryService, restock_service_server::RestockService,
+};
 use tercet_inventory_model::recovery::RECOVERY_METADATA;
 use tercet_participant_proto::command_ack;
 use tonic::{Request, Response, Status};
@@ -116,5 +118,21 @@ impl InventoryService for Server {
         let stock = self.app.shard_stock_by(sku, shards, by).await?;
         let stock = Some(convert::stock(&stock));
         Ok(Response::new(pb::ShardStockResponse { stock }))
+    }
+}
+
+#[tonic::async_trait]
+impl RestockService for Server {
+    async fn restock_lines(
+        &self,
+        request: Request<pb::RestockLinesRequest>,
+    ) -> Result<Response<pb::RestockLinesResponse>, Status> {
+        let is_sellable = !request.get_ref().unsellable;
+        let (key, id, order_id, basket) = convert::restock_lines(request)?;
+        let ack = self
+            .app
+            .restock_lines(key, (id, order_id), basket, is_sellable);
+        let ack = Some(command_ack(ack.await?.into()));
+        Ok(Response::new(pb::RestockLinesResponse { ack }))
     }
 }

@@ -1,11 +1,11 @@
 //! Converts domain events to messages of `tercet.events.v1`, as ProtoJSON.
 
-use tercet_contracts::events::v1 as pb;
+use tercet_contracts::{current::events::v1 as current, events::v1 as pb, message};
 use tercet_inventory_model::MODEL;
 use tercet_participant::{Error, Event};
 use tercet_participant_proto::to_json;
 
-use crate::domain::{EventKind, Line, MissingLine, ReservationEvent};
+use crate::domain::{EventKind, Line, MissingLine, Reservation, ReservationEvent};
 
 const AGGREGATE: &str = MODEL.aggregate_type;
 
@@ -13,6 +13,33 @@ pub fn event(event: &ReservationEvent) -> Result<Event, Error> {
     let (event_type, payload) = body(event)?;
     let (id, version) = (event.reservation_id, event.version);
     Ok(Event::new(AGGREGATE, id, version, event_type, payload))
+}
+
+/// The event after `before`.
+pub(crate) fn restocked(
+    before: &Reservation,
+    lines: &[Line],
+    is_sellable: bool,
+) -> Result<Event, Error> {
+    let line = |it: &Line| {
+        message!(current::StockLine {
+            sku: it.sku.to_string(),
+            quantity: it.quantity.get()
+        })
+    };
+    let (name, payload) = to_json(&message!(current::LinesRestocked {
+        reservation_id: before.id.to_string(),
+        order_id: before.order_id.to_string(),
+        lines: lines.iter().map(line).collect(),
+        unsellable: !is_sellable
+    }))?;
+    Ok(Event::new(
+        AGGREGATE,
+        before.id,
+        before.version + 1,
+        name,
+        payload,
+    ))
 }
 
 fn body(event: &ReservationEvent) -> Result<(String, serde_json::Value), serde_json::Error> {

@@ -3,6 +3,7 @@
 
 mod change;
 mod reserve;
+mod restock;
 mod row;
 
 use std::collections::HashMap;
@@ -10,6 +11,7 @@ use std::collections::HashMap;
 use sqlx::{PgConnection, Row as _};
 use uuid::Uuid;
 
+pub(crate) use self::restock::restock;
 use self::row::{missing, reservation};
 pub use self::{
     change::{Change, change},
@@ -32,7 +34,7 @@ macro_rules! select {
                     r.version,
                     ARRAY(SELECT l.sku FROM reservation_lines l
                            WHERE l.reservation_id = r.id ORDER BY l.sku) AS skus,
-                    ARRAY(SELECT l.quantity FROM reservation_lines l
+                    ARRAY(SELECT l.quantity + l.returned FROM reservation_lines l
                            WHERE l.reservation_id = r.id ORDER BY l.sku) AS quantities
                FROM reservations r ",
             $rest

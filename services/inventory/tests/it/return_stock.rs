@@ -1,7 +1,10 @@
 //! Sold stock is returned once, and can be sold again.
 
 use serde_json::json;
-use tercet_inventory::{Error, domain::State};
+use tercet_inventory::{
+    Error,
+    domain::{Basket, Line, Quantity, Sku, State},
+};
 
 use crate::support::{Fixture, Saga, accepted, decided};
 
@@ -133,4 +136,40 @@ async fn undo_of_a_commit_returns_only_what_was_sold() {
     }
     assert_eq!(fixture.stock("TEA").await, (10, 0));
     fixture.check_invariants().await;
+}
+
+#[tokio::test]
+async fn cancel_returns_only_what_returns_have_left() {
+    let fixture = Fixture::with(&[("TEA", 5)]).await;
+    let saga = reserve_and_commit(&fixture, &[("TEA", 5)]).await;
+    let returns = [(); 3].map(|()| saga.cancelling_saga());
+    // The return, its units, whether they are broken, and the stock afterwards. The last one has too many.
+    for (number, quantity, unsellable, on_hand) in [
+        (1, 2, false, 2),
+        (1, 2, false, 2),
+        (2, 1, true, 2),
+        (3, 3, false, 2),
+    ] {
+        let line = Line {
+            sku: Sku::parse("TEA").unwrap(),
+            quantity: Quantity::parse(quantity).unwrap(),
+        };
+        let (key, basket) = (
+            returns[number - 1].key("restock-lines", "forward"),
+            Basket::from_lines(vec![line]),
+        );
+        let answer = fixture
+            .app
+            .restock_lines(
+                key,
+                (saga.reservation_id.into(), saga.order_id.into()),
+                basket.ok(),
+                !unsellable,
+            )
+            .await;
+        assert_eq!(answer.is_ok(), number < 3, "{answer:?}");
+        assert_eq!(fixture.stock("TEA").await, (on_hand, 0));
+    }
+    accepted(saga.cancelling_saga().return_stock(&fixture.app).await);
+    assert_eq!(fixture.stock("TEA").await, (4, 0));
 }

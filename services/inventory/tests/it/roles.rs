@@ -8,7 +8,7 @@ const FORBIDDEN: [&str; 11] = [
     "TRUNCATE stock_journal",
     "DELETE FROM stock",
     "DELETE FROM reservations",
-    "UPDATE reservation_lines SET quantity = 1",
+    "UPDATE reservation_lines SET sku = 'MUG'",
     "DELETE FROM command_guards",
     "UPDATE outbox_events SET payload = '{}'",
     "UPDATE outbox_decisions SET actor = 'another operator'",

@@ -84,7 +84,8 @@ pub async fn old_orders(
     .await
 }
 
-/// Locks the orders, and returns those that have been finished for `age` and have no unpublished event.
+/// Locks the orders, and returns those that have been finished for `age`, have no unpublished event, and are not
+/// being packed.
 pub async fn lock_finished(
     connection: &mut PgConnection,
     ids: &[Uuid],
@@ -106,6 +107,7 @@ pub async fn lock_finished(
            FROM orders
           WHERE id = ANY($1) AND state IN ('CONFIRMED', 'CANCELLED')
             AND updated_at <= now() - make_interval(secs => $2)
+            AND NOT to_jsonb(orders) @> '{\"has_open_units\": true, \"after_sale\": {\"is_claimed\": true}}'
             AND NOT EXISTS (SELECT FROM sagas
                              WHERE subject_id = orders.id AND status IN ('RUNNING', 'COMPENSATING'))",
     );

@@ -10,6 +10,7 @@ pub mod recovery;
 pub mod rows;
 pub mod saga;
 mod services;
+pub mod shipping;
 mod trials;
 
 pub use domain::OrderState;
@@ -18,6 +19,9 @@ pub use services::{Service, ServiceFacts};
 
 /// The check of order-service's `/readyz` that fails while it refuses new orders.
 pub const ADMISSION_CHECK: &str = "admission";
+
+/// For how many hours after placing it the role `customer` may cancel a confirmed order, or drop its lines.
+pub const CANCEL_HOURS_VARIABLE: &str = "ORDER_CUSTOMER_CANCEL_HOURS";
 
 /// `GetOrderHistory` returns at most so many events of one order.
 pub const HISTORY_EVENTS_MAX: u16 = 1_000;

@@ -10,6 +10,7 @@ use uuid::Uuid;
 
 use crate::{
     OrderState, Service,
+    domain::AfterSale,
     saga::{
         place_order::{CHARGE_PAYMENT, COMMIT_STOCK, RESERVE_STOCK},
         place_with_hold::{CAPTURE_PAYMENT, CHALLENGE_OPEN, HOLD_PAYMENT, SELL_STOCK},
@@ -37,6 +38,8 @@ row! {
         /// The latest saga that cancels it.
         pub cancel_saga_id: Option<Uuid>,
         pub saga_ids: Vec<Uuid>,
+        /// Those that an operator has closed.
+        pub closed_saga_ids: Vec<Uuid>,
         pub saga_status: String,
         pub saga_step: String,
         pub saga_direction: String,
@@ -50,7 +53,12 @@ row! {
         pub has_hold: bool,
         pub waiting_reason: Option<String>,
         pub reference: Option<String>,
+        pub after_sale: AfterSale = after_sale,
     }
+}
+
+fn after_sale(row: &sqlx::postgres::PgRow, column: &str) -> sqlx::Result<AfterSale> {
+    Ok(tercet_model::optional_json(row, column)?.unwrap_or_default())
 }
 
 impl Order {
@@ -141,11 +149,12 @@ pub async fn orders(
     let orders = sqlx::query_as(
         "SELECT o.id, state, o.version, currency, total_minor, payment_method, payment_id, reservation_id,
                 saga_id, cancel_saga_id, ARRAY(SELECT id FROM sagas WHERE subject_id = o.id) AS saga_ids,
+                ARRAY(SELECT id FROM sagas WHERE subject_id = o.id AND status = 'FAILED') AS closed_saga_ids,
                 coalesce((SELECT jsonb_object_agg(line->>'sku', line->'quantity')
                           FROM jsonb_array_elements(lines) AS line), '{}') AS lines,
                 coalesce(s.status, '') AS saga_status, coalesce(s.step, '') AS saga_step,
                 coalesce(s.direction, '') AS saga_direction, coalesce(s.version, 0) AS saga_version, s.stuck_reason,
-                refund_failure IS NOT NULL AS has_refund_failure, payment_version, s.waiting_reason,
+                refund_failure IS NOT NULL AS has_refund_failure, payment_version, s.waiting_reason, after_sale,
                 (details ? 'customer_present' AND total_minor > 0) IS TRUE AS has_hold, details->>'reference' AS reference
          FROM orders o LEFT JOIN sagas s ON s.id = coalesce(cancel_saga_id, saga_id)
          WHERE $1::uuid[] IS NULL OR o.id IN (SELECT unnest($1))",

@@ -10,7 +10,7 @@ use tercet_saga::{Direction, Status, Wait};
 use time::OffsetDateTime;
 use uuid::Uuid;
 
-use crate::domain::OrderState;
+use crate::domain::{AfterSale, OrderState};
 
 row! {
     /// An order; read by its id.
@@ -86,6 +86,23 @@ impl Order {
         let reason = self.cancel_reason.as_ref();
         reason.map(|reason| reason.reason.as_str())
     }
+}
+
+row! {
+    /// An order with a claim, parcels or returns; read by its id.
+    #[derive(Debug, Clone, PartialEq, Eq)]
+    #[non_exhaustive]
+    pub struct Sold {
+        pub id: Uuid,
+        pub after_sale: AfterSale = tercet_model::json,
+    }
+}
+
+impl Stored for Sold {
+    // `to_jsonb`, because a schema that is not migrated yet lacks the column.
+    const SELECT: &'static str = "
+        SELECT * FROM (SELECT id, to_jsonb(orders)->'after_sale' AS after_sale FROM orders) AS sold
+         WHERE after_sale <> 'null' AND ($1::uuid IS NULL OR id = $1)";
 }
 
 row! {

@@ -1,15 +1,15 @@
 //! Cancel an order. Before its pivot, the saga that places it compensates. Once it is
-//! confirmed, a second saga refunds the payment and returns the stock.
+//! confirmed, a second saga refunds the payment and returns the stock, unless the warehouse has it.
 
 use sqlx::PgConnection;
-use tercet_admin::OperatorAction;
 use tercet_crash_point::durable;
 use tercet_idempotency::{Claim, Fingerprint, Key};
+use tercet_order_model::shipping;
 use tercet_saga::{Failure, Judgement};
 use tercet_saga_postgres::{FollowUp, SagaRef};
 use tercet_telemetry::propagation;
 
-use super::{App, Error, Response, idempotent};
+use super::{App, Asker, Error, Response, asker::lock_sale, idempotent};
 use crate::{
     domain::{CancelReason, Order, OrderId, OrderState, SagaId},
     saga::{
@@ -29,49 +29,40 @@ pub struct CancelOrder {
 
 impl App {
     pub async fn cancel_order(&self, request: CancelOrder) -> Result<Response, Error> {
-        self.cancel_order_by(request, None).await
+        self.cancel_order_by(request, Asker::Program).await
     }
 
-    /// An operator's cancellation is written to the audit log.
     pub(crate) async fn cancel_order_by(
         &self,
         request: CancelOrder,
-        operator: Option<OperatorAction>,
+        asker: Asker,
     ) -> Result<Response, Error> {
         let CancelOrder { order_id, key } = request;
         let fingerprint = Fingerprint::new().field("order_id", order_id.to_string());
         let claim = idempotent::new_claim(METHOD, key, fingerprint.finish());
         let work = || {
-            let (claim, operator) = (claim.clone(), operator.clone());
-            self.run_to_completion(move |app| async move {
-                app.cancel(&claim, order_id, operator).await
-            })
+            let (claim, asker) = (claim.clone(), asker.clone());
+            self.run_to_completion(
+                move |app| async move { app.cancel(&claim, order_id, asker).await },
+            )
         };
         idempotent::run_once(&self.cancel_flights, &claim, work).await
     }
 
     /// An error rolls everything back, including the key, so that the same call can be repeated.
-    async fn cancel(
-        &self,
-        claim: &Claim,
-        id: OrderId,
-        operator: Option<OperatorAction>,
-    ) -> Result<Response, Error> {
+    async fn cancel(&self, claim: &Claim, id: OrderId, asker: Asker) -> Result<Response, Error> {
         let mut tx = self.pool.begin().await?;
         if let Some(earlier) = idempotent::claim_or_replay(&mut tx, claim, self.key_ttl).await? {
             return Ok(earlier);
         }
-        let is_operator = operator.is_some();
+        let is_operator = asker.is_operator();
         let compensating = self.compensate(&mut tx, id, is_operator).await?;
         // The state may have changed since it was read; from here on the row is locked.
         let mut order = lock(&mut tx, id).await?;
-        if let Some(operator) = operator {
-            let detail = format!("the order was {}", order.order.state.as_str());
-            operator
-                .record(&mut tx, "CANCEL_ORDER", &id.to_string(), &detail)
-                .await?;
-        }
+        let detail = format!("the order was {}", order.order.state.as_str());
+        asker.record(&mut tx, "CANCEL_ORDER", id, &detail).await?;
         let started = if order.order.state == OrderState::Confirmed {
+            self.check_cancel(&mut tx, id, &asker).await?;
             let started = self.start_cancel(&mut tx, &order.order).await?;
             if is_operator {
                 orders::mark_operator_cancel(&mut tx, id).await?;
@@ -118,6 +109,19 @@ impl App {
         }
     }
 
+    async fn check_cancel(
+        &self,
+        conn: &mut PgConnection,
+        id: OrderId,
+        asker: &Asker,
+    ) -> Result<(), Error> {
+        if shipping::is_in_use(conn).await? {
+            asker.check_recovered(conn).await?;
+        }
+        let sale = lock_sale(conn, id).await?;
+        Ok(sale.check_cancel(self.party(asker, &sale.order))?)
+    }
+
     /// The caller has locked the order: a concurrent cancel waits and then finds it CANCELLING.
     async fn start_cancel(
         &self,
@@ -129,13 +133,7 @@ impl App {
             subject_id: order.id.uuid(),
             traceparent: propagation::current_headers().remove("traceparent"),
         };
-        let data = ConfirmedOrder {
-            order_id: order.id,
-            payment_id: order.payment_id,
-            reservation_id: order.reservation_id,
-            total_minor: order.total_minor,
-            currency: order.currency,
-        };
+        let data = ConfirmedOrder::from(order);
         if order.total_minor == 0 {
             return Ok(self.engine.start::<CancelFree>(conn, saga, data).await?);
         }

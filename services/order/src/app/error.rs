@@ -37,7 +37,8 @@ pub enum Error {
     /// [`Overloaded`](tercet_saga_postgres::Overloaded).
     #[error("a dependency is unavailable")]
     Unavailable(#[source] BoxError),
-    /// It also carries a refusal for which this released enum has no variant: a total that was not expected.
+    /// It also carries the refusals for which this released enum has no variant: a total that was not expected, and
+    /// those after the sale.
     #[error("internal error")]
     Internal(#[source] BoxError),
 }
@@ -151,5 +152,11 @@ impl From<tercet_inbox::Error> for Error {
 impl From<serde_json::Error> for Error {
     fn from(error: serde_json::Error) -> Self {
         Self::Internal(error.into())
+    }
+}
+
+impl From<crate::domain::Refusal> for Error {
+    fn from(refusal: crate::domain::Refusal) -> Self {
+        Self::Internal(refusal.into())
     }
 }

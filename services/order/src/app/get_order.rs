@@ -26,7 +26,7 @@ impl App {
         Ok((order.into(), details))
     }
 
-    /// They never change, so they need not be read together with their orders.
+    /// Their parcels and returns may be newer than `orders`.
     pub(crate) async fn details_of(
         &self,
         orders: &[Snapshot],

@@ -2,6 +2,7 @@
 //! disconnects never interrupts it.
 
 mod admission;
+mod asker;
 mod cancel_order;
 mod challenge;
 mod error;
@@ -9,9 +10,12 @@ mod get_order;
 mod idempotent;
 mod list_orders;
 mod list_products;
+mod list_waiting;
 mod new_sagas;
 mod place_order;
+mod return_lines;
 mod seed_demo;
+mod ship_order;
 mod stage;
 mod watch_order;
 
@@ -26,14 +30,17 @@ use tercet_saga_postgres::Engine;
 use tercet_service_kit::{client::Peer, owned};
 use tercet_statements::BatchPool;
 
+pub(crate) use asker::Asker;
 pub use cancel_order::CancelOrder;
 pub use error::{BulkJobError, DeadLetterError, Error, SagaError};
 pub use idempotent::Response;
 pub(crate) use list_orders::split_page;
 pub use list_orders::{ListOrders, OrderPage};
 pub use list_products::{ListProducts, ProductPage};
+pub(crate) use list_waiting::ListWaiting;
 pub use place_order::{PlaceOrder, Placed};
 pub use seed_demo::seed_demo;
+pub(crate) use ship_order::Shipping;
 pub use stage::Snapshot;
 pub use watch_order::{Watch, WatchOptions, Watchers};
 
@@ -60,6 +67,7 @@ pub struct App {
     /// Without it, no challenge can be read.
     payment: Option<Peer>,
     challenge_seconds: u32,
+    cancel_hours: Option<u32>,
 }
 
 /// The dependencies of the use cases.
@@ -100,6 +108,7 @@ impl App {
             key_ttl,
             payment: None,
             challenge_seconds: budgets::CHALLENGE.default_seconds,
+            cancel_hours: None,
         }
     }
 
@@ -107,6 +116,13 @@ impl App {
         Self {
             payment,
             challenge_seconds,
+            ..self
+        }
+    }
+
+    pub(crate) fn with_cancel_hours(self, cancel_hours: Option<u32>) -> Self {
+        Self {
+            cancel_hours,
             ..self
         }
     }

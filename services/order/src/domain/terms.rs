@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 use tercet_money::card;
 
 use super::violation::Violations;
-use crate::domain::{Money, NewOrder, PricedLine};
+use crate::domain::{AfterSale, Money, NewOrder, PricedLine};
 
 /// Three for each line.
 const ADJUSTMENTS_MAX: usize = 150;
@@ -22,7 +22,7 @@ pub(crate) struct Terms {
     pub(crate) is_quote: bool,
 }
 
-/// Stored with the order, and never changed.
+/// What is stored with an order, beside the fields of its released type.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub(crate) struct Details {
@@ -35,6 +35,9 @@ pub(crate) struct Details {
     pub(crate) reference: String,
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub(crate) customer_present: bool,
+    /// The only part that changes. It has a column of its own.
+    #[serde(skip)]
+    pub(crate) after_sale: AfterSale,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -34,10 +34,10 @@ pub(crate) fn place_order(request: Request<pb::PlaceOrderRequest>) -> (PlaceOrde
     add_payment_customer(&mut draft, &request.payment_customer);
     let terms = Terms {
         details: Details {
-            names: Vec::new(),
             adjustments: request.adjustments.into_iter().map(adjustment).collect(),
             reference: request.reference,
             customer_present: request.customer_present,
+            ..Details::default()
         },
         return_url: request.return_url,
         expected_total_minor: request.expected_total_minor,
@@ -184,7 +184,7 @@ fn parse_id(text: &str) -> Result<OrderId, Violation> {
     OrderId::parse(text).map_err(|error| violation("order_id", error.to_string()))
 }
 
-fn idempotency_key(metadata: &MetadataMap) -> Result<Key, Violation> {
+pub(super) fn idempotency_key(metadata: &MetadataMap) -> Result<Key, Violation> {
     let invalid = |description: String| violation(IDEMPOTENCY_KEY, description);
     let mut values = metadata.get_all(IDEMPOTENCY_KEY).iter();
     let (Some(value), None) = (values.next(), values.next()) else {

@@ -1,5 +1,6 @@
 //! `OrderService`: converts requests, calls the app, converts responses and errors.
 
+mod after_sale;
 pub(crate) mod convert;
 mod ownership;
 mod server;

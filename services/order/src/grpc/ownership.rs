@@ -2,13 +2,18 @@
 
 use std::sync::Arc;
 
-use tercet_contracts::{ERRORS, access::STAFF, current::order::v1 as pb};
+use tercet_admin::OperatorAction;
+use tercet_contracts::{
+    ERRORS,
+    access::{STAFF, WAREHOUSE},
+    current::order::v1 as pb,
+};
 use tercet_grpc_status::{Code, Problem};
 use tercet_service_kit::{access::Caller, server::PERMISSION_DENIED};
-use tonic::Status;
+use tonic::{Status, metadata::MetadataMap};
 
 use crate::{
-    app::{App, Error},
+    app::{App, Asker, Error},
     domain::OrderId,
 };
 
@@ -33,6 +38,29 @@ pub(super) fn check_adjustments(request: &pb::PlaceOrderRequest) -> Result<(), S
     Ok(())
 }
 
+/// These two are the shop's decisions.
+pub(super) fn check_return(request: &pb::ReturnLinesRequest) -> Result<(), Status> {
+    if customer().is_some() && (request.unsellable || request.refund_shipping) {
+        return Err(denied(
+            "unsellable and refund_shipping need the role service or operator",
+        ));
+    }
+    Ok(())
+}
+
+pub(super) fn asker(metadata: &MetadataMap) -> Result<Asker, Status> {
+    Ok(match OperatorAction::from_metadata(metadata)? {
+        Some(operator) => Asker::Operator(operator),
+        None if customer().is_some() => Asker::Customer,
+        None => Asker::Program,
+    })
+}
+
+/// It reads every order, but no card.
+pub(super) fn is_warehouse() -> bool {
+    Caller::current().is_some_and(|it| it.has_any(&[WAREHOUSE]))
+}
+
 fn denied(message: &str) -> Status {
     Problem::new(ERRORS, Code::PermissionDenied, PERMISSION_DENIED, message).into_status()
 }
@@ -50,7 +78,11 @@ pub(super) async fn check(app: &App, id: OrderId) -> Result<(), Error> {
 /// Removes from an order what the caller may not see: with a saved card's `cus_…`, anyone could charge that card.
 pub(super) fn redaction() -> impl Fn(&mut pb::Order) + Send + 'static {
     let is_customer = customer().is_some();
+    let hides_card = is_customer && is_warehouse();
     move |order| {
+        if hides_card {
+            order.payment_method.clear();
+        }
         if is_customer && let Some((_, card)) = order.payment_method.split_once(':') {
             order.payment_method = card.to_owned();
         }

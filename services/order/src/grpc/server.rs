@@ -1,7 +1,6 @@
 //! `OrderService`.
 
 use futures::StreamExt as _;
-use tercet_admin::OperatorAction;
 use tercet_contracts::{
     current::order::v1::{self as pb, order_service_server::OrderService},
     message,
@@ -9,13 +8,13 @@ use tercet_contracts::{
 use tonic::{Request, Response, Status, codegen::BoxStream, metadata::MetadataValue};
 
 use super::{
-    convert, ownership,
+    after_sale, convert, ownership,
     status::{no_challenge, or_archived},
     view,
 };
 use crate::{
-    app::{App, Snapshot},
-    domain::Details,
+    app::{App, Shipping, Snapshot},
+    domain::{Details, OrderId},
 };
 
 /// Response metadata: an earlier call with this idempotency key did the work.
@@ -36,6 +35,23 @@ impl Orders {
         let id = convert::order_id(id)?;
         ownership::check(&self.app, id).await?;
         or_archived(&self.app, self.app.get_with_details(id).await).await
+    }
+
+    async fn current(&self, id: OrderId) -> Result<Option<pb::Order>, Status> {
+        let (order, details) = or_archived(&self.app, self.app.get_with_details(id).await).await?;
+        Ok(Some(redacted(view::order(order, details))))
+    }
+
+    async fn ship<T>(
+        &self,
+        call: &Request<T>,
+        id: OrderId,
+        request: Shipping,
+    ) -> Result<Response<Option<pb::Order>>, Status> {
+        let asker = ownership::asker(call.metadata())?;
+        let has_changed =
+            or_archived(&self.app, self.app.ship_order(id, request, asker).await).await?;
+        Ok(with_replayed(self.current(id).await?, !has_changed))
     }
 }
 
@@ -59,8 +75,11 @@ impl OrderService for Orders {
         &self,
         request: Request<pb::GetOrderRequest>,
     ) -> Result<Response<pb::GetOrderResponse>, Status> {
-        let (order, details) = self.find(&request.get_ref().order_id).await?;
-        let order = Some(redacted(view::order(order, details)));
+        let id = convert::order_id(&request.get_ref().order_id)?;
+        if !ownership::is_warehouse() {
+            ownership::check(&self.app, id).await?;
+        }
+        let order = self.current(id).await?;
         Ok(Response::new(message!(pb::GetOrderResponse { order })))
     }
 
@@ -89,10 +108,10 @@ impl OrderService for Orders {
         &self,
         request: Request<pb::CancelOrderRequest>,
     ) -> Result<Response<pb::CancelOrderResponse>, Status> {
-        let operator = OperatorAction::from_metadata(request.metadata())?;
+        let asker = ownership::asker(request.metadata())?;
         let request = convert::cancel_order(request)?;
         ownership::check(&self.app, request.order_id).await?;
-        let cancelled = self.app.cancel_order_by(request, operator).await;
+        let cancelled = self.app.cancel_order_by(request, asker).await;
         let cancelled = or_archived(&self.app, cancelled).await?;
         let details = self.app.details(&cancelled.snapshot).await?;
         let order = Some(redacted(view::order(cancelled.snapshot, details)));
@@ -148,6 +167,70 @@ impl OrderService for Orders {
         Ok(Response::new(message!(pb::CheckChallengeResponse {
             order
         })))
+    }
+
+    async fn list_waiting_orders(
+        &self,
+        request: Request<pb::ListWaitingOrdersRequest>,
+    ) -> Result<Response<pb::ListWaitingOrdersResponse>, Status> {
+        let request = request.into_inner();
+        let filter = format!(
+            "ListWaitingOrders/{}/{}",
+            request.claimed, request.include_old
+        );
+        let list = after_sale::list_waiting(&request, &filter)?;
+        let page = self.app.list_waiting(list).await?;
+        let details = self.app.details_of(&page.orders).await?;
+        let (mut orders, next_page_token) = view::page(page, details, &filter);
+        orders.iter_mut().for_each(ownership::redaction());
+        Ok(Response::new(message!(pb::ListWaitingOrdersResponse {
+            orders,
+            next_page_token
+        })))
+    }
+
+    async fn claim_order(
+        &self,
+        request: Request<pb::ClaimOrderRequest>,
+    ) -> Result<Response<pb::ClaimOrderResponse>, Status> {
+        let id = convert::order_id(&request.get_ref().order_id)?;
+        let response = self.ship(&request, id, Shipping::Claim).await?;
+        Ok(response.map(|order| message!(pb::ClaimOrderResponse { order })))
+    }
+
+    async fn release_claim(
+        &self,
+        request: Request<pb::ReleaseClaimRequest>,
+    ) -> Result<Response<pb::ReleaseClaimResponse>, Status> {
+        let id = convert::order_id(&request.get_ref().order_id)?;
+        let response = self.ship(&request, id, Shipping::Release).await?;
+        Ok(response.map(|order| message!(pb::ReleaseClaimResponse { order })))
+    }
+
+    async fn report_shipment(
+        &self,
+        request: Request<pb::ReportShipmentRequest>,
+    ) -> Result<Response<pb::ReportShipmentResponse>, Status> {
+        let (id, report) = after_sale::report(request.get_ref())?;
+        let response = self.ship(&request, id, Shipping::Report(report)).await?;
+        Ok(response.map(|order| message!(pb::ReportShipmentResponse { order })))
+    }
+
+    async fn return_lines(
+        &self,
+        request: Request<pb::ReturnLinesRequest>,
+    ) -> Result<Response<pb::ReturnLinesResponse>, Status> {
+        let asker = ownership::asker(request.metadata())?;
+        ownership::check_return(request.get_ref())?;
+        let (id, request) = after_sale::return_lines(&request)?;
+        ownership::check(&self.app, id).await?;
+        let taken = self.app.return_lines(id, request, asker).await;
+        let (taken, replayed) = or_archived(&self.app, taken).await?;
+        let response = message!(pb::ReturnLinesResponse {
+            order: self.current(id).await?,
+            order_return: Some(after_sale::order_return(&taken))
+        });
+        Ok(with_replayed(response, replayed))
     }
 }
 

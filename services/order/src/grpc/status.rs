@@ -12,7 +12,7 @@ use tonic::Status;
 
 use crate::{
     app::{App, BulkJobError, DeadLetterError, Error, SagaError},
-    domain::{OrderId, TotalMismatch},
+    domain::{OrderId, Refusal, TotalMismatch},
 };
 
 const INVALID_REQUEST: Reason = Reason::new("INVALID_REQUEST");
@@ -30,6 +30,13 @@ const TOO_MANY_WATCHERS: Reason = Reason::new("TOO_MANY_WATCHERS");
 const WATCH_INTERRUPTED: Reason = Reason::new("WATCH_INTERRUPTED");
 const TOTAL_MISMATCH: Reason = Reason::new("TOTAL_MISMATCH");
 const NO_CHALLENGE: Reason = Reason::new("NO_CHALLENGE");
+const ORDER_NOT_CONFIRMED: Reason = Reason::new("ORDER_NOT_CONFIRMED");
+const ORDER_CLAIMED: Reason = Reason::new("ORDER_CLAIMED");
+const CANCEL_TOO_LATE: Reason = Reason::new("CANCEL_TOO_LATE");
+const RETURN_IN_PROGRESS: Reason = Reason::new("RETURN_IN_PROGRESS");
+const NOT_ENOUGH_LEFT: Reason = Reason::new("NOT_ENOUGH_LEFT");
+const TRACKING_NUMBER_REUSED: Reason = Reason::new("TRACKING_NUMBER_REUSED");
+const RECOVERY_PENDING: Reason = Reason::new("RECOVERY_PENDING");
 
 /// The reasons whose HTTP status is not that of their code.
 pub(crate) const HTTP_STATUSES: &[(Reason, u16)] = &[(IDEMPOTENCY_KEY_REUSED, 422)];
@@ -39,6 +46,8 @@ const RETRY_CONFIRMING: Duration = Duration::from_millis(500);
 const RETRY_KEY_IN_FLIGHT: Duration = Duration::from_secs(1);
 const RETRY_TOO_MANY_WATCHERS: Duration = Duration::from_secs(5);
 const RETRY_WATCH: Duration = Duration::from_millis(500);
+const RETRY_RETURNING: Duration = Duration::from_millis(500);
+const RETRY_RESTORED: Duration = Duration::from_secs(5);
 
 impl From<Error> for Status {
     fn from(error: Error) -> Self {
@@ -88,10 +97,9 @@ impl From<Error> for Status {
                 .retry_after(overloaded.retry_after()),
                 None => unavailable(ERRORS, &*source),
             },
-            Error::Internal(source) => match source.downcast_ref() {
-                Some(mismatch) => total_mismatch(mismatch),
-                None => internal(ERRORS, &*source),
-            },
+            Error::Internal(source) => (source.downcast_ref().map(total_mismatch))
+                .or_else(|| source.downcast_ref().map(after_sale))
+                .unwrap_or_else(|| internal(ERRORS, &*source)),
         };
         problem.into_status()
     }
@@ -120,6 +128,25 @@ fn total_mismatch(it: &TotalMismatch) -> Problem {
         .with("expected_total_minor", it.expected.minor.to_string())
         .with("unit_prices_minor", prices.join(","))
         .precondition("AMOUNT", "order", "the total must be the expected one")
+}
+
+fn after_sale(refusal: &Refusal) -> Problem {
+    let of = |code, reason| problem(code, reason, refusal.to_string());
+    let refused = |reason| {
+        of(Code::FailedPrecondition, reason).precondition("STATE", "order", refusal.to_string())
+    };
+    match refusal {
+        Refusal::NotConfirmed(state) => refused(ORDER_NOT_CONFIRMED).with("state", state.as_str()),
+        Refusal::Claimed => refused(ORDER_CLAIMED),
+        Refusal::TooLate(hours) => refused(CANCEL_TOO_LATE).with("hours", hours.to_string()),
+        Refusal::TooMany { sku, left, .. } => refused(NOT_ENOUGH_LEFT)
+            .with("sku", sku)
+            .with("left", left.to_string()),
+        Refusal::NothingLeft | Refusal::Limit(_) => refused(NOT_ENOUGH_LEFT),
+        Refusal::OtherLines => refused(TRACKING_NUMBER_REUSED),
+        Refusal::Returning => of(Code::Aborted, RETURN_IN_PROGRESS).retry_after(RETRY_RETURNING),
+        Refusal::Restored => of(Code::Unavailable, RECOVERY_PENDING).retry_after(RETRY_RESTORED),
+    }
 }
 
 pub(super) fn no_challenge(id: OrderId) -> Problem {

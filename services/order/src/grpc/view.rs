@@ -59,6 +59,7 @@ fn with_details(mut order: pb::Order, details: Details) -> pb::Order {
     order.adjustments = details.adjustments.into_iter().map(adjustment).collect();
     order.reference = details.reference;
     order.customer_present = details.customer_present;
+    super::after_sale::add_to(&mut order, &details.after_sale);
     order
 }
 

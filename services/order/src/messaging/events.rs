@@ -175,7 +175,7 @@ pub(crate) fn with_reference(mut event: NewEvent, reference: &str) -> NewEvent {
 }
 
 /// The database sets `occurred_at` when the event is inserted.
-fn new_event<E: Name + Serialize>(
+pub(super) fn new_event<E: Name + Serialize>(
     order: &Order,
     topic: &str,
     event: &E,

@@ -1,5 +1,6 @@
 //! The events that this service publishes.
 
+pub(crate) mod after_sale;
 pub mod events;
 
 pub use crate::compat::messaging::*;

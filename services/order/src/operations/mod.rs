@@ -1,4 +1,4 @@
-//! The functions for operators. No order needs them, and the modules that place orders never use them.
+//! The functions for operators, and webhooks. No order needs them, and the modules that place orders never use them.
 //!
 //! Each folder has the layers of the service, with the same names and the same rule.
 
@@ -8,3 +8,4 @@ pub(crate) mod dead_letters;
 pub(crate) mod history;
 pub(crate) mod reports;
 pub(crate) mod sagas;
+pub(crate) mod webhooks;

@@ -5,7 +5,10 @@ use std::time::Duration;
 use futures::future::BoxFuture;
 use tercet_contracts::{
     current::payment::v1::{self as payment, payment_service_client::PaymentServiceClient},
-    inventory::v1::{self as inventory, inventory_service_client::InventoryServiceClient},
+    inventory::v1::{
+        self as inventory, inventory_service_client::InventoryServiceClient,
+        restock_service_client::RestockServiceClient,
+    },
     message,
     saga::v1 as pb,
 };
@@ -14,7 +17,7 @@ use tercet_sdk::protocol::client::{DEADLINE, context};
 use tercet_service_kit::{client::Peer, server::MESSAGE_BYTES_MAX};
 use tonic::{Status, transport::Channel};
 
-use super::{cancel_order, place_order, place_with_hold::Command};
+use super::{cancel_order, place_order, place_with_hold::Command, return_lines};
 use crate::domain::Sku;
 
 type Response<'a> = BoxFuture<'a, Result<Option<pb::CommandAck>, Status>>;
@@ -58,6 +61,10 @@ rpcs! {
         hold_payment(payment::HoldPaymentRequest) = "tercet.payment.v1.PaymentService/HoldPayment";
         capture_payment(payment::CapturePaymentRequest) = "tercet.payment.v1.PaymentService/CapturePayment";
         refund_payment(payment::RefundPaymentRequest) = "tercet.payment.v1.PaymentService/RefundPayment";
+        refund_return(payment::RefundReturnRequest) = "tercet.payment.v1.PaymentService/RefundReturn";
+    }
+    RestockServiceClient {
+        restock_lines(inventory::RestockLinesRequest) = "tercet.inventory.v1.RestockService/RestockLines";
     }
 }
 
@@ -149,6 +156,38 @@ pub(super) fn checkout_rpc<'a>(
                 context,
                 reservation_id: reservation_id.to_string(),
                 order_id: order_id.to_string(),
+            },
+        ),
+        _ => return Err(SendError::Rejected("the command has no RPC".to_owned())),
+    })
+}
+
+pub(super) fn return_rpc<'a>(
+    peer: &'a Peer,
+    outgoing: &Outgoing<return_lines::Command>,
+) -> Result<Rpc<'a>, SendError> {
+    let context = Some(context(outgoing));
+    Ok(match outgoing.command.clone() {
+        return_lines::Command::RefundReturn(it) => refund_return(
+            peer,
+            message!(payment::RefundReturnRequest {
+                context,
+                payment_id: it.order.payment_id.to_string(),
+                order_id: it.order.order_id.to_string(),
+                amount_minor: it.amount_minor,
+                currency: it.order.currency.to_string()
+            }),
+        ),
+        return_lines::Command::RestockLines(it) => restock_lines(
+            peer,
+            inventory::RestockLinesRequest {
+                context,
+                reservation_id: it.order.reservation_id.to_string(),
+                order_id: it.order.order_id.to_string(),
+                lines: (it.lines.into_iter())
+                    .map(|(sku, quantity)| inventory::StockLine { sku, quantity })
+                    .collect(),
+                unsellable: it.is_unsellable,
             },
         ),
         _ => return Err(SendError::Rejected("the command has no RPC".to_owned())),

@@ -10,7 +10,8 @@ use super::{
     participants::Services,
     place_order::{CHARGE_PAYMENT, PlaceOrder},
     place_with_hold::{HOLD_PAYMENT, PlaceWithHold},
-    variants::{CancelFree, PlaceFree, PlaceWithReference},
+    return_lines::ReturnLines,
+    variants::{CancelFree, PlaceFree, PlaceWithReference, ReturnFree},
 };
 use crate::store::BATCH_CONNECTIONS;
 
@@ -34,6 +35,8 @@ pub fn engine(
     let builder = kinds.register::<PlaceFree, PlaceWithHold>(builder)?;
     let builder = kinds.register::<CancelOrder, CancelOrder>(builder)?;
     let builder = kinds.register::<CancelFree, CancelOrder>(builder)?;
+    let builder = kinds.register::<ReturnLines, ReturnLines>(builder)?;
+    let builder = kinds.register::<ReturnFree, ReturnLines>(builder)?;
     Ok(builder.build())
 }
 

@@ -2,15 +2,16 @@
 //! transaction, so the order, its event and the saga change in one commit.
 
 use sqlx::PgConnection;
+use tercet_order_model::shipping;
 use tercet_outbox::{Appended, NewEvent, enqueue, enqueue_all};
 use tercet_saga::Saga;
 use tercet_saga_postgres::{BoxError, LocalStep, Stuck};
 use tracing::info_span;
 
-use super::{cancel_order, place_order};
+use super::{cancel_order, place_order, return_lines};
 use crate::{
-    domain::{OrderId, OrderState, SagaId},
-    messaging::events,
+    domain::{Change, OrderId, OrderState, SagaId, Sale},
+    messaging::{after_sale, events},
     store::orders,
 };
 
@@ -74,6 +75,47 @@ pub(crate) async fn cancel_order(
         }
     };
     publish(conn, id, event).await?;
+    Ok(())
+}
+
+/// Completes or refuses the return that has the saga's id.
+pub(super) async fn end_return(
+    conn: &mut PgConnection,
+    (id, saga_id): (OrderId, SagaId),
+    result: return_lines::Local,
+    topic: &str,
+) -> Result<(), BoxError> {
+    let mut sale = orders::lock_sale(conn, id)
+        .await?
+        .ok_or("the order does not exist")?;
+    let mut ended = sale
+        .after()
+        .find_return(saga_id.uuid())
+        .ok_or("the order lacks this return")?
+        .clone();
+    match result {
+        Ok(minor) => ended.refunded_minor = Some(minor),
+        Err(reason) => ended.refusal = Some(reason),
+    }
+    change_sale(conn, &mut sale, Change::Return(ended), topic).await
+}
+
+/// Saves a change of a locked order, with its event.
+pub(crate) async fn change_sale<E>(
+    conn: &mut PgConnection,
+    sale: &mut Sale,
+    change: Change,
+    topic: &str,
+) -> Result<(), E>
+where
+    E: From<sqlx::Error> + From<serde_json::Error> + From<tercet_outbox::Error>,
+{
+    let row = (sale.order.id.uuid(), sale.order.version);
+    sale.order.version += 1;
+    let event = after_sale::event(sale, &change, topic)?;
+    sale.details.after_sale.apply(change);
+    shipping::save(conn, row, &sale.order.units(), sale.after(), 1).await?;
+    enqueue(conn, event).await?;
     Ok(())
 }
 

@@ -20,6 +20,7 @@ use super::{
     place_order::{self, OrderInProgress, PlaceOrder},
     place_with_hold::{self, Checkout, PlaceWithHold},
     replies, reply_check,
+    return_lines::{self, ReturnLines, Returning},
 };
 
 /// A reservation's time starts with its transaction, and the event's time is taken later in it.
@@ -242,6 +243,51 @@ impl Participants<PlaceWithHold> for Services {
             local_steps::place_order(conn, steps, |it| (it.order.order_id, &it.reference), topic)
                 .await?;
         Ok(OnCommit::new(move || wake.committed(events)))
+    }
+}
+
+impl Participants<ReturnLines> for Services {
+    async fn send(&self, outgoing: Outgoing<return_lines::Command>) -> Result<Ack, SendError> {
+        let peer = self.peer(outgoing.step)?;
+        let rpc = commands::return_rpc(peer, &outgoing)?;
+        call(peer, rpc, command_span(&outgoing)).await
+    }
+
+    async fn stuck(&self, conn: &mut PgConnection, stuck: &Stuck) -> Result<OnCommit, BoxError> {
+        self.publish_stuck(conn, stuck).await
+    }
+
+    fn span(&self, saga: &SagaRef, occasion: &'static str) -> Span {
+        saga_span(saga, occasion)
+    }
+
+    fn read(&self, outcome: &OutcomeEvent) -> Result<return_lines::Reply, ReadError> {
+        replies::read_return(outcome)
+    }
+
+    fn read_for(
+        &self,
+        outcome: &OutcomeEvent,
+        Returning { order, .. }: &Returning,
+    ) -> Result<return_lines::Reply, ReadError> {
+        let reply = replies::read_return(outcome)?;
+        let ids = (order.order_id, order.payment_id, order.reservation_id);
+        reply_check::check(outcome, ids).map(|()| reply)
+    }
+
+    async fn run_local(
+        &self,
+        conn: &mut PgConnection,
+        saga: &SagaRef,
+        data: &Returning,
+        local: return_lines::Local,
+    ) -> Result<(), BoxError> {
+        let ids = (data.order.order_id, saga.saga_id.into());
+        local_steps::end_return(conn, ids, local, &self.order_topic).await
+    }
+
+    fn committed(&self) {
+        self.wake.notify();
     }
 }
 

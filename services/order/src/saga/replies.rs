@@ -8,7 +8,7 @@ use tercet_contracts::current::events::v1 as pb;
 use tercet_saga_postgres::{BoxError, OutcomeEvent, ReadError};
 use time::OffsetDateTime;
 
-use super::{cancel_order, place_order::Reply, place_with_hold};
+use super::{cancel_order, place_order::Reply, place_with_hold, return_lines};
 use crate::domain::{MissingLine, Sku};
 
 pub use crate::compat::replies::*;
@@ -28,6 +28,7 @@ pub fn is_known(event_type: &str) -> bool {
     Reply::reader(event_type).is_some()
         || cancel_order::Reply::reader(event_type).is_some()
         || hold_reader(event_type).is_some()
+        || return_reader(event_type).is_some()
 }
 
 /// Whether the event replaces one that an operator discarded from a participant's outbox. Then the outcome
@@ -43,6 +44,13 @@ pub fn read<R: Readable>(outcome: &OutcomeEvent) -> Result<R, ReadError> {
 pub(super) fn read_checkout(outcome: &OutcomeEvent) -> Result<place_with_hold::Reply, ReadError> {
     match hold_reader(&outcome.event_type) {
         None => read(outcome).map(place_with_hold::Reply::Common),
+        reader => read_with(reader, outcome),
+    }
+}
+
+pub(super) fn read_return(outcome: &OutcomeEvent) -> Result<return_lines::Reply, ReadError> {
+    match return_reader(&outcome.event_type) {
+        None => read(outcome).map(return_lines::Reply::Common),
         reader => read_with(reader, outcome),
     }
 }
@@ -131,6 +139,15 @@ fn hold_reader(event_type: &str) -> Option<Reader<place_with_hold::Reply>> {
         reader!(PaymentChallenged { .. } => Reply::PaymentChallenged),
         reader!(PaymentHeld { .. } => Reply::PaymentHeld),
         reader!(StockReturned { .. } => Reply::StockReturned),
+    ];
+    find(readers, event_type)
+}
+
+fn return_reader(event_type: &str) -> Option<Reader<return_lines::Reply>> {
+    use return_lines::Reply;
+    let readers: [(IsEvent, Reader<Reply>); 2] = [
+        reader!(PaymentRefunded { amount_minor, .. } => Reply::Refunded(amount_minor)),
+        reader!(LinesRestocked { .. } => Reply::Restocked),
     ];
     find(readers, event_type)
 }

@@ -32,6 +32,11 @@ const REPLIES: &[(&str, &[&str])] = &[
     (":charge-payment:backward", REFUNDS),
     (":refund-payment:forward", REFUNDS),
     (
+        ":refund-return:forward",
+        &["PaymentRefunded", "RefundDelayed", "RefundRefused"],
+    ),
+    (":restock-lines:forward", &["LinesRestocked"]),
+    (
         ":hold-payment:forward",
         &["PaymentChallenged", "PaymentHeld", "PaymentDeclined"],
     ),

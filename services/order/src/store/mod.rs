@@ -4,6 +4,7 @@ pub(crate) mod admin;
 mod error;
 pub mod orders;
 pub mod products;
+pub(crate) mod shipping;
 
 pub use error::{BoxError, StoreError};
 pub use orders::{Progress, Revision, TrackedOrder};

@@ -14,7 +14,9 @@ use crate::domain::{
     CancelReason, Details, NewOrder, Order, OrderId, OrderIds, OrderState, PaymentId, SagaId,
 };
 use read::{corrupt, order};
-pub(crate) use read::{details, list_by_reference, list_in_state, load_with_details};
+pub(crate) use read::{
+    details, list_by_reference, list_in_state, list_waiting, load_with_details, lock_sale,
+};
 
 pub use read::{Progress, Revision, TrackedOrder, find_saga, list, load, load_many, lock};
 

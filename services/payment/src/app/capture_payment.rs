@@ -91,6 +91,7 @@ fn capture<'a>(
         before: record,
         decision,
         hold: None,
+        answers_return: false,
         work,
         trace_context: Some(call.span.in_scope(current_headers)),
         charge_id: None,

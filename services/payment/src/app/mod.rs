@@ -23,6 +23,7 @@ mod record_attempt;
 mod record_repayment;
 mod refund_part;
 mod refund_payment;
+mod refund_return;
 mod reopen_payment;
 mod request_check;
 mod run_worker;
@@ -35,18 +36,14 @@ use std::sync::Arc;
 use sqlx::PgPool;
 use tercet_batching::{Batcher, Limits};
 use tercet_outbox::Wake;
-use tercet_participant::{Endpoint, Participant, Transaction};
-use tercet_telemetry::propagation::current_headers;
+use tercet_participant::{Endpoint, Participant};
 use tokio::sync::Notify;
 
 use self::{
     capture_payment::CaptureHold, charge_payment::Charge, record_attempt::Results,
-    refund_payment::Refund, state::Inner,
+    refund_payment::Refund, refund_return::RefundReturn, state::Inner,
 };
-use crate::{
-    domain::{Origin, Payment},
-    store::payments::{self, Change, Lease, Record, Work},
-};
+use crate::{domain::Origin, store::payments::Lease};
 
 pub use advance_payment::Worker;
 pub use charge_payment::ChargePayment;
@@ -68,6 +65,7 @@ pub struct App {
     captures: Endpoint<CaptureHold>,
     undos: Endpoint<Refund>,
     cancels: Endpoint<Refund>,
+    returns: Endpoint<RefundReturn>,
     results: Batcher<Results>,
 }
 
@@ -91,30 +89,9 @@ impl App {
             captures: participant.endpoint(CaptureHold(Arc::clone(&inner))),
             undos: refunds(Origin::Undo),
             cancels: refunds(Origin::Cancel),
+            returns: participant.endpoint(RefundReturn(Arc::clone(&inner))),
             results: Batcher::new(Results(Arc::clone(&inner)), Limits::default()),
             inner,
         }
-    }
-
-    /// Saves a change that leaves work at the processor. The worker of this process continues after the commit.
-    async fn save_and_lease(
-        &self,
-        tx: &mut Transaction,
-        before: &Record,
-        after: &Payment,
-    ) -> Result<Payment, Error> {
-        let change = Change {
-            from: before.payment.status,
-            after,
-            undo: before.undo.as_ref(),
-            work: Work::Continue,
-            trace_context: Some(&current_headers()),
-            charge_id: None,
-            hold: None,
-        };
-        let leased = payments::update(tx.conn(), change, &self.inner.lease).await?;
-        let saved = leased.payment.clone();
-        self.inner.queue.send_after_commit(tx, leased);
-        Ok(saved)
     }
 }

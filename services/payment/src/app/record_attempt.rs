@@ -82,7 +82,7 @@ impl Results {
         // while it has such a guard, and a batch does not wait for long.
         let charges = claims
             .iter()
-            .flat_map(|it| [it.charge.as_ref(), it.capture()]);
+            .flat_map(|it| [it.charge.as_ref(), it.capture(), it.returning.as_ref()]);
         let charges: Vec<&CommandRef> = charges.flatten().collect();
         let mut locked = payments::lock_all(tx.conn(), &ids, &charges).await?;
         let mut transitions = Vec::with_capacity(jobs.len());
@@ -116,6 +116,7 @@ fn transition(
         before: now,
         decision,
         hold: verdict.hold,
+        answers_return: verdict.answers_return,
         work: verdict.work,
         trace_context: None,
         charge_id: attempt.charge_id.as_deref(),

@@ -62,7 +62,7 @@ impl App {
             origin: Origin::Operator,
         };
         refunds::insert_all(tx.conn(), &[new]).await?;
-        self.save_and_lease(tx, &record, &after).await?;
+        self.inner.save_and_lease(tx, &record, &after).await?;
         operator_actions::record(tx.conn(), payment_id, Action::Refund(id), &request.action)
             .await?;
         let refund = refunds::find(tx.conn(), id).await?;

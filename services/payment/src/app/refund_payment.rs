@@ -135,6 +135,7 @@ impl Refund {
             before: record,
             decision,
             hold: None,
+            answers_return: false,
             undo: Some(command),
             work,
             trace_context: Some(trace_context),

@@ -37,6 +37,6 @@ impl App {
         let record = lock_payment(tx.conn(), id).await?;
         let after = record.payment.reopen()?;
         operator_actions::record(tx.conn(), id, Action::Reopen, action).await?;
-        self.save_and_lease(tx, &record, &after).await
+        self.inner.save_and_lease(tx, &record, &after).await
     }
 }

@@ -2,12 +2,13 @@
 
 use sqlx::{PgConnection, PgPool};
 use tercet_participant::{Participant, Transaction};
+use tercet_telemetry::propagation::current_headers;
 use tokio::sync::Notify;
 
 use super::{error::Error, worker_queue::QueueSender};
 use crate::{
-    domain::PaymentId,
-    store::payments::{self, Lease, Record},
+    domain::{Payment, PaymentId},
+    store::payments::{self, Change, Lease, Record, Work},
 };
 
 #[derive(Debug)]
@@ -21,6 +22,28 @@ pub(super) struct Inner {
 }
 
 impl Inner {
+    /// Saves a change that leaves work at the processor. The worker of this process continues after the commit.
+    pub(super) async fn save_and_lease(
+        &self,
+        tx: &mut Transaction,
+        before: &Record,
+        after: &Payment,
+    ) -> Result<Payment, Error> {
+        let change = Change {
+            from: before.payment.status,
+            after,
+            undo: before.undo.as_ref(),
+            work: Work::Continue,
+            trace_context: Some(&current_headers()),
+            charge_id: None,
+            hold: None,
+        };
+        let leased = payments::update(tx.conn(), change, &self.lease).await?;
+        let saved = leased.payment.clone();
+        self.queue.send_after_commit(tx, leased);
+        Ok(saved)
+    }
+
     /// Makes an open payment due, and wakes the worker.
     pub(super) async fn retry_now(&self, tx: &mut Transaction, id: PaymentId) -> Result<(), Error> {
         payments::retry_now(tx.conn(), id).await?;

@@ -24,6 +24,8 @@ pub(super) struct Transition<'a> {
     pub(super) hold: Option<HoldStage>,
     /// The undo that the events reply to.
     pub(super) undo: Option<CommandRef>,
+    /// The first event replies to the return instead.
+    pub(super) answers_return: bool,
     pub(super) work: Work,
     /// That of the command that caused the change, if any.
     pub(super) trace_context: Option<BTreeMap<String, String>>,
@@ -70,7 +72,13 @@ impl Transition<'_> {
         }
         let is_held = self.hold.or(self.before.stage()) == Some(HoldStage::Held);
         let charge = self.before.capture().or(charge);
-        for event in &self.decision.events {
+        let mut events = self.decision.events.iter();
+        if self.answers_return
+            && let Some(reply) = events.next()
+        {
+            add_event(tx, reply, None, self.before.returning.as_ref())?;
+        }
+        for event in events {
             if is_held && event.kind.reply_to() == ReplyTo::Charge {
                 // The hold has had its outcome, and no capture waits for one.
                 tx.publish(events::event(event)?);

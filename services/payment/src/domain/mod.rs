@@ -13,6 +13,7 @@ mod operator_action;
 mod payment;
 mod processor_event;
 mod refund;
+mod returns;
 mod text;
 mod verdict;
 

@@ -74,6 +74,8 @@ impl Work {
 pub(crate) struct Snapshot<'a> {
     pub(crate) payment: &'a Payment,
     pub(crate) hold: Option<HoldStage>,
+    /// The refund of its latest return.
+    pub(crate) return_id: Option<RefundId>,
     /// Claims in this phase.
     pub(crate) attempts: i32,
 }
@@ -86,6 +88,8 @@ pub(crate) struct Verdict<'a> {
     pub(crate) hold: Option<HoldStage>,
     pub(crate) refund: RefundChange<'a>,
     pub(crate) work: Work,
+    /// The first event of the decision is a reply to the return.
+    pub(crate) answers_return: bool,
 }
 
 /// The change of the payment's refunds. If the refund was closed or has another key, the verdict is out of date.
@@ -118,13 +122,26 @@ pub(crate) fn decide<'a>(
     let is_undo_new = payment.undo.is_some() && claim.payment.undo.is_none();
     let unchanged = || Verdict::new(payment.clone().with_events([]));
     let delayed = |reason: &Reason| payment.delay(reason.clone()).map(Verdict::new);
-    let pending = || {
-        let wait = backoff::while_pending(claim.attempts, retry_max);
-        Some(delayed(&Reason::from_code(REFUND_PENDING))?.after(wait))
+    let is_return = |refund: &Refund| now.return_id == Some(refund.id);
+    let pending = |refund| {
+        let (reason, wait) = (
+            Reason::from_code(REFUND_PENDING),
+            backoff::while_pending(claim.attempts, retry_max),
+        );
+        let verdict = if is_return(refund) {
+            Verdict::for_return(payment.delay_return(reason))
+        } else {
+            delayed(&reason)?
+        };
+        Some(verdict.after(wait))
     };
     let keys_spent = |refund: &Refund| refund.key_number.saturating_add(1);
     Some(match result {
         AttemptResult::Charge(outcome) => finish_charge(now, outcome)?,
+        AttemptResult::Refunded(refund, id) if is_return(refund) => {
+            Verdict::for_return(payment.finish_return(refund)?)
+                .with(Succeeded(refund.id, id.as_deref()))
+        }
         AttemptResult::Refunded(refund, id) => {
             Verdict::new(payment.finish_refund(refund)?).with(Succeeded(refund.id, id.as_deref()))
         }
@@ -145,9 +162,12 @@ pub(crate) fn decide<'a>(
             retry_max.min(*retry_after)
         }),
         AttemptResult::RefundPending { refund, reason } => {
-            pending()?.with(Pending(refund.id, reason.as_ref()))
+            pending(refund)?.with(Pending(refund.id, reason.as_ref()))
         }
-        AttemptResult::OtherRefundPending(refund) => pending()?.with(BehindAnother(refund)),
+        AttemptResult::OtherRefundPending(refund) => pending(refund)?.with(BehindAnother(refund)),
+        AttemptResult::RefundRefused { refund, reason } if is_return(refund) => {
+            Verdict::for_return(payment.refuse_return(reason.clone())?).with(Refused(refund.id))
+        }
         AttemptResult::RefundRefused { refund, reason } => {
             let refused = Verdict::new(payment.refuse_refund(refund, reason.clone())?);
             match refund.origin {
@@ -157,6 +177,7 @@ pub(crate) fn decide<'a>(
                 Origin::Cancel | Origin::Operator => refused.with(Refused(refund.id)),
             }
         }
+        // A return gets no reply: its saga repeats the command, which refunds what is left.
         AttemptResult::RefundTooLarge(refund) => {
             Verdict::new(payment.drop_refund()?).with(Refused(refund.id))
         }
@@ -203,6 +224,14 @@ impl<'a> Verdict<'a> {
             hold: None,
             refund: RefundChange::None,
             work: if is_open { Work::Continue } else { Work::Done },
+            answers_return: false,
+        }
+    }
+
+    fn for_return(decision: Decision) -> Self {
+        Self {
+            answers_return: true,
+            ..Self::new(decision)
         }
     }
 

@@ -130,13 +130,33 @@ fn new_payment<T>(
 pub fn refund_payment(
     call: &Request<pb::RefundPaymentRequest>,
 ) -> Result<RefundPayment, GrpcStatus> {
-    let (request, mut violations) = (call.get_ref(), FieldViolations::default());
-    let context = request.context.as_ref();
+    let context = call.get_ref().context.as_ref();
     // BACKWARD is the undo of a charge. FORWARD is the step of a saga that cancels an order.
     let direction = match context.map(CommandContext::direction) {
         Some(Direction::Forward) => Direction::Forward,
         _ => Direction::Backward,
     };
+    refund_command(call, call.get_ref(), direction)
+}
+
+pub fn refund_return(call: &Request<pb::RefundReturnRequest>) -> Result<RefundPayment, GrpcStatus> {
+    let it = call.get_ref().clone();
+    let request = message!(pb::RefundPaymentRequest {
+        context: it.context,
+        payment_id: it.payment_id,
+        order_id: it.order_id,
+        amount_minor: it.amount_minor,
+        currency: it.currency
+    });
+    refund_command(call, &request, Direction::Forward)
+}
+
+fn refund_command<T>(
+    call: &Request<T>,
+    request: &pb::RefundPaymentRequest,
+    direction: Direction,
+) -> Result<RefundPayment, GrpcStatus> {
+    let (context, mut violations) = (request.context.as_ref(), FieldViolations::default());
     let command = command_key(call, context, direction, &mut violations);
     let id = violations.take("payment_id", PaymentId::parse(&request.payment_id));
     let order_id = violations.take("order_id", OrderId::parse(&request.order_id));

@@ -91,6 +91,15 @@ impl PaymentService for Server {
         Ok(Response::new(response))
     }
 
+    async fn refund_return(
+        &self,
+        request: Request<pb::RefundReturnRequest>,
+    ) -> Result<Response<pb::RefundReturnResponse>, Status> {
+        let command = convert::refund_return(&request)?;
+        let ack = Some(command_ack(self.app.refund_return(command).await?));
+        Ok(Response::new(message!(pb::RefundReturnResponse { ack })))
+    }
+
     async fn refund_payment(
         &self,
         request: Request<pb::RefundPaymentRequest>,

@@ -9,7 +9,9 @@ use tercet_participant::{Error, Event};
 use tercet_participant_proto::to_json;
 use tercet_payment_model::MODEL;
 
-use crate::domain::{Dispute, DisputeState, EventKind, Money, Payment, PaymentEvent};
+use crate::domain::{
+    Dispute, DisputeState, EventKind, Money, Payment, PaymentEvent, REFUND_PENDING,
+};
 
 const AGGREGATE: &str = MODEL.aggregate_type;
 
@@ -37,6 +39,31 @@ pub fn held(before: &Payment) -> Result<Event, Error> {
         amount_minor: before.amount.minor(),
         currency: before.amount.currency().to_string()
     }))?;
+    Ok(Event::new(AGGREGATE, id, version, name, payload))
+}
+
+/// The outcome of a return that had got this much before, or gets nothing.
+pub fn refunded_before(before: &Payment, amount_minor: i64) -> Result<Event, Error> {
+    let (id, version) = (before.id, before.version + 1);
+    let (name, payload) = to_json(&pb::PaymentRefunded {
+        payment_id: id.to_string(),
+        occurred_at: None,
+        order_id: before.order_id.to_string(),
+        amount_minor,
+        currency: before.amount.currency().to_string(),
+        changed: false,
+    })?;
+    Ok(Event::new(AGGREGATE, id, version, name, payload))
+}
+
+pub fn refund_pending(before: &Payment) -> Result<Event, Error> {
+    let (id, version) = (before.id, before.version + 1);
+    let (name, payload) = to_json(&pb::RefundDelayed {
+        payment_id: id.to_string(),
+        occurred_at: None,
+        order_id: before.order_id.to_string(),
+        reason: REFUND_PENDING.to_owned(),
+    })?;
     Ok(Event::new(AGGREGATE, id, version, name, payload))
 }
 

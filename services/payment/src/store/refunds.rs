@@ -8,7 +8,7 @@ use time::OffsetDateTime;
 use uuid::Uuid;
 
 use crate::{
-    domain::{Currency, Money, Origin, Payment, PaymentId, Reason, Refund, RefundId},
+    domain::{CommandRef, Currency, Money, Origin, Payment, PaymentId, Reason, Refund, RefundId},
     store::{StoreError, column},
 };
 
@@ -79,6 +79,26 @@ pub async fn insert_all(conn: &mut PgConnection, new: &[NewRefund<'_>]) -> Resul
     .map_err(|error| {
         StoreError::of_insert(error, "refunds_pkey", StoreError::RefundExists(first.id))
     })?;
+    Ok(())
+}
+
+/// Opens the refund of a return, and stores its command. One that was too large is opened again, under its next key.
+pub(crate) async fn open_for_return(
+    conn: &mut PgConnection,
+    payment_id: PaymentId,
+    amount: Money,
+    command: &CommandRef,
+) -> Result<(), StoreError> {
+    sqlx::query(
+        "WITH command AS (
+             UPDATE payments SET return_saga_id = $1, return_step = $4, return_command_id = $5 WHERE payment_id = $2)
+         INSERT INTO refunds (refund_id, payment_id, amount_minor, origin, status) VALUES ($1, $2, $3, 'PERSON', 'OPEN')
+             ON CONFLICT (refund_id) DO UPDATE
+            SET status = 'OPEN', amount_minor = $3, key_number = refunds.key_number + 1, key_since = now(),
+                pending_since = NULL, updated_at = now()",
+    )
+    .bind(command.saga_id).bind(payment_id.uuid()).bind(amount.minor()).bind(&command.step).bind(&command.command_id)
+    .execute(conn).await?;
     Ok(())
 }
 

@@ -32,6 +32,7 @@ mod processor_api;
 mod rate_limits;
 mod refund_part;
 mod refund_payment;
+mod refund_return;
 mod refused_calls;
 mod reopen_payment;
 mod rpc;

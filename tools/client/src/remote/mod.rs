@@ -18,10 +18,14 @@ use tercet_contracts::{
     },
     bulk::v1::bulk_job_service_client::BulkJobServiceClient,
     catalogue::v1::catalogue_service_client::CatalogueServiceClient,
-    current::order::v1::order_service_client::OrderServiceClient as CurrentOrders,
+    current::order::v1::{
+        order_service_client::OrderServiceClient as CurrentOrders,
+        webhook_service_client::WebhookServiceClient,
+    },
     inbox::v1::inbox_admin_service_client::InboxAdminServiceClient,
     inventory::v1::{
         inventory_service_client::InventoryServiceClient,
+        restock_service_client::RestockServiceClient,
         stock_batch_service_client::StockBatchServiceClient,
         stock_count_service_client::StockCountServiceClient,
     },
@@ -202,6 +206,10 @@ impl Remote {
         CurrentOrders::new(self.channel.clone())
     }
 
+    pub fn webhooks(&self) -> WebhookServiceClient<Channel> {
+        WebhookServiceClient::new(self.channel.clone())
+    }
+
     pub fn catalogue(&self) -> CatalogueServiceClient<Channel> {
         CatalogueServiceClient::new(self.channel.clone())
     }
@@ -240,6 +248,10 @@ impl Remote {
 
     pub fn stock(&self) -> InventoryServiceClient<Channel> {
         InventoryServiceClient::new(self.channel.clone())
+    }
+
+    pub fn restock(&self) -> RestockServiceClient<Channel> {
+        RestockServiceClient::new(self.channel.clone())
     }
 
     pub fn stock_batch(&self) -> StockBatchServiceClient<Channel> {

@@ -72,6 +72,33 @@ pub(super) fn sentence(event_type: &str, payload: &Value) -> (Tone, String) {
         "PaymentRefunded" => (Tone::Dim, "had been refunded before".to_owned()),
         "RefundDelayed" => (Tone::Warn, format!("refund delayed: {reason}")),
         "RefundRefused" => (Tone::Bad, format!("refund refused: {reason}")),
+        other => after_sale(other, payload),
+    }
+}
+
+fn after_sale(name: &str, payload: &Value) -> (Tone, String) {
+    let part = payload
+        .get("shipment")
+        .or(payload.get("orderReturn"))
+        .unwrap_or(payload);
+    let (lines, parcel) = (lines(part), part.get("number").unwrap_or(&Value::Null));
+    let lines = if lines.is_empty() { "no goods" } else { &lines };
+    match name {
+        "OrderClaimed" => (Tone::Plain, "claimed by the warehouse".to_owned()),
+        "OrderClaimReleased" => (Tone::Plain, "the claim is given back".to_owned()),
+        "OrderShipped" => (Tone::Plain, format!("parcel {parcel} shipped: {lines}")),
+        "OrderDelivered" => (Tone::Good, format!("parcel {parcel} delivered")),
+        "OrderUndeliverable" => (Tone::Warn, format!("parcel {parcel} is undeliverable")),
+        "OrderReturning" => (Tone::Plain, format!("a return begins: {lines}")),
+        "OrderReturned" => (Tone::Plain, format!("returned: {lines}")),
+        "OrderReturnRefused" => (
+            Tone::Bad,
+            format!("return refused: {}", text(part, "reason")),
+        ),
+        "LinesRestocked" if part.get("unsellable").is_some() => {
+            (Tone::Plain, format!("written off: {lines}"))
+        }
+        "LinesRestocked" => (Tone::Plain, format!("back in stock: {lines}")),
         other => (Tone::Plain, other.to_owned()),
     }
 }

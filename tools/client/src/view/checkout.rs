@@ -6,13 +6,20 @@ use tercet_contracts::{
     message,
     order::v1::Order,
 };
+use tercet_order_model::domain::Units;
 
-use super::{OrderView, declare::view, money, state};
+use super::{
+    OrderView,
+    after_sale::{ReturnView, ShipmentView},
+    basket, clock,
+    declare::view,
+    money, state,
+};
 use crate::{
     call,
     failure::Failure,
     remote::{Remote, required},
-    screen::TextStyle,
+    screen::{Record, TextStyle, Tone, fields},
 };
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
@@ -24,6 +31,14 @@ pub struct CheckoutView {
     customer_present: bool,
     challenge_required: bool,
     adjustments: Vec<AdjustmentView>,
+    claimed: bool,
+    /// Still to be shipped. Like the next two, by SKU.
+    open: Units,
+    shipped: Units,
+    returned: Units,
+    refunded_minor: i64,
+    shipments: Vec<ShipmentView>,
+    pub returns: Vec<ReturnView>,
 }
 
 view! {
@@ -40,8 +55,19 @@ impl CheckoutView {
     pub fn of(order: Option<pb::Order>) -> Result<Self, Failure> {
         let order = required(order, "order")?;
         let released: Order = current::convert(&order).map_err(anyhow::Error::from)?;
+        let units = |quantity: fn(&pb::OrderLine) -> i64| {
+            let lines = order.lines.iter().filter(|it| quantity(it) > 0);
+            lines.map(|it| (it.sku.clone(), quantity(it))).collect()
+        };
         Ok(Self {
             order: released.into(),
+            claimed: order.claimed,
+            open: units(|it| it.open_quantity),
+            shipped: units(|it| it.shipped_quantity),
+            returned: units(|it| it.returned_quantity),
+            refunded_minor: order.refunded_minor,
+            shipments: order.shipments.into_iter().map(Into::into).collect(),
+            returns: order.returns.into_iter().map(Into::into).collect(),
             reference: order.reference,
             customer_present: order.customer_present,
             challenge_required: order.challenge_required,
@@ -64,7 +90,49 @@ impl CheckoutView {
         let all: Vec<_> = all
             .map(|it| format!("{} {}", it.name, money(it.amount_minor, currency)))
             .collect();
-        self.order
-            .draw_with(style, &self.reference, &all.join(", "))
+        let order = self
+            .order
+            .draw_with(style, &self.reference, &all.join(", "));
+        let text = format!("{order}\n{}", fields(style, self.after_sale()));
+        text.trim_end().to_owned()
+    }
+
+    pub fn is_with_warehouse(&self) -> bool {
+        self.claimed || !self.shipments.is_empty()
+    }
+
+    /// Its parcels and returns, as names and values. Empty if it has none.
+    pub fn after_sale(&self) -> Vec<(&'static str, String)> {
+        let currency = &self.order.currency;
+        let parcels = self.shipments.iter().map(|it| ("parcel", it.sentence()));
+        let mut facts: Vec<_> = parcels
+            .chain(
+                self.returns
+                    .iter()
+                    .map(|it| ("return", it.sentence(currency))),
+            )
+            .collect();
+        if !facts.is_empty() {
+            facts.push(("to ship", basket(&self.open)));
+        }
+        if !self.returns.is_empty() {
+            facts.push(("refunded", money(self.refunded_minor, currency)));
+        }
+        facts
+    }
+}
+
+// As the warehouse lists it.
+impl Record for CheckoutView {
+    const HEADINGS: &'static [&'static str] = &["ORDER", "REFERENCE", "TO SHIP", "PLACED"];
+    const EMPTY: &'static str = "no orders wait";
+
+    fn cells(&self) -> Vec<(String, Tone)> {
+        vec![
+            (self.order.order_id.clone(), Tone::Plain),
+            (self.reference.clone(), Tone::Plain),
+            (basket(&self.open), Tone::Plain),
+            (clock(self.order.create_time.as_deref()), Tone::Dim),
+        ]
     }
 }

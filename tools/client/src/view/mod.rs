@@ -1,6 +1,7 @@
 //! The services' answers, as JSON and for people. The JSON's fields are never removed or renamed.
 
 mod admin;
+mod after_sale;
 mod bulk;
 mod catalogue;
 mod checkout;
@@ -14,6 +15,7 @@ mod stock;
 mod text;
 
 pub use admin::{AuditEntryView, OverviewView, figure};
+pub use after_sale::{DeliveryView, ReturnView};
 pub use bulk::{BulkItemView, BulkJobView, BulkTotalView, WholeBulkJobView};
 pub use catalogue::CatalogueView;
 pub use checkout::CheckoutView;

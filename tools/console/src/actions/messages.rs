@@ -6,7 +6,10 @@ use tercet_client::{
     remote::Remote,
     service::{self, Service},
 };
-use tercet_contracts::{admin::v1 as admin, inbox::v1::RedriveDeadLetterRequest};
+use tercet_contracts::{
+    admin::v1 as admin, current::order::v1::ResendDeliveriesRequest,
+    inbox::v1::RedriveDeadLetterRequest, message,
+};
 
 use super::{Form, Plan};
 use crate::{command::Command, pages::messages};
@@ -110,4 +113,28 @@ async fn fetch<'a>(
         ("Waiting events", event.waiting_count.to_string()),
     ];
     Ok((remote, facts))
+}
+
+pub(super) fn resend<'a>(form: &'a Form<'a>) -> Plan<'a> {
+    let request = message!(ResendDeliveriesRequest {
+        endpoint: form.id.to_owned(),
+        actor: form.actor.clone(),
+        reason: form.reason.clone()
+    });
+    let call = async move {
+        call!(
+            form.visit.remotes.order,
+            webhooks.resend_deliveries,
+            request
+        )
+        .await
+    };
+    let command = Command::new("webhook resend").argument(form.id);
+    Plan {
+        effect:
+            "Sends all failed deliveries of the endpoint now, and retries them for three more days."
+                .into(),
+        facts: vec![("Endpoint", form.id.to_owned())],
+        ..Plan::new("Send again", command, "/webhooks".into(), call)
+    }
 }

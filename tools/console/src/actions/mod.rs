@@ -1,6 +1,7 @@
 //! Actions: `/actions/{name}?id=…&value=…`. GET shows the plan and asks for a reason. POST makes the
 //! plan again from the current state, and runs it if that state is what the operator has seen.
 
+mod after_sale;
 mod bulk_jobs;
 mod messages;
 mod orders;
@@ -32,6 +33,11 @@ impl Form<'_> {
             "compensate-saga" | "turn-back-saga" => sagas::compensate(self).await,
             "close-saga" => sagas::close(self).await,
             "cancel-order" => orders::cancel(self).await,
+            "claim-order" => after_sale::claim(self).await,
+            "release-claim" => after_sale::release(self).await,
+            "ship-order" => after_sale::ship(self).await,
+            "return-lines" => after_sale::take_back(self).await,
+            "resend-webhooks" => Ok(messages::resend(self)),
             "rebuild-history" => Ok(orders::rebuild_history(self)),
             "redrive" => messages::redrive(self).await,
             "requeue" => messages::requeue(self).await,

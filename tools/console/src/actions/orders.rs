@@ -1,16 +1,24 @@
 //! Cancel an order, and rebuild the history of all orders.
 
-use tercet_client::{call, failure::Failure, remote::with_operator, send, view::money};
+use tercet_client::{
+    call,
+    failure::Failure,
+    remote::with_operator,
+    send,
+    view::{CheckoutView, money},
+};
 use tercet_contracts::order::v1 as pb;
 
 use super::{Form, Plan};
-use crate::{command::Command, pages::orders};
+use crate::command::Command;
 
 pub(super) async fn cancel<'a>(form: &'a Form<'a>) -> Result<Plan<'a>, Failure> {
-    let (order, remote) = (
-        orders::fetch(form.visit, form.id).await?,
-        &form.visit.remotes.order,
-    );
+    let remote = &form.visit.remotes.order;
+    let whole = CheckoutView::fetch(remote, form.id.to_owned()).await?;
+    let claimed = whole
+        .is_with_warehouse()
+        .then_some("The warehouse has the order. Take a return instead.");
+    let order = whole.order;
     let call = async move {
         let request = remote.keyed(
             pb::CancelOrderRequest {
@@ -37,7 +45,7 @@ pub(super) async fn cancel<'a>(form: &'a Form<'a>) -> Result<Plan<'a>, Failure> 
             ("Basket", order.basket()),
             ("Total", money(order.total_minor, &order.currency)),
         ],
-        refusal: matches!(order.state(), pb::order::State::Cancelling | pb::order::State::Cancelled).then_some("The order is cancelled already, or being cancelled."),
+        refusal: matches!(order.state(), pb::order::State::Cancelling | pb::order::State::Cancelled).then_some("The order is cancelled already, or being cancelled.").or(claimed),
         seen: order.state,
         ..Plan::new("Cancel the order", command, back, call)
     })

@@ -72,8 +72,9 @@ pub(super) async fn close<'a>(form: &'a Form<'a>) -> Result<Plan<'a>, Failure> {
     };
     let call = async move { call!(form.visit.remotes.order, sagas.close_saga, request).await };
     let mut plan = plan(&saga, "Close the saga", "saga close", call);
-    if !saga.is_of_an_order() {
-        let end = if end == OrderEnd::Confirmed {
+    let is_return = tercet_order_model::saga::is_returning(&saga.kind);
+    if is_return || !saga.is_of_an_order() {
+        let end = if is_return || end == OrderEnd::Confirmed {
             "done"
         } else {
             "undone"

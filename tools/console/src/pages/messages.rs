@@ -1,4 +1,4 @@
-//! Messages that wait for an operator: dead letters and quarantined events.
+//! Messages that wait for an operator: dead letters, quarantined events and failed webhooks.
 
 use axum::extract::Path;
 use serde_json::json;
@@ -6,9 +6,11 @@ use tercet_client::{
     call,
     failure::{Exit, Failure},
     remote::Remote,
-    view::{DeadLetterView, WholeDeadLetterView, timestamp},
+    view::{DeadLetterView, DeliveryView, WholeDeadLetterView, timestamp},
 };
-use tercet_contracts::{admin::v1 as admin, inbox::v1 as pb};
+use tercet_contracts::{
+    admin::v1 as admin, current::order::v1::ListFailedDeliveriesRequest, inbox::v1 as pb, message,
+};
 
 use super::views;
 use crate::{
@@ -88,4 +90,20 @@ pub(crate) async fn fetch_quarantined(
     Ok(call!(remote, admin.list_quarantined_events, request)
         .await?
         .events)
+}
+
+pub(crate) async fn webhooks(visit: Visit) -> Answer {
+    let page_token = visit.get("page").to_owned();
+    let request = message!(ListFailedDeliveriesRequest { page_token });
+    let page = call!(
+        visit.remotes.order,
+        webhooks.list_failed_deliveries,
+        request
+    )
+    .await?;
+    let data = json!({
+        "deliveries": views::<DeliveryView, _>(page.deliveries),
+        "next": visit.link_with("page", &page.next_page_token),
+    });
+    Ok(Page::new("webhooks.html", data).command(&Command::new("webhook list")))
 }

@@ -5,12 +5,13 @@ use futures::future::join_all;
 use serde_json::{Value, json};
 use tercet_client::{
     admin::OrderFilter,
+    after_sale::WaitingFilter,
     call,
     failure::{Exit, Failure},
     remote::{PAGE_SIZE_MAX, Remote},
     stuck,
     timeline::history_cut,
-    view::{CancelView, CheckoutView, OrderView, PaymentDetails, SagaView, state},
+    view::{CancelView, CheckoutView, OrderView, PaymentDetails, ReturnView, SagaView, state},
 };
 use tercet_contracts::{
     admin::v1::{AuditEntry, ListAuditEntriesRequest},
@@ -54,11 +55,21 @@ pub(crate) async fn list(visit: Visit) -> Answer {
     Ok(Page::new("orders.html", data).command(&command))
 }
 
+pub(crate) async fn waiting(visit: Visit) -> Answer {
+    let mut command = Command::new("order waiting");
+    let filter = visit.options::<WaitingFilter>(&mut command)?;
+    let (orders, next) = filter
+        .page(&visit.remotes.order, 0, visit.get("page").to_owned())
+        .await?;
+    let data = json!({ "orders": orders, "next": visit.link_with("page", &next) });
+    Ok(Page::new("shipping.html", data).command(&command))
+}
+
 /// Shows what can be read, also if a participant is down.
 pub(crate) async fn show(visit: Visit, Path(id): Path<String>) -> Answer {
     let whole = CheckoutView::fetch(&visit.remotes.order, id.clone()).await?;
     let (order, remotes) = (&whole.order, &visit.remotes);
-    let saga_ids = [order.saga_id.clone(), order.cancel_saga_id.clone()];
+
     let get_saga = |saga_id| async {
         optional(call!(remotes.order, sagas.get_saga, GetSagaRequest { saga_id }).await)
     };
@@ -70,12 +81,7 @@ pub(crate) async fn show(visit: Visit, Path(id): Path<String>) -> Answer {
         (fetch_headers(&visit, &events, &mut failures).await, events)
     };
     let (sagas, (headers, events), payment, reservation, on_order, on_payment) = tokio::join!(
-        join_all(
-            saga_ids
-                .into_iter()
-                .filter(|it| !it.is_empty())
-                .map(get_saga)
-        ),
+        join_all(saga_ids(&whole).into_iter().map(get_saga)),
         history,
         call!(
             remotes.payment,
@@ -110,7 +116,8 @@ pub(crate) async fn show(visit: Visit, Path(id): Path<String>) -> Answer {
         .is_none_or(|it| it.iter().any(has_captured));
     let data = json!({
         "order": whole,
-        "is_live": is_changing(order),
+        "after_sale": whole.after_sale(),
+        "is_live": is_changing(order) || whole.returns.iter().any(ReturnView::is_pending),
         "customer": customer,
         "basket": order.basket(),
         "because": order.cancel_reason.as_ref().map(CancelView::sentence),
@@ -124,6 +131,15 @@ pub(crate) async fn show(visit: Visit, Path(id): Path<String>) -> Answer {
     Ok(Page::new("order.html", data)
         .command(&command)
         .failures(failures))
+}
+
+fn saga_ids(whole: &CheckoutView) -> Vec<String> {
+    let returns = whole.returns.iter().map(|it| &it.return_id);
+    let all = [&whole.order.saga_id]
+        .into_iter()
+        .chain(returns)
+        .chain([&whole.order.cancel_saga_id]);
+    all.filter(|it| !it.is_empty()).cloned().collect()
 }
 
 fn has_captured(answer: &GetPaymentResponse) -> bool {

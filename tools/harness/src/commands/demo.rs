@@ -1,4 +1,4 @@
-//! `tercet demo`: the whole system, twelve orders, and an audit.
+//! `tercet demo`: the whole system, thirteen orders, and an audit.
 
 use clap::Args;
 use tercet_client::{failure::Failure, screen::Screen};

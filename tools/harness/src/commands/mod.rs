@@ -10,7 +10,7 @@ use tercet_client::{failure::Failure, screen::Screen, service::Service};
 /// A command and its options.
 #[derive(Debug, Subcommand)]
 pub enum Command {
-    /// Run the whole system: place twelve orders that finish in different ways, and audit the result
+    /// Run the whole system: place thirteen orders that finish in different ways, and audit the result
     Demo(demo::Demo),
     /// Measure throughput, latencies and CPU time under load
     Load(load::Load),

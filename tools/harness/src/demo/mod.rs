@@ -1,4 +1,4 @@
-//! The demo: twelve orders, one for each way in which an order can finish, placed in the real system.
+//! The demo: thirteen orders, one for each way in which an order can finish, placed in the real system.
 //!
 //! `scenarios` has a file for each order: what happens to it, and how it must finish. `scenario_run` has the
 //! actions of a scenario, `facts` reads what is stored about its order, and `report` prints the result. The

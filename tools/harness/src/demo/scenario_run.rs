@@ -32,7 +32,7 @@ use super::{
 use crate::{challenge, history};
 
 /// Enough for every order of the demo, also on a slow machine.
-const FINISHED_WITHIN: Duration = Duration::from_secs(40);
+pub(super) const FINISHED_WITHIN: Duration = Duration::from_secs(40);
 const STATE_WITHIN: Duration = Duration::from_secs(20);
 
 /// One run of a scenario.
@@ -328,7 +328,11 @@ impl<'a> ScenarioRun<'a> {
     }
 }
 
-fn keyed<T>(remote: &Remote, message: T, key: &str) -> Result<tonic::Request<T>, Status> {
+pub(super) fn keyed<T>(
+    remote: &Remote,
+    message: T,
+    key: &str,
+) -> Result<tonic::Request<T>, Status> {
     let request = remote.keyed(message, key);
     request.map_err(|failure| Status::invalid_argument(failure.what))
 }

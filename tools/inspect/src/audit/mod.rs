@@ -30,8 +30,8 @@ pub use tercet_processor::Rate;
 use time::OffsetDateTime;
 pub use topics::{Publication, Record, TopicSource, Topics};
 
-use crate::endpoints::SIMULATOR_KEY;
 pub use crate::models::{Evidence, Outbox, Sources};
+use crate::{endpoints::SIMULATOR_KEY, models::Sales};
 
 /// What an audit reads, and how.
 #[derive(Debug, Clone)]
@@ -79,22 +79,23 @@ pub async fn run(
     let mut reader = Box::pin(reader::Reader::open(sources, options, note)).await?;
     let mut outcome = Outcome::new(judge(&reader.empty_page(), options.settle), options.since);
     while let Some((page, elapsed)) = reader.next_page().await? {
-        outcome.judge(&page, options.settle.saturating_add(elapsed), &reader.gaps);
+        let settle = options.settle.saturating_add(elapsed);
+        outcome.judge(&page, &reader.sales, settle, &reader.gaps);
         note(&format!("{} orders", outcome.report.scope.orders));
     }
     note("stock");
-    let none = gaps::Gaps(Vec::new());
-    (reader.read_stock(|page| outcome.judge(&page, options.settle, &none))).await?;
+    let (none, sales) = (gaps::Gaps(Vec::new()), Sales::default());
+    (reader.read_stock(|page| outcome.judge(&page, &sales, options.settle, &none))).await?;
     outcome.other_charges = reader.other_charges();
     Ok(outcome.finish(reader.gaps))
 }
 
-/// Applies every invariant.
+/// Applies every invariant. `evidence` has no parcels and returns: only [`run`] judges those.
 pub fn judge(evidence: &Evidence, settle: Duration) -> Report {
     let verdicts = invariants::ALL.iter().map(|invariant| Verdict {
         invariant: invariant.name,
         promise: invariant.promise,
-        findings: (invariant.check)(evidence, settle),
+        findings: (invariant.check)(evidence, &Sales::default(), settle),
         skipped: (invariant.skips)(evidence),
     });
     Report::new(evidence, settle, verdicts.collect())

@@ -16,6 +16,7 @@ use time::OffsetDateTime;
 use uuid::Uuid;
 
 use super::{Evidence, Finding, LeftOut, Report, gaps::Gaps, invariants};
+use crate::models::Sales;
 
 /// Of one invariant. A wrong key makes a finding of every order, and those must not fill the memory.
 const LISTED_MAX: usize = 10_000;
@@ -64,14 +65,14 @@ impl Outcome {
     }
 
     /// Applies every invariant whose sources were read.
-    pub(super) fn judge(&mut self, page: &Evidence, settle: Duration, gaps: &Gaps) {
+    pub(super) fn judge(&mut self, page: &Evidence, sales: &Sales, settle: Duration, gaps: &Gaps) {
         self.report.scope.add(page);
         let results = self.report.verdicts.iter_mut().zip(&mut self.tallies);
         for (invariant, (verdict, tally)) in invariants::ALL.iter().zip(results) {
             if invariant.needs.iter().any(|it| gaps.has(*it)) {
                 continue;
             }
-            for finding in (invariant.check)(page, settle) {
+            for finding in (invariant.check)(page, sales, settle) {
                 if tally.count >= LISTED_MAX {
                     self.unlisted_findings += 1;
                     tally.add(&finding, page);

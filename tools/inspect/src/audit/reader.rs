@@ -51,6 +51,8 @@ pub(super) struct Reader<'a> {
     work: PerService<Scratch>,
     began: (Instant, OffsetDateTime),
     pub(super) gaps: Gaps,
+    /// Of the latest page.
+    pub(super) sales: models::Sales,
 }
 
 struct Databases<'a> {
@@ -98,6 +100,7 @@ impl<'a> Reader<'a> {
             work: PerService::from_fn(|_| Scratch::new()).transpose()?,
             began: (Instant::now(), tercet_client::settings::now()),
             gaps: Gaps(options.left_out.clone()),
+            sales: models::Sales::default(),
         };
         reader.copy_books(&sources.gateway_url, note).await?;
         note("topics");
@@ -231,6 +234,7 @@ impl<'a> Reader<'a> {
         let read = self.gaps.read(Part::Database(service), async {
             let database = self.databases.begin(service, BEGIN_PAGE).await?;
             page.read_rows(service, database, &uuids(ids)).await?;
+            self.sales.read_rows(service, database, &uuids(ids)).await?;
             let mut events = outbox::events_of(database, ids).await?;
             outbox::mark_unconfirmed(database, &mut events).await?;
             let mut guards = Vec::new();

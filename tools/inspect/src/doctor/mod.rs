@@ -4,14 +4,12 @@
 //! Every check names its purpose, and has a timeout.
 
 mod catalogue;
-mod check;
 mod databases;
 mod disk;
 mod passwords;
 mod ports;
 pub mod programs;
 mod replication;
-mod report;
 mod requirements;
 mod restore;
 mod running;
@@ -21,8 +19,7 @@ pub mod versions;
 
 use std::{path::PathBuf, time::Duration};
 
-pub use check::{Check, Level, Purpose};
-pub use report::Report;
+pub use tercet_client::checkup::{Check, Level, Purpose, Report};
 
 use tercet_client::service::PerService;
 
@@ -76,12 +73,24 @@ pub async fn doctor(setup: &Setup, programs: impl AsyncFn(Purpose) -> Vec<Check>
             let (brokers, prefix) = (&setup.endpoints.brokers, &setup.endpoints.topic_prefix);
             checks.extend(Box::pin(topic_replicas::checks(brokers, prefix)).await);
         }
+        checks.push(cancellations());
         checks.extend(Box::pin(system.catalogue_checks(setup)).await);
     }
     if setup.purposes.is_empty() {
         soften(&mut checks, system.is_up());
     }
     Report::new(checks)
+}
+
+fn cancellations() -> Check {
+    let name = tercet_order_model::CANCEL_HOURS_VARIABLE;
+    let found = match tercet_connect::Variables::from_env().get(name) {
+        Some(hours) => format!("{name}: customers can cancel for {hours} hours"),
+        None => format!(
+            "{name} is not set here: customers can cancel any order until it is claimed or shipped"
+        ),
+    };
+    Check::ok(Purpose::Running, "cancellations", found)
 }
 
 /// It is not known what Tercet is used for: what only another purpose needs is no problem yet.

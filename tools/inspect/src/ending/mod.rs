@@ -1,15 +1,14 @@
 //! How an order must have ended: the rules over everything that is stored about it. The audit applies them
 //! to every order that has finished, the demo to each of its scenarios.
 
-mod check;
 mod ended;
 
 use tercet_inventory_model::State;
 use tercet_order_model::domain::OrderState;
 use tercet_payment_model::Status;
 
-pub use check::Check;
 pub use ended::{Ended, Money, ledger};
+pub use tercet_client::checkup::rule::Check;
 
 /// In place of the state of a row that does not exist.
 pub(crate) const NONE: &str = "none";

@@ -32,11 +32,14 @@ pub async fn why(endpoints: &Endpoints, id: &str) -> Report {
 pub async fn why_with_archive(endpoints: &Endpoints, id: &str) -> (Report, Option<Tombstone>) {
     let began = Instant::now();
     // Boxed, because it is large.
-    let (facts, tombstone) = Box::pin(gather::gather_with_archive(endpoints, id)).await;
-    let diagnosis = match &tombstone {
+    let (facts, (tombstone, sold)) = Box::pin(gather::gather_with_archive(endpoints, id)).await;
+    let mut diagnosis = match &tombstone {
         Some(tombstone) => causes::diagnose_archived(&facts, tombstone),
         None => diagnose(&facts),
     };
+    if let Some((order, sold)) = facts.order().zip(sold) {
+        causes::add_after_sale(&mut diagnosis, order, &sold.after_sale);
+    }
     (
         Report::new(diagnosis, began.elapsed(), READ_WITHIN),
         tombstone,

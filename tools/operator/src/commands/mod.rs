@@ -1,5 +1,6 @@
 //! The commands: one file for each noun, with its arguments and what each verb does.
 
+mod after_sale;
 mod archive;
 mod audit;
 mod bulk;
@@ -23,6 +24,7 @@ mod stock;
 mod tail;
 mod topic;
 mod trace;
+pub(crate) mod webhook;
 mod why;
 
 use clap::Subcommand;
@@ -36,7 +38,7 @@ use tercet_inspect::doctor::{Check, Purpose};
 
 #[derive(Debug, Subcommand)]
 pub enum Command {
-    /// Place, read, watch and cancel orders
+    /// Place, read, cancel, ship and return orders
     #[command(subcommand)]
     Order(order::Order),
     /// List, change, import and export products

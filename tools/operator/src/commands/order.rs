@@ -1,31 +1,31 @@
 //! `tercet order`: place, get, list, watch, cancel.
 
-use std::{str::FromStr, time::Duration};
+use std::time::Duration;
 
 use clap::{Args, Subcommand};
 use tercet_client::{
     admin::OrderFilter,
+    after_sale::parse_units,
     failure::{Exit, Failure},
-    ids,
     remote::{Remote, required, with_operator},
     screen::{Screen, TextStyle},
     settings::Global,
     view::{CancelView, CheckoutView, OrderView, money},
 };
 use tercet_contracts::{
-    current::order::v1::{OrderLine, PlaceOrderRequest},
+    current::order::v1::{OrderLine, PlaceOrderRequest, Units},
     message,
     order::v1 as pb,
 };
 use tercet_money::{Currency, Money};
 use tokio::time::{Instant, sleep};
 use tokio_stream::StreamExt as _;
-use tonic::Request;
 
 use crate::commands::{
+    after_sale::AfterSale,
     history,
     pages::{self, Limit},
-    reconnect::reconnecting,
+    reconnect::{copy, key, reconnecting, with_key},
 };
 
 const RECONNECT_EVERY: Duration = Duration::from_millis(200);
@@ -48,6 +48,8 @@ Example:
     Watch(OrderId),
     /// Cancel an order; if it is confirmed, its money is refunded and its stock returned
     Cancel(Cancel),
+    #[command(flatten)]
+    AfterSale(AfterSale),
     /// Show the events of all three services for one order
     History(OrderId),
     /// Delete the history of all orders, and build it again from the topics
@@ -57,8 +59,8 @@ Example:
 #[derive(Debug, Args)]
 pub struct Place {
     /// What to order and how many of each
-    #[arg(required = true, value_name = "SKU=QUANTITY")]
-    lines: Vec<Line>,
+    #[arg(required = true, value_name = "SKU=QUANTITY", value_parser = parse_units)]
+    lines: Vec<Units>,
     /// The customer
     #[arg(long, value_name = "ID")]
     customer: String,
@@ -122,30 +124,6 @@ pub struct Cancel {
     watch: bool,
 }
 
-/// `SKU=QUANTITY`.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Line {
-    sku: String,
-    quantity: i64,
-}
-
-impl FromStr for Line {
-    type Err = String;
-
-    fn from_str(text: &str) -> Result<Self, String> {
-        let (sku, quantity) = text.split_once('=').unwrap_or((text, "1"));
-        if sku.is_empty() {
-            return Err("there is no SKU before the =".to_owned());
-        }
-        let quantity = quantity.parse();
-        let (sku, quantity) = (
-            sku.to_owned(),
-            quantity.map_err(|_| format!("the quantity of {text:?} is not a whole number"))?,
-        );
-        Ok(Self { sku, quantity })
-    }
-}
-
 impl Order {
     pub async fn run(self, global: &Global, screen: &Screen) -> Result<(), Failure> {
         let remote = Remote::order(global)?;
@@ -157,6 +135,7 @@ impl Order {
             Self::History(OrderId { order_id }) => history::show(&remote, screen, order_id).await,
             Self::RebuildHistory(args) => args.run(&remote, screen).await,
             Self::Cancel(args) => args.run(&remote, screen).await,
+            Self::AfterSale(command) => command.run(&remote, screen).await,
         }
     }
 }
@@ -307,11 +286,6 @@ async fn follow(
     Ok(())
 }
 
-fn copy<T: Clone>(request: &Request<T>) -> Request<T> {
-    let (metadata, extensions) = (request.metadata().clone(), request.extensions().clone());
-    Request::from_parts(metadata, extensions, request.get_ref().clone())
-}
-
 fn draw_change(order: &OrderView, style: TextStyle) -> String {
     let reason = order.cancel_reason.as_ref();
     let why = reason.map_or_else(|| order.stage.clone(), CancelView::sentence);
@@ -320,34 +294,9 @@ fn draw_change(order: &OrderView, style: TextStyle) -> String {
     line.trim_end().to_owned()
 }
 
-/// Printed before the call: if no answer comes, a retry needs it.
-fn key(given: Option<String>, screen: &Screen) -> String {
-    let key = given.unwrap_or_else(ids::fresh_key);
-    screen.note(&format!("idempotency-key: {key}"));
-    key
-}
-
-/// Without an answer it is unknown whether the call took effect; under the same key that does not matter.
-fn with_key(failure: Failure, key: &str) -> Failure {
-    failure.advise_retry(&format!("--key {key}"))
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn line_is_a_sku_and_a_quantity() {
-        let line = |sku: &str, quantity| {
-            let sku = sku.to_owned();
-            Ok(Line { sku, quantity })
-        };
-        assert_eq!("CUP=3".parse(), line("CUP", 3));
-        assert_eq!("CUP".parse(), line("CUP", 1));
-        let error = "CUP=many".parse::<Line>().unwrap_err();
-        assert_eq!(error, "the quantity of \"CUP=many\" is not a whole number");
-        assert!("=3".parse::<Line>().is_err());
-    }
 
     #[test]
     fn call_without_an_answer_is_retried_under_its_key() {

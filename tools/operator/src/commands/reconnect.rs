@@ -2,8 +2,9 @@
 
 use std::{error::Error, iter::successors, time::Duration};
 
+use tercet_client::{failure::Failure, ids, screen::Screen};
 use tokio::time::{Instant, sleep};
-use tonic::{Status, TimeoutExpired};
+use tonic::{Request, Status, TimeoutExpired};
 
 const PAUSE: Duration = Duration::from_millis(200);
 /// Short, because a service that is down must be reported soon.
@@ -31,6 +32,23 @@ pub(crate) async fn reconnecting<T, F: Future<Output = Result<T, Status>>>(
 fn is_connection_error(status: &Status) -> bool {
     let mut causes = successors(status.source(), |error| (**error).source()).peekable();
     causes.peek().is_some() && !causes.any(<dyn Error>::is::<TimeoutExpired>)
+}
+
+pub(super) fn copy<T: Clone>(request: &Request<T>) -> Request<T> {
+    let (metadata, extensions) = (request.metadata().clone(), request.extensions().clone());
+    Request::from_parts(metadata, extensions, request.get_ref().clone())
+}
+
+/// Printed before the call: if no answer comes, a retry needs it.
+pub(super) fn key(given: Option<String>, screen: &Screen) -> String {
+    let key = given.unwrap_or_else(ids::fresh_key);
+    screen.note(&format!("idempotency-key: {key}"));
+    key
+}
+
+/// Without an answer it is unknown whether the call took effect; under the same key that does not matter.
+pub(super) fn with_key(failure: Failure, key: &str) -> Failure {
+    failure.advise_retry(&format!("--key {key}"))
 }
 
 #[cfg(test)]

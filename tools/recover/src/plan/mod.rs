@@ -3,6 +3,7 @@
 //! The order decides: a confirmed one gets its payment and its stock back, and a cancelled or lost one keeps neither.
 //! One that is being placed is left to its saga, unless the saga cannot go on.
 
+mod after_sale;
 mod payment;
 mod stock;
 #[cfg(test)]
@@ -49,7 +50,13 @@ impl Case {
             _ => matches!(step, Step::Cancel | Step::Compensate) || step.refund().is_some(),
         };
         let refund = payment::refundable(&self.facts).filter(|(minor, _)| *minor > 0);
-        refund.filter(|_| self.steps.iter().any(refunds))
+        let share = self.steps.iter().find_map(|step| match step {
+            Step::RepeatReturn(it) => {
+                Some((it.amount_minor, &*self.facts.order.as_ref()?.currency))
+            }
+            _ => None,
+        });
+        refund.filter(|_| self.steps.iter().any(refunds)).or(share)
     }
 
     /// What was found for a step, and what is done about it.
@@ -115,7 +122,10 @@ fn steps(facts: &Facts, available: &mut BTreeMap<String, i64>) -> Vec<Step> {
             Step::RecordLostEvents(behind)
         });
     }
-    steps
+    match after_sale::question(facts) {
+        Some(question) if !is_left_out && !steps.is_empty() => vec![question],
+        _ => steps,
+    }
 }
 
 /// `None` if it is not for this program to say.
@@ -138,7 +148,11 @@ fn order_step(facts: &Facts, order: &Order) -> Option<Step> {
             hold.is_none_or(|it| it > HoldStage::Challenged)
                 .then_some(Step::Wake)
         }
-        OrderState::Confirmed if has_lost_its_cancellation(facts, order) => Some(Step::Cancel),
+        OrderState::Confirmed => after_sale::step(facts, order).or_else(|| {
+            // After the returns, so that it takes back only the rest.
+            let is_due = stock::lost_returns(facts).is_empty();
+            (is_due && has_lost_its_cancellation(facts, order)).then_some(Step::Cancel)
+        }),
         _ => None,
     }
 }

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use tercet_inventory_model::{State, recovery::Reservation};
-use tercet_order_model::{OrderState, recovery::Order};
+use tercet_order_model::{OrderState, domain::Return, recovery::Order};
 
 use super::{Wanted, ask};
 use crate::{
@@ -16,8 +16,13 @@ pub(super) fn step(
     wanted: Wanted<'_>,
     available: &mut BTreeMap<String, i64>,
 ) -> Option<Step> {
+    let lost = lost_returns(facts);
     let wanted = match wanted {
         Wanted::Open(order) if order.is_capturing() => Wanted::Kept(order),
+        // Units that could not be sold again must not come back with the rest.
+        Wanted::Undone if lost.iter().any(|it| it.is_unsellable) => {
+            Wanted::Kept(facts.order.as_ref()?)
+        }
         wanted => wanted,
     };
     let Some(reservation) = &facts.reservation else {
@@ -29,6 +34,7 @@ pub(super) fn step(
         };
     };
     match (reservation.state()?, wanted) {
+        (State::Committed, _) if !lost.is_empty() => Some(Step::Restock(lost)),
         (State::Pending, Wanted::Kept(_)) => Some(Step::Commit),
         (State::Expired, Wanted::Kept(order)) => Some(take(order, available, Step::Commit)),
         (State::Released | State::Refused, Wanted::Kept(_)) => Some(ask(
@@ -43,6 +49,31 @@ pub(super) fn step(
         (State::Committed, Wanted::Open(order)) if order.is_releasing_stock() => Some(Step::Return),
         _ => None,
     }
+}
+
+/// The order's completed returns that the stock journal lacks, unless all stock is back.
+pub(super) fn lost_returns(facts: &Facts) -> Vec<Return> {
+    if facts.reservation.as_ref().and_then(Reservation::state) == Some(State::Returned) {
+        return Vec::new();
+    }
+    let known = facts
+        .reservation
+        .as_ref()
+        .map_or(&[][..], |it| &it.return_ids);
+    let is_lost = |order: &Order, it: &Return| {
+        it.is_completed()
+            && !it.lines.is_empty()
+            && !known.contains(&it.id)
+            && !order.closed_saga_ids.contains(&it.id)
+    };
+    let lost = facts.order.iter().flat_map(|order| {
+        order
+            .after_sale
+            .returns
+            .iter()
+            .filter(|it| is_lost(order, it))
+    });
+    lost.cloned().collect()
 }
 
 /// A refusal would be the command's outcome for ever, so `step` is taken only if there is enough.

@@ -40,7 +40,7 @@ const ROWS: [(Service, &str); 6] = [
     ),
     (
         Service::Inventory,
-        "SELECT concat_ws('|', r.id, r.order_id, string_agg(sku || '=' || quantity, ' ' ORDER BY sku))
+        "SELECT concat_ws('|', r.id, r.order_id, string_agg(sku || '=' || quantity + returned, ' ' ORDER BY sku))
            FROM reservations r LEFT JOIN reservation_lines l ON l.reservation_id = r.id GROUP BY r.id",
     ),
     (

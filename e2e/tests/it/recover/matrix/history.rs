@@ -1,8 +1,9 @@
 //! What customers, operators and banks do, with every operation that moves money or stock.
 
 use rand::{RngExt as _, rngs::StdRng};
+use tercet_client::remote::with_operator;
 use tercet_contracts::{
-    order::v1::Order,
+    order::v1::{CancelOrderRequest, Order},
     payment::v1::{DoubtPaymentRequest, RefundPartRequest, payment},
 };
 use tercet_grpc_status::is_transient;
@@ -11,12 +12,17 @@ use tonic::Status;
 use uuid::Uuid;
 
 use crate::{
-    fixture::{Basket, FINISHES_WITHIN, Fixture, checkout},
+    fixture::{
+        Basket, FINISHES_WITHIN, Fixture,
+        after_sale::{answer, units_back},
+        checkout,
+    },
     recover::scene::{VISA, cancel},
 };
 use Step::{
-    Authenticate, Buy, Cancel, Challenge, Charge, Decline, Deliver, Dispute, Expire, FailRefunds,
-    Free, NotCaptured, RefundOutside, RefundPart, Release, Reopen, Repay, Shard,
+    Authenticate, Buy, Cancel, Challenge, Charge, Claim, Decline, Deliver, Dispute, Expire,
+    FailRefunds, Free, NotCaptured, RefundOutside, RefundPart, Release, Reopen, Repay, Return,
+    ReturnBroken, Shard, Ship, Unclaim,
 };
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -45,12 +51,21 @@ pub(super) enum Step {
     NotCaptured,
     /// Places an order that costs nothing.
     Free,
+    Claim,
+    Unclaim,
+    Ship,
+    /// One unit, like the next.
+    Return,
+    ReturnBroken,
 }
 
 const HELD: Step = Charge("pm_sim_confirm_held");
 const DISPUTED: Step = Dispute("needs_response");
 
-const STORIES: [&[Step]; 20] = [
+const STORIES: [&[Step]; 23] = [
+    &[Buy, Ship, Return, ReturnBroken],
+    &[Buy, ReturnBroken, Return, Cancel],
+    &[Buy, Claim, Unclaim, Cancel],
     &[Challenge],
     &[Challenge, Authenticate("succeeded")],
     &[Challenge, Authenticate("succeeded"), Cancel],
@@ -98,7 +113,11 @@ impl Play {
             story,
             backup,
             sku: format!("E2E-MATRIX-{number}"),
-            quantity: random.random_range(1..=5),
+            quantity: random.random_range(if story.contains(&Return) {
+                3..=5
+            } else {
+                1..=5
+            }),
             part_minor: random.random_range(1..1_000),
             id: Uuid::now_v7(),
             order: Order::default(),
@@ -154,6 +173,9 @@ impl Play {
                 fixture.charging(&self.order).await;
             }
             Challenge | Authenticate(_) | NotCaptured | Free => self.check_out(fixture, step).await,
+            Claim | Unclaim | Ship | Return | ReturnBroken => {
+                self.after_sale(fixture, step).await.unwrap();
+            }
             Expire => expire(fixture, order).await,
             Release => {
                 assert!(api.release(&order.payment_id).await);
@@ -189,6 +211,22 @@ impl Play {
                 fixture
                     .payment_when(order, |it| it.state() == payment::State::Refunded)
                     .await;
+            }
+        }
+    }
+
+    async fn after_sale(&self, fixture: &Fixture, step: Step) -> Result<(), String> {
+        match step {
+            Claim => fixture.claim(&self.order).await,
+            Unclaim => fixture.release_claim(&self.order).await,
+            Ship => fixture.ship(&self.order).await,
+            _ => {
+                let mut unit = units_back(&self.order, 1);
+                unit.unsellable = step == ReturnBroken;
+                fixture
+                    .take_back(&format!("{step:?}"), unit)
+                    .await
+                    .map(drop)
             }
         }
     }
@@ -237,7 +275,32 @@ impl Play {
                         self.later_orders.push(placed);
                     }
                 }
-                Cancel => drop(answered(async || api.cancel(&order.order_id).await).await),
+                Cancel if self.story.contains(&Return) || self.story.contains(&Claim) => {
+                    drop(fixture.cancel_sale(order).await);
+                }
+                // Only an operator's cancel is accepted before the recovery.
+                Cancel => {
+                    let (to, order_id) = (api.order_service(), &order.order_id);
+                    let request = || {
+                        to.keyed(
+                            CancelOrderRequest {
+                                order_id: order_id.clone(),
+                            },
+                            &Uuid::now_v7().to_string(),
+                        )
+                        .unwrap()
+                    };
+                    drop(
+                        answer(async || {
+                            to.orders()
+                                .cancel_order(with_operator(request(), "e2e", "again"))
+                                .await
+                        })
+                        .await,
+                    );
+                }
+                // The other return and the parcel are left to the recovery.
+                Return => drop(self.after_sale(fixture, Return).await),
                 RefundPart => drop(answered(async || self.refund_part(fixture).await).await),
                 Reopen => drop(answered(async || self.reopen(fixture).await).await),
                 _ => {}

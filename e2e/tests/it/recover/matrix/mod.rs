@@ -91,18 +91,25 @@ impl Cell {
             each(plays.iter_mut().map(|it| it.repeat_lost_calls(&fixture))).await;
             each(plays.iter_mut().map(|it| it.order_the_same_goods(&fixture))).await;
         }
+        let shipped = plays
+            .iter()
+            .find(|it| it.backup == 0 && it.story.contains(&history::Step::Ship));
+        let options = format!(
+            "--reason restored --yes --refund-shipped {}",
+            shipped.unwrap().order.order_id
+        );
         // A shortage lasts until the lost delivery is repeated, and a debt until its repayment is.
-        recover(&fixture, "--reason restored --yes").await;
+        recover(&fixture, &options).await;
         each(plays.iter_mut().map(|it| it.repeat_lost_calls(&fixture))).await;
-        let (_, left) = recover(&fixture, "--reason restored --yes").await;
+        let (_, left) = recover(&fixture, &options).await;
         let mut faults = oracle::unexpected_cases(&left);
         each(plays.iter().map(|it| it.pass_open_challenge(&fixture))).await;
         fixture.all_ended(FINISHES_WITHIN).await;
         each(plays.iter_mut().map(|it| it.end(&fixture))).await;
-        let (exit, left) = recover(&fixture, "--reason restored --yes").await;
+        let (exit, left) = recover(&fixture, &options).await;
         faults.extend((exit != 0).then(|| format!("cases are left: {left}")));
 
-        faults.extend(oracle::faults(&fixture, &plays).await);
+        faults.extend(oracle::faults(&fixture, &plays, &self.restored).await);
         let (name, took) = (self.name(), began.elapsed());
         print_line(&format!(
             "{name}: {} plays, {} faults, {took:.0?}",

@@ -3,12 +3,13 @@
 use serde_json::Value;
 use tercet_contracts::order::v1::{Order, order::State};
 use tercet_inspect::records::ProcessorRecords;
+use tercet_order_model::Service;
 use tercet_testbed::eventually;
 use tokio::time::{Instant, sleep};
 
 use super::history::{Play, Step, answered};
 use crate::{
-    fixture::{Fixture, SOON},
+    fixture::{Fixture, PRICE_MINOR, SOON},
     recover::scene::books,
 };
 
@@ -36,12 +37,12 @@ pub(super) fn unexpected_cases(lines: &Value) -> Vec<String> {
 }
 
 /// What stays wrong. Events may still be on their way.
-pub(super) async fn faults(fixture: &Fixture, plays: &[Play]) -> Vec<String> {
+pub(super) async fn faults(fixture: &Fixture, plays: &[Play], restored: &[Service]) -> Vec<String> {
     let deadline = Instant::now() + SOON / 2;
     loop {
         let (books, mut faults) = (books(fixture).await, Vec::new());
         for play in plays {
-            let found = of_play(fixture, &books, play).await.into_iter();
+            let found = of_play(fixture, &books, play, restored).await.into_iter();
             faults.extend(
                 found.map(|it| format!("{:?}, backup after {}: {it}", play.story, play.backup)),
             );
@@ -60,13 +61,27 @@ pub(super) async fn faults(fixture: &Fixture, plays: &[Play]) -> Vec<String> {
 /// A name, what was found, and what is right.
 type Figure = (&'static str, i64, i64);
 
-async fn of_play(fixture: &Fixture, books: &ProcessorRecords, play: &Play) -> Vec<String> {
+async fn of_play(
+    fixture: &Fixture,
+    books: &ProcessorRecords,
+    play: &Play,
+    restored: &[Service],
+) -> Vec<String> {
     let (mut figures, mut sold) = (Vec::new(), 0);
     for order in [&play.order].into_iter().chain(&play.later_orders) {
         let now = answered(async || fixture.api.order(&order.order_id).await)
             .await
             .ok();
         sold += i64::from(is_confirmed(now.as_ref())) * play.quantity;
+        if order.order_id == play.order.order_id && play.story.contains(&Step::Return) {
+            // One unit is back on the shelf. One is broken, unless both databases that knew it have lost the order.
+            let is_known = now.is_some() || !restored.contains(&Service::Inventory);
+            sold += if is_confirmed(now.as_ref()) {
+                -1
+            } else {
+                is_known.into()
+            };
+        }
         let of_order = of_order(fixture, books, play, order, now.as_ref()).await;
         figures.extend(of_order.into_iter().map(|it| (&order.order_id, it)));
     }
@@ -111,7 +126,9 @@ async fn of_order(
     let owed = payment.as_ref().map_or(0, |it| it.owed_minor);
     let kept =
         account.captured() - account.refunded() - account.charged_back() - transferred - owed;
-    let given = i64::from(story.contains(&Step::RefundPart)) * play.part_minor;
+    let returned = 2 * i64::from(story.contains(&Step::Return));
+    let given =
+        i64::from(story.contains(&Step::RefundPart)) * play.part_minor + returned * PRICE_MINOR;
     let confirmed = i64::from(is_confirmed(now));
     let mut figures = vec![
         ("the open hold", account.has_open_hold().into(), 0),
@@ -137,6 +154,12 @@ async fn of_order(
         .iter()
         .any(|it| story.contains(it));
         figures.extend(is_first.then_some(("the confirmation", confirmed, (!is_undone).into())));
+        let line = fixture.sale(order).await.lines.remove(0);
+        let shipped = i64::from(story.contains(&Step::Ship)) * play.quantity;
+        figures.extend([
+            ("shipped", line.shipped_quantity, shipped),
+            ("returned", line.returned_quantity, returned),
+        ]);
         let is_shown = now.stage.contains("a refund failed");
         figures.push(("the notice of a debt", is_shown.into(), (owed > 0).into()));
     }

@@ -86,11 +86,20 @@ impl Schemas {
         if in_body == 0 {
             return operation;
         }
-        let body = json!({"required": true, "content": content(self.message(&method.input()))});
+        let body = self.fields_of(&method.input(), |it| !route.has_variable(it.name()));
+        let body = json!({"required": true, "content": content(body)});
         with(operation, "requestBody", body)
     }
 
     fn message(&mut self, message: &MessageDescriptor) -> Value {
+        self.fields_of(message, |_| true)
+    }
+
+    fn fields_of(
+        &mut self,
+        message: &MessageDescriptor,
+        is_listed: impl Fn(&FieldDescriptor) -> bool,
+    ) -> Value {
         let name = message
             .full_name()
             .trim_start_matches(message.package_name())
@@ -98,11 +107,11 @@ impl Schemas {
         if !self.0.contains_key(&name) {
             // First, because a message may contain itself.
             self.0.insert(name.clone(), Value::Null);
-            let properties: Map<_, _> = message
-                .fields()
+            let fields = || message.fields().filter(&is_listed);
+            let properties: Map<_, _> = fields()
                 .map(|it| (it.json_name().to_owned(), self.field(&it)))
                 .collect();
-            let required = message.fields().filter(|it| has_behavior(it, REQUIRED));
+            let required = fields().filter(|it| has_behavior(it, REQUIRED));
             let required: Vec<_> = required.map(|it| it.json_name().to_owned()).collect();
             let mut schema = json!({"type": "object", "properties": properties});
             if !required.is_empty() {

@@ -1,10 +1,12 @@
 //! Orders and products: types and rules without IO or clock.
 
+mod after_sale;
 mod ids;
 mod order;
 mod product;
 mod text;
 
+pub use after_sale::{AfterSale, Change, Return, Shipment, ShipmentState, Units};
 pub use ids::{EventId, OrderId, PaymentId, ReservationId, SagaId};
 pub use order::{
     CancelReason, LINES_MAX, MissingLine, NewOrder, Order, OrderIds, OrderState, PricedLine,

@@ -5,6 +5,7 @@ use time::OffsetDateTime;
 
 use crate::domain::{
     Currency, CustomerId, Money, OrderId, PaymentId, PaymentMethod, ReservationId, SagaId, Sku,
+    Units,
 };
 
 /// Per order.
@@ -95,6 +96,13 @@ pub struct MissingLine {
 }
 
 impl Order {
+    pub fn units(&self) -> Units {
+        self.lines
+            .iter()
+            .map(|it| (it.sku.to_string(), it.quantity))
+            .collect()
+    }
+
     pub fn latest_saga_id(&self) -> SagaId {
         self.cancel_saga_id.unwrap_or(self.saga_id)
     }

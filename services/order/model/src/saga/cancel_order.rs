@@ -7,7 +7,7 @@ use tercet_saga::{Failure, Notice, Saga, Step, Verdict};
 use super::about::{About, OrderSaga};
 use crate::{
     Service,
-    domain::{Currency, OrderId, PaymentId, ReservationId},
+    domain::{Currency, Order, OrderId, PaymentId, ReservationId},
 };
 
 pub const MARK_CANCELLING: &str = "mark-cancelling";
@@ -25,6 +25,18 @@ pub struct ConfirmedOrder {
     pub reservation_id: ReservationId,
     pub total_minor: i64,
     pub currency: Currency,
+}
+
+impl From<&Order> for ConfirmedOrder {
+    fn from(order: &Order) -> Self {
+        Self {
+            order_id: order.id,
+            payment_id: order.payment_id,
+            reservation_id: order.reservation_id,
+            total_minor: order.total_minor,
+            currency: order.currency,
+        }
+    }
 }
 
 /// Commands to payment-service and inventory-service.

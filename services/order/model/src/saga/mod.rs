@@ -5,11 +5,12 @@ pub mod budgets;
 pub mod cancel_order;
 pub mod place_order;
 pub mod place_with_hold;
+pub mod return_lines;
 mod steps;
 pub mod variants;
 
 pub use about::{About, OrderSaga, OrderStep, Previous, Wording};
-pub use steps::{StepInfo, awaited, is_placing, kinds, stage};
+pub use steps::{StepInfo, awaited, is_placing, is_returning, kinds, stage};
 pub use tercet_saga::{Class, Direction};
 
 /// The reason of `RefundDelayed` while the card processor has accepted a refund and not finished it. That can take

@@ -9,7 +9,8 @@ use super::{
     cancel_order::CancelOrder,
     place_order::PlaceOrder,
     place_with_hold::PlaceWithHold,
-    variants::{CancelFree, PlaceFree, PlaceWithReference},
+    return_lines::ReturnLines,
+    variants::{CancelFree, PlaceFree, PlaceWithReference, ReturnFree},
 };
 use crate::Service;
 
@@ -35,6 +36,8 @@ static STEPS: LazyLock<Vec<StepInfo>> = LazyLock::new(|| {
         .chain(infos::<PlaceWithReference>())
         .chain(infos::<PlaceFree>())
         .chain(infos::<CancelFree>())
+        .chain(infos::<ReturnLines>())
+        .chain(infos::<ReturnFree>())
         .collect()
 });
 
@@ -95,6 +98,11 @@ pub fn kinds() -> Vec<&'static str> {
 /// Whether sagas of this kind place an order. Queries and alerts match the same prefix.
 pub fn is_placing(kind: &str) -> bool {
     kind.starts_with("place-")
+}
+
+/// Whether sagas of this kind take a part of an order back. They leave it CONFIRMED.
+pub fn is_returning(kind: &str) -> bool {
+    kind.starts_with("return-")
 }
 
 /// [`Wording::stage`], also for an unknown step.

@@ -1,4 +1,4 @@
-//! Sagas that have the steps of [`PlaceOrder`] or [`CancelOrder`], or some of them.
+//! Sagas that have the steps of [`PlaceOrder`], [`CancelOrder`] or [`ReturnLines`], or some of them.
 
 use tercet_saga::{Failure, Saga, Step};
 
@@ -10,6 +10,7 @@ use super::{
         Checkout, Command, Reply, commit_reservation, release_reservation, reserve_stock,
         undo_payment,
     },
+    return_lines::{self, ReturnLines},
 };
 use crate::Service;
 
@@ -96,6 +97,30 @@ impl Saga for CancelFree {
 
 impl OrderSaga for CancelFree {
     const SHARED: &'static [About] = CancelOrder::ABOUT;
+}
+
+/// A return whose share is nothing.
+#[derive(Clone, Copy, Debug)]
+#[non_exhaustive]
+pub struct ReturnFree;
+
+impl Saga for ReturnFree {
+    const NAME: &'static str = "return-free-lines";
+    const VERSION: u32 = ReturnLines::VERSION;
+    type Data = return_lines::Returning;
+    type Command = return_lines::Command;
+    type Local = return_lines::Local;
+    type Reply = return_lines::Reply;
+
+    fn steps() -> Vec<Step<Self>> {
+        without_payment::<ReturnLines>()
+            .map(Step::for_version)
+            .collect()
+    }
+}
+
+impl OrderSaga for ReturnFree {
+    const SHARED: &'static [About] = ReturnLines::ABOUT;
 }
 
 fn without_payment<S: OrderSaga>() -> impl Iterator<Item = Step<S>> {

@@ -8,7 +8,7 @@ use sqlx::{
     query::Query,
     types::Json,
 };
-use tercet_order_model::saga::place_with_hold::CHALLENGE_OPEN;
+use tercet_order_model::{saga::place_with_hold::CHALLENGE_OPEN, shipping::LOOK_BACK_DAYS};
 use tercet_saga::Direction;
 use tercet_service_kit::page_token::TimePosition;
 use uuid::Uuid;
@@ -16,7 +16,7 @@ use uuid::Uuid;
 use crate::{
     domain::{
         CancelReason, Currency, CustomerId, Details, Order, OrderId, OrderState, PaymentMethod,
-        PricedLine, SagaId,
+        PricedLine, SagaId, Sale,
     },
     store::{BoxError, StoreError},
 };
@@ -60,7 +60,7 @@ macro_rules! select {
                     o.lines, o.cancel_reason, o.saga_id, o.cancel_saga_id, o.payment_id,
                     o.reservation_id, o.version, o.created_at, o.updated_at, s.step, s.direction,
                     s.stuck_reason, s.failure->>'reason' AS failure_reason, s.version AS saga_version,
-                    o.refund_failure, o.details, s.waiting_reason
+                    o.refund_failure, o.details, o.after_sale, s.waiting_reason
                FROM orders o LEFT JOIN sagas s ON s.id = coalesce(o.cancel_saga_id, o.saga_id) ",
             $rest
         )
@@ -93,7 +93,7 @@ pub(crate) async fn details(
     ids: &[OrderId],
 ) -> Result<HashMap<OrderId, Details>, StoreError> {
     let ids: Vec<Uuid> = ids.iter().map(|id| id.uuid()).collect();
-    let rows = sqlx::query("SELECT id, details FROM orders WHERE id = ANY($1)");
+    let rows = sqlx::query("SELECT id, details, after_sale FROM orders WHERE id = ANY($1)");
     let rows = rows.bind(ids).fetch_all(conn).await?;
     let entry = |row: &PgRow| Ok((row.try_get::<Uuid, _>("id")?.into(), details_of(row)?));
     rows.iter().map(entry).collect()
@@ -101,7 +101,11 @@ pub(crate) async fn details(
 
 fn details_of(row: &PgRow) -> sqlx::Result<Details> {
     let details: Option<Json<Details>> = row.try_get("details")?;
-    Ok(details.unwrap_or_default().0)
+    let after_sale: Option<Json<_>> = row.try_get("after_sale")?;
+    Ok(Details {
+        after_sale: after_sale.unwrap_or_default().0,
+        ..details.unwrap_or_default().0
+    })
 }
 
 /// The current order, with its row locked. To avoid deadlocks, lock its saga first.
@@ -114,6 +118,47 @@ pub async fn lock(
         .fetch_optional(conn)
         .await?;
     row.as_ref().map(tracked).transpose()
+}
+
+/// [`lock`], with what has happened after the sale.
+pub(crate) async fn lock_sale(
+    conn: &mut PgConnection,
+    id: OrderId,
+) -> Result<Option<Sale>, StoreError> {
+    let row = sqlx::query("SELECT id, customer_id, state, currency, total_minor, payment_method, lines, cancel_reason, saga_id,
+                cancel_saga_id, payment_id, reservation_id, version, created_at, updated_at, details, after_sale
+           FROM orders WHERE id = $1 FOR UPDATE");
+    let Some(row) = row.bind(id.uuid()).fetch_optional(conn).await? else {
+        return Ok(None);
+    };
+    let order = order(&row).map_err(|source| corrupt(id, source))?;
+    Ok(Some(Sale {
+        order,
+        details: details_of(&row)?,
+    }))
+}
+
+/// The confirmed orders with open units, oldest first.
+pub(crate) async fn list_waiting(
+    conn: &mut PgConnection,
+    (is_claimed, includes_old): (bool, bool),
+    after: Option<TimePosition>,
+    limit: i64,
+) -> Result<Vec<TrackedOrder>, StoreError> {
+    let query = sqlx::query(select!(
+        "WHERE (o.created_at, o.id) > (coalesce($1, CASE WHEN $5 THEN '-infinity'::timestamptz END,
+                                                (SELECT open_from FROM shipping), now() - make_interval(days => $6)), $2)
+           AND o.state = 'CONFIRMED' AND o.has_open_units AND coalesce(o.after_sale->'is_claimed' = 'true', false) = $4
+         ORDER BY o.created_at, o.id LIMIT $3"
+    ));
+    let query = query
+        .bind(after.map(|it| it.at))
+        .bind(after.map_or(Uuid::nil(), |it| it.id))
+        .bind(limit)
+        .bind(is_claimed)
+        .bind(includes_old)
+        .bind(LOOK_BACK_DAYS);
+    query.fetch_all(conn).await?.iter().map(tracked).collect()
 }
 
 /// The current state of those `ids` that exist, in one query for all watchers.

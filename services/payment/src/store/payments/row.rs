@@ -32,6 +32,8 @@ pub struct Record {
     pub create_key_is_old: bool,
     pub reference: Option<String>,
     pub hold: Option<Hold>,
+    /// The command of the latest return.
+    pub returning: Option<CommandRef>,
 }
 
 impl Record {
@@ -47,6 +49,7 @@ impl Record {
         Snapshot {
             payment: &self.payment,
             hold: self.stage(),
+            return_id: self.returning.as_ref().map(|it| it.saga_id.into()),
             attempts: self.attempts,
         }
     }
@@ -62,7 +65,8 @@ macro_rules! columns {
          owed_minor, refund_failure, repaid_minor, disputed_minor, charged_back_minor,
          created_at, updated_at,
          created_at < now() - interval '23 hours' AS create_key_is_old,
-         reference, hold, return_url, challenge_until, capture_step, capture_command_id, now() AS read_at"
+         reference, hold, return_url, challenge_until, capture_step, capture_command_id, now() AS read_at,
+         return_saga_id, return_step, return_command_id"
     };
 }
 pub(super) use columns;
@@ -83,6 +87,7 @@ pub(super) fn record(row: &PgRow) -> Result<Record, StoreError> {
         create_key_is_old: row.try_get("create_key_is_old")?,
         reference: row.try_get("reference")?,
         hold: hold(row)?,
+        returning: command(row, "return_saga_id", "return_step", "return_command_id")?,
     })
 }
 

@@ -12,6 +12,7 @@ mod expired;
 mod out_of_stock;
 mod repeated;
 mod returned;
+mod shipped;
 
 use futures::future::LocalBoxFuture;
 use tercet_client::view::{MissingView, OrderView};
@@ -55,7 +56,7 @@ impl Outcome {
 }
 
 /// All scenarios, in the order of the report.
-pub(super) const ALL: [Scenario; 12] = [
+pub(super) const ALL: [Scenario; 13] = [
     confirmed::SCENARIO,
     declined::SCENARIO,
     out_of_stock::SCENARIO,
@@ -65,6 +66,7 @@ pub(super) const ALL: [Scenario; 12] = [
     charge_unknown::SCENARIO,
     cancelled::SCENARIO,
     returned::SCENARIO,
+    shipped::SCENARIO,
     challenge_passed::SCENARIO,
     challenge_abandoned::SCENARIO,
     crash::SCENARIO,

@@ -1,5 +1,6 @@
 //! The invariants: each is a function without IO.
 
+mod after_sale;
 mod archive;
 mod commands;
 mod endings;
@@ -20,6 +21,7 @@ use tercet_client::service::Service;
 use crate::{
     audit::{Evidence, Finding},
     endpoints::Part,
+    models::Sales,
 };
 
 const ORDERS: Part = Part::Database(Service::Order);
@@ -39,7 +41,7 @@ pub struct Invariant {
     /// Without one of these, it is not checked. Of other databases, it checks those that were read.
     pub(super) needs: &'static [Part],
     /// Finds where it is broken. What changed less than the duration ago is in flight.
-    pub(super) check: fn(&Evidence, Duration) -> Vec<Finding>,
+    pub(super) check: fn(&Evidence, &Sales, Duration) -> Vec<Finding>,
     /// Why it cannot be checked.
     pub(super) skips: fn(&Evidence) -> Option<String>,
 }
@@ -55,7 +57,7 @@ impl Invariant {
 }
 
 macro_rules! invariants {
-    ($($name:ident [$($needs:ident),*]: $check:path $(, unless $skips:path)?, $promise:literal, $remedy:literal;)*) => {
+    ($($name:ident [$($needs:ident),*]: $check:path $(as $sales:ident)? $(, unless $skips:path)?, $promise:literal, $remedy:literal;)*) => {
         /// All of them, in the order of the report.
         pub const ALL: &[Invariant] = &[$(
             Invariant {
@@ -63,11 +65,13 @@ macro_rules! invariants {
                 promise: $promise,
                 remedy: $remedy,
                 needs: &[$($needs),*],
-                check: $check,
+                check: invariants!(@check $check $(, $sales)?),
                 skips: invariants!(@skips $($skips)?),
             },
         )*];
     };
+    (@check $check:path) => { |evidence, _, settle| $check(evidence, settle) };
+    (@check $check:path, AfterSale) => { $check };
     (@skips) => { |_| None };
     (@skips $skips:path) => { $skips };
 }
@@ -83,7 +87,7 @@ invariants! {
         "a saga that places an order leaves it CONFIRMED or, compensated, CANCELLED; one that cancels, the reverse",
         "a row was edited or deleted: put it back as tercet order history {order} shows it";
     CONFIRMED_IS_PAID_ONCE [ORDERS, PROCESSOR]: endings::paid_once,
-        "CONFIRMED means one charge at the card processor over the exact total, refunded only by operators",
+        "CONFIRMED means one charge at the card processor over the exact total, refunded only by returns and operators",
         "after a restore, tercet recover --since TIME; else compare tercet payment get {payment} with the card processor's page";
     CONFIRMED_HAS_ITS_GOODS [ORDERS, STOCK]: endings::has_its_goods,
         "CONFIRMED means a COMMITTED reservation of exactly the basket",
@@ -94,6 +98,15 @@ invariants! {
     CANCELLED_HOLDS_NOTHING [ORDERS, STOCK]: endings::holds_nothing,
         "CANCELLED means that no stock is reserved or sold for it",
         "tercet recover --since TIME releases or returns the stock";
+    SHIPPED_AND_RETURNED_WAS_SOLD [ORDERS]: after_sale::within_the_order as AfterSale,
+        "a claimed or shipped order is CONFIRMED, and its parcels and returns exceed neither its lines nor its total",
+        "the row was edited: put it back as tercet order history {order} shows it";
+    RETURN_REFUNDED_ONCE [ORDERS, PROCESSOR]: after_sale::refunded_once as AfterSale,
+        "the card processor has refunded for each return what the order says",
+        "compare tercet order get {order} with the card processor's page; tercet payment refund {payment} sends what is missing";
+    RETURN_RESTOCKED_ONCE [ORDERS, STOCK]: after_sale::restocked_once as AfterSale,
+        "the stock journal has the units of each completed return, unless they cannot be sold, and of no other",
+        "tercet recover --since TIME; if the order still lacks the return, repeat that with its key";
     CAPTURED_IS_CONFIRMED [ORDERS, PAYMENTS, PROCESSOR]: money::captured_is_confirmed,
         "money that was captured and not refunded belongs to a confirmed order, or its saga is still live",
         "tercet recover --since TIME refunds it, or records its lost payment; money that names no payment is refunded on the card processor's page";

@@ -19,8 +19,10 @@ mod services;
 #[cfg(test)]
 mod tests;
 
-use tercet_client::service::Service;
-use tercet_order_model::{ADMISSION_CHECK, OrderState, archive::Tombstone, saga::StepInfo};
+use tercet_client::{service::Service, view::money};
+use tercet_order_model::{
+    ADMISSION_CHECK, OrderState, archive::Tombstone, domain::AfterSale, saga::StepInfo,
+};
 use uuid::Uuid;
 
 use super::{
@@ -29,7 +31,7 @@ use super::{
     report::{Also, Diagnosis, Evidence},
     words::{awaited, due},
 };
-use crate::records::{Guard, Saga};
+use crate::records::{Guard, Order, Saga};
 
 const RULES: [fn(&Facts) -> Option<Finding>; 17] = [
     databases::lock_held,
@@ -85,6 +87,18 @@ pub fn diagnose(facts: &Facts) -> Diagnosis {
         advice: first.advice,
         also,
     }
+}
+
+pub(super) fn add_after_sale(diagnosis: &mut Diagnosis, order: &Order, after: &AfterSale) {
+    let mut phrases = after.phrases(&order.lines);
+    if diagnosis.cause == Cause::Confirmed && !phrases.is_empty() {
+        let sold = diagnosis.sentence.trim_end_matches('.');
+        diagnosis.sentence = format!("{sold}; {}.", phrases.join("; "));
+    }
+    let refunded = money(after.refunded_minor(), &order.currency);
+    phrases.push(format!("returns have refunded {refunded}"));
+    let fact = format!("after the sale: {}", phrases.join("; "));
+    (diagnosis.evidence).push(evidence(fact, "order database, orders"));
 }
 
 /// Of an archived order only its last state is known.

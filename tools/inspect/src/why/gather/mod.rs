@@ -22,6 +22,9 @@ use crate::{
     health::{ANSWER_WITHIN, Parts},
 };
 
+/// The order's tombstone, or its parcels and returns.
+type Beside = (Option<Tombstone>, Option<tercet_order_model::rows::Sold>);
+
 /// Nothing is waited for beyond this: the card processor's answer, a connection, and three steps.
 pub const READ_WITHIN: Duration =
     Duration::from_secs(2 * ANSWER_WITHIN.as_secs() + 3 * STEP_WITHIN.as_secs());
@@ -31,18 +34,15 @@ pub async fn gather(endpoints: &Endpoints, text: &str) -> Facts {
     gather_with_archive(endpoints, text).await.0
 }
 
-/// Also returns the order's tombstone, if it is archived.
-pub(super) async fn gather_with_archive(
-    endpoints: &Endpoints,
-    text: &str,
-) -> (Facts, Option<Tombstone>) {
+/// Also returns what [`Facts`] cannot have.
+pub(super) async fn gather_with_archive(endpoints: &Endpoints, text: &str) -> (Facts, Beside) {
     let (id, key) = id::parse(text);
     let resolved = match &id {
         Id::Gateway(path) => gateway::resolve(endpoints, path).await,
         _ => Ok(id.clone()),
     };
     let named = resolved.as_ref().unwrap_or(&id);
-    let ((found, mut databases, tombstone), mut parts) = tokio::join!(
+    let ((found, mut databases, beside), mut parts) = tokio::join!(
         read(endpoints.databases.urls(), named, key),
         Parts::query(endpoints, ANSWER_WITHIN)
     );
@@ -56,7 +56,7 @@ pub(super) async fn gather_with_archive(
         databases,
         parts,
     };
-    (facts, tombstone)
+    (facts, beside)
 }
 
 fn of_outbox(error: tercet_outbox::Error) -> sqlx::Error {
@@ -71,29 +71,21 @@ async fn read(
     urls: PerService<&str>,
     id: &Id,
     text: &str,
-) -> (
-    Option<Ids>,
-    PerService<Result<Rows, Missing>>,
-    Option<Tombstone>,
-) {
+) -> (Option<Ids>, PerService<Result<Rows, Missing>>, Beside) {
     let databases = PerService::join(|service| Database::open(service, urls[service])).await;
     let searches = Service::ALL.map(|service| databases[service].search(id, text));
     let found = join_all(searches).await.into_iter().flatten().next();
-    let (found, tombstone) = complete(&databases.order, found, id).await;
+    let (found, beside) = complete(&databases.order, found, id).await;
     let rows = PerService::join(|service| databases[service].read(found.as_ref())).await;
-    (found, rows, tombstone)
+    (found, rows, beside)
 }
 
 /// Only the order database has all ids of an order, or else its tombstone.
-async fn complete(
-    orders: &Database,
-    found: Option<Ids>,
-    id: &Id,
-) -> (Option<Ids>, Option<Tombstone>) {
+async fn complete(orders: &Database, found: Option<Ids>, id: &Id) -> (Option<Ids>, Beside) {
     let archived_by = match (&found, id) {
         (Some(ids), _) => ids.order,
         (None, Id::Uuid(id, _) | Id::Command(id)) => *id,
-        (None, Id::Gateway(_) | Id::Key) => return (None, None),
+        (None, Id::Gateway(_) | Id::Key) => return (None, (None, None)),
     };
     let partial = found.clone();
     let read = orders.step(move |connection| {
@@ -101,10 +93,14 @@ async fn complete(
             if let Some(ids) = &partial
                 && let Some(all) = search::all_ids(connection, ids).await?
             {
-                return Ok((Some(all), None));
+                let sold = crate::records::of(connection, ids.order).await?.pop();
+                return Ok((Some(all), (None, sold)));
             }
-            Ok((partial, archive::find(connection, archived_by).await?))
+            Ok((
+                partial,
+                (archive::find(connection, archived_by).await?, None),
+            ))
         })
     });
-    read.await.unwrap_or((found, None))
+    read.await.unwrap_or((found, (None, None)))
 }

@@ -6,7 +6,7 @@ use tercet_model::Key;
 
 use crate::{
     models::model,
-    records::{self, Order},
+    records::{self, Order, Saga},
     why::{
         facts::Ids,
         id::{Id, Kind},
@@ -19,8 +19,9 @@ pub(super) async fn all_ids(
     found: &Ids,
 ) -> sqlx::Result<Option<Ids>> {
     let order: Option<Order> = records::of(connection, found.order).await?.pop();
+    let latest: Option<Saga> = records::of(connection, found.order).await?.pop();
     Ok(order.map(|order| Ids {
-        saga: Some(order.latest_saga_id()),
+        saga: Some(latest.map_or(order.latest_saga_id(), |it| it.id)),
         payment: Some(order.payment_id),
         reservation: Some(order.reservation_id),
         skus: order.lines.into_keys().collect(),

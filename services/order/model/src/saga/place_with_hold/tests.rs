@@ -1,19 +1,7 @@
 use tercet_saga::testing::{Conversation, Dialogue, Ending};
 
 use super::*;
-use crate::saga::{
-    place_order::{Reply as Common, tests::an_order},
-    steps::tests::assert_hashes,
-    variants::{CancelFree, PlaceFree, PlaceWithReference},
-};
-
-#[test]
-fn each_version_keeps_its_steps() {
-    assert_hashes::<PlaceWithHold>(&[(1, "8dc653c190edd84faacf1c6a2d90f641")]);
-    assert_hashes::<PlaceWithReference>(&[(1, "dc39822ceafced96a0ea34a08f38d3ae")]);
-    assert_hashes::<PlaceFree>(&[(1, "a4ba374b934853948f813298a3420fbb")]);
-    assert_hashes::<CancelFree>(&[(1, "7435a9d7bf20d3ff8f6457d0102f3ffc")]);
-}
+use crate::saga::place_order::{Reply as Common, tests::an_order};
 
 #[test]
 fn refused_capture_undoes_all_three_steps() {

@@ -100,6 +100,8 @@ fn each_step_has_its_service_and_wording_for_its_undo() {
     assert_steps_are_described::<PlaceWithReference>();
     assert_steps_are_described::<PlaceFree>();
     assert_steps_are_described::<CancelFree>();
+    assert_steps_are_described::<ReturnLines>();
+    assert_steps_are_described::<ReturnFree>();
 }
 
 #[test]
@@ -122,4 +124,6 @@ fn stored_definitions_of_the_other_kinds_do_not_change() {
     assert_hashes::<PlaceWithHold>(&[(1, "8dc653c190edd84faacf1c6a2d90f641")]);
     assert_hashes::<PlaceFree>(&[(1, "a4ba374b934853948f813298a3420fbb")]);
     assert_hashes::<CancelFree>(&[(1, "7435a9d7bf20d3ff8f6457d0102f3ffc")]);
+    assert_hashes::<ReturnLines>(&[(1, "75cf5ed60859d84c1fe289ccdf67f42d")]);
+    assert_hashes::<ReturnFree>(&[(1, "2246b18b5858f3cc62b485f30fb67686")]);
 }

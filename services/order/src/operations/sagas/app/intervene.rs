@@ -43,7 +43,9 @@ impl App {
         let saga_id = request.saga_id;
         let saga = self.find_saga(saga_id).await?;
         let is_cancel = !tercet_order_model::saga::is_placing(&saga.kind);
-        let undoes = is_cancel || saga.direction == "BACKWARD";
+        // A return is closed as done, and leaves its order as it is.
+        let is_return = tercet_order_model::saga::is_returning(&saga.kind);
+        let undoes = !is_return && (is_cancel || saga.direction == "BACKWARD");
         if undoes && request.operation == Operation::Close(OrderEnd::Confirmed) {
             return Err(SagaError::OnlyCancelled(saga_id).into());
         }

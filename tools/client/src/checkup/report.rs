@@ -2,8 +2,8 @@
 
 use std::fmt::Write as _;
 
+use crate::screen::{TextStyle, hanging};
 use serde::Serialize;
-use tercet_client::screen::{TextStyle, hanging};
 
 use super::{Check, Level, Purpose};
 
@@ -15,7 +15,7 @@ pub struct Report {
 }
 
 impl Report {
-    pub(super) fn new(checks: Vec<Check>) -> Self {
+    pub fn new(checks: Vec<Check>) -> Self {
         let count = |level| checks.iter().filter(|check| check.level == level).count();
         Self {
             problems: count(Level::Problem),

@@ -1,7 +1,7 @@
 //! The result of one rule.
 
+use crate::screen::TextStyle;
 use serde::Serialize;
-use tercet_client::screen::TextStyle;
 
 /// An expected value, and the one that was found.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]

@@ -1,0 +1,159 @@
+//! Invalid requests about parcels, returns and webhooks.
+
+use tercet_contracts::{
+    current::{order::v1 as pb, payment::v1::RefundReturnRequest},
+    inventory::v1::{RestockLinesRequest, StockLine},
+    message,
+    saga::v1::Direction::Forward,
+};
+use tercet_grpc_status::Code;
+use uuid::Uuid;
+
+use super::{
+    command::context,
+    known::{KnownData, SKU},
+    table::{Due, MethodTable, NOT_IDS, Table, UNKNOWN_ID, long},
+};
+use crate::fixture::after_sale::units_back;
+
+const NOT_FOUND: Due = Due(Code::NotFound, "ORDER_NOT_FOUND");
+const TOO_MANY: Due = Due(Code::FailedPrecondition, "NOT_ENOUGH_LEFT");
+
+macro_rules! about_an_order {
+    ($method:literal, $valid:expr) => {
+        Table::new(concat!("tercet.order.v1.OrderService/", $method), $valid)
+            .none_of("order_id", NOT_IDS, |it, bad| it.order_id = bad.into())
+            .refused("no order", NOT_FOUND, &[], |it| {
+                it.order_id = UNKNOWN_ID.into()
+            })
+    };
+}
+
+pub(super) fn tables(known: &KnownData) -> Vec<MethodTable> {
+    let (id, back) = (|| known.order.order_id.clone(), units_back(&known.order, 1));
+    let parcel = message!(pb::ReportShipmentRequest {
+        order_id: id(),
+        lines: back.lines.clone()
+    });
+
+    vec![
+        about_an_order!(
+            "ClaimOrder",
+            message!(pb::ClaimOrderRequest { order_id: id() })
+        )
+        .done(),
+        about_an_order!(
+            "ReleaseClaim",
+            message!(pb::ReleaseClaimRequest { order_id: id() })
+        )
+        .done(),
+        about_an_order!("ReportShipment", parcel)
+            .none_of("tracking_number", ["a\0", &long(65)], |it, bad| {
+                it.tracking_number = bad.into();
+            })
+            .none_of("state", [-1, 4], |it, bad| it.state = bad)
+            .refused("too many", TOO_MANY, &[], |it| it.lines[0].quantity = 4)
+            .done(),
+        about_an_order!("ReturnLines", back)
+            .under_keys("no key", &[])
+            .none_of("lines", [0, 51], |it, bad| {
+                it.lines = vec![it.lines[0].clone(); bad];
+            })
+            .none_of("lines[0].quantity", [0, -1, i64::MAX], |it, bad| {
+                it.lines[0].quantity = bad;
+            })
+            .none_of("lines[0].sku", ["", "a\0"], |it, bad| {
+                it.lines[0].sku = bad.into();
+            })
+            .refused("too many together", TOO_MANY, &[], |it| {
+                it.lines = vec![it.lines[0].clone(); 4];
+            })
+            .refused("not ordered", TOO_MANY, &[], |it| {
+                it.lines[0].sku = "OTHER".into();
+            })
+            .done(),
+        Table::new(
+            "tercet.order.v1.OrderService/ListWaitingOrders",
+            pb::ListWaitingOrdersRequest::default(),
+        )
+        .pages(
+            [&known.pages.orders],
+            |it| &mut it.page_size,
+            |it| &mut it.page_token,
+        )
+        .done(),
+    ]
+}
+
+pub(super) fn webhook_tables(known: &KnownData) -> Vec<MethodTable> {
+    let resend = message!(pb::ResendDeliveriesRequest {
+        endpoint: "shop".into(),
+        actor: "ann".into(),
+        reason: "mended".into()
+    });
+    vec![
+        Table::new(
+            "tercet.order.v1.WebhookService/ListFailedDeliveries",
+            pb::ListFailedDeliveriesRequest::default(),
+        )
+        .pages(
+            [&known.pages.orders],
+            |it| &mut it.page_size,
+            |it| &mut it.page_token,
+        )
+        .done(),
+        Table::new("tercet.order.v1.WebhookService/ResendDeliveries", resend)
+            .bad("an unknown endpoint", ["endpoint", "order_id"], |it| {
+                it.order_id = "7".into();
+            })
+            .done(),
+    ]
+}
+
+/// The valid ones name no row: the audit would report a return that the order lacks.
+pub(super) fn command_tables(known: &KnownData) -> Vec<MethodTable> {
+    let refund = message!(RefundReturnRequest {
+        context: Some(context(Uuid::now_v7(), "refund-return", Forward)),
+        payment_id: UNKNOWN_ID.into(),
+        order_id: UNKNOWN_ID.into(),
+        amount_minor: 1,
+        currency: "EUR".into()
+    });
+    let restock = RestockLinesRequest {
+        context: Some(context(Uuid::now_v7(), "restock-lines", Forward)),
+        reservation_id: UNKNOWN_ID.into(),
+        order_id: UNKNOWN_ID.into(),
+        lines: vec![StockLine {
+            sku: SKU.into(),
+            quantity: 4,
+        }],
+        unsellable: false,
+    };
+    vec![
+        Table::new("tercet.payment.v1.PaymentService/RefundReturn", refund)
+            .command(|it| &mut it.context)
+            .none_of("amount_minor", [0, -1], |it, bad| it.amount_minor = bad)
+            .refused(
+                "the payment of another order",
+                Due(Code::NotFound, "PAYMENT_NOT_FOUND"),
+                &[],
+                |it| it.payment_id.clone_from(&known.order.payment_id),
+            )
+            .done(),
+        Table::new("tercet.inventory.v1.RestockService/RestockLines", restock)
+            .command(|it| &mut it.context)
+            .none_of("lines[0].quantity", [0, -1], |it, bad| {
+                it.lines[0].quantity = bad;
+            })
+            .refused(
+                "more than was sold",
+                Due(Code::FailedPrecondition, "RESERVATION_STATE"),
+                &[],
+                |it| {
+                    it.reservation_id.clone_from(&known.order.reservation_id);
+                    it.order_id.clone_from(&known.order.order_id);
+                },
+            )
+            .done(),
+    ]
+}

@@ -1,0 +1,68 @@
+//! Who changes a confirmed order.
+
+use sqlx::PgConnection;
+use tercet_admin::OperatorAction;
+use tercet_model::installation::Installation;
+use tercet_service_kit::clock::{Clock as _, SystemClock};
+
+use super::{App, Error};
+use crate::{
+    domain::{Order, OrderId, Party, Refusal, Sale},
+    store::orders,
+};
+
+#[derive(Clone, Debug)]
+pub(crate) enum Asker {
+    Customer,
+    /// The shop's backend or the warehouse.
+    Program,
+    Operator(OperatorAction),
+}
+
+impl Asker {
+    pub(super) fn is_operator(&self) -> bool {
+        matches!(self, Self::Operator(_))
+    }
+
+    /// An operator's change is written to the audit log.
+    pub(super) async fn record(
+        &self,
+        conn: &mut PgConnection,
+        action: &str,
+        id: OrderId,
+        detail: &str,
+    ) -> sqlx::Result<()> {
+        match self {
+            Self::Operator(it) => it.record(conn, action, &id.to_string(), detail).await,
+            Self::Customer | Self::Program => Ok(()),
+        }
+    }
+
+    /// A restored row may lack a claim, a cancel or a return. Only operators may act on it, as `tercet recover` does.
+    pub(super) async fn check_recovered(&self, conn: &mut PgConnection) -> Result<(), Error> {
+        if !self.is_operator() && Installation::read(conn).await?.is_restored {
+            return Err(Refusal::Restored.into());
+        }
+        Ok(())
+    }
+}
+
+impl App {
+    pub(super) fn party(&self, asker: &Asker, order: &Order) -> Party {
+        match asker {
+            Asker::Customer => Party::Customer {
+                age: (SystemClock.now() - order.created_at)
+                    .try_into()
+                    .unwrap_or_default(),
+                hours_max: self.cancel_hours,
+            },
+            Asker::Program | Asker::Operator(_) => Party::Shop,
+        }
+    }
+}
+
+pub(super) async fn lock_sale(conn: &mut PgConnection, id: OrderId) -> Result<Sale, Error> {
+    orders::lock_sale(conn, id)
+        .await?
+        .ok_or(Error::OrderNotFound(id))
+}

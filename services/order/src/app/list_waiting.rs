@@ -1,0 +1,66 @@
+//! The orders that wait for the warehouse: their list, and the metric of the oldest.
+
+use std::time::Duration;
+
+use tercet_service_kit::clock::{Clock as _, SystemClock};
+use tercet_service_kit::{chain, page_token::TimePosition};
+use tercet_telemetry::metrics::definitions::ORDER_UNCLAIMED_OLDEST;
+use tokio::time::sleep;
+use tokio_util::sync::CancellationToken;
+
+use super::{App, Error, OrderPage};
+use crate::store::{orders, shipping};
+
+const MEASURE_EVERY: Duration = Duration::from_secs(30);
+
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct ListWaiting {
+    pub(crate) is_claimed: bool,
+    pub(crate) includes_old: bool,
+    pub(crate) after: Option<TimePosition>,
+    pub(crate) page_size: u32,
+}
+
+impl App {
+    pub(crate) async fn list_waiting(&self, request: ListWaiting) -> Result<OrderPage, Error> {
+        self.run_to_completion(|app| async move {
+            let (mut conn, limit) = (app.pool.acquire().await?, i64::from(request.page_size) + 1);
+            let filter = (request.is_claimed, request.includes_old);
+            let found = orders::list_waiting(&mut conn, filter, request.after, limit).await?;
+            Ok(OrderPage::of(found, request.page_size))
+        })
+        .await
+    }
+
+    pub(crate) async fn watch_waiting(self, shutdown: CancellationToken) {
+        let watch = async {
+            loop {
+                match self.oldest_unclaimed_seconds().await {
+                    Ok(seconds) => ORDER_UNCLAIMED_OLDEST.record(seconds, &[]),
+                    Err(error) => {
+                        tracing::debug!(error = chain(&error), "cannot read the waiting orders");
+                    }
+                }
+                sleep(MEASURE_EVERY).await;
+            }
+        };
+        shutdown.run_until_cancelled(watch).await;
+    }
+
+    async fn oldest_unclaimed_seconds(&self) -> Result<f64, Error> {
+        if !shipping::move_beginning(&self.pool).await? {
+            return Ok(0.0);
+        }
+        let page = self
+            .list_waiting(ListWaiting {
+                page_size: 1,
+                ..ListWaiting::default()
+            })
+            .await?;
+        let age = page
+            .orders
+            .first()
+            .map(|it| SystemClock.now() - it.order.created_at);
+        Ok(age.unwrap_or_default().as_seconds_f64())
+    }
+}

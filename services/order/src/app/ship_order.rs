@@ -1,0 +1,51 @@
+//! The warehouse's calls. Each decides on the locked row, as a cancel does: whichever comes second sees the other.
+
+use tercet_crash_point::durable;
+
+use super::{App, Asker, Error, asker::lock_sale};
+use crate::{
+    domain::{OrderId, Report},
+    saga::local_steps::change_sale,
+};
+
+#[derive(Clone, Debug)]
+pub(crate) enum Shipping {
+    Claim,
+    Release,
+    Report(Report),
+}
+
+impl App {
+    /// Returns whether anything has changed.
+    pub(crate) async fn ship_order(
+        &self,
+        id: OrderId,
+        request: Shipping,
+        asker: Asker,
+    ) -> Result<bool, Error> {
+        self.run_to_completion(|app| async move { app.ship(id, &request, &asker).await })
+            .await
+    }
+
+    async fn ship(&self, id: OrderId, request: &Shipping, asker: &Asker) -> Result<bool, Error> {
+        let mut tx = self.pool.begin().await?;
+        asker.check_recovered(&mut tx).await?;
+        let mut sale = lock_sale(&mut tx, id).await?;
+        let (action, changes) = match request {
+            Shipping::Claim => ("CLAIM_ORDER", sale.claim()?),
+            Shipping::Release => ("RELEASE_CLAIM", sale.release()),
+            Shipping::Report(report) => ("REPORT_SHIPMENT", sale.report(report)?),
+        };
+        if changes.is_empty() {
+            return Ok(false);
+        }
+        for change in changes {
+            change_sale::<Error>(&mut tx, &mut sale, change, &self.order_topic).await?;
+        }
+        let detail = sale.after().phrases(&sale.order.units()).join("; ");
+        asker.record(&mut tx, action, id, &detail).await?;
+        durable("order.ship", tx.commit()).await?;
+        self.wake.notify();
+        Ok(true)
+    }
+}

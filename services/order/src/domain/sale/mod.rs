@@ -1,0 +1,112 @@
+//! The rules after the sale: who gets a confirmed order, what leaves, and what comes back for how much.
+//!
+//! Each unit is open, shipped or dropped, and a shipped one may be returned. The caller has locked the order.
+
+mod returns;
+mod shares;
+mod shipping;
+#[cfg(test)]
+mod tests;
+
+use std::time::Duration;
+
+pub(crate) use returns::ReturnRequest;
+pub(crate) use shipping::Report;
+
+use crate::domain::{AfterSale, Details, Order, OrderState, Units};
+
+/// Of parcels, and of returns. An order with so many of 50 lines still fits into one message.
+const ENTRIES_MAX: usize = 100;
+
+#[derive(Clone, Debug)]
+pub(crate) struct Sale {
+    pub(crate) order: Order,
+    pub(crate) details: Details,
+}
+
+/// Who asks.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Party {
+    /// Staff, the shop's backend or the warehouse.
+    Shop,
+    /// With the order's age, and for how long they may cancel.
+    Customer {
+        age: Duration,
+        hours_max: Option<u32>,
+    },
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub(crate) enum Refusal {
+    #[error("the order is {}, not CONFIRMED", .0.as_str())]
+    NotConfirmed(OrderState),
+    #[error("the warehouse has the order; the shop can take its goods back as a return")]
+    Claimed,
+    #[error(
+        "a customer can cancel only within {0} hours; the shop can take the goods back as a return"
+    )]
+    TooLate(u32),
+    #[error("a return of the order is in progress; retry")]
+    Returning,
+    #[error("the order has {left} of {sku} left for this, not {wanted}")]
+    TooMany { sku: String, wanted: i64, left: i64 },
+    #[error("the order has nothing left for this")]
+    NothingLeft,
+    #[error("the order has {ENTRIES_MAX} {0}, which is the limit")]
+    Limit(&'static str),
+    #[error("this tracking number was reported with other lines")]
+    OtherLines,
+    #[error(
+        "the order database was restored, and may lack claims and returns until tercet recover has run"
+    )]
+    Restored,
+}
+
+impl Sale {
+    pub(crate) fn after(&self) -> &AfterSale {
+        &self.details.after_sale
+    }
+
+    pub(crate) fn check_cancel(&self, party: Party) -> Result<(), Refusal> {
+        if self.after().is_with_warehouse() {
+            return Err(Refusal::Claimed);
+        }
+        self.check_refund(party)
+    }
+
+    fn check_refund(&self, party: Party) -> Result<(), Refusal> {
+        match party {
+            Party::Customer {
+                age,
+                hours_max: Some(hours),
+            } if age >= Duration::from_hours(hours.into()) => Err(Refusal::TooLate(hours)),
+            _ if self.after().is_returning() => Err(Refusal::Returning),
+            _ => self.check_confirmed(),
+        }
+    }
+
+    fn check_confirmed(&self) -> Result<(), Refusal> {
+        match self.order.state {
+            OrderState::Confirmed => Ok(()),
+            other => Err(Refusal::NotConfirmed(other)),
+        }
+    }
+
+    fn open(&self) -> Units {
+        self.after().open(&self.order.units())
+    }
+}
+
+fn check_within(wanted: &Units, left: &Units) -> Result<(), Refusal> {
+    for (sku, &wanted) in wanted {
+        let left = left.get(sku).copied().unwrap_or_default();
+        if wanted > left {
+            return Err(Refusal::TooMany {
+                sku: sku.clone(),
+                wanted,
+                left,
+            });
+        }
+    }
+    Ok(())
+}

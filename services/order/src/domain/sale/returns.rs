@@ -1,0 +1,104 @@
+//! Which units a return takes, and for how much.
+
+use uuid::Uuid;
+
+use super::{ENTRIES_MAX, Party, Refusal, Sale, check_within, shares::Shares};
+use crate::domain::{Return, Units};
+
+#[derive(Clone, Debug, Default)]
+pub(crate) struct ReturnRequest {
+    /// `None`: only validate.
+    pub(crate) key: Option<String>,
+    pub(crate) lines: Units,
+    pub(crate) is_unsellable: bool,
+    pub(crate) refunds_shipping: bool,
+    /// Otherwise shipped units are taken first.
+    pub(crate) only_unshipped: bool,
+}
+
+impl ReturnRequest {
+    pub(crate) fn is_repeat_of(&self, known: &Return) -> bool {
+        (&self.lines, self.is_unsellable, self.refunds_shipping)
+            == (&known.lines, known.is_unsellable, known.refunds_shipping)
+            && (!self.only_unshipped || known.dropped == known.lines)
+    }
+}
+
+impl Sale {
+    /// The return that has the request's key.
+    pub(crate) fn known_return(&self, request: &ReturnRequest) -> Option<&Return> {
+        self.after()
+            .returns
+            .iter()
+            .find(|it| Some(&it.key) == request.key.as_ref())
+    }
+
+    pub(crate) fn plan_return(
+        &self,
+        request: &ReturnRequest,
+        party: Party,
+    ) -> Result<Return, Refusal> {
+        if party != Party::Shop && self.after().is_claimed {
+            return Err(Refusal::Claimed);
+        }
+        self.check_refund(party)?;
+        if self.after().returns.len() >= ENTRIES_MAX {
+            return Err(Refusal::Limit("returns"));
+        }
+        let mut planned = Return::default();
+        planned.dropped = self.dropped(
+            &request.lines,
+            request.only_unshipped || party != Party::Shop,
+        )?;
+        planned.amount_minor = self.amount_minor(request);
+        if request.lines.is_empty() && planned.amount_minor == 0 {
+            return Err(Refusal::NothingLeft);
+        }
+        planned.key = request.key.clone().unwrap_or_default();
+        planned.id = Uuid::new_v5(
+            &self.order.id.uuid(),
+            format!("return:{}", planned.key).as_bytes(),
+        );
+        planned.lines.clone_from(&request.lines);
+        planned.is_unsellable = request.is_unsellable;
+        planned.refunds_shipping = request.refunds_shipping;
+        Ok(planned)
+    }
+
+    /// Checks that `lines` are left, and returns those of them that were never shipped.
+    fn dropped(&self, lines: &Units, only_unshipped: bool) -> Result<Units, Refusal> {
+        let (open, mut kept, mut dropped) = (self.open(), self.order.units(), lines.clone());
+        if only_unshipped {
+            return check_within(lines, &open).map(|()| dropped);
+        }
+        for (sku, quantity) in &mut kept {
+            *quantity -= self.after().returned(sku);
+        }
+        check_within(lines, &kept)?;
+        dropped.retain(|sku, quantity| {
+            let with_customer = kept.get(sku).unwrap_or(&0) - open.get(sku).unwrap_or(&0);
+            *quantity -= with_customer;
+            *quantity > 0
+        });
+        Ok(dropped)
+    }
+
+    fn amount_minor(&self, request: &ReturnRequest) -> i64 {
+        let shares = Shares::new(&self.order, &self.details.adjustments);
+        let goods = request.lines.iter().map(|(sku, quantity)| {
+            let before = self.after().returned(sku);
+            shares.of_first(sku, before + quantity) - shares.of_first(sku, before)
+        });
+        let has_shipping = request.refunds_shipping
+            && !self
+                .after()
+                .accepted_returns()
+                .any(|it| it.refunds_shipping);
+        goods.sum::<i64>()
+            + if has_shipping {
+                shares.shipping_minor
+            } else {
+                0
+            }
+    }
+}

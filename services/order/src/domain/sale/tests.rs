@@ -1,0 +1,323 @@
+use rand::{RngExt as _, SeedableRng as _, rngs::StdRng, seq::SliceRandom as _};
+use serde_json::json;
+
+use super::*;
+use crate::domain::{
+    Adjustment, Change, OrderId,
+    ShipmentState::{self, Delivered, InTransit, Undeliverable},
+};
+
+const CUSTOMER: Party = Party::Customer {
+    age: Duration::from_hours(2),
+    hours_max: None,
+};
+
+/// Lines are SKU, quantity and price. Adjustments are kind, amount and SKU.
+fn sale(currency: &str, lines: &[(&str, i64, i64)], adjustments: &[(&str, i64, &str)]) -> Sale {
+    let total: i64 = lines
+        .iter()
+        .map(|it| it.1 * it.2)
+        .chain(adjustments.iter().map(|it| it.1))
+        .sum();
+    let lines: Vec<_> = lines
+        .iter()
+        .map(|it| json!({"sku": it.0, "quantity": it.1, "unit_price_minor": it.2}))
+        .collect();
+    let (id, at) = (OrderId::new(), "2026-01-01T00:00:00Z");
+    let order = json!({
+        "id": id, "saga_id": id, "payment_id": id, "reservation_id": id, "customer_id": "ada", "state": "CONFIRMED",
+        "currency": currency, "total_minor": total, "payment_method": "pm_1", "lines": lines, "version": 2,
+        "created_at": at, "updated_at": at,
+    });
+    let adjustments = adjustments.iter().map(|it| Adjustment {
+        kind: it.0.into(),
+        name: String::new(),
+        amount_minor: it.1,
+        sku: it.2.into(),
+    });
+    Sale {
+        order: serde_json::from_value(order).unwrap(),
+        details: Details {
+            adjustments: adjustments.collect(),
+            ..Details::default()
+        },
+    }
+}
+
+fn three_mugs() -> Sale {
+    sale("EUR", &[("MUG", 3, 1_000)], &[])
+}
+
+fn units(sku: &str, quantity: i64) -> Units {
+    (quantity > 0)
+        .then(|| (sku.to_owned(), quantity))
+        .into_iter()
+        .collect()
+}
+
+fn back(sku: &str, quantity: i64) -> ReturnRequest {
+    ReturnRequest {
+        lines: units(sku, quantity),
+        ..ReturnRequest::default()
+    }
+}
+
+impl Sale {
+    fn ships(&mut self, tracking: &str, lines: Units, state: ShipmentState) -> Result<(), Refusal> {
+        for change in self.report(&Report {
+            tracking_number: tracking.into(),
+            lines,
+            state,
+        })? {
+            self.details.after_sale.apply(change);
+        }
+        Ok(())
+    }
+
+    /// Returns the amount.
+    fn takes(&mut self, mut request: ReturnRequest, is_refunded: bool) -> Result<i64, Refusal> {
+        request.key = Some(self.after().returns.len().to_string());
+        let mut taken = self.plan_return(&request, Party::Shop)?;
+        self.details.after_sale.apply(Change::Return(taken.clone()));
+        assert_eq!(
+            self.plan_return(&request, Party::Shop),
+            Err(Refusal::Returning)
+        );
+        assert!(self.check_cancel(Party::Shop).is_err());
+        taken.refunded_minor = is_refunded.then_some(taken.amount_minor);
+        taken.refusal = (!is_refunded).then(|| "CHARGE_DISPUTED".to_owned());
+        self.details.after_sale.apply(Change::Return(taken.clone()));
+        Ok(taken.amount_minor)
+    }
+}
+
+#[test]
+fn share_has_the_tax_and_discount_of_its_line_and_a_part_of_the_order_s() {
+    let adjustments = [
+        ("TAX", 400, "MUG"),
+        ("DISCOUNT", -200, "TEA"),
+        ("DISCOUNT", -320, ""),
+        ("SHIPPING", 490, ""),
+    ];
+    let mut sale = sale("EUR", &[("MUG", 2, 1_000), ("TEA", 1, 1_000)], &adjustments);
+    let with_shipping = |request| ReturnRequest {
+        refunds_shipping: true,
+        ..request
+    };
+    assert_eq!(sale.takes(back("MUG", 1), true), Ok(1_080));
+    assert_eq!(
+        sale.takes(with_shipping(back("TEA", 1)), true),
+        Ok(720 + 490)
+    );
+    assert_eq!(sale.takes(with_shipping(back("MUG", 1)), true), Ok(1_080));
+}
+
+/// Where a unit is, in the plain model.
+#[derive(Clone, Copy, Debug, PartialEq)]
+enum Place {
+    Shelf,
+    Customer,
+    Back,
+}
+
+/// Moves so many units, taken from these places in turn. `None` if there are too few.
+fn moved(units: &[Place], count: i64, from: &[Place], to: Place) -> Option<Vec<Place>> {
+    let mut units = units.to_vec();
+    for _ in 0..count {
+        let at = from
+            .iter()
+            .find_map(|from| units.iter().position(|it| it == from))?;
+        units[at] = to;
+    }
+    Some(units)
+}
+
+#[test]
+#[expect(clippy::too_many_lines, reason = "the model reads best in one piece")]
+fn returns_agree_with_a_plain_model_of_money_and_units() {
+    const SKUS: [&str; 3] = ["A", "B", "C"];
+    for seed in 0..3_000 {
+        let mut random = StdRng::seed_from_u64(seed);
+        let (currency, step) = [("JPY", 1), ("EUR", 1), ("KWD", 10)][random.random_range(0..3)];
+        let lines = SKUS.map(|sku| {
+            (
+                sku,
+                random.random_range(1..8),
+                random.random_range(1..5_000),
+            )
+        });
+        let own = lines
+            .map(|(sku, count, price)| ("TAX", random.random_range(1 - count * price..900), sku));
+        let weights = [0, 1, 2].map(|at| lines[at].1 * lines[at].2 + own[at].1);
+        let (all, shipping) = (
+            weights.iter().sum::<i64>(),
+            random.random_range(0..90) * step,
+        );
+        let goods = random.random_range(0..=all) / step * step;
+        let whole = [("DISCOUNT", goods - all, ""), ("SHIPPING", shipping, "")];
+        let mut sale = sale(currency, &lines, &[&own[..], &whole].concat());
+        let mut model = lines.map(|it| vec![Place::Shelf; it.1.try_into().unwrap()]);
+        let (mut refunded, mut parcels) = ([0; 3], 0..);
+
+        while model.iter().flatten().any(|it| *it != Place::Back) {
+            let (at, count) = (random.random_range(0..3), random.random_range(1..4));
+            let (sku, only_unshipped) = (SKUS[at], random.random_bool(0.3));
+            let after = if random.random_bool(0.3) {
+                let after = moved(&model[at], count, &[Place::Shelf], Place::Customer);
+                let shipped = sale.ships(
+                    &parcels.next().unwrap().to_string(),
+                    units(sku, count),
+                    InTransit,
+                );
+                assert_eq!(shipped.is_ok(), after.is_some(), "seed {seed}");
+                after
+            } else {
+                let from = &[Place::Customer, Place::Shelf][usize::from(only_unshipped)..];
+                let (after, is_refunded) = (
+                    moved(&model[at], count, from, Place::Back),
+                    random.random_bool(0.8),
+                );
+                let amount = sale.takes(
+                    ReturnRequest {
+                        only_unshipped,
+                        ..back(sku, count)
+                    },
+                    is_refunded,
+                );
+                assert_eq!(amount.is_ok(), after.is_some(), "seed {seed}");
+                let amount = amount.unwrap_or_default();
+                assert!(amount >= 0 && amount % step == 0, "seed {seed}: {amount}");
+                refunded[at] += amount * i64::from(is_refunded);
+                after.filter(|_| is_refunded)
+            };
+            model[at] = after.unwrap_or(model[at].clone());
+            let count = |place| {
+                model[at]
+                    .iter()
+                    .map(|it| i64::from(*it == place))
+                    .sum::<i64>()
+            };
+            assert_eq!(
+                sale.open().remove(sku).unwrap_or_default(),
+                count(Place::Shelf),
+                "seed {seed}"
+            );
+            let exact = goods * weights[at] * count(Place::Back) / all / lines[at].1;
+            assert!((refunded[at] - exact).abs() <= 2 * step, "seed {seed}");
+        }
+        assert_eq!(refunded.iter().sum::<i64>(), goods, "seed {seed}");
+        let costs = sale.takes(
+            ReturnRequest {
+                refunds_shipping: true,
+                ..ReturnRequest::default()
+            },
+            true,
+        );
+        assert_eq!(costs.unwrap_or_default(), shipping, "seed {seed}");
+    }
+}
+
+#[test]
+fn reports_lead_to_the_same_parcels_in_any_order_and_twice() {
+    let mut reports = [
+        ("one", 1, InTransit),
+        ("one", 0, Undeliverable),
+        ("one", 0, Delivered),
+        ("two", 2, InTransit),
+        ("two", 0, Undeliverable),
+    ]
+    .repeat(2);
+    for seed in 0..500 {
+        reports.shuffle(&mut StdRng::seed_from_u64(seed));
+        let mut sale = three_mugs();
+        for &(tracking, quantity, state) in &reports {
+            sale.ships(tracking, units("MUG", quantity), state).unwrap();
+        }
+        let mut found: Vec<_> = sale
+            .after()
+            .shipments
+            .iter()
+            .map(|it| (it.lines["MUG"], it.state))
+            .collect();
+        found.sort_by_key(|it| it.0);
+        assert_eq!(found, [(1, Delivered), (2, Undeliverable)], "{reports:?}");
+        assert_eq!(
+            sale.ships("one", units("MUG", 2), InTransit),
+            Err(Refusal::OtherLines)
+        );
+    }
+}
+
+#[test]
+fn report_without_tracking_number_and_lines_means_the_rest_and_then_all() {
+    let mut sale = three_mugs();
+    for (quantity, state) in [
+        (1, InTransit),
+        (1, InTransit),
+        (0, InTransit),
+        (0, Delivered),
+        (0, InTransit),
+    ] {
+        sale.ships("", units("MUG", quantity), state).unwrap();
+    }
+    let found: Vec<_> = sale
+        .after()
+        .shipments
+        .iter()
+        .map(|it| (it.lines["MUG"], it.state))
+        .collect();
+    assert_eq!(found, [(1, Delivered), (2, Delivered)]);
+}
+
+#[test]
+fn customer_gets_no_money_for_what_is_claimed_or_shipped_or_after_the_limit() {
+    let mut sale = three_mugs();
+    let late = Party::Customer {
+        age: Duration::from_hours(2),
+        hours_max: Some(2),
+    };
+    assert_eq!(sale.check_cancel(CUSTOMER), Ok(()));
+    assert_eq!(sale.check_cancel(late), Err(Refusal::TooLate(2)));
+    assert_eq!(
+        sale.plan_return(&back("MUG", 1), late),
+        Err(Refusal::TooLate(2))
+    );
+
+    sale.ships("one", units("MUG", 2), InTransit).unwrap();
+    assert_eq!(
+        sale.plan_return(&back("MUG", 1), CUSTOMER),
+        Err(Refusal::Claimed)
+    );
+    sale.details.after_sale.apply(Change::Released);
+    assert_eq!(sale.check_cancel(Party::Shop), Err(Refusal::Claimed));
+    assert_eq!(
+        sale.plan_return(&back("MUG", 1), CUSTOMER).unwrap().dropped,
+        units("MUG", 1)
+    );
+    assert!(matches!(
+        sale.plan_return(&back("MUG", 2), CUSTOMER),
+        Err(Refusal::TooMany { left: 1, .. })
+    ));
+}
+
+#[test]
+fn only_a_confirmed_order_is_claimed_shipped_or_returned() {
+    for state in [
+        OrderState::Pending,
+        OrderState::Cancelling,
+        OrderState::Cancelled,
+    ] {
+        let mut sale = three_mugs();
+        sale.order.state = state;
+        let refusals = [
+            sale.claim().err(),
+            sale.report(&Report::default()).err(),
+            sale.takes(back("MUG", 1), true).err(),
+        ];
+        assert!(
+            refusals
+                .iter()
+                .all(|it| *it == Some(Refusal::NotConfirmed(state)))
+        );
+    }
+}

@@ -1,0 +1,181 @@
+//! Parcels and returns: protobuf → app request, and back.
+
+use tercet_contracts::{current::order::v1 as pb, message};
+use tercet_grpc_status::FieldViolations;
+use tonic::{Request, Status};
+
+use super::{
+    convert::{idempotency_key, page_of},
+    status::complete,
+};
+use crate::{
+    app::ListWaiting,
+    domain::{
+        AfterSale, LINES_MAX, OrderId, QUANTITY_MAX, Report, Return, ReturnRequest, Shipment,
+        ShipmentState, Sku, Units,
+    },
+};
+
+pub(super) fn list_waiting(
+    request: &pb::ListWaitingOrdersRequest,
+    filter: &str,
+) -> Result<ListWaiting, Status> {
+    let mut violations = FieldViolations::default();
+    let page = page_of(
+        &mut violations,
+        filter,
+        request.page_size,
+        &request.page_token,
+    );
+    let (page_size, after) = complete(page, violations)?;
+    Ok(ListWaiting {
+        is_claimed: request.claimed,
+        includes_old: request.include_old,
+        after,
+        page_size,
+    })
+}
+
+pub(super) fn report(request: &pb::ReportShipmentRequest) -> Result<(OrderId, Report), Status> {
+    use pb::shipment::State;
+    let mut violations = FieldViolations::default();
+    let id = violations.take("order_id", OrderId::parse(&request.order_id));
+    let tracking_number = request.tracking_number.trim().to_owned();
+    violations.take(
+        "tracking_number",
+        tercet_money::card::check_reference(&tracking_number),
+    );
+    let state = match violations.take("state", State::try_from(request.state)) {
+        Some(State::Delivered) => ShipmentState::Delivered,
+        Some(State::Undeliverable) => ShipmentState::Undeliverable,
+        _ => ShipmentState::InTransit,
+    };
+    let lines = units(&request.lines, &mut violations);
+    Ok((
+        complete(id, violations)?,
+        Report {
+            tracking_number,
+            lines,
+            state,
+        },
+    ))
+}
+
+pub(super) fn return_lines(
+    call: &Request<pb::ReturnLinesRequest>,
+) -> Result<(OrderId, ReturnRequest), Status> {
+    let (request, mut violations) = (call.get_ref(), FieldViolations::default());
+    let id = violations.take("order_id", OrderId::parse(&request.order_id));
+    let key = (!request.validate_only).then(|| idempotency_key(call.metadata()));
+    let key = key.and_then(|key| {
+        key.map_err(|it| violations.add(it.field, it.description))
+            .ok()
+    });
+    violations.check(
+        request.refund_shipping || !request.lines.is_empty(),
+        "lines",
+        "must not be empty without refund_shipping",
+    );
+    let request = ReturnRequest {
+        key: key.map(|it| it.as_str().to_owned()),
+        lines: units(&request.lines, &mut violations),
+        is_unsellable: request.unsellable,
+        refunds_shipping: request.refund_shipping,
+        only_unshipped: request.unshipped,
+    };
+    Ok((complete(id, violations)?, request))
+}
+
+/// Lines of the same SKU are summed.
+fn units(lines: &[pb::Units], violations: &mut FieldViolations) -> Units {
+    let mut units = Units::new();
+    if lines.len() > LINES_MAX {
+        violations.add("lines", format!("must be at most {LINES_MAX}"));
+        return units;
+    }
+    for (at, line) in lines.iter().enumerate() {
+        violations.take(format!("lines[{at}].sku"), Sku::parse(&line.sku));
+        if (1..=QUANTITY_MAX).contains(&line.quantity) {
+            *units.entry(line.sku.clone()).or_default() += line.quantity;
+        } else {
+            violations.add(
+                format!("lines[{at}].quantity"),
+                format!("must be from 1 to {QUANTITY_MAX}"),
+            );
+        }
+    }
+    units
+}
+
+pub(super) fn add_to(order: &mut pb::Order, after: &AfterSale) {
+    use pb::order::State;
+    let ordered: Units = order
+        .lines
+        .iter()
+        .map(|it| (it.sku.clone(), it.quantity))
+        .collect();
+    let mut open = Units::new();
+    order.refunded_minor = match order.state() {
+        State::Confirmed => {
+            open = after.open(&ordered);
+            order.stage = [vec![order.stage.clone()], after.phrases(&ordered)]
+                .concat()
+                .join("; ");
+            after.refunded_minor()
+        }
+        State::Cancelling => after.refunded_minor(),
+        State::Cancelled if !order.cancel_saga_id.is_empty() => order.total_minor,
+        // The stored response of `PlaceOrder` stays as it was.
+        _ => return,
+    };
+    for line in &mut order.lines {
+        line.shipped_quantity = after.shipped(&line.sku);
+        line.returned_quantity = after.returned(&line.sku);
+        line.open_quantity = open.remove(&line.sku).unwrap_or_default();
+    }
+    order.claimed = after.is_claimed;
+    order.shipments = after.shipments.iter().map(shipment).collect();
+    order.returns = after.returns.iter().map(order_return).collect();
+}
+
+fn shipment(it: &Shipment) -> pb::Shipment {
+    let state = pb::shipment::State::from_str_name(&format!("STATE_{}", it.state.as_str()));
+    message!(pb::Shipment {
+        tracking_number: it.tracking_number.clone(),
+        lines: lines(&it.lines),
+        state: state.unwrap_or_default().into()
+    })
+}
+
+/// One that was only validated has neither id nor state.
+pub(super) fn order_return(it: &Return) -> pb::OrderReturn {
+    use pb::order_return::State;
+    let (return_id, state) = match (it.refunded_minor, &it.refusal) {
+        _ if it.key.is_empty() => (String::new(), State::Unspecified),
+        (None, None) => (it.id.to_string(), State::Pending),
+        (Some(_), _) => (it.id.to_string(), State::Completed),
+        (None, Some(_)) => (it.id.to_string(), State::Refused),
+    };
+    message!(pb::OrderReturn {
+        return_id,
+        lines: lines(&it.lines),
+        state: state.into(),
+        unsellable: it.is_unsellable,
+        refund_shipping: it.refunds_shipping,
+        amount_minor: it.amount_minor,
+        refunded_minor: it.refunded_minor.unwrap_or_default(),
+        reason: it.refusal.clone().unwrap_or_default()
+    })
+}
+
+fn lines(units: &Units) -> Vec<pb::Units> {
+    units
+        .iter()
+        .map(|(sku, &quantity)| {
+            message!(pb::Units {
+                sku: sku.clone(),
+                quantity
+            })
+        })
+        .collect()
+}

@@ -1,0 +1,59 @@
+//! A consumer of the order topic, to copy: the inbox row and the effect share a transaction, so an event that Kafka
+//! delivers twice is queued once. The library passes the events of one order one after the other.
+
+use serde_json::{Value, json};
+use tercet_crash_point::durable;
+use tercet_inbox::{BoxError, Envelope, HandleError, Handled, Handler, Seen};
+use time::{OffsetDateTime, format_description::well_known::Rfc3339};
+
+use super::Webhooks;
+use crate::operations::webhooks::store::{self, Event};
+
+/// Its name in the inbox.
+const CONSUMER: &str = "webhooks";
+
+impl Handler for Webhooks {
+    async fn handle(&self, envelope: Envelope) -> Result<Handled, HandleError> {
+        let kind = envelope.ce_type().unwrap_or_default();
+        let wanting = self.endpoints.iter().filter(|(it, _)| it.wants(kind));
+        let (names, signals): (Vec<_>, Vec<_>) = wanting
+            .map(|(it, signal)| (it.name.as_str(), signal))
+            .unzip();
+        if names.is_empty() {
+            return Ok(Handled::Skipped);
+        }
+        let event = read(&envelope)
+            .ok_or_else(|| HandleError::Poison("not a valid event of an order".into()))?;
+        self.queue(&event, &names)
+            .await
+            .map_err(HandleError::Transient)?;
+        for signal in signals {
+            signal.notify_one();
+        }
+        Ok(Handled::Done)
+    }
+}
+
+impl Webhooks {
+    async fn queue(&self, event: &Event<'_>, endpoints: &[&str]) -> Result<(), BoxError> {
+        let mut tx = self.pool.begin().await?;
+        if tercet_inbox::record(&mut tx, CONSUMER, event.id).await? == Seen::First {
+            store::insert(&mut tx, event, endpoints).await?;
+        }
+        Ok(durable("webhook.queue", tx.commit()).await?)
+    }
+}
+
+fn read(envelope: &Envelope) -> Option<Event<'_>> {
+    let (kind, time) = (envelope.ce_type()?, envelope.header("ce_time")?);
+    let data: Value = serde_json::from_slice(&envelope.payload).ok()?;
+    let version = envelope.aggregate_version()?;
+    let body = json!({ "type": kind, "timestamp": time, "version": version, "data": data });
+    Some(Event {
+        id: envelope.ce_id()?,
+        order_id: envelope.aggregate_id()?.parse().ok()?,
+        kind,
+        occurred_at: OffsetDateTime::parse(time, &Rfc3339).ok()?,
+        body: body.to_string(),
+    })
+}

@@ -1,0 +1,105 @@
+//! Sends the queued events. Each endpoint has its own loop, which holds no database connection during a request.
+
+use std::time::Duration;
+
+use futures::future::join_all;
+use tercet_crash_point::around;
+use tercet_service_kit::chain;
+use tercet_telemetry::metrics::definitions::WEBHOOK_ATTEMPTS;
+use tokio::{
+    sync::Notify,
+    task::JoinSet,
+    time::{Instant, sleep, sleep_until, timeout},
+};
+use tokio_util::sync::CancellationToken;
+
+use super::Webhooks;
+use crate::operations::webhooks::{
+    gateway::{Endpoint, TIMEOUT},
+    store::{self, Delivery},
+};
+
+/// For each endpoint and instance.
+const REQUESTS_MAX: usize = 32;
+const LEASE: Duration = TIMEOUT.saturating_add(Duration::from_secs(5));
+const POLL_EVERY: Duration = Duration::from_secs(1);
+/// A failed request keeps its place for so long. Otherwise a dead endpoint with a backlog would keep the database busy.
+const FAILURE_TAKES: Duration = Duration::from_secs(1);
+const WAIT_MAX: Duration = Duration::from_hours(1);
+const RETRY_FOR: Duration = Duration::from_hours(3 * 24);
+/// At a shutdown. A request that takes longer is sent again when its lease has ended.
+const DRAIN: Duration = Duration::from_secs(2);
+
+type Attempt = (Delivery, Result<(), String>);
+
+impl Webhooks {
+    pub(crate) async fn deliver(self, shutdown: CancellationToken) {
+        join_all(
+            self.endpoints
+                .iter()
+                .map(|(it, queued)| self.serve(it, queued, &shutdown)),
+        )
+        .await;
+    }
+
+    async fn serve(&self, endpoint: &Endpoint, queued: &Notify, shutdown: &CancellationToken) {
+        let mut attempts = JoinSet::new();
+        while !shutdown.is_cancelled() {
+            let room = REQUESTS_MAX - attempts.len();
+            match store::lease(&self.pool, &endpoint.name, room, LEASE).await {
+                Ok(due) => attempts.extend(due.into_iter().map(|it| attempt(endpoint.clone(), it))),
+                Err(error) => tracing::debug!(error = chain(&error), "cannot read the webhooks"),
+            }
+            let has_room = attempts.len() < REQUESTS_MAX;
+            tokio::select! {
+                Some(Ok(done)) = attempts.join_next() => self.save(done).await,
+                () = queued.notified(), if has_room => {}
+                () = sleep(POLL_EVERY) => {}
+                () = shutdown.cancelled() => {}
+            }
+            while let Some(Ok(done)) = attempts.try_join_next() {
+                self.save(done).await;
+            }
+        }
+        let drain = async {
+            while let Some(Ok(done)) = attempts.join_next().await {
+                self.save(done).await;
+            }
+        };
+        timeout(DRAIN, drain).await.unwrap_or_default();
+    }
+
+    async fn save(&self, (delivery, result): Attempt) {
+        let (pool, wait) = (&self.pool, wait(delivery.attempts));
+        let saved = match &result {
+            Ok(()) => store::delete(pool, delivery.id).await,
+            Err(error) => store::postpone(pool, &delivery, error, wait, RETRY_FOR).await,
+        };
+        let label = result.map_or("failed", |()| "delivered");
+        WEBHOOK_ATTEMPTS.add(1, &[("endpoint", &delivery.endpoint), ("result", label)]);
+        if let Err(error) = saved {
+            tracing::warn!(
+                error = chain(&error),
+                "result of a webhook not saved; it is sent again"
+            );
+        }
+    }
+}
+
+async fn attempt(endpoint: Endpoint, mut delivery: Delivery) -> Attempt {
+    let (began, id, body) = (
+        Instant::now(),
+        delivery.event_id.to_string(),
+        std::mem::take(&mut delivery.body),
+    );
+    let result = around("webhook.send", endpoint.send(&id, body)).await;
+    if result.is_err() {
+        sleep_until(began + FAILURE_TAKES).await;
+    }
+    (delivery, result)
+}
+
+/// A second after the first attempt, and twice as long after each further one.
+fn wait(attempts: i32) -> Duration {
+    Duration::from_secs(2_u64.saturating_pow(attempts.unsigned_abs()) / 2).min(WAIT_MAX)
+}

@@ -1,0 +1,125 @@
+//! The webhooks of this instance, and their upkeep.
+
+mod consume;
+mod deliver;
+
+use std::{sync::Arc, time::Duration};
+
+use sqlx::PgPool;
+use tercet_admin::OperatorAction;
+use tercet_crash_point::durable;
+use tercet_service_kit::{chain, owned};
+use tercet_telemetry::metrics::definitions::WEBHOOK_UNDELIVERED_OLDEST;
+use tokio::{sync::Notify, time::sleep};
+use tokio_util::sync::CancellationToken;
+use uuid::Uuid;
+
+use super::{
+    gateway::Endpoint,
+    store::{self, Delivery},
+};
+use crate::app::{Error, split_page};
+
+const MEASURE_EVERY: Duration = Duration::from_secs(15);
+/// Once an hour.
+const MEASUREMENTS_PER_PURGE: u64 = 240;
+
+/// Cheap to clone.
+#[derive(Clone)]
+pub(crate) struct Webhooks {
+    pool: PgPool,
+    /// Each with the signal that it has a new delivery.
+    endpoints: Arc<[(Endpoint, Notify)]>,
+}
+
+impl Webhooks {
+    pub(crate) fn new(pool: PgPool, endpoints: Vec<Endpoint>) -> Self {
+        let endpoints = endpoints
+            .into_iter()
+            .map(|it| (it, Notify::new()))
+            .collect();
+        Self { pool, endpoints }
+    }
+
+    pub(crate) fn names(&self) -> Vec<&str> {
+        self.endpoints
+            .iter()
+            .map(|(it, _)| it.name.as_str())
+            .collect()
+    }
+
+    /// Before the first order is taken.
+    pub(crate) async fn register(&self) -> Result<(), Error> {
+        Ok(store::register(&self.pool, self.names()).await?)
+    }
+
+    /// With whether there are more.
+    pub(super) async fn list_failed(
+        &self,
+        after: Option<i64>,
+        size: u32,
+    ) -> Result<(Vec<Delivery>, bool), Error> {
+        let (pool, limit) = (self.pool.clone(), i64::from(size) + 1);
+        let found = owned(async move { store::list_failed(&pool, after, limit).await });
+        Ok(split_page(found.await??, size))
+    }
+
+    /// Returns their number.
+    pub(super) async fn resend(
+        &self,
+        endpoint: String,
+        order_id: Option<Uuid>,
+        operator: OperatorAction,
+    ) -> Result<i64, Error> {
+        let pool = self.pool.clone();
+        owned(async move {
+            let (mut all, mut after) = (0, 0);
+            loop {
+                let mut tx = pool.begin().await?;
+                let (count, Some(last)) =
+                    store::resend(&mut tx, &endpoint, order_id, after).await?
+                else {
+                    return Ok(all);
+                };
+                operator
+                    .record(
+                        &mut tx,
+                        "RESEND_WEBHOOKS",
+                        &endpoint,
+                        &format!("deliveries: {count}"),
+                    )
+                    .await?;
+                durable("webhook.resend", tx.commit()).await?;
+                (all, after) = (all + count, last);
+            }
+        })
+        .await?
+    }
+
+    pub(crate) async fn run_upkeep(self, keep: Duration, shutdown: CancellationToken) {
+        let upkeep = async {
+            for round in 0_u64.. {
+                let purge = (round % MEASUREMENTS_PER_PURGE == 0).then_some(keep);
+                if let Err(error) = self.upkeep(purge).await {
+                    tracing::warn!(
+                        error = chain(&error),
+                        "measuring or purging webhooks failed, retrying"
+                    );
+                }
+                sleep(MEASURE_EVERY).await;
+            }
+        };
+        shutdown.run_until_cancelled(upkeep).await;
+    }
+
+    async fn upkeep(&self, purge_after: Option<Duration>) -> sqlx::Result<()> {
+        for name in self.names() {
+            let seconds = store::oldest_seconds(&self.pool, name).await?;
+            WEBHOOK_UNDELIVERED_OLDEST.record(seconds, &[("endpoint", name)]);
+        }
+        if let Some(keep) = purge_after {
+            store::purge(&self.pool, keep).await?;
+        }
+        Ok(())
+    }
+}

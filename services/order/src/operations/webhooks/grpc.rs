@@ -1,0 +1,75 @@
+//! `WebhookService`: operators list failed deliveries, and send them again.
+
+use tercet_admin::OperatorAction;
+use tercet_contracts::{
+    current::order::v1::{self as pb, webhook_service_server::WebhookService},
+    message,
+};
+use tercet_grpc_status::FieldViolations;
+use tonic::{Request, Response, Status};
+
+use super::{app::Webhooks, store::Delivery};
+use crate::{
+    domain::OrderId,
+    grpc::{
+        convert::{next_page_token, page_of},
+        status::complete,
+    },
+};
+
+const FILTER: &str = "ListFailedDeliveries";
+
+#[tonic::async_trait]
+impl WebhookService for Webhooks {
+    async fn list_failed_deliveries(
+        &self,
+        request: Request<pb::ListFailedDeliveriesRequest>,
+    ) -> Result<Response<pb::ListFailedDeliveriesResponse>, Status> {
+        let (request, mut violations) = (request.into_inner(), FieldViolations::default());
+        let page = page_of(
+            &mut violations,
+            FILTER,
+            request.page_size,
+            &request.page_token,
+        );
+        let (size, after) = complete(page, violations)?;
+        let (found, has_more) = self.list_failed(after, size).await?;
+        let last = found.last().filter(|_| has_more).map(|it| it.id);
+        Ok(Response::new(message!(pb::ListFailedDeliveriesResponse {
+            deliveries: found.into_iter().map(view).collect(),
+            next_page_token: next_page_token(FILTER, last.as_ref())
+        })))
+    }
+
+    async fn resend_deliveries(
+        &self,
+        request: Request<pb::ResendDeliveriesRequest>,
+    ) -> Result<Response<pb::ResendDeliveriesResponse>, Status> {
+        let (request, mut violations) = (request.into_inner(), FieldViolations::default());
+        let (endpoint, names) = (request.endpoint.to_lowercase(), self.names());
+        let rule = format!("must be one of ORDER_WEBHOOKS: [{}]", names.join(", "));
+        violations.check(names.contains(&endpoint.as_str()), "endpoint", rule);
+        let order_id = Some(request.order_id).filter(|it| !it.is_empty());
+        let order_id = order_id.and_then(|it| violations.take("order_id", OrderId::parse(&it)));
+        let operator = OperatorAction::parse(&mut violations, &request.actor, &request.reason);
+        let operator = complete(Some(operator), violations)?;
+        let count = self
+            .resend(endpoint, order_id.map(OrderId::uuid), operator)
+            .await?;
+        Ok(Response::new(message!(pb::ResendDeliveriesResponse {
+            count
+        })))
+    }
+}
+
+fn view(it: Delivery) -> pb::Delivery {
+    message!(pb::Delivery {
+        endpoint: it.endpoint,
+        event_id: it.event_id.to_string(),
+        event_type: it.event_type,
+        order_id: it.order_id.to_string(),
+        attempts: it.attempts,
+        error: it.error.unwrap_or_default(),
+        next_attempt_time: it.next_attempt_at.map(Into::into)
+    })
+}

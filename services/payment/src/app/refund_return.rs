@@ -1,0 +1,126 @@
+//! Refund the share of a return. The refund has the saga's ID, so it is made once, also after a restore.
+//!
+//! A payment has one open refund at a time. Behind another one the command stays open, and each repeat tries again.
+
+use std::sync::Arc;
+
+use tercet_participant::{Call, Handler, Outcome, Transaction};
+
+use super::{
+    Ack, App, Error, RefundPayment,
+    state::{Inner, lock_payment},
+    transition::command_ref,
+};
+use crate::{
+    domain::{Money, Payment, RefundId},
+    messaging::events,
+    store::{
+        StoreError, payments,
+        refunds::{
+            self,
+            PartialRefundState::{Failed, Open, Refused, Succeeded},
+        },
+    },
+};
+
+impl App {
+    /// The request's amount is the share.
+    #[tracing::instrument(skip_all, fields(
+        tercet.saga.id = %request.command.saga_id,
+        tercet.command.id = request.command.command_id,
+        tercet.order.id = %request.order_id,
+    ))]
+    pub async fn refund_return(&self, request: RefundPayment) -> Result<Ack, Error> {
+        self.returns.submit(request.command.clone(), request).await
+    }
+}
+
+pub(super) struct RefundReturn(pub(super) Arc<Inner>);
+
+impl Handler for RefundReturn {
+    type Command = RefundPayment;
+    type Error = Error;
+    const CRASH_POINT: &str = "payment.refund_return";
+
+    async fn execute(
+        &self,
+        tx: &mut Transaction,
+        call: &Call<'_, RefundPayment>,
+    ) -> Result<Outcome, Error> {
+        self.resume(tx, call).await.map(|()| Outcome::Later)
+    }
+
+    async fn resume(
+        &self,
+        tx: &mut Transaction,
+        call: &Call<'_, RefundPayment>,
+    ) -> Result<(), Error> {
+        let (id, share) = (call.command.payment_id, call.command.amount);
+        let record = lock_payment(tx.conn(), id).await?;
+        let (payment, refund_id) = (&record.payment, RefundId::from(call.key.saga_id));
+        if payment.order_id != call.command.order_id {
+            return Err(Error::PaymentNotFound(id));
+        }
+        let checked = refunds::find_checked(tx.conn(), id, refund_id).await?;
+        if let Some(refund) = checked.or(refunds::find(tx.conn(), refund_id).await?) {
+            match refund.state {
+                _ if refund.payment_id != id => {
+                    return Err(StoreError::RefundExists(refund_id).into());
+                }
+                Open => return self.0.retry_now(tx, id).await,
+                // One that has failed since is a debt of the payment.
+                Succeeded | Failed => {
+                    return finish(tx, call, payment, refund.amount.minor()).await;
+                }
+                Refused => {}
+            }
+        }
+        if payment.status.is_open() {
+            return wait(tx, call, payment).await;
+        }
+        let Ok(amount) = Money::new(payment.returnable_minor(share.minor()), share.currency())
+        else {
+            return finish(tx, call, payment, 0).await;
+        };
+        let mut after = payment.start_refund(amount)?;
+        after.reported_reason = None;
+        refunds::open_for_return(tx.conn(), id, amount, &command_ref(call.key)).await?;
+        self.0.save_and_lease(tx, &record, &after).await.map(drop)
+    }
+}
+
+/// No money moves now.
+async fn finish(
+    tx: &mut Transaction,
+    call: &Call<'_, RefundPayment>,
+    payment: &Payment,
+    refunded_minor: i64,
+) -> Result<(), Error> {
+    tx.finish(
+        call.open_command(),
+        events::refunded_before(payment, refunded_minor)?,
+    );
+    raise_version(tx, payment).await
+}
+
+/// The other refund may be pending for days, and the saga must not count that as stuck.
+async fn wait(
+    tx: &mut Transaction,
+    call: &Call<'_, RefundPayment>,
+    payment: &Payment,
+) -> Result<(), Error> {
+    if refunds::find_pending(tx.conn(), payment.id)
+        .await?
+        .is_none()
+    {
+        return Ok(());
+    }
+    tx.report_progress(&call.open_command(), events::refund_pending(payment)?);
+    raise_version(tx, payment).await
+}
+
+async fn raise_version(tx: &mut Transaction, payment: &Payment) -> Result<(), Error> {
+    let mut after = payment.clone();
+    after.version += 1;
+    Ok(payments::update_amounts(tx.conn(), payment.status, &after).await?)
+}

@@ -1,0 +1,121 @@
+//! The refund of a return: its share or what is left, once, beside all other refunds.
+
+use tercet_payment::{Ack, RefundPayment};
+
+use crate::{
+    fixture::{AMOUNT, assert_accepted, eur},
+    refund_part::partial_refund,
+    scene::Scene,
+};
+
+impl Scene {
+    async fn begin_return(&self, share: i64) -> RefundPayment {
+        let command = RefundPayment {
+            amount: eur(share),
+            ..self.saga.cancel()
+        };
+        assert_accepted(self.instance.app.refund_return(command.clone()).await);
+        command
+    }
+
+    /// Repeats the command. Returns the amount of its outcome, if it had one before.
+    async fn repeat(&self, command: &RefundPayment) -> Option<i64> {
+        let Ack::Decided(outcome) = self
+            .instance
+            .app
+            .refund_return(command.clone())
+            .await
+            .unwrap()
+        else {
+            return None;
+        };
+        assert_eq!(outcome.event_type, "tercet.events.v1.PaymentRefunded");
+        Some(
+            outcome.payload["amountMinor"]
+                .as_str()
+                .unwrap_or("0")
+                .parse()
+                .unwrap(),
+        )
+    }
+
+    async fn refunds(&self) -> Vec<i64> {
+        self.account(self.saga).await.refunded_amounts()
+    }
+}
+
+#[tokio::test]
+async fn return_gets_only_what_an_unknown_outside_refund_has_left() {
+    let scene = Scene::with("pm_card_visa").await;
+    scene
+        .sim
+        .refund_manually(scene.saga.payment, AMOUNT - 100)
+        .await;
+    let command = scene.begin_return(500).await;
+    scene.step().await;
+    assert_eq!(scene.repeat(&command).await, None);
+    scene.step().await;
+    assert_eq!(scene.repeat(&command).await, Some(100));
+    assert_eq!(scene.repeat(&scene.begin_return(500).await).await, Some(0));
+    assert_eq!(scene.refunds().await, [AMOUNT - 100, 100]);
+}
+
+#[tokio::test]
+async fn return_waits_for_another_refund_and_leaves_its_debt() {
+    let scene = Scene::with("pm_card_visa").await;
+    scene
+        .instance
+        .app
+        .refund_part(partial_refund(scene.saga, 300))
+        .await
+        .unwrap();
+    let command = scene.begin_return(500).await;
+    scene.step().await;
+    scene.sim.fail_refunds(scene.saga.payment).await;
+    scene.poll().await;
+    assert_eq!(scene.repeat(&command).await, None);
+    scene.step().await;
+    assert_eq!(scene.repeat(&command).await, Some(500));
+    assert_eq!(scene.payment().await.owed_minor, 300);
+}
+
+#[tokio::test]
+async fn cancel_during_a_return_gets_the_rest_and_its_own_outcome() {
+    let scene = Scene::with("pm_card_visa").await;
+    let command = scene.begin_return(500).await;
+    scene.cancel().await;
+    assert_eq!(scene.repeat(&command).await, Some(500));
+    assert_eq!(scene.refunds().await, [500, AMOUNT - 500]);
+    assert_eq!(
+        scene
+            .count("SELECT count(*) FROM command_guards WHERE outcome IS NULL")
+            .await,
+        0
+    );
+}
+
+#[tokio::test]
+async fn refund_that_a_restore_has_lost_is_not_made_again() {
+    let scene = Scene::with("pm_card_visa").await;
+    let command = RefundPayment {
+        amount: eur(500),
+        ..scene.saga.cancel()
+    };
+    let (intent, id) = (
+        scene.payment().await.gateway_intent_id.unwrap(),
+        command.command.saga_id.to_string(),
+    );
+    let form = [
+        ("payment_intent", &*intent),
+        ("amount", "500"),
+        ("metadata[refund_id]", &id),
+    ];
+    scene.sim.post("v1/refunds", "forgotten", &form).await;
+    scene.poll().await;
+    assert_eq!(scene.repeat(&command).await, None);
+    assert_eq!(scene.repeat(&command).await, Some(500));
+    assert_eq!(
+        (scene.refunds().await, scene.payment().await.refunded_minor),
+        (vec![500], 500)
+    );
+}

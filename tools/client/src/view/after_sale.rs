@@ -1,0 +1,109 @@
+//! Parcels, returns, and webhooks that have not arrived.
+
+use tercet_contracts::current::order::v1 as pb;
+use tercet_order_model::domain::Units;
+
+use super::{basket, clock, declare::view, money, short_type, state, timestamp};
+use crate::screen::{Record, Tone};
+
+view! {
+    pub struct ShipmentView from it: pb::Shipment {
+        tracking_number: String,
+        lines: Units = units(&it.lines),
+        state: String = state(it.state().as_str_name(), "STATE_"),
+    }
+}
+
+view! {
+    #[non_exhaustive]
+    pub struct ReturnView from it: pb::OrderReturn {
+        return_id: String,
+        lines: Units = units(&it.lines),
+        state: String = state(it.state().as_str_name(), "STATE_"),
+        unsellable: bool,
+        refund_shipping: bool,
+        amount_minor: i64,
+        refunded_minor: i64,
+        reason: String,
+    }
+}
+
+view! {
+    #[non_exhaustive]
+    pub struct DeliveryView from it: pb::Delivery {
+        endpoint: String,
+        event_id: String,
+        event_type: String,
+        order_id: String,
+        attempts: i32,
+        error: String,
+        /// `None` if it was given up.
+        next_attempt_time: Option<String> = timestamp(it.next_attempt_time),
+    }
+}
+
+fn units(lines: &[pb::Units]) -> Units {
+    lines
+        .iter()
+        .map(|it| (it.sku.clone(), it.quantity))
+        .collect()
+}
+
+fn listed<const N: usize>(parts: [&str; N]) -> String {
+    let parts: Vec<_> = parts.into_iter().filter(|it| !it.is_empty()).collect();
+    parts.join(", ")
+}
+
+impl ShipmentView {
+    pub(super) fn sentence(&self) -> String {
+        listed([&self.tracking_number, &basket(&self.lines), &self.state])
+    }
+}
+
+impl ReturnView {
+    pub fn is_pending(&self) -> bool {
+        self.state == state(pb::order_return::State::Pending.as_str_name(), "STATE_")
+    }
+
+    /// `1 × MUG, shipping costs`.
+    pub fn content(&self) -> String {
+        let unsellable = if self.unsellable { "unsellable" } else { "" };
+        let shipping = if self.refund_shipping {
+            "shipping costs"
+        } else {
+            ""
+        };
+        listed([&basket(&self.lines), unsellable, shipping])
+    }
+
+    pub(super) fn sentence(&self, currency: &str) -> String {
+        let [share, refunded] =
+            [self.amount_minor, self.refunded_minor].map(|it| money(it, currency));
+        let amount = if share == refunded || self.is_pending() {
+            share
+        } else {
+            format!("{refunded} of {share}")
+        };
+        listed([&self.content(), &amount, &self.state, &self.reason])
+    }
+}
+
+impl Record for DeliveryView {
+    const HEADINGS: &'static [&'static str] =
+        &["ENDPOINT", "ORDER", "EVENT", "ATTEMPTS", "NEXT", "ERROR"];
+    const EMPTY: &'static str = "no failed deliveries";
+
+    fn cells(&self) -> Vec<(String, Tone)> {
+        vec![
+            (self.endpoint.clone(), Tone::Plain),
+            (self.order_id.clone(), Tone::Plain),
+            (short_type(&self.event_type).to_owned(), Tone::Plain),
+            (self.attempts.to_string(), Tone::Number),
+            match self.next_attempt_time.as_deref() {
+                None => ("given up".to_owned(), Tone::Bad),
+                time => (clock(time), Tone::Dim),
+            },
+            (self.error.clone(), Tone::Plain),
+        ]
+    }
+}

@@ -1,0 +1,211 @@
+//! `tercet order`: waiting, claim, release, ship, return.
+
+use std::time::Duration;
+
+use clap::{Args, Subcommand};
+use tercet_client::{
+    after_sale::{ParcelOptions, ReturnOptions, WaitingFilter, parse_units},
+    call,
+    failure::{Exit, Failure},
+    remote::{Remote, required, with_operator},
+    screen::Screen,
+    send,
+    view::{CheckoutView, ReturnView, money},
+};
+use tercet_contracts::{current::order::v1 as pb, message};
+use tokio::time::{Instant, sleep};
+use tonic::Request;
+
+use super::{
+    pages::{self, Limit},
+    reconnect::{copy, key, reconnecting, with_key},
+};
+
+const POLL_EVERY: Duration = Duration::from_millis(100);
+/// For this return, and before that for another one. A refund that is pending takes days.
+const WAIT_MAX: Duration = Duration::from_secs(10);
+
+#[derive(Debug, Subcommand)]
+pub enum AfterSale {
+    /// List the orders that wait for the warehouse, the oldest first
+    Waiting {
+        #[command(flatten)]
+        filter: WaitingFilter,
+        #[command(flatten)]
+        limit: Limit,
+    },
+    /// Take a confirmed order for packing, so that it cannot be cancelled
+    Claim(Target),
+    /// Give a claim back
+    Release(Target),
+    /// Report a parcel, or that it has arrived
+    #[command(after_help = "\
+Examples:
+  tercet order ship ORDER_ID                                  # all that is left
+  tercet order ship ORDER_ID MUG-STONE=1 --tracking JD0146
+  tercet order ship ORDER_ID --tracking JD0146 --delivered")]
+    Ship {
+        #[command(flatten)]
+        target: Target,
+        /// What is in the parcel; all that is left if not given
+        #[arg(value_name = "SKU=QUANTITY", value_parser = parse_units)]
+        lines: Vec<pb::Units>,
+        #[command(flatten)]
+        parcel: ParcelOptions,
+    },
+    /// Take units back: refund their share, and return their stock
+    #[command(after_help = "\
+Example:
+  tercet order return ORDER_ID MUG-STONE=1 --unsellable --reason \"arrived broken\"")]
+    Return(Return),
+}
+
+#[derive(Debug, Args)]
+pub struct Target {
+    /// The order's id
+    #[arg(value_name = "ORDER_ID")]
+    order_id: String,
+    /// Why you do it, for the audit log
+    #[arg(long)]
+    reason: Option<String>,
+    /// Who you are
+    #[arg(long, env = "USER", default_value_t = tercet_client::settings::user_name())]
+    actor: String,
+}
+
+#[derive(Debug, Args)]
+pub struct Return {
+    #[command(flatten)]
+    target: Target,
+    /// What comes back
+    #[arg(value_name = "SKU=QUANTITY", value_parser = parse_units, required_unless_present = "refund_shipping")]
+    lines: Vec<pb::Units>,
+    #[command(flatten)]
+    options: ReturnOptions,
+    /// The idempotency key; created and printed if not given
+    #[arg(long, value_name = "KEY")]
+    key: Option<String>,
+    /// Only show the amount
+    #[arg(long)]
+    dry_run: bool,
+}
+
+impl Target {
+    fn signed<T>(&self, request: Request<T>) -> Request<T> {
+        with_operator(
+            request,
+            &self.actor,
+            self.reason.as_deref().unwrap_or_default(),
+        )
+    }
+}
+
+impl AfterSale {
+    pub(super) async fn run(self, remote: &Remote, screen: &Screen) -> Result<(), Failure> {
+        let order = match self {
+            Self::Return(it) => return it.run(remote, screen).await,
+            Self::Waiting { filter, limit } => {
+                let page = async |size, token| filter.page(remote, size, token).await;
+                return pages::collect::<_, CheckoutView>(limit, page)
+                    .await
+                    .map(|it| it.print(screen));
+            }
+            Self::Claim(it) => {
+                let order_id = it.order_id.clone();
+                let request =
+                    it.signed(remote.request(message!(pb::ClaimOrderRequest { order_id })));
+                send!(remote, current_orders.claim_order, request)
+                    .await?
+                    .order
+            }
+            Self::Release(it) => {
+                let order_id = it.order_id.clone();
+                let request =
+                    it.signed(remote.request(message!(pb::ReleaseClaimRequest { order_id })));
+                send!(remote, current_orders.release_claim, request)
+                    .await?
+                    .order
+            }
+            Self::Ship {
+                target,
+                lines,
+                parcel,
+            } => {
+                let request =
+                    target.signed(remote.request(parcel.request(target.order_id.clone(), lines)));
+                let answer = remote.current_orders().report_shipment(request).await;
+                let answer = answer.map_err(|it| remote.failure("ReportShipment", &it))?;
+                if answer.metadata().contains_key("idempotent-replayed") {
+                    screen.message(
+                        "nothing changed: this was known; another parcel needs its own --tracking",
+                    );
+                }
+                answer.into_inner().order
+            }
+        };
+        screen.one(&CheckoutView::of(order)?, CheckoutView::draw);
+        Ok(())
+    }
+}
+
+impl Return {
+    async fn run(self, remote: &Remote, screen: &Screen) -> Result<(), Failure> {
+        let mut message = self
+            .options
+            .request(self.target.order_id.clone(), self.lines);
+        if self.dry_run {
+            message.validate_only = true;
+            let answer = call!(remote, current_orders.return_lines, message).await?;
+            let planned = ReturnView::from(required(answer.order_return, "return")?);
+            let amount = money(
+                planned.amount_minor,
+                &required(answer.order, "order")?.currency,
+            );
+            screen.one(&planned, |it, _| {
+                format!("{}: the share is {amount}", it.content())
+            });
+            return Ok(());
+        }
+        let key = key(self.key, screen);
+        let request = self.target.signed(remote.keyed(message, &key)?);
+        let (order, taken) = take_back(remote, &request)
+            .await
+            .map_err(|it| with_key(it, &key))?;
+        if !taken.reason.is_empty() {
+            let what = format!(
+                "the card processor refused the refund ({}); nothing was returned",
+                taken.reason
+            );
+            return Err(Failure::new(Exit::Refused, what)
+                .advise(format!("tercet why {}", order.order.order_id)));
+        }
+        screen.one(&order, CheckoutView::draw);
+        if taken.is_pending() {
+            screen.suggest(&format!("tercet why {}", order.order.order_id));
+        }
+        Ok(())
+    }
+}
+
+/// Repeats the call until the return has ended, or for [`WAIT_MAX`].
+async fn take_back(
+    remote: &Remote,
+    request: &Request<pb::ReturnLinesRequest>,
+) -> Result<(CheckoutView, ReturnView), Failure> {
+    let began = Instant::now();
+    loop {
+        let send = || async { remote.current_orders().return_lines(copy(request)).await };
+        let (answer, may_wait) = (reconnecting(send).await, began.elapsed() < WAIT_MAX);
+        match answer.map_err(|it| remote.failure("ReturnLines", &it)) {
+            Err(failure) if may_wait && failure.has_reason("RETURN_IN_PROGRESS") => {}
+            answer => {
+                let answer = answer?.into_inner();
+                let taken = ReturnView::from(required(answer.order_return, "return")?);
+                if !(may_wait && taken.is_pending()) {
+                    return Ok((CheckoutView::of(answer.order)?, taken));
+                }
+            }
+        }
+        sleep(POLL_EVERY).await;
+    }
+}

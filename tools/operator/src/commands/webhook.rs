@@ -1,0 +1,69 @@
+//! `tercet webhook`: list, resend.
+
+use clap::Subcommand;
+use tercet_client::{
+    call, failure::Failure, remote::Remote, screen::Screen, settings::Global, view::DeliveryView,
+};
+use tercet_contracts::{current::order::v1 as pb, message};
+
+use super::{
+    pages::{self, Limit},
+    payment::OperatorAction,
+};
+
+#[derive(Debug, Subcommand)]
+#[non_exhaustive]
+pub enum Webhook {
+    /// List the deliveries that have failed, the oldest first
+    List(Limit),
+    /// Send an endpoint's failed deliveries now, and retry them for three more days
+    #[non_exhaustive]
+    Resend {
+        /// Its name in the list
+        endpoint: String,
+        /// Only those of this order
+        #[arg(long, value_name = "ORDER_ID")]
+        order: Option<String>,
+        #[command(flatten)]
+        action: OperatorAction,
+    },
+}
+
+impl Webhook {
+    pub async fn run(self, global: &Global, screen: &Screen) -> Result<(), Failure> {
+        let remote = Remote::order(global)?;
+        match self {
+            Self::List(limit) => {
+                let failed =
+                    pages::collect::<_, DeliveryView>(limit, async |page_size, page_token| {
+                        let request = message!(pb::ListFailedDeliveriesRequest {
+                            page_size,
+                            page_token
+                        });
+                        let page = call!(remote, webhooks.list_failed_deliveries, request).await?;
+                        Ok((page.deliveries, page.next_page_token))
+                    });
+                failed.await?.print(screen);
+            }
+            Self::Resend {
+                endpoint,
+                order,
+                action,
+            } => {
+                let request = message!(pb::ResendDeliveriesRequest {
+                    endpoint,
+                    order_id: order.unwrap_or_default(),
+                    actor: action.actor,
+                    reason: action.reason
+                });
+                let count = call!(remote, webhooks.resend_deliveries, request)
+                    .await?
+                    .count;
+                screen.one(&serde_json::json!({ "count": count }), |_, _| {
+                    format!("deliveries that are sent again: {count}")
+                });
+            }
+        }
+        Ok(())
+    }
+}
