@@ -87,7 +87,7 @@ def place() -> dict[str, str]:
     # A second click has the same key, so it sends the same request and gets the same order.
     reference = "WEB-" + digest(customer_id() + checkout.key)
     shipping = models.Adjustment(
-        models.AdjustmentKind.KIND_SHIPPING, "Shipping", amount_minor=str(SHIPPING_MINOR)
+        kind=models.AdjustmentKind.KIND_SHIPPING, name="Shipping", amount_minor=str(SHIPPING_MINOR)
     )
     order = models.PlaceOrderRequest(
         customer_id=customer_id(),
@@ -166,7 +166,8 @@ def show(reference: str) -> dict[str, Any]:
 @app.post("/orders/<reference>/returns/<sku>/<int:number>")
 def take_back(reference: str, sku: str, number: int) -> dict[str, Any]:
     """A real shop does this when the goods have arrived. A second click has the same number."""
-    body, key = models.ReturnLinesRequest(lines=[models.Units(sku, "1")]), f"web-{number}"
+    one = models.Units(sku=sku, quantity="1")
+    body, key = models.ReturnLinesRequest(lines=[one]), f"web-{number}"
     order_id = own_order_id(reference)
     return ok(return_lines.sync(order_id, client=client, body=body, idempotency_key=key)).to_dict()
 

@@ -211,6 +211,14 @@ async fn searches(fixture: &Fixture, order: &Order, quarantined: String) -> Vec<
     searches
 }
 
+#[derive(Debug, clap::Subcommand)]
+enum AnyCommand {
+    #[command(flatten)]
+    Operator(Box<Command>),
+    #[command(subcommand)]
+    Webhook(Box<tercet_operator::Webhook>),
+}
+
 /// A shell splits it into words, and `tercet` accepts them.
 fn assert_parses(command: &str) {
     let script = format!("tercet() {{ printf '%s\\n' tercet \"$@\"; }}; {command}");
@@ -224,7 +232,7 @@ fn assert_parses(command: &str) {
         command.contains("onerror"),
         "{command}"
     );
-    if let Err(error) = Arguments::<Command>::try_parse_from(words.lines()) {
+    if let Err(error) = Arguments::<AnyCommand>::try_parse_from(words.lines()) {
         panic!("{command}: {error}");
     }
 }

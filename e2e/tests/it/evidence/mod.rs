@@ -181,9 +181,10 @@ async fn log(pool: &PgPool, order_id: Uuid) -> Vec<String> {
     lines.filter(|line| !is_wait(line)).collect()
 }
 
+/// Without the id in a return's movement, which differs from order to order.
 async fn journal(pool: &PgPool, reservation_id: Uuid) -> Vec<String> {
     let rows = sqlx::query(
-        "SELECT movement, sku, on_hand_delta, reserved_delta
+        "SELECT split_part(movement, ' ', 1) AS movement, sku, on_hand_delta, reserved_delta
            FROM stock_journal WHERE reservation_id = $1 ORDER BY id",
     )
     .bind(reservation_id)

@@ -133,7 +133,11 @@ fn total_mismatch(it: &TotalMismatch) -> Problem {
 fn after_sale(refusal: &Refusal) -> Problem {
     let of = |code, reason| problem(code, reason, refusal.to_string());
     let refused = |reason| {
-        of(Code::FailedPrecondition, reason).precondition("STATE", "order", refusal.to_string())
+        of(Code::FailedPrecondition, reason).precondition(
+            "STATE",
+            "order",
+            "its claim, parcels and returns must allow this",
+        )
     };
     match refusal {
         Refusal::NotConfirmed(state) => refused(ORDER_NOT_CONFIRMED).with("state", state.as_str()),
@@ -142,7 +146,10 @@ fn after_sale(refusal: &Refusal) -> Problem {
         Refusal::TooMany { sku, left, .. } => refused(NOT_ENOUGH_LEFT)
             .with("sku", sku)
             .with("left", left.to_string()),
-        Refusal::NothingLeft | Refusal::Limit(_) => refused(NOT_ENOUGH_LEFT),
+        Refusal::NothingOpen
+        | Refusal::UnknownParcel
+        | Refusal::NoShippingCosts
+        | Refusal::Limit(_) => refused(NOT_ENOUGH_LEFT),
         Refusal::OtherLines => refused(TRACKING_NUMBER_REUSED),
         Refusal::Returning => of(Code::Aborted, RETURN_IN_PROGRESS).retry_after(RETRY_RETURNING),
         Refusal::Restored => of(Code::Unavailable, RECOVERY_PENDING).retry_after(RETRY_RESTORED),

@@ -137,7 +137,7 @@ impl AfterSale {
                 let answer = answer.map_err(|it| remote.failure("ReportShipment", &it))?;
                 if answer.metadata().contains_key("idempotent-replayed") {
                     screen.message(
-                        "nothing changed: this was known; another parcel needs its own --tracking",
+                        "nothing changed: the parcel has this state or a later one; another parcel needs its own --tracking",
                     );
                 }
                 answer.into_inner().order

@@ -40,7 +40,7 @@ pub(crate) enum Party {
 pub(crate) enum Refusal {
     #[error("the order is {}, not CONFIRMED", .0.as_str())]
     NotConfirmed(OrderState),
-    #[error("the warehouse has the order; the shop can take its goods back as a return")]
+    #[error("the order is claimed or has a parcel; the shop can take its goods back as a return")]
     Claimed,
     #[error(
         "a customer can cancel only within {0} hours; the shop can take the goods back as a return"
@@ -50,8 +50,14 @@ pub(crate) enum Refusal {
     Returning,
     #[error("the order has {left} of {sku} left for this, not {wanted}")]
     TooMany { sku: String, wanted: i64, left: i64 },
-    #[error("the order has nothing left for this")]
-    NothingLeft,
+    #[error("all units of the order are shipped or dropped")]
+    NothingOpen,
+    #[error(
+        "no parcel has this tracking number, and no units are left for a new one; report a parcel that has no number without one"
+    )]
+    UnknownParcel,
+    #[error("the order has no shipping costs left to refund")]
+    NoShippingCosts,
     #[error("the order has {ENTRIES_MAX} {0}, which is the limit")]
     Limit(&'static str),
     #[error("this tracking number was reported with other lines")]

@@ -52,7 +52,7 @@ impl Sale {
         )?;
         planned.amount_minor = self.amount_minor(request);
         if request.lines.is_empty() && planned.amount_minor == 0 {
-            return Err(Refusal::NothingLeft);
+            return Err(Refusal::NoShippingCosts);
         }
         planned.key = request.key.clone().unwrap_or_default();
         planned.id = Uuid::new_v5(

@@ -17,13 +17,14 @@ impl Sale {
             return Ok(Vec::new());
         }
         if self.open().is_empty() {
-            return Err(Refusal::NothingLeft);
+            return Err(Refusal::NothingOpen);
         }
         Ok(vec![Change::Claimed])
     }
 
     pub(crate) fn release(&self) -> Vec<Change> {
-        Vec::from_iter(self.after().is_claimed.then_some(Change::Released))
+        let holds_units = self.after().is_claimed && !self.open().is_empty();
+        Vec::from_iter(holds_units.then_some(Change::Released))
     }
 
     pub(crate) fn report(&self, report: &Report) -> Result<Vec<Change>, Refusal> {
@@ -73,6 +74,9 @@ impl Sale {
         if known.len() >= ENTRIES_MAX {
             return Err(Refusal::Limit("parcels"));
         }
+        if self.open().is_empty() && !report.tracking_number.is_empty() && report.lines.is_empty() {
+            return Err(Refusal::UnknownParcel);
+        }
         self.take_open(&report.lines)?;
         let mut parcel = Shipment::default();
         parcel.number = known.last().map_or(1, |it| it.number + 1);
@@ -85,7 +89,7 @@ impl Sale {
         let open = self.open();
         check_within(lines, &open)?;
         if open.is_empty() {
-            return Err(Refusal::NothingLeft);
+            return Err(Refusal::NothingOpen);
         }
         Ok(if lines.is_empty() {
             open

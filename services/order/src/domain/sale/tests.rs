@@ -321,3 +321,16 @@ fn only_a_confirmed_order_is_claimed_shipped_or_returned() {
         );
     }
 }
+
+#[test]
+fn shipped_order_has_no_claim_to_give_back_and_takes_no_other_parcel() {
+    let mut sale = three_mugs();
+    sale.ships("one", units("MUG", 1), InTransit).unwrap();
+    assert!(matches!(sale.release()[..], [Change::Released]));
+    sale.ships("", Units::new(), InTransit).unwrap();
+    assert!(sale.release().is_empty());
+    assert_eq!(
+        sale.ships("typo", Units::new(), InTransit),
+        Err(Refusal::UnknownParcel)
+    );
+}

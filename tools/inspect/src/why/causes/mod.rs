@@ -96,7 +96,7 @@ pub(super) fn add_after_sale(diagnosis: &mut Diagnosis, order: &Order, after: &A
         diagnosis.sentence = format!("{sold}; {}.", phrases.join("; "));
     }
     let refunded = money(after.refunded_minor(), &order.currency);
-    phrases.push(format!("returns have refunded {refunded}"));
+    phrases.push(format!("returns have sent refunds of {refunded}"));
     let fact = format!("after the sale: {}", phrases.join("; "));
     (diagnosis.evidence).push(evidence(fact, "order database, orders"));
 }
