@@ -103,7 +103,7 @@ SCENARIO ?= all
 PEER_PROGRAM = $(if $(filter dbos,$(PEER)),$(abspath $(RELEASE))/dbos-peer,$(PEER))
 BASE_COMMIT = $(or $(shell git rev-parse --verify --quiet --short=7 '$(BASE)^{commit}'),$(error BASE=$(BASE) is not a commit))
 BASE_SOURCE = $(dir $(RELEASE))base/$(BASE_COMMIT)
-bench: setup $(if $(BASE),bench-base) $(if $(filter dbos,$(PEER)),bench-dbos) ## Measure capacity, overload, outages and latency, in release; about 11 minutes [PEER=dbos or PROGRAM; BASE=COMMIT; SCENARIO=capacity,drain; ORDERS=3000; OLD_ORDERS=5000000; BACKLOG=1000000]
+bench: setup $(if $(BASE),bench-base) $(if $(filter dbos,$(PEER)),bench-dbos) ## Measure capacity, overload, outages and latency, in release [PEER=dbos or PROGRAM; BASE=COMMIT; SCENARIO=capacity,drain; ORDERS=3000; OLD_ORDERS=5000000; BACKLOG=1000000]
 	@tools/setup.sh kafka
 	$(CARGO) build --release --package tercet-cli
 	$(RELEASE)/tercet load --scenario $(SCENARIO) --orders $(ORDERS) --results $(dir $(RELEASE))bench $(strip \
