@@ -21,50 +21,49 @@ pub fn event(event: &PaymentEvent) -> Result<Event, Error> {
     Ok(Event::new(AGGREGATE, id, version, event_type, payload))
 }
 
-/// The event after `before`, like the next.
 pub fn challenged(before: &Payment) -> Result<Event, Error> {
-    let (id, version) = (before.id, before.version + 1);
-    let (name, payload) = to_json(&message!(PaymentChallenged {
-        payment_id: id.to_string(),
+    let body = to_json(&message!(PaymentChallenged {
+        payment_id: before.id.to_string(),
         order_id: before.order_id.to_string()
     }))?;
-    Ok(Event::new(AGGREGATE, id, version, name, payload))
+    Ok(event_after(before, body))
 }
 
 pub fn held(before: &Payment) -> Result<Event, Error> {
-    let (id, version) = (before.id, before.version + 1);
-    let (name, payload) = to_json(&message!(PaymentHeld {
-        payment_id: id.to_string(),
+    let body = to_json(&message!(PaymentHeld {
+        payment_id: before.id.to_string(),
         order_id: before.order_id.to_string(),
         amount_minor: before.amount.minor(),
         currency: before.amount.currency().to_string()
     }))?;
-    Ok(Event::new(AGGREGATE, id, version, name, payload))
+    Ok(event_after(before, body))
 }
 
 /// The outcome of a return that had got this much before, or gets nothing.
 pub fn refunded_before(before: &Payment, amount_minor: i64) -> Result<Event, Error> {
-    let (id, version) = (before.id, before.version + 1);
-    let (name, payload) = to_json(&pb::PaymentRefunded {
-        payment_id: id.to_string(),
+    let body = to_json(&pb::PaymentRefunded {
+        payment_id: before.id.to_string(),
         occurred_at: None,
         order_id: before.order_id.to_string(),
         amount_minor,
         currency: before.amount.currency().to_string(),
         changed: false,
     })?;
-    Ok(Event::new(AGGREGATE, id, version, name, payload))
+    Ok(event_after(before, body))
 }
 
 pub fn refund_pending(before: &Payment) -> Result<Event, Error> {
-    let (id, version) = (before.id, before.version + 1);
-    let (name, payload) = to_json(&pb::RefundDelayed {
-        payment_id: id.to_string(),
+    let body = to_json(&pb::RefundDelayed {
+        payment_id: before.id.to_string(),
         occurred_at: None,
         order_id: before.order_id.to_string(),
         reason: REFUND_PENDING.to_owned(),
     })?;
-    Ok(Event::new(AGGREGATE, id, version, name, payload))
+    Ok(event_after(before, body))
+}
+
+fn event_after(before: &Payment, (name, payload): (String, serde_json::Value)) -> Event {
+    Event::new(AGGREGATE, before.id, before.version + 1, name, payload)
 }
 
 fn body(event: &PaymentEvent) -> Result<(String, serde_json::Value), serde_json::Error> {
