@@ -107,6 +107,19 @@ async fn concurrent_returns(fixture: &Fixture) {
     assert!(is_waiting("").await);
     fixture.claim(&order).await.unwrap();
     assert!(!is_waiting("").await && is_waiting(" --claimed").await);
+    // An older release knows no claims, so the database must refuse its cancel.
+    let cancel = sqlx::query(
+        "UPDATE orders SET state = 'CANCELLING', cancel_saga_id = id WHERE id = $1::uuid",
+    );
+    let refusal = cancel
+        .bind(&order.order_id)
+        .execute(&fixture.pools.order)
+        .await
+        .unwrap_err();
+    assert_eq!(
+        refusal.as_database_error().unwrap().constraint(),
+        Some("orders_claimed_stay_confirmed")
+    );
     fixture.ship(&order).await.unwrap();
     assert!(!is_waiting(" --claimed").await);
     fixture.take_back("a", units_back(&order, 1)).await.unwrap();

@@ -334,3 +334,22 @@ fn shipped_order_has_no_claim_to_give_back_and_takes_no_other_parcel() {
         Err(Refusal::UnknownParcel)
     );
 }
+
+#[test]
+fn order_has_at_most_100_parcels_and_100_returns() {
+    let mut sale = sale("EUR", &[("MUG", 101, 1_000)], &[]);
+    for number in 0..100 {
+        sale.ships(&number.to_string(), units("MUG", 1), InTransit)
+            .unwrap();
+        sale.takes(back("MUG", 1), true).unwrap();
+    }
+    assert_eq!(
+        sale.ships("100", units("MUG", 1), InTransit),
+        Err(Refusal::Limit("parcels"))
+    );
+    assert_eq!(
+        sale.takes(back("MUG", 1), true),
+        Err(Refusal::Limit("returns"))
+    );
+    assert_eq!(sale.ships("99", Units::new(), Delivered), Ok(()));
+}

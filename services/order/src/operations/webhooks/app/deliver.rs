@@ -103,3 +103,14 @@ async fn attempt(endpoint: Endpoint, mut delivery: Delivery) -> Attempt {
 fn wait(attempts: i32) -> Duration {
     Duration::from_secs(2_u64.saturating_pow(attempts.unsigned_abs()) / 2).min(WAIT_MAX)
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn wait_doubles_from_a_second_to_an_hour() {
+        let seconds = [1, 2, 3, 12, 13, 100].map(|it| wait(it).as_secs());
+        assert_eq!(seconds, [1, 2, 4, 2_048, 3_600, 3_600]);
+    }
+}
