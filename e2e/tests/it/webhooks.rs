@@ -113,3 +113,36 @@ fn each_endpoint_gets_its_events_in_order_whatever_the_others_do() {
         fixture.close().await;
     });
 }
+
+/// The events of a cancel have another saga's id.
+#[test]
+fn cancel_does_not_overtake_a_confirmation_that_is_retried() {
+    fixture::run(async {
+        let shop = Receiver::start(|_| Some(200)).await;
+        let fixture = Fixture::start("webhook-order", |it| shop.add_to(it)).await;
+        let pool = &fixture.pools.order;
+        let refuse = "ALTER TABLE webhook_deliveries ADD CONSTRAINT fault CHECK (event_type NOT LIKE '%Confirmed')";
+        sqlx::query(refuse).execute(pool).await.unwrap();
+        let order = fixture
+            .api
+            .place("pm_card_visa", &[("TEA-GREEN-100G", 1)])
+            .await;
+        fixture.api.ended(&order.order_id).await;
+        fixture.cancel_sale(&order).await.unwrap();
+        fixture.published().await;
+
+        let inserts = async || -> i64 {
+            let tried = sqlx::query_scalar("SELECT last_value FROM webhook_deliveries_id_seq");
+            tried.fetch_one(pool).await.unwrap()
+        };
+        let enough = inserts().await.max(2) + 2;
+        eventually("the consumer has gone on", SOON, async || {
+            (inserts().await >= enough).then_some(())
+        })
+        .await;
+        let allow = "ALTER TABLE webhook_deliveries DROP CONSTRAINT fault";
+        sqlx::query(allow).execute(pool).await.unwrap();
+        assert_eq!(shop.has_all(&fixture, "").await, 4);
+        fixture.close().await;
+    });
+}

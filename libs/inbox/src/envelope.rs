@@ -76,8 +76,7 @@ impl Envelope {
         self.header("traceparent")
     }
 
-    /// The saga's id, or else the record's key. Messages of one partition with the same ordering key are
-    /// processed in order, others concurrently.
+    /// The saga's id, or else the record's key: the default of [`Handler::ordering_key`](crate::Handler::ordering_key).
     pub fn ordering_key(&self) -> &str {
         self.header("ce_sagaid")
             .or(self.key.as_deref())

@@ -21,6 +21,13 @@ pub trait Handler: Send + Sync + 'static {
         &self,
         envelope: Envelope,
     ) -> impl Future<Output = Result<Handled, HandleError>> + Send;
+
+    /// Messages of one partition with the same ordering key are processed in order, others concurrently. The default
+    /// suits the replies to a saga. An aggregate's events may belong to several sagas: to get them in order, return
+    /// the record's key.
+    fn ordering_key(envelope: &Envelope) -> &str {
+        envelope.ordering_key()
+    }
 }
 
 /// The result of a message that needs no further attempt. Its offset is committed.

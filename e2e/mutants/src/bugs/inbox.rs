@@ -32,6 +32,13 @@ pub(super) const BUGS: &[Bug] = &[
         test: It("consumer::transient_failure_never_becomes_a_dead_letter"),
     },
     Bug {
+        name: "a cancel overtakes its order's confirmation",
+        file: "libs/inbox/src/consumer/worker.rs",
+        before: "H::ordering_key",
+        after: "Envelope::ordering_key",
+        test: It("consumer::handler_can_order_messages_of_several_sagas"),
+    },
+    Bug {
         name: "a member that shuts down keeps its partitions",
         file: "libs/inbox/src/consumer/run.rs",
         before: "self.leaves_group = true;",

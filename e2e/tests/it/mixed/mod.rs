@@ -73,12 +73,7 @@ fn unreliable(request: usize) -> Option<u16> {
 
 fn adjust(options: StackOptions, shop: &Receiver) -> StackOptions {
     let options = shop
-        .variables("SHOP")
-        .iter()
-        .fold(options, |it, (name, value)| {
-            it.with_variable(Part::Order(0), name, value)
-        });
-    let options = options
+        .add_to(options)
         .with_variable(Part::Gateway, "GATEWAY_WEBHOOK_FAULTS", WEBHOOK_FAULTS)
         .with_variable(Part::Payment, "PAYMENT_EVENT_POLL_MS", "3000");
     options.with_timings(Timings {

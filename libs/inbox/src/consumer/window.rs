@@ -8,6 +8,7 @@ use crate::Envelope;
 /// it.
 pub(crate) struct Window {
     messages_max: usize,
+    ordering_key: fn(&Envelope) -> &str,
     /// The number of the first message in `messages`.
     first: usize,
     /// In the order of the partition.
@@ -28,9 +29,10 @@ pub(crate) struct Message {
 }
 
 impl Window {
-    pub(crate) fn new(messages_max: usize) -> Self {
+    pub(crate) fn new(messages_max: usize, ordering_key: fn(&Envelope) -> &str) -> Self {
         Self {
             messages_max: messages_max.max(1),
+            ordering_key,
             first: 0,
             messages: VecDeque::new(),
             keys: HashMap::new(),
@@ -53,7 +55,7 @@ impl Window {
             number: self.first + self.messages.len() - 1,
             envelope,
         };
-        let key = message.envelope.ordering_key();
+        let key = (self.ordering_key)(&message.envelope);
         if let Some(later) = self.keys.get_mut(key) {
             later.push_back(message);
             return None;
@@ -65,7 +67,7 @@ impl Window {
     /// Finishes a message. Returns the next one with its ordering key, and the offset that may be committed if that
     /// has changed.
     pub(crate) fn finish(&mut self, message: &Message) -> (Option<Message>, Option<i64>) {
-        let key = message.envelope.ordering_key();
+        let key = (self.ordering_key)(&message.envelope);
         let next = self.keys.get_mut(key).and_then(VecDeque::pop_front);
         if next.is_none() {
             self.keys.remove(key);
@@ -104,7 +106,7 @@ mod tests {
 
     #[test]
     fn offset_waits_for_the_first_unfinished_message() {
-        let mut window = Window::new(3);
+        let mut window = Window::new(3, Envelope::ordering_key);
         let [a, b, c] =
             [(4, "a"), (7, "b"), (8, "c")].map(|(n, key)| window.add(envelope(n, key)).unwrap());
         assert_eq!(window.room(), 0);
@@ -120,7 +122,7 @@ mod tests {
 
     #[test]
     fn messages_with_one_ordering_key_start_one_after_the_other() {
-        let mut window = Window::new(9);
+        let mut window = Window::new(9, Envelope::ordering_key);
         let first = window.add(envelope(0, "a")).unwrap();
         assert!(window.add(envelope(1, "a")).is_none());
         assert!(window.add(envelope(2, "b")).is_some());

@@ -120,7 +120,7 @@ impl<H: Handler> Worker<H> {
     /// partition is revoked. If one fails, up to `batch_max` others are still processed. The offset waits for the
     /// failed one.
     async fn process_all(&self, mut messages: mpsc::Receiver<Envelope>) {
-        let mut window = Window::new(self.shared.options.batch_max);
+        let mut window = Window::new(self.shared.options.batch_max, H::ordering_key);
         let (mut received, mut in_progress) = (Vec::new(), FuturesUnordered::new());
         let mut is_stopped = false;
         while !is_stopped || !in_progress.is_empty() {

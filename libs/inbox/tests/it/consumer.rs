@@ -5,12 +5,13 @@ use std::{
     time::{Duration, Instant},
 };
 
+use tercet_inbox::{Consumer, Envelope, HandleError, Handled, Handler};
 use tercet_testbed::{eventually, kafka};
 use uuid::Uuid;
 
 use crate::support::{
-    Act, Script, crashed, database, dead_letters, effects, effects_are, options, send, send_one,
-    start,
+    Act, Journal, Script, crashed, database, dead_letters, effects, effects_are, options, run,
+    send, send_one, start,
 };
 
 const SOON: Duration = Duration::from_secs(20);
@@ -68,6 +69,43 @@ async fn failing_message_blocks_no_other_ordering_key() {
         all[5..],
         ["fails", "after it"],
         "messages with one key keep their order"
+    );
+    running.stop().await;
+}
+
+struct ByAggregate(Journal);
+
+impl Handler for ByAggregate {
+    async fn handle(&self, envelope: Envelope) -> Result<Handled, HandleError> {
+        self.0.handle(envelope).await
+    }
+
+    fn ordering_key(envelope: &Envelope) -> &str {
+        envelope.key.as_deref().unwrap()
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn handler_can_order_messages_of_several_sagas() {
+    let (database, (topic, group)) = (database().await, topic(1).await);
+    for (key, payload) in [("a", "confirmed"), ("a", "cancelled"), ("b", "other")] {
+        let headers = ["ce_id", "ce_sagaid"].map(|name| (name, Uuid::now_v7().to_string()));
+        send_one(&topic, key, payload, &headers.into()).await;
+    }
+    let (pool, script) = (database.pool(), Script::default());
+    script.set("confirmed", Act::Fail);
+    let mut one_at_a_time = options(&group, &topic, "a");
+    one_at_a_time.concurrency_max = 1;
+    let handler = ByAggregate(Journal {
+        pool: pool.clone(),
+        script: script.clone(),
+    });
+    let running = run(Consumer::new(one_at_a_time, pool.clone(), handler));
+    assert_eq!(effects_are(pool, 1, 60).await, ["other"]);
+    script.unset("confirmed");
+    assert_eq!(
+        effects_are(pool, 3, 60).await,
+        ["other", "confirmed", "cancelled"]
     );
     running.stop().await;
 }

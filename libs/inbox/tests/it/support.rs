@@ -188,7 +188,7 @@ pub(crate) fn start(pool: &PgPool, script: &Script, options: ConsumerOptions) ->
     run(Consumer::new(options, pool.clone(), journal))
 }
 
-pub(crate) fn run(consumer: Consumer<Journal>) -> Running {
+pub(crate) fn run(consumer: Consumer<impl Handler>) -> Running {
     let health = consumer.health();
     let stop = CancellationToken::new();
     let task = tokio::spawn(consumer.run(stop.clone()));

@@ -1,5 +1,5 @@
 //! A consumer of the order topic, to copy: the inbox row and the effect share a transaction, so an event that Kafka
-//! delivers twice is queued once. The library passes the events of one order one after the other.
+//! delivers twice is queued once.
 
 use serde_json::{Value, json};
 use tercet_crash_point::durable;
@@ -31,6 +31,11 @@ impl Handler for Webhooks {
             signal.notify_one();
         }
         Ok(Handled::Done)
+    }
+
+    /// The order's id. Its saga's would not do: a cancel has another one, and could overtake the confirmation.
+    fn ordering_key(envelope: &Envelope) -> &str {
+        envelope.key.as_deref().unwrap_or_default()
     }
 }
 
