@@ -146,3 +146,29 @@ fn cancel_does_not_overtake_a_confirmation_that_is_retried() {
         fixture.close().await;
     });
 }
+
+#[test]
+fn redriven_dead_letter_reaches_its_endpoint() {
+    fixture::run(async {
+        let shop = Receiver::start(|_| Some(200)).await;
+        let fixture = Fixture::start("webhook-redrive", |it| shop.add_to(it)).await;
+        place(&fixture, 1).await;
+        let delivered = shop.has_all(&fixture, "").await;
+        // A valid event gets there if the process crashes again and again while it is in progress.
+        let letter = sqlx::query_scalar(
+            "INSERT INTO dead_letters (consumer, topic, partition, kafka_offset, payload, headers, error)
+             SELECT 'webhooks', topic, 0, 0, convert_to(payload::text, 'UTF8'),
+                    jsonb_build_object('ce_id', gen_random_uuid(), 'ce_type', event_type, 'ce_time', created_at,
+                                       'ce_subject', aggregate_id, 'ce_aggregateversion', '2'), 'crashed'
+               FROM outbox_events WHERE aggregate_version = 2 RETURNING id",
+        );
+        let id: i64 = letter.fetch_one(&fixture.pools.order).await.unwrap();
+        let (exit, output) = run(&fixture, &format!("inbox redrive {id} --reason restarted")).await;
+        assert_eq!(exit, 0, "{output}");
+        eventually("the event has arrived", SOON, async || {
+            (shop.requests() > delivered).then_some(())
+        })
+        .await;
+        fixture.close().await;
+    });
+}

@@ -115,6 +115,7 @@ pub async fn build(
     let Some(app) = start_workers(settings, pool, &mut startup).await? else {
         return Ok(None);
     };
+    let app = app.with_order_events(webhooks.clone());
     start_consumer(settings, &app, &mut startup);
     start_history(settings, &app, &mut startup);
     let (keep, intake) = (startup.retention.bulk_jobs, startup.shutdown.intake());

@@ -5,6 +5,7 @@ mod admission;
 mod asker;
 mod cancel_order;
 mod challenge;
+mod consumers;
 mod error;
 mod get_order;
 mod idempotent;
@@ -32,6 +33,7 @@ use tercet_statements::BatchPool;
 
 pub(crate) use asker::Asker;
 pub use cancel_order::CancelOrder;
+pub(crate) use consumers::Consumers;
 pub use error::{BulkJobError, DeadLetterError, Error, SagaError};
 pub use idempotent::Response;
 pub(crate) use list_orders::split_page;
@@ -49,6 +51,7 @@ use crate::{
     store::BATCH_CONNECTIONS,
 };
 use admission::Repeats;
+use consumers::OrderEvents;
 use place_order::Placing;
 
 pub use crate::compat::app::*;
@@ -68,6 +71,7 @@ pub struct App {
     payment: Option<Peer>,
     challenge_seconds: u32,
     cancel_hours: Option<u32>,
+    order_events: Option<OrderEvents>,
 }
 
 /// The dependencies of the use cases.
@@ -109,6 +113,7 @@ impl App {
             payment: None,
             challenge_seconds: budgets::CHALLENGE.default_seconds,
             cancel_hours: None,
+            order_events: None,
         }
     }
 

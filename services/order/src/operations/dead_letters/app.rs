@@ -5,7 +5,7 @@ use std::time::Duration;
 use tercet_inbox::dead_letters::{self, DeadLetter, Entry, OperatorAction, Redriven};
 
 use crate::{
-    app::{App, DeadLetterError, Error, split_page},
+    app::{App, Consumers, DeadLetterError, Error, split_page},
     domain::Remark,
 };
 
@@ -81,9 +81,9 @@ impl App {
     }
 
     pub(crate) async fn redrive(&self, id: i64, actor: &str, reason: &str) -> Result<(), Error> {
-        let outcomes = self.outcomes();
+        let handler = Consumers(self.clone());
         let action = OperatorAction { actor, reason };
-        match dead_letters::redrive(&self.pool, &outcomes, id, REDRIVE_AGE_MAX, action).await? {
+        match dead_letters::redrive(&self.pool, &handler, id, REDRIVE_AGE_MAX, action).await? {
             Redriven::Poison(why) => Err(DeadLetterError::StillPoison { id, why }.into()),
             _ => Ok(()),
         }
