@@ -2,7 +2,7 @@
 SHELL := /bin/bash
 .SHELLFLAGS := -euo pipefail -c
 .DEFAULT_GOAL := help
-.PHONY: help setup build demo lab storefront up down test test-all check-all e2e compose-e2e chart k8s-e2e bench bench-relays bench-audit bench-reconcile bench-import bench-services bench-console drill kill mixed chaos crash-matrix restore-matrix fuzz mutants soak dist package lint api fmt proto samples
+.PHONY: help setup build demo lab storefront up down test test-all check-all e2e compose-e2e chart k8s-e2e bench bench-relays bench-audit bench-reconcile bench-import bench-services bench-console drill kill mixed chaos crash-matrix restore-matrix fuzz mutants soak dist release package lint api fmt proto samples
 
 CARGO ?= cargo
 TARGET := $(or $(CARGO_TARGET_DIR),target)/debug
@@ -198,6 +198,18 @@ dist: setup ## Write an archive with the release build of `tercet`; unpacked any
 	@tar -czf $(DIST).tar.gz -C $(RELEASE) $(DIST)
 	@echo "$(DIST).tar.gz: unpack it and run $(DIST)/tercet demo"
 
+VERSION = $(shell sed -n 's/^version = "\(.*\)"/\1/p' Cargo.toml)
+ARTIFACTS := $(dir $(RELEASE))dist
+release: ## Write the program's archive, the image and the chart, with their checksums, to target/dist; needs Docker [TAG=v0.1.1: must be the version]
+	$(if $(filter-out v$(VERSION),$(TAG)),$(error TAG is $(TAG), but Cargo.toml has the version $(VERSION)))
+	@tools/setup.sh helm
+	@$(MAKE) --no-print-directory dist
+	@rm -rf $(ARTIFACTS) && mkdir $(ARTIFACTS) && mv $(DIST).tar.gz $(ARTIFACTS)
+	docker build --target tercet --tag tercet:$(VERSION) .
+	docker save --output $(ARTIFACTS)/tercet-image-$(VERSION).tar tercet:$(VERSION) && gzip $(ARTIFACTS)/*.tar
+	PATH="$$PATH:$(TOOLS)" helm package deploy/helm/tercet --version $(VERSION) --app-version $(VERSION) --destination $(ARTIFACTS)
+	cd $(ARTIFACTS) && sha256sum tercet-* >SHA256SUMS
+
 package: ## Build each library from its package, and with each feature alone
 	$(CARGO) publish --dry-run --allow-dirty --workspace --target-dir $(dir $(TARGET))
 	$(CARGO) check --package tercet-crash-point --features enabled
@@ -207,11 +219,12 @@ package: ## Build each library from its package, and with each feature alone
 	for feature in testing tls; do $(CARGO) check --package tercet-sdk --features $$feature; done
 	$(CARGO) check --package tercet-testbed --features containers
 
-lint: setup ## rustfmt, clippy and rustdoc with warnings denied, shellcheck, go vet, ruff, mypy, buf lint and breaking
+lint: setup ## rustfmt, clippy and rustdoc with warnings denied, shellcheck, go vet, actionlint, ruff, mypy, buf lint and breaking
 	$(CARGO) fmt --all --check
 	@tools/setup.sh shellcheck
 	shellcheck .ci/run deploy/test/*.sh e2e/api-check.sh e2e/bench-import.sh
 	if command -v go >/dev/null; then cd tools/harness/dbos && diff -u main.go <(gofmt main.go) && nice -n 19 go vet .; fi
+	if command -v go >/dev/null; then tools/setup.sh actionlint && $(TOOLS)/actionlint; fi
 	@tools/setup.sh python
 	cd examples/python-inventory && for tool in generate.py "-m ruff format --check" "-m ruff check" "-m mypy"; do $(TOOLS)/example-python $$tool; done
 	@tools/setup.sh storefront

@@ -7,6 +7,7 @@
 #   setup.sh kafka   Java and Maven, for a real Kafka (its jars are fetched once, outside the checkout)
 #   setup.sh buf     buf, for `make proto`: its makers' build from npm, in Tercet's cache
 #   setup.sh shellcheck  ShellCheck, for `make lint`
+#   setup.sh actionlint  actionlint, for `make lint`, built once by Go into Tercet's cache
 #   setup.sh jaeger  Jaeger, for traces, built once by Go into Tercet's cache (minutes)
 #   setup.sh stripe  Stripe's own mock, and a client that uses Stripe's library, built once by Go into Tercet's cache
 #   setup.sh grpcurl grpcurl, for the README's examples, built once by Go into Tercet's cache
@@ -26,6 +27,7 @@ set -euo pipefail
 
 home=~ # also where HOME is not set
 cache=${TERCET_CACHE:-${XDG_CACHE_HOME:-$home/.cache}/tercet}
+actionlint_version=v1.7.12
 axe_version=4.14.1
 playwright_version=1.66.1
 buf_version=1.75.0
@@ -93,6 +95,13 @@ buf_tool() {
   mkdir -p "$cache/bin"
   # npm has chosen the package for this platform.
   ln -sf "$modules"/node_modules/@bufbuild/buf-*/bin/buf "$cache/bin/buf"
+}
+
+actionlint_tool() {
+  [ -x "$cache/bin/actionlint" ] && return
+  have go || fail "actionlint is missing. Install Go (https://go.dev/dl), which can build it."
+  echo "setup: building actionlint $actionlint_version, once"
+  GOBIN="$cache/bin" go install "github.com/rhysd/actionlint/cmd/actionlint@$actionlint_version"
 }
 
 grpcurl_tool() {
@@ -312,6 +321,7 @@ case "${1:-base}" in
   containers) containers ;;
   base | kafka) "${1:-base}" ;;
   openssl) openssl_headers ;;
+  actionlint) actionlint_tool ;;
   buf) buf_tool ;;
   jaeger) jaeger_tool ;;
   stripe) stripe_tools ;;
@@ -325,5 +335,5 @@ case "${1:-base}" in
   helm) helm_tool ;;
   semver) semver_tool ;;
   shellcheck) have shellcheck || install ShellCheck "Install it: https://www.shellcheck.net." shellcheck ;;
-  *) fail "unknown part: $1 (base, openssl, kafka, buf, jaeger, stripe, prometheus, pgbouncer, chaos, keycloak, debezium, helm, python, storefront, schemathesis, containers, semver, shellcheck, browser or grpcurl)" ;;
+  *) fail "unknown part: $1 (base, openssl, kafka, buf, jaeger, stripe, prometheus, pgbouncer, chaos, keycloak, debezium, helm, python, storefront, schemathesis, containers, semver, shellcheck, actionlint, browser or grpcurl)" ;;
 esac
