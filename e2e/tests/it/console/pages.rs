@@ -126,9 +126,9 @@ async fn add_hostile_rows(fixture: &Fixture, stuck: &Order) {
             .unwrap();
     }
     let hostile_rows = "
-        WITH saga AS (UPDATE sagas SET stuck_reason = $1 WHERE id = $2::uuid),
+        WITH saga AS (UPDATE sagas SET stuck_reason = $1 WHERE id = $2::uuid RETURNING subject_id),
              webhook AS (INSERT INTO webhook_deliveries (endpoint, order_id, event_id, event_type, body, next_attempt_at, error)
-                         VALUES ('gone', $2::uuid, $2::uuid, 'OrderPlaced', '', NULL, $1))
+                         SELECT 'gone', subject_id, gen_random_uuid(), 'OrderPlaced', '', NULL, $1 FROM saga)
         INSERT INTO dead_letters (consumer, topic, partition, kafka_offset, key, payload, headers, error)
         SELECT 'order-service', 'events', 0, number, $1, convert_to($1, 'UTF8'), jsonb_build_object($1, $1), $1
           FROM generate_series(1, 3) AS number";
