@@ -66,13 +66,11 @@ async fn two_instances_get_few_429s_and_a_refund_overtakes_their_charges() {
         .charged(&fixture, &apps[0], "pm_card_visa")
         .await;
     limit(&fixture, LIMITS).await;
-    // Calls that are under way at the first 429 cannot be slowed down.
     let mut sagas = send_charges(&apps, 80).await;
     eventually("the first burst is over", WITHIN, async || {
         (charged(&fixture).await > 30).then_some(())
     })
     .await;
-    let [calls_before, limited_before] = calls(&fixture).await;
 
     sagas.extend(backlog(&fixture, 320).await);
     refunded.send_refund(&apps[0]).await;
@@ -80,9 +78,15 @@ async fn two_instances_get_few_429s_and_a_refund_overtakes_their_charges() {
     let overtaken = 400 - charged(&fixture).await;
     assert!(overtaken > 100, "{overtaken} charges were open");
 
+    // Calls that are under way at an instance's first 429 cannot be slowed down. On a busy machine the first burst
+    // stays below the limit, and those are the backlog's. So the count begins within the backlog.
+    eventually("the backlog's pace is learned", WITHIN, async || {
+        (charged(&fixture).await > 140).then_some(())
+    })
+    .await;
+    let [calls_before, limited_before] = calls(&fixture).await;
     fixture.wait_for_all(&sagas, "CHARGED").await;
     let [calls, limited] = calls(&fixture).await;
-    // Only now: on a busy machine, the first burst may stay below the limit.
     assert!(limited > 0, "the limit was never reached");
     let (calls, limited) = (calls - calls_before, limited - limited_before);
     assert!(limited * 10 < calls, "{limited} of {calls} calls got a 429");
