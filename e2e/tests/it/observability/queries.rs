@@ -5,7 +5,7 @@ use tercet_harness::stack::Part;
 use tercet_operator::service::Service;
 
 use super::{alerts, logs::fail_two_calls, prometheus::Prometheus, read};
-use crate::fixture::{self, Fixture, canaries};
+use crate::fixture::{self, Fixture, canaries, receiver::Receiver};
 
 use crate::recover::scene::as_owner;
 
@@ -15,7 +15,8 @@ const SKU: &str = "E2E-DASHBOARD";
 #[ignore = "needs prometheus: make test-all"]
 fn dashboard_and_alerts_select_metrics_that_are_exported() {
     fixture::run(async {
-        let mut fixture = Fixture::start("dashboard", |options| options).await;
+        let shop = Receiver::start(|_| Some(200)).await;
+        let mut fixture = Fixture::start("dashboard", |options| shop.add_to(options)).await;
         let folder = tempfile::tempdir().unwrap();
         let prometheus = Prometheus::start(&fixture, folder.path()).await;
         fixture.api.offer(SKU, 5).await;
