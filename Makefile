@@ -205,7 +205,7 @@ release: ## Write the program's archive, the image and the chart, with their che
 	@tools/setup.sh helm
 	@$(MAKE) --no-print-directory dist
 	@rm -rf $(ARTIFACTS) && mkdir $(ARTIFACTS) && mv $(DIST).tar.gz $(ARTIFACTS)
-	docker build --target tercet --tag tercet:$(VERSION) .
+	docker build --target tercet --tag tercet:$(VERSION) $(or $(TERCET_BUILD_CONTEXT),.)
 	docker save --output $(ARTIFACTS)/tercet-image-$(VERSION).tar tercet:$(VERSION) && gzip $(ARTIFACTS)/*.tar
 	PATH="$$PATH:$(TOOLS)" helm package deploy/helm/tercet --version $(VERSION) --app-version $(VERSION) --destination $(ARTIFACTS)
 	cd $(ARTIFACTS) && sha256sum tercet-* >SHA256SUMS
