@@ -179,7 +179,7 @@ async fn page_of_a_backlog_is_read_without_the_rest() {
             direction, command_id, wait, attempt, asks, epoch, version, data, started_at, step_since, next_action_at,
             updated_at)
         SELECT gen_random_uuid(), 'trip', gen_random_uuid(), 1, 'hash', 'RUNNING', 'book', 'FORWARD', 'command',
-            'CANNOT_CONNECT', 0, 0, 1, 1, '{}', now(), now(), now() + n * interval '1 min', now()
+            'CANNOT_CONNECT', 0, 0, 1, 1, '{}', now(), now(), now() + n * interval '100 ms', now()
           FROM generate_series(-2000, 2000) AS n";
     sqlx::query(backlog).execute(database.pool()).await.unwrap();
     let trip = trip();
@@ -196,20 +196,28 @@ async fn page_of_a_backlog_is_read_without_the_rest() {
 
 #[tokio::test]
 async fn timers_read_none_of_100_000_sleeping_sagas() {
-    let database = TestDatabase::from_sql("sagas", &[crate::SCHEMA, crate::SLEEP_INDEX]).await;
+    timers_read_no_sleeping_saga(&[crate::SCHEMA], "6 min").await;
+}
+
+#[tokio::test]
+async fn with_the_sleep_index_timers_read_none_shortly_before_their_limit() {
+    timers_read_no_sleeping_saga(&[crate::SCHEMA, crate::SLEEP_INDEX], "2 min").await;
+}
+
+async fn timers_read_no_sleeping_saga(schema: &[&str], limit_in: &str) {
+    let database = TestDatabase::from_sql("sagas", schema).await;
     let asleep = "INSERT INTO sagas (id, kind, subject_id, definition_version, definition_hash, status, step,
             direction, command_id, wait, attempt, asks, epoch, version, data, started_at, step_since, next_action_at,
             updated_at)
         SELECT gen_random_uuid(), 'trip', gen_random_uuid(), 1, 'hash', 'RUNNING', 'book', 'FORWARD', 'command',
-            'ASLEEP', 0, 0, 1, 1, '{}', now(), now(), now() + interval '1 hour' + n * interval '10 ms', now()
-          FROM generate_series(1, 100000) AS n;
-        ANALYZE sagas";
-    sqlx::raw_sql(asleep)
-        .execute(database.pool())
-        .await
-        .unwrap();
+            'ASLEEP', 0, 0, 1, 1, '{}', now(), now(), now() + $1::interval + n * interval '10 ms', now()
+          FROM generate_series(1, 100000) AS n";
+    let pool = database.pool();
+    let asleep = sqlx::query(asleep).bind(limit_in);
+    asleep.execute(pool).await.unwrap();
+    sqlx::query("ANALYZE sagas").execute(pool).await.unwrap();
 
-    let (mut tx, trip) = (begin_scan(database.pool()).await.unwrap(), trip());
+    let (mut tx, trip) = (begin_scan(pool).await.unwrap(), trip());
     let before = rows_read(&mut tx).await;
     let (due, _) = due(&mut tx, [&trip].into_iter(), None, 200).await.unwrap();
     let parked = parked(&mut tx, [&trip].into_iter(), 2.0, &[], 200).await;

@@ -6,7 +6,7 @@ use time::OffsetDateTime;
 use uuid::Uuid;
 
 use super::row::{self, CORRUPT_ROW};
-use crate::error::Error;
+use crate::{error::Error, parking::PARKED_MAX};
 
 /// A transaction for [`due`] or [`parked`], to be rolled back. In it they walk the timers' index, and stop after a page.
 /// The statistics know nothing of a sudden backlog, so the planner would read and sort all of it for each page.
@@ -116,7 +116,7 @@ pub(crate) async fn make_due(
 }
 
 /// A page of [parked](crate::parking) sagas of these definitions, except at these steps. A saga that is not parked
-/// waits for `retry_seconds` at most.
+/// waits for `retry_seconds` at most. The scan ends at [`PARKED_MAX`]: beyond it are the sagas that wait for a person.
 pub(crate) async fn parked<'a>(
     conn: &mut PgConnection,
     definitions: impl Iterator<Item = &'a DefinitionId>,
@@ -128,6 +128,7 @@ pub(crate) async fn parked<'a>(
         "SELECT id FROM sagas
           WHERE status IN ('RUNNING', 'COMPENSATING') AND wait = 'CANNOT_CONNECT' AND step <> ALL ($3)
             AND next_action_at > now() AND next_action_at > updated_at + make_interval(secs => $2)
+            AND next_action_at <= now() + make_interval(secs => $6)
             AND kind || ' ' || definition_version || ' ' || definition_hash = ANY ($1)
             AND stuck_reason IS DISTINCT FROM $5
           ORDER BY next_action_at LIMIT $4",
@@ -137,6 +138,7 @@ pub(crate) async fn parked<'a>(
     .bind(except)
     .bind(limit)
     .bind(CORRUPT_ROW)
+    .bind(PARKED_MAX.as_secs_f64())
     .fetch_all(conn)
     .await?)
 }
