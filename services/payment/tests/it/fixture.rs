@@ -44,6 +44,8 @@ pub(crate) struct Fixture {
     pub(crate) sim: Sim,
     pub(crate) database: TestDatabase,
     pub(crate) service_pool: PgPool,
+    /// Of the instances that are made from now on.
+    pub(crate) lease: Duration,
     tasks: JoinSet<()>,
     shutdown: CancellationToken,
     _guard: DropGuard,
@@ -58,6 +60,7 @@ impl Fixture {
             sim: Sim::start().await,
             service_pool,
             database,
+            lease: LEASE,
             tasks: JoinSet::new(),
             _guard: shutdown.clone().drop_guard(),
             shutdown,
@@ -102,7 +105,7 @@ impl Fixture {
     }
 
     pub(crate) fn instance_with(&self, owner: &str, gateway: &str, timeout: Duration) -> Instance {
-        let (app, queue) = self.app(owner, LEASE);
+        let (app, queue) = self.app(owner, self.lease);
         let key = SecretString::from("sk_test_1");
         let gateway = HttpGateway::new(gateway, key, timeout).unwrap();
         Instance {

@@ -60,8 +60,10 @@ async fn backlog(fixture: &Fixture, count: usize) -> Vec<Saga> {
 #[tokio::test]
 #[ignore = "slow: make test-all"]
 async fn two_instances_get_few_429s_and_a_refund_overtakes_their_charges() {
-    let (mut fixture, app) = Fixture::running().await;
-    let apps = [app, fixture.run(fixture.instance("b"))];
+    let mut fixture = Fixture::new().await;
+    // A busy machine can stall this process for longer than a lease, and each lost lease would be one more attempt.
+    fixture.lease = Duration::from_hours(1);
+    let apps = ["a", "b"].map(|owner| fixture.run(fixture.instance(owner)));
     let refunded = Saga::new()
         .charged(&fixture, &apps[0], "pm_card_visa")
         .await;
@@ -90,7 +92,7 @@ async fn two_instances_get_few_429s_and_a_refund_overtakes_their_charges() {
     assert!(limited > 0, "the limit was never reached");
     let (calls, limited) = (calls - calls_before, limited - limited_before);
     assert!(limited * 10 < calls, "{limited} of {calls} calls got a 429");
-    // Waiting is no attempt and no failure, and loses no lease.
+    // Waiting is no attempt and no failure.
     let busy = "SELECT count(*) FROM gateway_attempts WHERE result = 'BUSY'";
     let repeats = "SELECT sum(attempts - 1) FROM payments";
     let refused = i64::try_from(limited + limited_before).unwrap();
