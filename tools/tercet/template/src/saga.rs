@@ -43,7 +43,8 @@ mod tests {
     /// Each command that can be undone, and its undo.
     const UNDOS: &[(&str, &str)] = &[("hold", "release")];
 
-    /// The sweep refuses, ignores and cancels each step, also with lost replies, repeated replies and crashes.
+    /// The sweep ignores and cancels each step, and refuses each up to the pivot, also with lost replies, repeated
+    /// replies and crashes. A run's `commands` are those that took effect.
     #[test]
     fn every_fault_ends_with_all_or_nothing() {
         let wish = Wish { seat: "A1".into() };
