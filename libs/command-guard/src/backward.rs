@@ -2,32 +2,7 @@
 
 use sqlx::PgConnection;
 
-use crate::{
-    CommandKey, Direction, Error, KeptOutcome,
-    row::{self, Existing},
-};
-
-/// Whether an undo may be executed.
-#[derive(Debug, Clone, PartialEq)]
-pub enum BackwardAdmission {
-    /// This transaction has the guard: undo the step, and call [`keep_outcome`](crate::keep_outcome) once
-    /// the undo is decided.
-    Fresh {
-        /// False: the forward command was never executed and never will be. Write a tombstone for the
-        /// aggregate, and an outcome that says that nothing changed. True: it was executed, or another
-        /// process is executing it. Lock the aggregate and act on its state.
-        forward_ran: bool,
-    },
-    /// It was admitted before and is not decided yet: continue the work in progress.
-    Open,
-    /// It was decided before: return this outcome and execute nothing.
-    Decided(KeptOutcome),
-    /// The saga has another owner, with this epoch: do nothing, and roll back.
-    StaleEpoch {
-        /// The highest epoch of this saga.
-        highest: i64,
-    },
-}
+use crate::{BackwardAdmission, CommandKey, Direction, Error, row};
 
 /// Marks the forward command as undone, then inserts the undo's own guard, in the caller's transaction,
 /// which must be READ COMMITTED.
@@ -63,24 +38,10 @@ pub async fn admit_backward_all(
             let forward_ran = !never_ran;
             BackwardAdmission::Fresh { forward_ran }
         } else {
-            existing(conn, command).await?
+            row::read_guard(conn, command, Direction::Backward)
+                .await?
+                .backward()
         });
     }
     Ok(admissions)
-}
-
-/// Why the undo's guard was not inserted.
-async fn existing(
-    conn: &mut PgConnection,
-    command: &CommandKey,
-) -> Result<BackwardAdmission, Error> {
-    let existing = row::read_guard(conn, command, Direction::Backward).await?;
-    Ok(match existing {
-        Existing::HigherEpoch { highest } => BackwardAdmission::StaleEpoch { highest },
-        Existing::Guard {
-            outcome: Some(outcome),
-            ..
-        } => BackwardAdmission::Decided(outcome),
-        Existing::Guard { .. } => BackwardAdmission::Open,
-    })
 }

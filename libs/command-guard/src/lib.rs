@@ -1,6 +1,7 @@
 #![doc = include_str!("../README.md")]
 #![warn(missing_docs)]
 
+mod admission;
 mod backward;
 mod command;
 mod error;
@@ -9,10 +10,11 @@ mod lock;
 mod outcome;
 mod row;
 
-pub use backward::{BackwardAdmission, admit_backward, admit_backward_all};
+pub use admission::{Admission, BackwardAdmission};
+pub use backward::{admit_backward, admit_backward_all};
 pub use command::{CommandKey, Direction};
 pub use error::Error;
-pub use forward::{Admission, admit_forward, admit_forward_all};
+pub use forward::{admit_forward, admit_forward_all};
 pub use lock::lock_step;
 pub use outcome::{Decision, Kept, KeptOutcome, keep_outcome, keep_outcomes, keep_outcomes_in};
 

@@ -6,18 +6,7 @@ use serde_json::Value;
 use sqlx::{AssertSqlSafe, PgConnection, Row as _};
 use uuid::Uuid;
 
-use crate::{CommandKey, Direction, Error, KeptOutcome, outcome};
-
-/// Why [`insert_guards`] inserted no row for a command.
-pub(crate) enum Existing {
-    /// The saga has a guard with this higher epoch.
-    HigherEpoch { highest: i64 },
-    /// The command has a guard already.
-    Guard {
-        undone: bool,
-        outcome: Option<KeptOutcome>,
-    },
-}
+use crate::{CommandKey, Direction, Error, admission::Existing, outcome};
 
 /// First statement: inserts the guards, except of commands that have one or whose epoch is stale. Returns for
 /// each command whether its row was inserted.

@@ -5,14 +5,14 @@ use crate::bug::{Bug, It};
 pub(super) const BUGS: &[Bug] = &[
     Bug {
         name: "a command in progress is executed again",
-        file: "libs/command-guard/src/forward.rs",
+        file: "libs/command-guard/src/admission.rs",
         before: "Existing::Guard { .. } => Admission::Open,",
         after: "Existing::Guard { .. } => Admission::Fresh,",
         test: It("forward::command_is_fresh_once_then_open_then_decided"),
     },
     Bug {
         name: "a command is executed after its undo",
-        file: "libs/command-guard/src/forward.rs",
+        file: "libs/command-guard/src/admission.rs",
         before: "Existing::Guard { undone: true, .. } => Admission::Undone,",
         after: "Existing::Guard { undone: true, .. } => Admission::Fresh,",
         test: It("backward::command_waits_for_the_undo_and_is_rejected"),
