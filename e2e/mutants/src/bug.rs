@@ -5,7 +5,7 @@ use anyhow::ensure;
 pub(crate) use Test::{It, Unit};
 
 /// A likely mistake, and the test that must detect it.
-#[derive(Debug)]
+#[derive(Debug, Clone, Copy)]
 pub(crate) struct Bug {
     /// Its effect.
     pub(crate) name: &'static str,
@@ -26,18 +26,25 @@ pub(crate) enum Test {
     Unit(&'static str),
     /// An integration test in `tests/it`.
     It(&'static str),
+    /// The small bound of `e2e/interleavings`, whatever the bug's crate is.
+    Interleavings,
 }
 
 impl Test {
     pub(crate) fn name(self) -> &'static str {
-        let (Self::Unit(name) | Self::It(name)) = self;
-        name
+        match self {
+            Self::Unit(name) | Self::It(name) => name,
+            Self::Interleavings => "small_bound_breaks_no_rule",
+        }
     }
 }
 
 impl Bug {
-    /// The crate's folder, for example `libs/outbox`.
+    /// The folder of its test's crate, for example `libs/outbox`.
     pub(crate) fn folder(&self) -> &'static str {
+        if self.test == Test::Interleavings {
+            return "e2e/interleavings";
+        }
         self.file
             .split_once("/src/")
             .map_or("", |(folder, _)| folder)

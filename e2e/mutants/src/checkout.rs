@@ -123,7 +123,7 @@ impl Checkout {
         let package = format!("tercet-{}", folder.replace('/', "-"));
         let kind: &[&str] = match bug.test {
             Test::Unit(_) => &["--lib"],
-            Test::It(_) => &["--test", "it"],
+            Test::It(_) | Test::Interleavings => &["--test", "it"],
         };
         let build = Command::new("cargo")
             .args([

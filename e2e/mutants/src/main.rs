@@ -32,12 +32,17 @@ async fn main() -> ExitCode {
     }
 }
 
-/// Tries the bugs whose file or name contains `filter`. Returns whether all were caught.
+/// Tries the bugs whose file, name or test's folder contains `filter`. Returns whether all were caught.
 async fn run(filter: &str) -> anyhow::Result<bool> {
-    let is_selected = |bug: &Bug| bug.file.contains(filter) || bug.name.contains(filter);
+    let is_selected = |bug: &Bug| {
+        [bug.file, bug.name, bug.folder()]
+            .iter()
+            .any(|it| it.contains(filter))
+    };
     let (started, mut tried, mut caught) = (Instant::now(), 0, 0);
     let checkout = Checkout::create().await?;
-    for of_a_crate in bugs::ALL {
+    let interleavings = bugs::for_interleavings();
+    for of_a_crate in bugs::ALL.iter().copied().chain([&interleavings[..]]) {
         let bugs: Vec<&Bug> = of_a_crate.iter().filter(|bug| is_selected(bug)).collect();
         let passing = checkout.passing_tests(&bugs).await?;
         for bug in bugs {

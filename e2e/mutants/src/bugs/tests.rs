@@ -6,7 +6,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use super::ALL;
+use super::{ALL, IN_INTERLEAVINGS, for_interleavings};
 use crate::bug::{Bug, Test};
 
 fn root() -> PathBuf {
@@ -42,11 +42,17 @@ fn test_of_every_bug_exists() {
     assert!(missing.is_empty(), "no such tests: {missing:#?}");
 }
 
+#[test]
+fn every_bug_for_the_interleavings_exists() {
+    assert_eq!(for_interleavings().len(), IN_INTERLEAVINGS.len());
+}
+
 /// Whether a module's file contains the test. A module `tests` may be inside its parent's file.
 fn test_exists(package: &Path, test: Test) -> bool {
     let (sources, path) = match test {
         Test::Unit(path) => (package.join("src"), path),
         Test::It(path) => (package.join("tests/it"), path),
+        Test::Interleavings => return false, // not for an entry
     };
     let Some((module, function)) = path.rsplit_once("::") else {
         return false;

@@ -1,0 +1,74 @@
+//! `make interleavings`: two orders compete for the last unit, in every order of events with a few faults.
+//!
+//! The decisions are the services' own: see [`sources`]. Rows, messages, time and the card processor are values in a
+//! [`World`](world::World). docs/interleavings.md has the faults, the rules and the limits.
+
+mod app;
+mod guard;
+mod identity;
+mod inventory;
+mod network;
+mod order;
+mod packed;
+mod processor;
+mod rules;
+mod sagas;
+mod search;
+mod sources;
+mod world;
+
+use std::{process::ExitCode, time::Instant};
+
+use clap::Parser;
+// The services' files import these from the root of their crates.
+use network::Reply as KeptOutcome;
+use sources::{compat, domain, gateway, store};
+
+/// Checks two orders for the last unit in every interleaving, and prints the shortest one that breaks a rule.
+///
+/// A fault multiplies the states by up to a hundred: `--hold 1` needs 5 GB of memory.
+#[derive(Debug, Parser)]
+#[command(name = "interleavings")]
+struct Options {
+    /// The most faults for an order that is charged directly, beside a rival that may take the unit at any moment
+    #[arg(long, value_name = "FAULTS", default_value_t = 1)]
+    direct: u8,
+
+    /// The same for an order with a hold
+    #[arg(long, value_name = "FAULTS", default_value_t = 0)]
+    hold: u8,
+
+    /// The most faults for two whole orders together
+    #[arg(long, value_name = "FAULTS", default_value_t = 0)]
+    two: u8,
+}
+
+#[expect(clippy::print_stdout, reason = "the result is the program's output")]
+fn main() -> anyhow::Result<ExitCode> {
+    use world::Flow::{Direct, Hold, Rival};
+    let (options, search) = (Options::parse(), search::Search::default());
+    let runs = [
+        ([Direct, Rival], options.direct),
+        ([Hold, Rival], options.hold),
+        ([Direct, Direct], options.two),
+        ([Direct, Hold], options.two),
+        ([Hold, Hold], options.two),
+    ];
+    println!("order A  order B  faults      states    time");
+    // A trace with fewer faults is easier to understand than a shorter one with more.
+    for faults in 0..=options.direct.max(options.hold).max(options.two) {
+        for (flows, _) in runs.into_iter().filter(|(_, most)| faults <= *most) {
+            let began = Instant::now();
+            let found = search.run(flows, faults)?;
+            let [a, b] = flows.map(|it| format!("{it:?}").to_lowercase());
+            let (states, seconds) = (found.states, began.elapsed().as_secs());
+            println!("{a:<8} {b:<8} {faults:>6} {states:>11} {seconds:>5} s");
+            if let Some(trace) = found.trace {
+                println!("\n{trace}");
+                return Ok(ExitCode::FAILURE);
+            }
+        }
+    }
+    println!("no rule is broken");
+    Ok(ExitCode::SUCCESS)
+}

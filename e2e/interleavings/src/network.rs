@@ -1,0 +1,148 @@
+//! The messages on their way. Any of them may arrive next, be lost, or arrive twice.
+
+use std::fmt;
+
+use tercet_saga::{Direction, command_id};
+use uuid::Uuid;
+
+use crate::{
+    processor::Request,
+    world::{Kind, Steps, World},
+};
+
+/// One direction of one step of a saga.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub(crate) struct Key {
+    pub(crate) saga_id: Uuid,
+    pub(crate) step: String,
+    pub(crate) is_undo: bool,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub(crate) enum Command {
+    Inventory(StockCommand),
+    Payment(PaymentCommand),
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub(crate) enum StockCommand {
+    Reserve,
+    Commit,
+    Release,
+    Return,
+    Restock,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub(crate) enum PaymentCommand {
+    Charge,
+    Hold,
+    Capture,
+    Refund,
+    RefundReturn(i64),
+}
+
+/// An event that replies to a command, by Kafka or in an ack.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub(crate) enum Reply {
+    StockReserved,
+    ReservationRefused,
+    ReservationCommitted,
+    CommitRefused,
+    ReservationReleased,
+    StockReturned,
+    LinesRestocked,
+    PaymentChallenged,
+    PaymentHeld,
+    PaymentCharged,
+    PaymentDeclined,
+    PaymentVoided,
+    PaymentRefunded(i64),
+    RefundDelayed(String),
+    RefundRefused,
+}
+
+/// What a saga hears about a command. It does not save the ack of a first send.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub(crate) enum Answer {
+    Event(Reply),
+    InProgress,
+    AlreadyUndone,
+    StaleEpoch(i64),
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub(crate) enum Message {
+    /// With its epoch.
+    Command(Key, i64, Command),
+    Answer(Key, Answer),
+    Webhook,
+    /// Its worker no longer waits for it. It may never arrive.
+    LateCall(Request),
+}
+
+pub(crate) fn steps(steps: &mut Steps<'_>) {
+    for message in &steps.from.network {
+        let arrive = |world: &mut World| {
+            world.network.remove(message);
+            deliver(world, message)
+        };
+        if let Message::LateCall(_) = message {
+            steps.add(Kind::Optional, format!("{message} arrives"), arrive);
+            continue;
+        }
+        steps.add(Kind::Due, format!("{message} arrives"), arrive);
+        let text = format!("{message} arrives, and a copy is still on its way");
+        steps.add(Kind::Fault, text, |world| deliver(world, message));
+        steps.add(Kind::Fault, format!("{message} is lost"), |world| {
+            world.network.remove(message);
+            Ok(())
+        });
+    }
+}
+
+fn deliver(world: &mut World, message: &Message) -> anyhow::Result<()> {
+    match message {
+        Message::Command(key, epoch, command) => world.receive_command(key, *epoch, *command),
+        Message::Answer(key, answer) => world.receive_answer(key, answer),
+        Message::Webhook => {
+            world.payment.make_due();
+            Ok(())
+        }
+        Message::LateCall(request) => {
+            let _unread = world.processor.execute(request, None);
+            Ok(())
+        }
+    }
+}
+
+impl Key {
+    pub(crate) fn command_id(&self) -> String {
+        let direction = if self.is_undo {
+            Direction::Backward
+        } else {
+            Direction::Forward
+        };
+        command_id(self.saga_id, &self.step, direction)
+    }
+}
+
+impl fmt::Display for Key {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let what = if self.is_undo { "undo of" } else { "command" };
+        write!(f, "the {what} {}", self.step)
+    }
+}
+
+impl fmt::Display for Message {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Command(key, 1, _) => write!(f, "{key}"),
+            Self::Command(key, epoch, _) => write!(f, "{key} under epoch {epoch}"),
+            Self::Answer(key, Answer::Event(reply)) => write!(f, "the reply {reply:?} to {key}"),
+            Self::Answer(key, ack) => write!(f, "the ack {ack:?} of {key}"),
+            Self::Webhook => write!(f, "the processor's webhook"),
+            Self::LateCall(request) => write!(f, "the abandoned call to {request}"),
+        }
+    }
+}
