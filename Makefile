@@ -162,11 +162,11 @@ mixed: build-tests ## 5,000 orders of all kinds while payment-service is killed 
 
 CHAOS_SHORT := --seed 1 --skip-without-namespaces
 CHAOS_LONG := --faults 300 --orders 50000 --rate 50 --programs $(RELEASE)
-chaos: $(if $(SHORT),build-tests,build) ## 300 faults in a cluster under 50,000 orders, in release; about 30 minutes [SHORT=1: each kind once; SEED=N; ARGS="--bug asynchronous-standby"]
+chaos: $(if $(SHORT),build-tests,build) $(if $(BASE),bench-base) ## 300 faults in a cluster under 50,000 orders, in release; about 30 minutes [SHORT=1: each kind once; SEED=N; BASE=COMMIT: beside that release; ARGS="--bug asynchronous-standby"]
 	@tools/setup.sh kafka
 	@tools/setup.sh chaos
 	$(if $(SHORT),,$(CARGO) build --release --package tercet-cli)
-	$(TARGET)/chaos $(if $(SHORT),$(CHAOS_SHORT),$(CHAOS_LONG)) $(if $(SEED),--seed $(SEED)) $(ARGS)
+	$(TARGET)/chaos $(if $(SHORT),$(CHAOS_SHORT),$(CHAOS_LONG)) $(if $(SEED),--seed $(SEED)) $(if $(BASE),--base $(BASE_SOURCE)/target/release) $(ARGS)
 
 crash-matrix: build-tests ## Crash a process at every crash point [TERCET_CRASH_ONLY=outbox.mark: only at these]
 	$(TESTBED) $(CARGO) test --workspace --test e2e crash_matrix:: -- --include-ignored --nocapture

@@ -13,7 +13,7 @@ use tokio::{
 };
 
 use crate::{
-    cluster::{Cluster, Cut, Instance, Kafka, Link, Network, Postgres},
+    cluster::{Cluster, Cut, Instance, Kafka, Link, Network, Postgres, Way},
     schedule::{Action, Round},
     wait::{WAIT_MAX, until},
 };
@@ -58,7 +58,7 @@ async fn inject_one(cluster: &Cluster, action: Action, lasts: Duration) -> anyho
             kill(&mut process).await?;
             restart_after(&mut process, lasts).await
         }
-        Action::Cut(link) => cut(&link.proxies(), lasts).await?.end().await,
+        Action::Cut(link, way) => cut(&link.proxies(), way, lasts).await?.end().await,
         Action::Delay(link, by) => delay(network, link, by, lasts).await,
         Action::Reset(link) => reset(network, link, lasts).await,
         Action::StopBroker(number) | Action::KillBroker(number) => {
@@ -112,8 +112,8 @@ async fn pause(process: &Process, lasts: Duration) -> anyhow::Result<()> {
 }
 
 /// Returns after `lasts`, with the cut still in place.
-async fn cut(addresses: &[SocketAddr], lasts: Duration) -> anyhow::Result<Cut> {
-    let cut = Cut::begin(addresses).await?;
+async fn cut(addresses: &[SocketAddr], way: Way, lasts: Duration) -> anyhow::Result<Cut> {
+    let cut = Cut::begin(addresses, way).await?;
     for address in addresses {
         let connected = timeout(CONNECT_TIMEOUT, TcpStream::connect(address)).await;
         ensure!(connected.is_err(), "{address} still responds");
@@ -160,7 +160,7 @@ async fn fail_over(
     lasts: Duration,
 ) -> anyhow::Result<()> {
     let old = postgres.primary();
-    let replication = cut(&[postgres.replication()], lasts).await?;
+    let replication = cut(&[postgres.replication()], Way::Both, lasts).await?;
     postgres.fail_over().await?;
     replication.end().await?;
 

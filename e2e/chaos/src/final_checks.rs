@@ -5,7 +5,10 @@ use std::fs;
 use anyhow::{Context as _, bail, ensure};
 use sqlx::{Connection as _, PgConnection};
 use tercet_client::{remote::PAGE_SIZE_MAX, service::Service};
-use tercet_contracts::order::v1::{ListOrdersRequest, Order};
+use tercet_contracts::{
+    current::order::v1::{ListOrdersRequest, Order},
+    message,
+};
 use tercet_model::outbox;
 
 use crate::{
@@ -79,12 +82,15 @@ async fn list_orders() -> anyhow::Result<Vec<Order>> {
     ))?;
     let (mut orders, mut page_token) = (Vec::new(), String::new());
     loop {
-        let request = remote.request(ListOrdersRequest {
+        let request = remote.request(message!(ListOrdersRequest {
             page_size: PAGE_SIZE_MAX.into(),
             page_token,
-            ..ListOrdersRequest::default()
-        });
-        let page = remote.orders().list_orders(request).await?.into_inner();
+        }));
+        let page = remote
+            .current_orders()
+            .list_orders(request)
+            .await?
+            .into_inner();
         orders.extend(page.orders);
         if page.next_page_token.is_empty() {
             return Ok(orders);

@@ -39,6 +39,11 @@ pub(crate) struct Options {
     #[arg(long, value_name = "FOLDER")]
     programs: Option<PathBuf>,
 
+    /// Run the second instance of each service from this folder of an earlier release, and only the orders that
+    /// commit 37db3641 knows
+    #[arg(long, value_name = "FOLDER")]
+    pub(crate) base: Option<PathBuf>,
+
     /// Copy the logs to this folder at the end [default: only after a failure, to a temporary folder]
     #[arg(long, value_name = "FOLDER")]
     pub(crate) logs: Option<PathBuf>,

@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeMap, fmt::Write as _, time::Duration};
 
-use tercet_contracts::order::v1::Order;
+use tercet_contracts::current::order::v1::Order;
 
 use crate::{
     clients::{Answer, Record, ending},

@@ -58,12 +58,13 @@ struct Run<'a> {
 impl Run<'_> {
     async fn execute(&self) -> anyhow::Result<()> {
         let is_synchronous = self.options.bug != Some(Bug::AsynchronousStandby);
-        let cluster = Cluster::start(self.options.tercet()?, is_synchronous).await?;
+        let base = self.options.base.as_deref();
+        let cluster = Cluster::start(self.options.tercet()?, base, is_synchronous).await?;
         import_products(&cluster).await?;
         let mut clients = Clients::new(self.record.clone())?;
         let mut recoveries = Vec::new();
         let ended = tokio::select! {
-            Err(error) = clients.arrive(self.seed, self.options.rate) => Err(error),
+            Err(error) = clients.arrive(self.seed, self.options.rate, base.is_none()) => Err(error),
             ended = self.inject_all(&cluster, &mut recoveries) => ended,
         };
         println!("\n{}", report::recoveries(&recoveries));

@@ -9,7 +9,7 @@ use rand::{
 };
 use tercet_client::service::Service;
 
-use crate::cluster::{BROKERS, INSTANCES, Instance, Link, Server};
+use crate::cluster::{BROKERS, INSTANCES, Instance, Link, Server, Way};
 
 /// The faults of a round with several.
 const FAULTS_AT_ONCE: usize = 5;
@@ -35,16 +35,18 @@ const fn kind(name: &'static str, weight: u32, draw: fn(&mut StdRng) -> Action) 
 }
 
 #[rustfmt::skip]
-pub(crate) static KINDS: [Kind; 19] = [
+pub(crate) static KINDS: [Kind; 21] = [
     kind("kill-service", 16, |it| Action::Kill(any_instance(it))),
     kind("terminate-service", 16, |it| Action::Terminate(any_instance(it))),
     kind("pause-service", 16, |it| Action::Pause(any_instance(it))),
     kind("kill-processor", 3, |_| Action::KillProcessor),
-    kind("cut-client", 6, |it| Action::Cut(client(it))),
-    kind("cut-grpc", 8, |it| Action::Cut(commands(it))),
-    kind("cut-postgres", 10, |it| Action::Cut(database(it))),
-    kind("cut-kafka", 5, |_| Action::Cut(Link::Kafka)),
-    kind("cut-processor", 6, |it| Action::Cut(processor(it))),
+    kind("cut-client", 6, |it| Action::Cut(client(it), Way::Both)),
+    kind("cut-grpc", 8, |it| Action::Cut(commands(it), Way::Both)),
+    kind("cut-postgres", 10, |it| Action::Cut(database(it), Way::Both)),
+    kind("cut-kafka", 5, |_| Action::Cut(Link::Kafka, Way::Both)),
+    kind("cut-processor", 6, |it| Action::Cut(processor(it), Way::Both)),
+    kind("cut-requests", 6, |it| Action::Cut(any_link(it), Way::Requests)),
+    kind("cut-responses", 10, |it| Action::Cut(any_link(it), Way::Responses)),
     kind("delay-client", 6, |it| delay(client(it), it)),
     kind("delay-grpc", 8, |it| delay(commands(it), it)),
     kind("delay-postgres", 8, |it| delay(database(it), it)),
@@ -63,8 +65,7 @@ pub(crate) enum Action {
     Terminate(Instance),
     Pause(Instance),
     KillProcessor,
-    /// Drops all packets.
-    Cut(Link),
+    Cut(Link, Way),
     Delay(Link, Duration),
     /// Closes all connections and refuses new ones.
     Reset(Link),
@@ -144,7 +145,7 @@ impl Kind {
 impl Action {
     pub(crate) fn link(self) -> Option<Link> {
         match self {
-            Self::Cut(link) | Self::Delay(link, _) | Self::Reset(link) => Some(link),
+            Self::Cut(link, _) | Self::Delay(link, _) | Self::Reset(link) => Some(link),
             _ => None,
         }
     }
@@ -153,7 +154,7 @@ impl Action {
         match self {
             Self::Kill(it) | Self::Terminate(it) | Self::Pause(it) => Server::Instance(it),
             Self::KillProcessor => Server::Processor,
-            Self::Cut(link) | Self::Delay(link, _) | Self::Reset(link) => link.server(),
+            Self::Cut(link, _) | Self::Delay(link, _) | Self::Reset(link) => link.server(),
             Self::StopBroker(_) | Self::KillBroker(_) => Server::Kafka,
             Self::Failover | Self::FillDisk => Server::Database,
         }
@@ -167,7 +168,9 @@ impl fmt::Display for Action {
             Self::Terminate(instance) => write!(f, "terminate {instance}"),
             Self::Pause(instance) => write!(f, "pause {instance}"),
             Self::KillProcessor => write!(f, "kill processor"),
-            Self::Cut(link) => write!(f, "cut {link}"),
+            Self::Cut(link, Way::Both) => write!(f, "cut {link}"),
+            Self::Cut(link, Way::Requests) => write!(f, "cut the requests of {link}"),
+            Self::Cut(link, Way::Responses) => write!(f, "cut the responses of {link}"),
             Self::Delay(link, by) => write!(f, "delay {link} by {by:?}"),
             Self::Reset(link) => write!(f, "reset {link}"),
             Self::StopBroker(number) => write!(f, "stop broker-{number}"),

@@ -1,10 +1,13 @@
-//! One client: it places an order, may cancel it, and follows it to its end.
+//! One client: it places an order, may authenticate, cancel or return it, and follows it to its end.
 
 use std::{sync::Arc, time::Duration};
 
 use futures::future;
 use tercet_client::remote::Remote;
-use tercet_contracts::order::v1::{CancelOrderRequest, GetOrderRequest, Order, PlaceOrderRequest};
+use tercet_contracts::{
+    current::order::v1::{self as pb, Order, PlaceOrderRequest},
+    message,
+};
 use tercet_grpc_status::is_transient;
 use tokio::{
     sync::Semaphore,
@@ -16,6 +19,7 @@ use super::{
     kinds::{CONFIRMED, Calls, ending},
     record::{Answer, Entry, Record},
 };
+use crate::cluster::PROCESSOR;
 
 pub(super) const CALL_TIMEOUT: Duration = Duration::from_secs(3);
 /// Concurrent polls of one instance. Without a limit, the polls of a backlog take all its database connections.
@@ -31,6 +35,8 @@ pub(super) struct Shop {
     /// Each with its places for polls.
     pub(super) instances: Vec<(Remote, Semaphore)>,
     pub(super) record: Arc<Record>,
+    /// For the bank's page.
+    pub(super) browser: reqwest::Client,
 }
 
 #[derive(Debug)]
@@ -48,6 +54,9 @@ enum Call<'a> {
     Place,
     Get(&'a str),
     Cancel(&'a str),
+    Ship(&'a str),
+    /// One unit of this SKU.
+    Return(&'a str, &'a str),
 }
 
 impl Customer {
@@ -77,12 +86,48 @@ impl Customer {
         };
         entry.answer = Answer::Acknowledged(id.clone());
         if calls == Calls::CancelImmediately
-            || calls == Calls::CancelAfterConfirmation && self.follow(&id).await? == CONFIRMED
+            || calls == Calls::CancelAfterConfirmation
+                && self.follow(&id, calls).await? == CONFIRMED
         {
             self.repeat(Call::Cancel(&id), self.number).await?;
         }
-        entry.ending = Some(self.follow(&id).await?);
+        let ending = entry.ending.insert(self.follow(&id, calls).await?);
+        if calls == Calls::ShipAndReturn && ending == CONFIRMED {
+            self.ship_and_return(&id).await?;
+        }
         Ok(())
+    }
+
+    async fn ship_and_return(&self, id: &str) -> Result<(), Status> {
+        let (shipped, began) = (
+            self.repeat(Call::Ship(id), self.number).await?,
+            Instant::now(),
+        );
+        let line = shipped
+            .lines
+            .first()
+            .ok_or_else(|| Status::data_loss("the order has no line"))?;
+        let mut order = self
+            .repeat(Call::Return(id, &line.sku), self.number)
+            .await?;
+        while order
+            .returns
+            .iter()
+            .any(|it| it.state() == pb::order_return::State::Pending)
+        {
+            pause(began).await;
+            order = self.repeat(Call::Get(id), self.number).await?;
+        }
+        match (
+            order.shipments.len(),
+            order.returns.len(),
+            order.refunded_minor,
+        ) {
+            (1, 1, refunded) if refunded == line.unit_price_minor => Ok(()),
+            (parcels, returns, refunded) => Err(Status::data_loss(format!(
+                "{id} has {parcels} parcels and {returns} returns, for {refunded}"
+            ))),
+        }
     }
 
     async fn place(&self, calls: Calls) -> Result<Order, Status> {
@@ -110,13 +155,20 @@ impl Customer {
     }
 
     /// Returns its ending.
-    async fn follow(&self, id: &str) -> Result<String, Status> {
+    async fn follow(&self, id: &str, calls: Calls) -> Result<String, Status> {
         let began = Instant::now();
         loop {
             pause(began).await;
             let order = self.repeat(Call::Get(id), self.number).await?;
             if let Some(ending) = ending(&order) {
                 return Ok(ending.to_owned());
+            }
+            if let (Calls::Authenticate(result), true) = (calls, order.challenge_required) {
+                let bank = format!(
+                    "http://{PROCESSOR}/sim/authenticate/{}?result={result}",
+                    order.payment_id
+                );
+                let _repeated_while_required = self.shop.browser.post(bank).send().await;
             }
         }
     }
@@ -144,7 +196,7 @@ impl Customer {
         let (remote, polls) = instance.ok_or_else(|| Status::failed_precondition("no instance"))?;
         let _permit = match call {
             Call::Get(_) => polls.acquire().await.ok(),
-            Call::Place | Call::Cancel(_) => None,
+            _ => None,
         };
         let answer = timeout(within, self.call(remote, call)).await;
         let answer = answer.unwrap_or_else(|_| Err(Status::deadline_exceeded("no response")));
@@ -152,7 +204,7 @@ impl Customer {
     }
 
     async fn call(&self, remote: &Remote, call: Call<'_>) -> Result<Order, Status> {
-        let (mut orders, key) = (remote.orders(), &self.request.customer_id);
+        let (mut orders, key) = (remote.current_orders(), &self.request.customer_id);
         let bad_key = |_| Status::failed_precondition("the idempotency key is not ASCII");
         let order = match call {
             Call::Place => {
@@ -160,19 +212,38 @@ impl Customer {
                 orders.place_order(request).await?.into_inner().order
             }
             Call::Get(id) => {
-                let request = remote.request(GetOrderRequest {
-                    order_id: id.to_owned(),
-                });
+                let request = remote.request(message!(pb::GetOrderRequest {
+                    order_id: id.to_owned()
+                }));
                 orders.get_order(request).await?.into_inner().order
             }
             Call::Cancel(id) => {
-                let request = CancelOrderRequest {
-                    order_id: id.to_owned(),
-                };
+                let request = message!(pb::CancelOrderRequest {
+                    order_id: id.to_owned()
+                });
                 let request = remote
                     .keyed(request, &format!("cancel-{key}"))
                     .map_err(bad_key)?;
                 orders.cancel_order(request).await?.into_inner().order
+            }
+            Call::Ship(id) => {
+                let request = remote.request(message!(pb::ReportShipmentRequest {
+                    order_id: id.to_owned(),
+                    tracking_number: key.clone(),
+                }));
+                orders.report_shipment(request).await?.into_inner().order
+            }
+            Call::Return(id, sku) => {
+                let unit = message!(pb::Units {
+                    sku: sku.to_owned(),
+                    quantity: 1
+                });
+                let request = message!(pb::ReturnLinesRequest {
+                    order_id: id.to_owned(),
+                    lines: vec![unit]
+                });
+                let request = remote.keyed(request, "return").map_err(bad_key)?;
+                orders.return_lines(request).await?.into_inner().order
             }
         };
         order.ok_or_else(|| Status::data_loss("the response has no order"))

@@ -2,7 +2,7 @@
 
 use std::fmt::Write as _;
 
-use tercet_contracts::order::v1::{Order, order::State};
+use tercet_contracts::current::order::v1::{Order, order::State};
 
 /// Enough that concurrent orders rarely wait for each other.
 pub(super) const PRODUCTS: usize = 50;
@@ -13,16 +13,18 @@ const BY_CUSTOMER: &str = "CANCELLED_BY_CUSTOMER";
 /// Any order may end so, if a fault outlasts the budget of a step.
 const TOO_LATE: &str = "TIME_IS_UP";
 const GOOD: &[&str] = &["pm_card_visa"];
+const CHALLENGED: &[&str] = &["pm_card_threeDSecure2Required"];
 
 #[derive(Debug)]
 pub(crate) struct Kind {
     pub(crate) name: &'static str,
-    /// Out of a hundred.
+    /// Its weight among the kinds.
     pub(super) share: u32,
     pub(super) cards: &'static [&'static str],
     /// Ordered in addition to a product in stock.
     pub(super) extra_sku: Option<&'static str>,
     pub(super) calls: Calls,
+    pub(super) has_hold: bool,
     /// `None`: it must be refused.
     pub(crate) ending: Option<&'static str>,
     /// Whether it finishes within a second without a fault. Only these measure the recovery.
@@ -39,14 +41,19 @@ pub(super) enum Calls {
     PlaceOnce,
     CancelImmediately,
     CancelAfterConfirmation,
+    /// Ends its challenge at the bank with this result.
+    Authenticate(&'static str),
+    /// The warehouse ships it, and one unit comes back.
+    ShipAndReturn,
 }
 
 const PAID: Kind = Kind {
     name: "paid",
-    share: 54,
+    share: 34,
     cards: GOOD,
     extra_sku: None,
     calls: Calls::Place,
+    has_hold: false,
     ending: Some(CONFIRMED),
     is_quick: true,
 };
@@ -56,7 +63,7 @@ const SLOW: Kind = Kind {
     ..PAID
 };
 
-pub(crate) static KINDS: [Kind; 12] = [
+pub(crate) static KINDS: [Kind; 17] = [
     PAID,
     Kind {
         name: "invalid",
@@ -145,9 +152,52 @@ pub(crate) static KINDS: [Kind; 12] = [
         ending: Some(BY_CUSTOMER),
         ..SLOW
     },
+    Kind {
+        name: "held",
+        share: 8,
+        has_hold: true,
+        ..PAID
+    },
+    Kind {
+        name: "challenge passed",
+        share: 4,
+        cards: CHALLENGED,
+        calls: Calls::Authenticate("succeeded"),
+        has_hold: true,
+        ..SLOW
+    },
+    Kind {
+        name: "challenge failed",
+        share: 2,
+        cards: CHALLENGED,
+        calls: Calls::Authenticate("failed"),
+        has_hold: true,
+        ending: Some("AUTHENTICATION_FAILED"),
+        ..SLOW
+    },
+    Kind {
+        name: "cancelled with a hold",
+        share: 2,
+        cards: &["pm_card_visa", "pm_card_threeDSecure2Required"],
+        calls: Calls::CancelImmediately,
+        has_hold: true,
+        ending: Some(BY_CUSTOMER),
+        ..SLOW
+    },
+    Kind {
+        name: "shipped, and a unit returned",
+        share: 4,
+        calls: Calls::ShipAndReturn,
+        ..SLOW
+    },
 ];
 
 impl Kind {
+    /// Whether commit 37db3641 lacks a call that it needs.
+    pub(super) fn is_new(&self) -> bool {
+        self.has_hold || self.calls == Calls::ShipAndReturn
+    }
+
     pub(crate) fn may_end(&self, ending: &str) -> bool {
         self.ending
             .is_some_and(|it| ending == it || ending == TOO_LATE)
@@ -159,7 +209,7 @@ pub(crate) fn ending(order: &Order) -> Option<&str> {
     match order.state() {
         State::Confirmed => Some(CONFIRMED),
         State::Cancelled => Some(order.cancel_reason.as_ref().map_or("", |it| &it.reason)),
-        State::Unspecified | State::Pending | State::Cancelling => None,
+        _ => None,
     }
 }
 

@@ -9,7 +9,10 @@ use std::{convert::Infallible, ops::Range, sync::Arc, time::Duration};
 use anyhow::anyhow;
 use rand::{RngExt as _, SeedableRng as _, rngs::StdRng, seq::IndexedRandom as _};
 use tercet_client::{remote::Remote, service::Service};
-use tercet_contracts::order::v1::{OrderLine, PlaceOrderRequest};
+use tercet_contracts::{
+    current::order::v1::{OrderLine, PlaceOrderRequest},
+    message,
+};
 use tokio::{
     sync::Semaphore,
     task::JoinSet,
@@ -40,19 +43,33 @@ impl Clients {
         let instances = instances.map(|remote| Ok((remote?, Semaphore::new(POLLS_MAX))));
         let instances = instances.collect::<anyhow::Result<_>>()?;
         Ok(Self {
-            shop: Arc::new(Shop { instances, record }),
+            shop: Arc::new(Shop {
+                instances,
+                record,
+                browser: reqwest::Client::builder()
+                    .no_proxy()
+                    .timeout(CALL_TIMEOUT)
+                    .build()?,
+            }),
             running: JoinSet::new(),
         })
     }
 
     /// Starts clients as a Poisson process, until the future is dropped. Those that have arrived continue.
-    pub(crate) async fn arrive(&mut self, seed: u64, rate: u32) -> anyhow::Result<Infallible> {
+    pub(crate) async fn arrive(
+        &mut self,
+        seed: u64,
+        rate: u32,
+        with_new_kinds: bool,
+    ) -> anyhow::Result<Infallible> {
         let (mut random, mut next) = (StdRng::seed_from_u64(!seed), Instant::now());
         loop {
             let gap = -(1.0 - random.random::<f64>()).ln() / f64::from(rate);
             next += Duration::from_secs_f64(gap.abs());
             sleep_until(next).await;
-            let kind = KINDS.choose_weighted(&mut random, |it| it.share)?;
+            let kind = KINDS.choose_weighted(&mut random, |it| {
+                it.share * u32::from(with_new_kinds || !it.is_new())
+            })?;
             let entry = Entry::new(kind, next);
             let mut entries = self.shop.record.entries();
             let customer = Customer {
@@ -81,21 +98,13 @@ fn request(kind: &Kind, number: usize, random: &mut StdRng) -> PlaceOrderRequest
         .map(|_| sku(random.random_range(0..PRODUCTS)))
         .collect();
     skus.extend(kind.extra_sku.map(str::to_owned));
-    let line = |sku| OrderLine {
-        sku,
-        quantity: 1,
-        ..OrderLine::default()
-    };
-    PlaceOrderRequest {
+    let line = |sku| message!(OrderLine { sku, quantity: 1 });
+    let card = kind.cards.choose(random).copied().unwrap_or_default();
+    message!(PlaceOrderRequest {
         customer_id: customer_id(number),
         currency: "EUR".to_owned(),
-        payment_method: kind
-            .cards
-            .choose(random)
-            .copied()
-            .unwrap_or_default()
-            .to_owned(),
+        payment_method: card.to_owned(),
         lines: skus.into_iter().map(line).collect(),
-        validate_only: false,
-    }
+        customer_present: kind.has_hold,
+    })
 }

@@ -17,7 +17,7 @@ use tokio::sync::Mutex;
 
 pub(crate) use addresses::{BROKERS, INSTANCES, Instance, Link, PROCESSOR, Server};
 pub(crate) use kafka::Kafka;
-pub(crate) use network::{Cut, Network, toxiproxy_program};
+pub(crate) use network::{Cut, Network, Way, toxiproxy_program};
 pub(crate) use postgres::Postgres;
 pub(crate) use services::{Services, Tercet};
 
@@ -35,7 +35,11 @@ pub(crate) struct Cluster {
 }
 
 impl Cluster {
-    pub(crate) async fn start(tercet: PathBuf, is_synchronous: bool) -> anyhow::Result<Self> {
+    pub(crate) async fn start(
+        tercet: PathBuf,
+        base: Option<&Path>,
+        is_synchronous: bool,
+    ) -> anyhow::Result<Self> {
         fs::create_dir_all(logs())?;
         let tercet = Tercet::new(tercet);
         let network = Network::start().await?;
@@ -50,7 +54,7 @@ impl Cluster {
             network,
             kafka: Mutex::new(kafka),
             postgres: Mutex::new(postgres),
-            services: Services::start(&tercet, &urls)?,
+            services: Services::start(&tercet, base, &urls)?,
             tercet,
         };
         cluster.restore().await?;

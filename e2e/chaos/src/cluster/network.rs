@@ -114,7 +114,16 @@ impl Network {
     }
 }
 
-/// A table of nftables that drops the packets from and to some addresses. No connection is closed.
+/// Which packets of a link are dropped.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Way {
+    Both,
+    Requests,
+    /// The server goes on executing what it gets.
+    Responses,
+}
+
+/// A table of nftables that drops the packets from or to some addresses. No connection is closed.
 #[derive(Debug)]
 #[must_use = "the cut lasts until it is ended"]
 pub(crate) struct Cut {
@@ -122,7 +131,7 @@ pub(crate) struct Cut {
 }
 
 impl Cut {
-    pub(crate) async fn begin(addresses: &[SocketAddr]) -> anyhow::Result<Self> {
+    pub(crate) async fn begin(addresses: &[SocketAddr], way: Way) -> anyhow::Result<Self> {
         let first = addresses.first().context("no address to cut")?;
         let table = format!("ip cut_{}", first.port());
         // On input: on output the sender would get an error, unlike on a real network.
@@ -130,9 +139,14 @@ impl Cut {
             format!("add table {table}"),
             format!("add chain {table} packets {{ type filter hook input priority 0; }}"),
         ];
+        let ends: &[&str] = match way {
+            Way::Both => &["d", "s"],
+            Way::Requests => &["d"],
+            Way::Responses => &["s"],
+        };
         for address in addresses {
             let (ip, port) = (address.ip(), address.port());
-            rules.extend(["d", "s"].map(|end| {
+            rules.extend(ends.iter().map(|end| {
                 format!("add rule {table} packets ip {end}addr {ip} tcp {end}port {port} drop")
             }));
         }

@@ -1,6 +1,11 @@
 //! The services and the card processor's simulator, and the operator's commands. Time limits have their defaults.
 
-use std::{collections::BTreeMap, fmt::Display, net::SocketAddr, path::PathBuf};
+use std::{
+    collections::BTreeMap,
+    fmt::Display,
+    net::SocketAddr,
+    path::{Path, PathBuf},
+};
 
 use anyhow::Context as _;
 use tercet_client::service::Service;
@@ -84,12 +89,8 @@ impl Tercet {
         variables: Variables,
         admin: SocketAddr,
     ) -> anyhow::Result<Process> {
-        let ready = Ready::Http {
-            address: admin,
-            path: "/readyz".to_owned(),
-        };
         let arguments = vec!["serve".to_owned(), what.to_owned()];
-        start_process(name, &self.0, arguments, variables, ready)
+        start_process(name, &self.0, arguments, variables, ready(admin))
     }
 }
 
@@ -100,13 +101,29 @@ pub(crate) struct Services {
 }
 
 impl Services {
-    pub(super) fn start(tercet: &Tercet, urls: &DatabaseUrls) -> anyhow::Result<Self> {
+    pub(super) fn start(
+        tercet: &Tercet,
+        base: Option<&Path>,
+        urls: &DatabaseUrls,
+    ) -> anyhow::Result<Self> {
         let mut instances = BTreeMap::new();
         for (service, database_url) in urls {
             for instance in Instance::of(*service) {
                 let (name, what) = (instance.to_string(), service.facts().name);
                 let variables = variables(instance, database_url);
-                let process = tercet.serve(&name, what, variables, instance.admin())?;
+                let process = match base.filter(|_| instance != Instance::first(*service)) {
+                    Some(folder) => {
+                        let program = folder.join(service.facts().program);
+                        start_process(
+                            &name,
+                            &program,
+                            Vec::new(),
+                            variables,
+                            ready(instance.admin()),
+                        )?
+                    }
+                    None => tercet.serve(&name, what, variables, instance.admin())?,
+                };
                 instances.insert(instance, Mutex::new(process));
             }
         }
@@ -175,6 +192,11 @@ fn variables(instance: Instance, database_url: &str) -> Variables {
         ]);
     }
     variables
+}
+
+fn ready(address: SocketAddr) -> Ready {
+    let path = "/readyz".to_owned();
+    Ready::Http { address, path }
 }
 
 fn set(name: &str, value: impl Display) -> (String, String) {
