@@ -108,4 +108,18 @@ pub(super) const BUGS: &[Bug] = &[
         after: "self.read_at = now;",
         test: It("leaving::partitions_of_a_leaving_relay_are_claimed_without_a_renewal"),
     },
+    Bug {
+        name: "every read passes over the rows that a backup keeps",
+        file: "libs/outbox/src/relay/read.rs",
+        before: "let after = (from, ",
+        after: "let after = (0, ",
+        test: It("backlog::database_backup_does_not_slow_the_relay"),
+    },
+    Bug {
+        name: "other events wait until a whole backlog is held",
+        file: "libs/outbox/src/pending.rs",
+        before: ".bind(HOLD_MAX)",
+        after: ".bind(HOLD_MAX * 1_000)",
+        test: It("held::others_are_published_before_a_long_backlog_is_held"),
+    },
 ];

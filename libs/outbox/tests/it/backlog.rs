@@ -73,7 +73,7 @@ impl Publisher for OneTopic {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "slow: make test-all"]
+#[ignore = "a benchmark: make soak"]
 async fn kept_events_slow_no_read_and_are_purged_faster_than_new_ones_arrive() {
     let (empty, full) = (database().await, database().await);
     let kept = short_or_long(200_000, 5_000_000);
@@ -119,10 +119,10 @@ async fn kept_events_slow_no_read_and_are_purged_faster_than_new_ones_arrive() {
     assert!(deleted > added * 2.0);
 }
 
-/// While a backup runs, the database keeps the rows of published events.
+/// While a backup runs, the database keeps the rows of published events. Only a full read passes over them.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "slow: make test-all"]
 async fn database_backup_does_not_slow_the_relay() {
+    const DEAD: i64 = 10_000;
     let (database, broker) = (database().await, Broker::default());
     let pool = database.pool();
     let mut backup = pool
@@ -133,9 +133,9 @@ async fn database_backup_does_not_slow_the_relay() {
         .execute(&mut *backup)
         .await
         .unwrap();
-    let dead = "SELECT FROM generate_series(1, 100000) AS n, outbox_append(
+    let dead = "SELECT FROM generate_series(1, $1) AS n, outbox_append(
                     gen_random_uuid(), 'order', 'old-' || n, 1, 'orders', 'test.v1.Happened', '{}', '{}')";
-    sqlx::query(dead).execute(pool).await.unwrap();
+    sqlx::query(dead).bind(DEAD).execute(pool).await.unwrap();
     sqlx::query("DELETE FROM outbox_pending")
         .execute(pool)
         .await
@@ -144,26 +144,20 @@ async fn database_backup_does_not_slow_the_relay() {
     let (relay, wake) = Relay::new(pool, broker, options("r")).unwrap();
     let stop = CancellationToken::new();
     let running = tokio::spawn(relay.run(stop.clone()));
-    let (mut first, mut events) = (None, 0);
-    let (slow, fast) = eventually("events are published fast again", SOON, async || {
-        let mut times = Vec::new();
-        for _ in 0..10 {
-            events += 1;
-            let id = committed(pool, &format!("new-{events}"), 1).await;
-            let started = Instant::now();
-            wake.notify();
-            while is_pending(pool, id).await {}
-            times.push(started.elapsed());
-        }
-        times.sort_unstable();
-        let median = times[5];
-        let first = *first.get_or_insert(median);
-        (median < first / 3).then_some((first, median))
+    // A read scans the index once for each partition.
+    let reads = "SELECT idx_scan / (SELECT count(*) FROM outbox_partitions), idx_tup_read / $1
+                   FROM pg_stat_user_indexes WHERE indexrelname = 'outbox_pending_ready'";
+    let mut events = 0;
+    eventually("twenty reads that skip the dead rows", SOON, async || {
+        events += 1;
+        let id = committed(pool, &format!("new-{events}"), 1).await;
+        wake.notify();
+        while is_pending(pool, id).await {}
+        let reads = sqlx::query_as(reads).bind(DEAD).fetch_one(pool);
+        let (all, full): (i64, i64) = reads.await.unwrap();
+        (full > 0 && all - full >= 20).then_some(())
     })
     .await;
-    print_line(&format!(
-        "100000 dead rows: an event took {slow:.1?}, and later {fast:.1?}"
-    ));
     stop.cancel();
     running.await.unwrap();
     backup.rollback().await.unwrap();

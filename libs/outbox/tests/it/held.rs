@@ -1,6 +1,14 @@
 //! `held` excludes blocked events from reads, and never prevents their publication.
 
-use crate::support::{Broker, committed, database, options, pending, refused, relay};
+use std::time::Duration;
+
+use tercet_testbed::eventually;
+
+use crate::support::{
+    Broker, add_backlog, beside_a, committed, database, options, pending, refused, relay,
+};
+
+const SOON: Duration = Duration::from_mins(1);
 
 async fn held(pool: &sqlx::PgPool) -> Vec<i64> {
     sqlx::query_scalar("SELECT id FROM outbox_pending WHERE held ORDER BY id")
@@ -17,8 +25,8 @@ async fn events_after_a_failed_one_are_held_until_it_is_published() {
     }
     broker.answers("A", 1, &[refused()]);
     let mut slow = options("r");
-    slow.backoff_first = std::time::Duration::from_hours(1);
-    slow.backoff_max = std::time::Duration::from_hours(1);
+    slow.backoff_first = Duration::from_hours(1);
+    slow.backoff_max = Duration::from_hours(1);
     let mut relay = relay(database.pool(), &broker, slow);
     relay.one_pass().await.unwrap();
     relay.one_pass().await.unwrap();
@@ -63,6 +71,32 @@ async fn long_backlog_of_one_aggregate_delays_no_other() {
     );
 }
 
+/// A long backlog is held in parts, and the other events of its partition are published in between.
+#[tokio::test]
+async fn others_are_published_before_a_long_backlog_is_held() {
+    const BACKLOG: i64 = 10_000;
+    let (database, broker) = (database().await, Broker::default());
+    let pool = database.pool();
+    committed(pool, "A", 1).await;
+    broker.answers("A", 1, &[refused()]);
+    let mut once = options("r");
+    once.attempts_max = 1;
+    let mut relay = relay(pool, &broker, once);
+    eventually("it is rejected", SOON, async || {
+        relay.one_pass().await.unwrap().failed.pop()
+    })
+    .await;
+
+    add_backlog(pool, "orders", BACKLOG).await;
+    let other = committed(pool, &beside_a(pool).await[0], 1).await;
+    let published = eventually("an event is published", SOON, async || {
+        relay.one_pass().await.unwrap().published.pop()
+    });
+    assert_eq!(published.await, other);
+    let held = i64::try_from(held(pool).await.len()).unwrap();
+    assert!(0 < held && held < BACKLOG / 2, "{held}");
+}
+
 /// The relay releases it within five seconds.
 #[tokio::test]
 async fn event_held_without_need_is_released() {
@@ -78,11 +112,9 @@ async fn event_held_without_need_is_released() {
         relay(database.pool(), &broker, options("r")),
     );
     let running = tokio::task::spawn(relay.run(stop.clone()));
-    tercet_testbed::eventually(
-        "the event",
-        std::time::Duration::from_secs(15),
-        async || (pending(database.pool()).await == 0).then_some(()),
-    )
+    eventually("the event", Duration::from_secs(15), async || {
+        (pending(database.pool()).await == 0).then_some(())
+    })
     .await;
     stop.cancel();
     running.await.unwrap();

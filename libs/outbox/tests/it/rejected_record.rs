@@ -7,17 +7,18 @@ use tercet_outbox::{
     KafkaPublisher, Relay, Wake, enqueue,
     quarantine::{self, Decision, Quarantined},
 };
-use tercet_testbed::{eventually, kafka, print_line};
-use tokio::{task::JoinHandle, time::Instant};
+use tercet_testbed::{eventually, kafka};
+use tokio::task::JoinHandle;
 use tokio_util::sync::CancellationToken;
 
-use crate::support::{committed_to, database, event, is_pending, options, pending};
+use crate::support::{
+    add_backlog, beside_a, committed_to, database, event, is_pending, options, pending,
+};
 
 const BACKLOG: i64 = 100_000;
 /// Each event waits for the one before it, so all of them would take many minutes.
 const PUBLISHED_MIN: i64 = 200;
-const DELAY_MAX: Duration = Duration::from_secs(1);
-const SOON: Duration = Duration::from_secs(20);
+const SOON: Duration = Duration::from_mins(2);
 const BY_ANN: Decision<'_> = Decision {
     actor: "ann",
     reason: "no consumer reads 2 MB",
@@ -38,14 +39,9 @@ async fn record_that_is_too_large_blocks_only_its_own_aggregate() {
 
     let (running, stop, wake) = start(pool);
     assert_eq!(quarantined(pool).await.event_id, large);
-    let before = publish_others(pool, &topic, &wake, 1).await;
-    add_backlog(pool, &topic).await;
-    let after = publish_others(pool, &topic, &wake, 2).await;
-    print_line(&format!(
-        "with {BACKLOG} events behind a rejected record, others are published within {after:.0?}, \
-         before within {before:.0?}"
-    ));
-    assert!(after < before + DELAY_MAX);
+    publish_others(pool, &topic, &wake, 1).await;
+    add_backlog(pool, &topic, BACKLOG).await;
+    publish_others(pool, &topic, &wake, 2).await;
     let waiting = quarantined(pool).await.waiting;
     assert_eq!(waiting, BACKLOG);
 
@@ -53,13 +49,10 @@ async fn record_that_is_too_large_blocks_only_its_own_aggregate() {
     assert_eq!(quarantined(pool).await.event_id, large, "rejected again");
     let discarded = quarantine::discard(&mut conn, large, "test.v1.EventDiscarded", BY_ANN);
     let stand_in = discarded.await.unwrap().unwrap();
-    let started = Instant::now();
-    eventually("the backlog shrinks", Duration::from_mins(2), async || {
+    eventually("the backlog shrinks", SOON, async || {
         (pending(pool).await <= BACKLOG - PUBLISHED_MIN).then_some(())
     })
     .await;
-    let rate = PUBLISHED_MIN * 1_000 / i64::try_from(started.elapsed().as_millis()).unwrap();
-    print_line(&format!("one aggregate in order: {rate} events/s"));
     stop.cancel();
     running.await.unwrap();
 
@@ -88,40 +81,19 @@ async fn quarantined(pool: &PgPool) -> Quarantined {
     .await
 }
 
-/// In one transaction, so that the relay finds all of them.
-async fn add_backlog(pool: &PgPool, topic: &str) {
-    sqlx::query(
-        "SELECT count(*) FROM generate_series(2, $1 + 1) AS n, outbox_append(
-             gen_random_uuid(), 'order', 'A', n, $2, 'test.v1.Happened', '{}', '{}')",
-    )
-    .bind(BACKLOG)
-    .bind(topic)
-    .execute(pool)
-    .await
-    .unwrap();
-}
-
-/// Publishes one event of thirty other aggregates, a third of them in the partition of the backlog. Returns
-/// the upper quartile of their times. The maximum would depend on the machine's load.
-async fn publish_others(pool: &PgPool, topic: &str, wake: &Wake, version: i64) -> Duration {
-    let mut times = Vec::new();
-    let same_partition = "SELECT n::text FROM generate_series(1, 1000) AS n
-                         WHERE outbox_partition(n::text) = outbox_partition('A') LIMIT 10";
-    let mut others: Vec<String> = sqlx::query_scalar(same_partition)
-        .fetch_all(pool)
-        .await
-        .unwrap();
+/// Publishes one event of thirty other aggregates, a third of them in the partition of the backlog.
+async fn publish_others(pool: &PgPool, topic: &str, wake: &Wake, version: i64) {
+    let mut others = beside_a(pool).await;
     others.extend((0..20).map(|n| format!("other-{n}")));
+    let mut ids = Vec::new();
     for other in others {
-        let id = committed_to(pool, topic, &other, version).await;
+        ids.push(committed_to(pool, topic, &other, version).await);
         wake.notify();
-        let started = Instant::now();
+    }
+    for id in ids {
         eventually("it is published", SOON, async || {
             (!is_pending(pool, id).await).then_some(())
         })
         .await;
-        times.push(started.elapsed());
     }
-    times.sort_unstable();
-    times[times.len() * 3 / 4]
 }

@@ -45,6 +45,26 @@ pub(crate) async fn committed_to(pool: &PgPool, topic: &str, aggregate: &str, ve
     id
 }
 
+/// Commits this many events of the aggregate A, from version 2. In one transaction, so that the relay finds all.
+pub(crate) async fn add_backlog(pool: &PgPool, topic: &str, events: i64) {
+    sqlx::query(
+        "SELECT count(*) FROM generate_series(2, $1 + 1) AS n, outbox_append(
+             gen_random_uuid(), 'order', 'A', n, $2, 'test.v1.Happened', '{}', '{}')",
+    )
+    .bind(events)
+    .bind(topic)
+    .execute(pool)
+    .await
+    .unwrap();
+}
+
+/// Ten aggregates in the partition of A.
+pub(crate) async fn beside_a(pool: &PgPool) -> Vec<String> {
+    let ten = "SELECT n::text FROM generate_series(1, 1000) AS n
+                WHERE outbox_partition(n::text) = outbox_partition('A') LIMIT 10";
+    sqlx::query_scalar(ten).fetch_all(pool).await.unwrap()
+}
+
 /// Settings with which a failed event is retried immediately.
 pub(crate) fn options(owner: &str) -> RelayOptions {
     let mut options = RelayOptions::new(owner, "//test/outbox");
