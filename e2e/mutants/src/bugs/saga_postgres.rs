@@ -81,6 +81,13 @@ pub(super) const BUGS: &[Bug] = &[
         test: Unit("store::tests::page_of_a_backlog_is_read_without_the_rest"),
     },
     Bug {
+        name: "the scan for parked sagas reads the sleeping ones",
+        file: "libs/saga-postgres/src/store/timers.rs",
+        before: ".bind(PARKED_MAX.as_secs_f64())",
+        after: ".bind(PARKED_MAX.as_secs_f64() * 1e3)",
+        test: Unit("store::tests::timers_read_none_of_100_000_sleeping_sagas"),
+    },
+    Bug {
         name: "the engine waits for an unresponsive database forever",
         file: "libs/saga-postgres/src/tasks.rs",
         before: "Liveness::new(pool, answer_timeout)",

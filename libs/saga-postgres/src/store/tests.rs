@@ -196,12 +196,12 @@ async fn page_of_a_backlog_is_read_without_the_rest() {
 
 #[tokio::test]
 async fn timers_read_none_of_100_000_sleeping_sagas() {
-    timers_read_no_sleeping_saga(&[crate::SCHEMA], "6 min").await;
+    timers_read_no_sleeping_saga(&[crate::SCHEMA], "1 hour").await;
 }
 
 #[tokio::test]
 async fn with_the_sleep_index_timers_read_none_shortly_before_their_limit() {
-    timers_read_no_sleeping_saga(&[crate::SCHEMA, crate::SLEEP_INDEX], "2 min").await;
+    timers_read_no_sleeping_saga(&[crate::SCHEMA, crate::SLEEP_INDEX], "4 min").await;
 }
 
 async fn timers_read_no_sleeping_saga(schema: &[&str], limit_in: &str) {
