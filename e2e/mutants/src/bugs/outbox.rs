@@ -122,4 +122,11 @@ pub(super) const BUGS: &[Bug] = &[
         after: ".bind(HOLD_MAX * 1_000)",
         test: It("held::others_are_published_before_a_long_backlog_is_held"),
     },
+    Bug {
+        name: "each poll of the status is compiled by the JIT",
+        file: "libs/outbox/src/debezium/status.rs",
+        before: "(SELECT * FROM outbox_debezium LIMIT 1) AS d",
+        after: "outbox_debezium AS d",
+        test: Unit("debezium::status::tests::status_among_many_events_is_too_cheap_for_the_jit"),
+    },
 ];

@@ -86,7 +86,8 @@ const STATUS: &str = r#"
            s.active, (s.confirmed_flush_lsn - '0/0')::bigint AS confirmed,
            -- Through JSON, because the column came with PostgreSQL 17.
            s.wal_status = 'lost' OR to_jsonb(s)->>'invalidation_reason' IS NOT NULL AS is_invalidated
-      FROM outbox_debezium AS d
+      -- The planner takes a table that was never analyzed for hundreds of rows, and the JIT would compile each call.
+      FROM (SELECT * FROM outbox_debezium LIMIT 1) AS d
       LEFT JOIN LATERAL (SELECT created_at FROM outbox_events WHERE id > d.confirmed_id ORDER BY id LIMIT 1) AS first
              ON true
       LEFT JOIN pg_replication_slots AS s ON s.slot_name = $1 AND s.database = current_database()"#;
@@ -224,7 +225,30 @@ impl Status {
 
 #[cfg(test)]
 mod tests {
+    use tercet_testbed::postgres::TestDatabase;
+
     use super::{SlotState::*, *};
+
+    /// Each service reads the status every few seconds, and to compile it takes a third of a second.
+    #[tokio::test]
+    async fn status_among_many_events_is_too_cheap_for_the_jit() {
+        let schema = [crate::SCHEMA, crate::debezium::SCHEMA];
+        let database = TestDatabase::from_sql("status", &schema).await;
+        let events = "INSERT INTO outbox_events (event_id, aggregate_type, aggregate_id, aggregate_version, topic,
+                                                 event_type, payload, created_at)
+                      SELECT gen_random_uuid(), 'order', n, 1, 'orders', 'test.v1.Happened', '{}', now()
+                        FROM generate_series(1, 20000) AS n;
+                      ANALYZE outbox_events";
+        sqlx::raw_sql(events)
+            .execute(database.pool())
+            .await
+            .unwrap();
+        let explain = sqlx::AssertSqlSafe(format!("EXPLAIN (FORMAT JSON) {STATUS}"));
+        let plan = sqlx::query_scalar(explain).bind("slot");
+        let plan: serde_json::Value = plan.fetch_one(database.pool()).await.unwrap();
+        let cost = plan[0]["Plan"]["Total Cost"].as_f64().unwrap();
+        assert!(cost < 10_000.0, "{cost}; `jit_above_cost` is 100,000");
+    }
 
     #[test]
     fn each_state_of_the_slot_has_its_problem() {
