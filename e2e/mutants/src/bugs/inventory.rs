@@ -1,6 +1,6 @@
 //! The inventory service.
 
-use crate::bug::{Bug, It};
+use crate::bug::{Bug, It, Unit};
 
 pub(super) const BUGS: &[Bug] = &[
     Bug {
@@ -23,6 +23,13 @@ pub(super) const BUGS: &[Bug] = &[
         before: "unwrap_or(ReturnAction::Nothing)",
         after: "unwrap_or(ReturnAction::Return)",
         test: It("return_stock::undo_of_a_commit_returns_only_what_was_sold"),
+    },
+    Bug {
+        name: "one unit more than the last ones is given away",
+        file: "services/inventory/src/domain/stock.rs",
+        before: "(available < requested).then(",
+        after: "(available + 1 < requested).then(",
+        test: Unit("domain::stock::tests::last_units_go_to_the_first_baskets_that_fit"),
     },
     Bug {
         name: "stock is counted without a lock",

@@ -41,6 +41,8 @@ const IN_INTERLEAVINGS: &[&str] = &[
     "a command in progress is executed again",
     "a command is executed after its undo",
     "the undo of a commit returns stock that was not sold",
+    "one unit more than the last ones is given away",
+    "each attempt creates an intent of its own",
     "a hold is declined and not released",
     "a refund is retried without searching the refunds",
     "a refused capture leaves the stock sold",

@@ -74,6 +74,13 @@ pub(super) const BUGS: &[Bug] = &[
         test: It("advance_payment::charge_with_a_lost_answer_is_captured_once"),
     },
     Bug {
+        name: "each attempt creates an intent of its own",
+        file: "services/payment/src/app/attempt/charge.rs",
+        before: "payment_method.clone(),\n                key_number,",
+        after: "payment_method.clone(), key_number: key_number + record.attempts.unsigned_abs(),",
+        test: It("advance_payment::charge_with_a_lost_answer_is_captured_once"),
+    },
+    Bug {
         name: "a refund is retried without searching the refunds",
         file: "services/payment/src/app/attempt/refund.rs",
         before: "match refund.next_step(&listed.refunds) {",
