@@ -78,7 +78,7 @@ pub(super) const BUGS: &[Bug] = &[
         file: "services/payment/src/app/attempt/charge.rs",
         before: "payment_method.clone(),\n                key_number,",
         after: "payment_method.clone(), key_number: key_number + record.attempts.unsigned_abs(),",
-        test: It("advance_payment::charge_with_a_lost_answer_is_captured_once"),
+        test: It("undo_without_intent::undo_refunds_the_capture_of_a_worker_that_crashed"),
     },
     Bug {
         name: "a refund is retried without searching the refunds",
