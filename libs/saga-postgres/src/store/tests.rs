@@ -196,12 +196,12 @@ async fn page_of_a_backlog_is_read_without_the_rest() {
 
 #[tokio::test]
 async fn timers_read_none_of_100_000_sleeping_sagas() {
-    timers_read_no_sleeping_saga(&[crate::SCHEMA], "1 hour").await;
+    timers_read_no_sleeping_saga(&[crate::SCHEMA], "6 min").await;
 }
 
 #[tokio::test]
 async fn with_the_sleep_index_timers_read_none_shortly_before_their_limit() {
-    timers_read_no_sleeping_saga(&[crate::SCHEMA, crate::SLEEP_INDEX], "4 min").await;
+    timers_read_no_sleeping_saga(&[crate::SCHEMA, crate::SLEEP_INDEX], "2 min").await;
 }
 
 async fn timers_read_no_sleeping_saga(schema: &[&str], limit_in: &str) {
@@ -212,12 +212,15 @@ async fn timers_read_no_sleeping_saga(schema: &[&str], limit_in: &str) {
         SELECT gen_random_uuid(), 'trip', gen_random_uuid(), 1, 'hash', 'RUNNING', 'book', 'FORWARD', 'command',
             'ASLEEP', 0, 0, 1, 1, '{}', now(), now(), now() + $1::interval + n * interval '10 ms', now()
           FROM generate_series(1, 100000) AS n";
-    let pool = database.pool();
+    // In the transaction of the scan, so that its bound counts from the same `now()` as their limits.
+    let (mut tx, trip) = (begin_scan(database.pool()).await.unwrap(), trip());
     let asleep = sqlx::query(asleep).bind(limit_in);
-    asleep.execute(pool).await.unwrap();
-    sqlx::query("ANALYZE sagas").execute(pool).await.unwrap();
+    asleep.execute(&mut *tx).await.unwrap();
+    sqlx::query("ANALYZE sagas")
+        .execute(&mut *tx)
+        .await
+        .unwrap();
 
-    let (mut tx, trip) = (begin_scan(pool).await.unwrap(), trip());
     let before = rows_read(&mut tx).await;
     let (due, _) = due(&mut tx, [&trip].into_iter(), None, 200).await.unwrap();
     let parked = parked(&mut tx, [&trip].into_iter(), 2.0, &[], 200).await;
