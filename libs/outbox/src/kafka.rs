@@ -250,13 +250,16 @@ fn classify(producer: &FutureProducer<Log>, topic: &str, error: &KafkaError) -> 
     }
     match error.rdkafka_error_code() {
         Some(RDKafkaErrorCode::Fatal) => PublishError::Fatal(error.to_string()),
+        // A record gets its timestamp when it is sent.
+        Some(RDKafkaErrorCode::InvalidTimestamp) => PublishError::Unavailable(format!(
+            "{topic}: {error}; compare this machine's clock with the broker's"
+        )),
         Some(
             RDKafkaErrorCode::MessageSizeTooLarge
             | RDKafkaErrorCode::MessageBatchTooLarge
             | RDKafkaErrorCode::InvalidMessage
             | RDKafkaErrorCode::InvalidMessageSize
             | RDKafkaErrorCode::InvalidRecord
-            | RDKafkaErrorCode::InvalidTimestamp
             | RDKafkaErrorCode::InvalidTopic
             | RDKafkaErrorCode::PolicyViolation,
         ) => PublishError::Refused(format!("{topic}: {error}")),

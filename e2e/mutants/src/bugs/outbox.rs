@@ -32,6 +32,13 @@ pub(super) const BUGS: &[Bug] = &[
         test: It("kafka::record_without_a_real_acknowledgement_is_sent_again"),
     },
     Bug {
+        name: "a wrong clock quarantines events",
+        file: "libs/outbox/src/kafka.rs",
+        before: "InvalidTimestamp) => PublishError::Unavailable(",
+        after: "InvalidTimestamp) => PublishError::Refused(",
+        test: It("kafka::refused_timestamp_counts_as_an_outage"),
+    },
+    Bug {
         name: "an event is marked as published before it is acknowledged",
         file: "libs/outbox/src/relay/reports.rs",
         before: "let queued_at = Instant::now();",

@@ -1,12 +1,17 @@
 //! A real broker: delivery reports, partitions, and topics that are deleted and recreated.
 
-use std::time::Duration;
+use std::{collections::BTreeMap, time::Duration};
 
 use rdkafka::{
+    ClientConfig,
+    admin::{AdminClient, AdminOptions, NewTopic, TopicReplication},
     mocking::MockCluster,
     types::{RDKafkaApiKey, RDKafkaRespErr},
 };
-use tercet_outbox::{Health, KafkaPublisher, NewEvent, Relay, enqueue, quarantine};
+use tercet_outbox::{
+    Health, KafkaPublisher, NewEvent, PublishError, Publisher as _, Record, Relay, enqueue,
+    quarantine,
+};
 use tercet_testbed::{eventually, kafka};
 use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
@@ -52,6 +57,40 @@ async fn events_of_each_aggregate_are_published_in_order() {
     let contents = TopicContents::read(&topic, &kafka::brokers()).await;
     contents.assert_complete(database.pool()).await;
     assert_eq!(contents.events(), 100);
+}
+
+/// Otherwise a wrong clock would quarantine every event.
+#[tokio::test]
+async fn refused_timestamp_counts_as_an_outage() {
+    let name = kafka::unique("outbox");
+    let topic = NewTopic::new(&name, 1, TopicReplication::Fixed(1));
+    let topic = topic.set("message.timestamp.before.max.ms", "0");
+    let mut config = ClientConfig::new();
+    let admin: AdminClient<_> =
+        (config.set("bootstrap.servers", kafka::brokers()).create()).unwrap();
+    let created = admin.create_topics([&topic], &AdminOptions::new()).await;
+    assert_eq!(created.unwrap(), [Ok(name.clone())]);
+    let record = Record {
+        topic: name,
+        key: "A".to_owned(),
+        payload: Vec::new(),
+        headers: BTreeMap::new(),
+    };
+    // The topic may not be ready yet, and takes a record that arrives within its millisecond.
+    let error = timeout(SOON, async {
+        loop {
+            if let Err(error) = publisher().publish(record.clone()).await
+                && format!("{error:?}").contains("InvalidTimestamp")
+            {
+                break error;
+            }
+        }
+    });
+    let error = error.await.unwrap();
+    assert!(
+        matches!(&error, PublishError::Unavailable(text) if text.contains("clock")),
+        "{error:?}"
+    );
 }
 
 /// After a wrong sequence number, the broker rejects everything from this producer.
