@@ -221,6 +221,8 @@ chaos_tools() {
   PATH=$PATH:/usr/sbin:/sbin
   have nft || install nftables "Install it (Debian: nftables). It needs Linux." nftables
   have ip || install iproute2 "Install it (Debian: iproute2)." iproute2
+  compgen -G '/usr/lib*/faketime' >/dev/null || compgen -G '/usr/*/*/faketime/' >/dev/null ||
+    install libfaketime "Install it (Debian: libfaketime)." libfaketime
   [ -x "$cache/bin/toxiproxy-server" ] && return
   have go || fail "Toxiproxy is missing. Install Go (https://go.dev/dl), which can build it, or put toxiproxy-server into $cache/bin."
   echo "setup: building Toxiproxy $toxiproxy_version, once"

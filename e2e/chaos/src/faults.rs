@@ -5,15 +5,19 @@ use std::{fs, net::SocketAddr, os::unix::process::ExitStatusExt as _, time::Dura
 use anyhow::{Context as _, ensure};
 use futures::future;
 use nix::sys::signal::Signal;
-use tercet_testbed::process::Process;
+use tercet_testbed::{local::LocalConnect, process::Process};
+use time::OffsetDateTime;
 use tokio::{
     io::{AsyncReadExt as _, AsyncWriteExt as _},
     net::TcpStream,
+    process::Command,
     time::{Instant, sleep, timeout},
 };
 
 use crate::{
-    cluster::{Cluster, Cut, Instance, Kafka, Link, Network, Postgres, Way},
+    clients::Record,
+    cluster::{Clock, Cluster, Cut, Instance, Kafka, Link, Network, Postgres, Way},
+    command, restore,
     schedule::{Action, Round},
     wait::{WAIT_MAX, until},
 };
@@ -22,7 +26,11 @@ use crate::{
 const CONNECT_TIMEOUT: Duration = Duration::from_millis(100);
 
 /// Returns when the last fault has ended. The cluster has yet to recover.
-pub(crate) async fn inject(cluster: &Cluster, round: &Round) -> anyhow::Result<()> {
+pub(crate) async fn inject(
+    cluster: &Cluster,
+    record: &Record,
+    round: &Round,
+) -> anyhow::Result<()> {
     // A fault of a link that nobody uses would test nothing.
     for link in round.faults.iter().filter_map(|it| it.action.link()) {
         until(&format!("{link} is in use"), async || {
@@ -32,14 +40,19 @@ pub(crate) async fn inject(cluster: &Cluster, round: &Round) -> anyhow::Result<(
         .await?;
     }
     let faults = round.faults.iter().map(async |fault| {
-        let ended = inject_one(cluster, fault.action, round.lasts).await;
+        let ended = inject_one(cluster, record, fault.action, round.lasts).await;
         ended.with_context(|| format!("the fault \"{}\" did not happen as planned", fault.action))
     });
     future::try_join_all(faults).await?;
     Ok(())
 }
 
-async fn inject_one(cluster: &Cluster, action: Action, lasts: Duration) -> anyhow::Result<()> {
+async fn inject_one(
+    cluster: &Cluster,
+    record: &Record,
+    action: Action,
+    lasts: Duration,
+) -> anyhow::Result<()> {
     let (services, network) = (&cluster.services, &cluster.network);
     match action {
         Action::Kill(instance) => {
@@ -75,7 +88,55 @@ async fn inject_one(cluster: &Cluster, action: Action, lasts: Duration) -> anyho
         }
         Action::Failover => fail_over(network, &mut *cluster.postgres.lock().await, lasts).await,
         Action::FillDisk => fill_disk(&*cluster.postgres.lock().await, lasts).await,
+        Action::KillConnect => {
+            let debezium = cluster.debezium.as_ref().context("there is no Debezium")?;
+            kill_connect(&mut debezium.lock().await.worker, lasts).await
+        }
+        Action::Jump(clock, seconds) => {
+            set_clock(cluster, clock, seconds).await?;
+            sleep(lasts).await;
+            set_clock(cluster, clock, 0).await
+        }
+        Action::Restore(service) => restore::from_backup(cluster, record, service, lasts).await,
     }
+}
+
+async fn kill_connect(worker: &mut LocalConnect, lasts: Duration) -> anyhow::Result<()> {
+    let pid = worker.pid().context("it had exited before")?;
+    worker.kill();
+    ensure!(!fs::exists(format!("/proc/{pid}"))?, "it is still running");
+    sleep(lasts).await;
+    worker.resume().await
+}
+
+#[expect(
+    clippy::disallowed_methods,
+    reason = "it compares with the machine's clock"
+)]
+async fn set_clock(cluster: &Cluster, clock: Clock, seconds: i32) -> anyhow::Result<()> {
+    clock.set(seconds)?;
+    until(&format!("the clock of {clock} has jumped"), async || {
+        let before = OffsetDateTime::now_utc().unix_timestamp();
+        let shown = read_clock(cluster, clock).await? - i64::from(seconds);
+        let real = before - 1..=OffsetDateTime::now_utc().unix_timestamp() + 1;
+        ensure!(real.contains(&shown), "it is off by {} s", shown - before);
+        Ok(())
+    })
+    .await
+}
+
+/// A service does not tell its time, so `date` reads its clock.
+async fn read_clock(cluster: &Cluster, clock: Clock) -> anyhow::Result<i64> {
+    let Clock::Instance(instance) = clock else {
+        let mut server = cluster.postgres.lock().await.connect().await?;
+        let now = sqlx::query_scalar("SELECT extract(epoch FROM clock_timestamp())::bigint");
+        return Ok(now.fetch_one(&mut server).await?);
+    };
+    let pid = cluster.services.process(instance).await?.pid();
+    let maps = fs::read_to_string(format!("/proc/{}/maps", pid.context("it has exited")?))?;
+    ensure!(maps.contains("libfaketime"), "it has the machine's clock");
+    let now = command::output(Command::new("date").arg("+%s").envs(clock.variables()?)).await?;
+    Ok(now.trim().parse()?)
 }
 
 async fn kill(process: &mut Process) -> anyhow::Result<()> {

@@ -38,6 +38,7 @@ pub(crate) fn exit_with_parent() {
 /// Runs this program in new namespaces, with the same arguments.
 pub(crate) async fn run_inside(options: &Options) -> anyhow::Result<ExitCode> {
     options.tercet()?;
+    options.kinds()?;
     if let Err(error) = command::output(in_namespaces().arg("true")).await {
         let why = format!(
             "cannot create namespaces; it needs Linux, and root or user namespaces: {error:#}"
@@ -47,7 +48,12 @@ pub(crate) async fn run_inside(options: &Options) -> anyhow::Result<ExitCode> {
         return Ok(ExitCode::SUCCESS);
     }
     cluster::toxiproxy_program()?;
-    local::kafka_jars().await?; // a download needs the machine's network
+    cluster::faketime_library()?;
+    // A download needs the machine's network.
+    local::kafka_jars().await?;
+    if options.debezium {
+        local::debezium_jars().await?;
+    }
 
     let mut child = in_namespaces()
         .arg(env::current_exe()?)

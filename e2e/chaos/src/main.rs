@@ -11,6 +11,7 @@ mod isolation;
 mod options;
 mod oracle;
 mod report;
+mod restore;
 mod run;
 mod schedule;
 mod wait;

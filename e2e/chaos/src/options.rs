@@ -2,16 +2,16 @@
 
 use std::path::PathBuf;
 
-use anyhow::Context as _;
+use anyhow::{Context as _, ensure};
 use clap::{Parser, ValueEnum, builder::PossibleValuesParser, value_parser};
 
-use crate::schedule::KINDS;
+use crate::schedule::{KINDS, Kind};
 
 /// Injects faults into a cluster under load, and checks it against the clients' record
 #[derive(Debug, Parser)]
 #[command(name = "chaos", args_override_self = true)]
 pub(crate) struct Options {
-    /// The number of faults [default: each kind once]
+    /// The number of faults [default: each kind once, without the restores]
     #[arg(long)]
     pub(crate) faults: Option<usize>,
 
@@ -29,7 +29,7 @@ pub(crate) struct Options {
 
     /// Only these kinds of faults
     #[arg(long, value_delimiter = ',', value_parser = PossibleValuesParser::new(KINDS.iter().map(|it| it.name)))]
-    pub(crate) kinds: Vec<String>,
+    kinds: Vec<String>,
 
     /// Plant a bug, which must fail the run
     #[arg(long)]
@@ -43,6 +43,10 @@ pub(crate) struct Options {
     /// commit 37db3641 knows
     #[arg(long, value_name = "FOLDER")]
     pub(crate) base: Option<PathBuf>,
+
+    /// Let Debezium publish the outboxes
+    #[arg(long)]
+    pub(crate) debezium: bool,
 
     /// Copy the logs to this folder at the end [default: only after a failure, to a temporary folder]
     #[arg(long, value_name = "FOLDER")]
@@ -60,6 +64,28 @@ pub(crate) enum Bug {
 }
 
 impl Options {
+    /// The kinds of faults of this run.
+    pub(crate) fn kinds(&self) -> anyhow::Result<Vec<&'static Kind>> {
+        let is_possible = |kind: &Kind| kind.with_debezium.is_none_or(|it| it == self.debezium);
+        if self.kinds.is_empty() {
+            let is_wanted = |kind: &Kind| self.faults.is_some() || !kind.comes_once();
+            return Ok((KINDS.iter().filter(|it| is_possible(it) && is_wanted(it))).collect());
+        }
+        let named = KINDS
+            .iter()
+            .filter(|kind| self.kinds.iter().any(|it| it == kind.name));
+        let only = if self.debezium { "without" } else { "with" };
+        let checked = named.map(|kind| {
+            ensure!(
+                is_possible(kind),
+                "{} works only {only} --debezium",
+                kind.name
+            );
+            Ok(kind)
+        });
+        checked.collect()
+    }
+
     /// The program that runs the services and the operator's commands.
     pub(crate) fn tercet(&self) -> anyhow::Result<PathBuf> {
         let program = match &self.programs {

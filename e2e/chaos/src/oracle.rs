@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use tercet_contracts::current::order::v1::Order;
 
-use crate::clients::{Answer, Entry, customer_id, ending};
+use crate::clients::{Answer, Entry, Loss, customer_id, ending};
 
 /// The violations, each with its customer. Orders that are still in progress are judged only by their existence.
 pub(crate) fn judge(entries: &[Entry], orders: &[Order]) -> Vec<String> {
@@ -19,7 +19,8 @@ pub(crate) fn judge(entries: &[Entry], orders: &[Order]) -> Vec<String> {
     for (number, entry) in entries.iter().enumerate() {
         let customer = customer_id(number);
         let found = by_customer.remove(customer.as_str()).unwrap_or_default();
-        if let Some(what) = violation(entry, &found).or_else(|| entry.problem.clone()) {
+        let problem = || entry.problem.clone().filter(|_| entry.loss.is_none());
+        if let Some(what) = violation(entry, &found).or_else(problem) {
             violations.push(format!("{customer} ({}): {what}", entry.kind.name));
         }
     }
@@ -31,6 +32,7 @@ pub(crate) fn judge(entries: &[Entry], orders: &[Order]) -> Vec<String> {
 fn violation(entry: &Entry, found: &[&Order]) -> Option<String> {
     let order = match (&entry.answer, found) {
         (_, [_, _, ..]) => return Some(format!("the order exists {} times", found.len())),
+        (Answer::Acknowledged(_), _) if entry.loss == Some(Loss::Order) => return None,
         (Answer::Acknowledged(id), _) if found.iter().all(|it| it.order_id != *id) => {
             return Some(format!("the acknowledged order {id} is lost"));
         }
@@ -45,7 +47,7 @@ fn violation(entry: &Entry, found: &[&Order]) -> Option<String> {
         let now = now.unwrap_or("in progress");
         return Some(format!("{id} was shown as {seen}, and is now {now}"));
     }
-    let wrong = now.filter(|it| !entry.kind.may_end(it))?;
+    let wrong = now.filter(|it| !entry.kind.may_end(it) && entry.loss.is_none())?;
     Some(format!("{id} ended as {wrong}"))
 }
 
@@ -98,6 +100,21 @@ mod tests {
         assert_eq!(allowed(Answer::Refused), [true, false, false]);
         assert_eq!(allowed(Answer::Unknown), [true, true, false]);
         assert_eq!(judge(&[], &orders[..1]).len(), 1);
+    }
+
+    #[test]
+    fn restore_excuses_only_what_its_database_can_lose() {
+        let orders = [cancelled("COMMAND_REJECTED"), confirmed("b")];
+        let allowed = |loss| {
+            let entry = [Entry {
+                loss,
+                ..paid(Answer::Acknowledged("a".into()))
+            }];
+            [0, 1, 2].map(|count| judge(&entry, &orders[..count]).is_empty())
+        };
+        assert_eq!(allowed(None), [false; 3]);
+        assert_eq!(allowed(Some(Loss::Ending)), [false, true, false]);
+        assert_eq!(allowed(Some(Loss::Order)), [true, true, false]);
     }
 
     #[test]

@@ -1,11 +1,15 @@
 //! The figures of a run.
 
-use std::{collections::BTreeMap, fmt::Write as _, time::Duration};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    fmt::Write as _,
+    time::Duration,
+};
 
 use tercet_contracts::current::order::v1::Order;
 
 use crate::{
-    clients::{Answer, Record, ending},
+    clients::{Answer, Entry, Record, customer_id, ending},
     schedule::{KINDS, Round},
 };
 
@@ -46,15 +50,22 @@ pub(crate) fn orders(record: &Record, orders: &[Order]) -> String {
     let count = |answer: Answer| entries.iter().filter(|it| it.answer == answer).count();
     let (refused, unknown) = (count(Answer::Refused), count(Answer::Unknown));
     let acknowledged = entries.len() - refused - unknown;
+    let customers: BTreeSet<_> = orders.iter().map(|it| it.customer_id.as_str()).collect();
+    let is_lost = |(number, entry): &(usize, &Entry)| {
+        matches!(entry.answer, Answer::Acknowledged(_))
+            && !customers.contains(customer_id(*number).as_str())
+    };
+    let lost = entries.iter().enumerate().filter(is_lost).count();
+    let excused = entries.iter().filter(|it| it.loss.is_some()).count();
     let mut endings = BTreeMap::new();
     for ending in orders.iter().filter_map(ending) {
         *endings.entry(ending).or_default() += 1;
     }
     format!(
-        "orders: {} sent; {acknowledged} acknowledged, each exists once; {refused} refused, none exists; \
-         {unknown} without an answer, {} of them exist\nendings: {}\nfailed calls: {}",
+        "orders: {} sent; {acknowledged} acknowledged; {refused} refused, none exists; \
+         {unknown} without an answer, {} of them exist; {excused} met a restore, which lost {lost}\nendings: {}\nfailed calls: {}",
         entries.len(),
-        orders.len().saturating_sub(acknowledged),
+        orders.len().saturating_sub(acknowledged - lost),
         counts(&endings),
         counts(&record.failed_calls()),
     )

@@ -9,7 +9,7 @@ use crate::{
     clients::{self, Clients, Record},
     cluster::{self, Cluster},
     faults, final_checks,
-    options::{Bug, Options},
+    options::Options,
     report,
     schedule::{self, Round},
     wait::until,
@@ -22,7 +22,7 @@ pub(crate) async fn run(options: &Options) -> anyhow::Result<()> {
     let run = Run {
         options,
         seed,
-        rounds: schedule::plan(seed, &options.kinds, options.faults),
+        rounds: schedule::plan(seed, options.kinds()?, options.faults),
         record: Arc::default(),
         began: Instant::now(),
     };
@@ -57,9 +57,8 @@ struct Run<'a> {
 
 impl Run<'_> {
     async fn execute(&self) -> anyhow::Result<()> {
-        let is_synchronous = self.options.bug != Some(Bug::AsynchronousStandby);
         let base = self.options.base.as_deref();
-        let cluster = Cluster::start(self.options.tercet()?, base, is_synchronous).await?;
+        let cluster = Cluster::start(self.options).await?;
         import_products(&cluster).await?;
         let mut clients = Clients::new(self.record.clone())?;
         let mut recoveries = Vec::new();
@@ -88,7 +87,7 @@ impl Run<'_> {
         self.print_progress(0, "the cluster is ready");
         let mut done = 0;
         for round in &self.rounds {
-            faults::inject(cluster, round).await?;
+            faults::inject(cluster, &self.record, round).await?;
             let recovery = self.recover(cluster).await;
             let recovery = recovery.with_context(|| format!("no recovery after: {round}"))?;
             done += round.faults.len();

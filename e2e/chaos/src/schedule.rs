@@ -9,7 +9,7 @@ use rand::{
 };
 use tercet_client::service::Service;
 
-use crate::cluster::{BROKERS, INSTANCES, Instance, Link, Server, Way};
+use crate::cluster::{BROKERS, Clock, INSTANCES, Instance, Link, Server, Way};
 
 /// The faults of a round with several.
 const FAULTS_AT_ONCE: usize = 5;
@@ -21,21 +21,32 @@ const LONG: Duration = Duration::from_secs(10);
 /// The share of the later rounds that last so long.
 const LONG_SHARE: f64 = 0.08;
 const DELAY_MS: std::ops::Range<u64> = 100..800;
+/// More than Kafka accepts in a record's timestamp, and than a webhook's signature may differ.
+const SERVICE_JUMP_SECONDS: i32 = 2 * 60 * 60;
+/// More than the leases of payments and events. Timers can be late by as much.
+const DATABASE_JUMP_SECONDS: i32 = 15;
 
 #[derive(Debug)]
 pub(crate) struct Kind {
     pub(crate) name: &'static str,
-    /// How often it is drawn. Kinds with a slow repair are rare.
+    /// How often it is drawn. Kinds with a slow repair are rare. With 0 it comes once, while the databases are small.
     weight: u32,
+    /// Whether it needs Debezium, or needs the relay.
+    pub(crate) with_debezium: Option<bool>,
     draw: fn(&mut StdRng) -> Action,
 }
 
 const fn kind(name: &'static str, weight: u32, draw: fn(&mut StdRng) -> Action) -> Kind {
-    Kind { name, weight, draw }
+    Kind {
+        name,
+        weight,
+        with_debezium: None,
+        draw,
+    }
 }
 
 #[rustfmt::skip]
-pub(crate) static KINDS: [Kind; 21] = [
+pub(crate) static KINDS: [Kind; 27] = [
     kind("kill-service", 16, |it| Action::Kill(any_instance(it))),
     kind("terminate-service", 16, |it| Action::Terminate(any_instance(it))),
     kind("pause-service", 16, |it| Action::Pause(any_instance(it))),
@@ -55,8 +66,14 @@ pub(crate) static KINDS: [Kind; 21] = [
     kind("reset-connections", 14, |it| Action::Reset(any_link(it))),
     kind("stop-broker", 2, |it| Action::StopBroker(it.random_range(0..BROKERS))),
     kind("kill-broker", 2, |it| Action::KillBroker(it.random_range(0..BROKERS))),
-    kind("failover", 4, |_| Action::Failover),
+    kind("kill-connect", 3, |_| Action::KillConnect).with_debezium(true),
+    kind("failover", 4, |_| Action::Failover).with_debezium(false),
     kind("full-disk", 4, |_| Action::FillDisk),
+    kind("jump-service-clock", 8, |it| jump(Clock::Instance(any_instance(it)), SERVICE_JUMP_SECONDS, it)),
+    kind("jump-database-clock", 3, |it| jump(Clock::Database, DATABASE_JUMP_SECONDS, it)),
+    kind("restore-order", 0, |_| Action::Restore(Service::Order)).with_debezium(false),
+    kind("restore-payment", 0, |_| Action::Restore(Service::Payment)).with_debezium(false),
+    kind("restore-inventory", 0, |_| Action::Restore(Service::Inventory)).with_debezium(false),
 ];
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -71,8 +88,13 @@ pub(crate) enum Action {
     Reset(Link),
     StopBroker(u16),
     KillBroker(u16),
+    KillConnect,
     Failover,
     FillDisk,
+    /// By so many seconds, and back at the end.
+    Jump(Clock, i32),
+    /// From a backup, which is as old as the fault lasts.
+    Restore(Service),
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -88,11 +110,9 @@ pub(crate) struct Round {
     pub(crate) lasts: Duration,
 }
 
-/// First each kind alone, then random ones, alone or several at once. No `names` means all kinds.
-pub(crate) fn plan(seed: u64, names: &[String], faults: Option<usize>) -> Vec<Round> {
+/// First each kind alone, then random ones, alone or several at once.
+pub(crate) fn plan(seed: u64, mut kinds: Vec<&Kind>, faults: Option<usize>) -> Vec<Round> {
     let random = &mut StdRng::seed_from_u64(seed);
-    let is_wanted = |kind: &&Kind| names.is_empty() || names.iter().any(|it| it == kind.name);
-    let mut kinds: Vec<&Kind> = KINDS.iter().filter(is_wanted).collect();
     kinds.shuffle(random);
 
     let mut left = faults.unwrap_or(kinds.len());
@@ -119,8 +139,10 @@ fn draw_together(kinds: &[&Kind], count: usize, random: &mut StdRng) -> Vec<Faul
     const DRAWS_MAX: usize = 100;
     let mut faults: Vec<Fault> = Vec::new();
     for _ in 0..DRAWS_MAX {
-        let kind = kinds.choose_weighted(random, |it| it.weight);
-        let Ok(kind) = kind else { break };
+        let kind = kinds.choose_weighted(random, |it| it.weight).ok();
+        let Some(kind) = kind.or_else(|| kinds.choose(random)) else {
+            break;
+        };
         let fault = kind.fault(random);
         let server = fault.action.server();
         if faults.iter().all(|it| it.action.server() != server) {
@@ -134,6 +156,17 @@ fn draw_together(kinds: &[&Kind], count: usize, random: &mut StdRng) -> Vec<Faul
 }
 
 impl Kind {
+    const fn with_debezium(self, is_on: bool) -> Self {
+        Self {
+            with_debezium: Some(is_on),
+            ..self
+        }
+    }
+
+    pub(crate) fn comes_once(&self) -> bool {
+        self.weight == 0
+    }
+
     fn fault(&self, random: &mut StdRng) -> Fault {
         Fault {
             kind: self.name,
@@ -152,11 +185,17 @@ impl Action {
 
     fn server(self) -> Server {
         match self {
-            Self::Kill(it) | Self::Terminate(it) | Self::Pause(it) => Server::Instance(it),
+            Self::Kill(it)
+            | Self::Terminate(it)
+            | Self::Pause(it)
+            | Self::Jump(Clock::Instance(it), _) => Server::Instance(it),
             Self::KillProcessor => Server::Processor,
             Self::Cut(link, _) | Self::Delay(link, _) | Self::Reset(link) => link.server(),
             Self::StopBroker(_) | Self::KillBroker(_) => Server::Kafka,
-            Self::Failover | Self::FillDisk => Server::Database,
+            Self::KillConnect => Server::Connect,
+            Self::Failover | Self::FillDisk | Self::Jump(Clock::Database, _) | Self::Restore(_) => {
+                Server::Database
+            }
         }
     }
 }
@@ -177,6 +216,9 @@ impl fmt::Display for Action {
             Self::KillBroker(number) => write!(f, "kill broker-{number}"),
             Self::Failover => write!(f, "failover"),
             Self::FillDisk => write!(f, "fill the disk"),
+            Self::KillConnect => write!(f, "kill Kafka Connect"),
+            Self::Jump(clock, seconds) => write!(f, "set the clock of {clock} by {seconds:+} s"),
+            Self::Restore(service) => write!(f, "restore the {service} database"),
         }
     }
 }
@@ -194,6 +236,10 @@ fn short(random: &mut StdRng) -> Duration {
 
 fn delay(link: Link, random: &mut StdRng) -> Action {
     Action::Delay(link, Duration::from_millis(random.random_range(DELAY_MS)))
+}
+
+fn jump(clock: Clock, seconds: i32, random: &mut StdRng) -> Action {
+    Action::Jump(clock, if random.random() { seconds } else { -seconds })
 }
 
 fn instance_of(services: &[Service], random: &mut StdRng) -> Instance {
@@ -237,14 +283,14 @@ mod tests {
 
     #[test]
     fn seed_decides_the_schedule() {
-        let of = |seed| plan(seed, &[], Some(300));
+        let of = |seed| plan(seed, KINDS.iter().collect(), Some(300));
         assert!(of(1) == of(1) && of(1) != of(2));
     }
 
     #[test]
     fn schedule_begins_with_each_kind_alone() {
         for faults in [None, Some(300)] {
-            let rounds = plan(7, &[], faults);
+            let rounds = plan(7, KINDS.iter().collect(), faults);
             let first = &rounds[..KINDS.len()];
             assert!(first.iter().all(|it| it.faults.len() == 1));
             let kinds: BTreeSet<_> = first.iter().map(|it| it.faults[0].kind).collect();
@@ -255,10 +301,24 @@ mod tests {
     }
 
     #[test]
+    fn restore_comes_once_unless_there_is_no_other_kind() {
+        let restores = |kinds| {
+            let faults = plan(7, kinds, Some(300))
+                .into_iter()
+                .flat_map(|it| it.faults);
+            faults.filter(|it| it.kind == "restore-order").count()
+        };
+        assert_eq!(restores(KINDS.iter().collect()), 1);
+        let alone = KINDS.iter().filter(|it| it.name == "restore-order");
+        assert_eq!(restores(alone.collect()), 300);
+    }
+
+    #[test]
     fn faults_of_one_server_never_share_a_round() {
-        let names = ["failover", "full-disk", "cut-postgres"].map(str::to_owned);
-        assert_eq!(plan(7, &names, Some(40)).len(), 40);
-        let largest = plan(7, &[], Some(300))
+        let names = ["failover", "full-disk", "cut-postgres"];
+        let kinds = KINDS.iter().filter(|it| names.contains(&it.name));
+        assert_eq!(plan(7, kinds.collect(), Some(40)).len(), 40);
+        let largest = plan(7, KINDS.iter().collect(), Some(300))
             .into_iter()
             .map(|it| it.faults.len());
         assert_eq!(largest.max(), Some(FAULTS_AT_ONCE));

@@ -66,7 +66,10 @@ impl Customer {
         }
         entry.finished = Some(Instant::now());
         if let Some(place) = self.shop.record.entries().get_mut(self.number) {
-            *place = entry;
+            *place = Entry {
+                loss: place.loss,
+                ..entry
+            };
         }
     }
 

@@ -20,7 +20,7 @@ use tokio::{
 };
 
 pub(crate) use kinds::{KINDS, catalogue, ending};
-pub(crate) use record::{Answer, Entry, Record, customer_id, recovery};
+pub(crate) use record::{Answer, Entry, Loss, Record, customer_id, recovery};
 
 use crate::cluster::Instance;
 use customer::{CALL_TIMEOUT, Customer, POLLS_MAX, Shop};
@@ -70,7 +70,10 @@ impl Clients {
             let kind = KINDS.choose_weighted(&mut random, |it| {
                 it.share * u32::from(with_new_kinds || !it.is_new())
             })?;
-            let entry = Entry::new(kind, next);
+            let entry = Entry {
+                loss: self.shop.record.present_loss(),
+                ..Entry::new(kind, next)
+            };
             let mut entries = self.shop.record.entries();
             let customer = Customer {
                 shop: self.shop.clone(),

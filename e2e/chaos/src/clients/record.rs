@@ -1,7 +1,7 @@
 //! What the clients have sent, and what they were told.
 
 use std::{
-    collections::BTreeMap,
+    collections::{BTreeMap, BTreeSet},
     sync::{Mutex, MutexGuard, PoisonError},
     time::Duration,
 };
@@ -36,13 +36,28 @@ pub(crate) struct Entry {
     /// A response that is wrong by itself.
     pub(crate) problem: Option<String>,
     pub(crate) finished: Option<Instant>,
+    /// What a restore may have done to it.
+    pub(crate) loss: Option<Loss>,
 }
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Loss {
+    /// A participant may have forgotten it, so it may end in another way than its kind.
+    Ending,
+    /// The order itself may be gone, or be as it was earlier.
+    Order,
+}
+
+/// Applies to every client that is active while it exists.
+#[derive(Debug)]
+pub(crate) struct Excuse<'a>(&'a Record, Loss);
 
 #[derive(Debug, Default)]
 pub(crate) struct Record {
     /// In the order of arrival. The index is part of the customer's id.
     entries: Mutex<Vec<Entry>>,
     failed_calls: Mutex<BTreeMap<&'static str, usize>>,
+    excuses: Mutex<BTreeSet<Loss>>,
 }
 
 pub(crate) fn customer_id(number: usize) -> String {
@@ -58,6 +73,7 @@ impl Entry {
             ending: None,
             problem: None,
             finished: None,
+            loss: None,
         }
     }
 }
@@ -82,7 +98,31 @@ impl Record {
     }
 
     pub(crate) fn has_problem(&self) -> bool {
-        self.entries().iter().any(|it| it.problem.is_some())
+        let entries = self.entries();
+        (entries.iter()).any(|it| it.problem.is_some() && it.loss.is_none())
+    }
+
+    pub(crate) fn excuse(&self, loss: Loss) -> Excuse<'_> {
+        self.excuses().insert(loss);
+        for entry in self.entries().iter_mut().filter(|it| it.finished.is_none()) {
+            entry.loss = entry.loss.max(Some(loss));
+        }
+        Excuse(self, loss)
+    }
+
+    /// For a client that arrives now.
+    pub(super) fn present_loss(&self) -> Option<Loss> {
+        self.excuses().last().copied()
+    }
+
+    fn excuses(&self) -> MutexGuard<'_, BTreeSet<Loss>> {
+        self.excuses.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+impl Drop for Excuse<'_> {
+    fn drop(&mut self) {
+        self.0.excuses().remove(&self.1);
     }
 }
 

@@ -26,6 +26,7 @@ pub(crate) enum Server {
     Instance(Instance),
     Processor,
     Kafka,
+    Connect,
     Database,
 }
 

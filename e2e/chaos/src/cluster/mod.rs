@@ -2,6 +2,8 @@
 //! processor's simulator, and a proxy on every link.
 
 mod addresses;
+mod clocks;
+mod debezium;
 mod kafka;
 mod network;
 mod postgres;
@@ -16,10 +18,14 @@ use tercet_testbed::process::{Process, ProcessOptions, Ready};
 use tokio::sync::Mutex;
 
 pub(crate) use addresses::{BROKERS, INSTANCES, Instance, Link, PROCESSOR, Server};
+pub(crate) use clocks::{Clock, faketime_library};
 pub(crate) use kafka::Kafka;
 pub(crate) use network::{Cut, Network, Way, toxiproxy_program};
 pub(crate) use postgres::Postgres;
 pub(crate) use services::{Services, Tercet};
+
+use self::debezium::Debezium;
+use crate::options::{Bug, Options};
 
 /// For all data and logs. It is in memory, and exists only inside the namespaces.
 pub(crate) const FOLDER: &str = "/dev/shm/tercet-chaos";
@@ -30,31 +36,35 @@ pub(crate) struct Cluster {
     pub(crate) network: Network,
     pub(crate) kafka: Mutex<Kafka>,
     pub(crate) postgres: Mutex<Postgres>,
+    pub(crate) debezium: Option<Mutex<Debezium>>,
     pub(crate) services: Services,
     pub(crate) tercet: Tercet,
 }
 
 impl Cluster {
-    pub(crate) async fn start(
-        tercet: PathBuf,
-        base: Option<&Path>,
-        is_synchronous: bool,
-    ) -> anyhow::Result<Self> {
+    pub(crate) async fn start(options: &Options) -> anyhow::Result<Self> {
         fs::create_dir_all(logs())?;
-        let tercet = Tercet::new(tercet);
+        let tercet = Tercet::new(options.tercet()?);
         let network = Network::start().await?;
         let database = async {
-            let postgres = Postgres::start(is_synchronous).await?;
+            let is_synchronous = options.bug != Some(Bug::AsynchronousStandby);
+            let postgres = Postgres::start(is_synchronous, options.debezium).await?;
             let urls = tercet.create_databases(&postgres).await?;
             anyhow::Ok((postgres, urls))
         };
         let (kafka, (postgres, urls)) = tokio::try_join!(Kafka::start(), database)?;
         tercet.run(&postgres, &["topic", "create"]).await?;
+        let debezium = if options.debezium {
+            Some(Mutex::new(Debezium::start(&postgres).await?))
+        } else {
+            None
+        };
         let cluster = Self {
             network,
             kafka: Mutex::new(kafka),
             postgres: Mutex::new(postgres),
-            services: Services::start(&tercet, base, &urls)?,
+            debezium,
+            services: Services::start(&tercet, options, &urls)?,
             tercet,
         };
         cluster.restore().await?;
@@ -66,6 +76,10 @@ impl Cluster {
         let (mut postgres, mut kafka) = (self.postgres.lock().await, self.kafka.lock().await);
         let services = self.services.wait_ready();
         tokio::try_join!(postgres.restore(), kafka.wait_in_sync(), services)?;
+        if let Some(debezium) = &self.debezium {
+            let debezium = debezium.lock().await;
+            debezium.restore(&self.network, &postgres).await?;
+        }
         Ok(())
     }
 }

@@ -14,10 +14,11 @@ use nix::{
     unistd::{User, geteuid},
 };
 use sqlx::{Connection as _, PgConnection};
+use tercet_client::service::Service;
 use tercet_testbed::local;
 use tokio::{process::Command, task::spawn_blocking};
 
-use super::{addresses, logs, path};
+use super::{Clock, addresses, logs, path};
 use crate::{command, wait::until};
 
 /// A limit: only the pages in use take memory.
@@ -47,7 +48,7 @@ pub(crate) struct Postgres {
 
 impl Postgres {
     /// Starts the primary. [`restore`](Self::restore) adds the standby.
-    pub(super) async fn start(is_synchronous: bool) -> anyhow::Result<Self> {
+    pub(super) async fn start(is_synchronous: bool, is_logical: bool) -> anyhow::Result<Self> {
         let user = geteuid()
             .is_root()
             .then(|| User::from_name("postgres")?.context("there is no user postgres"));
@@ -70,6 +71,9 @@ impl Postgres {
         let settings = data(0).join("postgresql.conf");
         let mut settings = OpenOptions::new().append(true).open(settings)?;
         settings.write_all(SETTINGS.as_bytes())?;
+        if is_logical {
+            writeln!(settings, "wal_level = logical")?;
+        }
         postgres.start_node(0).await?;
         Ok(postgres)
     }
@@ -98,6 +102,19 @@ impl Postgres {
 
     pub(crate) async fn connect(&self) -> sqlx::Result<PgConnection> {
         PgConnection::connect(&self.url("postgres")).await
+    }
+
+    /// Runs `pg_dump` or `pg_restore` as the database's owner.
+    pub(crate) async fn run_as_owner(
+        &self,
+        program: &str,
+        service: Service,
+        arguments: &[&str],
+    ) -> anyhow::Result<()> {
+        let url = format!("postgres://{service}_owner@{}/{service}", self.primary());
+        let mut command = Command::new(self.bin.join(program));
+        command::output(command.args(["--dbname", &url]).args(arguments)).await?;
+        Ok(())
     }
 
     /// Shrinks the primary's file system to a little more than its contents, and fills the rest.
@@ -138,7 +155,7 @@ impl Postgres {
             let mut connection = connection?;
             let wanted = if self.is_synchronous { "sync" } else { "async" };
             let state =
-                "SELECT FROM pg_stat_replication WHERE state = 'streaming' AND sync_state = $1";
+                "SELECT FROM pg_stat_replication WHERE application_name = 'walreceiver' AND state = 'streaming' AND sync_state = $1";
             let standby = sqlx::query(state).bind(wanted);
             let standby = standby.fetch_optional(&mut connection).await?;
             ensure!(standby.is_some(), "no standby is streaming");
@@ -165,7 +182,8 @@ impl Postgres {
         if self.is_synchronous {
             let mut connection = self.connect().await?;
             for sql in [
-                "ALTER SYSTEM SET synchronous_standby_names = '*'",
+                // Not `*`: a connector would count as a standby.
+                "ALTER SYSTEM SET synchronous_standby_names = 'walreceiver'",
                 "SELECT pg_reload_conf()",
             ] {
                 sqlx::raw_sql(sql).execute(&mut connection).await?;
@@ -189,6 +207,9 @@ impl Postgres {
         let mut command = Command::new(self.bin.join(program));
         command.arg("-D").arg(data(node)).args(arguments);
         command.current_dir(disk(node)).env("PGCTLTIMEOUT", "180");
+        if arguments.first() == Some(&"start") {
+            command.envs(Clock::Database.variables()?);
+        }
         if let Some(user) = &self.user {
             command.uid(user.uid.as_raw()).gid(user.gid.as_raw());
         }

@@ -1,11 +1,6 @@
 //! The services and the card processor's simulator, and the operator's commands. Time limits have their defaults.
 
-use std::{
-    collections::BTreeMap,
-    fmt::Display,
-    net::SocketAddr,
-    path::{Path, PathBuf},
-};
+use std::{collections::BTreeMap, fmt::Display, net::SocketAddr, path::PathBuf};
 
 use anyhow::Context as _;
 use tercet_client::service::Service;
@@ -19,11 +14,11 @@ use tokio::{
 };
 
 use super::{
-    Postgres,
+    Clock, Postgres,
     addresses::{self, Instance, Listener, PROCESSOR},
     path, start_process,
 };
-use crate::{command, wait::WAIT_MAX};
+use crate::{command, options::Options, wait::WAIT_MAX};
 
 const WEBHOOK_SECRET: &str = "whsec_chaos";
 
@@ -46,6 +41,10 @@ impl Tercet {
         postgres: &Postgres,
         arguments: &[&str],
     ) -> anyhow::Result<String> {
+        command::output(&mut self.command(postgres, arguments)).await
+    }
+
+    pub(crate) fn command(&self, postgres: &Postgres, arguments: &[&str]) -> Command {
         let mut variables = vec![
             set("KAFKA_BROKERS", Listener::Internal.list()),
             set("PAYMENT_GATEWAY_URL", url(PROCESSOR)),
@@ -58,7 +57,9 @@ impl Tercet {
                 set(&service.variable("DATABASE_URL"), postgres.url(facts.name)),
             ]);
         }
-        command::output(Command::new(&self.0).args(arguments).envs(variables)).await
+        let mut command = Command::new(&self.0);
+        command.args(arguments).envs(variables);
+        command
     }
 
     /// Creates and migrates the databases.
@@ -103,14 +104,21 @@ pub(crate) struct Services {
 impl Services {
     pub(super) fn start(
         tercet: &Tercet,
-        base: Option<&Path>,
+        options: &Options,
         urls: &DatabaseUrls,
     ) -> anyhow::Result<Self> {
         let mut instances = BTreeMap::new();
         for (service, database_url) in urls {
             for instance in Instance::of(*service) {
                 let (name, what) = (instance.to_string(), service.facts().name);
-                let variables = variables(instance, database_url);
+                let mut variables = variables(instance, database_url);
+                variables.extend(Clock::Instance(instance).variables()?);
+                variables.extend(
+                    options
+                        .debezium
+                        .then(|| set("OUTBOX_PUBLISHER", "debezium")),
+                );
+                let base = options.base.as_ref();
                 let process = match base.filter(|_| instance != Instance::first(*service)) {
                     Some(folder) => {
                         let program = folder.join(service.facts().program);

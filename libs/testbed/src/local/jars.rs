@@ -50,6 +50,14 @@ pub async fn kafka_jars() -> anyhow::Result<PathBuf> {
     KAFKA.get().await
 }
 
+/// The folder of Debezium's jars. Downloads them if they are not there.
+///
+/// # Errors
+/// As for [`kafka_jars`].
+pub async fn debezium_jars() -> anyhow::Result<PathBuf> {
+    DEBEZIUM.get().await
+}
+
 impl Jars {
     /// Their folder. Downloads them if they are not there.
     pub(super) async fn get(&self) -> anyhow::Result<PathBuf> {

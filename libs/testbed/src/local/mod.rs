@@ -18,7 +18,7 @@ mod programs;
 pub use connect::LocalConnect;
 pub use frozen::Frozen;
 pub use jaeger::LocalJaeger;
-pub use jars::kafka_jars;
+pub use jars::{debezium_jars, kafka_jars};
 pub use kafka::LocalKafka;
 pub use keycloak::LocalKeycloak;
 pub use ports::free_port;
