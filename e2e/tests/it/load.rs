@@ -120,6 +120,27 @@ fn checkout_compares_flows_and_finishes_its_challenges() {
 }
 
 #[test]
+#[ignore = "slow: make test-all"]
+fn latency_measures_the_cost_of_an_order() {
+    fixture::run(async {
+        let arguments = "--scenario latency --orders 5 --rate 10 --seconds 8";
+        let output = load(&kafka::brokers(), &arguments.split(' ').collect::<Vec<_>>()).await;
+        let printed = String::from_utf8_lossy(&output.stderr);
+        assert!(output.status.success(), "{printed}");
+        let report: Value = serde_json::from_slice(&output.stdout).unwrap();
+        for figure in [
+            "CPU time of an order at 10 per second, ms",
+            "WAL of an order",
+            "stored for an order",
+        ] {
+            let mut rows = report["targets"].as_array().unwrap().iter();
+            let row = rows.find(|it| it["figure"] == figure).expect(figure);
+            assert!(row["value"].as_f64() > Some(1.0), "{row}");
+        }
+    });
+}
+
+#[test]
 fn bad_options_are_named_before_anything_starts() {
     fixture::run(async {
         for (arguments, expected) in [

@@ -3,6 +3,7 @@
 use anyhow::Context as _;
 use serde::Serialize;
 use sqlx::{Connection as _, PgConnection, Row as _};
+use tercet_client::service::Service;
 
 use super::round::rate;
 use crate::system::System;
@@ -65,6 +66,15 @@ impl Counters {
             wal_bytes: each(self.wal_bytes, before.wal_bytes),
         }
     }
+}
+
+/// The size of the services' databases, with indexes and dead rows.
+pub(super) async fn stored_bytes(system: &System) -> anyhow::Result<f64> {
+    let mut server = PgConnection::connect(&system.stack.options().postgres_url).await?;
+    let names = Service::ALL.map(|it| system.stack.databases()[it].name.as_str());
+    let size = "SELECT sum(pg_database_size(name))::float8 FROM unnest($1::text[]) AS name";
+    let size = sqlx::query_scalar(size).bind(names);
+    Ok(size.fetch_one(&mut server).await?)
 }
 
 /// A private server counts them if `pg_stat_statements` is installed.

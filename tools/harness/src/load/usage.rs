@@ -7,6 +7,8 @@ use serde::Serialize;
 use super::cpu_time::{cpu_time, own_cpu_time};
 use crate::system::System;
 
+pub(super) const GENERATOR: &str = "load generator";
+
 /// What a process used between two snapshots.
 #[derive(Debug, Clone, PartialEq, Serialize)]
 pub(super) struct Usage {
@@ -119,7 +121,7 @@ impl Snapshot {
             memory_mb: memory(name),
         };
         self.cpu_since(before)
-            .chain([("load generator", generator)])
+            .chain([(GENERATOR, generator)])
             .map(usage)
             .collect()
     }

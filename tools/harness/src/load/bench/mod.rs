@@ -3,6 +3,7 @@
 
 mod capacity;
 mod checkout;
+mod cost;
 mod disturbances;
 mod plot;
 mod results;
@@ -36,7 +37,7 @@ pub(crate) enum Scenario {
     Customers,
     /// Holds and JSON beside direct orders over gRPC; 100 orders per second beside open challenges
     Checkout,
-    /// One order alone and 100 per second, beside --base; one order alone beside --peer
+    /// The cost of an order at 25 per second, the latency at 100 and alone, beside --base and --peer
     Latency,
     /// Kafka is killed and restarted, at 50 orders per second
     KafkaOutage,

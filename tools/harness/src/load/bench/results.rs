@@ -8,6 +8,7 @@ use tercet_client::screen::TextStyle;
 use super::{
     Scenario,
     checkout::{Challenges, Flows},
+    cost::Cost,
 };
 use crate::load::{
     Report, comparisons,
@@ -24,11 +25,14 @@ pub(super) struct Results {
     /// With old orders or pending events.
     pub(super) large_tables: Option<comparisons::Results>,
     pub(super) peer_alone: Option<Peer>,
-    /// By the number of customers.
-    pub(super) beside_base: BTreeMap<usize, Sides>,
+    /// Orders per second, by the number of customers.
+    pub(super) beside_base: BTreeMap<usize, Sides<f64>>,
     pub(super) flows: Option<Flows>,
     pub(super) challenges: Option<Challenges>,
+    pub(super) latency_rounds: Sides<Latency>,
+    /// The base's last round.
     pub(super) base_latency: Option<Latency>,
+    /// Our last round.
     pub(super) latency: Option<Latency>,
     pub(super) kafka_outage: Option<Disturbance>,
     pub(super) payment_outage: Option<Disturbance>,
@@ -40,17 +44,27 @@ pub(super) struct Results {
     pub(super) failures: Vec<Failed>,
 }
 
-#[derive(Debug, Serialize)]
+#[derive(Debug, Clone, Serialize)]
 pub(super) struct Latency {
+    pub(super) cost: Cost,
     pub(super) alone: Report,
     pub(super) steady: Summary,
 }
 
-/// The orders per second of each round.
-#[derive(Debug, Default, Serialize)]
-pub(super) struct Sides {
-    pub(super) ours: Vec<f64>,
-    pub(super) base: Vec<f64>,
+/// The result of each round.
+#[derive(Debug, Serialize)]
+pub(super) struct Sides<T> {
+    pub(super) ours: Vec<T>,
+    pub(super) base: Vec<T>,
+}
+
+impl<T> Default for Sides<T> {
+    fn default() -> Self {
+        Self {
+            ours: Vec::new(),
+            base: Vec::new(),
+        }
+    }
 }
 
 /// An overload or an outage.
@@ -87,6 +101,15 @@ impl Results {
             .chain(overloads.map(|it| &it.during))
     }
 
+    /// The highest rate at which orders were placed and confirmed, with independent arrivals or by customers.
+    pub(super) fn highest_rate(&self) -> f64 {
+        let customers = self.customers.values();
+        let customers = customers.map(|it| it.report.orders_per_second);
+        let rounds = self.beside_base.values().flat_map(|it| &it.ours).copied();
+        let loads = self.loads().map(|it| it.confirmed_per_second);
+        loads.chain(customers).chain(rounds).fold(0.0, f64::max)
+    }
+
     /// Of every process in every scenario with independent arrivals, and in the drain.
     pub(super) fn usages(&self) -> impl Iterator<Item = &Usage> {
         let outages = self.kafka_outage.iter().chain(&self.payment_outage);
@@ -99,7 +122,8 @@ impl Results {
 
 impl Latency {
     pub(super) fn draw(&self, style: TextStyle) -> String {
-        format!("{}\n\n{}", self.alone.draw(style), self.steady.draw(style))
+        let (alone, steady) = (self.alone.draw(style), self.steady.draw(style));
+        format!("{alone}\n\n{steady}\n\n{}", self.cost.draw(style))
     }
 }
 

@@ -1,6 +1,6 @@
 //! Runs the scenarios. One that fails is recorded, and the next one runs.
 
-use std::{sync::Arc, time::Duration};
+use std::{path::Path, sync::Arc, time::Duration};
 
 use anyhow::{Context as _, anyhow};
 use clap::ValueEnum as _;
@@ -14,6 +14,7 @@ use super::{
     Bench, Scenario,
     capacity::{self, Length},
     checkout,
+    cost::{Cost, STRIPE_RATE},
     disturbances::{self, Away},
     results::{Disturbance, Failed, Latency, Results, Sides},
 };
@@ -33,6 +34,8 @@ pub(super) const FEW_CUSTOMERS: usize = 32;
 pub(super) const MANY_CUSTOMERS: usize = 128;
 /// Whether a round is the base's. In this order, a machine that gets slower or faster favours neither side.
 const BASE_ROUNDS: [bool; 8] = [true, false, false, true, false, true, true, false];
+/// So many of them for the latency, whose rounds are longer.
+const LATENCY_ROUNDS: usize = 4;
 pub(super) const ORDERS_ALONE_MAX: usize = 200;
 const STEADY_RATE: u32 = 100;
 const OUTAGE_RATE: u32 = 50;
@@ -189,8 +192,7 @@ impl<'a> Runner<'a> {
             return Ok(());
         };
         for is_base in BASE_ROUNDS {
-            let base = is_base.then(|| Ok(Programs::Folder(folder.clone())));
-            let shop = self.warm_shop(base.unwrap_or_else(Programs::find)?).await?;
+            let shop = self.warm_shop(programs(folder, is_base)?).await?;
             for customers in [FEW_CUSTOMERS, MANY_CUSTOMERS] {
                 let round = Round::of(bench.orders, customers);
                 let measured = run::measure_warm(self.system, &shop, round, screen).await?;
@@ -231,38 +233,51 @@ impl<'a> Runner<'a> {
         peer
     }
 
-    async fn latencies(&mut self) -> anyhow::Result<()> {
+    /// Beside a base, each round has a stack of its own.
+    async fn latencies(&mut self) -> Result<(), Failure> {
         let alone = Round::of(self.bench.orders.min(ORDERS_ALONE_MAX), 1);
-        if let Some(folder) = self.bench.base.clone() {
-            let measured = async {
-                let shop = self.warm_shop(Programs::Folder(folder)).await?;
-                self.results.base_latency =
-                    Some(self.latency(&shop, alone, "latency of the base").await?);
-                anyhow::Ok(())
-            };
-            let measured = measured.await.context("the base cannot be measured");
-            self.record(Some(Scenario::Latency), measured);
+        if let Some(folder) = &self.bench.base {
+            for is_base in BASE_ROUNDS.into_iter().take(LATENCY_ROUNDS) {
+                let shop = self.warm_shop(programs(folder, is_base)?).await?;
+                self.latency(&shop, alone, is_base).await?;
+                if !is_base {
+                    run::audit(self.system, self.screen).await?;
+                }
+            }
+        } else {
+            let shop = self.shared_shop().await?;
+            self.latency(&shop, alone, false).await?;
         }
-        let shop = self.shared_shop().await?;
-        self.results.latency = Some(self.latency(&shop, alone, "latency").await?);
         self.results.peer_alone = self.peer(Scenario::Latency, alone).await;
         Ok(())
     }
 
     async fn latency(
-        &self,
+        &mut self,
         shop: &Arc<Shop>,
         alone: Round,
-        title: &str,
-    ) -> anyhow::Result<Latency> {
-        let rate = self.bench.rate.unwrap_or(STEADY_RATE);
+        is_base: bool,
+    ) -> anyhow::Result<()> {
+        let (rate, screen) = (self.bench.rate.unwrap_or(STEADY_RATE), self.screen);
         // The steady load comes first: it also warms up the code for small batches.
-        let steady = traffic::offer(self.system, shop, rate, self.fraction(6), self.screen).await?;
+        let steady = traffic::offer(self.system, shop, rate, self.fraction(6), screen).await?;
         steady.ensure_finished()?;
-        let alone = run::measure_warm(self.system, shop, alone, self.screen).await?;
-        let latency = Latency { alone, steady };
-        show(self.screen, title, |style| latency.draw(style));
-        Ok(latency)
+        let low_rate = rate.min(STRIPE_RATE);
+        let latency = Latency {
+            steady,
+            alone: run::measure_warm(self.system, shop, alone, screen).await?,
+            cost: Cost::measure(self.system, shop, low_rate, self.fraction(4), screen).await?,
+        };
+        let results = &mut *self.results;
+        let Sides { ours, base } = &mut results.latency_rounds;
+        let (title, rounds, last) = if is_base {
+            ("latency of the base", base, &mut results.base_latency)
+        } else {
+            ("latency", ours, &mut results.latency)
+        };
+        show(screen, title, |style| latency.draw(style));
+        rounds.push(last.insert(latency).clone());
+        Ok(())
     }
 
     async fn outage(&mut self, away: Away) -> anyhow::Result<Disturbance> {
@@ -337,6 +352,14 @@ impl<'a> Runner<'a> {
         self.system.renew(programs).await?;
         progress.done("");
         Ok(())
+    }
+}
+
+fn programs(base: &Path, is_base: bool) -> anyhow::Result<Programs> {
+    if is_base {
+        Ok(Programs::Folder(base.to_owned()))
+    } else {
+        Programs::find()
     }
 }
 

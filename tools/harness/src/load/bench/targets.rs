@@ -9,10 +9,12 @@ use tercet_client::{
 use self::Target::{AtLeast, AtMost};
 use super::{
     checkout::Rounds,
-    results::{Disturbance, Results, Sides},
+    results::{Disturbance, Latency, Results, Sides},
     scenarios::{FEW_CUSTOMERS, MANY_CUSTOMERS},
 };
 use crate::load::{Report, round::float, usage::Usage};
+
+type Figure = fn(&Latency) -> f64;
 
 #[derive(Debug, Serialize)]
 pub(super) struct Row {
@@ -140,19 +142,17 @@ fn under_load(results: &Results, rows: &mut Vec<Row>) {
         ("3 × capacity", &results.overload_3),
         ("10 × capacity", &results.overload_10),
     ] {
-        let (Some(it), Some(capacity)) = (it, capacity) else {
-            continue;
-        };
+        let Some(it) = it else { continue };
         let (confirmed, p99) = (
             it.during.confirmed_per_second,
             it.during.latency_ms.p99 / 1_000.0,
         );
         rows.push(Row::ratio(
-            format!("confirmed per second at {load}"),
+            format!("confirmed per second at {load}, beside the highest"),
             confirmed,
-            capacity,
+            results.highest_rate(),
             "",
-            AtLeast(0.9),
+            AtLeast(0.85),
         ));
         rows.push(Row::new(
             format!("p99 of accepted orders at {load}"),
@@ -189,30 +189,38 @@ fn beside_base(results: &Results, rows: &mut Vec<Row>) {
 }
 
 fn of_one_order(results: &Results, rows: &mut Vec<Row>) {
-    let Some(ours) = &results.latency else { return };
-    let alone = ours.alone.place_to_confirmed_ms.p50;
-    if let Some(base) = &results.base_latency {
-        let other = base.alone.place_to_confirmed_ms.p50;
-        rows.push(Row::ratio(
-            "p50 of one order alone, beside the base",
-            alone,
-            other,
-            " ms",
-            AtMost(0.6),
-        ));
-        let figure = format!("p50 at {} per second, beside the base", ours.steady.rate);
-        rows.push(Row::ratio(
-            figure,
-            ours.steady.latency_ms.p50,
-            base.steady.latency_ms.p50,
-            " ms",
-            AtMost(0.6),
-        ));
-    }
+    let Sides { ours, base } = &results.latency_rounds;
+    let Some(first) = ours.first() else { return };
+    let alone: Figure = |it| it.alone.place_to_confirmed_ms.p50;
+    let cpu = format!(
+        "CPU time of an order at {} per second",
+        first.cost.load.rate
+    );
+    let steady = format!("p50 at {} per second", first.steady.rate);
+    let times: [(&str, Figure, _); 3] = [
+        (&cpu, |it| it.cost.cpu_ms, 0.6),
+        ("p50 of one order alone", alone, 0.7),
+        (&steady, |it| it.steady.latency_ms.p50, 0.7),
+    ];
+    rows.extend(times.map(|(name, figure, target)| {
+        let ours = mean(ours, figure);
+        if base.is_empty() {
+            return Row::without_target(format!("{name}, ms"), Some(ours), None);
+        }
+        let name = format!("{name}, beside the base");
+        Row::ratio(name, ours, mean(base, figure), " ms", AtMost(target))
+    }));
+    let bytes: [(_, Figure, _); 2] = [
+        ("WAL of an order", |it| it.cost.wal_bytes, 20.0),
+        ("stored for an order", |it| it.cost.stored_bytes, 14.0),
+    ];
+    rows.extend(bytes.map(|(name, figure, target)| {
+        Row::new(name, mean(ours, figure) / 1_000.0, " kB", AtMost(target))
+    }));
     if let Some(other) = results.peer_alone.and_then(|it| it.p50_ms) {
         rows.push(Row::ratio(
             "p50 of one order alone, beside the peer",
-            alone,
+            mean(ours, alone),
             other,
             " ms",
             AtMost(2.5),
@@ -221,7 +229,7 @@ fn of_one_order(results: &Results, rows: &mut Vec<Row>) {
 }
 
 fn beside_others(results: &Results, rows: &mut Vec<Row>) {
-    for (customers, peer_target) in [(MANY_CUSTOMERS, 2.0), (FEW_CUSTOMERS, 1.5)] {
+    for (customers, peer_target) in [(MANY_CUSTOMERS, 2.0), (FEW_CUSTOMERS, 1.2)] {
         let Some(it) = results.customers.get(&customers) else {
             continue;
         };
@@ -396,7 +404,7 @@ mod tests {
             ]
             .into(),
             overload_3: Some(overload(450.0, 3_000.0, 100.0, Some(5.5))),
-            overload_10: Some(overload(400.0, 61_000.0, 130.0, None)),
+            overload_10: Some(overload(360.0, 61_000.0, 130.0, None)),
             failures: vec![Failed {
                 scenario: Some(Scenario::Overload10),
                 error: String::new(),
@@ -414,10 +422,10 @@ mod tests {
             rows(&results).iter().map(text).collect::<Vec<_>>(),
             [
                 "capacity, orders per second, as given|500||",
-                "confirmed per second at 3 × capacity|0.90 × (450 / 500)|≥ 0.9 ×|met",
+                "confirmed per second at 3 × capacity, beside the highest|1.00 × (450 / 450)|≥ 0.85 ×|met",
                 "p99 of accepted orders at 3 × capacity|3.00 s|≤ 3 s|met",
                 "back to normal after 3 × capacity|5.50 s|≤ 5 s|missed",
-                "confirmed per second at 10 × capacity|0.80 × (400 / 500)|≥ 0.9 ×|missed",
+                "confirmed per second at 10 × capacity, beside the highest|0.80 × (360 / 450)|≥ 0.85 ×|missed",
                 "p99 of accepted orders at 10 × capacity|61.0 s|≤ 3 s|missed",
                 "orders per second, 32 customers, beside the base|0.95 × (95 / 100)|≥ 0.95 ×|met",
                 "orders per second, 128 customers, beside the base|0.94 × (188 / 200)|≥ 0.95 ×|missed",
