@@ -2,7 +2,7 @@
 SHELL := /bin/bash
 .SHELLFLAGS := -euo pipefail -c
 .DEFAULT_GOAL := help
-.PHONY: help setup build demo lab storefront up down test test-all check-all e2e compose-e2e chart k8s-e2e bench bench-relays bench-audit bench-reconcile bench-import bench-services bench-console drill kill mixed chaos crash-matrix restore-matrix interleavings fuzz mutants soak dist release package lint api fmt proto samples
+.PHONY: help setup build demo lab storefront up down test test-all check-all e2e compose-e2e chart k8s-e2e bench bench-relays bench-audit bench-reconcile bench-import bench-services bench-console drill kill mixed chaos crash-matrix restore-matrix interleavings fuzz mutants soak dist release package lint api fmt proto samples settings
 
 CARGO ?= cargo
 TARGET := $(or $(CARGO_TARGET_DIR),target)/debug
@@ -162,11 +162,11 @@ mixed: build-tests ## 5,000 orders of all kinds while payment-service is killed 
 
 CHAOS_SHORT := --seed 1 --skip-without-namespaces
 CHAOS_LONG := --faults 300 --orders 50000 --rate 50 --programs $(RELEASE)
-chaos: $(if $(SHORT),build-tests,build) $(if $(BASE),bench-base) ## 300 faults in a cluster under 50,000 orders, in release; about 30 minutes [SHORT=1: each kind once; SEED=N; BASE=COMMIT: beside that release; ARGS="--bug asynchronous-standby"]
-	@tools/setup.sh kafka
+chaos: $(if $(SHORT),build-tests,build) $(if $(BASE),bench-base) ## 300 faults in a cluster under 50,000 orders, in release; about 30 minutes [SHORT=1: each kind once; SEED=N; BASE=COMMIT: beside that release; RELAY=debezium; ARGS="--bug asynchronous-standby"]
+	@tools/setup.sh $(or $(WITH_DEBEZIUM),kafka)
 	@tools/setup.sh chaos
 	$(if $(SHORT),,$(CARGO) build --release --package tercet-cli)
-	$(TARGET)/chaos $(if $(SHORT),$(CHAOS_SHORT),$(CHAOS_LONG)) $(if $(SEED),--seed $(SEED)) $(if $(BASE),--base $(BASE_SOURCE)/target/release) $(ARGS)
+	$(TARGET)/chaos $(if $(SHORT),$(CHAOS_SHORT),$(CHAOS_LONG)) $(if $(SEED),--seed $(SEED)) $(if $(BASE),--base $(BASE_SOURCE)/target/release) $(addprefix --,$(WITH_DEBEZIUM)) $(ARGS)
 
 crash-matrix: build-tests ## Crash a process at every crash point [TERCET_CRASH_ONLY=outbox.mark: only at these]
 	$(TESTBED) $(CARGO) test --workspace --test e2e crash_matrix:: -- --include-ignored --nocapture
@@ -249,6 +249,9 @@ fmt: ## Format everything
 
 samples: ## Rewrite the golden samples of the events
 	UPDATE_SAMPLES=1 $(CARGO) test -q -p tercet-contracts --test samples
+
+settings: build-tests ## Rewrite docs/settings.md from the programs' help
+	UPDATE_SAMPLES=1 $(CARGO) test -q --workspace --test e2e settings_page::page_is
 
 # One build for everything that is run afterwards, to use all cores. Every call covers the whole
 # workspace: `-p` would resolve features differently, and build dependencies again.

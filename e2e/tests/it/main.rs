@@ -115,6 +115,7 @@ mod released_commands;
 mod restored_database;
 mod retention;
 mod rollback;
+mod settings_page;
 mod settlement;
 mod startup_failures;
 mod storefront;

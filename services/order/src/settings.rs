@@ -24,7 +24,8 @@ tercet_service_kit::service_settings! {
     /// More variables: ORDER_HTTP_ADDR serves the orders as JSON, for the web pages of ORDER_HTTP_CORS_ORIGINS too.
     /// A customer has ORDER_CHALLENGE_SECONDS for 3-D Secure (default: 900). They may cancel a confirmed order for
     /// ORDER_CUSTOMER_CANCEL_HOURS (default: until it is claimed). ORDER_WEBHOOKS names the endpoints that get the
-    /// events of orders; see docs/webhooks.md.
+    /// events of orders; see docs/webhooks.md. Each has ORDER_WEBHOOK_{NAME}_URL, _SECRET and _EVENTS, and all share
+    /// ORDER_WEBHOOKS_CA_FILE, ORDER_WEBHOOKS_CLIENT_CERT_FILE and ORDER_WEBHOOKS_CLIENT_KEY_FILE.
     #[allow(clippy::doc_markdown, reason = "the text of --help")]
     pub struct Settings for "order-service" {
         prefix: "ORDER",

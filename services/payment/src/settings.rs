@@ -18,6 +18,7 @@ tercet_service_kit::service_settings! {
     }
 
     /// URL of the card processor, which has Stripe's HTTP API. `PAYMENT_GATEWAY_CA_FILE` replaces the system's CAs.
+    /// `PAYMENT_GATEWAY_CLIENT_CERT_FILE` and `PAYMENT_GATEWAY_CLIENT_KEY_FILE` name a client certificate.
     #[arg(
         long,
         env = "PAYMENT_GATEWAY_URL",

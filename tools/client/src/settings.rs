@@ -26,6 +26,11 @@ Credentials: TERCET_TOKEN or TERCET_OAUTH_…, GRPC_TLS_CA_FILE, GRPC_TLS_CLIENT
 GRPC_TLS_CLIENT_KEY_FILE and KAFKA_…, as for the services (tercet explain connect, and access).
 A secret X can come from the file X_FILE.
 
+Other servers: TERCET_SAGAS_URL is your own orchestrator, KAFKA_CONNECT_URL has Debezium's connectors, and
+TERCET_PUSHGATEWAY_URL takes metrics. For https: KAFKA_CONNECT_CA_FILE, KAFKA_CONNECT_CLIENT_CERT_FILE,
+KAFKA_CONNECT_CLIENT_KEY_FILE, TERCET_PUSHGATEWAY_CA_FILE, TERCET_PUSHGATEWAY_CLIENT_CERT_FILE and
+TERCET_PUSHGATEWAY_CLIENT_KEY_FILE. TERCET_POSTGRES_BIN is the folder of the PostgreSQL that demo and labs start.
+
 Data goes to stdout, everything else to stderr. NO_COLOR is honoured.";
 
 /// Tercet: sagas over gRPC, Kafka and PostgreSQL. See it run, place orders, prove that they add up.

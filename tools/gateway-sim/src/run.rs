@@ -14,7 +14,13 @@ use crate::{
 
 /// A card processor simulator: a subset of Stripe's HTTP API, with test cards that misbehave on purpose.
 #[derive(clap::Parser)]
-#[command(name = "gateway-sim", version)]
+#[command(
+    name = "gateway-sim",
+    version,
+    after_help = "\
+Variables only: GATEWAY_TLS_ADDR, GATEWAY_TLS_CERT_FILE and GATEWAY_TLS_KEY_FILE add an address for https.
+GATEWAY_BROWSER_URL is where a customer's browser reaches the page of a challenge."
+)]
 struct Arguments {
     #[command(flatten)]
     settings: Settings,
