@@ -161,8 +161,8 @@ mixed: build-tests ## 5,000 orders of all kinds while payment-service is killed 
 	TERCET_SOAK=yes $(TESTBED) $(CARGO) test --workspace --test e2e mixed::mixed_orders_finish_while_$(or $(WITH_DEBEZIUM),payment) -- --include-ignored --nocapture
 
 CHAOS_SHORT := --seed 1 --skip-without-namespaces
-CHAOS_LONG := --faults 300 --orders 50000 --rate 50 --programs $(RELEASE)
-chaos: $(if $(SHORT),build-tests,build) $(if $(BASE),bench-base) ## 300 faults in a cluster under 50,000 orders, in release; about 30 minutes [SHORT=1: each kind once; SEED=N; BASE=COMMIT: beside that release; RELAY=debezium; ARGS="--bug asynchronous-standby"]
+CHAOS_LONG := --faults 300 --orders 50000 --rate 25 --programs $(RELEASE)
+chaos: $(if $(SHORT),build-tests,build) $(if $(BASE),bench-base) ## 300 faults in a cluster under 50,000 orders, in release; about 35 minutes [SHORT=1: each kind once; SEED=N; BASE=COMMIT: beside that release; RELAY=debezium; ARGS="--bug asynchronous-standby"]
 	@tools/setup.sh $(or $(WITH_DEBEZIUM),kafka)
 	@tools/setup.sh chaos
 	$(if $(SHORT),,$(CARGO) build --release --package tercet-cli)

@@ -48,6 +48,8 @@ impl Tercet {
         let mut variables = vec![
             set("KAFKA_BROKERS", Listener::Internal.list()),
             set("PAYMENT_GATEWAY_URL", url(PROCESSOR)),
+            // At the default, reading the processor's records of a long run takes minutes.
+            set("TERCET_GATEWAY_RATE", 100),
         ];
         for service in Service::ALL {
             let (facts, instance) = (service.facts(), Instance::first(service));
