@@ -199,8 +199,13 @@ impl Kind {
     }
 
     pub(crate) fn may_end(&self, ending: &str) -> bool {
-        self.ending
-            .is_some_and(|it| ending == it || ending == TOO_LATE)
+        // If payment-service cancels the intent and cannot save that, the intent shows only that it is cancelled.
+        let has_lost_reason =
+            self.calls == Calls::Authenticate("failed") && ending == "HOLD_CANCELED";
+        has_lost_reason
+            || self
+                .ending
+                .is_some_and(|it| ending == it || ending == TOO_LATE)
     }
 }
 
