@@ -24,6 +24,8 @@ use crate::{Error, PublishError, Publisher, Record, log_limit::LogLimit};
 /// Before 1.9, librdkafka could drop an acknowledged record as a duplicate.
 const LIBRARY_MIN: i32 = 0x0109_0000;
 const METADATA_TIMEOUT: Duration = Duration::from_secs(2);
+/// After the delivery timeout. librdkafka's threads sleep by the wall clock, so one that is set back can stop them.
+const REPORT_OVERDUE: Duration = Duration::from_secs(30);
 
 /// Publishes to Kafka with an idempotent producer, which it can recreate.
 pub struct KafkaPublisher {
@@ -169,10 +171,11 @@ impl Publisher for KafkaPublisher {
                 .payload(&record.payload)
                 .headers(headers),
         );
-        let report = match queued {
-            Ok(report) => report.await,
-            Err((error, _)) => return Err(classify(&producer, &record.topic, &error)),
-        };
+        let report = queued.map_err(|(error, _)| classify(&producer, &record.topic, &error))?;
+        let within = self.delivery_timeout + REPORT_OVERDUE;
+        let report = tokio::time::timeout(within, report).await.map_err(|_| {
+            PublishError::Fatal(format!("the producer has reported nothing for {within:?}"))
+        })?;
         match report {
             // Then no broker has acknowledged it. The client has concluded from sequence numbers that it
             // was written before, which may be wrong (confluentinc/librdkafka#4134). A duplicate is better
@@ -318,6 +321,20 @@ impl ClientContext for Log {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    /// Only tokio's clock advances, so librdkafka's own timeout does not pass.
+    #[tokio::test(start_paused = true)]
+    async fn producer_that_reports_nothing_has_failed() {
+        let publisher = KafkaPublisher::new("127.0.0.1:1", "test", Duration::from_mins(1)).unwrap();
+        let record = Record {
+            topic: "orders".to_owned(),
+            key: "A".to_owned(),
+            payload: Vec::new(),
+            headers: std::collections::BTreeMap::new(),
+        };
+        let result = publisher.publish(record).await;
+        assert!(matches!(result, Err(PublishError::Fatal(_))), "{result:?}");
+    }
 
     #[test]
     fn producer_has_the_settings_that_the_guarantees_need() {
