@@ -2,6 +2,7 @@
 
 use std::{
     cmp::Reverse,
+    collections::BTreeSet,
     fs::{self, File},
     path::{Path, PathBuf},
     process::{Command, Stdio},
@@ -43,6 +44,10 @@ impl Job {
         let messages = String::from_utf8(cargo.stdout)?;
         let mut jobs: Vec<Self> = messages.lines().filter_map(Self::of_artifact).collect();
         ensure!(!jobs.is_empty(), "cargo named no test program");
+        let mut names = BTreeSet::new();
+        for Self { name, .. } in &jobs {
+            ensure!(names.insert(name), "two test programs would log as {name}");
+        }
         jobs.sort_by_cached_key(|it| Reverse(it.program.metadata().map(|it| it.len()).ok()));
         Ok(jobs)
     }
@@ -56,8 +61,12 @@ impl Job {
             "lib" => "lib",
             _ => text("/target/name")?,
         };
+        let mut name = format!("{}-{target}", folder.file_name()?.display());
+        if folder.ends_with("model") {
+            name = format!("{}-{name}", folder.parent()?.file_name()?.display());
+        }
         Some(Self {
-            name: format!("{}-{target}", folder.file_name()?.display()),
+            name,
             program: text("/executable")?.into(),
             arguments: Vec::new(),
             folder: folder.to_owned(),
