@@ -95,49 +95,44 @@ fn independent_arrivals_are_all_counted() {
     });
 }
 
+/// The benchmark succeeds with an audit, and each of these figures is above `least`.
+async fn assert_measures(arguments: &str, figures: [&str; 3], least: f64) {
+    let output = load(&kafka::brokers(), &arguments.split(' ').collect::<Vec<_>>()).await;
+    let printed = String::from_utf8_lossy(&output.stderr);
+    assert!(
+        output.status.success() && printed.contains("audit"),
+        "{printed}"
+    );
+    let report: Value = serde_json::from_slice(&output.stdout).unwrap();
+    for figure in figures {
+        let mut rows = report["targets"].as_array().unwrap().iter();
+        let row = rows.find(|it| it["figure"] == figure).expect(figure);
+        assert!(row["value"].as_f64() > Some(least), "{row}");
+    }
+}
+
 #[test]
 #[ignore = "slow: make test-all"]
 fn checkout_compares_flows_and_finishes_its_challenges() {
-    fixture::run(async {
-        let arguments = "--scenario checkout --orders 5 --challenges 20 --rate 10 --seconds 3";
-        let output = load(&kafka::brokers(), &arguments.split(' ').collect::<Vec<_>>()).await;
-        let printed = String::from_utf8_lossy(&output.stderr);
-        assert!(
-            output.status.success() && printed.contains("audit"),
-            "{printed}"
-        );
-        let report: Value = serde_json::from_slice(&output.stdout).unwrap();
-        for figure in [
-            "orders per second, hold beside direct",
-            "orders per second, JSON beside gRPC",
-            "p99 with 20 open challenges, beside none",
-        ] {
-            let mut rows = report["targets"].as_array().unwrap().iter();
-            let row = rows.find(|it| it["figure"] == figure).expect(figure);
-            assert!(row["value"].as_f64() > Some(0.0), "{row}");
-        }
-    });
+    let arguments = "--scenario checkout --orders 5 --challenges 20 --rate 10 --seconds 3";
+    let figures = [
+        "orders per second, hold beside direct",
+        "orders per second, JSON beside gRPC",
+        "p99 with 20 open challenges, beside none",
+    ];
+    fixture::run(assert_measures(arguments, figures, 0.0));
 }
 
 #[test]
 #[ignore = "slow: make test-all"]
 fn latency_measures_the_cost_of_an_order() {
-    fixture::run(async {
-        let arguments = "--scenario latency --orders 5 --rate 10 --seconds 8";
-        let output = load(&kafka::brokers(), &arguments.split(' ').collect::<Vec<_>>()).await;
-        let printed = String::from_utf8_lossy(&output.stderr);
-        assert!(output.status.success(), "{printed}");
-        let report: Value = serde_json::from_slice(&output.stdout).unwrap();
-        for figure in [
-            "CPU time of an order at 10 per second, ms",
-            "WAL of an order",
-            "stored for an order",
-        ] {
-            let mut rows = report["targets"].as_array().unwrap().iter();
-            let row = rows.find(|it| it["figure"] == figure).expect(figure);
-            assert!(row["value"].as_f64() > Some(1.0), "{row}");
-        }
-    });
+    let arguments = "--scenario latency --orders 5 --rate 10 --seconds 8";
+    let figures = [
+        "CPU time of an order at 10 per second, ms",
+        "WAL of an order",
+        "stored for an order",
+    ];
+    fixture::run(assert_measures(arguments, figures, 1.0));
 }
 
 #[test]

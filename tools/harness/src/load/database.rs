@@ -10,6 +10,7 @@ use crate::system::System;
 
 /// An order's cost on the database server, in all databases.
 #[derive(Debug, Clone, Copy, PartialEq, Serialize)]
+#[cfg_attr(test, derive(Default))]
 pub struct Writes {
     /// Statements, including BEGIN and COMMIT: each is one round trip. `None` if they are not counted.
     pub round_trips: Option<f64>,

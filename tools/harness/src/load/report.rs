@@ -9,6 +9,7 @@ use super::{Percentiles, SqlBaseline, Writes};
 
 /// The result of a measurement.
 #[derive(Debug, Clone, PartialEq, Serialize)]
+#[cfg_attr(test, derive(Default))]
 pub struct Report {
     /// Orders placed. All were confirmed.
     pub orders: usize,

@@ -238,9 +238,16 @@ impl<'a> Runner<'a> {
         let alone = Round::of(self.bench.orders.min(ORDERS_ALONE_MAX), 1);
         if let Some(folder) = &self.bench.base {
             for is_base in BASE_ROUNDS.into_iter().take(LATENCY_ROUNDS) {
-                let shop = self.warm_shop(programs(folder, is_base)?).await?;
-                self.latency(&shop, alone, is_base).await?;
-                if !is_base {
+                let measured = async {
+                    let shop = self.warm_shop(programs(folder, is_base)?).await?;
+                    self.latency(&shop, alone, is_base).await
+                };
+                let measured = measured.await;
+                if is_base {
+                    let measured = measured.context("the base cannot be measured");
+                    self.record(Some(Scenario::Latency), measured);
+                } else {
+                    measured?;
                     run::audit(self.system, self.screen).await?;
                 }
             }

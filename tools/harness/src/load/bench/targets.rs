@@ -36,6 +36,7 @@ enum Verdict {
 
 #[derive(Debug, Clone, Copy)]
 enum Target {
+    None,
     AtLeast(f64),
     AtMost(f64),
 }
@@ -62,21 +63,18 @@ impl Record for Row {
 
 impl Row {
     fn new(figure: impl Into<String>, value: f64, unit: &str, target: Target) -> Self {
-        let (is_met, sign, limit) = match target {
-            AtLeast(limit) => (value >= limit, '≥', limit),
-            AtMost(limit) => (value <= limit, '≤', limit),
+        let (is_met, target) = match target {
+            Target::None => (None, String::new()),
+            AtLeast(limit) => (Some(value >= limit), format!("≥ {limit}{unit}")),
+            AtMost(limit) => (Some(value <= limit), format!("≤ {limit}{unit}")),
         };
         let decimals = if value < 10.0 { 2 } else { 1 };
         Self {
             figure: figure.into(),
             value: Some(value),
             measured: format!("{value:.decimals$}{unit}"),
-            target: format!("{sign} {limit}{unit}"),
-            verdict: Some(if is_met {
-                Verdict::Met
-            } else {
-                Verdict::Missed
-            }),
+            target,
+            verdict: is_met.map(|it| if it { Verdict::Met } else { Verdict::Missed }),
         }
     }
 
@@ -138,22 +136,24 @@ fn under_load(results: &Results, rows: &mut Vec<Row>) {
             AtMost(limit),
         ))
     };
-    for (load, it) in [
-        ("3 × capacity", &results.overload_3),
-        ("10 × capacity", &results.overload_10),
+    for (load, it, [of_capacity, of_highest]) in [
+        ("3 × capacity", &results.overload_3, [Some(0.9), None]),
+        ("10 × capacity", &results.overload_10, [None, Some(0.85)]),
     ] {
         let Some(it) = it else { continue };
         let (confirmed, p99) = (
             it.during.confirmed_per_second,
             it.during.latency_ms.p99 / 1_000.0,
         );
-        rows.push(Row::ratio(
-            format!("confirmed per second at {load}, beside the highest"),
-            confirmed,
-            results.highest_rate(),
-            "",
-            AtLeast(0.85),
-        ));
+        let highest = Some(results.highest_rate());
+        for (beside, other, limit) in [
+            ("", capacity, of_capacity),
+            (", beside the highest", highest, of_highest),
+        ] {
+            let figure = format!("confirmed per second at {load}{beside}");
+            let target = limit.map_or(Target::None, AtLeast);
+            rows.extend(other.map(|other| Row::ratio(figure, confirmed, other, "", target)));
+        }
         rows.push(Row::new(
             format!("p99 of accepted orders at {load}"),
             p99,
@@ -352,88 +352,4 @@ fn peak_of<'a>(program: &str, usages: impl IntoIterator<Item = &'a Usage>) -> Op
 }
 
 #[cfg(test)]
-mod tests {
-    use super::{
-        super::{Scenario, results::Failed},
-        *,
-    };
-    use crate::load::{Percentiles, summary::Summary, usage::Memory};
-
-    fn overload(
-        confirmed_per_second: f64,
-        p99: f64,
-        memory: f64,
-        recovery_seconds: Option<f64>,
-    ) -> Disturbance {
-        let usage = Usage {
-            process: "order-service".to_owned(),
-            cpu_percent: None,
-            memory_mb: Some(Memory {
-                start: 1.0,
-                end: memory,
-                peak: 130.0,
-            }),
-        };
-        let latency_ms = Percentiles {
-            p99,
-            ..Percentiles::default()
-        };
-        let during = Summary {
-            confirmed_per_second,
-            latency_ms,
-            processes: vec![usage],
-            ..Summary::default()
-        };
-        Disturbance {
-            during,
-            recovery_seconds,
-        }
-    }
-
-    #[test]
-    fn table_has_met_missed_and_failed_rows() {
-        let sides = |ours: &[f64], base: &[f64]| Sides {
-            ours: ours.to_vec(),
-            base: base.to_vec(),
-        };
-        let results = Results {
-            capacity: Some(500),
-            beside_base: [
-                (32, sides(&[90.0, 100.0], &[80.0, 120.0])),
-                (128, sides(&[200.0, 176.0], &[190.0, 210.0])),
-            ]
-            .into(),
-            overload_3: Some(overload(450.0, 3_000.0, 100.0, Some(5.5))),
-            overload_10: Some(overload(360.0, 61_000.0, 130.0, None)),
-            failures: vec![Failed {
-                scenario: Some(Scenario::Overload10),
-                error: String::new(),
-            }],
-            ..Results::default()
-        };
-        let text = |row: &Row| {
-            row.cells()
-                .into_iter()
-                .map(|it| it.0)
-                .collect::<Vec<_>>()
-                .join("|")
-        };
-        assert_eq!(
-            rows(&results).iter().map(text).collect::<Vec<_>>(),
-            [
-                "capacity, orders per second, as given|500||",
-                "confirmed per second at 3 × capacity, beside the highest|1.00 × (450 / 450)|≥ 0.85 ×|met",
-                "p99 of accepted orders at 3 × capacity|3.00 s|≤ 3 s|met",
-                "back to normal after 3 × capacity|5.50 s|≤ 5 s|missed",
-                "confirmed per second at 10 × capacity, beside the highest|0.80 × (360 / 450)|≥ 0.85 ×|missed",
-                "p99 of accepted orders at 10 × capacity|61.0 s|≤ 3 s|missed",
-                "orders per second, 32 customers, beside the base|0.95 × (95 / 100)|≥ 0.95 ×|met",
-                "orders per second, 128 customers, beside the base|0.94 × (188 / 200)|≥ 0.95 ×|missed",
-                "peak memory of order-service|130.0 MB|≤ 128 MB|missed",
-                "memory after 10 ×, beside 3 × capacity|1.30 × (130 / 100 MB)|≤ 1.1 ×|missed",
-                "overload-10|||failed",
-            ]
-        );
-        assert!(rows(&Results::default()).is_empty());
-    }
-}
+mod tests;

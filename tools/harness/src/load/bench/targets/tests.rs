@@ -1,0 +1,150 @@
+use super::{
+    super::{Scenario, cost::Cost, results::Failed},
+    *,
+};
+use crate::load::{Percentiles, comparisons, summary::Summary, usage::Memory};
+
+fn overload(
+    confirmed_per_second: f64,
+    p99: f64,
+    memory: f64,
+    recovery_seconds: Option<f64>,
+) -> Disturbance {
+    let usage = Usage {
+        process: "order-service".to_owned(),
+        cpu_percent: None,
+        memory_mb: Some(Memory {
+            start: 1.0,
+            end: memory,
+            peak: 130.0,
+        }),
+    };
+    let latency_ms = Percentiles {
+        p99,
+        ..Percentiles::default()
+    };
+    let during = Summary {
+        confirmed_per_second,
+        latency_ms,
+        processes: vec![usage],
+        ..Summary::default()
+    };
+    Disturbance {
+        during,
+        recovery_seconds,
+    }
+}
+
+fn table(results: &Results) -> Vec<String> {
+    let text = |row: &Row| row.cells().into_iter().map(|it| it.0).collect::<Vec<_>>();
+    rows(results).iter().map(|it| text(it).join("|")).collect()
+}
+
+#[test]
+fn table_has_met_missed_and_failed_rows() {
+    let sides = |ours: &[f64], base: &[f64]| Sides {
+        ours: ours.to_vec(),
+        base: base.to_vec(),
+    };
+    let results = Results {
+        capacity: Some(500),
+        beside_base: [
+            (32, sides(&[90.0, 100.0], &[80.0, 120.0])),
+            (128, sides(&[200.0, 176.0], &[190.0, 210.0])),
+        ]
+        .into(),
+        overload_3: Some(overload(450.0, 3_000.0, 100.0, Some(5.5))),
+        overload_10: Some(overload(360.0, 61_000.0, 130.0, None)),
+        failures: vec![Failed {
+            scenario: Some(Scenario::Overload10),
+            error: String::new(),
+        }],
+        ..Results::default()
+    };
+    assert_eq!(
+        table(&results),
+        [
+            "capacity, orders per second, as given|500||",
+            "confirmed per second at 3 × capacity|0.90 × (450 / 500)|≥ 0.9 ×|met",
+            "confirmed per second at 3 × capacity, beside the highest|1.00 × (450 / 450)||",
+            "p99 of accepted orders at 3 × capacity|3.00 s|≤ 3 s|met",
+            "back to normal after 3 × capacity|5.50 s|≤ 5 s|missed",
+            "confirmed per second at 10 × capacity|0.72 × (360 / 500)||",
+            "confirmed per second at 10 × capacity, beside the highest|0.80 × (360 / 450)|≥ 0.85 ×|missed",
+            "p99 of accepted orders at 10 × capacity|61.0 s|≤ 3 s|missed",
+            "orders per second, 32 customers, beside the base|0.95 × (95 / 100)|≥ 0.95 ×|met",
+            "orders per second, 128 customers, beside the base|0.94 × (188 / 200)|≥ 0.95 ×|missed",
+            "peak memory of order-service|130.0 MB|≤ 128 MB|missed",
+            "memory after 10 ×, beside 3 × capacity|1.30 × (130 / 100 MB)|≤ 1.1 ×|missed",
+            "overload-10|||failed",
+        ]
+    );
+    assert!(rows(&Results::default()).is_empty());
+}
+
+#[test]
+fn highest_rate_is_also_that_of_customers_but_never_the_bases() {
+    let mut results = Results {
+        overload_10: Some(overload(300.0, 0.0, 0.0, None)),
+        ..Results::default()
+    };
+    let beside = |results: &Results| rows(results)[0].measured.clone();
+    let (ours, base) = (vec![100.0, 400.0], vec![900.0]);
+    results.beside_base.insert(32, Sides { ours, base });
+    assert_eq!(beside(&results), "0.75 × (300 / 400)");
+
+    let customers = comparisons::Results {
+        report: Report {
+            orders_per_second: 600.0,
+            ..Report::default()
+        },
+        orders_per_second_with_old_orders: None,
+        backlog_events_per_second: None,
+        peer_orders_per_second: Some(900.0),
+    };
+    results.customers.insert(128, customers);
+    assert_eq!(beside(&results), "0.50 × (300 / 600)");
+}
+
+#[test]
+fn latency_compares_the_means_of_both_sides() {
+    let p50 = |p50| Percentiles {
+        p50,
+        ..Percentiles::default()
+    };
+    let at = |rate, ms| Summary {
+        rate,
+        latency_ms: p50(ms),
+        ..Summary::default()
+    };
+    let round = |cpu_ms, alone, steady| Latency {
+        cost: Cost {
+            cpu_ms,
+            wal_bytes: 30_000.0,
+            stored_bytes: 12_000.0,
+            load: at(25, 0.0),
+        },
+        alone: Report {
+            place_to_confirmed_ms: p50(alone),
+            ..Report::default()
+        },
+        steady: at(100, steady),
+    };
+    let latency_rounds = Sides {
+        ours: vec![round(10.0, 20.0, 60.0), round(30.0, 40.0, 80.0)],
+        base: vec![round(40.0, 30.0, 50.0)],
+    };
+    assert_eq!(
+        table(&Results {
+            latency_rounds,
+            ..Results::default()
+        }),
+        [
+            "CPU time of an order at 25 per second, beside the base|0.50 × (20.0 / 40.0 ms)|≤ 0.6 ×|met",
+            "p50 of one order alone, beside the base|1.00 × (30.0 / 30.0 ms)|≤ 0.7 ×|missed",
+            "p50 at 100 per second, beside the base|1.40 × (70.0 / 50.0 ms)|≤ 0.7 ×|missed",
+            "WAL of an order|30.0 kB|≤ 20 kB|missed",
+            "stored for an order|12.0 kB|≤ 14 kB|met",
+        ]
+    );
+}
