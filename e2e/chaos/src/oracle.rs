@@ -19,8 +19,7 @@ pub(crate) fn judge(entries: &[Entry], orders: &[Order]) -> Vec<String> {
     for (number, entry) in entries.iter().enumerate() {
         let customer = customer_id(number);
         let found = by_customer.remove(customer.as_str()).unwrap_or_default();
-        let problem = || entry.problem.clone().filter(|_| entry.loss.is_none());
-        if let Some(what) = violation(entry, &found).or_else(problem) {
+        if let Some(what) = violation(entry, &found).or_else(|| entry.unexcused_problem()) {
             violations.push(format!("{customer} ({}): {what}", entry.kind.name));
         }
     }

@@ -61,9 +61,7 @@ enum Call<'a> {
 
 impl Customer {
     pub(super) async fn run(self, mut entry: Entry) {
-        if let Err(status) = self.order(&mut entry).await {
-            entry.problem = Some(format!("{:?}: {}", status.code(), status.message()));
-        }
+        entry.problem = self.order(&mut entry).await.err();
         entry.finished = Some(Instant::now());
         if let Some(place) = self.shop.record.entries().get_mut(self.number) {
             *place = Entry {

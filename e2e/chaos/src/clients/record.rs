@@ -8,7 +8,7 @@ use std::{
 
 use tercet_grpc_status::code_name;
 use tokio::time::Instant;
-use tonic::Code;
+use tonic::{Code, Status};
 
 use super::kinds::Kind;
 
@@ -34,7 +34,7 @@ pub(crate) struct Entry {
     /// The ending that the client saw.
     pub(crate) ending: Option<String>,
     /// A response that is wrong by itself.
-    pub(crate) problem: Option<String>,
+    pub(crate) problem: Option<Status>,
     pub(crate) finished: Option<Instant>,
     /// What a restore may have done to it.
     pub(crate) loss: Option<Loss>,
@@ -76,6 +76,13 @@ impl Entry {
             loss: None,
         }
     }
+
+    /// A restore may make a call fail, but not with INTERNAL.
+    pub(crate) fn unexcused_problem(&self) -> Option<String> {
+        let status = self.problem.as_ref()?;
+        (self.loss.is_none() || status.code() == Code::Internal)
+            .then(|| format!("{:?}: {}", status.code(), status.message()))
+    }
 }
 
 impl Record {
@@ -99,7 +106,7 @@ impl Record {
 
     pub(crate) fn has_problem(&self) -> bool {
         let entries = self.entries();
-        (entries.iter()).any(|it| it.problem.is_some() && it.loss.is_none())
+        (entries.iter()).any(|it| it.unexcused_problem().is_some())
     }
 
     pub(crate) fn excuse(&self, loss: Loss) -> Excuse<'_> {
@@ -146,6 +153,26 @@ pub(crate) fn recovery(entries: &[Entry], ended: Instant, restored: Instant) -> 
 mod tests {
     use super::*;
     use crate::clients::KINDS;
+
+    #[test]
+    fn excuse_covers_only_its_time_and_no_internal_error() {
+        let (record, now) = (Record::default(), Instant::now());
+        let client = |finished| Entry {
+            finished,
+            problem: Some(Status::not_found("gone")),
+            ..Entry::new(&KINDS[0], now)
+        };
+        record.entries().extend([client(Some(now)), client(None)]);
+        let excuse = record.excuse(Loss::Ending);
+        assert_eq!(record.present_loss(), Some(Loss::Ending));
+        drop(excuse);
+        assert_eq!(record.present_loss(), None);
+
+        assert!(record.entries().remove(0).unexcused_problem().is_some());
+        assert!(!record.has_problem());
+        record.entries()[0].problem = Some(Status::internal("a bug"));
+        assert!(record.has_problem());
+    }
 
     #[test]
     fn recovery_ends_with_the_last_delayed_order() {
