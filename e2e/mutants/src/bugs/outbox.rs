@@ -32,6 +32,13 @@ pub(super) const BUGS: &[Bug] = &[
         test: It("kafka::record_without_a_real_acknowledgement_is_sent_again"),
     },
     Bug {
+        name: "a producer that reports nothing is kept",
+        file: "libs/outbox/src/kafka.rs",
+        before: "PublishError::Fatal(format!(\"the producer has reported nothing",
+        after: "PublishError::Unavailable(format!(\"the producer has reported nothing",
+        test: Unit("kafka::tests::producer_that_reports_nothing_has_failed"),
+    },
+    Bug {
         name: "a wrong clock quarantines events",
         file: "libs/outbox/src/kafka.rs",
         before: "InvalidTimestamp) => PublishError::Unavailable(",
