@@ -92,10 +92,10 @@ impl Hash for Payment {
             status, captured_minor, refunded_minor, owed_minor, gateway_intent_id, undo, is_reopened, reported_reason,
             id: _, order_id: _, amount: _, refund_failure: _, repaid_minor: _, disputed_minor: _, charged_back_minor: _,
             version: _, created_at: _, updated_at: _,
-            decline_reason: _, // only passed on
+            decline_reason, // its text is only passed on
         } = self;
         (discriminant(status), undo.as_ref().map(discriminant), reported_reason.as_ref().map(Reason::as_str)).hash(to);
-        (captured_minor, refunded_minor, owed_minor, gateway_intent_id, is_reopened).hash(to);
+        (captured_minor, refunded_minor, owed_minor, gateway_intent_id, is_reopened, decline_reason.is_some()).hash(to);
     }
 }
 

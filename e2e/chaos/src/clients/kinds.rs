@@ -199,13 +199,8 @@ impl Kind {
     }
 
     pub(crate) fn may_end(&self, ending: &str) -> bool {
-        // If payment-service cancels the intent and cannot save that, the intent shows only that it is cancelled.
-        let has_lost_reason =
-            self.calls == Calls::Authenticate("failed") && ending == "HOLD_CANCELED";
-        has_lost_reason
-            || self
-                .ending
-                .is_some_and(|it| ending == it || ending == TOO_LATE)
+        self.ending
+            .is_some_and(|it| ending == it || ending == TOO_LATE)
     }
 }
 

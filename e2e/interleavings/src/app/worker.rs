@@ -177,7 +177,7 @@ impl Worker {
                 }
             }
             _ if self.has_no_intent => AttemptResult::Charge(ChargeOutcome::Canceled),
-            _ if payment.must_be_undone() => attempt.cancel_charge(claim).await,
+            _ if payment.must_be_canceled() => attempt.cancel_charge(claim).await,
             (_, Some(hold)) => attempt.hold(claim, hold).await,
             (_, None) => attempt.charge(claim).await,
         }

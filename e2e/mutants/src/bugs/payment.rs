@@ -48,9 +48,16 @@ pub(super) const BUGS: &[Bug] = &[
     Bug {
         name: "a hold is declined and not released",
         file: "services/payment/src/app/attempt/hold.rs",
-        before: "match self.release(&intent).await? {",
-        after: "match IntentState::Canceled {",
+        before: "Declined(reason) => AttemptResult::MustCancel(reason),",
+        after: "Declined(reason) => AttemptResult::Charge(ChargeOutcome::Declined(reason)),",
         test: It("holds::capture_that_is_refused_or_expired_leaves_no_hold"),
+    },
+    Bug {
+        name: "a hold is cancelled before its reason is saved",
+        file: "services/payment/src/app/attempt/hold.rs",
+        before: "Declined(reason) => AttemptResult::MustCancel(reason),",
+        after: "Declined(reason) => { self.cancel_charge(record).await; AttemptResult::Charge(ChargeOutcome::Declined(reason)) }",
+        test: It("holds::reason_outlives_a_cancel_whose_result_is_not_saved"),
     },
     Bug {
         name: "a replayed confirm counts as the present state",

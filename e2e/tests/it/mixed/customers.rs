@@ -337,9 +337,8 @@ impl Kind {
 
     fn may_end(self, ending: &str) -> bool {
         match self {
-            // After a crash between the cancel and its record, the intent shows only that it is cancelled.
-            Self::CaptureRefused => ["CAPTURE_REFUSED", "HOLD_CANCELED"].contains(&ending),
-            Self::ChallengeFailed => ["AUTHENTICATION_FAILED", "HOLD_CANCELED"].contains(&ending),
+            Self::CaptureRefused => ending == "CAPTURE_REFUSED",
+            Self::ChallengeFailed => ending == "AUTHENTICATION_FAILED",
             Self::ChallengeAbandoned => ending == "AUTHENTICATION_EXPIRED",
             Self::Held
             | Self::ChallengePassed

@@ -100,7 +100,7 @@ impl<G: Gateway> Worker<G> {
     /// Makes one attempt. Returns the payment if work remains that can be done now.
     async fn step(&self, record: Record, has_result: &mut bool) -> Result<Option<Record>, Error> {
         let mut attempt = Attempt::new(Arc::clone(&self.gateway));
-        let result = match (record.payment.status, record.payment.must_be_undone()) {
+        let result = match (record.payment.status, record.payment.must_be_canceled()) {
             (Status::Charging | Status::OutcomeUnknown, false) => match &record.hold {
                 None => self.keep_lease(&record, attempt.charge(&record)).await,
                 Some(hold) => {
@@ -270,6 +270,7 @@ fn log_result<G>(payment: &Payment, result: &AttemptResult, attempt: &Attempt<G>
         AttemptResult::Charge(_)
         | AttemptResult::Challenged(_)
         | AttemptResult::Held
+        | AttemptResult::MustCancel(_)
         | AttemptResult::Refunded(..)
         | AttemptResult::RefundPending { .. }
         | AttemptResult::OtherRefundPending(_)

@@ -32,6 +32,7 @@ pub struct Payment {
     pub disputed_minor: i64,
     /// Withdrawn by disputes that were lost.
     pub charged_back_minor: i64,
+    /// An open payment has it from the moment that its intent must be cancelled for it.
     pub decline_reason: Option<Reason>,
     /// The processor's ID of the charge, once it is known.
     pub gateway_intent_id: Option<String>,
@@ -99,6 +100,7 @@ impl Payment {
             return Some(self.finish_reopened(&outcome));
         }
         let mut after = self.clone();
+        let saved = after.decline_reason.take();
         let mut events = Vec::with_capacity(2);
         match outcome {
             ChargeOutcome::Captured => {
@@ -115,13 +117,21 @@ impl Payment {
                 after.status = Status::Voided;
                 events.push(EventKind::Voided { changed: true });
             }
-            // An attempt that cancels without an undo has a reason of its own, so this is not that attempt.
             ChargeOutcome::Canceled => {
-                after.decline(Reason::from_code("CHARGE_CANCELED"), &mut events);
+                let reason = saved.unwrap_or_else(|| Reason::from_code("CHARGE_CANCELED"));
+                after.decline(reason, &mut events);
             }
-            ChargeOutcome::Declined(reason) => after.decline(reason, &mut events),
+            // A worker that has lost its claim may have seen only the cancel.
+            ChargeOutcome::Declined(reason) => after.decline(saved.unwrap_or(reason), &mut events),
         }
         Some(after.with_events(events))
+    }
+
+    /// It stays open until its intent is cancelled.
+    pub(super) fn begin_decline(&self, reason: Reason) -> Decision {
+        let mut after = self.clone();
+        after.decline_reason = Some(reason);
+        after.with_events([])
     }
 
     fn decline(&mut self, reason: Reason, events: &mut Vec<EventKind>) {
@@ -153,6 +163,11 @@ impl Payment {
     /// Nothing may be captured any more, and what was captured must be refunded.
     pub fn must_be_undone(&self) -> bool {
         self.undo.is_some() || self.is_reopened
+    }
+
+    /// If its charge is open, the intent must be cancelled.
+    pub(crate) fn must_be_canceled(&self) -> bool {
+        self.must_be_undone() || self.decline_reason.is_some()
     }
 
     /// The origin of a refund of the remainder. A late capture is refunded until it succeeds: its order

@@ -20,6 +20,8 @@ pub(crate) enum AttemptResult {
     /// The bank waits for the customer, who has this much time left.
     Challenged(Duration),
     Held,
+    /// The charge or the hold has failed. The reason is saved before the cancel, after which the intent no longer shows it.
+    MustCancel(Reason),
     /// With the processor's ID of the refund.
     Refunded(Refund, Option<String>),
     /// Nothing definite. The processor must not be called for `retry_after`.
@@ -153,6 +155,7 @@ pub(crate) fn decide<'a>(
             reach(now, HoldStage::Challenged).after(CHALLENGE_READ_EVERY.min(*left))
         }
         AttemptResult::Held => reach(now, HoldStage::Held).after(HOLD_READ_EVERY),
+        AttemptResult::MustCancel(reason) => Verdict::new(payment.begin_decline(reason.clone())),
         AttemptResult::Undecided {
             reason,
             retry_after,

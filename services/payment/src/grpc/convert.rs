@@ -302,6 +302,9 @@ pub fn page(payments: Vec<Payment>, more: bool, filter: Filter) -> pb::ListPayme
 }
 
 pub fn payment(payment: Payment) -> pb::Payment {
+    // The reason is saved before the intent is cancelled, which may still fail.
+    let is_undecided =
+        matches!(payment.status, Status::Charging | Status::OutcomeUnknown) && !payment.is_reopened;
     message!(pb::Payment {
         payment_id: payment.id.to_string(),
         order_id: payment.order_id.to_string(),
@@ -312,6 +315,7 @@ pub fn payment(payment: Payment) -> pb::Payment {
         refunded_minor: payment.refunded_minor,
         decline_reason: payment
             .decline_reason
+            .filter(|_| !is_undecided)
             .map(|reason| reason.to_string())
             .unwrap_or_default(),
         gateway_payment_id: payment.gateway_intent_id.unwrap_or_default(),

@@ -170,6 +170,42 @@ async fn capture_that_is_refused_or_expired_leaves_no_hold() {
 }
 
 #[tokio::test]
+async fn reason_outlives_a_cancel_whose_result_is_not_saved() {
+    let declines = async |card, reason| {
+        let service = Service::start().await;
+        for refuse_first_decline in [
+            "CREATE SEQUENCE declines",
+            "GRANT USAGE ON declines TO payment_service",
+            "ALTER TABLE payments ADD CHECK (CASE status WHEN 'DECLINED' THEN nextval('declines') > 1 END)",
+        ] {
+            service.execute(refuse_first_decline).await;
+        }
+        let saga = service.hold(Saga::new(), card).await;
+        if card == CHALLENGED {
+            service.has_events(saga, "Challenged").await;
+            service.authenticate(saga, "failed").await;
+        } else if reason == "CAPTURE_REFUSED" {
+            service.has_events(saga, "Held").await;
+            service.capture(saga).await.unwrap();
+        }
+        eventually("the decline", WITHIN, async || {
+            let payment = service.get(saga).await;
+            let is_declined = payment.state() == State::Declined;
+            assert_eq!(payment.decline_reason.is_empty(), !is_declined);
+            is_declined.then_some(())
+        })
+        .await;
+        service.assert_released(saga, State::Declined, reason).await;
+    };
+    tokio::join!(
+        declines(CHALLENGED, "AUTHENTICATION_FAILED"),
+        declines("pm_sim_capture_refused", "CAPTURE_REFUSED"),
+        declines("pm_card_chargeDeclined", "CARD_DECLINED"),
+        declines("pm_sim_500_stored", "PROCESSOR_ERROR"),
+    );
+}
+
+#[tokio::test]
 async fn stored_error_of_a_hold_or_a_capture_is_resolved_by_asking() {
     let service = Service::start().await;
     for card in [

@@ -50,6 +50,8 @@ async fn refused_confirm_is_not_declined_before_its_cancel_is_known() {
         fixture.advance(&instance, saga).await;
         fixture.assert_status(saga, "DECLINED").await;
         assert_eq!(fixture.account(saga).await.intents[0]["status"], "canceled");
+        let declined = fixture.events(saga).await.pop().unwrap();
+        assert_eq!(declined.payload["reason"], "PARAMETER_MISSING");
     }
 }
 

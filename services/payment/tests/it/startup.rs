@@ -96,7 +96,7 @@ impl Service {
         call.unwrap().into_inner().ack.unwrap()
     }
 
-    async fn get(&self, saga: Saga) -> pb::Payment {
+    pub(crate) async fn get(&self, saga: Saga) -> pb::Payment {
         let payment_id = saga.payment.to_string();
         let request = pb::GetPaymentRequest { payment_id };
         let found = self.client.clone().get_payment(request).await.unwrap();

@@ -39,7 +39,7 @@ impl<G: Gateway> Attempt<G> {
                 // No customer is there to authenticate, and until it is cancelled the intent may capture.
                 IntentState::RequiresAction => {
                     let reason = Reason::from_code("AUTHENTICATION_REQUIRED");
-                    self.decline(&intent, reason).await
+                    Err(AttemptResult::MustCancel(reason))
                 }
                 state => Ok(state),
             }
@@ -59,6 +59,7 @@ impl<G: Gateway> Attempt<G> {
                 self.intent(record).await?
             };
             if record.hold.is_some() {
+                // Also if its challenge has succeeded since it was read.
                 return self.release(&intent).await;
             }
             self.cancel(&intent).await
@@ -103,23 +104,17 @@ impl<G: Gateway> Attempt<G> {
         reason: Reason,
     ) -> Step<IntentState> {
         match self.retrieve(intent).await? {
-            IntentState::Open | IntentState::RequiresAction => self.decline(intent, reason).await,
-            // By an earlier attempt, whose result was not saved.
+            IntentState::Open | IntentState::RequiresAction => {
+                Err(AttemptResult::MustCancel(reason))
+            }
+            // By an attempt that is not saved, for example because the database was restored.
             IntentState::Canceled => Ok(IntentState::Declined(reason)),
             state => Ok(state),
         }
     }
 
-    /// Declines the payment only if its intent is cancelled.
-    async fn decline(&mut self, intent: &IntentId, reason: Reason) -> Step<IntentState> {
-        Ok(match self.cancel(intent).await? {
-            IntentState::Canceled => IntentState::Declined(reason),
-            state => state,
-        })
-    }
-
     /// Cancels the intent of a hold. A decline does not end that: a browser with its secret can confirm it again.
-    pub(super) async fn release(&mut self, intent: &IntentId) -> Step<IntentState> {
+    async fn release(&mut self, intent: &IntentId) -> Step<IntentState> {
         Ok(match self.cancel(intent).await? {
             IntentState::Declined(_) => IntentState::Open,
             state => state,
@@ -259,7 +254,7 @@ fn describe(intent: &Intent) -> &'static str {
     }
 }
 
-pub(super) fn charge_result(state: Step<IntentState>) -> AttemptResult {
+fn charge_result(state: Step<IntentState>) -> AttemptResult {
     AttemptResult::Charge(match state {
         Ok(IntentState::Succeeded) => ChargeOutcome::Captured,
         Ok(IntentState::Declined(reason)) => ChargeOutcome::Declined(reason),

@@ -6,12 +6,12 @@ use tercet_crash_point::around;
 
 use super::{
     Attempt, AttemptResult, STORED_ERROR, UNAVAILABLE,
-    charge::{KEYS_MAX, Step, charge_result},
+    charge::{KEYS_MAX, Step},
     unavailable, undecided,
 };
 use crate::{
     domain::{ChargeOutcome, HOLD_CANCELED, Hold, HoldStage, Operation, PaymentId, Reason},
-    gateway::{Failure, Gateway, HoldCall, HoldState, IntentId, IntentState},
+    gateway::{Failure, Gateway, HoldCall, HoldState, IntentId},
     store::payments::Record,
 };
 
@@ -31,22 +31,20 @@ impl<G: Gateway> Attempt<G> {
             _ => self.read_hold(&intent, id).await?,
         };
         let is_overdue = hold.stage == HoldStage::Challenged && hold.challenge_left.is_zero();
-        let declined = |reason| AttemptResult::Charge(ChargeOutcome::Declined(reason));
-        let reason = match state {
-            HoldState::Captured => return Ok(AttemptResult::Charge(ChargeOutcome::Captured)),
-            HoldState::Held if hold.stage < HoldStage::Capturing => return Ok(AttemptResult::Held),
-            HoldState::Declined(reason) => reason,
-            _ if is_overdue => Reason::from_code("AUTHENTICATION_EXPIRED"),
-            HoldState::Challenged { .. } if hold.stage < HoldStage::Held => {
-                return Ok(AttemptResult::Challenged(hold.challenge_left));
+        Ok(match state {
+            HoldState::Captured => AttemptResult::Charge(ChargeOutcome::Captured),
+            HoldState::Held if hold.stage < HoldStage::Capturing => AttemptResult::Held,
+            HoldState::Declined(reason) => AttemptResult::MustCancel(reason),
+            _ if is_overdue => {
+                AttemptResult::MustCancel(Reason::from_code("AUTHENTICATION_EXPIRED"))
             }
-            HoldState::Canceled => return Ok(declined(Reason::from_code(HOLD_CANCELED))),
-            _ => return Ok(undecided(UNAVAILABLE)),
-        };
-        // This also releases the hold of a challenge that has succeeded since it was read.
-        Ok(match self.release(&intent).await? {
-            IntentState::Canceled => declined(reason),
-            state => charge_result(Ok(state)),
+            HoldState::Challenged { .. } if hold.stage < HoldStage::Held => {
+                AttemptResult::Challenged(hold.challenge_left)
+            }
+            HoldState::Canceled => {
+                AttemptResult::Charge(ChargeOutcome::Declined(Reason::from_code(HOLD_CANCELED)))
+            }
+            _ => undecided(UNAVAILABLE),
         })
     }
 

@@ -5,6 +5,7 @@
 //! |---|---|---|
 //! | CHARGING, `OUTCOME_UNKNOWN` | still wanted | creates and confirms the intent, under its fixed keys |
 //! | CHARGING, `OUTCOME_UNKNOWN` | is a hold | confirms, reads or captures the intent, by the stage |
+//! | CHARGING, `OUTCOME_UNKNOWN` | has a saved reason to decline | cancels the intent |
 //! | CHARGING, `OUTCOME_UNKNOWN` | must be undone | cancels the intent, so that a late confirm captures nothing; no call if no worker got an intent |
 //! | `OUTCOME_UNKNOWN` | was reopened | finds the intent in the processor's list first, then cancels it |
 //! | REFUNDING | the list of refunds has no live one with its ID | requests the refund |

@@ -282,6 +282,21 @@ fn refusal_is_final_for_a_cancel_which_may_be_requested_again() {
 }
 
 #[test]
+fn saved_reason_is_that_of_any_decline_and_of_nothing_else() {
+    let saved = Reason::from_code("CAPTURE_REFUSED");
+    for (outcome, is_undone, is_declined) in [
+        (ChargeOutcome::Canceled, false, true),
+        (declined(), false, true),
+        (ChargeOutcome::Canceled, true, false),
+        (ChargeOutcome::Captured, false, false),
+    ] {
+        let failed = payment(Status::Charging, is_undone).begin_decline(saved.clone());
+        let after = failed.payment.finish_charge(outcome).unwrap().payment;
+        assert_eq!(after.decline_reason, is_declined.then(|| saved.clone()));
+    }
+}
+
+#[test]
 fn reopened_payment_closes_again_or_refunds_a_late_capture() {
     for (status, is_undone) in [(Status::Voided, true), (Status::Declined, false)] {
         let mut closed = payment(status, is_undone);
