@@ -14,7 +14,7 @@ use rdkafka::{
     config::{FromClientConfigAndContext, RDKafkaLogLevel},
     error::{KafkaError, RDKafkaErrorCode},
     message::{Header, OwnedHeaders},
-    producer::{FutureProducer, FutureRecord, Producer, PurgeConfig},
+    producer::{FutureProducer, FutureRecord, Producer as _, PurgeConfig},
     util::get_rdkafka_version,
 };
 use tercet_connect::kafka::{KafkaSettings, Tokens, Version};
@@ -34,8 +34,25 @@ pub struct KafkaPublisher {
     /// Of the credentials that the producer was created with.
     version: Mutex<Version>,
     delivery_timeout: Duration,
-    producer: Mutex<FutureProducer<Log>>,
+    producer: Mutex<Arc<Producer>>,
     log: Log,
+}
+
+/// Fields are dropped in this order, so `client` is never the last handle.
+struct Producer {
+    client: FutureProducer<Log>,
+    _last: LastHandle,
+}
+
+/// Dropping it waits for the client's threads, which may hang. That must stop neither the runtime nor the shutdown.
+struct LastHandle(Option<FutureProducer<Log>>);
+
+impl Drop for LastHandle {
+    fn drop(&mut self) {
+        let client = self.0.take();
+        // Without a thread, it is dropped here.
+        drop(std::thread::Builder::new().spawn(move || drop(client)));
+    }
 }
 
 impl KafkaPublisher {
@@ -107,7 +124,7 @@ impl KafkaPublisher {
         Ok(())
     }
 
-    fn producer(&self) -> FutureProducer<Log> {
+    fn producer(&self) -> Arc<Producer> {
         self.producer
             .lock()
             .unwrap_or_else(PoisonError::into_inner)
@@ -147,15 +164,19 @@ fn create(
     config: &ClientConfig,
     settings: &KafkaSettings,
     log: &Log,
-) -> Result<FutureProducer<Log>, KafkaError> {
+) -> Result<Arc<Producer>, KafkaError> {
     let mut config = config.clone();
     settings.configure_producer(&mut config);
-    FutureProducer::from_config_and_context(&config, log.clone())
+    let client = FutureProducer::from_config_and_context(&config, log.clone())?;
+    Ok(Arc::new(Producer {
+        _last: LastHandle(Some(client.clone())),
+        client,
+    }))
 }
 
 impl Publisher for KafkaPublisher {
     async fn publish(&self, record: Record) -> Result<(), PublishError> {
-        let producer = self.producer();
+        let producer = &self.producer().client;
         let headers = record.headers.iter().fold(
             OwnedHeaders::new_with_capacity(record.headers.len()),
             |headers, (key, value)| {
@@ -171,7 +192,7 @@ impl Publisher for KafkaPublisher {
                 .payload(&record.payload)
                 .headers(headers),
         );
-        let report = queued.map_err(|(error, _)| classify(&producer, &record.topic, &error))?;
+        let report = queued.map_err(|(error, _)| classify(producer, &record.topic, &error))?;
         let within = self.delivery_timeout + REPORT_OVERDUE;
         let report = tokio::time::timeout(within, report).await.map_err(|_| {
             PublishError::Fatal(format!("the producer has reported nothing for {within:?}"))
@@ -185,7 +206,7 @@ impl Publisher for KafkaPublisher {
                 record.topic
             ))),
             Ok(Ok(_)) => Ok(()),
-            Ok(Err((error, _))) => Err(classify(&producer, &record.topic, &error)),
+            Ok(Err((error, _))) => Err(classify(producer, &record.topic, &error)),
             Err(_) => Err(PublishError::Unavailable(
                 "the producer was closed".to_owned(),
             )),
@@ -198,9 +219,8 @@ impl Publisher for KafkaPublisher {
         let mut current = self.producer.lock().unwrap_or_else(PoisonError::into_inner);
         let old = std::mem::replace(&mut *current, fresh);
         drop(current);
-        old.purge(PurgeConfig::default().queue().inflight());
-        // Dropping it blocks until its threads have stopped, and may hang.
-        drop(tokio::task::spawn_blocking(move || drop(old)));
+        let all = PurgeConfig::default().queue().inflight();
+        old.client.purge(all.non_blocking());
         Ok(())
     }
 
@@ -218,7 +238,10 @@ impl Publisher for KafkaPublisher {
             .to_owned();
         // Blocks, and connects although nothing is published.
         let connected = tokio::task::spawn_blocking(move || {
-            let metadata = producer.client().fetch_metadata(None, METADATA_TIMEOUT);
+            let metadata = producer
+                .client
+                .client()
+                .fetch_metadata(None, METADATA_TIMEOUT);
             metadata.map(drop).map_err(|_| match settings.refusal(&brokers, METADATA_TIMEOUT) {
                 Some(refusal) => format!("cannot connect to Kafka at {brokers}: {refusal}"),
                 None => format!("cannot connect to Kafka at {brokers}; check KAFKA_BROKERS and KAFKA_SECURITY_PROTOCOL"),
@@ -319,42 +342,4 @@ impl ClientContext for Log {
 }
 
 #[cfg(test)]
-mod tests {
-    use super::*;
-
-    /// Only tokio's clock advances, so librdkafka's own timeout does not pass.
-    #[tokio::test(start_paused = true)]
-    async fn producer_that_reports_nothing_has_failed() {
-        let publisher = KafkaPublisher::new("127.0.0.1:1", "test", Duration::from_mins(1)).unwrap();
-        let record = Record {
-            topic: "orders".to_owned(),
-            key: "A".to_owned(),
-            payload: Vec::new(),
-            headers: std::collections::BTreeMap::new(),
-        };
-        let result = publisher.publish(record).await;
-        assert!(matches!(result, Err(PublishError::Fatal(_))), "{result:?}");
-    }
-
-    #[test]
-    fn producer_has_the_settings_that_the_guarantees_need() {
-        let mut unsafe_config = ClientConfig::new();
-        unsafe_config.set("acks", "0").set("client.id", "test");
-        let config = with_guarantees(unsafe_config, Duration::from_secs(2));
-        let native = config
-            .create_native_config()
-            .expect("librdkafka accepts every setting");
-        for (setting, value) in [
-            ("enable.idempotence", "true"),
-            ("acks", "-1"),
-            ("client.id", "test"),
-            ("message.timeout.ms", "2000"),
-            ("linger.ms", "0"),
-            ("partitioner", "murmur2_random"),
-            ("topic.metadata.refresh.interval.ms", "5000"),
-            ("socket.keepalive.enable", "true"),
-        ] {
-            assert_eq!(native.get(setting).as_deref(), Ok(value), "{setting}");
-        }
-    }
-}
+mod tests;

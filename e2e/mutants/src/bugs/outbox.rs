@@ -39,6 +39,13 @@ pub(super) const BUGS: &[Bug] = &[
         test: Unit("kafka::tests::producer_that_reports_nothing_has_failed"),
     },
     Bug {
+        name: "a replaced producer is dropped on the runtime",
+        file: "libs/outbox/src/kafka.rs",
+        before: "drop(std::thread::Builder::new().spawn(move || drop(client)));",
+        after: "drop(client);",
+        test: Unit("kafka::tests::last_record_of_a_replaced_producer_does_not_wait_for_its_thread"),
+    },
+    Bug {
         name: "a wrong clock quarantines events",
         file: "libs/outbox/src/kafka.rs",
         before: "InvalidTimestamp) => PublishError::Unavailable(",

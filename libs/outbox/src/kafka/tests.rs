@@ -1,0 +1,77 @@
+use std::{
+    collections::BTreeMap,
+    sync::mpsc,
+    task::{Context, Wake, Waker},
+};
+
+use super::*;
+
+const LONG: Duration = Duration::from_mins(1);
+
+fn without_broker() -> KafkaPublisher {
+    KafkaPublisher::new("127.0.0.1:1", "test", LONG).unwrap()
+}
+
+fn record() -> Record {
+    Record {
+        topic: "orders".to_owned(),
+        key: "A".to_owned(),
+        payload: Vec::new(),
+        headers: BTreeMap::new(),
+    }
+}
+
+/// Only tokio's clock advances, so librdkafka's own timeout does not pass.
+#[tokio::test(start_paused = true)]
+async fn producer_that_reports_nothing_has_failed() {
+    let result = without_broker().publish(record()).await;
+    assert!(matches!(result, Err(PublishError::Fatal(_))), "{result:?}");
+}
+
+/// Holds the thread that delivers a report, from the first message until the second.
+struct Hang(Mutex<Option<mpsc::Receiver<()>>>);
+
+impl Wake for Hang {
+    fn wake(self: Arc<Self>) {
+        let messages = self.0.lock().unwrap().take().unwrap();
+        for _ in 0..2 {
+            let _ = messages.recv_timeout(LONG);
+        }
+    }
+}
+
+#[tokio::test]
+async fn last_record_of_a_replaced_producer_does_not_wait_for_its_thread() {
+    let (publisher, (meet, messages)) = (without_broker(), mpsc::sync_channel(0));
+    let waker = Waker::from(Arc::new(Hang(Mutex::new(Some(messages)))));
+    let mut publishing = Box::pin(publisher.publish(record()));
+    let polled = publishing.as_mut().poll(&mut Context::from_waker(&waker));
+    assert!(polled.is_pending());
+
+    publisher.rebuild().await.unwrap();
+    meet.send(()).unwrap();
+    drop(publishing);
+    meet.send(()).expect("the thread still hangs");
+}
+
+#[test]
+fn producer_has_the_settings_that_the_guarantees_need() {
+    let mut unsafe_config = ClientConfig::new();
+    unsafe_config.set("acks", "0").set("client.id", "test");
+    let config = with_guarantees(unsafe_config, Duration::from_secs(2));
+    let native = config
+        .create_native_config()
+        .expect("librdkafka accepts every setting");
+    for (setting, value) in [
+        ("enable.idempotence", "true"),
+        ("acks", "-1"),
+        ("client.id", "test"),
+        ("message.timeout.ms", "2000"),
+        ("linger.ms", "0"),
+        ("partitioner", "murmur2_random"),
+        ("topic.metadata.refresh.interval.ms", "5000"),
+        ("socket.keepalive.enable", "true"),
+    ] {
+        assert_eq!(native.get(setting).as_deref(), Ok(value), "{setting}");
+    }
+}
