@@ -211,7 +211,10 @@ impl<'a> Customers<'a> {
         let ended = self.watch(&order.order_id).await;
         let ended = self.afterwards(kind, turn.is_multiple_of(2), ended).await;
         let ending = ending(&ended);
-        assert!(kind.may_end(&ending), "{kind:?}: {ended:?}");
+        assert!(
+            kind.may_end(&ended.payment_method, &ending),
+            "{kind:?}: {ended:?}"
+        );
         (kind, ending)
     }
 
@@ -335,8 +338,9 @@ impl Kind {
         hundred.nth(number * STEP % 100).expect("a hundred")
     }
 
-    fn may_end(self, ending: &str) -> bool {
+    fn may_end(self, card: &str, ending: &str) -> bool {
         match self {
+            Self::CaptureRefused if card == "pm_sim_hold_expires" => ending == "HOLD_CANCELED",
             Self::CaptureRefused => ending == "CAPTURE_REFUSED",
             Self::ChallengeFailed => ending == "AUTHENTICATION_FAILED",
             Self::ChallengeAbandoned => ending == "AUTHENTICATION_EXPIRED",
