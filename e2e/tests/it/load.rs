@@ -68,13 +68,7 @@ fn load_reports_its_cost_and_audits() {
 fn independent_arrivals_are_all_counted() {
     fixture::run(async {
         let arguments = "--rate 20 --seconds 2 --card-delay-ms 200 --database-delay-ms 1";
-        let output = load(&kafka::brokers(), &arguments.split(' ').collect::<Vec<_>>()).await;
-        let printed = String::from_utf8_lossy(&output.stderr);
-        assert!(
-            output.status.success() && printed.contains("audit"),
-            "{printed}"
-        );
-        let report: Value = serde_json::from_slice(&output.stdout).unwrap();
+        let report = audited_report(arguments).await;
         let count = |name: &str| report[name].as_u64().unwrap();
         // A busy machine may refuse some.
         assert_eq!(
@@ -95,15 +89,20 @@ fn independent_arrivals_are_all_counted() {
     });
 }
 
-/// The benchmark succeeds with an audit, and each of these figures is above `least`.
-async fn assert_measures(arguments: &str, figures: [&str; 3], least: f64) {
+/// Of a run that must succeed, with an audit.
+async fn audited_report(arguments: &str) -> Value {
     let output = load(&kafka::brokers(), &arguments.split(' ').collect::<Vec<_>>()).await;
     let printed = String::from_utf8_lossy(&output.stderr);
     assert!(
         output.status.success() && printed.contains("audit"),
         "{printed}"
     );
-    let report: Value = serde_json::from_slice(&output.stdout).unwrap();
+    serde_json::from_slice(&output.stdout).unwrap()
+}
+
+/// Each of these figures is above `least`.
+async fn assert_measures(arguments: &str, figures: [&str; 3], least: f64) {
+    let report = audited_report(arguments).await;
     for figure in figures {
         let mut rows = report["targets"].as_array().unwrap().iter();
         let row = rows.find(|it| it["figure"] == figure).expect(figure);
