@@ -33,7 +33,7 @@ use super::{
 use crate::{
     command::Command,
     page::{Answer, Page},
-    pictures::{lanes, steps},
+    pictures::{lanes, outline::Outline, steps},
     refusals::{close_refusal, compensate_refusal},
     visit::Visit,
 };
@@ -183,13 +183,15 @@ fn saga(
             is_captured,
         )
     };
+    let outline = Outline::of_order(&view);
+    let log = views(answer.log.clone());
     Some(json!({
         "compensate_refusal": compensate_refusal(&view),
         "close_refusal": close_refusal(&view),
         "remedy": (!saga.stuck_reason.is_empty()).then(remedy),
         "trace_url": (!saga.trace_id.is_empty()).then(|| format!("{jaeger}/trace/{}", saga.trace_id)),
-        "steps": steps::of(saga, &answer.log),
-        "lanes": lanes::of(saga, &answer.log, calls, SystemClock.now()),
+        "steps": steps::of(&view, &log, &outline),
+        "lanes": lanes::of(&view, &log, &outline, Some(calls), SystemClock.now()),
         "saga": view,
     }))
 }

@@ -1,18 +1,17 @@
-//! A saga over time: a lane for each service and one for the card processor, with a bar for each command.
+//! A saga over time: a lane for its orchestrator and for each participant, with a bar for each command.
+//! An order also has a lane for the card processor.
 
 use serde_json::{Value, json};
-use tercet_client::{service::Service, timeline::resend_count, view::figure};
-use tercet_contracts::{
-    payment::v1::GatewayCall,
-    saga::v1::{Direction, Saga, SagaLogEntry},
-    wkt::Timestamp,
+use tercet_client::{
+    timeline::resend_count,
+    view::{SagaLogView, SagaView, figure, timestamp},
 };
-use tercet_order_model::saga::StepInfo;
+use tercet_contracts::payment::v1::GatewayCall;
 use tercet_payment_model::{CallFailure, SHOWN_CALLS_MAX};
 use tercet_saga::Entry;
-use time::OffsetDateTime;
+use time::{OffsetDateTime, format_description::well_known::Rfc3339};
 
-use super::{is_live, percent};
+use super::{outline::Outline, percent};
 
 const CARD_PROCESSOR: &str = "card processor";
 /// The payment database has another clock.
@@ -20,8 +19,8 @@ const CLOCK_SKEW_SECONDS: f64 = 1.0;
 
 /// Its times are seconds since the saga's start.
 #[derive(Debug, Clone, PartialEq)]
-struct Bar {
-    lane: &'static str,
+struct Bar<'a> {
+    lane: &'a str,
     name: String,
     start: f64,
     /// `None` while it runs.
@@ -36,39 +35,44 @@ struct Bar {
     problem: Option<String>,
 }
 
+/// `calls` is `None` for a saga that has nothing to do with the card processor.
 pub(crate) fn of(
-    saga: &Saga,
-    log: &[SagaLogEntry],
-    calls: &[GatewayCall],
+    saga: &SagaView,
+    log: &[SagaLogView],
+    outline: &Outline<'_>,
+    calls: Option<&[GatewayCall]>,
     now: OffsetDateTime,
 ) -> Value {
-    let time = |time: Option<Timestamp>| time.and_then(|it| OffsetDateTime::try_from(it).ok());
-    let start = time(saga.create_time).unwrap_or(now);
-    let offset = |at: Option<Timestamp>| (time(at).unwrap_or(start) - start).as_seconds_f64();
-    let end = if is_live(saga) {
-        Some(now.into())
+    let time = |text: Option<&str>| OffsetDateTime::parse(text?, &Rfc3339).ok();
+    let start = time(saga.create_time.as_deref()).unwrap_or(now);
+    let offset = |at: Option<&str>| (time(at).unwrap_or(start) - start).as_seconds_f64();
+    let call_offset = |call: &GatewayCall| offset(timestamp(call.record_time).as_deref());
+    let total = if saga.is_live() {
+        (now - start).as_seconds_f64()
     } else {
-        saga.update_time
+        offset(saga.update_time.as_deref())
     };
-    let total = offset(end).max(0.0);
+    let total = total.max(0.0);
+
+    let mut names = vec![outline.orchestrator];
+    names.extend(&outline.participants);
+    names.extend(calls.map(|_| CARD_PROCESSOR));
+    let calls = calls.unwrap_or_default();
 
     let mut bars = vec![Bar::new(
-        Service::Order.facts().program,
+        outline.orchestrator,
         format!("saga {}", saga.kind),
         0.0,
     )];
-    bars.extend(commands(log, offset));
+    bars.extend(commands(log, outline, offset));
     let is_during = |it: &&GatewayCall| {
-        (-CLOCK_SKEW_SECONDS..=total + CLOCK_SKEW_SECONDS).contains(&offset(it.record_time))
+        (-CLOCK_SKEW_SECONDS..=total + CLOCK_SKEW_SECONDS).contains(&call_offset(it))
     };
     let is_cut = calls.len() >= SHOWN_CALLS_MAX.into();
-    let operations = operations(calls.iter().filter(is_during), offset);
+    let operations = operations(calls.iter().filter(is_during), call_offset);
     bars.extend(operations.into_iter().map(|it| Bar { is_cut, ..it }));
 
-    let mut names = Service::ALL.map(|it| it.facts().program).to_vec();
-    // The card processor is next to the service that calls it.
-    names.sort_by_key(|it| *it == Service::Payment.facts().program);
-    let lanes = names.into_iter().chain([CARD_PROCESSOR]).map(|name| {
+    let lanes = names.into_iter().map(|name| {
         let bars = bars.iter().filter(|it| it.lane == name);
         json!({ "name": name, "bars": bars.map(|it| it.shown(saga, total)).collect::<Vec<_>>() })
     });
@@ -79,24 +83,24 @@ pub(crate) fn of(
 }
 
 /// From the first send of each command until the saga has its outcome.
-fn commands(log: &[SagaLogEntry], offset: impl Fn(Option<Timestamp>) -> f64) -> Vec<Bar> {
-    let mut bars = Vec::<Bar>::new();
+fn commands<'a>(
+    log: &[SagaLogView],
+    outline: &Outline<'a>,
+    offset: impl Fn(Option<&str>) -> f64,
+) -> Vec<Bar<'a>> {
+    let mut bars = Vec::<Bar<'_>>::new();
     for it in log {
-        let (Ok(entry), Some(step)) = (it.entry.parse(), StepInfo::find(&it.step)) else {
+        let (Ok(entry), Some(step)) = (it.entry.parse(), outline.step(&it.step)) else {
             continue;
         };
-        let at = offset(it.time);
+        let at = offset(it.time.as_deref());
         if matches!(entry, Entry::StepStarted | Entry::UndoStarted) {
-            let undo = if it.direction() == Direction::Backward {
+            let undo = if entry == Entry::UndoStarted {
                 "undo "
             } else {
                 ""
             };
-            bars.push(Bar::new(
-                step.service.facts().program,
-                format!("{undo}{}", step.name),
-                at,
-            ));
+            bars.push(Bar::new(step.lane, format!("{undo}{}", step.name), at));
         } else if let Some(bar) = bars.last_mut().filter(|it| it.end.is_none()) {
             match entry {
                 Entry::AskedAgain | Entry::Retried => {
@@ -118,12 +122,12 @@ fn commands(log: &[SagaLogEntry], offset: impl Fn(Option<Timestamp>) -> f64) -> 
 /// From the first call of each operation to its last. Only the end of a call is recorded.
 fn operations<'a>(
     calls: impl Iterator<Item = &'a GatewayCall>,
-    offset: impl Fn(Option<Timestamp>) -> f64,
-) -> Vec<Bar> {
+    offset: impl Fn(&GatewayCall) -> f64,
+) -> Vec<Bar<'static>> {
     let words = |code: &str| code.to_lowercase().replace('_', " ");
-    let mut bars = Vec::<Bar>::new();
+    let mut bars = Vec::<Bar<'_>>::new();
     for call in calls {
-        let (name, at) = (words(&call.operation), offset(call.record_time));
+        let (name, at) = (words(&call.operation), offset(call));
         let is_failure = CallFailure::ALL.iter().any(|it| it.as_str() == call.result);
         let problem = is_failure.then(|| words(&call.result));
         if let Some(bar) = bars.iter_mut().find(|it| it.name == name) {
@@ -140,8 +144,8 @@ fn operations<'a>(
     bars
 }
 
-impl Bar {
-    fn new(lane: &'static str, name: String, start: f64) -> Self {
+impl<'a> Bar<'a> {
+    fn new(lane: &'a str, name: String, start: f64) -> Self {
         Self {
             lane,
             name,
@@ -158,10 +162,10 @@ impl Bar {
         (self.end, self.problem) = (Some(at), problem.map(str::to_owned));
     }
 
-    fn shown(&self, saga: &Saga, total: f64) -> Value {
+    fn shown(&self, saga: &SagaView, total: f64) -> Value {
         let (took, is_running) = (
             self.end.unwrap_or(total) - self.start,
-            self.end.is_none() && is_live(saga),
+            self.end.is_none() && saga.is_live(),
         );
         let mut words = vec![self.name.clone()];
         words.extend((took > 0.0).then(|| duration(took)));
@@ -199,7 +203,7 @@ fn duration(seconds: f64) -> String {
 
 #[cfg(test)]
 mod tests {
-    use tercet_contracts::saga::v1::saga::Status;
+    use tercet_contracts::saga::v1::{Saga, SagaLogEntry, saga::Status};
 
     use super::*;
 
@@ -209,20 +213,25 @@ mod tests {
 
     #[test]
     fn retries_are_counted_as_the_saga_counts_them() {
-        let saga = Saga {
+        let saga = SagaView::from(Saga {
+            kind: "place-order".to_owned(),
+            definition_version: 1,
             status: Status::Running.into(),
             ..Saga::default()
-        };
-        let entry = |entry: &str, count| SagaLogEntry {
-            entry: entry.to_owned(),
-            step: "charge-payment".to_owned(),
-            detail: format!("command of charge-payment sent again ({count})"),
-            ..SagaLogEntry::default()
+        });
+        let entry = |entry: &str, count| {
+            SagaLogView::from(SagaLogEntry {
+                entry: entry.to_owned(),
+                step: "charge-payment".to_owned(),
+                detail: format!("command of charge-payment sent again ({count})"),
+                ..SagaLogEntry::default()
+            })
         };
         let mut log = vec![entry("STEP_STARTED", 0)];
         log.extend([1, 2, 4, 7].map(|it| entry("ASKED_AGAIN", it)));
-        let label = |log: &[SagaLogEntry]| {
-            of(&saga, log, &[], at(0))["lanes"][2]["bars"][0]["label"].clone()
+        let label = |log: &[SagaLogView]| {
+            of(&saga, log, &Outline::of_order(&saga), None, at(0))["lanes"][2]["bars"][0]["label"]
+                .clone()
         };
         assert_eq!(label(&log), "charge-payment · 7 retries · running");
         log[4] = entry("STEP_SUCCEEDED", 0);
@@ -231,23 +240,26 @@ mod tests {
 
     #[test]
     fn each_lane_has_its_durations_and_retries() {
-        let saga = Saga {
+        let saga = SagaView::from(Saga {
             kind: "place-order".to_owned(),
+            definition_version: 1,
             status: Status::Running.into(),
             create_time: Some(at(0).into()),
             ..Saga::default()
-        };
+        });
         let log = [
             (0, "STEP_STARTED", "reserve-stock"),
             (500, "STEP_SUCCEEDED", "reserve-stock"),
             (500, "STEP_STARTED", "charge-payment"),
             (1_500, "ASKED_AGAIN", "charge-payment"),
         ];
-        let log = log.map(|(ms, entry, step)| SagaLogEntry {
-            time: Some(at(ms).into()),
-            entry: entry.to_owned(),
-            step: step.to_owned(),
-            ..SagaLogEntry::default()
+        let log = log.map(|(ms, entry, step)| {
+            SagaLogView::from(SagaLogEntry {
+                time: Some(at(ms).into()),
+                entry: entry.to_owned(),
+                step: step.to_owned(),
+                ..SagaLogEntry::default()
+            })
         });
         // The last one belongs to another saga.
         let calls = [1_000, 1_600, 9_000].map(|ms| GatewayCall {
@@ -258,7 +270,13 @@ mod tests {
         });
         let bar = |label, x: f64, width: f64, retries: &[f64], tone| json!([{ "label": label, "x": x, "width": width, "retries": retries, "tone": tone }]);
         assert_eq!(
-            of(&saga, &log, &calls, at(2_000))["lanes"],
+            of(
+                &saga,
+                &log,
+                &Outline::of_order(&saga),
+                Some(&calls),
+                at(2_000)
+            )["lanes"],
             json!([
                 { "name": "order-service", "bars": bar("saga place-order · 2.0 s · running", 0.0, 100.0, &[], "warn") },
                 { "name": "inventory-service", "bars": bar("reserve-stock · 500 ms", 0.0, 25.0, &[], "good") },

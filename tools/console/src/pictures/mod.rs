@@ -2,13 +2,8 @@
 
 pub(crate) mod charts;
 pub(crate) mod lanes;
+pub(crate) mod outline;
 pub(crate) mod steps;
-
-use tercet_contracts::saga::v1::{Saga, saga::Status};
-
-fn is_live(saga: &Saga) -> bool {
-    matches!(saga.status(), Status::Running | Status::Compensating)
-}
 
 /// `part` of `whole` in percent, with two decimals.
 fn percent(part: f64, whole: f64) -> f64 {

@@ -1,11 +1,11 @@
-//! A saga's steps and undos from its definition, each with its state from the saga's log.
+//! A saga's steps and undos from its outline, each with its state from the saga's log.
 
 use serde_json::{Value, json};
-use tercet_contracts::saga::v1::{Direction, Saga, SagaLogEntry, saga::Status};
-use tercet_order_model::saga::{Class, StepInfo};
-use tercet_saga::Entry;
+use tercet_client::view::{SagaLogView, SagaView};
+use tercet_contracts::saga::v1::saga::Status;
+use tercet_saga::{Class, Direction, Entry};
 
-use super::is_live;
+use super::outline::{Outline, Step};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Progress {
@@ -40,9 +40,9 @@ impl Progress {
     }
 }
 
-/// A row for each step. Empty if this program does not have the saga's definition.
-pub(crate) fn of(saga: &Saga, log: &[SagaLogEntry]) -> Vec<Value> {
-    let row = |(step, forward, undo): (&StepInfo, Progress, Option<Progress>)| {
+/// A row for each step.
+pub(crate) fn of(saga: &SagaView, log: &[SagaLogView], outline: &Outline<'_>) -> Vec<Value> {
+    let row = |(step, forward, undo): (&Step<'_>, Progress, Option<Progress>)| {
         let node = |progress: Progress| {
             let (state, tone) = progress.shown();
             let is_current = matches!(progress, Progress::Running | Progress::Stuck);
@@ -56,16 +56,18 @@ pub(crate) fn of(saga: &Saga, log: &[SagaLogEntry]) -> Vec<Value> {
             "undo": undo.map(node),
         })
     };
-    progress(saga, log).into_iter().map(row).collect()
+    progress(saga, log, outline).into_iter().map(row).collect()
 }
 
-fn progress(
-    saga: &Saga,
-    log: &[SagaLogEntry],
-) -> Vec<(&'static StepInfo, Progress, Option<Progress>)> {
-    let can_compensate = StepInfo::find(&saga.step).is_some_and(|it| it.class != Class::Retriable);
-    let version = saga.definition_version.try_into().unwrap_or_default();
-    let steps = StepInfo::of_saga(&saga.kind, version).map(|step| {
+fn progress<'a>(
+    saga: &SagaView,
+    log: &[SagaLogView],
+    outline: &'a Outline<'a>,
+) -> Vec<(&'a Step<'a>, Progress, Option<Progress>)> {
+    let can_compensate = outline
+        .step(&saga.step)
+        .is_some_and(|step| step.class != Class::Retriable);
+    let steps = outline.steps.iter().map(|step| {
         let known = |direction| known(saga, log, step.name, direction);
         let forward = known(Direction::Forward).unwrap_or(match saga.status() {
             Status::Running => Progress::ToCome,
@@ -76,15 +78,20 @@ fn progress(
             (Status::Compensating, Progress::Done | Progress::Unknown) => Progress::ToCome,
             _ => Progress::NotRun,
         });
-        (step, forward, step.has_undo().then_some(undo))
+        (step, forward, step.has_undo.then_some(undo))
     });
     steps.collect()
 }
 
 /// The saga's row says what is outstanding, and its log what has ended.
-fn known(saga: &Saga, log: &[SagaLogEntry], step: &str, direction: Direction) -> Option<Progress> {
-    if (saga.step.as_str(), saga.direction()) == (step, direction) {
-        match (is_live(saga), saga.stuck_reason.is_empty()) {
+fn known(
+    saga: &SagaView,
+    log: &[SagaLogView],
+    step: &str,
+    direction: Direction,
+) -> Option<Progress> {
+    if saga.step == step && saga.direction == direction.as_str() {
+        match (saga.is_live(), saga.stuck_reason.is_empty()) {
             (true, true) => return Some(Progress::Running),
             (true, false) => return Some(Progress::Stuck),
             (false, _) if saga.status() == Status::Failed => return Some(Progress::Closed),
@@ -105,6 +112,8 @@ fn known(saga: &Saga, log: &[SagaLogEntry], step: &str, direction: Direction) ->
 
 #[cfg(test)]
 mod tests {
+    use tercet_contracts::saga::v1::{Direction, Saga, SagaLogEntry};
+
     use super::{Progress::*, *};
 
     fn drawn(
@@ -127,8 +136,9 @@ mod tests {
             step: (*step).to_owned(),
             ..SagaLogEntry::default()
         };
-        let log: Vec<_> = log.iter().map(entry).collect();
-        progress(&saga, &log)
+        let log: Vec<_> = log.iter().map(entry).map(Into::into).collect();
+        let saga = SagaView::from(saga);
+        progress(&saga, &log, &Outline::of_order(&saga))
             .into_iter()
             .map(|(_, step, undo)| (step, undo))
             .collect()
