@@ -1,7 +1,11 @@
 #![doc = include_str!("../README.md")]
 #![warn(missing_docs)]
 
+mod redact;
+
 use std::{error::Error, iter::successors};
+
+pub use redact::redact;
 
 /// `error` and all its causes, separated by colons.
 pub fn chain(error: &dyn Error) -> String {
