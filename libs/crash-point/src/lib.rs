@@ -2,12 +2,14 @@
 #![warn(missing_docs)]
 
 mod compat;
+mod halt;
 mod trigger;
 
 use std::sync::LazyLock;
 
 #[allow(deprecated, reason = "the former name keeps working")]
 pub use compat::close;
+pub use halt::halt_this_thread_after;
 use opentelemetry::{KeyValue, global, metrics::Counter};
 use sqlx::{Postgres, Transaction};
 use trigger::Side;
@@ -61,7 +63,10 @@ pub async fn commit<T, E: From<sqlx::Error>>(
 /// Awaits an action that other processes can observe, such as a call or a message.
 pub async fn around<T>(name: &'static str, action: impl Future<Output = T>) -> T {
     reached(name, Side::Before);
+    halt::wait_if_halted().await;
     let result = action.await;
+    halt::passed(name);
+    halt::wait_if_halted().await;
     reached(name, Side::After);
     result
 }
