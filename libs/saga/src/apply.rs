@@ -43,6 +43,11 @@ impl<S: Saga> Outstanding<'_, S> {
                 self.next.mark_stuck(&why, "reported by the participant");
             }
             Verdict::Succeeded => self.succeeded(reply),
+            Verdict::Refused(failure)
+                if reply.may_have_taken_effect() && self.next.may_give_up(self.step) =>
+            {
+                self.give_up(failure);
+            }
             Verdict::Refused(failure) => self.refused(failure),
         }
         Judgement::Applied
@@ -96,7 +101,7 @@ impl<S: Saga> Outstanding<'_, S> {
             Direction::Forward => {
                 let detail = format!("{name} succeeded");
                 self.next.log(Entry::StepSucceeded, detail);
-                self.next.learn(reply);
+                self.next.learn(name, reply);
                 self.next.run_from(self.index + 1);
             }
             Direction::Backward => {

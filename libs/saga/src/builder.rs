@@ -241,8 +241,11 @@ impl<'a, S: Saga> TransitionBuilder<'a, S> {
             }
             _ => return false,
         };
+        let Some(command_id) = self.instance.command_id.clone() else {
+            return false;
+        };
         self.effects.push(Effect::Send(SendCommand {
-            command_id: command_id(self.instance.saga_id, step.name, direction),
+            command_id,
             step: step.name,
             direction,
             epoch: self.instance.epoch,
@@ -252,9 +255,9 @@ impl<'a, S: Saga> TransitionBuilder<'a, S> {
         true
     }
 
-    pub(crate) fn learn(&mut self, reply: &S::Reply) {
+    pub(crate) fn learn(&mut self, step: &str, reply: &S::Reply) {
         let mut data = self.instance.current().clone();
-        S::learn(&mut data, reply);
+        S::learn_from(step, &mut data, reply);
         self.instance.learned = (data != self.instance.data).then_some(data);
     }
 

@@ -16,6 +16,7 @@ pub struct Definition<S: Saga> {
     steps: Vec<Step<S>>,
     hash: String,
     timing: Timing,
+    pub(crate) replaces_refused_commands: bool,
 }
 
 /// Name, version and hash of a definition. Only the definition that a row names continues it.
@@ -42,6 +43,7 @@ impl<S: Saga> Definition<S> {
             hash: rules::hash(&steps),
             steps,
             timing,
+            replaces_refused_commands: false,
         };
         definition.check_budgets()?;
         Ok(definition)
@@ -54,6 +56,18 @@ impl<S: Saga> Definition<S> {
         }
         rules::waits(&self.steps)?;
         Ok(self)
+    }
+
+    /// Lets an operator's retry send a new command in place of one that was refused after the pivot. A participant
+    /// answers a repeated command with its stored refusal, so only a new one runs its handler again. In the new
+    /// command's id, the step is `{step}--retry-{n}`.
+    ///
+    /// Not for a saga whose participants report [`Notice::Stuck`](crate::Notice::Stuck) after the pivot: that command
+    /// is still open, and would run beside the new one.
+    #[must_use]
+    pub fn replacing_refused_commands(mut self) -> Self {
+        self.replaces_refused_commands = true;
+        self
     }
 
     /// No budget is spent before its step starts.
@@ -104,7 +118,8 @@ impl<S: Saga> Definition<S> {
         limits.fold(Duration::ZERO, Duration::saturating_add)
     }
 
-    pub(crate) fn steps(&self) -> &[Step<S>] {
+    /// The steps, in order.
+    pub fn steps(&self) -> &[Step<S>] {
         &self.steps
     }
 

@@ -30,6 +30,7 @@ pub use input::{
     SendFailure, TIME_IS_UP,
 };
 pub use instance::{Direction, Failure, Instance, Status, Wait, command_id};
+pub use operator::RETRY_INFIX;
 pub use retry::{Jitter, Timing};
 pub use step::{Class, Notice, Reply, Saga, Step, Verdict};
-pub use transition::{advance, start};
+pub use transition::{advance, skip, start};

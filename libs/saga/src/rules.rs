@@ -9,6 +9,9 @@ use crate::{
     step::{Action, Class, Saga, Step, Undo, WaitLimit},
 };
 
+/// Participants reject a longer step.
+pub(crate) const NAME_LEN_MAX: usize = 63;
+
 /// Names are kebab-case and unique, there is a step, and versions count from 1.
 pub(crate) fn names<S: Saga>(steps: &[Step<S>]) -> Result<(), DefinitionError> {
     if S::VERSION == 0 {
@@ -40,7 +43,7 @@ fn is_kebab_case(name: &str) -> bool {
             && w.bytes()
                 .all(|b| b.is_ascii_lowercase() || b.is_ascii_digit())
     };
-    name.len() <= 63 && name.split('-').all(word)
+    name.len() <= NAME_LEN_MAX && name.split('-').all(word)
 }
 
 /// Compensatable steps, then at most one pivot, then retriable steps.

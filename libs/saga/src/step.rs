@@ -35,6 +35,11 @@ pub trait Saga: Send + Sync + 'static + Sized {
     /// answered.
     fn learn(_data: &mut Self::Data, _reply: &Self::Reply) {}
 
+    /// [`learn`](Self::learn) with the name of the step that has replied. Implement one of the two.
+    fn learn_from(_step: &str, data: &mut Self::Data, reply: &Self::Reply) {
+        Self::learn(data, reply);
+    }
+
     /// Runs in the transaction that finishes the saga as compensated.
     fn compensated(_data: &Self::Data, _failure: &Failure) -> Option<Self::Local> {
         None
@@ -50,6 +55,12 @@ pub trait Saga: Send + Sync + 'static + Sized {
 pub trait Reply: Clone + fmt::Debug + Send {
     /// Its meaning to the saga. The reply to a finished undo is [`Verdict::Succeeded`].
     fn verdict(&self) -> Verdict;
+
+    /// For a refusal before the pivot: whether an earlier attempt may have taken effect, for example a call that
+    /// timed out. Then the refused step is undone too.
+    fn may_have_taken_effect(&self) -> bool {
+        false
+    }
 }
 
 /// The meaning of a reply to the saga. It is itself a [`Reply`], for sagas that need no type of their own.
@@ -240,6 +251,14 @@ impl<S: Saga> Step<S> {
     /// Whether the step runs in the saga's own database instead of sending a command.
     pub fn is_local(&self) -> bool {
         matches!(self.forward, Action::Local(_))
+    }
+
+    /// The command that the step sends for this data. `None` if it is local.
+    pub fn command(&self, data: &S::Data) -> Option<S::Command> {
+        match self.forward {
+            Action::Command(command) => Some(command(data)),
+            Action::Local(_) => None,
+        }
     }
 
     /// Whether a command or a local step undoes it.

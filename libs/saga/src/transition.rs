@@ -60,6 +60,45 @@ pub fn advance<S: Saga>(
     now: OffsetDateTime,
     jitter: Jitter,
 ) -> Result<Transition<S>, Unrunnable> {
+    change(definition, instance, now, jitter, |saga| {
+        Ok(match input {
+            Input::Outcome { command_id, reply } => saga.outcome(&command_id, &reply),
+            Input::Acked { command_id } => saga.acked(&command_id),
+            Input::SendFailed { command_id, kind } => saga.send_failed(&command_id, kind),
+            Input::StaleEpoch {
+                command_id,
+                highest,
+            } => saga.stale_epoch(&command_id, highest)?,
+            Input::AlreadyUndone { command_id } => saga.already_undone(&command_id),
+            Input::Timer => saga.timer()?,
+            Input::Resume => saga.resume()?,
+            Input::Cancel(failure) => saga.cancel(failure),
+            Input::Retry { actor } => saga.retry(&actor)?,
+            Input::Close(closing) => saga.close(closing),
+        })
+    })
+}
+
+/// Continues without the outstanding step, for the operator `actor`. [`Judgement::TooEarly`] unless the saga is stuck
+/// after its pivot: up to the pivot it compensates instead, and without an undo it would not be undone.
+pub fn skip<S: Saga>(
+    definition: &Definition<S>,
+    instance: &Instance<S::Data>,
+    actor: &str,
+    now: OffsetDateTime,
+) -> Result<Transition<S>, Unrunnable> {
+    change(definition, instance, now, Jitter::NONE, |saga| {
+        Ok(saga.skip(actor))
+    })
+}
+
+fn change<S: Saga>(
+    definition: &Definition<S>,
+    instance: &Instance<S::Data>,
+    now: OffsetDateTime,
+    jitter: Jitter,
+    apply: impl FnOnce(&mut Outstanding<'_, S>) -> Result<Judgement, Unrunnable>,
+) -> Result<Transition<S>, Unrunnable> {
     let (index, step) = definition
         .find(&instance.step)
         .ok_or_else(|| Unrunnable::StepUnknown {
@@ -70,21 +109,7 @@ pub fn advance<S: Saga>(
     }
     let next = TransitionBuilder::new(definition, instance.clone(), now, jitter);
     let mut saga = Outstanding { next, index, step };
-    let judgement = match input {
-        Input::Outcome { command_id, reply } => saga.outcome(&command_id, &reply),
-        Input::Acked { command_id } => saga.acked(&command_id),
-        Input::SendFailed { command_id, kind } => saga.send_failed(&command_id, kind),
-        Input::StaleEpoch {
-            command_id,
-            highest,
-        } => saga.stale_epoch(&command_id, highest)?,
-        Input::AlreadyUndone { command_id } => saga.already_undone(&command_id),
-        Input::Timer => saga.timer()?,
-        Input::Resume => saga.resume()?,
-        Input::Cancel(failure) => saga.cancel(failure),
-        Input::Retry { actor } => saga.retry(&actor)?,
-        Input::Close(closing) => saga.close(closing),
-    };
+    let judgement = apply(&mut saga)?;
     let mut transition = saga.next.build(judgement);
     if transition.instance != *instance {
         transition.instance.version += 1;
