@@ -17,11 +17,12 @@ use crate::{
     error::Error,
     intervention::Intervention,
     options::EngineOptions,
+    outline::Outline,
     participants::{OutcomeEvent, Participants, SagaRef},
     parts::Parts,
     registry::{AfterCommit, Kind, Registered, Registry},
-    store,
-    transitions::{NewSaga, Started, Transitions, intervene},
+    store::{self, Asking, Request},
+    transitions::{NewSaga, Operation, Started, Transitions, intervene},
 };
 
 /// Runs the sagas of one database: all kinds that are registered with it. Cheap to clone.
@@ -234,7 +235,8 @@ impl<S, P> Engine<S, P> {
     }
 
     /// Stores the hash of each registered definition's steps, or compares it with the stored one. Call it
-    /// before [`run`](Self::run): otherwise changed steps could continue sagas that the old ones started.
+    /// before [`run`](Self::run): otherwise changed steps could continue sagas that the old ones started. It also
+    /// warns of live sagas whose version is not registered, and tries those again whose rows could not be read.
     ///
     /// # Errors
     /// [`Error::StepsChanged`]: raise [`Saga::VERSION`], and register the old steps beside the new ones.
@@ -244,7 +246,7 @@ impl<S, P> Engine<S, P> {
             for definition in parts.transitions.registry.definitions() {
                 store::register(&parts.pool, definition).await?;
             }
-            Ok(())
+            parts.timers.take_over().await
         };
         self.parts.tasks.transaction(register).await
     }
@@ -312,13 +314,21 @@ impl<S, P> Engine<S, P> {
 
     /// Delivers an outcome to its saga, of any kind: inbox row, transition and local steps are one
     /// transaction, shared with other outcomes that wait at this moment. The next command is sent after the
-    /// commit.
+    /// commit. If this engine cannot run the saga, it makes it due, so that one that can asks for the outcome again.
     ///
     /// # Errors
     /// Transient ones: try again. [`Error::Unreadable`]: never again.
     pub async fn outcome(&self, outcome: OutcomeEvent) -> Result<Delivery, Error> {
         self.parts.gate.window().event_arrived(Instant::now());
-        self.parts.outcomes.submit(outcome).await
+        let saga_id = outcome.saga_id;
+        let command_id = outcome.command_id.clone();
+        let delivery = self.parts.outcomes.submit(outcome).await?;
+        if matches!(delivery, Delivery::OtherSteps | Delivery::Unrunnable) {
+            let parts = Arc::clone(&self.parts);
+            let hand_over = async move { parts.timers.hand_over(saga_id, command_id).await };
+            self.parts.tasks.transaction(hand_over).await?;
+        }
+        Ok(delivery)
     }
 
     /// Sends a saga's outstanding command again now, for example because an operator discarded the event with
@@ -328,8 +338,13 @@ impl<S, P> Engine<S, P> {
     /// The database is unavailable.
     pub async fn ask_now(&self, saga_id: Uuid, command_id: &str) -> Result<(), Error> {
         let (parts, command_id) = (Arc::clone(&self.parts), command_id.to_owned());
-        let ask = async move { parts.timers.ask_now(saga_id, &command_id).await };
-        self.parts.tasks.transaction(ask).await
+        let ask = async move {
+            parts
+                .timers
+                .ask_now(saga_id, &command_id, Asking::Once)
+                .await
+        };
+        self.parts.tasks.transaction(ask).await.map(drop)
     }
 
     /// Applies an operator's intervention, and records who requested it and why. The same request is refused
@@ -339,10 +354,45 @@ impl<S, P> Engine<S, P> {
     /// [`Error::Refused`] says why it is not possible. Or there is no such saga, or its row cannot be run
     /// here.
     pub async fn intervene(&self, intervention: Intervention) -> Result<(), Error> {
+        let (request, operation) = intervention.into_parts();
+        self.operate(request, operation).await
+    }
+
+    /// Continues a saga that is stuck after its pivot without that one step, and records it as
+    /// [`intervene`](Self::intervene) does. The step has no result.
+    ///
+    /// # Errors
+    /// Those of [`intervene`](Self::intervene).
+    pub async fn skip(
+        &self,
+        saga_id: Uuid,
+        expected_version: i64,
+        actor: &str,
+        reason: &str,
+    ) -> Result<(), Error> {
+        let request = Request {
+            saga_id,
+            expected_version,
+            actor: actor.to_owned(),
+            reason: reason.to_owned(),
+        };
+        self.operate(request, Operation::Skip).await
+    }
+
+    /// The steps of a saga, and what an operator may do with it.
+    ///
+    /// # Errors
+    /// There is no such saga, or its row cannot be run here.
+    pub async fn outline(&self, saga_id: Uuid) -> Result<Outline, Error> {
+        let row = store::read(&mut *self.parts.pool.acquire().await?, saga_id).await?;
+        self.registry().kind_of(&row)?.outline(row)
+    }
+
+    async fn operate(&self, request: Request, operation: Operation) -> Result<(), Error> {
         let parts = Arc::clone(&self.parts);
         let transaction = async move {
             let mut tx = parts.pool.begin().await?;
-            let applied = intervene(&parts.transitions, &mut tx, intervention).await;
+            let applied = intervene(&parts.transitions, &mut tx, request, operation).await;
             let applied = commit("saga.intervene", tx, applied).await?;
             parts.transitions.follow_up(applied);
             Ok(())
@@ -359,7 +409,8 @@ impl<S, P> Engine<S, P> {
         conn: &mut PgConnection,
         intervention: Intervention,
     ) -> Result<FollowUp<S>, Error> {
-        let applied = intervene(&self.parts.transitions, conn, intervention).await;
+        let (request, operation) = intervention.into_parts();
+        let applied = intervene(&self.parts.transitions, conn, request, operation).await;
         applied.map(FollowUp::new)
     }
 

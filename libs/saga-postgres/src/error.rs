@@ -40,6 +40,15 @@ pub enum Error {
         /// The subject.
         subject_id: Uuid,
     },
+    /// The saga's data is over the limit of the table `sagas`.
+    #[error(
+        "the saga's data has {bytes} bytes as JSON, and the limit is 4096: store large values in a table of your own, \
+         and give the saga their id"
+    )]
+    DataTooLarge {
+        /// As PostgreSQL writes it.
+        bytes: usize,
+    },
     /// The engine was built without this kind of saga.
     #[error("saga kind {kind} is not registered with this engine: add it to the engine's builder")]
     NotRegistered {
@@ -165,6 +174,7 @@ impl Error {
             | Self::Aborted(_) => true,
             Self::Unknown { .. }
             | Self::SubjectBusy { .. }
+            | Self::DataTooLarge { .. }
             | Self::NotRegistered { .. }
             | Self::UnknownDefinition { .. }
             | Self::StepsChanged { .. }

@@ -67,6 +67,8 @@ pub enum Refusal {
     PastPivot,
     /// It is not stuck and may still finish.
     NotStuck,
+    /// It is not at a step after its pivot.
+    NotSkippable,
 }
 
 impl fmt::Display for Refusal {
@@ -84,6 +86,7 @@ impl fmt::Display for Refusal {
                 f.write_str("its pivot is outstanding or done, so it can no longer be compensated")
             }
             Self::NotStuck => f.write_str("it is not stuck and may still finish"),
+            Self::NotSkippable => f.write_str("only a step after the pivot can be skipped"),
         }
     }
 }

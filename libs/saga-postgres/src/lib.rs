@@ -10,6 +10,7 @@ mod error;
 mod intervention;
 mod metrics;
 mod options;
+mod outline;
 mod parking;
 mod participants;
 mod parts;
@@ -29,11 +30,12 @@ pub use engine::{AnyKind, Engine, EngineBuilder, FollowUp, Starting};
 pub use error::Error;
 pub use intervention::{Action, Intervention, Refusal};
 pub use options::EngineOptions;
+pub use outline::{Outline, StepOutline};
 pub use participants::{
     Ack, BoxError, LocalStep, OnCommit, OtherVersion, OutcomeEvent, Outgoing, Participants,
     ParticipantsFn, ReadError, SagaRef, SendError, Stuck, participants_fn,
 };
-pub use store::{CORRUPT_ROW, UNKNOWN_DEFINITION};
+pub use store::{CORRUPT_ROW, STEP_ERROR, STEP_SKIPPED, UNKNOWN_DEFINITION};
 pub use tercet_inbox::INBOX_SCHEMA;
 pub use transitions::NewSaga;
 

@@ -24,7 +24,7 @@ use crate::{
     registry::Registry,
     sender::Sender,
     tasks::Tasks,
-    timers::Timers,
+    timers::{HandedOver, Timers},
     transitions::{Outcomes, Transitions},
 };
 
@@ -73,6 +73,7 @@ impl Parts {
             options,
             transitions: Arc::clone(&transitions),
             sender: Arc::clone(&sender),
+            handed_over: HandedOver::default(),
         };
         Self {
             pool,

@@ -6,7 +6,7 @@ use std::{
 };
 
 use tercet_crash_point::around;
-use tercet_error_chain::chain;
+use tercet_error_chain::{chain, redact};
 use tercet_saga::{Input, SendFailure};
 use tokio::{
     sync::{OwnedSemaphorePermit, Semaphore},
@@ -24,6 +24,7 @@ use crate::{
     parking::Unreachable,
     participants::{Ack, OutcomeEvent, SendError},
     queue::Queue,
+    store::SendFault,
     tasks::Tasks,
     transitions::{Answers, Outcomes, Queued, Transitions},
 };
@@ -170,6 +171,11 @@ impl Sender {
             tracing::info!(tercet.command.id = command_id, %error, "command not acknowledged");
         }
         let command = command_id.clone();
+        // Not an outage: that is no error of this step, and would add a line to every saga.
+        let mut error_text = match &answer {
+            Err(SendError::NoAck(text) | SendError::Rejected(text)) => Some(redact(text)),
+            _ => None,
+        };
         let input = match answer {
             Ok(Ack::Accepted | Ack::InProgress) => Input::Acked { command_id },
             Err(error) => input_of(command_id, error),
@@ -178,13 +184,19 @@ impl Sender {
                 // An invalid ack counts as none.
                 Err(error @ Error::Unreadable { .. }) => {
                     not_saved(&command, &error);
+                    error_text = Some(redact(&chain(&error)));
                     let kind = SendFailure::NoAck;
                     Input::SendFailed { command_id, kind }
                 }
                 Err(error) => return not_saved(&command, &error),
             },
         };
-        if let Err(error) = self.answers.submit(saga_id, input).await {
+        let fault = error_text.map(|text| SendFault {
+            saga_id,
+            command_id: command.clone(),
+            text,
+        });
+        if let Err(error) = self.answers.submit(saga_id, input, fault).await {
             not_saved(&command, &error);
         }
     }
@@ -210,7 +222,7 @@ fn input_of(command_id: String, error: SendError) -> Input<&'static OutcomeEvent
         SendError::AlreadyUndone => return Input::AlreadyUndone { command_id },
         SendError::NoAck(_) => SendFailure::NoAck,
         SendError::CannotConnect(_) => SendFailure::CannotConnect,
-        SendError::Rejected(why) => SendFailure::Rejected(why),
+        SendError::Rejected(why) => SendFailure::Rejected(redact(&why)),
     };
     Input::SendFailed { command_id, kind }
 }

@@ -1,8 +1,10 @@
 //! Sagas as operators see them. Reads only; to change one, see [`Intervention`](crate::Intervention).
 
+mod details;
 mod search;
 mod view;
 
+pub use details::{Details, details, results};
 pub use search::{Filter, Selection, Sort, StuckGroup, count, list, lock, search, stuck_groups};
 pub use view::{
     InterventionView, LogLine, SagaView, find, interventions, log, log_end, resends, timeline,

@@ -2,6 +2,7 @@
 
 use std::{collections::BTreeMap, error::Error, fmt, future::Future};
 
+use serde_json::Value;
 use sqlx::PgConnection;
 use tercet_saga::{Direction, Saga};
 use tracing::{Instrument as _, Span};
@@ -32,6 +33,17 @@ pub trait Participants<S: Saga>: Send + Sync + 'static {
     /// Those of `read`.
     fn read_for(&self, outcome: &OutcomeEvent, _data: &S::Data) -> Result<S::Reply, ReadError> {
         self.read(outcome)
+    }
+
+    /// What to keep of the reply of a step that has succeeded. [`admin::results`](crate::admin::results) returns it by
+    /// the step's name, from the transaction that applies the reply on.
+    fn result_of(&self, _reply: &S::Reply) -> Option<Value> {
+        None
+    }
+
+    /// The name of the participant that gets this command, for an [`Outline`](crate::Outline).
+    fn participant_of(&self, _command: &S::Command) -> Option<&'static str> {
+        None
     }
 
     /// Runs a local step inside the transaction that saves the transition. The saga's row is locked.

@@ -2,6 +2,7 @@
 
 use std::{fmt, marker::PhantomData};
 
+use serde_json::Value;
 use sqlx::PgConnection;
 use tercet_saga::Saga;
 use tracing::Span;
@@ -43,6 +44,14 @@ where
 
     fn read_for(&self, outcome: &OutcomeEvent, data: &S::Data) -> Result<S::Reply, ReadError> {
         self.participants.read_for(outcome, data)
+    }
+
+    fn result_of(&self, reply: &S::Reply) -> Option<Value> {
+        self.participants.result_of(reply)
+    }
+
+    fn participant_of(&self, command: &S::Command) -> Option<&'static str> {
+        self.participants.participant_of(command)
     }
 
     async fn stuck(&self, conn: &mut PgConnection, stuck: &Stuck) -> Result<OnCommit, BoxError> {

@@ -16,6 +16,7 @@ use tracing::Span;
 
 use crate::{
     error::Error,
+    outline::Outline,
     participants::{Ack, BoxError, OnCommit, OutcomeEvent, SagaRef, SendError, Stuck},
     store::{SagaRow, Save},
 };
@@ -43,6 +44,11 @@ pub(crate) trait Kind: Send + Sync {
     /// The transition by `input` of the saga of this row. Changes nothing yet.
     fn advance(self: Arc<Self>, row: SagaRow, input: Input<&OutcomeEvent>)
     -> Result<Change, Error>;
+
+    /// The transition of an operator's skip. Changes nothing yet.
+    fn skip(self: Arc<Self>, row: SagaRow, actor: &str) -> Result<Change, Error>;
+
+    fn outline(&self, row: SagaRow) -> Result<Outline, Error>;
 
     /// Runs local steps of this kind, in the transaction that saves their transitions.
     fn run_local_steps<'a>(

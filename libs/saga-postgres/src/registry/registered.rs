@@ -9,8 +9,8 @@ use futures::{FutureExt as _, future::BoxFuture};
 use serde_json::Value;
 use sqlx::PgConnection;
 use tercet_saga::{
-    Definition, DefinitionId, Effect, Entry, Input, Instance, Jitter, LogEntry, Saga, SendCommand,
-    SendFailure, Timing, Transition, advance, start,
+    Class, Definition, DefinitionId, Direction, Effect, Entry, Input, Instance, Jitter, LogEntry,
+    Saga, SendCommand, SendFailure, Timing, Transition, Unrunnable, advance, skip, start,
 };
 use time::OffsetDateTime;
 use tokio::time::Instant;
@@ -19,11 +19,13 @@ use tracing::Span;
 use super::kind::{AfterCommit, Change, Command, Kind, LocalSteps};
 use crate::{
     error::Error,
+    intervention::Refusal,
+    outline::Outline,
     parking::{PARKED_MAX, Retries},
     participants::{
         BoxError, LocalStep, OnCommit, OutcomeEvent, Outgoing, Participants, SagaRef, Stuck,
     },
-    store::{SagaRow, Save, State},
+    store::{Note, STEP_RESULT, STEP_SKIPPED, SagaRow, Save, State},
 };
 
 pub(crate) struct Registered<S: Saga, P> {
@@ -58,6 +60,27 @@ impl<S: Saga, P: Participants<S>> Registered<S, P> {
         }
     }
 
+    /// [`change`](Self::change) for a saga that exists.
+    fn change_from(
+        self: Arc<Self>,
+        stored: &Stored<S>,
+        mut transition: Transition<S>,
+        note: Option<Note>,
+    ) -> Result<Change, Error> {
+        let before = &stored.before;
+        if stored.was_quarantined {
+            transition.log.insert(0, end_of_quarantine(before));
+        }
+        let was_asleep = self.definition.is_asleep(before);
+        let mut change =
+            self.change(stored.saga.clone(), before.version, transition, stored.now)?;
+        change.after_commit.was_asleep = was_asleep;
+        if let Some(save) = &mut change.save {
+            save.note = note;
+        }
+        Ok(change)
+    }
+
     /// The transition without its types. `version` is that of the saga before it.
     fn change(
         self: Arc<Self>,
@@ -87,6 +110,7 @@ impl<S: Saga, P: Participants<S>> Registered<S, P> {
             learned: learned.as_ref().map(serde_json::to_value).transpose()?,
             is_asleep,
             log,
+            note: None,
             instance,
         };
         let (mut locals, mut command, mut finished) = (Vec::new(), None, None);
@@ -183,35 +207,52 @@ impl<S: Saga, P: Participants<S>> Kind for Registered<S, P> {
         row: SagaRow,
         input: Input<&OutcomeEvent>,
     ) -> Result<Change, Error> {
-        let (saga, now) = (row.saga, row.now);
-        let state @ State {
-            was_quarantined, ..
-        } = row.state?;
-        let before = state.typed::<S::Data>()?;
+        let stored = Stored::<S>::read(row)?;
         let input = input.try_map(|outcome| {
-            let reply = self.participants.read_for(outcome, &before.data);
+            let reply = self.participants.read_for(outcome, &stored.before.data);
             reply.map_err(|source| Error::Unreadable {
                 event_id: outcome.event_id,
                 source,
             })
         })?;
+        let (is_outcome, result) = match &input {
+            Input::Outcome { reply, .. } => (true, self.participants.result_of(reply)),
+            _ => (false, None),
+        };
         let jitter = Jitter::new(rand::random());
-        let is_outcome = matches!(input, Input::Outcome { .. });
-        let mut transition = advance(self.definition_for(&input), &before, input, now, jitter)
-            .map_err(|source| Error::Unrunnable {
-                saga_id: saga.saga_id,
-                source,
-            })?;
-        if was_quarantined {
-            transition.log.insert(0, end_of_quarantine(&before));
-        }
-        let was_asleep = self.definition.is_asleep(&before);
-        let has_moved = transition.instance.command_id != before.command_id;
-        let mut change = self.change(saga, before.version, transition, now)?;
+        let definition = self.definition_for(&input);
+        let transition = advance(definition, &stored.before, input, stored.now, jitter);
+        let transition = transition.map_err(|source| stored.unrunnable(source))?;
+        let has_succeeded = (transition.log.iter()).any(|line| line.entry == Entry::StepSucceeded);
+        let result = result.filter(|_| has_succeeded);
+        let note = result.map(|result| stored.note(STEP_RESULT, result.to_string()));
+        let has_moved = transition.instance.command_id != stored.before.command_id;
+        let mut change = self.change_from(&stored, transition, note)?;
         let is_answered = is_outcome && (has_moved || change.after_commit.is_asleep);
-        change.after_commit.was_asleep = was_asleep;
-        change.after_commit.answered = is_answered.then_some(before.step);
+        change.after_commit.answered = is_answered.then_some(stored.before.step);
         Ok(change)
+    }
+
+    fn skip(self: Arc<Self>, row: SagaRow, actor: &str) -> Result<Change, Error> {
+        let stored = Stored::<S>::read(row)?;
+        let saga = &stored.before;
+        let is_after_pivot = saga.direction == Direction::Forward
+            && (self.definition.outline()).any(|step| step == (&saga.step, Class::Retriable));
+        if saga.status.is_live() && !is_after_pivot {
+            return Err(Error::Refused {
+                saga_id: saga.saga_id,
+                refusal: Refusal::NotSkippable,
+            });
+        }
+        let transition = skip(&self.definition, saga, actor, stored.now);
+        let transition = transition.map_err(|source| stored.unrunnable(source))?;
+        let note = stored.note(STEP_SKIPPED, format!("{} is left out", saga.step));
+        self.change_from(&stored, transition, Some(note))
+    }
+
+    fn outline(&self, row: SagaRow) -> Result<Outline, Error> {
+        let saga = Stored::<S>::read(row)?.before;
+        Ok(Outline::new(&self.definition, &self.participants, &saga))
     }
 
     fn run_local_steps<'a>(
@@ -255,6 +296,48 @@ impl<S: Saga, P: Participants<S>> Kind for Registered<S, P> {
 
     fn committed(&self) {
         self.participants.committed();
+    }
+}
+
+/// A saga's row with the types of its definition.
+struct Stored<S: Saga> {
+    saga: SagaRef,
+    before: Instance<S::Data>,
+    now: OffsetDateTime,
+    was_quarantined: bool,
+}
+
+impl<S: Saga> Stored<S> {
+    fn read(row: SagaRow) -> Result<Self, Error> {
+        let state @ State {
+            was_quarantined, ..
+        } = row.state?;
+        let mut before = state.typed::<S::Data>()?;
+        // The quarantine may have moved the timer beyond the step's deadline, and the outcome may have come in time.
+        // So the timer counts as one that no engine has fired: the saga then asks before it gives up.
+        if was_quarantined && before.next_action_at.is_some_and(|at| at <= row.now) {
+            before.next_action_at = Some(before.step_since);
+        }
+        Ok(Self {
+            saga: row.saga,
+            before,
+            now: row.now,
+            was_quarantined,
+        })
+    }
+
+    fn note(&self, entry: &'static str, detail: String) -> Note {
+        Note {
+            entry,
+            step: self.before.step.clone(),
+            command_id: self.before.command_id.clone(),
+            detail,
+        }
+    }
+
+    fn unrunnable(&self, source: Unrunnable) -> Error {
+        let saga_id = self.saga.saga_id;
+        Error::Unrunnable { saga_id, source }
     }
 }
 

@@ -3,6 +3,7 @@
 use std::collections::HashMap;
 
 use sqlx::PgConnection;
+use tercet_saga::DefinitionId;
 use uuid::Uuid;
 
 use super::row::ASLEEP;
@@ -71,4 +72,28 @@ pub(crate) async fn live(
         oldest_seconds,
     };
     Ok(rows.into_iter().map(live).collect())
+}
+
+/// How many sagas each definition has started that are still live.
+pub(crate) async fn live_by_definition(
+    conn: &mut PgConnection,
+) -> Result<Vec<(DefinitionId, i64)>, Error> {
+    let rows: Vec<(String, i32, String, i64)> = sqlx::query_as(
+        "SELECT kind, definition_version, definition_hash, count(*) FROM sagas
+          WHERE status IN ('RUNNING', 'COMPENSATING') GROUP BY 1, 2, 3 ORDER BY 1, 2",
+    )
+    .fetch_all(conn)
+    .await?;
+    let counted = |(kind, version, hash, count): (String, i32, String, i64)| {
+        let version = version.unsigned_abs();
+        (
+            DefinitionId {
+                kind,
+                version,
+                hash,
+            },
+            count,
+        )
+    };
+    Ok(rows.into_iter().map(counted).collect())
 }

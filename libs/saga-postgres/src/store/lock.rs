@@ -41,6 +41,14 @@ pub(crate) async fn lock(
     rows.iter().map(SagaRow::read).collect()
 }
 
+/// The row of a saga, without a lock.
+pub(crate) async fn read(conn: &mut PgConnection, saga_id: Uuid) -> Result<SagaRow, Error> {
+    let sql = format!("SELECT {COLUMNS} FROM sagas WHERE id = $1");
+    let query = sqlx::query(AssertSqlSafe(sql)).bind(saga_id);
+    let row = query.fetch_optional(conn).await?;
+    SagaRow::read(&row.ok_or(Error::Unknown { saga_id })?)
+}
+
 /// Records the events in the inbox, and locks the saga of each that is no duplicate. `saga_ids` has the saga of each
 /// event.
 ///

@@ -3,20 +3,23 @@
 mod interventions;
 mod live;
 mod lock;
+mod notes;
 mod quarantine;
 mod row;
 mod save;
 mod timers;
 mod versions;
 
-pub(crate) use interventions::record_intervention;
-pub(crate) use live::{Live, live, steps_of_awake};
-pub(crate) use lock::{Rival, lock, record_and_lock};
-pub(crate) use quarantine::mark_quarantined;
+pub(crate) use interventions::{Request, record_intervention};
+pub(crate) use live::{Live, live, live_by_definition, steps_of_awake};
+pub(crate) use lock::{Rival, lock, read, record_and_lock};
+pub(crate) use notes::{Note, STEP_RESULT, SendFault, record_errors};
+pub use notes::{STEP_ERROR, STEP_SKIPPED};
+pub(crate) use quarantine::{HAND_OVER, corrupt_rows, mark_quarantined};
 pub use row::{CORRUPT_ROW, UNKNOWN_DEFINITION};
 pub(crate) use row::{SagaRow, State};
 pub(crate) use save::{Lease, New, Save, insert, insert_in, save};
-pub(crate) use timers::{begin_scan, due, idle, make_due, parked, postpone, wake};
+pub(crate) use timers::{Asking, begin_scan, due, idle, make_due, parked, postpone, wake};
 pub(crate) use versions::register;
 
 #[cfg(test)]

@@ -5,8 +5,12 @@ use std::time::Duration;
 use sqlx::{PgConnection, Row as _};
 use uuid::Uuid;
 
-use super::row::saga_ref;
+use super::row::{CORRUPT_ROW, saga_ref};
 use crate::participants::Stuck;
+
+/// How long a saga that was [asked](super::Asking::UntilAnswered) stays due and unmarked, so that an engine that can run
+/// it gets it. Engines look for due timers four times in a second.
+pub(crate) const HAND_OVER: Duration = Duration::from_secs(3);
 
 /// Leaves the rest of the row as it is, its version too: once repaired, the saga is live. If its timer is no
 /// longer due, another engine has run it meanwhile. Returns the saga if the reason is new.
@@ -21,7 +25,8 @@ pub(crate) async fn mark_quarantined(
         "WITH found AS (
              SELECT id, kind, subject_id, traceparent, stuck_reason, step, direction, command_id FROM sagas
               WHERE id = $1 AND status IN ('RUNNING', 'COMPENSATING')
-                AND (next_action_at IS NULL OR next_action_at <= clock_timestamp())
+                AND (next_action_at IS NULL OR next_action_at <= clock_timestamp()
+                     - make_interval(secs => CASE wait WHEN 'NO_ACK' THEN $5::float8 ELSE 0 END))
                 AND ($4::float8 IS NOT NULL OR stuck_reason IS DISTINCT FROM $2)
                 FOR UPDATE SKIP LOCKED
          ), marked AS (
@@ -40,6 +45,7 @@ pub(crate) async fn mark_quarantined(
     .bind(reason)
     .bind(detail)
     .bind(retry_after.map(|pause| pause.as_secs_f64()))
+    .bind(HAND_OVER.as_secs_f64())
     .fetch_optional(conn)
     .await?;
     let Some(row) = newly else { return Ok(None) };
@@ -49,4 +55,12 @@ pub(crate) async fn mark_quarantined(
         step: row.try_get("step")?,
         reason: reason.to_owned(),
     }))
+}
+
+/// The sagas that are marked as corrupt, with their outstanding commands.
+pub(crate) async fn corrupt_rows(conn: &mut PgConnection) -> sqlx::Result<Vec<(Uuid, String)>> {
+    let query = sqlx::query_as(
+        "SELECT id, command_id FROM sagas WHERE status IN ('RUNNING', 'COMPENSATING') AND stuck_reason = $1",
+    );
+    query.bind(CORRUPT_ROW).fetch_all(conn).await
 }

@@ -7,10 +7,14 @@ use tercet_statements::Statement;
 use time::OffsetDateTime;
 use uuid::Uuid;
 
-use super::row::ASLEEP;
+use super::{
+    notes::{Line, Note},
+    row::ASLEEP,
+};
 use crate::{error::Error, participants::SagaRef};
 
 const ONE_LIVE_SAGA: &str = "sagas_one_live_a_subject";
+const DATA_IS_SMALL: &str = "sagas_data_is_small";
 
 /// A saga to be saved, of any kind.
 pub(crate) struct Save {
@@ -22,6 +26,8 @@ pub(crate) struct Save {
     pub(crate) is_asleep: bool,
     /// New lines of the timeline.
     pub(crate) log: Vec<LogEntry>,
+    /// The engine's own line, before those.
+    pub(crate) note: Option<Note>,
 }
 
 impl Save {
@@ -62,12 +68,31 @@ pub(crate) async fn insert(
 ) -> Result<(), Error> {
     let mut statement = Statement::new();
     insert_in(&mut statement, definition, sagas);
-    statement.execute(conn).await.map_err(|error| {
-        busy_subject(&error, sagas).map_or(Error::Database(error), |subject_id| {
-            Error::SubjectBusy { subject_id }
-        })
-    })?;
-    Ok(())
+    let Err(error) = statement.execute(conn).await else {
+        return Ok(());
+    };
+    if let Some(subject_id) = busy_subject(&error, sagas) {
+        return Err(Error::SubjectBusy { subject_id });
+    }
+    if error.as_database_error().and_then(|it| it.constraint()) == Some(DATA_IS_SMALL) {
+        let sizes = sagas.iter().map(|saga| stored_len(saga.data));
+        let bytes = sizes.max().unwrap_or_default();
+        return Err(Error::DataTooLarge { bytes });
+    }
+    Err(Error::Database(error))
+}
+
+/// The length of `jsonb` as text, which has a space after each colon and comma.
+fn stored_len(json: &Value) -> usize {
+    let in_brackets = |items: usize| items.max(2);
+    match json {
+        Value::Array(items) => in_brackets(items.iter().map(|item| stored_len(item) + 2).sum()),
+        Value::Object(fields) => {
+            let field = |(name, value): (&String, _)| name.len() + stored_len(value) + 6;
+            in_brackets(fields.iter().map(field).sum())
+        }
+        scalar => scalar.to_string().len(),
+    }
 }
 
 /// Inserts sagas that were started at the Unix epoch: their times are added to the database's *now*, which
@@ -208,9 +233,12 @@ fn save_in(statement: &mut Statement, saves: &[&Save], lease: Option<Lease<'_>>)
 
 /// Appends the new lines of their timelines.
 fn log_in<'a>(statement: &mut Statement, saves: impl Iterator<Item = &'a Save>) {
-    let lines: Vec<(Uuid, &LogEntry)> = saves
-        .flat_map(|save| save.log.iter().map(|line| (save.instance.saga_id, line)))
-        .collect();
+    let mut lines: Vec<(Uuid, Line<'_>)> = Vec::new();
+    for save in saves {
+        let note = save.note.iter().map(Line::from);
+        let all = note.chain(save.log.iter().map(Line::from));
+        lines.extend(all.map(|line| (save.instance.saga_id, line)));
+    }
     statement
         .with(
             "saga_logged AS (
@@ -222,11 +250,11 @@ fn log_in<'a>(statement: &mut Statement, saves: impl Iterator<Item = &'a Save>) 
              )",
         )
         .bind(column(&lines, |(saga_id, _)| *saga_id))
-        .bind(column(&lines, |(_, it)| it.entry.as_str()))
-        .bind(column(&lines, |(_, it)| it.step.as_str()))
+        .bind(column(&lines, |(_, it)| it.entry))
+        .bind(column(&lines, |(_, it)| it.step))
         .bind(column(&lines, |(_, it)| it.direction.as_str()))
-        .bind(column(&lines, |(_, it)| it.command_id.as_deref()))
-        .bind(column(&lines, |(_, it)| it.detail.as_str()));
+        .bind(column(&lines, |(_, it)| it.command_id))
+        .bind(column(&lines, |(_, it)| it.detail));
 }
 
 fn column<'a, I, T>(items: &'a [I], value: impl Fn(&'a I) -> T) -> Vec<T> {

@@ -37,6 +37,7 @@ fn started(saga_id: Uuid) -> Save {
         learned: None,
         is_asleep: false,
         log: Vec::new(),
+        note: None,
     }
 }
 

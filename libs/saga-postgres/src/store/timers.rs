@@ -5,7 +5,10 @@ use tercet_saga::{DefinitionId, recovery::Candidate};
 use time::OffsetDateTime;
 use uuid::Uuid;
 
-use super::row::{self, CORRUPT_ROW};
+use super::{
+    quarantine::HAND_OVER,
+    row::{self, CORRUPT_ROW},
+};
 use crate::{error::Error, parking::PARKED_MAX};
 
 /// A transaction for [`due`] or [`parked`], to be rolled back. In it they walk the timers' index, and stop after a page.
@@ -98,21 +101,35 @@ pub(crate) async fn postpone(
     Ok(())
 }
 
+/// How often a saga that was made due sends its command.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Asking {
+    Once,
+    /// As after a send without an ack. Otherwise a sleeping saga would sleep on if a crash loses that one send.
+    UntilAnswered,
+}
+
 /// Makes the timer of a saga due now, if this command is outstanding.
+/// Returns whether the timer has been due for [`HAND_OVER`].
 pub(crate) async fn make_due(
     conn: &mut PgConnection,
     saga_id: Uuid,
     command_id: &str,
-) -> Result<(), Error> {
-    sqlx::query(
-        "UPDATE sagas SET next_action_at = clock_timestamp()
-          WHERE id = $1 AND command_id = $2 AND status IN ('RUNNING', 'COMPENSATING')",
+    asking: Asking,
+) -> Result<bool, Error> {
+    let is_overdue = sqlx::query_scalar(
+        "UPDATE sagas SET next_action_at = least(next_action_at, clock_timestamp()),
+                wait = CASE WHEN $3 THEN 'NO_ACK' ELSE wait END
+          WHERE id = $1 AND command_id = $2 AND status IN ('RUNNING', 'COMPENSATING')
+         RETURNING next_action_at <= clock_timestamp() - make_interval(secs => $4)",
     )
     .bind(saga_id)
     .bind(command_id)
-    .execute(conn)
+    .bind(asking == Asking::UntilAnswered)
+    .bind(HAND_OVER.as_secs_f64())
+    .fetch_optional(conn)
     .await?;
-    Ok(())
+    Ok(is_overdue.unwrap_or(false))
 }
 
 /// A page of [parked](crate::parking) sagas of these definitions, except at these steps. A saga that is not parked

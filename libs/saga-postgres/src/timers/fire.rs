@@ -17,13 +17,13 @@ use tokio::time::{Instant, timeout};
 use tokio_util::sync::CancellationToken;
 use uuid::Uuid;
 
-use super::quarantine::quarantine;
+use super::{hand_over::HandedOver, quarantine::quarantine};
 use crate::{
     error::Error,
     options::EngineOptions,
     registry::Registry,
     sender::Sender,
-    store::{self, Lease, Rival},
+    store::{self, Asking, Lease, Rival},
     transitions::Transitions,
 };
 
@@ -36,7 +36,7 @@ const ROOM_WAIT_MAX: Duration = Duration::from_millis(250);
 
 /// Why a saga is run.
 #[derive(Clone, Copy)]
-enum Trigger {
+pub(super) enum Trigger {
     Timer,
     /// It is parked, and its participant may be back.
     Wake,
@@ -54,15 +54,17 @@ pub(crate) struct Timers {
     pub(crate) transitions: Arc<Transitions>,
     /// Knows which participants are away.
     pub(crate) sender: Arc<Sender>,
+    pub(crate) handed_over: HandedOver,
 }
 
 impl Timers {
-    fn registry(&self) -> &Registry {
+    pub(super) fn registry(&self) -> &Registry {
         &self.transitions.registry
     }
 
     /// Fires the timers that are due, and those of parked sagas whose participants are back. Returns how many it read.
     pub(crate) async fn fire_timers(&self, running: Running<'_>) -> Result<usize, Error> {
+        self.check_handed_over().await?;
         let (mut seen, mut woken) = (0, 0);
         loop {
             seen += self.fire_due(running).await?;
@@ -195,7 +197,7 @@ impl Timers {
             return false;
         }
         let is_here = self.registry().definitions().any(|it| it == started_by);
-        if !is_here && !self.options.beside.contains(started_by) {
+        if !is_here {
             let error = Error::unknown_definition(saga_id, started_by);
             self.quarantine(saga_id, &error).await;
         }
@@ -209,7 +211,11 @@ impl Timers {
 
     /// Runs these sagas, and returns for how many there was anything to do. The failure of a saga, and a panic of its
     /// code, is logged here and affects no other; only an unavailable database is an error.
-    async fn run_page(&self, saga_ids: &[Uuid], trigger: Trigger) -> Result<usize, Error> {
+    pub(super) async fn run_page(
+        &self,
+        saga_ids: &[Uuid],
+        trigger: Trigger,
+    ) -> Result<usize, Error> {
         if saga_ids.len() > 1 {
             match self.liveness.watch(self.run(saga_ids, trigger)).await {
                 Ok(ran) => return Ok(ran),
@@ -274,14 +280,24 @@ impl Timers {
         Ok(ran)
     }
 
-    /// Makes the saga's timer due now, if this command is outstanding.
-    pub(crate) async fn ask_now(&self, id: Uuid, command_id: &str) -> Result<(), Error> {
+    /// [`store::make_due`]
+    pub(crate) async fn ask_now(
+        &self,
+        id: Uuid,
+        command_id: &str,
+        asking: Asking,
+    ) -> Result<bool, Error> {
         let mut conn = self.pool.acquire().await?;
-        let make_due = store::make_due(&mut conn, id, command_id);
+        let make_due = store::make_due(&mut conn, id, command_id, asking);
         durable("saga.bring_forward", make_due).await
     }
 
     async fn quarantine(&self, saga_id: Uuid, why: &Error) {
+        if let Error::UnknownDefinition { kind, version, .. } = why
+            && (self.options.beside.iter()).any(|it| it.kind == *kind && it.version == *version)
+        {
+            return;
+        }
         let quarantine = quarantine(&self.pool, self.registry(), saga_id, why);
         self.liveness.watch(quarantine).await;
     }

@@ -74,12 +74,7 @@ impl Transitions {
             let change = span.in_scope(|| kind.advance(row, input))?;
             changes.push((change, span));
         }
-        let saves: Vec<&Save> = changes
-            .iter()
-            .filter_map(|(it, _)| it.save.as_ref())
-            .collect();
-        store::save(conn, &saves, lease).await?;
-        run_own_code(conn, changes).await
+        save_all(conn, changes, lease).await
     }
 
     /// Does what a committed transition asked for. Never blocks: a command that does not fit in the queue
@@ -103,6 +98,20 @@ impl Transitions {
             );
         }
     }
+}
+
+/// Saves the transitions of locked sagas, then runs their local steps.
+pub(super) async fn save_all(
+    conn: &mut PgConnection,
+    changes: Vec<(Change, Span)>,
+    lease: Option<Lease<'_>>,
+) -> Result<Vec<(Judgement, AfterCommit)>, Error> {
+    let saves: Vec<&Save> = changes
+        .iter()
+        .filter_map(|(it, _)| it.save.as_ref())
+        .collect();
+    store::save(conn, &saves, lease).await?;
+    run_own_code(conn, changes).await
 }
 
 /// The result for a slice of one.

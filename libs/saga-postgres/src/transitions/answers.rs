@@ -13,12 +13,12 @@ use crate::{
     error::Error,
     participants::OutcomeEvent,
     registry::AfterCommit,
-    store::{self, Rival},
+    store::{self, Rival, SendFault},
     tasks::Tasks,
 };
 
-/// A saga's id, and an input that is no outcome.
-type Answer = (Uuid, Input<&'static OutcomeEvent>);
+/// A saga's id, an input that is no outcome, and the error that caused it.
+type Answer = (Uuid, Input<&'static OutcomeEvent>, Option<SendFault>);
 
 /// Takes the answers to commands that have no outcome.
 pub(crate) struct Answers(Batcher<SaveAnswers>);
@@ -40,8 +40,9 @@ impl Answers {
         &self,
         saga_id: Uuid,
         input: Input<&'static OutcomeEvent>,
+        fault: Option<SendFault>,
     ) -> Result<(), Error> {
-        let saved = self.0.submit((saga_id, input)).await;
+        let saved = self.0.submit((saga_id, input, fault)).await;
         saved.map_err(|error| match error {
             tercet_batching::Error::Failed(error) => error,
             tercet_batching::Error::Aborted => Error::Panicked { saga_id },
@@ -60,7 +61,7 @@ impl Batch for SaveAnswers {
     type Output = ();
     type Error = Error;
 
-    fn key(&self, (saga_id, _): &Answer) -> Uuid {
+    fn key(&self, (saga_id, ..): &Answer) -> Uuid {
         *saga_id
     }
 
@@ -86,9 +87,11 @@ impl SaveAnswers {
         let ids: Vec<Uuid> = answers.iter().map(|it| it.item.0).collect();
         let rows = store::lock(conn, &ids, Rival::Wait).await?.into_iter();
         let mut rows: HashMap<Uuid, _> = rows.map(|row| (row.saga.saga_id, row)).collect();
+        let faults: Vec<_> = answers.iter().filter_map(|it| it.item.2.as_ref()).collect();
+        store::record_errors(conn, &faults).await?;
         let mut inputs = Vec::with_capacity(answers.len());
         for answer in answers {
-            let (saga_id, input) = answer.item.clone();
+            let (saga_id, input, _) = answer.item.clone();
             let row = rows.remove(&saga_id).ok_or(Error::Unknown { saga_id })?;
             inputs.push((row, input, answer.span.clone()));
         }

@@ -2,54 +2,70 @@
 
 use sqlx::PgConnection;
 use tercet_saga::{Closing, Input, Judgement};
+use tracing::Span;
 
-use super::advance::Transitions;
+use super::advance::{Transitions, only, save_all};
 use crate::{
     error::Error,
     intervention::{Action, Intervention, Refusal},
     registry::AfterCommit,
-    store,
+    store::{self, Request},
 };
+
+/// All that an operator can do.
+pub(crate) enum Operation {
+    Act(Action),
+    Skip,
+}
+
+impl Intervention {
+    pub(crate) fn into_parts(self) -> (Request, Operation) {
+        let request = Request {
+            saga_id: self.saga_id,
+            expected_version: self.expected_version,
+            actor: self.actor,
+            reason: self.reason,
+        };
+        (request, Operation::Act(self.action))
+    }
+}
 
 pub(crate) async fn intervene(
     transitions: &Transitions,
     conn: &mut PgConnection,
-    intervention: Intervention,
+    request: Request,
+    operation: Operation,
 ) -> Result<AfterCommit, Error> {
-    let Intervention {
-        saga_id,
-        expected_version,
-        ref actor,
-        ref action,
-        ..
-    } = intervention;
+    let saga_id = request.saga_id;
     let refused = |refusal| Error::Refused { saga_id, refusal };
     let row = Transitions::lock(conn, saga_id).await?;
     // Before the version is compared: without its steps, the saga cannot be run at all.
-    transitions.registry.kind_of(&row)?;
+    let kind = transitions.registry.kind_of(&row)?;
     let (version, status) = (row.version, row.head.status);
-    if version != expected_version {
+    if version != request.expected_version {
         return Err(refused(Refusal::Changed { version }));
     }
-    let input = match action.clone() {
-        Action::Retry => Input::Retry {
-            actor: actor.clone(),
-        },
-        Action::TurnBack(failure) => Input::Cancel(failure),
-        Action::Close { end, failure } => Input::Close(Closing {
-            actor: actor.clone(),
-            why: failure,
-            end,
-        }),
+    let actor = request.actor.clone();
+    let (name, change) = match operation {
+        Operation::Skip => ("SKIP", kind.skip(row, &actor)?),
+        Operation::Act(action) => {
+            let name = action.as_str();
+            let input = match action {
+                Action::Retry => Input::Retry { actor },
+                Action::TurnBack(failure) => Input::Cancel(failure),
+                Action::Close { end, failure: why } => Input::Close(Closing { actor, why, end }),
+            };
+            (name, kind.advance(row, input)?)
+        }
     };
-    let (judgement, after_commit) = transitions.advance(conn, row, input).await?;
-    match judgement {
+    match change.judgement {
         Judgement::Applied => {}
         Judgement::TooLate => return Err(refused(Refusal::PastPivot)),
         Judgement::TooEarly => return Err(refused(Refusal::NotStuck)),
         _ if status.is_live() => return Err(refused(Refusal::TurnsBack)),
         _ => return Err(refused(Refusal::Ended)),
     }
-    store::record_intervention(conn, &intervention).await?;
+    let (_, after_commit) = only(save_all(conn, vec![(change, Span::current())], None).await?)?;
+    store::record_intervention(conn, &request, name).await?;
     Ok(after_commit)
 }

@@ -8,7 +8,7 @@ mod start;
 
 pub(crate) use advance::{Queued, Transitions};
 pub(crate) use answers::Answers;
-pub(crate) use intervene::intervene;
+pub(crate) use intervene::{Operation, intervene};
 pub(crate) use outcomes::Outcomes;
 pub use start::NewSaga;
 pub(crate) use start::Started;

@@ -1,0 +1,67 @@
+//! The steps of one saga, and what an operator may do with it.
+
+use std::panic::{AssertUnwindSafe, catch_unwind};
+
+use tercet_saga::{Class, Definition, EndState, Instance, Saga, Step};
+
+use crate::participants::Participants;
+
+/// What only the saga's definition shows: see [`Engine::outline`](crate::Engine::outline).
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Outline {
+    /// In their order.
+    pub steps: Vec<StepOutline>,
+    /// It goes forward, and has not reached its pivot.
+    pub can_compensate: bool,
+    /// It is stuck at a step after its pivot.
+    pub can_skip: bool,
+    /// The steps whose commands are left out if it is closed as done, beginning with the present one.
+    pub not_run_if_done: Vec<&'static str>,
+    /// The steps whose undos are left out if it is closed as undone.
+    pub not_run_if_undone: Vec<&'static str>,
+}
+
+/// One step of an [`Outline`].
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct StepOutline {
+    /// As in the timeline.
+    pub name: &'static str,
+    /// Where it stands relative to the pivot.
+    pub class: Class,
+    /// It runs in the saga's own database.
+    pub is_local: bool,
+    /// A command or a local step undoes it.
+    pub has_undo: bool,
+    /// [`Participants::participant_of`] its command.
+    pub participant: Option<&'static str>,
+}
+
+impl Outline {
+    pub(crate) fn new<S: Saga>(
+        definition: &Definition<S>,
+        participants: &impl Participants<S>,
+        saga: &Instance<S::Data>,
+    ) -> Self {
+        let outline = |step: &Step<S>| {
+            // A later step may unwrap what the saga has yet to learn. Its participant is unknown then.
+            let command = catch_unwind(AssertUnwindSafe(|| step.command(saga.current())));
+            let command = command.ok().flatten();
+            StepOutline {
+                name: step.name(),
+                class: step.class(),
+                is_local: step.is_local(),
+                has_undo: step.has_undo(),
+                participant: command.and_then(|command| participants.participant_of(&command)),
+            }
+        };
+        Self {
+            steps: definition.steps().iter().map(outline).collect(),
+            can_compensate: definition.can_compensate(saga),
+            can_skip: definition.can_skip(saga),
+            not_run_if_done: definition.left_out(saga, EndState::Done),
+            not_run_if_undone: definition.left_out(saga, EndState::Undone),
+        }
+    }
+}

@@ -1,0 +1,94 @@
+//! The lines of a timeline that the engine adds to those of the transitions.
+//!
+//! Results and errors are such lines, and not columns. So they need no migration, are archived with their saga, and
+//! cost a saga without any nothing.
+
+use sqlx::PgConnection;
+use tercet_saga::{Direction, LogEntry};
+use uuid::Uuid;
+
+use crate::error::Error;
+
+/// In a timeline: a command ended with an error, which is the line's detail. A repeated error is written once.
+pub const STEP_ERROR: &str = "STEP_ERROR";
+/// In a timeline: an operator has skipped the step.
+pub const STEP_SKIPPED: &str = "STEP_SKIPPED";
+/// The detail is the step's result as JSON. It is left out where a timeline is shown.
+pub(crate) const STEP_RESULT: &str = "STEP_RESULT";
+
+/// A line about the forward command that was outstanding before a transition.
+pub(crate) struct Note {
+    pub(crate) entry: &'static str,
+    pub(crate) step: String,
+    pub(crate) command_id: Option<String>,
+    pub(crate) detail: String,
+}
+
+/// A row of `saga_log`.
+pub(super) struct Line<'a> {
+    pub(super) entry: &'static str,
+    pub(super) step: &'a str,
+    pub(super) direction: Direction,
+    pub(super) command_id: Option<&'a str>,
+    pub(super) detail: &'a str,
+}
+
+impl<'a> From<&'a Note> for Line<'a> {
+    fn from(note: &'a Note) -> Self {
+        Self {
+            entry: note.entry,
+            step: &note.step,
+            direction: Direction::Forward,
+            command_id: note.command_id.as_deref(),
+            detail: &note.detail,
+        }
+    }
+}
+
+impl<'a> From<&'a LogEntry> for Line<'a> {
+    fn from(line: &'a LogEntry) -> Self {
+        Self {
+            entry: line.entry.as_str(),
+            step: &line.step,
+            direction: line.direction,
+            command_id: line.command_id.as_deref(),
+            detail: &line.detail,
+        }
+    }
+}
+
+/// The error of one send, redacted.
+#[derive(Clone)]
+pub(crate) struct SendFault {
+    pub(crate) saga_id: Uuid,
+    pub(crate) command_id: String,
+    pub(crate) text: String,
+}
+
+/// Adds each error to the timeline of its saga, which is locked, if its command is outstanding and its last error was
+/// another.
+pub(crate) async fn record_errors(
+    conn: &mut PgConnection,
+    errors: &[&SendFault],
+) -> Result<(), Error> {
+    if errors.is_empty() {
+        return Ok(());
+    }
+    let saga_ids: Vec<Uuid> = errors.iter().map(|error| error.saga_id).collect();
+    let commands: Vec<&str> = errors.iter().map(|error| &*error.command_id).collect();
+    let texts: Vec<&str> = errors.iter().map(|error| &*error.text).collect();
+    // The LIMIT keeps it one index lookup for each, as in `lock`.
+    let insert = sqlx::query(
+        "INSERT INTO saga_log (saga_id, entry, step, direction, command_id, detail)
+         SELECT error.saga_id, $4, saga.step, saga.direction, error.command_id, error.detail
+           FROM unnest($1::uuid[], $2::text[], $3::text[]) AS error (saga_id, command_id, detail),
+                LATERAL (SELECT step, direction, command_id FROM sagas WHERE id = error.saga_id LIMIT 1) AS saga
+          WHERE saga.command_id = error.command_id AND error.detail IS DISTINCT FROM (
+                SELECT last.detail FROM saga_log AS last
+                 WHERE last.saga_id = error.saga_id AND last.entry = $4 AND last.command_id = error.command_id
+                 ORDER BY last.seq DESC LIMIT 1)",
+    );
+    let insert = insert.bind(saga_ids).bind(commands).bind(texts);
+    insert.bind(STEP_ERROR).execute(conn).await?;
+    Ok(())
+}

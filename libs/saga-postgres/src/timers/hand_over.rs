@@ -1,0 +1,93 @@
+//! Sagas that this engine cannot run, and another one perhaps can: during a rolling deployment, after a rollback, or
+//! once a row is repaired.
+//!
+//! Kafka gives a reply to one engine only, and a sleeping saga does not ask for it again. So an engine that cannot
+//! apply a reply hands the saga over:
+//!
+//! 1. It makes the saga due, before the reply's offset is committed. The participant still has the reply in its guard.
+//! 2. An engine that can run the saga fires the timer, sends the command again, and gets the reply with the ack.
+//! 3. If the saga is still due after [`HAND_OVER`], no such engine runs. The saga is marked as stuck, with the cause.
+//!
+//! Only step 3 depends on memory. After a crash, the scan for orphaned sagas sets the mark.
+
+use std::{
+    collections::VecDeque,
+    sync::{Mutex, MutexGuard, PoisonError},
+};
+
+use tokio::time::Instant;
+use uuid::Uuid;
+
+use super::fire::{Timers, Trigger};
+use crate::{
+    error::Error,
+    store::{self, Asking, HAND_OVER},
+};
+
+/// The sagas that wait for step 3, the oldest first.
+#[derive(Default)]
+pub(crate) struct HandedOver(Mutex<VecDeque<Unapplied>>);
+
+struct Unapplied {
+    since: Instant,
+    saga_id: Uuid,
+    command_id: String,
+}
+
+impl HandedOver {
+    fn lock(&self) -> MutexGuard<'_, VecDeque<Unapplied>> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    fn pop_expired(&self) -> Option<Unapplied> {
+        (self.lock()).pop_front_if(|reply| reply.since.elapsed() >= HAND_OVER)
+    }
+}
+
+impl Timers {
+    /// Step 1, for a reply to this command.
+    pub(crate) async fn hand_over(&self, saga_id: Uuid, command_id: String) -> Result<(), Error> {
+        (self.ask_now(saga_id, &command_id, Asking::UntilAnswered)).await?;
+        self.handed_over.lock().push_back(Unapplied {
+            since: Instant::now(),
+            saga_id,
+            command_id,
+        });
+        Ok(())
+    }
+
+    /// Step 3. It repeats step 1, because an ack from before the reply may have put the saga to sleep again.
+    pub(super) async fn check_handed_over(&self) -> Result<(), Error> {
+        while let Some(reply) = self.handed_over.pop_expired() {
+            let ask = self.ask_now(reply.saga_id, &reply.command_id, Asking::UntilAnswered);
+            if self.liveness.watch(ask).await? {
+                self.run_page(&[reply.saga_id], Trigger::Timer).await?;
+            }
+        }
+        Ok(())
+    }
+
+    /// At the start of a program: warns of live sagas whose steps it lacks. Those that another program could not read
+    /// become due, because this one may be the fix.
+    pub(crate) async fn take_over(&self) -> Result<(), Error> {
+        let mut conn = self.pool.acquire().await?;
+        let live = store::live_by_definition(&mut conn).await?;
+        let corrupt = store::corrupt_rows(&mut conn).await?;
+        drop(conn);
+        for (definition, count) in live {
+            let mut known = self.registry().definitions().chain(&self.options.beside);
+            if !known.any(|it| *it == definition) {
+                tracing::warn!(
+                    kind = definition.kind,
+                    version = definition.version,
+                    count,
+                    "live sagas have a version that this program lacks: they wait for a program that has it"
+                );
+            }
+        }
+        for (saga_id, command_id) in corrupt {
+            self.ask_now(saga_id, &command_id, Asking::Once).await?;
+        }
+        Ok(())
+    }
+}
