@@ -1,10 +1,15 @@
 //! What a saga's steps ask for, and what participants reply.
 
+use std::collections::BTreeMap;
+
 use prost::Name as _;
 use serde_json::{Value, json};
 use tercet_protocol::v1::{StepDone, StepRefused, StepWaiting};
 use tercet_saga::{Failure, Notice, Verdict};
 use tercet_saga_postgres::BoxError;
+
+/// In a `StepRefused` that the orchestrator makes of an error, and in the detail of its failure.
+pub(crate) const IS_RESULT_UNKNOWN: &str = "isResultUnknown";
 
 /// A saga's `type Command`: a call of one handler of one participant.
 #[derive(Clone, Debug, PartialEq)]
@@ -16,6 +21,8 @@ pub struct Command {
     pub name: &'static str,
     /// The handler's argument.
     pub payload: Value,
+    /// The fields that the payload gets when it is sent, each with the step whose result it is.
+    pub(crate) results: Vec<(&'static str, &'static str)>,
 }
 
 impl Command {
@@ -25,12 +32,39 @@ impl Command {
             participant,
             name,
             payload: payload.into(),
+            results: Vec::new(),
         }
+    }
+
+    /// Adds the result of an earlier `step` to the payload, which must be an object, as its `field`. The handler's
+    /// argument gives it its type. It is null if the step has no result, for example because it was skipped.
+    #[must_use]
+    pub fn with_result(mut self, field: &'static str, step: &'static str) -> Self {
+        self.results.push((field, step));
+        self
+    }
+
+    /// The payload as it is sent. `results` has those of the saga's steps.
+    pub(crate) fn payload_with(&self, results: &BTreeMap<String, Value>) -> Result<Value, String> {
+        let mut payload = self.payload.clone();
+        for (field, step) in &self.results {
+            let not_an_object = || {
+                format!(
+                    "with_result needs an object as the payload of {}",
+                    self.name
+                )
+            };
+            let fields = payload.as_object_mut().ok_or_else(not_an_object)?;
+            let result = results.get(*step).cloned().unwrap_or_default();
+            fields.insert((*field).to_owned(), result);
+        }
+        Ok(payload)
     }
 }
 
 /// A saga's `type Local`: one statement on the orchestrator's own database, in the transaction that saves the saga.
-/// `$1` is the subject's id, and `$2` the saga's data as `jsonb`.
+/// `$1` is the subject's id, and `$2` the saga's data as `jsonb`. `$3` has the results of its steps by their names, as
+/// `jsonb`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Sql(pub &'static str);
 
@@ -38,7 +72,8 @@ pub struct Sql(pub &'static str);
 #[derive(Clone, Debug, PartialEq)]
 #[non_exhaustive]
 pub enum Reply {
-    /// The step took effect. [`Saga::learn`](crate::Saga::learn) can keep the value for later steps.
+    /// The step took effect. The value is its result, for [later steps](Command::with_result) and for its
+    /// [undo](crate::Call::result).
     Done(Value),
     /// The step left no effect, and the saga compensates.
     Refused(Failure),
@@ -52,6 +87,14 @@ impl Reply {
         Self::Done(Value::Null)
     }
 
+    /// [`Done`](Self::Done) with a result. Operators can see it, so it should hold no secret.
+    ///
+    /// # Errors
+    /// It cannot be written as JSON.
+    pub fn done_with(result: impl serde::Serialize) -> crate::Result<Self> {
+        Ok(Self::Done(serde_json::to_value(result)?))
+    }
+
     /// `reason` is for programs, in `UPPER_SNAKE`, and `message` for people.
     pub fn refused(reason: impl Into<String>, message: impl Into<String>) -> Self {
         Self::Refused(Failure::new(reason, message))
@@ -60,6 +103,16 @@ impl Reply {
     /// `reason` is in `UPPER_SNAKE`. The saga sleeps if its step [may wait](crate::Step::may_wait).
     pub fn waiting(reason: impl Into<String>) -> Self {
         Self::Waiting(reason.into())
+    }
+
+    /// An error in place of a reply that could never be saved.
+    pub(crate) fn storable(self) -> crate::Result<Self> {
+        if has_nul(&self.to_event().1) {
+            return Err(
+                "its reply contains the character NUL, which PostgreSQL cannot store".into(),
+            );
+        }
+        Ok(self)
     }
 
     /// The type and the body of its event.
@@ -94,10 +147,13 @@ impl Reply {
             .and_then(|it| it.strip_prefix('.'))
         {
             Some(StepDone::NAME) => Ok(Self::Done(body.remove("result").unwrap_or_default())),
-            Some(StepRefused::NAME) => Ok(Self::refused(
-                reason()?,
-                text("message").unwrap_or_default(),
-            )),
+            Some(StepRefused::NAME) => {
+                let mut failure = Failure::new(reason()?, text("message").unwrap_or_default());
+                if body.get(IS_RESULT_UNKNOWN) == Some(&Value::Bool(true)) {
+                    failure.detail = json!({ IS_RESULT_UNKNOWN: true });
+                }
+                Ok(Self::Refused(failure))
+            }
             Some(StepWaiting::NAME) => Ok(Self::waiting(reason()?)),
             _ => Err("it is no StepDone, StepRefused or StepWaiting".into()),
         }
@@ -122,6 +178,10 @@ impl tercet_saga::Reply for Reply {
             Self::Refused(failure) => Verdict::Refused(failure.clone()),
             Self::Waiting(reason) => Verdict::Info(Notice::Waiting(reason.clone())),
         }
+    }
+
+    fn may_have_taken_effect(&self) -> bool {
+        matches!(self, Self::Refused(failure) if failure.detail.get(IS_RESULT_UNKNOWN).is_some())
     }
 }
 

@@ -8,22 +8,25 @@ mod error;
 mod orchestrator;
 mod participant;
 pub mod protocol;
+mod report;
 mod running;
 mod schema;
 mod service;
+#[cfg(feature = "testing")]
+pub mod testing;
 mod topic;
+mod transport;
 
 pub use command::{Command, Reply, Sql};
 pub use config::Config;
 pub use error::{Error, Result};
-pub use participant::{Call, Decision, Handler};
+pub use participant::{Call, Decision, Handler, Outside, OutsideCall};
+pub use report::Report;
 pub use running::Running;
 pub use service::Service;
 
 pub use serde_json::{self, Value, json};
 pub use sqlx;
-#[cfg(feature = "testing")]
-pub use tercet_saga::testing;
 pub use tercet_saga::{Failure, Saga, Status, Step, Timing};
 pub use tercet_saga_postgres::admin::{LogLine, SagaView};
 pub use tokio;

@@ -1,89 +1,138 @@
 //! What the engine needs from an orchestrator whose sagas send [`Command`]s and run [`Sql`].
 
-use std::{
-    collections::{BTreeMap, HashMap},
-    sync::Arc,
-};
+use std::{collections::BTreeMap, sync::Arc};
 
 use prost::Name as _;
-use serde_json::json;
-use sqlx::{PgConnection, types::Json};
+use serde_json::{Value, json};
+use sqlx::{PgConnection, PgPool, types::Json};
+use tercet_grpc_status::decode;
 use tercet_inbox::{Envelope, HandleError, Handled};
 use tercet_outbox::{NewEvent, Wake};
-use tercet_protocol::v1::{self as pb, participant_service_client::ParticipantServiceClient};
-use tercet_saga::Saga;
+use tercet_protocol::v1 as pb;
+use tercet_saga::{Class, Saga};
 use tercet_saga_postgres::{
     Ack, BoxError, Engine, OnCommit, OutcomeEvent, Outgoing, Participants, ReadError, SagaRef,
-    SendError, Stuck,
+    SendError, Stuck, admin,
 };
-use tercet_service_kit::{client::Peer, server::MESSAGE_BYTES_MAX};
 use tercet_telemetry::spans;
+use tonic::Status;
 use tracing::Span;
 use uuid::Uuid;
 
 use crate::{
-    command::{Command, Reply, Sql},
+    command::{Command, IS_RESULT_UNKNOWN, Reply, Sql},
+    participant::{REFUSAL, RESULT_UNKNOWN},
     protocol::{
-        client::{self, DEADLINE, in_trace},
+        client::{self, in_trace},
         consumer::{Replies, consume},
     },
+    transport::Transport,
 };
-
-pub(crate) const EXECUTE: &str = "tercet.saga.v1.ParticipantService/Execute";
 
 /// Cheap to clone.
 #[derive(Clone)]
 pub(crate) struct Orchestrator {
-    pub(crate) peers: Arc<HashMap<&'static str, Peer>>,
+    pub(crate) transport: Arc<dyn Transport>,
+    pub(crate) pool: PgPool,
     /// Its own topic, for stuck sagas.
     pub(crate) topic: String,
     pub(crate) wake: Wake,
 }
 
+impl Orchestrator {
+    /// The command's payload, with the results that it asks for.
+    async fn payload<S: Saga>(&self, sent: &Outgoing<Command>) -> Result<Value, SendError> {
+        let mut results = BTreeMap::new();
+        if !sent.command.results.is_empty() {
+            let steps = S::steps();
+            let until_own = steps
+                .iter()
+                .rev()
+                .skip_while(|step| step.name() != sent.step);
+            let names: Vec<&str> = until_own.map(tercet_saga::Step::name).collect();
+            if let Some((_, step)) =
+                (sent.command.results.iter()).find(|(_, step)| !names.contains(step))
+            {
+                let why = format!("with_result names {step}, which is no earlier step");
+                return Err(SendError::Rejected(why));
+            }
+            let read =
+                async { admin::results(&mut *self.pool.acquire().await?, sent.saga_id).await };
+            let unread = |error| SendError::CannotConnect(format!("cannot read results: {error}"));
+            results = read.await.map_err(unread)?;
+        }
+        (sent.command.payload_with(&results)).map_err(SendError::Rejected)
+    }
+}
+
+/// A reply that came with the response, in place of an event.
+fn as_outcome(sent: &Outgoing<Command>, event_type: String, body: &Value) -> Ack {
+    Ack::Decided(OutcomeEvent {
+        event_id: Uuid::now_v7(),
+        event_type,
+        saga_id: sent.saga_id,
+        command_id: sent.command_id.clone(),
+        payload: body.to_string().into_bytes(),
+        headers: BTreeMap::new(),
+    })
+}
+
+/// What an error means for the saga. Only the orchestrator knows whether a step with an unknown result can be undone.
+fn from_status<S: Saga>(sent: &Outgoing<Command>, status: &Status) -> Result<Ack, SendError> {
+    let decoded = decode(status);
+    let refusal = decoded.metadata.get(REFUSAL);
+    let Some(reason) = refusal.filter(|_| decoded.reason == RESULT_UNKNOWN.as_str()) else {
+        return Err(client::error(status));
+    };
+    let message = status.message();
+    let steps = S::steps();
+    let step = steps.iter().find(|step| step.name() == sent.step);
+    if step.is_some_and(|step| step.class() == Class::Compensatable) {
+        let body = json!({ "reason": reason, "message": message, IS_RESULT_UNKNOWN: true });
+        return Ok(as_outcome(sent, pb::StepRefused::full_name(), &body));
+    }
+    Err(SendError::Rejected(format!(
+        "refused with {reason} ({message}), but an earlier attempt may have taken effect"
+    )))
+}
+
 impl<S: Saga<Command = Command, Local = Sql, Reply = Reply>> Participants<S> for Orchestrator {
     async fn send(&self, sent: Outgoing<Command>) -> Result<Ack, SendError> {
-        let participant = sent.command.participant;
-        let unknown = || format!("no URL for {participant}: add it with Service::participant");
-        let peer = self.peers.get(participant);
-        let peer = peer.ok_or_else(|| SendError::Rejected(unknown()))?;
         let request = pb::ExecuteRequest {
             context: Some(client::context(&sent)),
             name: sent.command.name.to_owned(),
             subject_id: sent.subject_id.to_string(),
-            payload: sent.command.payload.to_string(),
+            payload: self.payload::<S>(&sent).await?.to_string(),
         };
-        let span = tracing::info_span!(
-            "command",
-            otel.kind = "client",
-            tercet.saga.id = %sent.saga_id,
-            tercet.saga.step = sent.step,
-            tercet.command.id = sent.command_id,
-        );
-        let execute = |channel| async {
-            let client = ParticipantServiceClient::new(channel);
-            let mut client = client.max_decoding_message_size(MESSAGE_BYTES_MAX);
-            client
-                .execute(peer.request(request.clone(), DEADLINE))
-                .await
+        let response = match self.transport.execute(&sent, request).await {
+            Ok(response) => response,
+            Err(status) => return from_status::<S>(&sent, &status),
         };
-        let span = in_trace(span, sent.traceparent.as_deref());
-        let response = client::call(peer, span, EXECUTE, execute).await?;
-        let response = response.into_inner();
-        match client::ack(response.ack)? {
+        Ok(match client::ack(response.ack)? {
             // It stands for the event, which may be lost.
             Ack::InProgress if !response.waiting_reason.is_empty() => {
                 let (event_type, body) = Reply::Waiting(response.waiting_reason).to_event();
-                Ok(Ack::Decided(OutcomeEvent {
-                    event_id: Uuid::now_v7(),
-                    event_type,
-                    saga_id: sent.saga_id,
-                    command_id: sent.command_id,
-                    payload: body.to_string().into_bytes(),
-                    headers: BTreeMap::new(),
-                }))
+                as_outcome(&sent, event_type, &body)
             }
-            ack => Ok(ack),
+            // After a retry or a restore, the saga may need an outcome that its inbox has seen. Applying one twice
+            // changes nothing, so it gets a new id once in each epoch.
+            Ack::Decided(mut outcome) if sent.epoch > 1 => {
+                outcome.event_id = Uuid::new_v5(&outcome.event_id, &sent.epoch.to_be_bytes());
+                Ack::Decided(outcome)
+            }
+            ack => ack,
+        })
+    }
+
+    fn result_of(&self, reply: &Reply) -> Option<Value> {
+        match reply {
+            Reply::Done(result) if !result.is_null() => Some(result.clone()),
+            Reply::Done(_) | Reply::Refused(_) | Reply::Waiting(_) => None,
         }
+    }
+
+    fn participant_of(&self, command: &Command) -> Option<&'static str> {
+        Some(command.participant)
     }
 
     fn read(&self, outcome: &OutcomeEvent) -> Result<Reply, ReadError> {
@@ -100,7 +149,10 @@ impl<S: Saga<Command = Command, Local = Sql, Reply = Reply>> Participants<S> for
         data: &S::Data,
         Sql(sql): Sql,
     ) -> Result<(), BoxError> {
-        let statement = sqlx::query(sql).bind(saga.subject_id).bind(Json(data));
+        let mut statement = sqlx::query(sql).bind(saga.subject_id).bind(Json(data));
+        if sql.contains("$3") {
+            statement = statement.bind(Json(admin::results(conn, saga.saga_id).await?));
+        }
         statement.execute(conn).await?;
         Ok(())
     }

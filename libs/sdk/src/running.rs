@@ -19,7 +19,7 @@ use tercet_telemetry::propagation;
 use tokio::task::JoinHandle;
 use uuid::Uuid;
 
-use crate::{error::Result, participant::Decision};
+use crate::{error::Result, participant::Decision, report::Report};
 
 /// Between two looks at a saga. The pause doubles from the first to the second.
 const PAUSES: [Duration; 2] = [Duration::from_millis(5), Duration::from_millis(500)];
@@ -68,7 +68,8 @@ impl Running {
     /// Starts a saga about `subject_id`, and returns the saga's id.
     ///
     /// # Errors
-    /// The engine is overloaded, the subject has a live saga, or the database is unavailable.
+    /// The engine is overloaded, the subject has a live saga, the data has more than 4,096 bytes as JSON, or the
+    /// database is unavailable.
     pub async fn start<S: Saga>(&self, subject_id: Uuid, data: S::Data) -> Result<Uuid> {
         let pool = self.pool.clone();
         let tx = owned(async move { pool.begin().await }).await??;
@@ -96,8 +97,11 @@ impl Running {
         owned(start).await?
     }
 
-    /// Compensates a saga. False if it has reached its pivot, compensates already, or is finished.
-    pub async fn cancel(&self, saga_id: Uuid, why: Failure) -> Result<bool> {
+    /// Compensates the [`saga`](Self::saga) with this id. False if it has reached its pivot, compensates already, or is
+    /// finished.
+    pub async fn cancel(&self, id: Uuid, why: Failure) -> Result<bool> {
+        let found = admin::find(&mut *self.pool.acquire().await?, id).await?;
+        let saga_id = found.map_or(id, |saga| saga.saga_id);
         let (pool, engine) = (self.pool.clone(), self.engine.clone());
         let cancel = async move {
             let mut tx = pool.begin().await?;
@@ -112,7 +116,7 @@ impl Running {
     /// The saga with this id, or the latest one about this subject.
     pub async fn saga(&self, id: Uuid) -> Result<SagaView> {
         let found = admin::find(&mut *self.pool.acquire().await?, id).await?;
-        Ok(found.ok_or_else(|| format!("there is no saga {id}"))?)
+        Ok(found.ok_or_else(|| format!("there is no saga with the id or the subject {id}"))?)
     }
 
     /// [`saga`](Self::saga), as soon as it is finished or stuck.
@@ -126,6 +130,12 @@ impl Running {
             tokio::time::sleep(pause).await;
             pause = pause_max.min(pause * 2);
         }
+    }
+
+    /// [`finished`](Self::finished), with the saga's data, the results of its steps, and why it has failed.
+    pub async fn finished_report(&self, id: Uuid) -> Result<Report> {
+        let saga = self.finished(id).await?;
+        Report::read(&self.pool, saga).await
     }
 
     /// What has happened to a saga, the oldest line first.

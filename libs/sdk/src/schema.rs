@@ -13,8 +13,28 @@ CREATE TABLE waiting_commands (
     PRIMARY KEY (saga_id, step)
 );";
 
+const OUTSIDE_CALLS: &str = "-- Oldest program: schema 7
+-- The latest attempt of a step that calls another system. Command and undo share the row, so only one of them runs.
+CREATE TABLE outside_calls (
+    saga_id       uuid    NOT NULL,
+    step          text    NOT NULL,
+    direction     text    NOT NULL,
+    attempt       integer NOT NULL, -- counts both directions, from 1
+    running_until timestamptz,      -- the lease; null once the attempt has ended
+    error         text,             -- if it has ended without an outcome
+    refusal       text,             -- with the error: the reason of a refusal that cannot be the outcome
+    PRIMARY KEY (saga_id, step)
+);
+-- A service with a restricted role gets the rights that it has on the guards.
+DO $$ DECLARE granted record; BEGIN
+    FOR granted IN SELECT grantee::regrole AS role, privilege_type FROM pg_class, aclexplode(relacl)
+                    WHERE oid = 'command_guards'::regclass AND grantee <> 0 LOOP
+        EXECUTE format('GRANT %s ON outside_calls TO %s', granted.privilege_type, granted.role);
+    END LOOP;
+END $$;";
+
 /// Append only: the position is the version.
-const LIBRARIES: [&str; 7] = [
+pub(crate) const LIBRARIES: [&str; 8] = [
     tercet_outbox::SCHEMA,
     tercet_outbox::debezium::SCHEMA,
     tercet_inbox::INBOX_SCHEMA,
@@ -22,6 +42,7 @@ const LIBRARIES: [&str; 7] = [
     tercet_saga_postgres::SCHEMA,
     tercet_saga_postgres::SLEEP_INDEX,
     WAITING_COMMANDS,
+    OUTSIDE_CALLS,
 ];
 const FIRST_OWN_VERSION: i64 = 1001;
 

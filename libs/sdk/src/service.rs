@@ -31,10 +31,13 @@ use crate::{
     command::{Command, Reply, Sql},
     config::Config,
     error::{Error, Result},
-    orchestrator::{EXECUTE, Orchestrator, Outcomes},
-    participant::{Commands, Handler, Named, Typed},
+    orchestrator::{Orchestrator, Outcomes},
+    participant::{
+        Commands, Handler, InTransaction, Named, Outside, OutsideCall, Returned, WithoutTransaction,
+    },
     running::Running,
     schema, topic,
+    transport::{EXECUTE, Grpc},
 };
 
 const SHUTDOWN_GRACE: Duration = Duration::from_secs(20);
@@ -63,8 +66,8 @@ type Register = Box<dyn FnOnce(EngineBuilder, Orchestrator) -> Result<EngineBuil
 #[must_use = "`start` starts it"]
 pub struct Service {
     config: Config,
-    migrations: Vec<&'static str>,
-    commands: Vec<(&'static str, Named)>,
+    pub(crate) migrations: Vec<&'static str>,
+    pub(crate) commands: Vec<Named>,
     participants: Vec<(&'static str, String)>,
     sagas: Vec<Register>,
 }
@@ -90,12 +93,14 @@ impl Service {
 
     /// The handler of a step. It takes effect once for a step of a saga, and never after the step's undo. If it
     /// refuses, it must have changed nothing that needs an undo. After an error, the saga sends the command again.
+    ///
+    /// It must change nothing but `call.db`. For anything else there is [`outside_command`](Self::outside_command).
     pub fn command<A: DeserializeOwned + Send + 'static>(
         self,
         name: &'static str,
         handler: impl for<'a> Handler<'a, A, Reply>,
     ) -> Self {
-        self.handle(name, Direction::Forward, handler, |reply| reply)
+        self.handle(name, Direction::Forward, handler)
     }
 
     /// The handler of an undo, which cannot be refused. It takes effect once, and only if the step was done or waits.
@@ -104,7 +109,38 @@ impl Service {
         name: &'static str,
         handler: impl for<'a> Handler<'a, A, ()>,
     ) -> Self {
-        self.handle(name, Direction::Backward, handler, |()| Reply::done())
+        self.handle(name, Direction::Backward, handler)
+    }
+
+    /// The handler of a step that calls another system. It runs outside any transaction, and again after an error, a
+    /// timeout or a crash, always with the same [`OutsideCall::id`]. Any error means that the result is unknown, so
+    /// the step's undo runs if the saga compensates. That undo never runs beside an attempt of this handler.
+    pub fn outside_command<A, F>(
+        self,
+        name: &'static str,
+        outside: &Outside,
+        handler: impl Fn(OutsideCall, A) -> F + Send + Sync + 'static,
+    ) -> Self
+    where
+        A: DeserializeOwned + Send + 'static,
+        F: Future<Output = Result<Reply>> + Send,
+    {
+        self.handle_outside(name, Direction::Forward, outside, handler)
+    }
+
+    /// The handler of an undo that calls another system. It is repeated until it succeeds. It must also succeed if the
+    /// step had no effect, or is undone already.
+    pub fn outside_undo<A, F>(
+        self,
+        name: &'static str,
+        outside: &Outside,
+        handler: impl Fn(OutsideCall, A) -> F + Send + Sync + 'static,
+    ) -> Self
+    where
+        A: DeserializeOwned + Send + 'static,
+        F: Future<Output = Result> + Send,
+    {
+        self.handle_outside(name, Direction::Backward, outside, handler)
     }
 
     /// Another service that the sagas send commands to. `name` is its [`Config::name`], which also names its topic.
@@ -125,7 +161,8 @@ impl Service {
         timing: Timing,
     ) -> Self {
         self.sagas.push(Box::new(|engine, orchestrator| {
-            Ok(engine.saga(Definition::<S>::build(timing)?, orchestrator))
+            let definition = Definition::<S>::build(timing)?.replacing_refused_commands();
+            Ok(engine.saga(definition, orchestrator))
         }));
         self
     }
@@ -152,7 +189,14 @@ impl Service {
             .access(ROLES)
             .describe(FILE_DESCRIPTOR_SET);
         if !self.commands.is_empty() {
-            let commands = ParticipantServiceServer::new(self.endpoints(&pool, &participant)?);
+            let commands = Commands::new(&self.commands, &pool, &participant, shutdown.intake())?;
+            // Before the workers stop, so that the relay still publishes their replies.
+            let (attempts, intake) = (commands.attempts.clone(), shutdown.intake());
+            startup.tasks.intake("outside-calls", async move {
+                intake.cancelled().await;
+                attempts.finish().await;
+            });
+            let commands = ParticipantServiceServer::new(commands);
             grpc = grpc.service(commands.max_decoding_message_size(MESSAGE_BYTES_MAX));
         }
         let has_sagas = !self.sagas.is_empty();
@@ -172,20 +216,37 @@ impl Service {
         ))
     }
 
-    fn handle<A: DeserializeOwned + Send + 'static, T: 'static>(
+    fn handle<A: DeserializeOwned + Send + 'static, T: Returned>(
         mut self,
         name: &'static str,
         direction: Direction,
         handler: impl for<'a> Handler<'a, A, T>,
-        reply: fn(T) -> Reply,
     ) -> Self {
-        let argument = PhantomData;
-        let handler = Arc::new(Typed {
-            handler,
-            reply,
-            argument,
+        self.commands.push(Named {
+            name,
+            direction,
+            handler: Arc::new(InTransaction(handler, PhantomData)),
+            outside: None,
         });
-        self.commands.push((name, Named { direction, handler }));
+        self
+    }
+
+    fn handle_outside<A, T: Returned, F: Future<Output = Result<T>> + Send>(
+        mut self,
+        name: &'static str,
+        direction: Direction,
+        outside: &Outside,
+        handler: impl Fn(OutsideCall, A) -> F + Send + Sync + 'static,
+    ) -> Self
+    where
+        A: DeserializeOwned + Send + 'static,
+    {
+        self.commands.push(Named {
+            name,
+            direction,
+            handler: Arc::new(WithoutTransaction(handler, PhantomData)),
+            outside: Some(outside.clone()),
+        });
         self
     }
 
@@ -201,23 +262,15 @@ impl Service {
             },
         };
         let migrator = schema::migrator(&self.migrations);
-        let pool = startup.database(&database, &migrator).await.map_err(|error| {
- let (name, why) = (self.config.name, Error::from(error));
- format!("{name} needs a database of its own, and cannot use the one in its DATABASE_URL: {why}")
-})?;
+        let name = self.config.name;
+        let unusable = |error| {
+            let why = Error::from(error);
+            let what = "needs a database of its own, and cannot use the one in its DATABASE_URL";
+            format!("{name} {what}: {why}")
+        };
+        let pool = startup.database(&database, &migrator).await;
+        let pool = pool.map_err(unusable)?;
         Ok(pool.ok_or(STOPPED)?)
-    }
-
-    fn endpoints(&self, pool: &PgPool, participant: &Participant) -> Result<Commands> {
-        let mut by_name = HashMap::new();
-        for (name, named) in &self.commands {
-            let endpoint = participant.endpoint(named.clone());
-            if by_name.insert(*name, (named.clone(), endpoint)).is_some() {
-                return Err(format!("two handlers have the name {name}").into());
-            }
-        }
-        let pool = pool.clone();
-        Ok(Commands { pool, by_name })
     }
 
     /// Each participant has its own channels, circuit breaker and entry in `/readyz`.
@@ -238,7 +291,8 @@ impl Service {
             peers.insert(*name, peer);
         }
         let orchestrator = Orchestrator {
-            peers: Arc::new(peers),
+            transport: Arc::new(Grpc(peers)),
+            pool: pool.clone(),
             topic: self.config.topic_of(self.config.name),
             wake,
         };

@@ -15,19 +15,22 @@ use tercet_client::{
 
 /// The template's own name.
 const NAME: &str = "outings";
-const FILES: [(&str, &str); 6] = [
+const FILES: [(&str, &str); 8] = [
     (".gitignore", "/target\n"),
     ("Cargo.toml", include_str!("../template/Cargo.toml.in")),
     ("README.md", include_str!("../template/README.md")),
+    ("src/bank.rs", include_str!("../template/src/bank.rs")),
     ("src/main.rs", include_str!("../template/src/main.rs")),
     ("src/saga.rs", include_str!("../template/src/saga.rs")),
+    ("src/tests.rs", include_str!("../template/src/tests.rs")),
     ("src/venue.rs", include_str!("../template/src/venue.rs")),
 ];
 /// By the template's participant, by its dependencies, and by Cargo.
-const TAKEN: [&str; 7] = [
+const TAKEN: [&str; 8] = [
     "venue",
     "serde",
     "tercet-sdk",
+    "tercet-testbed",
     "build",
     "deps",
     "examples",

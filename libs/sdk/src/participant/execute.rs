@@ -1,16 +1,17 @@
-//! The transactions of a command: its execution, and the decision if it waits.
+//! The transaction of a command. A handler that has only the database runs inside it.
 
-use std::{fmt, sync::Arc};
+use std::sync::Arc;
 
-use sqlx::PgConnection;
-use tercet_participant::{
-    self as guarded, Direction, Event, OpenCommand, Outcome, Participant, Transaction,
-};
-use tercet_protocol::{command::command_id, v1 as pb};
-use tercet_service_kit::owned;
+use serde_json::Value;
+use tercet_participant::{self as guarded, Direction, Event, OpenCommand, Outcome, Transaction};
 use uuid::Uuid;
 
-use super::handler::{AnyHandler, Call};
+use super::{
+    handler::{AnyHandler, OutsideCall},
+    outside::Outside,
+    rules::Next,
+    store,
+};
 use crate::{
     command::Reply,
     error::{Error, Result},
@@ -19,13 +20,32 @@ use crate::{
 /// One named command.
 #[derive(Clone)]
 pub(crate) struct Named {
+    pub(crate) name: &'static str,
     pub(crate) direction: Direction,
     pub(crate) handler: Arc<dyn AnyHandler>,
+    /// The system that the handler calls, if it runs outside the transaction.
+    pub(crate) outside: Option<Outside>,
+}
+
+/// What a request has beside its context.
+#[derive(Clone)]
+pub(crate) struct Arguments {
+    pub(super) subject_id: Uuid,
+    pub(super) payload: String,
+}
+
+impl Arguments {
+    pub(super) fn call(&self, command: &OpenCommand, result: Option<Value>) -> OutsideCall {
+        OutsideCall {
+            id: format!("{}:{}", command.saga_id, command.step),
+            subject_id: self.subject_id,
+            result,
+        }
+    }
 }
 
 impl guarded::Handler for Named {
-    /// The saga's subject, and the payload.
-    type Command = (Uuid, String);
+    type Command = Arguments;
     type Error = Error;
     const CRASH_POINT: &'static str = "participant.execute";
 
@@ -33,97 +53,72 @@ impl guarded::Handler for Named {
         self.direction
     }
 
-    fn bytes(&self, (_, payload): &Self::Command) -> usize {
-        payload.len()
+    fn bytes(&self, arguments: &Arguments) -> usize {
+        arguments.payload.len()
     }
 
+    /// The reply is added by [`add_reply`], as in the later transactions of a command.
     async fn execute(
         &self,
         tx: &mut Transaction,
-        call: &guarded::Call<'_, Self::Command>,
+        call: &guarded::Call<'_, Arguments>,
     ) -> Result<Outcome> {
-        let (command, (subject_id, payload)) = (call.open_command(), call.command);
-        if self.direction == Direction::Backward && !has_effect(tx.conn(), &command).await? {
-            return Ok(Outcome::Now(event(&command, 1, &Reply::done())));
+        if self.outside.is_none() {
+            self.run(tx, call).await?;
         }
-        let call = Call {
-            db: tx.conn(),
-            id: format!("{}:{}", command.saga_id, command.step),
-            subject_id: *subject_id,
-        };
-        let reply = self.handler.run(call, payload).await?;
-        let Reply::Waiting(reason) = &reply else {
-            return Ok(Outcome::Now(event(&command, 1, &reply)));
-        };
-        let wait = sqlx::query("INSERT INTO waiting_commands VALUES ($1, $2, $3)");
-        let wait = wait.bind(command.saga_id).bind(&command.step).bind(reason);
-        wait.execute(tx.conn()).await?;
-        tx.report_progress(&command, event(&command, 1, &reply));
         Ok(Outcome::Later)
+    }
+
+    /// An undo may have found an outside attempt running.
+    async fn resume(&self, tx: &mut Transaction, call: &guarded::Call<'_, Arguments>) -> Result {
+        if self.outside.is_some() || self.direction == Direction::Forward {
+            return Ok(());
+        }
+        guarded::lock_step(tx.conn(), call.key.saga_id, &call.key.step).await?;
+        self.run(tx, call).await
     }
 }
 
-/// Whether the step that `undo` undoes was done, or waits. It waits no longer.
-async fn has_effect(conn: &mut PgConnection, undo: &OpenCommand) -> sqlx::Result<bool> {
-    let query = sqlx::query_scalar(
-        "WITH waited AS (DELETE FROM waiting_commands WHERE saga_id = $1 AND step = $2 RETURNING 1)
-         SELECT EXISTS (SELECT FROM waited) OR EXISTS (
-             SELECT FROM command_guards WHERE saga_id = $1 AND step = $2 AND direction = 'FORWARD'
-                AND outcome->>'event_type' = $3)",
-    );
-    let (done, _) = Reply::done().to_event();
-    let query = query.bind(undo.saga_id).bind(&undo.step).bind(done);
-    query.fetch_one(conn).await
+impl Named {
+    async fn run(&self, tx: &mut Transaction, call: &guarded::Call<'_, Arguments>) -> Result {
+        let command = call.open_command();
+        let (next, result) = match self.direction {
+            Direction::Forward => (Next::RunHandler, None),
+            Direction::Backward => {
+                let (step, result) = store::read_step(tx.conn(), &command).await?;
+                (step.next_for_undo(), result)
+            }
+        };
+        let reply = match next {
+            Next::Leave => return Ok(()),
+            Next::NothingToUndo => Reply::done(),
+            Next::RunHandler => {
+                let arguments = call.command;
+                let call = arguments.call(&command, result);
+                (self.handler.run(Some(tx.conn()), call, &arguments.payload)).await?
+            }
+        };
+        add_reply(tx, command, &reply).await
+    }
+}
+
+/// Adds the first reply of a command to the transaction: its outcome, or that it waits.
+pub(super) async fn add_reply(tx: &mut Transaction, command: OpenCommand, reply: &Reply) -> Result {
+    let event = event(&command, 1, reply);
+    if let Reply::Waiting(reason) = reply {
+        store::begin_wait(tx.conn(), &command, reason).await?;
+        tx.report_progress(&command, event);
+        return Ok(());
+    }
+    if command.direction == Direction::Backward {
+        store::end_wait(tx.conn(), &command).await?;
+    }
+    tx.finish(command, event);
+    Ok(())
 }
 
 /// The aggregate of a reply is its command.
-fn event(command: &OpenCommand, version: i64, reply: &Reply) -> Event {
+pub(super) fn event(command: &OpenCommand, version: i64, reply: &Reply) -> Event {
     let (event_type, body) = reply.to_event();
     Event::new("command", &command.command_id, version, event_type, body)
-}
-
-/// A waiting command that is being decided. Neither its undo nor another decision can come between. Dropping it
-/// changes nothing.
-pub struct Decision {
-    tx: Transaction,
-    command: OpenCommand,
-}
-
-impl Decision {
-    /// `None` if the step `id` does not wait.
-    pub(crate) async fn begin(participant: &Participant, id: &str) -> Result<Option<Self>> {
-        let parts = id.split_once(':');
-        let parts = parts.and_then(|(saga, step)| Some((saga.parse().ok()?, step)));
-        let (saga_id, step) =
-            parts.ok_or_else(|| format!("{id:?} is not the `id` of a handler's call"))?;
-        let mut tx = participant.begin(1).await?;
-        guarded::lock_step(tx.conn(), saga_id, step).await?;
-        let end = sqlx::query("DELETE FROM waiting_commands WHERE saga_id = $1 AND step = $2");
-        let ended = end.bind(saga_id).bind(step).execute(tx.conn()).await?;
-        let id = command_id(saga_id, step, pb::Direction::Forward);
-        let command = OpenCommand::new(saga_id, step, &id, Direction::Forward);
-        Ok((ended.rows_affected() > 0).then_some(Self { tx, command }))
-    }
-
-    /// The transaction that also stores the reply.
-    pub fn db(&mut self) -> &mut PgConnection {
-        self.tx.conn()
-    }
-
-    /// Commits with the final reply, which wakes the saga. After a refusal the step is not undone, so remove here what
-    /// its handler has left.
-    pub async fn finish(mut self, reply: Reply) -> Result {
-        if let Reply::Waiting(_) = reply {
-            return Err("a decision must be done or refused".into());
-        }
-        let event = event(&self.command, 2, &reply);
-        self.tx.finish(self.command, event);
-        owned(self.tx.commit("participant.decide", Ok(()))).await?
-    }
-}
-
-impl fmt::Debug for Decision {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_tuple("Decision").field(&self.command).finish()
-    }
 }

@@ -4,6 +4,7 @@ use std::marker::PhantomData;
 
 use futures::future::BoxFuture;
 use serde::de::DeserializeOwned;
+use serde_json::Value;
 use sqlx::PgConnection;
 use uuid::Uuid;
 
@@ -13,13 +14,54 @@ use crate::{command::Reply, error::Result};
 #[derive(Debug)]
 #[non_exhaustive]
 pub struct Call<'a> {
-    /// The transaction that also stores the reply. A handler must have no effect outside it, because it runs again
-    /// after a rollback.
+    /// The transaction that also stores the reply. A handler must have no effect outside it: after an error it is
+    /// rolled back, and its undo does not run. A call to another system needs an [`Outside`](crate::Outside) handler.
     pub db: &'a mut PgConnection,
     /// Names this step of this saga, and is the same for its undo: use it as the key of what the step creates.
     pub id: String,
     /// What the saga is about.
     pub subject_id: Uuid,
+    result: Option<Value>,
+}
+
+impl Call<'_> {
+    /// In an undo: the result of its step, also if the saga has never got the reply. `None` if the step has none.
+    ///
+    /// # Errors
+    /// The result is no `T`.
+    pub fn result<T: DeserializeOwned>(&self) -> Result<Option<T>> {
+        typed(self.result.as_ref())
+    }
+}
+
+/// What the handler of an [`Outside`](crate::Outside) call gets beside its argument.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct OutsideCall {
+    /// Names this step of this saga, and is the same in each attempt and in its undo: send it as the idempotency key.
+    pub id: String,
+    /// What the saga is about.
+    pub subject_id: Uuid,
+    pub(crate) result: Option<Value>,
+}
+
+impl OutsideCall {
+    /// In an undo: the result of its step. `None` if no attempt has returned one. One of them may have taken effect all
+    /// the same, so the undo must then find that effect by [`id`](Self::id).
+    ///
+    /// # Errors
+    /// The result is no `T`.
+    pub fn result<T: DeserializeOwned>(&self) -> Result<Option<T>> {
+        typed(self.result.as_ref())
+    }
+}
+
+pub(crate) fn typed<T: DeserializeOwned>(result: Option<&Value>) -> Result<Option<T>> {
+    let wrong_type = |error| {
+        let expected = std::any::type_name::<T>();
+        format!("the step's result is no {expected}: {error}")
+    };
+    Ok(result.map(T::deserialize).transpose().map_err(wrong_type)?)
 }
 
 /// Any `async fn(Call<'_>, A) -> Result<T>`.
@@ -36,28 +78,92 @@ where
     type Future = F;
 }
 
-/// A handler without its types.
+/// A handler of either kind, without its types.
 pub(crate) trait AnyHandler: Send + Sync {
     /// Whether the handler can read this payload.
     fn check(&self, payload: &str) -> serde_json::Result<()>;
-    fn run<'a>(&'a self, call: Call<'a>, payload: &'a str) -> BoxFuture<'a, Result<Reply>>;
+
+    /// `db` is the transaction, unless it is the handler of an outside call.
+    fn run<'a>(
+        &'a self,
+        db: Option<&'a mut PgConnection>,
+        call: OutsideCall,
+        payload: &'a str,
+    ) -> BoxFuture<'a, Result<Reply>>;
 }
 
-pub(crate) struct Typed<H, A, T> {
-    pub(crate) handler: H,
-    pub(crate) reply: fn(T) -> Reply,
-    pub(crate) argument: PhantomData<fn(A)>,
+/// A handler that gets a [`Call`].
+pub(crate) struct InTransaction<H, A, T>(pub(crate) H, pub(crate) PhantomData<fn(A) -> T>);
+
+/// A handler that gets an [`OutsideCall`].
+pub(crate) struct WithoutTransaction<H, A>(pub(crate) H, pub(crate) PhantomData<fn(A)>);
+
+/// What a handler returns: a command its reply, and an undo nothing.
+pub(crate) trait Returned: 'static {
+    fn into_reply(self) -> Reply;
 }
 
-impl<H: for<'a> Handler<'a, A, T>, A: DeserializeOwned + Send, T> AnyHandler for Typed<H, A, T> {
+impl Returned for Reply {
+    fn into_reply(self) -> Reply {
+        self
+    }
+}
+
+impl Returned for () {
+    fn into_reply(self) -> Reply {
+        Reply::done()
+    }
+}
+
+impl<H, A, T> AnyHandler for InTransaction<H, A, T>
+where
+    H: for<'a> Handler<'a, A, T>,
+    A: DeserializeOwned + Send,
+    T: Returned,
+{
     fn check(&self, payload: &str) -> serde_json::Result<()> {
         serde_json::from_str::<A>(payload).map(drop)
     }
 
-    fn run<'a>(&'a self, call: Call<'a>, payload: &'a str) -> BoxFuture<'a, Result<Reply>> {
+    fn run<'a>(
+        &'a self,
+        db: Option<&'a mut PgConnection>,
+        call: OutsideCall,
+        payload: &'a str,
+    ) -> BoxFuture<'a, Result<Reply>> {
+        Box::pin(async move {
+            let call = Call {
+                db: db.ok_or("the handler needs a transaction")?,
+                id: call.id,
+                subject_id: call.subject_id,
+                result: call.result,
+            };
+            let argument = serde_json::from_str(payload)?;
+            (self.0)(call, argument).await?.into_reply().storable()
+        })
+    }
+}
+
+impl<H, A, F, T> AnyHandler for WithoutTransaction<H, A>
+where
+    H: Fn(OutsideCall, A) -> F + Send + Sync,
+    A: DeserializeOwned + Send,
+    F: Future<Output = Result<T>> + Send,
+    T: Returned,
+{
+    fn check(&self, payload: &str) -> serde_json::Result<()> {
+        serde_json::from_str::<A>(payload).map(drop)
+    }
+
+    fn run<'a>(
+        &'a self,
+        _db: Option<&'a mut PgConnection>,
+        call: OutsideCall,
+        payload: &'a str,
+    ) -> BoxFuture<'a, Result<Reply>> {
         Box::pin(async move {
             let argument = serde_json::from_str(payload)?;
-            (self.handler)(call, argument).await.map(self.reply)
+            (self.0)(call, argument).await?.into_reply().storable()
         })
     }
 }

@@ -1,12 +1,21 @@
 //! A participant whose commands have a name and a JSON payload. Each runs through `tercet-participant`: one
-//! transaction for the guard, the author's handler and the reply.
+//! transaction for the guard, the author's handler and the reply. A handler that calls another system runs after that
+//! transaction, in [`attempts`].
 
+mod attempts;
+mod decision;
 mod execute;
 mod handler;
+mod outside;
+mod rules;
 mod server;
+mod store;
 
-pub use execute::Decision;
+pub use decision::Decision;
 pub(crate) use execute::Named;
-pub(crate) use handler::Typed;
-pub use handler::{Call, Handler};
-pub(crate) use server::Commands;
+#[cfg(feature = "testing")]
+pub(crate) use handler::AnyHandler;
+pub use handler::{Call, Handler, OutsideCall};
+pub(crate) use handler::{InTransaction, Returned, WithoutTransaction, typed};
+pub use outside::Outside;
+pub(crate) use server::{Commands, REFUSAL, RESULT_UNKNOWN};

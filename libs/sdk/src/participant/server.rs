@@ -3,8 +3,9 @@
 use std::collections::HashMap;
 
 use sqlx::PgPool;
-use tercet_grpc_status::FieldViolations;
-use tercet_participant::{Ack, Direction, Endpoint};
+use tercet_error_chain::redact;
+use tercet_grpc_status::{Code, FieldViolations, Problem, Reason};
+use tercet_participant::{Ack, CommandKey, Direction, Endpoint, OpenCommand, Participant};
 use tercet_protocol::{
     ERRORS,
     v1::{self as pb, participant_service_server::ParticipantService},
@@ -13,19 +14,32 @@ use tercet_service_kit::{
     database::is_transient,
     server::{internal, unavailable},
 };
+use tokio_util::sync::CancellationToken;
 use tonic::{Request, Response, Status};
+use tracing::Instrument as _;
 use uuid::Uuid;
 
-use super::execute::Named;
+use super::{
+    attempts::Attempts,
+    execute::{Arguments, Named},
+    store::{self, Failed},
+};
 use crate::{
     error::Error,
     protocol::server::{self, command_ack, command_key, complete},
 };
 
+/// The handler has refused after an attempt that may have taken effect.
+pub(crate) const RESULT_UNKNOWN: Reason = Reason::new("RESULT_UNKNOWN");
+/// In the metadata of [`RESULT_UNKNOWN`]: the reason of the refusal.
+pub(crate) const REFUSAL: &str = "refusal";
+const HANDLER_FAILED: Reason = Reason::new("HANDLER_FAILED");
+
 /// Serves `ParticipantService`.
 pub(crate) struct Commands {
-    pub(crate) pool: PgPool,
-    pub(crate) by_name: HashMap<&'static str, (Named, Endpoint<Named>)>,
+    pool: PgPool,
+    by_name: HashMap<&'static str, (Named, Endpoint<Named>)>,
+    pub(crate) attempts: Attempts,
 }
 
 #[tonic::async_trait]
@@ -57,28 +71,102 @@ impl ParticipantService for Commands {
         violations.take("payload", named.handler.check(&message.payload));
         let (key, subject_id) = complete(key.zip(subject_id), violations)?;
 
-        let (saga_id, step) = (key.saga_id, key.step.clone());
-        let submitted = endpoint.submit(key, (subject_id, request.into_inner().payload));
-        let ack = submitted.await.map_err(|error| status(&error))?;
-        let mut waiting_reason = None;
-        if ack == Ack::InProgress {
-            let reason = "SELECT reason FROM waiting_commands WHERE saga_id = $1 AND step = $2";
-            let reason = sqlx::query_scalar(reason).bind(saga_id).bind(step);
-            let reason = reason.fetch_optional(&self.pool).await;
-            waiting_reason = reason.map_err(|error| status(&error.into()))?;
-        }
-        Ok(Response::new(pb::ExecuteResponse {
-            ack: Some(command_ack(ack)),
-            waiting_reason: waiting_reason.unwrap_or_default(),
-        }))
+        let span = tracing::info_span!(
+            "handler",
+            name = named.name,
+            tercet.saga.id = %key.saga_id,
+            tercet.saga.step = key.step,
+        );
+        let arguments = Arguments {
+            subject_id,
+            payload: request.into_inner().payload,
+        };
+        let response = self.submit(named, endpoint, key, arguments);
+        response.instrument(span).await.map(Response::new)
     }
 }
 
-fn status(error: &Error) -> Status {
-    let error = error.get_ref();
-    match (error.downcast_ref(), error.downcast_ref()) {
+impl Commands {
+    /// After `stop`, no outside call begins.
+    pub(crate) fn new(
+        handlers: &[Named],
+        pool: &PgPool,
+        participant: &Participant,
+        stop: CancellationToken,
+    ) -> crate::Result<Self> {
+        let mut by_name = HashMap::new();
+        for named in handlers {
+            let endpoint = participant.endpoint(named.clone());
+            if by_name
+                .insert(named.name, (named.clone(), endpoint))
+                .is_some()
+            {
+                return Err(format!("two handlers have the name {}", named.name).into());
+            }
+        }
+        Ok(Self {
+            pool: pool.clone(),
+            by_name,
+            attempts: Attempts::new(participant.clone(), stop),
+        })
+    }
+
+    async fn submit(
+        &self,
+        named: &Named,
+        endpoint: &Endpoint<Named>,
+        key: CommandKey,
+        arguments: Arguments,
+    ) -> Result<pb::ExecuteResponse, Status> {
+        let command = OpenCommand::new(key.saga_id, &key.step, &key.command_id, named.direction);
+        let ack = endpoint.submit(key, arguments.clone()).await;
+        let ack = ack.map_err(|error| status(named, &error))?;
+        let (mut waiting_reason, mut failed) = (None, None);
+        if ack == Ack::InProgress {
+            let progress =
+                async { store::read_progress(&mut *self.pool.acquire().await?, &command).await };
+            (waiting_reason, failed) = progress
+                .await
+                .map_err(|error| status(named, &error.into()))?;
+        }
+        let is_open = !matches!(ack, Ack::Decided(_)) && waiting_reason.is_none();
+        // An attempt ends after its ack, so its error is the answer to the repetition that starts the next one. The
+        // saga then counts each failed attempt once, and backs off.
+        if is_open
+            && self.attempts.start(named, command, arguments)
+            && let Some(failed) = failed
+        {
+            return Err(failed.into_status(named));
+        }
+        Ok(pb::ExecuteResponse {
+            ack: Some(command_ack(ack)),
+            waiting_reason: waiting_reason.unwrap_or_default(),
+        })
+    }
+}
+
+impl Failed {
+    fn into_status(self, named: &Named) -> Status {
+        let Some(reason) = self.refusal else {
+            // Not INTERNAL or UNAVAILABLE: this service works, and its other commands must not be affected.
+            let message = format!("{} failed: {}", named.name, self.error);
+            return Problem::new(ERRORS, Code::Aborted, HANDLER_FAILED, message).into();
+        };
+        let problem = Problem::new(ERRORS, Code::FailedPrecondition, RESULT_UNKNOWN, self.error);
+        problem.with(REFUSAL, reason).into()
+    }
+}
+
+fn status(named: &Named, error: &Error) -> Status {
+    let cause = error.get_ref();
+    match (cause.downcast_ref(), cause.downcast_ref()) {
         (Some(guarded), _) => server::status(guarded),
-        (_, Some(database)) if is_transient(database) => unavailable(ERRORS, error).into(),
-        _ => internal(ERRORS, error).into(),
+        (_, Some(database)) if is_transient(database) => unavailable(ERRORS, cause).into(),
+        _ => {
+            // The caller is the orchestrator, which shows the text to operators.
+            let logged = internal(ERRORS, cause);
+            let message = format!("{} failed: {}", named.name, redact(&error.to_string()));
+            Problem::new(ERRORS, Code::Internal, logged.reason(), message).into()
+        }
     }
 }

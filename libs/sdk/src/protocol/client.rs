@@ -10,7 +10,7 @@ use tercet_protocol::{
     command::{COMMAND_ID_HEADER, HIGHEST_EPOCH, SAGA_ID_HEADER, STALE_EPOCH, STEP_ALREADY_UNDONE},
     v1 as pb,
 };
-use tercet_saga::Direction;
+use tercet_saga::{Direction, RETRY_INFIX};
 use tercet_saga_postgres::{Ack, OutcomeEvent, Outgoing, SendError};
 use tercet_service_kit::client::{Peer, is_credential_refused, was_not_processed};
 use tercet_telemetry::propagation;
@@ -20,6 +20,8 @@ use uuid::Uuid;
 
 /// For [`Peer::request`]. A participant only saves a command and acks it, so this is enough.
 pub const DEADLINE: Duration = Duration::from_secs(5);
+/// The server enforces [`DEADLINE`]; this limit is for a server that no longer responds.
+pub(crate) const LIMIT: Duration = DEADLINE.saturating_add(Duration::from_secs(1));
 
 /// The field `context` of the command's request.
 pub fn context<C>(outgoing: &Outgoing<C>) -> pb::CommandContext {
@@ -27,10 +29,12 @@ pub fn context<C>(outgoing: &Outgoing<C>) -> pb::CommandContext {
         Direction::Forward => pb::Direction::Forward,
         Direction::Backward => pb::Direction::Backward,
     };
+    // A command that replaces a refused one needs a guard of its own.
+    let step = (outgoing.command_id.split(':')).find(|part| part.contains(RETRY_INFIX));
     pb::CommandContext {
         saga_id: outgoing.saga_id.to_string(),
         command_id: outgoing.command_id.clone(),
-        step: outgoing.step.to_owned(),
+        step: step.unwrap_or(outgoing.step).to_owned(),
         direction: direction.into(),
         epoch: outgoing.epoch,
     }
@@ -51,9 +55,7 @@ pub async fn call<T, F: Future<Output = Result<T, Status>>>(
     method: &'static str,
     send: impl Fn(Channel) -> F,
 ) -> Result<T, SendError> {
-    // The server enforces `DEADLINE`; this limit is for a server that no longer responds.
-    let limit = DEADLINE + Duration::from_secs(1);
-    let response = peer.call_idempotent(span, method, limit, send).await;
+    let response = peer.call_idempotent(span, method, LIMIT, send).await;
     response.map_err(|status| error(&status))
 }
 
@@ -92,7 +94,7 @@ fn outcome(decided: pb::DecidedOutcome) -> Result<OutcomeEvent, String> {
     })
 }
 
-fn error(status: &Status) -> SendError {
+pub(crate) fn error(status: &Status) -> SendError {
     let decoded = decode(status);
     let text = format!(
         "{:?} {} {}",

@@ -1,7 +1,10 @@
 //! Starts the participant and the orchestrator, and books each seat on the command line.
 #![allow(clippy::print_stdout, reason = "it shows what the sagas did")]
 
+mod bank;
 mod saga;
+#[cfg(test)]
+mod tests;
 mod venue;
 
 use tercet_sdk::{Config, Result, Service, Uuid, tokio};
@@ -21,14 +24,18 @@ async fn main() -> Result {
         .await?;
 
     for seat in std::env::args().skip(1) {
-        let saga_id = orchestrator
-            .start::<Booking>(Uuid::now_v7(), Wish { seat })
-            .await?;
-        let saga = orchestrator.finished(saga_id).await?;
-        for line in orchestrator.timeline(&saga).await? {
+        let booking = Uuid::now_v7();
+        let wish = Wish { seat, cents: 3000 };
+        orchestrator.start::<Booking>(booking, wish).await?;
+        let report = orchestrator.finished_report(booking).await?;
+        for line in orchestrator.timeline(&report.saga).await? {
             println!("  {line}");
         }
-        println!("saga {saga_id} is {}", saga.status);
+        let paid = bank::paid(booking);
+        println!(
+            "booking {booking} is {}; {paid} cents paid",
+            report.saga.status
+        );
     }
     println!("the admin API is at {}; Ctrl-C ends", orchestrator.url());
     orchestrator.until_signal().await?;

@@ -1,0 +1,66 @@
+//! The transaction that ends a command's wait.
+
+use std::fmt;
+
+use sqlx::PgConnection;
+use tercet_participant::{Direction, OpenCommand, Participant, Transaction, lock_step};
+use tercet_protocol::{command::command_id, v1 as pb};
+use tercet_service_kit::owned;
+
+use super::{execute::event, rules::Forward, store};
+use crate::{command::Reply, error::Result};
+
+/// A waiting command that is being decided. Neither its undo nor another decision can come between. Dropping it
+/// changes nothing.
+pub struct Decision {
+    tx: Transaction,
+    command: OpenCommand,
+}
+
+impl Decision {
+    /// `None` if the step `id` does not wait.
+    pub(crate) async fn begin(participant: &Participant, id: &str) -> Result<Option<Self>> {
+        let parts = id.split_once(':');
+        let parts = parts.and_then(|(saga, step)| Some((saga.parse().ok()?, step)));
+        let (saga_id, step) =
+            parts.ok_or_else(|| format!("{id:?} is not the `id` of a handler's call"))?;
+        let id = command_id(saga_id, step, pb::Direction::Forward);
+        let command = OpenCommand::new(saga_id, step, &id, Direction::Forward);
+        let mut tx = participant.begin(1).await?;
+        lock_step(tx.conn(), saga_id, step).await?;
+        match store::read_step(tx.conn(), &command).await {
+            Ok((step, _)) if step.forward == Forward::Waiting && !step.is_undone => {}
+            Ok(_) | Err(sqlx::Error::RowNotFound) => return Ok(None),
+            Err(error) => return Err(error.into()),
+        }
+        store::end_wait(tx.conn(), &command).await?;
+        Ok(Some(Self { tx, command }))
+    }
+
+    /// The [`Call::id`](crate::Call::id) of the command.
+    pub fn id(&self) -> String {
+        format!("{}:{}", self.command.saga_id, self.command.step)
+    }
+
+    /// The transaction that also stores the reply.
+    pub fn db(&mut self) -> &mut PgConnection {
+        self.tx.conn()
+    }
+
+    /// Commits with the final reply, which wakes the saga. After a refusal the step is not undone, so remove here what
+    /// its handler has left.
+    pub async fn finish(mut self, reply: Reply) -> Result {
+        if let Reply::Waiting(_) = reply {
+            return Err("a decision must be done or refused".into());
+        }
+        let event = event(&self.command, 2, &reply);
+        self.tx.finish(self.command, event);
+        owned(self.tx.commit("participant.decide", Ok(()))).await?
+    }
+}
+
+impl fmt::Debug for Decision {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_tuple("Decision").field(&self.command).finish()
+    }
+}

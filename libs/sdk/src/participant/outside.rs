@@ -1,0 +1,63 @@
+//! The settings for the calls to another system.
+
+use std::{sync::Arc, time::Duration};
+
+use tokio::sync::Semaphore;
+
+/// Less than the time that a shutdown waits for running calls.
+const TIMEOUT: Duration = Duration::from_secs(10);
+const CALLS_MAX: usize = 16;
+/// A lease of this length still fits into PostgreSQL's timestamps.
+const TIMEOUT_MAX: Duration = Duration::from_hours(24);
+
+/// Another system that handlers call, such as an HTTP API: see
+/// [`Service::outside_command`](crate::Service::outside_command). Handlers that get the same one, or a clone, share its
+/// limit.
+#[derive(Clone, Debug)]
+#[must_use]
+pub struct Outside {
+    pub(super) timeout: Duration,
+    pub(super) places: Arc<Semaphore>,
+    pub(super) refusals_cover_earlier_attempts: bool,
+}
+
+impl Outside {
+    /// With a timeout of 10 s, and 16 concurrent calls.
+    pub fn new() -> Self {
+        Self {
+            timeout: TIMEOUT,
+            places: Arc::new(Semaphore::new(CALLS_MAX)),
+            refusals_cover_earlier_attempts: false,
+        }
+    }
+
+    /// How long one attempt may take, at most a day. Then the handler's future is dropped, and the result is unknown.
+    /// After a crash during an attempt, the next attempt and the undo wait until that time is over.
+    pub fn timeout(mut self, timeout: Duration) -> Self {
+        self.timeout = timeout.min(TIMEOUT_MAX);
+        self
+    }
+
+    /// How many calls this process makes concurrently, at least one. Further commands wait, in the order of their
+    /// arrival.
+    pub fn calls_max(mut self, calls: usize) -> Self {
+        self.places = Arc::new(Semaphore::new(calls.clamp(1, Semaphore::MAX_PERMITS)));
+        self
+    }
+
+    /// States that a refusal also holds for all earlier attempts with the same key. That is so if the system answers a
+    /// repeated key with its first result, and the handler refuses only for such a result.
+    ///
+    /// Without this, a refusal after an attempt with an unknown result proves nothing. A step before the pivot is then
+    /// undone. The pivot and later steps have no undo, so their saga is marked as stuck, and the attempts continue.
+    pub fn refusals_cover_earlier_attempts(mut self) -> Self {
+        self.refusals_cover_earlier_attempts = true;
+        self
+    }
+}
+
+impl Default for Outside {
+    fn default() -> Self {
+        Self::new()
+    }
+}
