@@ -52,9 +52,11 @@ pub const METHODS: &[(&str, &[&str])] = &[
     ("tercet.saga.v1.SagaAdminService/ListSagas", &[OPERATOR]),
     ("tercet.saga.v1.SagaAdminService/SearchSagas", &[OPERATOR]),
     ("tercet.saga.v1.SagaAdminService/ListStuckGroups", &[OPERATOR]),
+    ("tercet.saga.v1.SagaAdminService/ListLiveVersions", &[OPERATOR]),
     ("tercet.saga.v1.SagaAdminService/GetSaga", &[OPERATOR]),
     ("tercet.saga.v1.SagaAdminService/RetrySaga", &[OPERATOR]),
     ("tercet.saga.v1.SagaAdminService/TurnBackSaga", &[OPERATOR]),
+    ("tercet.saga.v1.SagaAdminService/SkipStep", &[OPERATOR]),
     ("tercet.saga.v1.SagaAdminService/CloseSaga", &[OPERATOR]),
 
     ("tercet.bulk.v1.BulkJobService/PrepareBulkJob", &[OPERATOR]),

@@ -7,7 +7,7 @@ pub mod access;
 pub mod catalogue;
 pub mod current;
 
-pub use tercet_protocol::{ERROR_DOMAIN, ERROR_PAGES, ERRORS, command, wkt};
+pub use tercet_protocol::{ERROR_DOMAIN, ERROR_PAGES, ERRORS, command, message, wkt};
 
 /// The package `tercet.saga.v1`, which every saga uses.
 pub mod saga {

@@ -1,11 +1,12 @@
 #![doc = include_str!("../README.md")]
 
 pub mod command;
+pub mod current;
 pub mod wkt;
 
 use tercet_grpc_status::ErrorDomain;
 
-/// The package `tercet.saga.v1`.
+/// The package `tercet.saga.v1`. `SagaAdminService` is as it was released: [`current`] has all of it.
 pub mod v1 {
     tonic::include_proto!("tercet.saga.v1");
 }

@@ -10,10 +10,8 @@ use tercet_outbox::Wake;
 use tercet_participant::{Direction, Participant};
 use tercet_protocol::{
     ERRORS, FILE_DESCRIPTOR_SET, OPERATOR, ORCHESTRATOR,
-    v1::{
-        participant_service_server::ParticipantServiceServer,
-        saga_admin_service_server::SagaAdminServiceServer,
-    },
+    current::v1::saga_admin_service_server::SagaAdminServiceServer,
+    v1::participant_service_server::ParticipantServiceServer,
 };
 use tercet_saga::{Definition, Saga, Timing};
 use tercet_saga_postgres::{Engine, EngineBuilder};
@@ -53,9 +51,14 @@ const ROLES: Methods = &[
         "tercet.saga.v1.SagaAdminService/ListStuckGroups",
         &[OPERATOR],
     ),
+    (
+        "tercet.saga.v1.SagaAdminService/ListLiveVersions",
+        &[OPERATOR],
+    ),
     ("tercet.saga.v1.SagaAdminService/GetSaga", &[OPERATOR]),
     ("tercet.saga.v1.SagaAdminService/RetrySaga", &[OPERATOR]),
     ("tercet.saga.v1.SagaAdminService/TurnBackSaga", &[OPERATOR]),
+    ("tercet.saga.v1.SagaAdminService/SkipStep", &[OPERATOR]),
     ("tercet.saga.v1.SagaAdminService/CloseSaga", &[OPERATOR]),
 ];
 

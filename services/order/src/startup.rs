@@ -13,9 +13,9 @@ use tercet_contracts::{
         order_report_service_server::OrderReportServiceServer,
         order_service_server::OrderServiceServer, webhook_service_server::WebhookServiceServer,
     },
+    current::saga::v1::saga_admin_service_server::SagaAdminServiceServer,
     inbox::v1::inbox_admin_service_server::InboxAdminServiceServer,
     order::v1::order_history_service_server::OrderHistoryServiceServer,
-    saga::v1::saga_admin_service_server::SagaAdminServiceServer,
 };
 use tercet_idempotency::SingleFlight;
 use tercet_inbox::{Consumer, ConsumerOptions, check_retention_of};

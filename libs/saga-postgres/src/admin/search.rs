@@ -32,6 +32,10 @@ pub struct Selection {
     pub waiting_reason: Option<String>,
     /// Only those of this definition.
     pub kind: Option<String>,
+    /// Only those of this version of their definition.
+    pub definition_version: Option<i32>,
+    /// Only those about this subject.
+    pub subject_id: Option<Uuid>,
     /// Only those at this step.
     pub step: Option<String>,
     /// Only those that go in this direction.
@@ -105,6 +109,22 @@ pub struct StuckGroup {
     pub newest: OffsetDateTime,
 }
 
+/// The live sagas of one version of a definition.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct LiveVersion {
+    /// The definition's name.
+    pub kind: String,
+    /// Its version.
+    pub definition_version: i32,
+    /// How many sagas.
+    pub live_count: i64,
+    /// How many of them are stuck.
+    pub stuck_count: i64,
+    /// When the first one started.
+    pub oldest: OffsetDateTime,
+}
+
 impl Selection {
     fn is_live(&self) -> bool {
         self.live_only
@@ -131,6 +151,12 @@ impl Selection {
             if let Some(value) = value {
                 sql.push(format_args!(" AND {column} = ")).push_bind(value);
             }
+        }
+        if let Some(version) = self.definition_version {
+            sql.push(" AND definition_version = ").push_bind(version);
+        }
+        if let Some(subject_id) = self.subject_id {
+            sql.push(" AND subject_id = ").push_bind(subject_id);
         }
         for (comparison, age) in [("<=", self.older_than), (">=", self.newer_than)] {
             if let Some(age) = age {
@@ -212,6 +238,28 @@ pub async fn stuck_groups(conn: &mut PgConnection, limit: i64) -> sqlx::Result<V
     };
     let groups = sqlx::query(sqlx::AssertSqlSafe(sql)).bind(limit);
     groups.try_map(group).fetch_all(conn).await
+}
+
+/// The versions that have live sagas, sorted by kind and version.
+///
+/// # Errors
+/// The database is unavailable.
+pub async fn live_versions(conn: &mut PgConnection) -> sqlx::Result<Vec<LiveVersion>> {
+    let sql = format!(
+        "SELECT kind, definition_version, count(*) AS live, count(stuck_reason) AS stuck, min(started_at)
+           FROM sagas WHERE {LIVE} GROUP BY 1, 2 ORDER BY 1, 2"
+    );
+    let version = |row: PgRow| {
+        Ok(LiveVersion {
+            kind: row.try_get("kind")?,
+            definition_version: row.try_get("definition_version")?,
+            live_count: row.try_get("live")?,
+            stuck_count: row.try_get("stuck")?,
+            oldest: row.try_get("min")?,
+        })
+    };
+    let versions = sqlx::query(sqlx::AssertSqlSafe(sql));
+    versions.try_map(version).fetch_all(conn).await
 }
 
 /// A saga, which cannot change until the caller's transaction ends.

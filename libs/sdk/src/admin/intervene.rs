@@ -1,9 +1,9 @@
 //! An operator's wish to change a saga, who fulfils it, and why it may be refused.
 
 use tercet_grpc_status::{Code, FieldViolations, Problem, Reason};
-use tercet_protocol::{ERRORS, v1 as pb};
+use tercet_protocol::{ERRORS, current::v1 as pb};
 use tercet_saga::{EndState, Failure};
-use tercet_saga_postgres::{Action, Engine, Error, Intervention, Refusal};
+use tercet_saga_postgres::{Action, Engine, Error, Intervention, Outline, Refusal};
 use tercet_service_kit::{
     access,
     server::{internal, unavailable},
@@ -44,42 +44,82 @@ pub enum Operation {
     Retry,
     /// Undo the steps.
     Compensate,
-    /// End a stuck saga as CONFIRMED, which is done, or as CANCELLED, which is undone.
+    /// End a stuck saga as done or as undone.
     Close(EndState),
+    /// Leave out the stuck step after the pivot.
+    Skip,
 }
 
 /// Fulfils wishes. An [`Engine`] does so without rules of its own.
 pub trait Intervene: Send + Sync + 'static {
     /// Changes the saga, or says with a [`problem`] why not.
     fn fulfil(&self, wish: Wish) -> impl Future<Output = Result<(), Status>> + Send;
+
+    /// The saga's steps, and what an operator can do now. `None` if this program cannot say.
+    fn outline(
+        &self,
+        _saga_id: Uuid,
+    ) -> impl Future<Output = Result<Option<Outline>, Status>> + Send {
+        async { Ok(None) }
+    }
+
+    /// Whether operators see the sagas' data and results.
+    fn shows_data(&self) -> bool {
+        false
+    }
 }
 
 impl Intervene for Engine {
     async fn fulfil(&self, wish: Wish) -> Result<(), Status> {
         let failure = Failure::new("CANCELLED_BY_OPERATOR", "an operator has ended the saga");
-        let saga_id = wish.saga_id;
+        let Wish {
+            saga_id,
+            operation,
+            actor,
+            reason,
+            expected_version,
+        } = wish;
+        let action = match operation {
+            Operation::Retry => Action::Retry,
+            Operation::Compensate => Action::TurnBack(failure),
+            Operation::Close(end) => Action::Close { end, failure },
+            Operation::Skip => {
+                let skipped = self.skip(saga_id, expected_version, &actor, &reason).await;
+                return skipped.map_err(|error| status(saga_id, &error));
+            }
+        };
         let intervention = Intervention {
             saga_id,
-            expected_version: wish.expected_version,
-            actor: wish.actor,
-            reason: wish.reason,
-            action: match wish.operation {
-                Operation::Retry => Action::Retry,
-                Operation::Compensate => Action::TurnBack(failure),
-                Operation::Close(end) => Action::Close { end, failure },
-            },
+            expected_version,
+            actor,
+            reason,
+            action,
         };
-        self.intervene(intervention).await.map_err(|error| {
-            let why = match error {
-                Error::Unknown { .. } => Why::NotFound,
-                Error::Refused { refusal, .. } => Why::Refused(refusal),
-                _ if error.is_about_the_row() => Why::Unrunnable,
-                _ if error.is_transient() => return unavailable(ERRORS, &error).into(),
-                _ => return internal(ERRORS, &error).into(),
-            };
-            problem(saga_id, why, &error.to_string()).into()
-        })
+        (self.intervene(intervention).await).map_err(|error| status(saga_id, &error))
     }
+
+    async fn outline(&self, saga_id: Uuid) -> Result<Option<Outline>, Status> {
+        match Engine::outline(self, saga_id).await {
+            Ok(outline) => Ok(Some(outline)),
+            Err(error) if error.is_about_the_row() => Ok(None),
+            Err(error) => Err(status(saga_id, &error)),
+        }
+    }
+
+    fn shows_data(&self) -> bool {
+        true
+    }
+}
+
+fn status(saga_id: Uuid, error: &Error) -> Status {
+    let why = match error {
+        Error::Unknown { .. } => Why::NotFound,
+        Error::Refused { refusal, .. } => Why::Refused(*refusal),
+        _ if error.is_about_the_row() => Why::Unrunnable,
+        _ if error.is_transient() => return unavailable(ERRORS, error).into(),
+        _ => return internal(ERRORS, error).into(),
+    };
+    problem(saga_id, why, &error.to_string()).into()
 }
 
 /// Why a saga is not shown or changed. Retrying the same call helps with none of these.
@@ -113,16 +153,44 @@ pub fn problem(saga_id: Uuid, why: Why, message: &str) -> Problem {
     }
 }
 
+/// A field of a request, and the rule that it breaks.
+pub(super) type Violation = (&'static str, &'static str);
+
+/// The id of a saga or of its subject.
+pub(super) fn parse_id(text: &str) -> Result<Uuid, &'static str> {
+    Uuid::try_parse(text).map_err(|_| "must be the UUID of a saga or of its subject")
+}
+
+/// The end of a close, from either of its two fields.
+pub(super) fn parse_end(request: &pb::CloseSagaRequest) -> Result<EndState, Violation> {
+    use pb::close_saga_request::{End, OrderEnd};
+    let end = match End::try_from(request.end) {
+        Ok(End::Unspecified) => None,
+        Ok(End::Done) => Some(EndState::Done),
+        Ok(End::Undone) => Some(EndState::Undone),
+        _ => return Err(("end", "must be DONE or UNDONE")),
+    };
+    match (end, OrderEnd::try_from(request.order_end)) {
+        (Some(end), Ok(OrderEnd::Unspecified)) => Ok(end),
+        (None | Some(EndState::Done), Ok(OrderEnd::Confirmed)) => Ok(EndState::Done),
+        (None | Some(EndState::Undone), Ok(OrderEnd::Cancelled)) => Ok(EndState::Undone),
+        (Some(_), _) => Err(("order_end", "must agree with end, or not be set")),
+        (None, _) => Err((
+            "order_end",
+            "must be CONFIRMED or CANCELLED, unless end is DONE or UNDONE",
+        )),
+    }
+}
+
 impl Wish {
-    /// The wish, or all its invalid fields. `operation` is `None` if the field `order_end` is invalid.
+    /// The wish, or all its invalid fields. Its `saga_id` may still be a subject's.
     pub(super) fn parse(
         saga_id: &str,
         wish: Option<pb::Wish>,
-        operation: Option<Operation>,
+        operation: Result<Operation, Violation>,
     ) -> Result<Self, Status> {
         let (wish, mut violations) = (wish.unwrap_or_default(), FieldViolations::default());
-        let saga_id = Uuid::try_parse(saga_id).map_err(|_| "must be the UUID of a saga");
-        let saga_id = violations.take("saga_id", saga_id);
+        let saga_id = violations.take("saga_id", parse_id(saga_id));
         let actor = violations.take("wish.actor", remark(&access::actor(&wish.actor)));
         let reason = violations.take("wish.reason", remark(&wish.reason));
         let description = "must be the current version of the saga, 1 or more";
@@ -131,12 +199,11 @@ impl Wish {
             "wish.expected_version",
             description,
         );
-        let operation = operation.ok_or("must be CONFIRMED or CANCELLED");
-        let operation = violations.take("order_end", operation);
+        let operation = operation.map_err(|(field, rule)| violations.add(field, rule));
         let parsed = || {
             Some(Self {
                 saga_id: saga_id?,
-                operation: operation?,
+                operation: operation.ok()?,
                 actor: actor?,
                 reason: reason?,
                 expected_version: wish.expected_version,

@@ -1,7 +1,9 @@
 //! `SagaAdminService` for any saga: what `tercet saga` and the console call.
 
+mod compat;
 mod filter;
 mod intervene;
+mod redact;
 mod server;
 mod views;
 

@@ -4,12 +4,11 @@ use sqlx::{PgPool, Postgres, pool::PoolConnection};
 use tercet_grpc_status::FieldViolations;
 use tercet_protocol::{
     ERRORS,
-    v1::{
-        self as pb, close_saga_request::OrderEnd, saga, saga_admin_service_server::SagaAdminService,
-    },
+    current::v1::{self as pb, saga, saga_admin_service_server::SagaAdminService},
+    message,
 };
 use tercet_saga::EndState;
-use tercet_saga_postgres::admin::{self, Selection, Sort};
+use tercet_saga_postgres::admin::{self, SagaView, Selection, Sort};
 use tercet_service_kit::{
     database::is_transient,
     owned,
@@ -21,8 +20,9 @@ use uuid::Uuid;
 
 use super::{
     filter::{FilterParser, remark},
-    intervene::{Intervene, Operation, Why, Wish, problem},
-    views::{group, intervention, log_entry, view},
+    intervene::{Intervene, Operation, Violation, Why, Wish, parse_end, parse_id, problem},
+    redact::redacted_json,
+    views::{group, intervention, live_version, log_entry, outline, view},
 };
 use crate::protocol::server::complete;
 
@@ -97,12 +97,30 @@ impl<I: Intervene> SagaAdmin<I> {
         ))
     }
 
+    /// The saga of this id, or the latest one of the subject of this id.
+    async fn find(&self, id: Uuid) -> Result<SagaView, Status> {
+        let saga = self.read(async move |mut conn| admin::find(&mut conn, id).await);
+        let message = format!("{id} is neither a saga nor the subject of one");
+        (saga.await?).ok_or_else(|| problem(id, Why::NotFound, &message).into())
+    }
+
+    /// A valid wish for a saga that exists, with the saga's own id.
+    async fn resolve(
+        &self,
+        id: &str,
+        wish: Option<pb::Wish>,
+        operation: Result<Operation, Violation>,
+    ) -> Result<Wish, Status> {
+        let mut wish = Wish::parse(id, wish, operation)?;
+        wish.saga_id = self.find(wish.saga_id).await?.saga_id;
+        Ok(wish)
+    }
+
     /// Returns the changed saga.
     async fn change(&self, wish: Wish) -> Result<Option<pb::Saga>, Status> {
         let saga_id = wish.saga_id;
         self.sagas.fulfil(wish).await?;
-        let saga = self.read(async move |mut conn| admin::find(&mut conn, saga_id).await);
-        Ok(saga.await?.map(view))
+        Ok(Some(view(self.find(saga_id).await?)))
     }
 
     /// Finishes `query` even if the caller is dropped.
@@ -154,10 +172,10 @@ impl<I: Intervene> SagaAdminService for SagaAdmin<I> {
         selection.step = text("step", step);
         let page = complete(page, violations)?;
         let (sagas, next_page_token) = self.search(selection, Sort::NewestFirst, page).await?;
-        Ok(Response::new(pb::ListSagasResponse {
+        Ok(Response::new(message!(pb::ListSagasResponse {
             sagas,
-            next_page_token,
-        }))
+            next_page_token
+        })))
     }
 
     async fn search_sagas(
@@ -165,14 +183,27 @@ impl<I: Intervene> SagaAdminService for SagaAdmin<I> {
         request: Request<pb::SearchSagasRequest>,
     ) -> Result<Response<pb::SearchSagasResponse>, Status> {
         let (request, mut violations) = (request.into_inner(), FieldViolations::default());
-        let (selection, text) =
+        let (mut selection, text) =
             FilterParser::new(&mut violations, "filter").sagas(&request.filter.unwrap_or_default());
+        let subject = Some(&request.subject_id).filter(|id| !id.is_empty());
+        let subject = subject.map(|id| Uuid::try_parse(id).map_err(|_| "must be a UUID"));
+        selection.subject_id = subject.and_then(|id| violations.take("subject_id", id));
+        selection.definition_version = request.definition_version;
+        let is_version = request
+            .definition_version
+            .is_none_or(|version| version >= 0);
+        violations.check(is_version, "definition_version", "must not be negative");
         let sort = if request.oldest_first {
             Sort::OldestFirst
         } else {
             Sort::NewestFirst
         };
-        let filter = format!("SearchSagas/{sort:?}/{text}");
+        // Absent values add nothing, so that a token stays valid across a rolling deployment.
+        let version = request
+            .definition_version
+            .map(|version| format!("v{version}"));
+        let version = version.unwrap_or_default();
+        let filter = format!("SearchSagas/{sort:?}/{text}{}{version}", request.subject_id);
         let page = Page::parse(
             &mut violations,
             filter,
@@ -181,10 +212,10 @@ impl<I: Intervene> SagaAdminService for SagaAdmin<I> {
         );
         let page = complete(page, violations)?;
         let (sagas, next_page_token) = self.search(selection, sort, page).await?;
-        Ok(Response::new(pb::SearchSagasResponse {
+        Ok(Response::new(message!(pb::SearchSagasResponse {
             sagas,
-            next_page_token,
-        }))
+            next_page_token
+        })))
     }
 
     async fn list_stuck_groups(
@@ -193,7 +224,20 @@ impl<I: Intervene> SagaAdminService for SagaAdmin<I> {
     ) -> Result<Response<pb::ListStuckGroupsResponse>, Status> {
         let groups = self.read(async |mut conn| admin::stuck_groups(&mut conn, ALL).await);
         let groups = groups.await?.into_iter().map(group).collect();
-        Ok(Response::new(pb::ListStuckGroupsResponse { groups }))
+        Ok(Response::new(message!(pb::ListStuckGroupsResponse {
+            groups
+        })))
+    }
+
+    async fn list_live_versions(
+        &self,
+        _: Request<pb::ListLiveVersionsRequest>,
+    ) -> Result<Response<pb::ListLiveVersionsResponse>, Status> {
+        let versions = self.read(async |mut conn| admin::live_versions(&mut conn).await);
+        let versions = versions.await?.into_iter().map(live_version).collect();
+        Ok(Response::new(message!(pb::ListLiveVersionsResponse {
+            versions
+        })))
     }
 
     async fn get_saga(
@@ -201,24 +245,36 @@ impl<I: Intervene> SagaAdminService for SagaAdmin<I> {
         request: Request<pb::GetSagaRequest>,
     ) -> Result<Response<pb::GetSagaResponse>, Status> {
         let mut violations = FieldViolations::default();
-        let id = Uuid::try_parse(&request.into_inner().saga_id);
-        let id = id.map_err(|_| "must be the UUID of a saga or of its subject, such as an order");
-        let id = complete(violations.take("saga_id", id), violations)?;
+        let id = violations.take("saga_id", parse_id(&request.get_ref().saga_id));
+        let saga = self.find(complete(id, violations)?).await?;
+        let (saga_id, shows_data) = (saga.saga_id, self.sagas.shows_data());
+        let outline = self.sagas.outline(saga_id).await?.map(outline);
         let found = self.read(async move |mut conn| {
-            let Some(saga) = admin::find(&mut conn, id).await? else {
-                return Ok(None);
-            };
             let log = admin::timeline(&mut conn, &saga).await?;
-            let interventions = admin::interventions(&mut conn, saga.saga_id, ALL).await?;
-            Ok(Some(pb::GetSagaResponse {
+            let interventions = admin::interventions(&mut conn, saga_id, ALL).await?;
+            let details = admin::details(&mut conn, saga_id).await?;
+            let mut response = message!(pb::GetSagaResponse {
                 saga: Some(view(saga)),
                 log: log.into_iter().map(log_entry).collect(),
                 interventions: interventions.into_iter().map(intervention).collect(),
-            }))
+                last_errors: details.last_errors.into_iter().collect(),
+                failure_message: details
+                    .failure
+                    .map(|failure| failure.message)
+                    .unwrap_or_default(),
+                stuck_cause: details.stuck_cause.unwrap_or_default(),
+                outline,
+            });
+            if shows_data {
+                let results = details.results.into_iter();
+                response.results_json = results
+                    .map(|(step, result)| (step, redacted_json(result)))
+                    .collect();
+                response.data_json = redacted_json(details.data);
+            }
+            Ok(response)
         });
-        let message = format!("{id} is neither a saga nor the subject of one, such as an order");
-        let unknown = || problem(id, Why::NotFound, &message);
-        Ok(Response::new(found.await?.ok_or_else(unknown)?))
+        Ok(Response::new(found.await?))
     }
 
     async fn retry_saga(
@@ -226,9 +282,9 @@ impl<I: Intervene> SagaAdminService for SagaAdmin<I> {
         request: Request<pb::RetrySagaRequest>,
     ) -> Result<Response<pb::RetrySagaResponse>, Status> {
         let request = request.into_inner();
-        let wish = Wish::parse(&request.saga_id, request.wish, Some(Operation::Retry))?;
-        let saga = self.change(wish).await?;
-        Ok(Response::new(pb::RetrySagaResponse { saga }))
+        let wish = self.resolve(&request.saga_id, request.wish, Ok(Operation::Retry));
+        let saga = self.change(wish.await?).await?;
+        Ok(Response::new(message!(pb::RetrySagaResponse { saga })))
     }
 
     async fn turn_back_saga(
@@ -236,9 +292,19 @@ impl<I: Intervene> SagaAdminService for SagaAdmin<I> {
         request: Request<pb::TurnBackSagaRequest>,
     ) -> Result<Response<pb::TurnBackSagaResponse>, Status> {
         let request = request.into_inner();
-        let wish = Wish::parse(&request.saga_id, request.wish, Some(Operation::Compensate))?;
-        let saga = self.change(wish).await?;
-        Ok(Response::new(pb::TurnBackSagaResponse { saga }))
+        let wish = self.resolve(&request.saga_id, request.wish, Ok(Operation::Compensate));
+        let saga = self.change(wish.await?).await?;
+        Ok(Response::new(message!(pb::TurnBackSagaResponse { saga })))
+    }
+
+    async fn skip_step(
+        &self,
+        request: Request<pb::SkipStepRequest>,
+    ) -> Result<Response<pb::SkipStepResponse>, Status> {
+        let request = request.into_inner();
+        let wish = self.resolve(&request.saga_id, request.wish, Ok(Operation::Skip));
+        let saga = self.change(wish.await?).await?;
+        Ok(Response::new(message!(pb::SkipStepResponse { saga })))
     }
 
     async fn close_saga(
@@ -246,13 +312,21 @@ impl<I: Intervene> SagaAdminService for SagaAdmin<I> {
         request: Request<pb::CloseSagaRequest>,
     ) -> Result<Response<pb::CloseSagaResponse>, Status> {
         let request = request.into_inner();
-        let end = match request.order_end() {
-            OrderEnd::Confirmed => Some(EndState::Done),
-            OrderEnd::Cancelled => Some(EndState::Undone),
-            OrderEnd::Unspecified => None,
+        let operation = parse_end(&request).map(Operation::Close);
+        let wish = self
+            .resolve(&request.saga_id, request.wish, operation)
+            .await?;
+        // If the saga moves on after this read, its version changes and the close is refused.
+        let outline = self.sagas.outline(wish.saga_id).await?.map(outline);
+        let outline = outline.unwrap_or_default();
+        let not_run = match wish.operation {
+            Operation::Close(EndState::Done) => outline.not_run_if_done,
+            _ => outline.not_run_if_undone,
         };
-        let wish = Wish::parse(&request.saga_id, request.wish, end.map(Operation::Close))?;
         let saga = self.change(wish).await?;
-        Ok(Response::new(pb::CloseSagaResponse { saga }))
+        Ok(Response::new(message!(pb::CloseSagaResponse {
+            saga,
+            not_run
+        })))
     }
 }

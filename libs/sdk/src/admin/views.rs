@@ -1,13 +1,20 @@
 //! Stored sagas → Protobuf.
 
-use tercet_protocol::v1::{self as pb, saga};
-use tercet_saga_postgres::admin::{InterventionView, LogLine, SagaView, StuckGroup};
+use tercet_protocol::{
+    current::v1::{self as pb, saga, saga_step},
+    message,
+};
+use tercet_saga::Class;
+use tercet_saga_postgres::{
+    Outline, StepOutline,
+    admin::{InterventionView, LiveVersion, LogLine, SagaView, StuckGroup},
+};
 
 /// A status or direction that is unknown to this version becomes unspecified.
 pub(super) fn view(saga: SagaView) -> pb::Saga {
     let status = saga::Status::from_str_name(&format!("STATUS_{}", saga.status));
     let trace_id = saga.traceparent.as_deref().and_then(trace_id);
-    pb::Saga {
+    message!(pb::Saga {
         saga_id: saga.saga_id.to_string(),
         kind: saga.kind,
         definition_version: saga.definition_version,
@@ -26,7 +33,51 @@ pub(super) fn view(saga: SagaView) -> pb::Saga {
         next_action_time: saga.next_action_at.map(Into::into),
         trace_id: trace_id.unwrap_or_default().to_owned(),
         waiting_reason: saga.waiting_reason.unwrap_or_default(),
-    }
+        subject_id: saga.subject_id.to_string(),
+    })
+}
+
+pub(super) fn live_version(version: LiveVersion) -> pb::LiveVersion {
+    message!(pb::LiveVersion {
+        kind: version.kind,
+        definition_version: version.definition_version,
+        live_count: version.live_count,
+        stuck_count: version.stuck_count,
+        oldest_time: Some(version.oldest.into()),
+    })
+}
+
+pub(super) fn outline(outline: Outline) -> pb::SagaOutline {
+    message!(pb::SagaOutline {
+        steps: outline.steps.iter().map(step).collect(),
+        can_compensate: outline.can_compensate,
+        can_skip: outline.can_skip,
+        not_run_if_done: outline
+            .not_run_if_done
+            .into_iter()
+            .map(Into::into)
+            .collect(),
+        not_run_if_undone: outline
+            .not_run_if_undone
+            .into_iter()
+            .map(Into::into)
+            .collect(),
+    })
+}
+
+fn step(step: &StepOutline) -> pb::SagaStep {
+    let class = match step.class {
+        Class::Compensatable => saga_step::Class::Compensatable,
+        Class::Pivot => saga_step::Class::Pivot,
+        Class::Retriable => saga_step::Class::Retriable,
+    };
+    message!(pb::SagaStep {
+        name: step.name.to_owned(),
+        class: class.into(),
+        local: step.is_local,
+        has_undo: step.has_undo,
+        participant: step.participant.unwrap_or_default().to_owned(),
+    })
 }
 
 pub(super) fn group(group: StuckGroup) -> pb::StuckGroup {

@@ -78,12 +78,12 @@ impl App {
         self.find_saga(saga_id).await
     }
 
-    async fn find_saga(&self, saga_id: Uuid) -> Result<SagaView, Error> {
+    pub(crate) async fn find_saga(&self, saga_id: Uuid) -> Result<SagaView, Error> {
         self.run_to_completion(move |app| async move {
             let mut conn = app.pool.acquire().await?;
             let saga = admin::find(&mut conn, saga_id).await?;
-            // `find` takes an order's id, too. Here that is an error: the order's latest saga may have
-            // changed since the operator saw it.
+            // `find` takes an order's id, too. Here that is an error: the caller has to say which of the
+            // order's sagas it means.
             let saga = saga.filter(|saga| saga.saga_id == saga_id);
             Ok(saga.ok_or(SagaError::NotFound(saga_id))?)
         })
