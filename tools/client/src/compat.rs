@@ -12,6 +12,71 @@ pub(crate) mod screen {
     pub use crate::screen::TextStyle as Ink;
 }
 
+pub(crate) mod view {
+    use serde::Serialize;
+    use tercet_contracts::{current, saga::v1 as released};
+
+    use crate::{
+        screen::TextStyle,
+        view::{InterventionView, SagaLogView, SagaView, draw_timeline},
+    };
+
+    /// A part of [`WholeSagaView`](crate::view::WholeSagaView).
+    #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+    pub struct SagaWithLog {
+        #[serde(flatten)]
+        pub saga: SagaView,
+        /// Oldest first.
+        pub log: Vec<SagaLogView>,
+        /// Oldest first.
+        pub interventions: Vec<InterventionView>,
+    }
+
+    impl SagaWithLog {
+        /// For people: the saga and its timeline.
+        pub fn draw(&self, style: TextStyle) -> String {
+            let timeline = draw_timeline(&self.log, &self.interventions, style);
+            format!("{}\n\n{timeline}", self.saga.draw(style))
+        }
+    }
+
+    impl From<released::Saga> for SagaView {
+        fn from(saga: released::Saga) -> Self {
+            // Every released field is a current one, so this cannot fail.
+            let saga = current::convert::<current::saga::v1::Saga>(&saga);
+            saga.unwrap_or_default().into()
+        }
+    }
+}
+
+pub(crate) mod stuck {
+    use std::fmt::Display;
+
+    use crate::stuck::{Remedy, Stuck};
+
+    /// [`remedy_of_order`](crate::stuck::remedy_of_order) for a step before the pivot. `program` has the command.
+    pub fn remedy(id: impl Display, reason: &str, is_backward: bool, program: &str) -> Remedy {
+        remedy_by_capture(id, reason, is_backward, program, true)
+    }
+
+    /// The same where it is known whether money was captured.
+    pub fn remedy_by_capture(
+        id: impl Display,
+        reason: &str,
+        is_backward: bool,
+        program: &str,
+        is_captured: bool,
+    ) -> Remedy {
+        let id = id.to_string();
+        let stuck = Stuck {
+            program,
+            can_compensate: true,
+            ..Stuck::of_order(&id, reason, ("", is_backward), is_captured)
+        };
+        stuck.remedy()
+    }
+}
+
 impl Screen {
     /// Renamed to [`style`](Self::style).
     #[deprecated(since = "0.1.1", note = "renamed to `style`")]

@@ -1,8 +1,17 @@
-//! What an operator can do about a stuck saga. `tercet why` and the console say the same.
+//! What an operator can do about a stuck saga. `tercet why`, `tercet saga show` and the console say the same.
 
 use std::fmt::Display;
 
+use tercet_order_model::saga::StepInfo;
 use tercet_saga::{COMMAND_REJECTED, NO_ACK, RESTORED, TIME_IS_UP};
+
+pub use crate::compat::stuck::*;
+use crate::view::WholeSagaView;
+
+const UNKNOWN_DEFINITION: &str = "UNKNOWN_DEFINITION";
+const CORRUPT_ROW: &str = "CORRUPT_ROW";
+const RETRIED: &str =
+    "it is still retried: an outcome of the outstanding command ends it at any time";
 
 /// The way out for one saga.
 #[derive(Debug, Clone, PartialEq, Eq, serde::Serialize)]
@@ -13,67 +22,157 @@ pub struct Remedy {
     pub advice: Option<String>,
 }
 
-/// `program` is the one that has the saga's outstanding command.
-pub fn remedy(id: impl Display, reason: &str, is_backward: bool, program: &str) -> Remedy {
-    remedy_by_capture(id, reason, is_backward, program, true)
+/// Whether a saga with this stuck reason cannot be run at all: it sends no command, and applies no outcome.
+pub fn is_unrunnable(reason: &str) -> bool {
+    matches!(reason, UNKNOWN_DEFINITION | CORRUPT_ROW)
 }
 
-/// The same where it is known whether money was captured.
-pub fn remedy_by_capture(
+/// For the saga of an order. `step` is its name, and whether its undo is outstanding.
+pub fn remedy_of_order(
     id: impl Display,
     reason: &str,
-    is_backward: bool,
-    program: &str,
+    step: (&str, bool),
     is_captured: bool,
 ) -> Remedy {
-    let retried =
-        Some("it is still retried: an outcome of the outstanding command ends it at any time");
-    let (next, advice) = match reason {
-        RESTORED => (
-            None,
-            Some(format!(
-                "a database was restored to an older state, and the participant has undone this step: \
-                 `tercet saga compensate {id} --reason WHY` undoes the rest"
-            )),
-        ),
-        "UNKNOWN_DEFINITION" => (
-            None,
-            Some("start an order-service that has the definition it was started with".to_owned()),
-        ),
-        "CORRUPT_ROW" => (
-            None,
-            Some(format!(
-                "repair the row {id} of the table sagas: its log says what is wrong"
-            )),
-        ),
-        NO_ACK | TIME_IS_UP => (
-            retried,
-            Some(format!(
-                "find out why {program} does not answer; then it continues, immediately with \
-                 `tercet saga retry {id} --reason WHY`"
-            )),
-        ),
-        COMMAND_REJECTED => (
-            retried,
-            Some(format!(
-                "{program} rejects the command: its log and `tercet saga show {id}` say why"
-            )),
-        ),
-        _ if is_backward && !is_captured => (
-            retried,
-            Some(format!(
+    Stuck::of_order(&id.to_string(), reason, step, is_captured).remedy()
+}
+
+/// For any saga. `None` unless it is stuck.
+pub fn remedy_of_saga(whole: &WholeSagaView) -> Option<Remedy> {
+    let saga = &whole.saga;
+    if saga.stuck_reason.is_empty() || !saga.is_live() {
+        return None;
+    }
+    let (id, reason) = (&saga.saga_id, &saga.stuck_reason);
+    if saga.is_of_an_order() {
+        let step = (saga.step.as_str(), saga.is_backward());
+        return Some(remedy_of_order(id, reason, step, true));
+    }
+    let outline = whole.outline.as_ref();
+    let stuck = Stuck {
+        id,
+        reason,
+        is_backward: saga.is_backward(),
+        program: whole.participant().unwrap_or("its participant"),
+        can_compensate: outline.is_some_and(|outline| outline.can_compensate),
+        can_skip: outline.is_some_and(|outline| outline.can_skip),
+        is_captured: None,
+    };
+    Some(stuck.remedy())
+}
+
+/// What the remedy depends on.
+pub(crate) struct Stuck<'a> {
+    pub(crate) id: &'a str,
+    pub(crate) reason: &'a str,
+    pub(crate) is_backward: bool,
+    /// The one that has the outstanding command.
+    pub(crate) program: &'a str,
+    pub(crate) can_compensate: bool,
+    pub(crate) can_skip: bool,
+    /// Whether its order's money was captured. `None` if it has no order.
+    pub(crate) is_captured: Option<bool>,
+}
+
+impl<'a> Stuck<'a> {
+    pub(crate) fn of_order(
+        id: &'a str,
+        reason: &'a str,
+        (step, is_backward): (&str, bool),
+        is_captured: bool,
+    ) -> Self {
+        let step = StepInfo::find(step);
+        Self {
+            id,
+            reason,
+            is_backward,
+            program: step.map_or("its participant", |step| step.service.facts().program),
+            can_compensate: !is_backward && step.is_some_and(StepInfo::is_before_pivot),
+            can_skip: false,
+            is_captured: Some(is_captured),
+        }
+    }
+
+    pub(crate) fn remedy(&self) -> Remedy {
+        let next = match self.reason {
+            RESTORED | UNKNOWN_DEFINITION | CORRUPT_ROW => None,
+            NO_ACK | TIME_IS_UP | COMMAND_REJECTED => Some(RETRIED),
+            // A participant of the SDK answers every resend with the refusal that it has stored.
+            _ if self.is_captured.is_none() && !self.is_backward => None,
+            _ => Some(RETRIED),
+        };
+        let id = self.id;
+        let skip = format!("; `tercet saga skip {id} --reason WHY` continues without this step");
+        let skip = if self.can_skip { skip.as_str() } else { "" };
+        let advice = self.advice().map(|advice| advice + skip);
+        Remedy { next, advice }
+    }
+
+    fn advice(&self) -> Option<String> {
+        let Self {
+            id,
+            reason,
+            program,
+            ..
+        } = *self;
+        let retry = format!("`tercet saga retry {id} --reason WHY`");
+        let restored =
+            "a database was restored to an older state, and the participant has undone this step";
+        Some(match (reason, self.is_captured) {
+            (RESTORED, _) if self.can_compensate => {
+                format!("{restored}: `tercet saga compensate {id} --reason WHY` undoes the rest")
+            }
+            (RESTORED, _) => format!(
+                "{restored}: settle the other steps at their participants, then end it with `tercet saga close`"
+            ),
+            (UNKNOWN_DEFINITION, Some(_)) => {
+                "start an order-service that has the definition it was started with".to_owned()
+            }
+            (UNKNOWN_DEFINITION, None) => {
+                "start an orchestrator that has the version it was started with".to_owned()
+            }
+            (CORRUPT_ROW, _) => format!(
+                "repair the row {id} of the table sagas: its log says what is wrong; then it continues, \
+                 immediately with {retry}"
+            ),
+            (NO_ACK | TIME_IS_UP, _) => format!(
+                "find out why {program} does not answer; then it continues, immediately with {retry}"
+            ),
+            (COMMAND_REJECTED, _) => {
+                format!(
+                    "{program} rejects the command: its log and `tercet saga show {id}` say why"
+                )
+            }
+            (_, None) => {
+                format!("remove the cause that {program} reports, then {retry} runs it again")
+            }
+            (_, Some(false)) if self.is_backward => format!(
                 "no captured money is recorded, so there is no refund to settle: remove the cause that {program} \
                  reports (tercet explain {reason}), and the saga continues"
-            )),
-        ),
-        _ if is_backward => (
-            retried,
-            Some(
-                "settle it with the card processor: once the refund is allowed, the saga continues"
-                    .to_owned(),
             ),
-        ),
-        _ => (retried, None),
-    };
-    Remedy { next, advice }
+            (_, Some(true)) if self.is_backward => {
+                "settle it with the card processor: once the refund is allowed, the saga continues"
+                    .to_owned()
+            }
+            (_, Some(_)) => return None,
+        })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn compensation_is_advised_only_before_the_pivot() {
+        let advice = |step| {
+            remedy_of_order(7, RESTORED, (step, false), true)
+                .advice
+                .unwrap()
+        };
+        assert!(advice("charge-payment").contains("saga compensate 7"));
+        for step in ["commit-stock", "confirm-order", "of-a-later-version"] {
+            assert!(!advice(step).contains("compensate"), "{step}");
+        }
+    }
 }

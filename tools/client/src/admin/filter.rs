@@ -34,6 +34,27 @@ pub struct SagaFilter {
     newer_than: Option<pbjson_types::Duration>,
 }
 
+// A list takes more options than a bulk job. A doc comment here would replace the command's own help.
+#[derive(Debug, Clone, Args)]
+#[non_exhaustive]
+pub struct SagaSearch {
+    #[command(flatten)]
+    pub filter: SagaFilter,
+    /// Only those about this subject
+    #[arg(long, value_name = "ID", value_parser = subject)]
+    pub subject: Option<String>,
+    /// Only those of this version of their kind
+    #[arg(long, value_name = "VERSION", value_parser = clap::value_parser!(i32).range(0..))]
+    pub definition_version: Option<i32>,
+}
+
+impl SagaSearch {
+    /// Whether [`filter`](Self::filter) alone selects the same sagas.
+    pub fn fits_a_bulk_job(&self) -> bool {
+        self.subject.is_none() && self.definition_version.is_none()
+    }
+}
+
 #[derive(Debug, Clone, Args)]
 pub struct DeadLetterFilter {
     /// Only dead letters of this event type
@@ -158,6 +179,12 @@ impl DisputeFilter {
             state: state.unwrap_or_default().into(),
         }
     }
+}
+
+/// An empty text, as from a shell variable that is not set, would select all sagas.
+fn subject(text: &str) -> Result<String, &'static str> {
+    let id = uuid::Uuid::try_parse(text).map_err(|_| "must be a UUID")?;
+    Ok(id.to_string())
 }
 
 fn age(text: &str) -> Result<pbjson_types::Duration, &'static str> {

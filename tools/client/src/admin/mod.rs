@@ -8,7 +8,7 @@ use futures::future::join_all;
 use tercet_contracts::admin::v1 as pb;
 
 pub use audit_log::{AuditLog, end_of_full_page};
-pub use filter::{DeadLetterFilter, DisputeFilter, PaymentFilter, SagaFilter};
+pub use filter::{DeadLetterFilter, DisputeFilter, PaymentFilter, SagaFilter, SagaSearch};
 pub use order_filter::OrderFilter;
 
 use crate::{
@@ -19,6 +19,13 @@ use crate::{
     settings::Global,
     view::{AuditEntryView, OverviewView},
 };
+
+/// How a closed saga's steps count. An order is confirmed or cancelled.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum End {
+    Done,
+    Undone,
+}
 
 /// A connection to each service.
 pub type Remotes = PerService<Remote>;

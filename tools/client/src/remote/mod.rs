@@ -1,6 +1,7 @@
 //! gRPC clients of the services: with a deadline, idempotency keys, and errors that people can read.
 
 mod errors;
+mod sagas;
 
 use std::time::Duration;
 
@@ -22,6 +23,8 @@ use tercet_contracts::{
         order_service_client::OrderServiceClient as CurrentOrders,
         webhook_service_client::WebhookServiceClient,
     },
+    current::payment::v1::payment_service_client::PaymentServiceClient as CurrentPayments,
+    current::saga::v1::saga_admin_service_client::SagaAdminServiceClient as CurrentSagas,
     inbox::v1::inbox_admin_service_client::InboxAdminServiceClient,
     inventory::v1::{
         inventory_service_client::InventoryServiceClient,
@@ -222,6 +225,11 @@ impl Remote {
         SagaAdminServiceClient::new(self.channel.clone())
     }
 
+    /// [`sagas`](Self::sagas) with all fields and RPCs.
+    pub fn current_sagas(&self) -> CurrentSagas<Channel> {
+        CurrentSagas::new(self.channel.clone())
+    }
+
     pub fn participant(&self) -> ParticipantServiceClient<Channel> {
         ParticipantServiceClient::new(self.channel.clone())
     }
@@ -240,6 +248,11 @@ impl Remote {
 
     pub fn payments(&self) -> PaymentServiceClient<Channel> {
         PaymentServiceClient::new(self.channel.clone())
+    }
+
+    /// [`payments`](Self::payments) with all fields and RPCs.
+    pub fn current_payments(&self) -> CurrentPayments<Channel> {
+        CurrentPayments::new(self.channel.clone())
     }
 
     pub fn payment_admin(&self) -> PaymentAdminServiceClient<Channel> {

@@ -4,6 +4,11 @@ use tercet_saga::Entry;
 
 use crate::screen::Tone;
 
+/// A send failed. Like the next, it is no [`Entry`], because that enum is released and cannot grow.
+const STEP_ERROR: &str = "STEP_ERROR";
+/// An operator left the step out.
+pub(crate) const STEP_SKIPPED: &str = "STEP_SKIPPED";
+
 /// An entry of a saga's log as text; nothing if an event of a service says the same.
 pub fn saga_entry(entry: &str, step: &str, detail: &str) -> Option<(Tone, String)> {
     describe(entry, (step, false), detail)
@@ -32,6 +37,11 @@ pub(super) fn describe(
         };
         Some((tone, text))
     };
+    match entry {
+        STEP_ERROR => return with_detail(Tone::Warn, &format!("{command} failed")),
+        STEP_SKIPPED => return Some((Tone::Warn, format!("{step} skipped manually"))),
+        _ => {}
+    }
     match entry.parse().ok()? {
         Entry::StepStarted => Some((Tone::Dim, format!("▸ {step}"))),
         Entry::UndoStarted => Some((Tone::Dim, format!("◂ undo {step}"))),

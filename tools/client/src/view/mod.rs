@@ -11,8 +11,10 @@ mod order;
 mod payment;
 mod processor;
 mod saga;
+mod saga_sentence;
 mod stock;
 mod text;
+mod whole_saga;
 
 pub use admin::{AuditEntryView, OverviewView, figure};
 pub use after_sale::{DeliveryView, ReturnView};
@@ -25,6 +27,14 @@ pub use payment::{
     DisputeView, FailedRefundView, GatewayCallView, PaymentDetails, PaymentView, RefundView,
 };
 pub use processor::{DisputeDetailsView, PendingRefundView, ProcessorView, WholePaymentView};
-pub use saga::{InterventionView, SagaLogView, SagaView, SagaWithLog, StuckGroupView};
+pub(crate) use saga::draw_timeline;
+pub use saga::{
+    ClosedSagaView, InterventionView, LiveVersionView, SagaLogView, SagaView, StuckGroupView,
+};
 pub use stock::StockView;
-pub use text::{action_name, basket, clock, money, short_type, shortage, span, state, timestamp};
+pub use text::{
+    action_name, basket, clock, money, one_line, short_type, shortage, span, state, timestamp,
+};
+pub use whole_saga::{OutlineView, StepView, WholeSagaView};
+
+pub use crate::compat::view::*;

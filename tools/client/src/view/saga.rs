@@ -1,10 +1,10 @@
 //! A saga and its log.
 
-use serde::Serialize;
-use tercet_contracts::saga::v1::{self as pb, saga::Status};
+use serde::{Serialize, Serializer};
+use tercet_contracts::{current::saga::v1 as pb, saga::v1::saga::Status};
 use time::{OffsetDateTime, format_description::well_known::Rfc3339};
 
-use super::{clock, declare::view, state, timestamp};
+use super::{clock, declare::view, one_line, state, timestamp};
 use crate::{
     screen::{Record, TextStyle, Tone, fields},
     timeline::{Form, TimelineBuilder},
@@ -25,12 +25,14 @@ view! {
         direction: String = direction(saga.direction()),
         /// Sends of the outstanding command without an ack.
         attempt: i32,
-        /// Rises when another order-service resumes it.
+        /// Rises when another orchestrator resumes it.
         epoch: i64,
         /// Rises with every saved transition.
         version: i64,
         /// The outstanding command; empty if there is none.
         command_id: String,
+        /// The [subject](Self::subject_id). The JSON also has it as `subject_id`.
+        #[serde(flatten, serialize_with = "under_both_names")]
         order_id: String,
         /// Why it compensates; empty unless it does.
         failure_reason: String,
@@ -38,7 +40,7 @@ view! {
         update_time: Option<String> = timestamp(saga.update_time),
         /// When its timer fires.
         next_action_time: Option<String> = timestamp(saga.next_action_time),
-        /// Empty if the order was placed without a trace.
+        /// Empty if it was started without a trace.
         trace_id: String,
         /// Why its participant has no outcome yet; empty if it gave no reason.
         waiting_reason: String,
@@ -57,6 +59,20 @@ view! {
         /// When the first of them started.
         oldest_time: Option<String> = timestamp(group.oldest_time),
         newest_time: Option<String> = timestamp(group.newest_time),
+    }
+}
+
+view! {
+    /// The live sagas of one version of a definition.
+    #[non_exhaustive]
+    pub struct LiveVersionView from version: pb::LiveVersion {
+        kind: String,
+        definition_version: i32,
+        live_count: i64,
+        /// How many of them are stuck.
+        stuck_count: i64,
+        /// When the first of them started.
+        oldest_time: Option<String> = timestamp(version.oldest_time),
     }
 }
 
@@ -80,7 +96,7 @@ view! {
     pub struct InterventionView from intervention: pb::SagaIntervention {
         time: Option<String> = timestamp(intervention.time),
         actor: String,
-        /// `RETRY`, `TURN_BACK`, `CLOSE_AS_DONE` or `CLOSE_AS_UNDONE`.
+        /// `RETRY`, `TURN_BACK`, `SKIP`, `CLOSE_AS_DONE` or `CLOSE_AS_UNDONE`.
         action: String,
         reason: String,
         /// The saga's version that the operator had seen.
@@ -88,14 +104,18 @@ view! {
     }
 }
 
+/// A saga that an operator has just closed.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
-pub struct SagaWithLog {
+#[non_exhaustive]
+pub struct ClosedSagaView {
     #[serde(flatten)]
     pub saga: SagaView,
-    /// Oldest first.
-    pub log: Vec<SagaLogView>,
-    /// Oldest first.
-    pub interventions: Vec<InterventionView>,
+    /// The steps whose command or undo is left out.
+    pub not_run: Vec<String>,
+}
+
+fn under_both_names<S: Serializer>(id: &str, serializer: S) -> Result<S::Ok, S::Error> {
+    serializer.collect_map([("subject_id", id), ("order_id", id)])
 }
 
 fn direction(direction: pb::Direction) -> String {
@@ -125,7 +145,16 @@ impl SagaView {
         is_live(&self.status)
     }
 
-    /// Whether it is one of the shop's. Of any other, `order_id` is the subject.
+    /// The id of what it is about, such as an order or a customer.
+    pub fn subject_id(&self) -> &str {
+        &self.order_id
+    }
+
+    pub(crate) fn is_backward(&self) -> bool {
+        self.direction == direction(pb::Direction::Backward)
+    }
+
+    /// Whether it is one of the shop's.
     pub fn is_of_an_order(&self) -> bool {
         tercet_order_model::saga::kinds().contains(&self.kind.as_str())
     }
@@ -139,6 +168,10 @@ impl SagaView {
         }
     }
 
+    fn kind_and_version(&self) -> String {
+        format!("{} v{}", self.kind, self.definition_version)
+    }
+
     fn tone(&self) -> Tone {
         match self.status() {
             _ if !self.stuck_reason.is_empty() => Tone::Bad,
@@ -150,19 +183,21 @@ impl SagaView {
     }
 
     pub fn draw(&self, style: TextStyle) -> String {
+        self.draw_with(style, &self.stuck_reason, &self.failure_reason)
+    }
+
+    /// With longer texts than the two reasons.
+    pub(super) fn draw_with(&self, style: TextStyle, stuck: &str, failure: &str) -> String {
         let step = format!("{} {}", self.step, self.direction.to_lowercase());
         fields(
             style,
             [
                 ("saga", style.bold(&self.saga_id)),
-                (
-                    "kind",
-                    format!("{} v{}", self.kind, self.definition_version),
-                ),
+                ("kind", self.kind_and_version()),
                 ("status", style.paint(self.tone(), &self.standing())),
-                ("stuck", self.stuck_reason.clone()),
+                ("stuck", one_line(stuck)),
                 ("waits for", self.waiting_reason.clone()),
-                ("because", self.failure_reason.clone()),
+                ("because", one_line(failure)),
                 ("step", step.trim().to_owned()),
                 ("command", self.command_id.clone()),
                 (
@@ -171,7 +206,7 @@ impl SagaView {
                     } else {
                         "subject"
                     },
-                    self.order_id.clone(),
+                    self.subject_id().to_owned(),
                 ),
                 ("started", clock(self.create_time.as_deref())),
                 ("changed", clock(self.update_time.as_deref())),
@@ -182,32 +217,40 @@ impl SagaView {
     }
 }
 
-impl SagaWithLog {
-    /// For people: the saga and its timeline.
+impl ClosedSagaView {
     pub fn draw(&self, style: TextStyle) -> String {
-        let at = |time: &Option<String>| OffsetDateTime::parse(time.as_deref()?, &Rfc3339).ok();
-        let mut timeline = TimelineBuilder::new(Form::SagaLog);
-        for it in &self.interventions {
-            if let Some(at) = at(&it.time) {
-                timeline.add_operator_action(at, &it.action, &it.actor, &it.reason);
-            }
-        }
-        for it in &self.log {
-            if let Some(at) = at(&it.time) {
-                let is_undo = it.direction == direction(pb::Direction::Backward);
-                timeline.add_saga_entry(at, &it.entry, (&it.step, is_undo), &it.detail);
-            }
-        }
-        format!(
-            "{}\n\n{}",
-            self.saga.draw(style),
-            timeline.build().draw(style)
-        )
+        let not_run = fields(style, [("not run", self.not_run.join(", "))]);
+        let text = format!("{}\n{not_run}", self.saga.draw(style));
+        text.trim_end().to_owned()
     }
 }
 
+/// A saga's log, with what operators did.
+pub(crate) fn draw_timeline(
+    log: &[SagaLogView],
+    interventions: &[InterventionView],
+    style: TextStyle,
+) -> String {
+    let at = |time: &Option<String>| OffsetDateTime::parse(time.as_deref()?, &Rfc3339).ok();
+    let mut timeline = TimelineBuilder::new(Form::SagaLog);
+    for it in interventions {
+        if let Some(at) = at(&it.time) {
+            timeline.add_operator_action(at, &it.action, &it.actor, &it.reason);
+        }
+    }
+    for it in log {
+        if let Some(at) = at(&it.time) {
+            let is_undo = it.direction == direction(pb::Direction::Backward);
+            timeline.add_saga_entry(at, &it.entry, (&it.step, is_undo), &one_line(&it.detail));
+        }
+    }
+    timeline.build().draw(style)
+}
+
 impl Record for SagaView {
-    const HEADINGS: &'static [&'static str] = &["SAGA", "STATUS", "STEP", "BECAUSE", "CHANGED"];
+    const HEADINGS: &'static [&'static str] = &[
+        "SAGA", "STATUS", "STEP", "BECAUSE", "CHANGED", "KIND", "SUBJECT",
+    ];
     const EMPTY: &'static str = "no sagas";
 
     fn cells(&self) -> Vec<(String, Tone)> {
@@ -222,6 +265,23 @@ impl Record for SagaView {
             (self.step.clone(), Tone::Plain),
             (because.clone(), Tone::Plain),
             (clock(self.update_time.as_deref()), Tone::Dim),
+            (self.kind_and_version(), Tone::Plain),
+            (self.subject_id().to_owned(), Tone::Plain),
+        ]
+    }
+}
+
+impl Record for LiveVersionView {
+    const HEADINGS: &'static [&'static str] = &["KIND", "VERSION", "LIVE", "STUCK", "OLDEST"];
+    const EMPTY: &'static str = "no live sagas";
+
+    fn cells(&self) -> Vec<(String, Tone)> {
+        vec![
+            (self.kind.clone(), Tone::Plain),
+            (self.definition_version.to_string(), Tone::Number),
+            (self.live_count.to_string(), Tone::Number),
+            (self.stuck_count.to_string(), Tone::Number),
+            (clock(self.oldest_time.as_deref()), Tone::Dim),
         ]
     }
 }
@@ -255,7 +315,7 @@ mod tests {
 
     #[test]
     fn stuck_saga_shows_it_with_its_status() {
-        let saga = SagaView::from(pb::Saga {
+        let saga = SagaView::from(tercet_contracts::message!(pb::Saga {
             saga_id: "0192".into(),
             kind: "place-order".into(),
             definition_version: 1,
@@ -263,8 +323,7 @@ mod tests {
             stuck_reason: "REFUND_REFUSED".into(),
             step: "charge-payment".into(),
             direction: pb::Direction::Backward.into(),
-            ..pb::Saga::default()
-        });
+        }));
         let status = ("COMPENSATING STUCK".to_owned(), Tone::Bad);
         assert_eq!(saga.cells()[1], status);
         assert_eq!(

@@ -61,6 +61,11 @@ pub fn span(span: Duration) -> String {
     }
 }
 
+/// Another program's text without line breaks, and without the escape sequences that a terminal would execute.
+pub fn one_line(text: &str) -> String {
+    text.replace(char::is_control, " ")
+}
+
 /// A type's name without its package.
 pub fn short_type(event_type: &str) -> &str {
     event_type.rsplit('.').next().unwrap_or(event_type)

@@ -8,6 +8,7 @@ mod cause;
 mod causes;
 pub(crate) mod facts;
 mod gather;
+mod own_saga;
 mod report;
 mod words;
 
@@ -18,6 +19,7 @@ pub use cause::Cause;
 pub use causes::diagnose;
 pub use facts::Facts;
 pub use gather::{READ_WITHIN, gather};
+pub use own_saga::SagaReport;
 pub use report::{Also, Diagnosis, Evidence, Report};
 pub use tercet_client::id_forms as id;
 

@@ -68,33 +68,49 @@ impl Report {
             cause if cause.is_normal() => style.good(&code),
             _ => style.bad(&code),
         };
-        for line in wrap(&diagnosis.sentence, style.columns()) {
-            let _ = write!(text, "\n{}", style.bold(&line));
-        }
-        text.push('\n');
-        let mut part = |heading: &str, lines: Vec<String>| {
-            if !lines.is_empty() {
-                let _ = writeln!(text, "\n{}\n{}", style.dim(heading), lines.join("\n"));
-            }
-        };
-        let line = |line: &String| format!("  {}", hanging(line, 4, style));
-        let evidence = diagnosis.evidence.iter().map(|Evidence { fact, source }| {
-            format!("{}  {}", line(fact), style.dim(&format!("[{source}]")))
-        });
         let also = diagnosis.also.iter();
-        let also = also.map(|it| line(&format!("{}: {}", it.cause.code(), it.sentence)));
-        part("because", evidence.collect());
-        part(
-            "what happens next",
-            diagnosis.next.iter().map(line).collect(),
-        );
-        part(
-            "what you can do",
-            diagnosis.advice.iter().map(line).collect(),
-        );
-        part("also", also.collect());
+        let also = also.map(|it| format!("{}: {}", it.cause.code(), it.sentence));
+        let parts = [
+            &*diagnosis.next,
+            &diagnosis.advice,
+            &also.collect::<Vec<_>>(),
+        ];
+        text.push_str(&draw_body(
+            &diagnosis.sentence,
+            &diagnosis.evidence,
+            parts,
+            style,
+        ));
         let took = format!("read in {} ms", self.took_ms);
         let _ = write!(text, "\n{}", style.dim(&took));
         text
     }
+}
+
+/// What follows the line with the cause.
+pub(super) fn draw_body(
+    sentence: &str,
+    evidence: &[Evidence],
+    [next, advice, also]: [&[String]; 3],
+    style: TextStyle,
+) -> String {
+    let mut text = String::new();
+    for line in wrap(sentence, style.columns()) {
+        let _ = write!(text, "\n{}", style.bold(&line));
+    }
+    text.push('\n');
+    let mut part = |heading: &str, lines: Vec<String>| {
+        if !lines.is_empty() {
+            let _ = writeln!(text, "\n{}\n{}", style.dim(heading), lines.join("\n"));
+        }
+    };
+    let line = |line: &String| format!("  {}", hanging(line, 4, style));
+    let evidence = evidence.iter().map(|Evidence { fact, source }| {
+        format!("{}  {}", line(fact), style.dim(&format!("[{source}]")))
+    });
+    part("because", evidence.collect());
+    part("what happens next", next.iter().map(line).collect());
+    part("what you can do", advice.iter().map(line).collect());
+    part("also", also.iter().map(line).collect());
+    text
 }

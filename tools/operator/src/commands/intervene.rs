@@ -1,17 +1,21 @@
-//! `tercet saga retry`, `compensate` and `close`.
+//! `tercet saga retry`, `compensate`, `skip` and `close`.
+
+use std::io::{self, IsTerminal as _};
 
 use clap::{Args, ValueEnum};
 use tercet_client::{
+    admin::End,
+    call,
     failure::Failure,
     remote::{Remote, required},
     screen::Screen,
-    view::{InterventionView, SagaLogView, SagaView, SagaWithLog},
+    view::{ClosedSagaView, SagaView, WholeSagaView},
 };
-use tercet_contracts::saga::v1::{self as pb, close_saga_request::OrderEnd};
+use tercet_contracts::{current::saga::v1 as pb, message};
 
 #[derive(Debug, Args)]
 pub struct Intervention {
-    /// The saga's id, or its order's
+    /// The saga's id, or its subject's
     #[arg(value_name = "SAGA_ID")]
     saga_id: String,
     /// Why you do it; stored permanently, and never shown to customers
@@ -29,85 +33,111 @@ pub struct Intervention {
 pub struct Close {
     #[command(flatten)]
     intervention: Intervention,
-    /// The state in which its order ends. First settle in payment and inventory what that means there.
-    /// For your own saga: --as done, or --as undone
-    #[arg(long, alias = "as", value_enum)]
-    order: Order,
+    /// How its steps count. First make that true at the participants.
+    /// For an order also: --order confirmed, or --order cancelled
+    #[arg(long = "as", alias = "order", value_enum, value_name = "END")]
+    end: CloseAs,
+    /// On a terminal, close without asking
+    #[arg(long)]
+    yes: bool,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
-pub enum Order {
-    /// Paid, and its stock is sold; refused while money is being refunded or stock returned
-    #[value(alias = "done")]
-    Confirmed,
-    /// Nothing is reserved and no money kept: refund it with `tercet payment refund`
-    #[value(alias = "undone")]
-    Cancelled,
+enum CloseAs {
+    /// Every step is done. An order is confirmed: paid, and its stock is sold
+    #[value(alias = "confirmed")]
+    Done,
+    /// Every step is undone; refused after the pivot. An order is cancelled: nothing is reserved, no money kept
+    #[value(alias = "cancelled")]
+    Undone,
 }
 
 impl Intervention {
-    /// The id of the saga itself, and the request's part that all three have.
-    async fn resolve(self, remote: &Remote) -> Result<(String, Option<pb::Wish>), Failure> {
-        let saga = fetch(remote, self.saga_id).await?.saga;
+    /// The saga as it is now, and the request's part that all interventions have.
+    async fn resolve(self, remote: &Remote) -> Result<(WholeSagaView, pb::Wish), Failure> {
+        let whole = fetch(remote, &self.saga_id).await?;
         let wish = pb::Wish {
             actor: self.actor,
             reason: self.reason,
-            expected_version: self.expected_version.unwrap_or(saga.version),
+            expected_version: self.expected_version.unwrap_or(whole.saga.version),
         };
-        Ok((saga.saga_id, Some(wish)))
+        Ok((whole, wish))
     }
 
     pub(super) async fn retry(self, remote: &Remote, screen: &Screen) -> Result<(), Failure> {
-        let (saga_id, wish) = self.resolve(remote).await?;
-        let retry = async |request| remote.sagas().retry_saga(request).await;
-        let message = pb::RetrySagaRequest { saga_id, wish };
-        show(screen, remote.call("RetrySaga", message, retry).await?.saga)
+        let (whole, wish) = self.resolve(remote).await?;
+        let request = message!(pb::RetrySagaRequest {
+            saga_id: whole.saga.saga_id,
+            wish: Some(wish)
+        });
+        let answer = call!(remote, current_sagas.retry_saga, request).await?;
+        show(screen, &required(answer.saga, "saga")?.into());
+        Ok(())
     }
 
     pub(super) async fn compensate(self, remote: &Remote, screen: &Screen) -> Result<(), Failure> {
-        let (saga_id, wish) = self.resolve(remote).await?;
-        let compensate = async |request| remote.sagas().turn_back_saga(request).await;
-        let message = pb::TurnBackSagaRequest { saga_id, wish };
-        let answer = remote.call("TurnBackSaga", message, compensate).await?;
-        show(screen, answer.saga)
+        let (whole, wish) = self.resolve(remote).await?;
+        let request = message!(pb::TurnBackSagaRequest {
+            saga_id: whole.saga.saga_id,
+            wish: Some(wish)
+        });
+        let answer = call!(remote, current_sagas.turn_back_saga, request).await?;
+        show(screen, &required(answer.saga, "saga")?.into());
+        Ok(())
+    }
+
+    pub(super) async fn skip(self, remote: &Remote, screen: &Screen) -> Result<(), Failure> {
+        let (whole, wish) = self.resolve(remote).await?;
+        show(screen, &remote.skip_step(whole.saga.saga_id, wish).await?);
+        Ok(())
     }
 }
 
 impl Close {
     pub(super) async fn run(self, remote: &Remote, screen: &Screen) -> Result<(), Failure> {
-        let (saga_id, wish) = self.intervention.resolve(remote).await?;
-        let order_end = match self.order {
-            Order::Confirmed => OrderEnd::Confirmed,
-            Order::Cancelled => OrderEnd::Cancelled,
+        let end = match self.end {
+            CloseAs::Done => End::Done,
+            CloseAs::Undone => End::Undone,
         };
-        let message = pb::CloseSagaRequest {
-            saga_id,
-            wish,
-            order_end: order_end.into(),
-        };
-        let close = async |request| remote.sagas().close_saga(request).await;
-        show(screen, remote.call("CloseSaga", message, close).await?.saga)
+        let has_version = self.intervention.expected_version.is_some();
+        let (seen, mut wish) = self.intervention.resolve(remote).await?;
+        let saga_id = seen.saga.saga_id.clone();
+        // A script is never asked. The orchestrator refuses to close a saga that is not stuck.
+        let asks = !self.yes
+            && screen.is_live()
+            && io::stdin().is_terminal()
+            && !seen.saga.stuck_reason.is_empty();
+        if let Some(warning) = seen.close_warning(end).filter(|_| asks) {
+            screen.message(&screen.message_style().warn(&warning));
+            if !screen.confirm("Close the saga?") {
+                let what = "the close was not confirmed, and nothing was changed";
+                return Err(Failure::usage(what).advise("add --yes to close without a question"));
+            }
+            // The version also rises when a timer resends the command, as it may while the question is read.
+            let now = fetch(remote, &saga_id).await?.saga;
+            if !has_version && position(&now) == position(&seen.saga) {
+                wish.expected_version = now.version;
+            }
+        }
+        let closed = remote.close_saga(saga_id, wish, end).await?;
+        screen.one(&closed, ClosedSagaView::draw);
+        screen.suggest(&format!("tercet saga show {}", closed.saga.saga_id));
+        Ok(())
     }
 }
 
-fn show(screen: &Screen, saga: Option<pb::Saga>) -> Result<(), Failure> {
-    let saga = SagaView::from(required(saga, "saga")?);
-    screen.one(&saga, SagaView::draw);
-    screen.suggest(&format!("tercet saga show {}", saga.saga_id));
-    Ok(())
+/// What an operator's decision depends on.
+fn position(saga: &SagaView) -> (&str, &str, i64) {
+    (&saga.command_id, &saga.stuck_reason, saga.epoch)
 }
 
-/// By its own id or its order's.
-pub(super) async fn fetch(remote: &Remote, saga_id: String) -> Result<SagaWithLog, Failure> {
-    let get = async |request| remote.sagas().get_saga(request).await;
-    let answer = remote
-        .call("GetSaga", pb::GetSagaRequest { saga_id }, get)
-        .await;
-    let answer = answer.map_err(|failure| failure.advise("tercet saga list"))?;
-    let interventions = answer.interventions.into_iter();
-    Ok(SagaWithLog {
-        saga: required(answer.saga, "saga")?.into(),
-        log: answer.log.into_iter().map(SagaLogView::from).collect(),
-        interventions: interventions.map(InterventionView::from).collect(),
-    })
+fn show(screen: &Screen, saga: &SagaView) {
+    screen.one(saga, SagaView::draw);
+    screen.suggest(&format!("tercet saga show {}", saga.saga_id));
+}
+
+/// By its own id or its subject's.
+pub(super) async fn fetch(remote: &Remote, id: &str) -> Result<WholeSagaView, Failure> {
+    let saga = remote.saga(id).await;
+    saga.map_err(|failure| failure.advise("tercet saga list"))
 }

@@ -53,7 +53,7 @@ pub enum Command {
     /// Create the topics that the services need
     #[command(subcommand)]
     Topic(topic::Topic),
-    /// Read the sagas that run the orders, and retry, compensate or close them
+    /// Read sagas, and retry, compensate, skip or close them
     #[command(
         subcommand,
         after_help = "For your own sagas, set TERCET_SAGAS_URL to their orchestrator's gRPC address."
@@ -72,7 +72,7 @@ pub enum Command {
     Overview,
     /// List what operators did, the newest first
     AuditLog(AuditLog),
-    /// Say why an order is where it is: one sentence, the evidence, and what happens next
+    /// Say why an order or a saga is where it is: one sentence, the evidence, and what happens next
     Why(Box<why::Why>),
     /// Follow events and saga steps as they happen
     Tail(tail::Tail),
@@ -108,7 +108,7 @@ impl Command {
             Self::Bulk(bulk) => bulk.run(global, screen).await,
             Self::Overview => overview::run(global, screen).await,
             Self::AuditLog(log) => overview::audit_log(log, global, screen).await,
-            Self::Why(why) => why.run(screen).await,
+            Self::Why(why) => why.run(global, screen).await,
             Self::Tail(tail) => tail.run(global, screen).await,
             Self::Trace(trace) => trace.run(global, screen).await,
             Self::Doctor(doctor) => doctor.run(screen, programs).await,

@@ -1,16 +1,16 @@
-//! `tercet saga`: list, groups, show; what changes a saga is in [`intervene`](super::intervene).
+//! `tercet saga`: list, groups, versions, show; what changes a saga is in [`intervene`](super::intervene).
 
 use clap::{Args, Subcommand};
 use tercet_client::{
-    admin::SagaFilter,
+    admin::SagaSearch,
     call,
     failure::Failure,
     remote::Remote,
     screen::Screen,
     settings::Global,
-    view::{SagaView, SagaWithLog, StuckGroupView},
+    view::{SagaView, StuckGroupView, WholeSagaView},
 };
-use tercet_contracts::saga::v1 as pb;
+use tercet_contracts::current::saga::v1 as pb;
 
 use crate::commands::{
     intervene::{Close, Intervention, fetch},
@@ -23,25 +23,29 @@ pub enum Saga {
     List(List),
     /// Count the stuck sagas by step and reason
     Groups,
-    /// Show one saga with its timeline
+    /// Count the live sagas by kind and version; a version that is not listed can be removed
+    Versions,
+    /// Show one saga with its data, steps and timeline
     Show {
-        /// The saga's id, or its order's
+        /// The saga's id, or its subject's
         #[arg(value_name = "SAGA_ID")]
         saga_id: String,
     },
-    /// Send its outstanding command again now
+    /// Send its outstanding command again now; runs a step that refused after the pivot again
     Retry(Intervention),
-    /// Undo what was done, which cancels an order; refused once the saga has reached its pivot
+    /// Undo what was done; refused once the saga has reached its pivot
     #[command(name = "compensate", alias = "turn-back")]
     TurnBack(Intervention),
-    /// Close a STUCK saga manually, as FAILED
+    /// Leave out the STUCK step after the pivot, and continue with the next; only for your own sagas
+    Skip(Intervention),
+    /// Close a STUCK saga manually, as FAILED, and list the steps that will not run
     Close(Close),
 }
 
 #[derive(Debug, Args)]
 pub struct List {
     #[command(flatten)]
-    filter: SagaFilter,
+    search: SagaSearch,
     /// Begin with the oldest
     #[arg(long)]
     oldest_first: bool,
@@ -59,8 +63,8 @@ impl Saga {
             Self::Groups => {
                 let answer = call!(
                     remote,
-                    sagas.list_stuck_groups,
-                    pb::ListStuckGroupsRequest {}
+                    current_sagas.list_stuck_groups,
+                    pb::ListStuckGroupsRequest::default()
                 );
                 let groups = answer.await?.groups.into_iter().map(StuckGroupView::from);
                 screen.list(&groups.collect::<Vec<_>>());
@@ -69,9 +73,13 @@ impl Saga {
                 }
                 Ok(())
             }
+            Self::Versions => {
+                screen.list(&remote.live_versions().await?);
+                Ok(())
+            }
             Self::Show { saga_id } => {
-                let saga = fetch(&remote, saga_id).await?;
-                screen.one(&saga, SagaWithLog::draw);
+                let saga = fetch(&remote, &saga_id).await?;
+                screen.one(&saga, WholeSagaView::draw);
                 if let Some(cut) = saga
                     .log
                     .iter()
@@ -87,6 +95,7 @@ impl Saga {
             }
             Self::Retry(args) => args.retry(&remote, screen).await,
             Self::TurnBack(args) => args.compensate(&remote, screen).await,
+            Self::Skip(args) => args.skip(&remote, screen).await,
             Self::Close(args) => args.run(&remote, screen).await,
         }
     }
@@ -95,14 +104,9 @@ impl Saga {
 impl List {
     async fn run(self, remote: &Remote, screen: &Screen) -> Result<(), Failure> {
         let sagas = pages::collect::<_, SagaView>(self.limit, async |page_size, page_token| {
-            let message = pb::SearchSagasRequest {
-                page_size,
-                page_token,
-                filter: Some(self.filter.clone().into()),
-                oldest_first: self.oldest_first,
-            };
-            let page = call!(remote, sagas.search_sagas, message).await?;
-            Ok((page.sagas, page.next_page_token))
+            remote
+                .search_sagas(&self.search, self.oldest_first, page_size, page_token)
+                .await
         })
         .await?;
         sagas.print(screen);

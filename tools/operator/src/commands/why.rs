@@ -1,13 +1,18 @@
-//! `tercet why`: why an order is where it is.
+//! `tercet why`: why an order or a saga is where it is.
 
 use clap::Args;
 use tercet_client::{
     failure::{Exit, Failure},
+    remote::Remote,
     screen::Screen,
+    settings::Global,
 };
 use tercet_inspect::{
     endpoints::Endpoints,
-    why::{self, Cause, Report},
+    why::{
+        self, Cause, Report, SagaReport,
+        id::{self, Id},
+    },
 };
 
 #[derive(Debug, Args)]
@@ -19,6 +24,9 @@ orders/ID, sagas/ID, payments/ID, refunds/ID, reservations/ID, events/ID, comman
 It reads the three databases, Kafka, and the services' /readyz concurrently, and never writes. A part that
 does not answer within 4 s is reported as a fact. The variables are the services' own, so that it can run
 where they run; a database role that may see other roles' sessions (pg_monitor) also sees who holds a lock.
+
+With TERCET_SAGAS_URL, ID is that of one of your own sagas, of its subject, or of one of its commands. Only the
+orchestrator is asked then. An id that it does not have is looked up in the shop if a database URL is set.
 
 Each cause has a code: `tercet explain CODE` says what to do about it.
 Exit code 3 if the id is unknown or its order is archived, 5 if a part that may know it was not read.
@@ -36,7 +44,43 @@ pub struct Why {
 }
 
 impl Why {
-    pub async fn run(self, screen: &Screen) -> Result<(), Failure> {
+    pub async fn run(self, global: &Global, screen: &Screen) -> Result<(), Failure> {
+        if let Some(orchestrator) = Remote::own_orchestrator(global)? {
+            match self.own_saga(&orchestrator).await {
+                Ok(report) => {
+                    screen.one(&report, SagaReport::draw);
+                    return Ok(());
+                }
+                Err(failure) if !self.names_a_shop() => {
+                    return Err(failure.advise("for the shop's ids, unset TERCET_SAGAS_URL"));
+                }
+                Err(failure) if failure.exit == Exit::NotFound => {}
+                // The id may be its own, so the shop's answer must not stand alone.
+                Err(failure) => screen.failure(&failure),
+            }
+        }
+        self.order(screen).await
+    }
+
+    async fn own_saga(&self, orchestrator: &Remote) -> Result<SagaReport, Failure> {
+        let (Id::Uuid(id, _) | Id::Command(id)) = id::parse(&self.id).0 else {
+            let what = format!(
+                "{:?} is not the id of a saga, a subject or a command",
+                self.id
+            );
+            return Err(Failure::new(Exit::NotFound, what));
+        };
+        let saga = orchestrator.saga(&id.to_string()).await?;
+        Ok(SagaReport::new(&self.id, &saga))
+    }
+
+    fn names_a_shop(&self) -> bool {
+        let urls = self.endpoints.databases.urls();
+        urls.iter()
+            .any(|(service, url)| *url != service.facts().database_url)
+    }
+
+    async fn order(&self, screen: &Screen) -> Result<(), Failure> {
         let report = report(&self.endpoints, &self.id).await?;
         screen.one(&report, Report::draw);
         match (report.diagnosis.cause, report.diagnosis.order_id) {

@@ -14,7 +14,7 @@ use crate::{records::Event, why::words::moment};
 
 /// The participant has decided, and the saga has not received the outcome.
 pub(super) fn awaited_outcome(facts: &Facts) -> Option<Finding> {
-    let live = Live::of(facts)?;
+    let live = Live::of(facts).filter(|live| !live.is_unrunnable())?;
     let (id, event_type) = live.outcome(facts)?;
     let service = live.service()?;
     let event = facts

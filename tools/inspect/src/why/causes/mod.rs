@@ -19,7 +19,7 @@ mod services;
 #[cfg(test)]
 mod tests;
 
-use tercet_client::{service::Service, view::money};
+use tercet_client::{service::Service, stuck, view::money};
 use tercet_order_model::{
     ADMISSION_CHECK, OrderState, archive::Tombstone, domain::AfterSale, saga::StepInfo,
 };
@@ -199,6 +199,12 @@ impl<'a> Live<'a> {
             saga,
             step: StepInfo::find(&saga.step),
         })
+    }
+
+    /// Whether order-service cannot run it. Then it applies no outcome and fires no timer, however healthy the rest is.
+    fn is_unrunnable(&self) -> bool {
+        let reason = self.saga.stuck_reason.as_deref();
+        reason.is_some_and(stuck::is_unrunnable)
     }
 
     /// The service that must act next, if it is known.

@@ -1,6 +1,6 @@
 //! Sagas that wait for an operator, or that an operator closed.
 
-use tercet_client::{service::Service, stuck};
+use tercet_client::{service::Service, stuck, view::one_line};
 use tercet_saga::TIME_IS_UP;
 
 use super::{Cause, Facts, Finding, Live, order_name};
@@ -26,8 +26,12 @@ pub(super) fn stuck(facts: &Facts) -> Option<Finding> {
     } else {
         Cause::Stuck
     };
+    let is_unrunnable = live.is_unrunnable();
+    // These two reasons say only that the saga cannot be run. Their log entry says why.
+    let detail = saga.stuck_detail.as_deref().filter(|_| is_unrunnable);
+    let because = one_line(detail.unwrap_or(reason));
     let sentence = format!(
-        "{} waits for an operator: it is STUCK at {}, which began at {}, because of {reason}.",
+        "{} waits for an operator: it is STUCK at {}, which began at {}, because of {because}.",
         order_name(facts),
         awaited(saga),
         moment(saga.step_since)
@@ -43,9 +47,10 @@ pub(super) fn stuck(facts: &Facts) -> Option<Finding> {
         );
         finding = finding.next(next);
     }
-    let finding = finding
-        .next(live.next_action())
-        .advise(format!("tercet saga show {id} shows its history"));
+    if !is_unrunnable {
+        finding = finding.next(live.next_action());
+    }
+    let finding = finding.advise(format!("tercet saga show {id} shows its history"));
     let finding = match reason.as_str() {
         TIME_IS_UP => finding.because(live.timeout(), "order database, sagas"),
         _ => finding,
@@ -55,8 +60,7 @@ pub(super) fn stuck(facts: &Facts) -> Option<Finding> {
         .map_or(facts.rows(Service::Payment).is_none(), |it| {
             it.captured_minor > 0
         });
-    let remedy =
-        stuck::remedy_by_capture(id, reason, saga.is_backward(), live.program(), is_captured);
+    let remedy = stuck::remedy_of_order(id, reason, (&saga.step, saga.is_backward()), is_captured);
     let finding = remedy.next.into_iter().fold(finding, Finding::next);
     Some(remedy.advice.into_iter().fold(finding, Finding::advise))
 }

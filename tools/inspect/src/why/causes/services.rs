@@ -194,7 +194,7 @@ pub(super) fn no_ack(facts: &Facts) -> Option<Finding> {
 }
 
 pub(super) fn engine_stalled(facts: &Facts) -> Option<Finding> {
-    let live = Live::of(facts)?;
+    let live = Live::of(facts).filter(|live| !live.is_unrunnable())?;
     let due = live.saga.next_action.filter(|due| due.age() >= OVERDUE)?;
     let health = facts.parts.services[Service::Order].as_ref().ok()?;
     // Under overload, timers wait for room.

@@ -1,0 +1,290 @@
+//! One saga with everything that its orchestrator says about it.
+
+use std::collections::BTreeMap;
+
+use serde::Serialize;
+use serde_json::Value;
+use tercet_contracts::current::saga::v1 as pb;
+use tercet_saga::{Entry, OUTCOME_PENDING};
+
+use super::{
+    InterventionView, SagaLogView, SagaView, declare::view, draw_timeline, one_line,
+    saga_sentence::sentence, state,
+};
+use crate::{
+    admin::End,
+    failure::Failure,
+    remote::required,
+    screen::{TextStyle, Tone, fields, hanging},
+    stuck,
+    timeline::STEP_SKIPPED,
+};
+
+view! {
+    /// A step of a saga's definition.
+    #[non_exhaustive]
+    pub struct StepView from step: pb::SagaStep {
+        name: String,
+        /// `COMPENSATABLE`, `PIVOT` or `RETRIABLE`.
+        class: String = state(step.class().as_str_name(), "CLASS_"),
+        is_local: bool = step.local,
+        has_undo: bool,
+        /// Empty for a local step, and if it is not known.
+        participant: String,
+    }
+}
+
+view! {
+    /// A saga's steps, and what an operator can do with it now.
+    #[non_exhaustive]
+    pub struct OutlineView from outline: pb::SagaOutline {
+        steps: Vec<StepView> = outline.steps.into_iter().map(Into::into).collect(),
+        can_compensate: bool,
+        can_skip: bool,
+        /// The steps whose command is left out if it is closed as done.
+        not_run_if_done: Vec<String>,
+        /// The steps whose undo is left out if it is closed as undone.
+        not_run_if_undone: Vec<String>,
+    }
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[non_exhaustive]
+pub struct WholeSagaView {
+    #[serde(flatten)]
+    pub saga: SagaView,
+    /// Where it is and why.
+    pub sentence: String,
+    /// What an operator can do. Empty unless it is stuck.
+    pub advice: Vec<String>,
+    /// `None` for an order, and from an orchestrator of an earlier release.
+    pub data: Option<Value>,
+    /// By step.
+    pub results: BTreeMap<String, Value>,
+    /// By step.
+    pub last_errors: BTreeMap<String, String>,
+    /// The text that belongs to `failure_reason`.
+    pub failure_message: String,
+    /// `REASON: text`; empty unless it is stuck.
+    pub stuck_cause: String,
+    /// `None` if the orchestrator cannot run the saga, or is of an earlier release.
+    pub outline: Option<OutlineView>,
+    /// Oldest first.
+    pub log: Vec<SagaLogView>,
+    /// Oldest first.
+    pub interventions: Vec<InterventionView>,
+}
+
+impl WholeSagaView {
+    /// Fails if the answer has no saga.
+    pub fn new(answer: pb::GetSagaResponse) -> Result<Self, Failure> {
+        let saga = SagaView::from(required(answer.saga, "saga")?);
+        let result =
+            |(step, json): (String, String)| Some((step, serde_json::from_str(&json).ok()?));
+        let has_cause = !answer.stuck_cause.is_empty();
+        let mut whole = Self {
+            sentence: String::new(),
+            advice: Vec::new(),
+            data: serde_json::from_str(&answer.data_json).ok(),
+            results: answer.results_json.into_iter().filter_map(result).collect(),
+            last_errors: answer.last_errors.into_iter().collect(),
+            failure_message: answer.failure_message,
+            stuck_cause: if has_cause {
+                answer.stuck_cause
+            } else {
+                saga.stuck_reason.clone()
+            },
+            outline: answer.outline.map(Into::into),
+            log: answer.log.into_iter().map(Into::into).collect(),
+            interventions: answer.interventions.into_iter().map(Into::into).collect(),
+            saga,
+        };
+        whole.sentence = sentence(&whole);
+        let remedy = stuck::remedy_of_saga(&whole);
+        whole.advice.extend(remedy.and_then(|remedy| remedy.advice));
+        Ok(whole)
+    }
+
+    fn steps(&self) -> impl Iterator<Item = &StepView> {
+        self.outline.iter().flat_map(|outline| &outline.steps)
+    }
+
+    /// The step that it is at.
+    pub fn step(&self) -> Option<&StepView> {
+        self.steps().find(|step| step.name == self.saga.step)
+    }
+
+    /// The service that has the outstanding command.
+    pub(crate) fn participant(&self) -> Option<&str> {
+        let name = self.step().map(|step| step.participant.as_str());
+        name.filter(|name| !name.is_empty())
+    }
+
+    /// The reason that its participant gave for a wait.
+    pub(super) fn waiting_reason(&self) -> Option<&str> {
+        Some(self.saga.waiting_reason.as_str())
+            .filter(|reason| !["", OUTCOME_PENDING].contains(reason))
+    }
+
+    /// `REASON: text`; empty unless it was compensated.
+    pub(super) fn failure(&self) -> String {
+        match (&self.saga.failure_reason, self.failure_message.as_str()) {
+            (reason, "") => reason.clone(),
+            (reason, message) => format!("{reason}: {message}"),
+        }
+    }
+
+    /// The steps that a close leaves out.
+    pub fn not_run(&self, end: End) -> &[String] {
+        match (&self.outline, end) {
+            (None, _) => &[],
+            (Some(outline), End::Done) => &outline.not_run_if_done,
+            (Some(outline), End::Undone) => &outline.not_run_if_undone,
+        }
+    }
+
+    /// The same as a sentence. `None` if there is no such step.
+    pub fn close_warning(&self, end: End) -> Option<String> {
+        let command = |name: &String| {
+            let has_undo = self.steps().any(|step| step.name == *name && step.has_undo);
+            if end == End::Undone && has_undo {
+                format!("the undo of {name}")
+            } else {
+                name.clone()
+            }
+        };
+        let commands: Vec<_> = self.not_run(end).iter().map(command).collect();
+        (!commands.is_empty()).then(|| format!("These will not run: {}.", commands.join(", ")))
+    }
+
+    /// `PENDING`, `RUNNING`, `WAITING`, `STUCK`, `DONE`, `REFUSED`, `SKIPPED`, `UNDOING`, `UNDONE`, `NOT_RUN`, or
+    /// `UNKNOWN` if a command was sent and the timeline has no outcome of it.
+    pub fn step_state(&self, step: &str) -> &'static str {
+        let saga = &self.saga;
+        if saga.is_live() && saga.step == step {
+            return match self.waiting_reason() {
+                _ if !saga.stuck_reason.is_empty() => "STUCK",
+                _ if saga.is_backward() => "UNDOING",
+                Some(_) => "WAITING",
+                None => "RUNNING",
+            };
+        }
+        let lines = self.log.iter().filter(|line| line.step == step);
+        let logged = lines.rev().find_map(|line| state_after(&line.entry));
+        // A long timeline leaves out its middle.
+        let is_cut = self
+            .log
+            .iter()
+            .any(|line| line.entry == tercet_saga::NOT_SHOWN);
+        let mut later = self.steps().skip_while(|other| other.name != saga.step);
+        match logged {
+            Some(state) => state,
+            None if is_cut && !later.any(|other| other.name == step) => "UNKNOWN",
+            None if saga.is_live() && !saga.is_backward() => "PENDING",
+            None => "NOT_RUN",
+        }
+    }
+
+    /// For people: the sentence, the saga, its steps, its timeline, and the advice.
+    pub fn draw(&self, style: TextStyle) -> String {
+        let saga = self
+            .saga
+            .draw_with(style, &self.stuck_cause, &self.failure());
+        let data = self.data.as_ref().filter(|data| !data.is_null());
+        let data = data.map(|data| one_line(&data.to_string()));
+        let advice = self.advice.iter();
+        let advice =
+            advice.map(|advice| format!("{} {}", style.dim("next:"), hanging(advice, 6, style)));
+        let parts = [
+            style.bold(&hanging(&self.sentence, 0, style)),
+            format!("{saga}\n{}", fields(style, data.map(|data| ("data", data)))),
+            self.draw_steps(style),
+            draw_timeline(&self.log, &self.interventions, style),
+            advice.collect::<Vec<_>>().join("\n"),
+        ];
+        let parts = parts.iter().map(|part| part.trim_end());
+        parts
+            .filter(|part| !part.is_empty())
+            .collect::<Vec<_>>()
+            .join("\n\n")
+    }
+
+    /// Without an outline, only the steps that have a result or an error are known.
+    fn draw_steps(&self, style: TextStyle) -> String {
+        let mut names: Vec<_> = self.steps().map(|step| &step.name).collect();
+        for name in self.results.keys().chain(self.last_errors.keys()) {
+            if !names.contains(&name) {
+                names.push(name);
+            }
+        }
+        let width = names
+            .iter()
+            .map(|name| name.len())
+            .max()
+            .unwrap_or_default();
+        let mut lines = Vec::new();
+        for name in names {
+            let state = self.step_state(name);
+            let state = style.paint(tone(state), &format!("{state:<8}"));
+            let step = self.steps().find(|step| step.name == *name);
+            let about = style.dim(&step.map(StepView::about).unwrap_or_default());
+            lines.push(
+                format!("{name:<width$}  {state} {about}")
+                    .trim_end()
+                    .to_owned(),
+            );
+            let result = self.results.get(name).filter(|result| !result.is_null());
+            let result = result.map(|result| ("result", result.to_string()));
+            let error = self
+                .last_errors
+                .get(name)
+                .map(|error| ("last error", error.clone()));
+            for (label, text) in result.into_iter().chain(error) {
+                lines.push(format!(
+                    "  {} {}",
+                    style.dim(&format!("{label:<10}")),
+                    one_line(&text)
+                ));
+            }
+        }
+        lines.join("\n")
+    }
+}
+
+impl StepView {
+    /// `crm, pivot`.
+    fn about(&self) -> String {
+        let place = if self.is_local {
+            "local"
+        } else {
+            &self.participant
+        };
+        let pivot = if self.class == "PIVOT" { "pivot" } else { "" };
+        let words = [place, pivot].into_iter().filter(|word| !word.is_empty());
+        words.collect::<Vec<_>>().join(", ")
+    }
+}
+
+/// `None` for an entry that does not change its step's state.
+fn state_after(entry: &str) -> Option<&'static str> {
+    if entry == STEP_SKIPPED {
+        return Some("SKIPPED");
+    }
+    match entry.parse().ok()? {
+        Entry::StepSucceeded | Entry::LocalStepDone => Some("DONE"),
+        Entry::StepRefused => Some("REFUSED"),
+        Entry::UndoSucceeded | Entry::LocalUndoDone | Entry::NothingToUndo => Some("UNDONE"),
+        Entry::StepStarted | Entry::UndoStarted => Some("UNKNOWN"),
+        _ => None,
+    }
+}
+
+fn tone(state: &str) -> Tone {
+    match state {
+        "DONE" => Tone::Good,
+        "STUCK" | "REFUSED" => Tone::Bad,
+        "PENDING" | "NOT_RUN" => Tone::Dim,
+        "UNDONE" => Tone::Plain,
+        _ => Tone::Warn,
+    }
+}

@@ -1,0 +1,98 @@
+//! Why a saga that is not the shop's is where it is. Its orchestrator is the only source.
+
+use serde::Serialize;
+use tercet_client::{
+    screen::TextStyle,
+    stuck,
+    view::{WholeSagaView, clock, one_line},
+};
+
+use super::report::{Evidence, draw_body};
+
+/// The answer, with the same field names as a [`Diagnosis`](super::Diagnosis) where they mean the same.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[non_exhaustive]
+pub struct SagaReport {
+    /// The id that was given.
+    pub asked: String,
+    pub saga_id: String,
+    pub subject_id: String,
+    /// `STUCK`, or else the saga's status.
+    pub cause: String,
+    /// One sentence.
+    pub sentence: String,
+    pub evidence: Vec<Evidence>,
+    /// The next automatic actions, and their times.
+    pub next: Vec<String>,
+    /// An operator's options.
+    pub advice: Vec<String>,
+}
+
+impl SagaReport {
+    pub fn new(asked: &str, whole: &WholeSagaView) -> Self {
+        let saga = &whole.saga;
+        let (next, cause) = match stuck::remedy_of_saga(whole) {
+            Some(remedy) => (remedy.next.map(str::to_owned), "STUCK"),
+            None => {
+                let time = saga.next_action_time.as_deref().filter(|_| saga.is_live());
+                let timer = |time| {
+                    format!(
+                        "it continues with its command's outcome, or at its timer of {}",
+                        clock(Some(time))
+                    )
+                };
+                (time.map(timer), saga.status.as_str())
+            }
+        };
+        let mut advice = whole.advice.clone();
+        advice.push(format!(
+            "tercet saga show {} shows its steps and history",
+            saga.saga_id
+        ));
+        Self {
+            asked: asked.to_owned(),
+            saga_id: saga.saga_id.clone(),
+            subject_id: saga.subject_id().to_owned(),
+            cause: cause.to_owned(),
+            sentence: whole.sentence.clone(),
+            evidence: evidence(whole),
+            next: next.into_iter().collect(),
+            advice,
+        }
+    }
+
+    pub fn draw(&self, style: TextStyle) -> String {
+        let cause = match self.cause.as_str() {
+            "STUCK" | "FAILED" => style.bad(&self.cause),
+            "COMPENSATING" => style.warn(&self.cause),
+            _ => style.good(&self.cause),
+        };
+        let parts = [&*self.next, &self.advice, &[]];
+        let body = draw_body(&self.sentence, &self.evidence, parts, style);
+        cause + body.trim_end()
+    }
+}
+
+fn evidence(whole: &WholeSagaView) -> Vec<Evidence> {
+    let saga = &whole.saga;
+    let row = format!(
+        "saga {} of subject {}: {} v{}, {}, started {}, changed {}",
+        saga.saga_id,
+        saga.subject_id(),
+        saga.kind,
+        saga.definition_version,
+        saga.standing(),
+        clock(saga.create_time.as_deref()),
+        clock(saga.update_time.as_deref()),
+    );
+    let attempts =
+        (saga.attempt > 0).then(|| format!("{} sends in a row without an ack", saga.attempt));
+    let errors = whole.last_errors.iter();
+    let errors = errors.map(|(step, error)| format!("last error of {step}: {}", one_line(error)));
+    let facts = [row].into_iter().chain(attempts).chain(errors);
+    let evidence = |fact| Evidence {
+        fact,
+        source: "orchestrator".to_owned(),
+    };
+    facts.map(evidence).collect()
+}
