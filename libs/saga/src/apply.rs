@@ -36,6 +36,7 @@ impl<S: Saga> Outstanding<'_, S> {
             }
             Verdict::Info(Notice::Waiting(why)) => {
                 self.end_long_wait();
+                self.forget_errors();
                 self.wait_for_outcome(why);
             }
             Verdict::Info(Notice::Stuck(why)) => {
@@ -134,18 +135,24 @@ impl<S: Saga> Outstanding<'_, S> {
         }
         // The earlier sends may have been lost: the work may have started only now.
         self.next.instance.asks = 0;
+        if !self.next.definition.counts_errors_across_acks {
+            self.forget_errors();
+        }
         let why = self.next.lasting_reason(self.step);
         self.wait_for_outcome(why.unwrap_or_else(|| OUTCOME_PENDING.to_owned()));
         Judgement::Applied
     }
 
-    /// The participant has the command. From now on resending it only asks for the outcome, and is not
-    /// counted as an attempt.
-    fn wait_for_outcome(&mut self, why: String) {
+    fn forget_errors(&mut self) {
         if self.next.instance.stuck_reason.as_deref() == Some(NO_ACK) {
             self.next.clear_stuck("the participant has the command");
         }
         self.next.instance.attempt = 0;
+    }
+
+    /// The participant has the command. From now on resending it only asks for the outcome, and is not
+    /// counted as an attempt.
+    fn wait_for_outcome(&mut self, why: String) {
         self.next.set_wait(Wait::Acked, Some(why));
         let is_restored = self.next.instance.stuck_reason.as_deref() == Some(RESTORED);
         if self.next.is_long_wait(self.step) && !is_restored {

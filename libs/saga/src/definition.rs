@@ -17,6 +17,7 @@ pub struct Definition<S: Saga> {
     hash: String,
     timing: Timing,
     pub(crate) replaces_refused_commands: bool,
+    pub(crate) counts_errors_across_acks: bool,
 }
 
 /// Name, version and hash of a definition. Only the definition that a row names continues it.
@@ -44,6 +45,7 @@ impl<S: Saga> Definition<S> {
             steps,
             timing,
             replaces_refused_commands: false,
+            counts_errors_across_acks: false,
         };
         definition.check_budgets()?;
         Ok(definition)
@@ -67,6 +69,15 @@ impl<S: Saga> Definition<S> {
     #[must_use]
     pub fn replacing_refused_commands(mut self) -> Self {
         self.replaces_refused_commands = true;
+        self
+    }
+
+    /// Keeps a command's count of errors when it is acked. That is for participants that ack while an attempt runs,
+    /// and return its error later: otherwise a slow failure would never back off, nor reach
+    /// [`attempts_max`](Timing::attempts_max).
+    #[must_use]
+    pub fn counting_errors_across_acks(mut self) -> Self {
+        self.counts_errors_across_acks = true;
         self
     }
 

@@ -9,7 +9,7 @@ use tercet_grpc_status::decode;
 use tercet_inbox::{Envelope, HandleError, Handled};
 use tercet_outbox::{NewEvent, Wake};
 use tercet_protocol::v1 as pb;
-use tercet_saga::{Class, Saga};
+use tercet_saga::{Class, Definition, DefinitionError, Saga, Timing};
 use tercet_saga_postgres::{
     Ack, BoxError, Engine, OnCommit, OutcomeEvent, Outgoing, Participants, ReadError, SagaRef,
     SendError, Stuck, admin,
@@ -28,6 +28,12 @@ use crate::{
     },
     transport::Transport,
 };
+
+/// The steps of `S`, with the rules that fit the SDK's participants.
+pub(crate) fn definition<S: Saga>(timing: Timing) -> Result<Definition<S>, DefinitionError> {
+    let definition = Definition::build(timing)?.replacing_refused_commands();
+    Ok(definition.counting_errors_across_acks())
+}
 
 /// Cheap to clone.
 #[derive(Clone)]

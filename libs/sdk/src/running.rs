@@ -145,6 +145,9 @@ impl Running {
 
     /// Begins to decide a command whose handler has replied that it waits. `id` is that handler's
     /// [`Call::id`](crate::Call::id). `None` if it is decided or undone already.
+    ///
+    /// # Errors
+    /// The database is unavailable, or an outside handler has been called and has not replied yet. Try again then.
     pub async fn decide(&self, id: &str) -> Result<Option<Decision>> {
         let (participant, id) = (self.participant.clone(), id.to_owned());
         owned(async move { Decision::begin(&participant, &id).await }).await?

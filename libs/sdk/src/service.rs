@@ -13,7 +13,7 @@ use tercet_protocol::{
     current::v1::saga_admin_service_server::SagaAdminServiceServer,
     v1::participant_service_server::ParticipantServiceServer,
 };
-use tercet_saga::{Definition, Saga, Timing};
+use tercet_saga::{Saga, Timing};
 use tercet_saga_postgres::{Engine, EngineBuilder};
 use tercet_service_kit::{
     access::Methods,
@@ -29,7 +29,7 @@ use crate::{
     command::{Command, Reply, Sql},
     config::Config,
     error::{Error, Result},
-    orchestrator::{Orchestrator, Outcomes},
+    orchestrator::{Orchestrator, Outcomes, definition},
     participant::{
         Commands, Handler, InTransaction, Named, Outside, OutsideCall, Returned, WithoutTransaction,
     },
@@ -164,8 +164,7 @@ impl Service {
         timing: Timing,
     ) -> Self {
         self.sagas.push(Box::new(|engine, orchestrator| {
-            let definition = Definition::<S>::build(timing)?.replacing_refused_commands();
-            Ok(engine.saga(definition, orchestrator))
+            Ok(engine.saga(definition::<S>(timing)?, orchestrator))
         }));
         self
     }

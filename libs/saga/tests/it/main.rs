@@ -15,6 +15,7 @@ mod epochs;
 mod long_waits;
 mod operator;
 mod random_runs;
+mod refused_after_pivot;
 mod shape;
 mod simulation;
 mod sleep;

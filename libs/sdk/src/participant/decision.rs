@@ -18,18 +18,26 @@ pub struct Decision {
 }
 
 impl Decision {
-    /// `None` if the step `id` does not wait.
-    pub(crate) async fn begin(participant: &Participant, id: &str) -> Result<Option<Self>> {
-        let parts = id.split_once(':');
+    /// `None` if that step does not wait.
+    pub(crate) async fn begin(participant: &Participant, step_id: &str) -> Result<Option<Self>> {
+        let parts = step_id.split_once(':');
         let parts = parts.and_then(|(saga, step)| Some((saga.parse().ok()?, step)));
         let (saga_id, step) =
-            parts.ok_or_else(|| format!("{id:?} is not the `id` of a handler's call"))?;
+            parts.ok_or_else(|| format!("{step_id:?} is not the `id` of a handler's call"))?;
         let id = command_id(saga_id, step, pb::Direction::Forward);
         let command = OpenCommand::new(saga_id, step, &id, Direction::Forward);
         let mut tx = participant.begin(1).await?;
         lock_step(tx.conn(), saga_id, step).await?;
         match store::read_step(tx.conn(), &command).await {
             Ok((step, _)) if step.forward == Forward::Waiting && !step.is_undone => {}
+            // A third party's callback can be faster than the call that asked for it.
+            Ok((step, _))
+                if step.forward == Forward::Open && step.attempts > 0 && !step.is_undone =>
+            {
+                return Err(
+                    format!("the handler of {step_id} has not replied yet; try again").into(),
+                );
+            }
             Ok(_) | Err(sqlx::Error::RowNotFound) => return Ok(None),
             Err(error) => return Err(error.into()),
         }

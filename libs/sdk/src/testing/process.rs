@@ -14,7 +14,7 @@ use tercet_crash_point::{commit, durable, halt_this_thread_after};
 use tercet_outbox::Wake;
 use tercet_participant::Participant;
 use tercet_protocol::v1::{self as pb, participant_service_server::ParticipantService as _};
-use tercet_saga::{Definition, Failure, Saga, Timing};
+use tercet_saga::{Failure, OUTCOME_PENDING, Saga, Timing};
 use tercet_saga_postgres::{
     Action, Engine, Intervention, Outgoing, SagaRef,
     admin::{self, SagaView},
@@ -27,7 +27,7 @@ use super::fault::{FaultyHandler, Moment, Script, Trouble};
 use crate::{
     command::{Command, Reply, Sql},
     error::Result,
-    orchestrator::Orchestrator,
+    orchestrator::{Orchestrator, definition},
     participant::{Commands, Decision, Named},
     protocol::client::DEADLINE,
     transport::Transport,
@@ -88,7 +88,7 @@ impl Process {
             topic: TOPIC.to_owned(),
             wake: Wake::default(),
         };
-        let definition = Definition::<S>::build(without_waits())?.replacing_refused_commands();
+        let definition = definition::<S>(without_waits())?;
         let engine = Engine::builder(pool.clone(), "faults").saga(definition, orchestrator);
         Ok(Self {
             pool,
@@ -125,7 +125,10 @@ impl Process {
                 plan.script.repair();
                 self.retry(&saga).await?;
             } else {
-                if saga.waiting_reason.is_some() {
+                if saga
+                    .waiting_reason
+                    .is_some_and(|reason| reason != OUTCOME_PENDING)
+                {
                     self.participants.decide(command_id, &plan.decide).await?;
                     self.engine.ask_now(id, command_id).await?;
                 }
@@ -151,7 +154,7 @@ impl Process {
     }
 }
 
-/// Each timer is due as soon as it is set, and the third error in a row gives a step up.
+/// Each timer is due as soon as it is set, and the third error gives a step up.
 fn without_waits() -> Timing {
     let none = Duration::from_micros(1);
     Timing {

@@ -9,4 +9,10 @@
 
 mod commands;
 mod library;
+mod office;
+mod outside;
+mod results;
+mod retry;
 mod sagas;
+mod sweep;
+mod versions;

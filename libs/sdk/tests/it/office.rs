@@ -1,0 +1,134 @@
+//! A participant and an orchestrator for one test's own handlers and steps.
+
+use std::time::Duration;
+
+use tercet_protocol::v1::{self as pb, saga_admin_service_client::SagaAdminServiceClient};
+use tercet_sdk::{Config, Report, Running, SagaView, Service, Timing, Uuid};
+use tercet_service_kit::client::{channel, request};
+use tercet_testbed::{eventually, kafka, postgres::TestDatabase};
+
+use crate::library::TIMEOUT;
+
+/// A saga whose data is a text.
+macro_rules! saga {
+    ($type:ident, version $version:literal, $($step:expr),+ $(,)?) => {
+        struct $type;
+
+        impl tercet_sdk::Saga for $type {
+            const NAME: &str = "errand";
+            const VERSION: u32 = $version;
+            type Data = String;
+            type Command = tercet_sdk::Command;
+            type Local = tercet_sdk::Sql;
+            type Reply = tercet_sdk::Reply;
+
+            fn steps() -> Vec<tercet_sdk::Step<Self>> {
+                vec![$($step),+]
+            }
+        }
+    };
+}
+pub(crate) use saga;
+
+pub(crate) fn office(handler: &'static str, text: &str) -> tercet_sdk::Command {
+    tercet_sdk::Command::new("office", handler, text)
+}
+
+/// Commands are repeated soon, and the third error gives a step up.
+pub(crate) fn quick() -> Timing {
+    let soon = Duration::from_millis(50);
+    Timing {
+        first_try: soon,
+        ask_first: soon,
+        ask_cap: 4 * soon,
+        cap_elsewhere: 4 * soon,
+        attempts_max: 3,
+        ..Timing::default()
+    }
+}
+
+pub(crate) struct Office {
+    pub(crate) participant: Running,
+    prefix: String,
+    databases: [TestDatabase; 2],
+}
+
+impl Office {
+    pub(crate) async fn open(handlers: impl FnOnce(Service) -> Service) -> Self {
+        let databases = [
+            TestDatabase::from_sql("empty", &[]).await,
+            TestDatabase::from_sql("empty", &[]).await,
+        ];
+        let prefix = kafka::unique("office");
+        let mut config = Config::new("office", databases[0].url(), &kafka::brokers());
+        config.topic_prefix.clone_from(&prefix);
+        Self {
+            participant: handlers(Service::new(config)).start().await.unwrap(),
+            prefix,
+            databases,
+        }
+    }
+
+    /// An instance of the orchestrator.
+    pub(crate) async fn desk(&self, sagas: impl FnOnce(Service) -> Service) -> Running {
+        self.desk_on(self.prefix.clone(), sagas).await
+    }
+
+    /// An instance that gets no reply by Kafka, as if another had the partitions.
+    pub(crate) async fn desk_without_events(
+        &self,
+        sagas: impl FnOnce(Service) -> Service,
+    ) -> Running {
+        self.desk_on(kafka::unique("elsewhere"), sagas).await
+    }
+
+    async fn desk_on(&self, prefix: String, sagas: impl FnOnce(Service) -> Service) -> Running {
+        let mut config = Config::new("desk", self.databases[1].url(), &kafka::brokers());
+        config.topic_prefix = prefix;
+        let service = Service::new(config).participant("office", self.participant.url());
+        sagas(service).start().await.unwrap()
+    }
+
+    pub(crate) async fn close(self, desk: Running) {
+        desk.stop().await.unwrap();
+        self.participant.stop().await.unwrap();
+    }
+}
+
+pub(crate) async fn report(desk: &Running, id: Uuid) -> Report {
+    let report = tokio::time::timeout(TIMEOUT, desk.finished_report(id));
+    report.await.expect("it is finished or stuck").unwrap()
+}
+
+pub(crate) async fn until(
+    desk: &Running,
+    id: Uuid,
+    what: &str,
+    holds: impl Fn(&SagaView) -> bool,
+) -> SagaView {
+    eventually(what, TIMEOUT, async || {
+        Some(desk.saga(id).await.unwrap()).filter(&holds)
+    })
+    .await
+}
+
+pub(crate) async fn until_status(desk: &Running, id: Uuid, status: &str) -> SagaView {
+    until(desk, id, status, |saga| saga.status == status).await
+}
+
+/// As an operator, at the saga's present version.
+pub(crate) async fn retry(desk: &Running, saga_id: Uuid) {
+    let mut admin = SagaAdminServiceClient::new(channel(&desk.url()).unwrap());
+    eventually("the retry is accepted", TIMEOUT, async || {
+        let retry = pb::RetrySagaRequest {
+            saga_id: saga_id.to_string(),
+            wish: Some(pb::Wish {
+                actor: "operator".to_owned(),
+                reason: "fixed".to_owned(),
+                expected_version: desk.saga(saga_id).await.unwrap().version,
+            }),
+        };
+        admin.retry_saga(request(retry, TIMEOUT)).await.ok()
+    })
+    .await;
+}
