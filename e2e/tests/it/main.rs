@@ -99,6 +99,7 @@ mod logs_and_metrics;
 mod lost_replies;
 mod mixed;
 mod observability;
+mod onboarding;
 mod order_history;
 mod overload;
 mod own_saga;
