@@ -24,16 +24,42 @@ pub async fn eventually<T, F>(what: &str, within: Duration, mut probe: F) -> T
 where
     F: AsyncFnMut() -> Option<T>,
 {
-    let deadline = Instant::now() + within;
-    let mut pause = PAUSE_MIN;
+    let mut pauses = Pauses::within(within);
     loop {
-        let begun = Instant::now();
         if let Some(found) = probe().await {
             return found;
         }
-        // Only a call that began after the deadline counts: on a busy machine the previous one may be long ago.
-        assert!(begun < deadline, "not within {within:?}: {what}");
-        sleep(pause.min(deadline.saturating_duration_since(Instant::now()))).await;
-        pause = (pause * 2).min(PAUSE_MAX);
+        assert!(pauses.wait().await, "not within {within:?}: {what}");
+    }
+}
+
+/// Between the attempts of a wait.
+pub(crate) struct Pauses {
+    deadline: Instant,
+    attempt_began: Instant,
+    next: Duration,
+}
+
+impl Pauses {
+    pub(crate) fn within(limit: Duration) -> Self {
+        let now = Instant::now();
+        Self {
+            deadline: now + limit,
+            attempt_began: now,
+            next: PAUSE_MIN,
+        }
+    }
+
+    /// Waits for the next attempt. False if there is none.
+    pub(crate) async fn wait(&mut self) -> bool {
+        // Only an attempt that began after the deadline counts: on a busy machine the previous one may be long ago.
+        if self.attempt_began >= self.deadline {
+            return false;
+        }
+        let remaining = self.deadline.saturating_duration_since(Instant::now());
+        sleep(self.next.min(remaining)).await;
+        self.next = (self.next * 2).min(PAUSE_MAX);
+        self.attempt_began = Instant::now();
+        true
     }
 }

@@ -127,7 +127,7 @@ pub async fn read_all_from(brokers: &str, topic: &str) -> anyhow::Result<Vec<Rec
 
 fn read_blocking(brokers: &str, topic: &str) -> anyhow::Result<Vec<Record>> {
     let consumer = reader(brokers)?;
-    let metadata = consumer.fetch_metadata(Some(topic), REQUEST_TIMEOUT)?;
+    let metadata = consumer.fetch_metadata(Some(topic), READ_TIMEOUT)?;
     let found = metadata.topics().first();
     let partitions = found
         .map(rdkafka::metadata::MetadataTopic::partitions)
@@ -137,7 +137,7 @@ fn read_blocking(brokers: &str, topic: &str) -> anyhow::Result<Vec<Record>> {
     let mut assignment = TopicPartitionList::new();
     let mut ends = BTreeMap::new();
     for partition in partitions {
-        let (low, high) = consumer.fetch_watermarks(topic, partition.id(), REQUEST_TIMEOUT)?;
+        let (low, high) = consumer.fetch_watermarks(topic, partition.id(), READ_TIMEOUT)?;
         if high > low {
             assignment.add_partition_offset(topic, partition.id(), Offset::Beginning)?;
             ends.insert(partition.id(), high);

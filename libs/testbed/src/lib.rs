@@ -3,7 +3,8 @@
 //! `testbed exec -- cargo test` starts both, and passes their addresses to the tests by
 //! [`postgres::SERVER_VARIABLE`] and [`kafka::BROKERS_VARIABLE`]. In a test, [`postgres::TestDatabase`] is a separate
 //! database, [`kafka`] creates and reads topics, [`process::Process`] runs a service that can be killed,
-//! [`network_proxy::NetworkProxy`] simulates network faults, and [`eventually`] waits for a condition.
+//! [`network_proxy::NetworkProxy`] simulates network faults, [`eventually`] waits for a condition, and
+//! [`retry_transient`] repeats a call that a busy service has rejected.
 //!
 //! Functions for tests panic, like assertions. Those that start programs ([`local`], [`process`]) return errors, because
 //! the demo uses them, too.
@@ -29,12 +30,14 @@ mod measurements;
 pub mod network_proxy;
 pub mod postgres;
 pub mod process;
+mod retry;
 mod until;
 
 #[doc(hidden)]
 pub use compat::{say, way};
 pub use eventually::eventually;
 pub use measurements::{SOAK_VARIABLE, print_line, seconds, short_or_long};
+pub use retry::retry_transient;
 pub use until::until;
 
 #[cfg(doctest)]

@@ -1,5 +1,6 @@
 use std::fmt::Write as _;
 use std::str::FromStr as _;
+use std::time::Duration;
 
 use sqlx::migrate::Migrator;
 use sqlx::postgres::{PgConnectOptions, PgPool, PgPoolOptions};
@@ -14,6 +15,8 @@ pub const SERVER_VARIABLE: &str = "TERCET_TEST_POSTGRES_URL";
 
 /// Enough for tests with several open transactions. Many tests share one server.
 const POOL_CONNECTIONS_MAX: u32 = 16;
+/// A test may queue hundreds of callers for those connections.
+const ACQUIRE_TIMEOUT: Duration = Duration::from_mins(2);
 
 /// Replace the timeouts of the roles, which are a few seconds.
 const LONG_TIMEOUTS: [(&str, &str); 3] = [
@@ -36,6 +39,9 @@ pub fn server_url() -> String {
 /// A separate database for one test, cloned from a template that is built once for the same content.
 ///
 /// It is deleted when this is dropped. If the test fails, it is kept and its URL is printed.
+///
+/// The drop blocks its thread until the server has written a checkpoint, which can take many seconds. So a test with
+/// several databases keeps all of them until its end: the timeouts of its other tasks would expire meanwhile.
 #[derive(Debug)]
 pub struct TestDatabase {
     server_url: String,
@@ -101,6 +107,14 @@ impl TestDatabase {
     /// Its URL with `role`, whose password in tests is its name.
     pub fn url_as(&self, role: &str) -> String {
         url_of(&self.server_url, &self.database, Some(role)).unwrap()
+    }
+
+    /// The same with the timeouts of [`pool_as`](Self::pool_as), for a service that makes its own pool.
+    pub fn url_with_long_timeouts(&self, role: &str) -> String {
+        let mut url = url::Url::parse(&self.url_as(role)).unwrap();
+        let options = LONG_TIMEOUTS.map(|(name, value)| (format!("options[{name}]"), value));
+        url.query_pairs_mut().extend_pairs(options);
+        url.into()
     }
 
     /// A pool with the superuser.
@@ -177,6 +191,7 @@ async fn connect_pool(options: PgConnectOptions) -> PgPool {
     let database = options.get_database().unwrap_or_default().to_owned();
     PgPoolOptions::new()
         .max_connections(POOL_CONNECTIONS_MAX)
+        .acquire_timeout(ACQUIRE_TIMEOUT)
         .connect_with(options)
         .await
         .unwrap_or_else(|error| panic!("cannot connect to {database}: {error}"))
