@@ -11,12 +11,13 @@ use std::{
 use anyhow::{Context as _, ensure};
 use serde_json::Value;
 
-use crate::results;
+use crate::{
+    capacity::{Capacity, SYSTEMS_VARIABLE},
+    results,
+};
 
-/// Of each program. Together more than there are cores, because tests wait.
-const THREADS: usize = 3;
 /// The end-to-end tests limit how many systems run. The other threads run tests that share a system or need none.
-const E2E_THREADS: usize = 12;
+const E2E_THREADS_PER_SYSTEM: usize = 6;
 /// Slow tests put servers under load, and some have deadlines.
 const IGNORED_THREADS: usize = 2;
 
@@ -29,11 +30,12 @@ pub(crate) struct Job {
     /// Of its package.
     folder: PathBuf,
     threads: usize,
+    systems: usize,
 }
 
 impl Job {
     /// Every test program. The large ones run longest and come first, so that the small ones fill the time beside them.
-    pub(crate) fn of_programs() -> anyhow::Result<Vec<Self>> {
+    pub(crate) fn of_programs(capacity: Capacity) -> anyhow::Result<Vec<Self>> {
         let cargo = Command::new("cargo")
             .args(["test", "--workspace", "--no-run", "--quiet"])
             .args(["--message-format", "json-render-diagnostics"])
@@ -42,7 +44,8 @@ impl Job {
             .context("cannot run cargo")?;
         ensure!(cargo.status.success(), "the tests cannot be built");
         let messages = String::from_utf8(cargo.stdout)?;
-        let mut jobs: Vec<Self> = messages.lines().filter_map(Self::of_artifact).collect();
+        let of_message = |message| Self::of_artifact(message, capacity);
+        let mut jobs: Vec<Self> = messages.lines().filter_map(of_message).collect();
         ensure!(!jobs.is_empty(), "cargo named no test program");
         let mut names = BTreeSet::new();
         for Self { name, .. } in &jobs {
@@ -52,7 +55,7 @@ impl Job {
         Ok(jobs)
     }
 
-    fn of_artifact(message: &str) -> Option<Self> {
+    fn of_artifact(message: &str, capacity: Capacity) -> Option<Self> {
         let message: Value = serde_json::from_str(message).ok()?;
         let text = |path| message.pointer(path)?.as_str();
         message.pointer("/profile/test")?.as_bool()?.then_some(())?;
@@ -71,21 +74,23 @@ impl Job {
             arguments: Vec::new(),
             folder: folder.to_owned(),
             threads: if target == "e2e" {
-                E2E_THREADS
+                E2E_THREADS_PER_SYSTEM * capacity.systems
             } else {
-                THREADS
+                capacity.threads
             },
+            systems: capacity.systems,
         })
     }
 
-    pub(crate) fn of_docs() -> Self {
+    pub(crate) fn of_docs(capacity: Capacity) -> Self {
         let arguments = ["test", "--workspace", "--doc", "--no-fail-fast"];
         Self {
             name: "docs".to_owned(),
             program: "cargo".into(),
             arguments: arguments.map(str::to_owned).into(),
             folder: ".".into(),
-            threads: THREADS,
+            threads: capacity.compilers,
+            systems: capacity.systems,
         }
     }
 
@@ -144,6 +149,7 @@ impl Job {
             .args(&self.arguments)
             .current_dir(&self.folder)
             .env("RUST_TEST_THREADS", self.threads.to_string())
+            .env(SYSTEMS_VARIABLE, self.systems.to_string())
             .stdin(Stdio::null());
         command
     }

@@ -8,6 +8,7 @@
 //! chooses a quarter of them.
 #![expect(clippy::print_stdout, reason = "a command")]
 
+mod capacity;
 mod containers;
 mod job;
 mod results;
@@ -19,19 +20,22 @@ use std::{
     io::{IsTerminal as _, stderr},
     path::Path,
     process::{Command, ExitCode},
-    sync::{Mutex, PoisonError},
+    sync::{
+        Mutex, PoisonError,
+        atomic::{AtomicUsize, Ordering},
+    },
     thread,
     time::Instant,
 };
 
 use anyhow::{Context as _, bail};
 
+use capacity::Capacity;
 use job::Job;
 use results::Results;
 
 const LATER: &str = ": make test-all";
 const SAMPLE_RATIO: u64 = 4;
-const PROGRAMS_AT_ONCE: usize = 3;
 
 fn main() -> anyhow::Result<ExitCode> {
     let (has_first, has_later) = match std::env::args().nth(1).as_deref() {
@@ -44,18 +48,20 @@ fn main() -> anyhow::Result<ExitCode> {
     let logs = std::env::current_exe()?.with_file_name("test-logs");
     fs::create_dir_all(&logs).with_context(|| format!("cannot create {}", logs.display()))?;
 
-    let mut programs = Job::of_programs()?;
+    let capacity = Capacity::of_machine()?;
+    let mut programs = Job::of_programs(capacity)?;
     let mut total = Results::default();
     containers::skip_local_tests(&mut programs, &mut total);
     if has_first {
-        let jobs = [Job::of_docs()].into_iter().chain(programs.iter().cloned());
-        total.add(run(jobs.collect(), &logs)?);
+        let jobs = [Job::of_docs(capacity)].into_iter();
+        let jobs = jobs.chain(programs.iter().cloned());
+        total.add(run(jobs.collect(), &logs, capacity)?);
     }
     if has_later {
         let (jobs, mut unavailable) = later_jobs(&programs)?;
         total.skipped.retain(|reason, _| !reason.ends_with(LATER));
         total.skipped.append(&mut unavailable);
-        total.add(run(jobs, &logs)?);
+        total.add(run(jobs, &logs, capacity)?);
     }
     println!("{}", total.describe(began.elapsed()));
     Ok(ExitCode::from(u8::from(total.failed > 0)))
@@ -110,11 +116,15 @@ fn install(part: &str) -> bool {
     status.is_ok_and(|it| it.success())
 }
 
-fn run(jobs: VecDeque<Job>, logs: &Path) -> anyhow::Result<Results> {
+fn run(jobs: VecDeque<Job>, logs: &Path, capacity: Capacity) -> anyhow::Result<Results> {
     let queue = Mutex::new(jobs);
+    let running = AtomicUsize::new(0);
     let next = || {
         let mut queue = queue.lock().unwrap_or_else(PoisonError::into_inner);
         let job = queue.pop_front()?;
+        // With the lock held, so that one free moment starts one program.
+        while running.load(Ordering::SeqCst) > 0 && !capacity.has_free_cpu() {}
+        running.fetch_add(1, Ordering::SeqCst);
         show_progress(&format!(
             "testing {}; {} programs wait",
             job.name,
@@ -126,7 +136,9 @@ fn run(jobs: VecDeque<Job>, logs: &Path) -> anyhow::Result<Results> {
         let mut total = Results::default();
         while let Some(job) = next() {
             let log = logs.join(format!("{}.log", job.name));
-            let (is_success, output) = job.run(&log)?;
+            let ended = job.run(&log);
+            running.fetch_sub(1, Ordering::SeqCst);
+            let (is_success, output) = ended?;
             let results = Results::parse(&output, is_success);
             if results.failed > 0 {
                 show_progress("");
@@ -141,9 +153,12 @@ fn run(jobs: VecDeque<Job>, logs: &Path) -> anyhow::Result<Results> {
         }
         anyhow::Ok(total)
     };
-    let results = thread::scope(|scope| {
-        let workers = [(); PROGRAMS_AT_ONCE].map(|()| scope.spawn(work));
-        workers.map(|worker| worker.join().unwrap_or_else(|_| bail!("a worker panicked")))
+    let results: Vec<_> = thread::scope(|scope| {
+        let workers: Vec<_> = (0..capacity.programs).map(|_| scope.spawn(work)).collect();
+        let ended = workers.into_iter().map(thread::ScopedJoinHandle::join);
+        ended
+            .map(|result| result.unwrap_or_else(|_| bail!("a worker panicked")))
+            .collect()
     });
     show_progress("");
     let mut total = Results::default();

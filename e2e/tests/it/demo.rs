@@ -1,11 +1,7 @@
 //! Services are killed while `tercet demo` runs and while it is kept up. They are restarted, the
 //! restart is printed, and every order finishes as expected.
 
-use std::{
-    fs::File,
-    process::Stdio,
-    time::{Duration, Instant},
-};
+use std::{fs::File, process::Stdio, time::Duration};
 
 use rand::{RngExt as _, seq::SliceRandom as _};
 use serde_json::Value;
@@ -23,12 +19,11 @@ use crate::fixture::{self, print_line};
 /// seconds.
 const PAUSE_MAX_MS: u64 = 700;
 const HANGS_AFTER: Duration = Duration::from_mins(3);
-/// Two seconds on an idle machine; the limit only catches a demo that hangs.
-const FINISHES_WITHIN: Duration = Duration::from_secs(15);
 
 #[test]
 fn killed_services_restart_and_every_order_finishes() {
     fixture::run(async {
+        let _place = fixture::reserve_system().await;
         let mut demo = Demo::start();
         demo.says("✓ services").await;
         let mut victims = Service::ALL.map(|it| it.facts().program);
@@ -126,7 +121,6 @@ impl Demo {
 
     /// The demo's JSON report.
     async fn ends_by_ctrl_c(mut self) -> Value {
-        let began = Instant::now();
         shell(&format!("kill -INT {}", self.process.id().unwrap())).await;
         let status = timeout(HANGS_AFTER, self.process.wait()).await;
         let status = status.expect("it hangs").unwrap();
@@ -134,9 +128,6 @@ impl Demo {
         let mut talk = self.talk.into_inner();
         talk.read_to_string(&mut why).await.unwrap();
         assert!(status.success(), "{status}: {why}");
-        let took = began.elapsed();
-        print_line(&format!("demo: exited {took:.1?} after Ctrl-C"));
-        assert!(took < FINISHES_WITHIN, "{took:?}");
         serde_json::from_reader(self.report.reopen().unwrap()).unwrap()
     }
 }

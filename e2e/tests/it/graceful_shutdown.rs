@@ -44,7 +44,7 @@ fn shutdown_answers_every_accepted_call_in_time() {
                 let key = Uuid::now_v7().to_string();
                 let basket = Basket::new("pm_card_visa", &[(SKU, 1)]);
                 let order = loop {
-                    match api.place_under(&key, &basket).await {
+                    match api.try_place_under(&key, &basket).await {
                         Ok((order, _)) => break order,
                         // Neither call placed an order, so none is ever resent here.
                         Err(status) if was_not_processed(&status) || is_overloaded(&status) => {

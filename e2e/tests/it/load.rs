@@ -17,6 +17,7 @@ const HANGS_AFTER: Duration = Duration::from_mins(3);
 #[ignore = "slow: make test-all"]
 fn load_reports_its_cost_and_audits() {
     fixture::run(async {
+        let _place = fixture::reserve_system().await;
         let output = load(
             &kafka::brokers(),
             &[
@@ -91,6 +92,7 @@ fn independent_arrivals_are_all_counted() {
 
 /// Of a run that must succeed, with an audit.
 async fn audited_report(arguments: &str) -> Value {
+    let _place = fixture::reserve_system().await;
     let output = load(&kafka::brokers(), &arguments.split(' ').collect::<Vec<_>>()).await;
     let printed = String::from_utf8_lossy(&output.stderr);
     assert!(

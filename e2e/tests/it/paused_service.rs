@@ -129,7 +129,7 @@ fn place(fixture: &Fixture) {
     call.spawn(async move {
         let key = Uuid::now_v7().to_string();
         let basket = Basket::new("pm_card_visa", &[(SKU, 1)]);
-        drop(api.place_under(&key, &basket).await);
+        drop(api.try_place_under(&key, &basket).await);
     });
     call.detach_all();
 }

@@ -91,7 +91,7 @@ async fn order(api: ApiClient, leaving: watch::Receiver<bool>) {
     let basket = Basket::new("pm_card_visa", &[(SKU, 1)]);
     while !*leaving.borrow() {
         let key = Uuid::now_v7().to_string();
-        drop(api.place_under(&key, &basket).await);
+        drop(api.try_place_under(&key, &basket).await);
     }
 }
 

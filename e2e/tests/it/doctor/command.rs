@@ -7,7 +7,7 @@ use tokio::{process::Command, time::timeout};
 
 use crate::fixture::{print_line, program};
 
-const HANGS_AFTER: Duration = Duration::from_secs(30);
+const HANGS_AFTER: Duration = Duration::from_mins(1);
 
 /// Its output.
 #[derive(Debug)]

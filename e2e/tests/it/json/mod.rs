@@ -8,7 +8,7 @@ use http::{HeaderMap, Method};
 use reqwest::{Client, RequestBuilder};
 use serde_json::{Value, json};
 use tercet_harness::stack::Part;
-use tercet_testbed::{eventually, local::free_port};
+use tercet_testbed::{eventually, local::free_port, retry_transient};
 use uuid::Uuid;
 
 use crate::fixture::{Fixture, SOON, canaries::CUSTOMER};
@@ -73,7 +73,7 @@ impl Api {
     }
 
     pub(crate) async fn read(&self, path: &str) -> Value {
-        send(self.get(path)).await.ok()
+        answered(|| self.get(path)).await.ok()
     }
 
     /// The id of a new order that waits for its challenge.
@@ -81,9 +81,8 @@ impl Api {
         let mut order = basket();
         order["paymentMethod"] = json!("pm_card_threeDSecure2Required");
         order["customerPresent"] = json!(true);
-        let placed = send(self.place(&Uuid::now_v7().to_string(), &order))
-            .await
-            .ok();
+        let key = Uuid::now_v7().to_string();
+        let placed = answered(|| self.place(&key, &order)).await.ok();
         let id = placed["order"]["orderId"].as_str().unwrap();
         eventually("the order has a challenge", SOON, async || {
             let read = self.read(&format!("/v1/orders/{id}")).await;
@@ -117,6 +116,19 @@ async fn send(request: RequestBuilder) -> Answer {
         headers,
         body,
     }
+}
+
+/// Repeats an idempotent request while the service is too slow for it.
+async fn answered(request: impl Fn() -> RequestBuilder) -> Answer {
+    let call = async || {
+        let answer = send(request()).await;
+        if matches!(answer.status, 503 | 504) {
+            Err(answer)
+        } else {
+            Ok(answer)
+        }
+    };
+    retry_transient(|_| true, call).await.unwrap()
 }
 
 impl Answer {

@@ -13,7 +13,7 @@ use tokio::{
 };
 use uuid::Uuid;
 
-use super::{Api, SKU, basket, restart, send, start};
+use super::{Api, SKU, answered, basket, restart, send, start};
 use crate::{
     fixture::{self, Basket, FINISHES_WITHIN, Fixture, SOON},
     layers::root,
@@ -212,7 +212,8 @@ async fn allows(api: &Api, origin: &str) -> bool {
 async fn overload_says_when_to_retry(fixture: &mut Fixture, api: &Api) {
     fixture.stack.freeze(Part::Payment).unwrap();
     let refused = eventually("an order is refused", SOON, async || {
-        let answer = send(api.place(&Uuid::now_v7().to_string(), &basket())).await;
+        let key = Uuid::now_v7().to_string();
+        let answer = answered(|| api.place(&key, &basket())).await;
         (answer.status != 200).then_some(answer)
     })
     .await;

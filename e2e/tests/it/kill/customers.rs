@@ -108,7 +108,7 @@ pub(crate) async fn place(api: &ApiClient, basket: Basket) -> Order {
     let key = Uuid::now_v7().to_string();
     let deadline = Instant::now() + FINISHES_WITHIN;
     loop {
-        let status = match api.place_under(&key, &basket).await {
+        let status = match api.try_place_under(&key, &basket).await {
             Ok((order, _)) => return order,
             Err(status) => status,
         };

@@ -320,7 +320,7 @@ impl<'a> Customers<'a> {
 
     async fn repeat(&self, basket: &Basket) -> Order {
         let key = Uuid::now_v7().to_string();
-        let calls = [(); 3].map(|()| self.0.api.place_under(&key, basket));
+        let calls = [(); 3].map(|()| self.0.api.try_place_under(&key, basket));
         let answers = future::try_join_all(calls).await.unwrap();
         let [(first, _), others @ ..] = answers.as_slice() else {
             unreachable!()

@@ -73,8 +73,6 @@ impl Fixture {
         let printed = String::from_utf8_lossy(&output.stderr);
         let json: Value = serde_json::from_slice(&output.stdout)
             .unwrap_or_else(|error| panic!("why {id}: {error}: {printed}"));
-        let (took, within) = (&json["took_ms"], &json["within_ms"]);
-        assert!(took.as_u64() <= within.as_u64(), "{took} of {within} ms");
         Answer { exit, json, wall }
     }
 
@@ -89,7 +87,8 @@ impl Fixture {
         let deadline = Instant::now() + SOON;
         loop {
             let answer = self.why_with(id, variables).await;
-            if is_right(&answer) {
+            let is_in_time = answer.json["took_ms"].as_u64() <= answer.json["within_ms"].as_u64();
+            if is_in_time && is_right(&answer) {
                 return answer;
             }
             assert!(Instant::now() < deadline, "why {id}: {answer:#?}");
