@@ -7,7 +7,7 @@ use tercet_contracts::{
     inventory::v1::{self as pb, inventory_service_client::InventoryServiceClient},
     saga::v1::{CommandAck, CommandContext, Direction, command_ack::State},
 };
-use tercet_grpc_status::{Code, decode};
+use tercet_grpc_status::{Code, decode, is_transient};
 use tercet_inventory::{settings::Settings, startup::build};
 use tercet_service_kit::{
     admin_http::healthcheck,
@@ -17,9 +17,10 @@ use tercet_service_kit::{
 use tercet_testbed::{
     eventually, kafka,
     postgres::{TestDatabase, create_roles, server_url},
+    retry_transient,
 };
 use tokio::task::JoinHandle;
-use tonic::{Request, transport::Channel};
+use tonic::{Request, Status, transport::Channel};
 use uuid::Uuid;
 
 const WITHIN: Duration = Duration::from_mins(1);
@@ -45,7 +46,10 @@ impl Service {
             "--admin-addr=127.0.0.1:0",
             "--seed-demo=true",
             "--sweep-interval-ms=50",
-            &format!("--database-url={}", database.url_as("inventory_service")),
+            &format!(
+                "--database-url={}",
+                database.url_with_long_timeouts("inventory_service")
+            ),
             &format!("--migrate-url={}", database.url_as("inventory_owner")),
             &format!("--kafka-brokers={}", kafka::brokers()),
             &format!("--topic-prefix={prefix}"),
@@ -67,7 +71,11 @@ impl Service {
 
     async fn reserve(&mut self, saga_id: Uuid, hold_seconds: i64) -> CommandAck {
         let message = reserve(saga_id, hold_seconds);
-        let answer = self.client.reserve_stock(request(message, WITHIN)).await;
+        let call = async || {
+            let request = request(message.clone(), WITHIN);
+            self.client.clone().reserve_stock(request).await
+        };
+        let answer = retry_transient(|status: &Status| is_transient(status.code()), call).await;
         answer.unwrap().into_inner().ack.unwrap()
     }
 

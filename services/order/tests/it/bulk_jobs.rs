@@ -19,7 +19,7 @@ use uuid::Uuid;
 
 use crate::{
     dead_letters::{insert_dead_letter, reserved},
-    fixture::{Fixture, Instance, WITHIN, error},
+    fixture::{Fixture, Instance, WITHIN, answered, error},
 };
 
 const INTERVENTIONS: &str = "SELECT count(*) FROM saga_interventions";
@@ -82,12 +82,8 @@ impl Fixture {
                 job_id: job.job_id.clone(),
                 ..pb::GetBulkJobRequest::default()
             };
-            let page = self
-                .jobs()
-                .get_bulk_job(request)
-                .await
-                .unwrap()
-                .into_inner();
+            let call = async || self.jobs().get_bulk_job(request.clone()).await;
+            let page = answered(call).await.unwrap();
             holds(page.job.as_ref()?).then_some(page)
         })
         .await
@@ -334,11 +330,13 @@ async fn purge_deletes_old_jobs_but_no_running_one() {
     let recent = fixture.prepare(&of_sagas(Action::Retry)).await.unwrap();
     let _worker = worker(&fixture.service);
     let left = eventually("a job is purged", WITHIN, async || {
-        let listed = fixture
-            .jobs()
-            .list_bulk_jobs(pb::ListBulkJobsRequest::default())
-            .await;
-        Some(listed.unwrap().into_inner().jobs).filter(|it| it.len() < 3)
+        let call = async || {
+            fixture
+                .jobs()
+                .list_bulk_jobs(pb::ListBulkJobsRequest::default())
+                .await
+        };
+        Some(answered(call).await.unwrap().jobs).filter(|it| it.len() < 3)
     })
     .await;
     let left: Vec<_> = left.iter().map(|it| &it.job_id).collect();

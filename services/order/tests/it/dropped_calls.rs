@@ -14,9 +14,9 @@ use tercet_service_kit::{
     database::{PoolSettings, connect},
     server::Limits,
 };
-use tercet_testbed::eventually;
+use tercet_testbed::{eventually, retry_transient};
 use tokio::time::timeout;
-use tonic::{Response, transport::Channel};
+use tonic::{Response, Status, transport::Channel};
 
 use crate::fixture::{Fixture, Instance, WITHIN, a_basket, fresh_key, is_replayed, keyed};
 
@@ -63,14 +63,11 @@ async fn place_and_give_up(
 }
 
 async fn place_with_retries(service: &Instance, key: &str) -> Response<PlaceOrderResponse> {
-    eventually("a response", WITHIN, async || {
-        match service.place(key).await {
-            Ok(response) => Some(response),
-            Err(status) if is_transient(status.code()) => None,
-            Err(status) => panic!("{status:?}"),
-        }
-    })
-    .await
+    let placed = retry_transient(
+        |status: &Status| is_transient(status.code()),
+        || service.place(key),
+    );
+    placed.await.unwrap()
 }
 
 /// Ignores transactions that were idle for less than 500 ms: the service's own are, for a moment.
@@ -174,7 +171,7 @@ async fn excess_calls_are_rejected_without_new_database_connections() {
     });
     let elapsed = started.elapsed();
     let refused = responses.iter().filter_map(|it| it.as_ref().err());
-    let codes: Vec<Code> = refused.map(tonic::Status::code).collect();
+    let codes: Vec<Code> = refused.map(Status::code).collect();
     // Calls above the limit get RESOURCE_EXHAUSTED. An accepted call gets UNAVAILABLE, but only after it waited
     // for a database connection until the timeout; on a busy machine its deadline may pass first. Then another call
     // takes its place.

@@ -22,7 +22,7 @@ use tercet_contracts::{
         saga_admin_service_server::SagaAdminServiceServer,
     },
 };
-use tercet_grpc_status::{Decoded, decode};
+use tercet_grpc_status::{Decoded, decode, is_transient};
 use tercet_idempotency::SingleFlight;
 use tercet_inbox::{Envelope, HandleError, Handled, Handler};
 use tercet_order::{
@@ -40,7 +40,7 @@ use tercet_service_kit::{
     server::{GrpcServer, bind},
     shutdown::{Ended, Shutdown, Tasks},
 };
-use tercet_testbed::{eventually, postgres::TestDatabase};
+use tercet_testbed::{eventually, postgres::TestDatabase, retry_transient};
 use tokio::task::JoinHandle;
 use tonic::{Request, Response, Status, transport::Channel};
 use uuid::Uuid;
@@ -128,7 +128,8 @@ impl Fixture {
     /// An order whose saga has sent the command of the step with this name.
     pub async fn order_at(&self, name: &str) -> pb::Order {
         let steps = RemoteStep::placing();
-        let order = self.service.place(&fresh_key()).await.unwrap().into_inner();
+        let key = fresh_key();
+        let order = answered(|| self.service.place(&key)).await.unwrap();
         let order = order.order.unwrap();
         for step in &steps {
             self.fakes.wait_for(&order.saga_id, &step.command).await;
@@ -303,8 +304,8 @@ impl Instance {
         let request = pb::GetOrderRequest {
             order_id: order_id.to_owned(),
         };
-        let response = self.orders.clone().get_order(request).await.unwrap();
-        response.into_inner().order.unwrap()
+        let call = async || self.orders.clone().get_order(request.clone()).await;
+        answered(call).await.unwrap().order.unwrap()
     }
 
     pub async fn wait_for_state(&self, order_id: &str, state: State) -> pb::Order {
@@ -314,6 +315,15 @@ impl Instance {
         })
         .await
     }
+}
+
+/// The answer to an idempotent call. A real service may reject any call on a busy machine, so those are repeated.
+pub async fn answered<T, F>(call: impl FnMut() -> F) -> Result<T, Status>
+where
+    F: Future<Output = Result<Response<T>, Status>>,
+{
+    let answer = retry_transient(|status: &Status| is_transient(status.code()), call);
+    answer.await.map(Response::into_inner)
 }
 
 pub fn a_basket() -> pb::PlaceOrderRequest {

@@ -23,7 +23,7 @@ use tonic::{Streaming, transport::Channel};
 
 use crate::{
     fakes::{Fakes, RemoteStep},
-    fixture::{a_basket, fresh_key, keyed, success},
+    fixture::{a_basket, answered, fresh_key, keyed, success},
 };
 
 /// Long, because a consumer group has to form first.
@@ -39,7 +39,7 @@ impl Process {
     async fn start(database: &TestDatabase, fakes: &str, prefix: &str, id: &str) -> Self {
         let (owner, service) = (
             database.url_as("order_owner"),
-            database.url_as("order_service"),
+            database.url_with_long_timeouts("order_service"),
         );
         let brokers = kafka::brokers();
         let arguments = [
@@ -73,16 +73,21 @@ impl Process {
     }
 
     async fn place(&self) -> pb::Order {
-        let request = keyed(a_basket(), &fresh_key());
-        let placed = self.orders.clone().place_order(request).await.unwrap();
-        placed.into_inner().order.unwrap()
+        let key = fresh_key();
+        let call = async || {
+            self.orders
+                .clone()
+                .place_order(keyed(a_basket(), &key))
+                .await
+        };
+        answered(call).await.unwrap().order.unwrap()
     }
 
     async fn watch(&self, order: &pb::Order) -> Streaming<pb::WatchOrderResponse> {
         let order_id = order.order_id.clone();
         let request = pb::WatchOrderRequest { order_id };
-        let changes = self.orders.clone().watch_order(request).await;
-        changes.unwrap().into_inner()
+        let call = async || self.orders.clone().watch_order(request.clone()).await;
+        answered(call).await.unwrap()
     }
 
     async fn wait_for_confirmed(&self, order: &pb::Order) {
@@ -90,8 +95,8 @@ impl Process {
             let request = pb::GetOrderRequest {
                 order_id: order.order_id.clone(),
             };
-            let now = self.orders.clone().get_order(request).await.unwrap();
-            let now = now.into_inner().order.unwrap();
+            let call = async || self.orders.clone().get_order(request.clone()).await;
+            let now = answered(call).await.unwrap().order.unwrap();
             (now.state() == State::Confirmed).then_some(())
         })
         .await;

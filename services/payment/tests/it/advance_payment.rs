@@ -1,8 +1,8 @@
 //! Workers with missing answers, concurrent workers, and workers that died.
 
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
-use crate::fixture::{ClosedPort, Fixture, LEASE, Saga};
+use crate::fixture::{ClosedPort, Fixture, Saga};
 
 #[tokio::test]
 async fn charge_with_a_lost_answer_is_captured_once() {
@@ -70,7 +70,7 @@ async fn payment_of_a_dead_worker_is_claimed_after_its_lease() {
     let other = fixture.instance("other");
     let claimed = other.worker.advance_due().await.unwrap();
     assert_eq!(claimed, 0, "the lease still holds");
-    let expire_lease = "UPDATE payments SET lease_until = lease_until - interval '1 minute'
+    let expire_lease = "UPDATE payments SET lease_until = lease_until - interval '1 hour'
                          WHERE payment_id = $1";
     fixture.execute(expire_lease, saga).await;
     let _app = fixture.run(other);
@@ -81,7 +81,9 @@ async fn payment_of_a_dead_worker_is_claimed_after_its_lease() {
 #[tokio::test]
 #[ignore = "slow: make test-all"]
 async fn lease_is_renewed_while_the_processor_works() {
+    const LEASE: Duration = Duration::from_secs(8);
     let mut fixture = Fixture::new().await;
+    fixture.lease = LEASE;
     let app = fixture.run(fixture.instance("a"));
     let other = fixture.instance("b");
     let saga = Saga::new();

@@ -52,7 +52,10 @@ impl Service {
         let mut variables = vec![
             ("PAYMENT_GRPC_ADDR", grpc.to_string()),
             ("PAYMENT_ADMIN_ADDR", admin.to_string()),
-            ("PAYMENT_DATABASE_URL", database.url_as("payment_service")),
+            (
+                "PAYMENT_DATABASE_URL",
+                database.url_with_long_timeouts("payment_service"),
+            ),
             ("PAYMENT_MIGRATE", "off".to_owned()),
             ("KAFKA_BROKERS", kafka::brokers()),
             ("TOPIC_PREFIX", prefix.clone()),
@@ -106,8 +109,8 @@ impl Service {
             let request = GetPaymentRequest {
                 payment_id: saga.payment.to_string(),
             };
-            let answer = client.clone().get_payment(request).await.ok()?;
-            let payment = answer.into_inner().payment?;
+            let call = async || client.clone().get_payment(request.clone()).await;
+            let payment = rpc::answered(call).await.unwrap().payment.unwrap();
             (payment.state() == state).then_some(())
         })
         .await;

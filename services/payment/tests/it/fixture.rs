@@ -28,7 +28,8 @@ pub(crate) const AMOUNT: i64 = 3_680;
 pub(crate) const TIMEOUT: Duration = Duration::from_secs(20);
 /// Gateway timeout for cards that hang.
 pub(crate) const SHORT_TIMEOUT: Duration = Duration::from_secs(1);
-pub(crate) const LEASE: Duration = Duration::from_secs(8);
+/// Longer than any test. A test ends a lease with [`Fixture::make_due`].
+const LEASE: Duration = Duration::from_hours(1);
 const RETRY_MAX: Duration = Duration::from_millis(200);
 pub(crate) const WITHIN: Duration = Duration::from_mins(1);
 

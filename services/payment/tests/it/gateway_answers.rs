@@ -1,13 +1,14 @@
 //! Malformed and missing answers of the processor, or of a proxy before it: how they are interpreted, and
 //! that each charge is still captured and refunded once.
 
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use tercet_payment::{
     domain::PaymentId,
     gateway::{Failure, Gateway as _, UnknownCause},
 };
 use tercet_testbed::eventually;
+use tokio::time::timeout;
 use uuid::Uuid;
 
 use crate::{
@@ -65,14 +66,13 @@ async fn malformed_answers_are_unknown_outcomes_in_bounded_time_and_memory() {
             Fault::NoAnswer | Fault::Trickle => &impatient,
             _ => &waiting,
         };
-        let started = Instant::now();
-        let answer = gateway.confirm_intent(&intent, payment, 0).await;
+        // The slowest answer would take half an hour.
+        let answer = timeout(2 * WITHIN, gateway.confirm_intent(&intent, payment, 0)).await;
+        let answer = answer.unwrap_or_else(|_| panic!("{fault:?} is waited for"));
         let Err(Failure::Unknown { cause, detail }) = answer else {
             panic!("{fault:?} was interpreted as {answer:?}")
         };
         assert_eq!(cause, expected_cause(fault), "{fault:?}: {detail}");
-        // The slowest answer would take half an hour.
-        assert!(started.elapsed() < 2 * TIMEOUT, "{fault:?}");
     }
     assert_eq!(faulty.redirects_followed(), 0, "a redirect was followed");
     let read = eventually("the connection is closed", WITHIN, async || {

@@ -17,22 +17,30 @@ use tercet_contracts::{
 };
 use tercet_service_kit::client::{channel, request};
 use tercet_testbed::eventually;
-use tonic::{Code, Status};
+use tonic::{Code, Status, transport::Channel};
 
 use crate::{
     fixture::{AMOUNT, Saga, WITHIN},
-    rpc,
+    rpc::{self, answered},
     startup::Service,
 };
 
 const CHALLENGED: &str = "pm_card_threeDSecure2Required";
 
 impl Service {
+    fn current_client(&self) -> PaymentServiceClient<Channel> {
+        PaymentServiceClient::new(channel(&self.url).unwrap())
+    }
+
     async fn hold(&self, saga: Saga, card: &str) -> Saga {
         let mut hold: HoldPaymentRequest = current::convert(&rpc::charge(saga, card)).unwrap();
         hold.challenge_ttl = Some(Duration::from_hours(1).into());
-        let mut client = PaymentServiceClient::new(channel(&self.url).unwrap());
-        client.hold_payment(request(hold, WITHIN)).await.unwrap();
+        let call = async || {
+            self.current_client()
+                .hold_payment(request(hold.clone(), WITHIN))
+                .await
+        };
+        answered(call).await.unwrap();
         saga
     }
 
@@ -53,11 +61,11 @@ impl Service {
             context: Some(context),
             payment_id: saga.payment.to_string()
         });
-        let mut client = PaymentServiceClient::new(channel(&self.url).unwrap());
-        client
-            .capture_payment(request(capture, WITHIN))
-            .await
-            .map(drop)
+        let call = async || {
+            let request = request(capture.clone(), WITHIN);
+            self.current_client().capture_payment(request).await
+        };
+        answered(call).await.map(drop)
     }
 
     async fn authenticate(&self, saga: Saga, result: &str) {
@@ -144,7 +152,7 @@ async fn challenge_that_fails_or_expires_is_cancelled_at_the_processor() {
 
 #[tokio::test]
 async fn undo_releases_a_challenge_that_has_just_been_passed() {
-    let mut service = Service::start().await;
+    let service = Service::start().await;
     let saga = service.challenged().await;
     service.authenticate(saga, "succeeded").await;
     service.refund(saga).await;
@@ -196,8 +204,10 @@ async fn reason_outlives_a_cancel_whose_result_is_not_saved() {
         })
         .await;
         service.assert_released(saga, State::Declined, reason).await;
+        service
     };
-    tokio::join!(
+    // Kept until all have finished: deleting a database blocks the thread on which the other services run.
+    let _services = tokio::join!(
         declines(CHALLENGED, "AUTHENTICATION_FAILED"),
         declines("pm_sim_capture_refused", "CAPTURE_REFUSED"),
         declines("pm_card_chargeDeclined", "CARD_DECLINED"),

@@ -61,8 +61,6 @@ async fn backlog(fixture: &Fixture, count: usize) -> Vec<Saga> {
 #[ignore = "slow: make test-all"]
 async fn two_instances_get_few_429s_and_a_refund_overtakes_their_charges() {
     let mut fixture = Fixture::new().await;
-    // A busy machine can stall this process for longer than a lease, and each lost lease would be one more attempt.
-    fixture.lease = Duration::from_hours(1);
     let apps = ["a", "b"].map(|owner| fixture.run(fixture.instance(owner)));
     let refunded = Saga::new()
         .charged(&fixture, &apps[0], "pm_card_visa")

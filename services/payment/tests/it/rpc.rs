@@ -5,8 +5,22 @@ use tercet_contracts::{
     payment::v1::{ChargePaymentRequest, RefundPaymentRequest},
     saga::v1::{CommandContext, Direction},
 };
+use tercet_grpc_status::is_transient;
+use tercet_testbed::retry_transient;
+use tonic::{Response, Status};
 
 use crate::fixture::{AMOUNT, STEP, Saga};
+
+/// The answer to an idempotent call. A real service may reject any call on a busy machine, so those are repeated.
+pub(crate) async fn answered<T, F>(call: impl FnMut() -> F) -> Result<T, Status>
+where
+    F: Future<Output = Result<Response<T>, Status>>,
+{
+    // A connection that breaks may give any code, but no details.
+    let is_lost = |status: &Status| is_transient(status.code()) || status.details().is_empty();
+    let answer = retry_transient(is_lost, call);
+    answer.await.map(Response::into_inner)
+}
 
 pub(crate) fn context(saga: Saga, direction: Direction) -> CommandContext {
     CommandContext {

@@ -24,7 +24,9 @@ pub(crate) struct Sim {
 
 impl Sim {
     pub(crate) async fn start() -> Self {
-        let folder = tempfile::tempdir().unwrap();
+        // In memory if possible: it syncs each change, and a slow disk would make answered calls time out.
+        let folder = tempfile::tempdir_in("/dev/shm").or_else(|_| tempfile::tempdir());
+        let folder = folder.unwrap();
         let application = build(Settings {
             addr: "127.0.0.1:0".parse().unwrap(),
             data_dir: folder.path().to_owned(),

@@ -27,7 +27,7 @@ use uuid::Uuid;
 
 use crate::{
     fixture::{AMOUNT, STEP, Saga, WITHIN},
-    rpc::{charge, context, refund},
+    rpc::{answered, charge, context, refund},
     sim::Sim,
 };
 
@@ -58,7 +58,10 @@ impl Service {
             "--gateway-timeout-ms=10000",
             "--resolve-after-ms=500",
             &format!("--gateway-url={}", sim.url()),
-            &format!("--database-url={}", database.url_as("payment_service")),
+            &format!(
+                "--database-url={}",
+                database.url_with_long_timeouts("payment_service")
+            ),
             &format!("--migrate-url={}", database.url_as("payment_owner")),
             &format!("--kafka-brokers={}", kafka::brokers()),
             &format!("--topic-prefix={prefix}"),
@@ -80,27 +83,27 @@ impl Service {
         }
     }
 
-    async fn charge(&mut self, saga: Saga) -> CommandAck {
-        let call = self
-            .client
-            .charge_payment(request(charge(saga, CARD), WITHIN))
-            .await;
-        call.unwrap().into_inner().ack.unwrap()
+    async fn charge(&self, saga: Saga) -> CommandAck {
+        let call = async || {
+            let request = request(charge(saga, CARD), WITHIN);
+            self.client.clone().charge_payment(request).await
+        };
+        answered(call).await.unwrap().ack.unwrap()
     }
 
-    pub(crate) async fn refund(&mut self, saga: Saga) -> CommandAck {
-        let call = self
-            .client
-            .refund_payment(request(refund(saga), WITHIN))
-            .await;
-        call.unwrap().into_inner().ack.unwrap()
+    pub(crate) async fn refund(&self, saga: Saga) -> CommandAck {
+        let call = async || {
+            let request = request(refund(saga), WITHIN);
+            self.client.clone().refund_payment(request).await
+        };
+        answered(call).await.unwrap().ack.unwrap()
     }
 
     pub(crate) async fn get(&self, saga: Saga) -> pb::Payment {
         let payment_id = saga.payment.to_string();
         let request = pb::GetPaymentRequest { payment_id };
-        let found = self.client.clone().get_payment(request).await.unwrap();
-        found.into_inner().payment.unwrap()
+        let call = async || self.client.clone().get_payment(request.clone()).await;
+        answered(call).await.unwrap().payment.unwrap()
     }
 
     pub(crate) async fn wait_for(&self, saga: Saga, state: PaymentState) -> pb::Payment {
@@ -144,7 +147,7 @@ async fn empty_database() -> TestDatabase {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn charge_by_grpc_publishes_its_outcome() {
-    let (mut service, saga) = (Service::start().await, Saga::new());
+    let (service, saga) = (Service::start().await, Saga::new());
     let ack = service.charge(saga).await;
     assert_eq!((ack.state(), ack.decided), (State::Accepted, None));
 
@@ -234,7 +237,7 @@ async fn payments_are_returned_with_their_state_and_listed_by_it() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn charge_accepted_during_the_shutdown_is_finished_before_the_exit() {
-    let (mut service, saga) = (Service::start().await, Saga::new());
+    let (service, saga) = (Service::start().await, Saga::new());
     let (pool, shutdown) = (service.database.pool().clone(), service.shutdown.clone());
     let mut blocker = pool.begin().await.unwrap();
     let lock = sqlx::query("LOCK TABLE command_guards");

@@ -1,6 +1,6 @@
 //! The statements that one order takes, and those of a backlog. Each is a round trip.
 
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
 use futures::future::join_all;
 use tercet_testbed::{eventually, postgres::StatementLog};
@@ -22,7 +22,6 @@ async fn log_statements(fixture: &mut Fixture) -> StatementLog {
 async fn charge_and_its_result_take_eight_statements() {
     let mut fixture = Fixture::new().await;
     let log = log_statements(&mut fixture).await;
-    fixture.lease = Duration::from_hours(1); // never renewed
     let began = Instant::now();
     let app = fixture.run(fixture.instance("a"));
     let (mut runs, mut updates) = (Vec::new(), 0);
