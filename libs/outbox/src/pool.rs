@@ -88,7 +88,7 @@ mod tests {
         let claim = "UPDATE outbox_partitions SET owner = 'a' WHERE partition = 0";
         sqlx::query(claim).execute(&mut *vanished).await.unwrap();
         let lock = "SELECT FROM outbox_partitions WHERE partition = 0 FOR UPDATE SKIP LOCKED";
-        eventually("the row is unlocked", Duration::from_secs(15), async || {
+        eventually("the row is unlocked", Duration::from_mins(1), async || {
             let locked = sqlx::query(lock).fetch_optional(database.pool()).await;
             locked.unwrap().map(drop)
         })

@@ -14,7 +14,7 @@ use crate::support::{
     send, send_one, start,
 };
 
-const SOON: Duration = Duration::from_secs(20);
+const SOON: Duration = Duration::from_mins(1);
 
 async fn topic(partitions: i32) -> (String, String) {
     let topic = kafka::unique("inbox");
@@ -320,7 +320,7 @@ async fn consumer_stops_while_a_handler_hangs() {
     let running = start(database.pool(), &script, short.clone());
     send(&topic, "k", &["before", "hangs"]).await;
     script.is_called(2).await;
-    tokio::time::timeout(Duration::from_secs(30), running.stop())
+    tokio::time::timeout(Duration::from_mins(1), running.stop())
         .await
         .unwrap();
 

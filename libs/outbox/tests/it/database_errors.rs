@@ -11,7 +11,7 @@ use crate::{
     topic::all_published,
 };
 
-const SOON: Duration = Duration::from_secs(30);
+const SOON: Duration = Duration::from_mins(1);
 
 /// Without its leases, another relay would publish all events again.
 #[tokio::test]

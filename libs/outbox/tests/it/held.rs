@@ -5,7 +5,8 @@ use std::time::Duration;
 use tercet_testbed::eventually;
 
 use crate::support::{
-    Broker, add_backlog, beside_a, committed, database, options, pending, refused, relay,
+    Broker, add_backlog, beside_a, committed, database, long_lease, options, pending, refused,
+    relay,
 };
 
 const SOON: Duration = Duration::from_mins(1);
@@ -24,7 +25,7 @@ async fn events_after_a_failed_one_are_held_until_it_is_published() {
         committed(database.pool(), "A", version).await;
     }
     broker.answers("A", 1, &[refused()]);
-    let mut slow = options("r");
+    let mut slow = long_lease("r");
     slow.backoff_first = Duration::from_hours(1);
     slow.backoff_max = Duration::from_hours(1);
     let mut relay = relay(database.pool(), &broker, slow);
@@ -50,7 +51,7 @@ async fn long_backlog_of_one_aggregate_delays_no_other() {
         committed(database.pool(), "A", version).await;
     }
     let b = committed(database.pool(), "B", 1).await;
-    let mut relay = relay(database.pool(), &broker, options("r"));
+    let mut relay = relay(database.pool(), &broker, long_lease("r"));
     assert!(relay.one_pass().await.unwrap().published.contains(&b));
     assert!(!held(database.pool()).await.is_empty());
     while pending(database.pool()).await > 0 {
@@ -79,7 +80,7 @@ async fn others_are_published_before_a_long_backlog_is_held() {
     let pool = database.pool();
     committed(pool, "A", 1).await;
     broker.answers("A", 1, &[refused()]);
-    let mut once = options("r");
+    let mut once = long_lease("r");
     once.attempts_max = 1;
     let mut relay = relay(pool, &broker, once);
     eventually("it is rejected", SOON, async || {
@@ -112,7 +113,7 @@ async fn event_held_without_need_is_released() {
         relay(database.pool(), &broker, options("r")),
     );
     let running = tokio::task::spawn(relay.run(stop.clone()));
-    eventually("the event", Duration::from_secs(15), async || {
+    eventually("the event", Duration::from_mins(1), async || {
         (pending(database.pool()).await == 0).then_some(())
     })
     .await;

@@ -10,12 +10,12 @@ use tercet_testbed::{
 use tokio_util::sync::CancellationToken;
 
 use crate::{
-    support::{Answer, Broker, committed, database, options, owned_by, pending, relay},
+    support::{Answer, Broker, committed, database, long_lease, options, owned_by, pending, relay},
     topic::all_published,
 };
 
 /// Several leases long.
-const SOON: Duration = Duration::from_secs(30);
+const SOON: Duration = Duration::from_mins(1);
 
 /// Another relay takes over every partition.
 async fn take_over_all(pool: &PgPool) {
@@ -152,11 +152,11 @@ async fn event_is_published_again_with_its_id_after_a_crash() {
     committed(database.pool(), "A", 1).await;
     committed(database.pool(), "A", 2).await;
     broker.answers("A", 1, &[Answer::Hang]);
-    let mut crashed = relay(database.pool(), &broker, options("same"));
+    let mut crashed = relay(database.pool(), &broker, long_lease("same"));
     until_in_flight(&broker, crashed.one_pass()).await;
     drop(crashed);
 
-    let mut restarted = relay(database.pool(), &broker, options("same"));
+    let mut restarted = relay(database.pool(), &broker, long_lease("same"));
     assert_eq!(restarted.one_pass().await.unwrap().published, [1, 2]);
     let ids: Vec<(String, String)> = broker
         .records()
@@ -210,7 +210,7 @@ async fn late_acknowledgement_of_a_former_owner_counts() {
     let (database, broker) = (database().await, Broker::default());
     committed(database.pool(), "A", 1).await;
     broker.answers("A", 1, &[Answer::Hang]);
-    let mut old = relay(database.pool(), &broker, options("old"));
+    let mut old = relay(database.pool(), &broker, long_lease("old"));
     let mut pass = Box::pin(old.one_pass());
     until_in_flight(&broker, &mut pass).await;
     take_over_all(database.pool()).await;
@@ -224,7 +224,7 @@ async fn late_failure_of_a_former_owner_does_not_count() {
     let (database, broker) = (database().await, Broker::default());
     committed(database.pool(), "A", 1).await;
     broker.answers("A", 1, &[Answer::Hang]);
-    let mut old = relay(database.pool(), &broker, options("old"));
+    let mut old = relay(database.pool(), &broker, long_lease("old"));
     let mut pass = Box::pin(old.one_pass());
     until_in_flight(&broker, &mut pass).await;
     take_over_all(database.pool()).await;

@@ -9,7 +9,7 @@ use tokio_util::sync::CancellationToken;
 
 use crate::support::{Broker, committed, database, options, owned_by, pending, relay};
 
-const SOON: Duration = Duration::from_secs(30);
+const SOON: Duration = Duration::from_mins(1);
 
 /// Neither a renewal nor a poll is due during the test.
 fn start(pool: &PgPool, name: &str) -> (CancellationToken, JoinHandle<()>) {

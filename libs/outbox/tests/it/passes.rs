@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use tercet_outbox::enqueue;
 
 use crate::support::{
-    Answer, Broker, committed, database, event, options, pending, refused, relay, unavailable,
+    Answer, Broker, committed, database, event, long_lease, pending, refused, relay, unavailable,
 };
 
 /// Events 1 and 3 of order A, 2 of order B.
@@ -19,7 +19,7 @@ async fn three_events(pool: &sqlx::PgPool) {
 async fn one_pass_publishes_each_event_once() {
     let (database, broker) = (database().await, Broker::default());
     three_events(database.pool()).await;
-    let mut relay = relay(database.pool(), &broker, options("r"));
+    let mut relay = relay(database.pool(), &broker, long_lease("r"));
     assert_eq!(relay.one_pass().await.unwrap().published, [1, 2, 3]);
     assert_eq!(relay.one_pass().await.unwrap().published, [0_i64; 0]);
     assert_eq!(pending(database.pool()).await, 0);
@@ -30,7 +30,7 @@ async fn failed_event_blocks_only_its_own_aggregate() {
     let (database, broker) = (database().await, Broker::default());
     three_events(database.pool()).await;
     broker.answers("A", 1, &[refused()]);
-    let mut relay = relay(database.pool(), &broker, options("r"));
+    let mut relay = relay(database.pool(), &broker, long_lease("r"));
     let pass = relay.one_pass().await.unwrap();
     assert_eq!((pass.published, pass.failed), (vec![2], vec![1]));
     assert_eq!(relay.one_pass().await.unwrap().published, [1, 3]);
@@ -41,7 +41,7 @@ async fn failed_last_event_blocks_nothing() {
     let (database, broker) = (database().await, Broker::default());
     three_events(database.pool()).await;
     broker.answers("A", 2, &[refused()]);
-    let mut relay = relay(database.pool(), &broker, options("r"));
+    let mut relay = relay(database.pool(), &broker, long_lease("r"));
     assert_eq!(relay.one_pass().await.unwrap().published, [1, 2]);
     assert_eq!(relay.one_pass().await.unwrap().published, [3]);
 }
@@ -51,7 +51,7 @@ async fn event_is_published_again_with_its_id_if_the_acknowledgement_is_lost() {
     let (database, broker) = (database().await, Broker::default());
     three_events(database.pool()).await;
     broker.answers("A", 1, &[Answer::WriteAndLoseTheAck]);
-    let mut relay = relay(database.pool(), &broker, options("r"));
+    let mut relay = relay(database.pool(), &broker, long_lease("r"));
     assert_eq!(relay.one_pass().await.unwrap().published, [2]);
     assert_eq!(relay.one_pass().await.unwrap().published, [1, 3]);
 
@@ -74,7 +74,7 @@ async fn headers_that_are_not_strings_block_nothing() {
         append.execute(database.pool()).await.unwrap();
     }
     committed(database.pool(), "C", 1).await;
-    let mut relay = relay(database.pool(), &broker, options("r"));
+    let mut relay = relay(database.pool(), &broker, long_lease("r"));
     assert_eq!(relay.one_pass().await.unwrap().published, [1, 2, 3]);
     let headers = &broker.records()[0].headers;
     assert_eq!((&*headers["n"], &*headers["text"]), ("7", "seven"));
@@ -84,7 +84,7 @@ async fn headers_that_are_not_strings_block_nothing() {
 async fn limit_of_two_needs_two_passes() {
     let (database, broker) = (database().await, Broker::default());
     three_events(database.pool()).await;
-    let mut two = options("r");
+    let mut two = long_lease("r");
     two.in_flight_max = 2;
     let mut relay = relay(database.pool(), &broker, two);
     assert_eq!(relay.one_pass().await.unwrap().published, [1, 2]);
@@ -96,7 +96,7 @@ async fn limit_of_two_needs_two_passes() {
 #[tokio::test]
 async fn event_that_commits_after_a_higher_row_number_is_published() {
     let (database, broker) = (database().await, Broker::default());
-    let mut relay = relay(database.pool(), &broker, options("r"));
+    let mut relay = relay(database.pool(), &broker, long_lease("r"));
     let mut x = database.pool().begin().await.unwrap();
     let x_id = enqueue(&mut x, event("X", 1)).await.unwrap().id;
     let y_id = committed(database.pool(), "Y", 1).await;
@@ -127,7 +127,7 @@ async fn versions_are_published_in_order_under_all_failures() {
             1,
             &[Answer::WriteAndLoseTheAck, Answer::WriteAndLoseTheAck],
         );
-    let mut relay = relay(database.pool(), &broker, options("r"));
+    let mut relay = relay(database.pool(), &broker, long_lease("r"));
     for _ in 0..12 {
         relay.one_pass().await.unwrap();
     }
@@ -148,7 +148,7 @@ async fn event_rejected_too_often_is_quarantined_and_blocks_only_its_aggregate()
     let (database, broker) = (database().await, Broker::default());
     three_events(database.pool()).await;
     broker.answers("A", 1, &[refused(), refused(), refused(), refused()]);
-    let mut three = options("r");
+    let mut three = long_lease("r");
     three.attempts_max = 3;
     let mut relay = relay(database.pool(), &broker, three);
     for _ in 0..6 {
@@ -174,7 +174,7 @@ async fn outage_quarantines_nothing() {
     let (database, broker) = (database().await, Broker::default());
     committed(database.pool(), "A", 1).await;
     broker.answers("A", 1, &vec![unavailable(); 50]);
-    let mut two = options("r");
+    let mut two = long_lease("r");
     two.attempts_max = 2;
     let mut relay = relay(database.pool(), &broker, two);
     for _ in 0..50 {
@@ -188,7 +188,7 @@ async fn failed_event_waits_for_its_backoff() {
     let (database, broker) = (database().await, Broker::default());
     committed(database.pool(), "A", 1).await;
     broker.answers("A", 1, &[refused()]);
-    let mut slow = options("r");
+    let mut slow = long_lease("r");
     slow.backoff_first = std::time::Duration::from_hours(1);
     slow.backoff_max = slow.backoff_first;
     let mut relay = relay(database.pool(), &broker, slow);
@@ -211,7 +211,7 @@ async fn record_has_the_cloudevents_attributes_and_the_events_headers() {
     let (database, broker) = (database().await, Broker::default());
     let mut conn = database.pool().acquire().await.unwrap();
     let written = enqueue(&mut conn, event("A", 1)).await.unwrap().event;
-    relay(database.pool(), &broker, options("r"))
+    relay(database.pool(), &broker, long_lease("r"))
         .one_pass()
         .await
         .unwrap();

@@ -9,7 +9,7 @@ use tercet_outbox::{
 use tercet_testbed::postgres::waits_for_a_lock;
 use uuid::Uuid;
 
-use crate::support::{Broker, committed, database, event, options, pending, refused, relay};
+use crate::support::{Broker, committed, database, event, long_lease, pending, refused, relay};
 
 const BY_ANN: Decision<'_> = Decision {
     actor: "ann",
@@ -28,7 +28,7 @@ async fn quarantined(pool: &PgPool, broker: &Broker) -> (Relay<Broker>, Uuid) {
     committed(pool, "A", 2).await;
     committed(pool, "A", 3).await;
     broker.answers("A", 1, &[refused()]);
-    let mut once = options("r");
+    let mut once = long_lease("r");
     once.attempts_max = 1;
     let mut relay = relay(pool, broker, once);
     relay.one_pass().await.unwrap();

@@ -2,7 +2,7 @@ use std::time::Duration;
 
 use tercet_outbox::purge;
 
-use crate::support::{Broker, committed, database, options, refused, relay};
+use crate::support::{Broker, committed, database, long_lease, refused, relay};
 
 #[tokio::test]
 async fn purge_deletes_only_old_published_events() {
@@ -13,7 +13,10 @@ async fn purge_deletes_only_old_published_events() {
     }
     let refused_id = committed(pool, "B", 1).await;
     broker.answers("B", 1, &[refused()]);
-    relay(pool, &broker, options("r")).one_pass().await.unwrap();
+    relay(pool, &broker, long_lease("r"))
+        .one_pass()
+        .await
+        .unwrap();
     sqlx::query("UPDATE outbox_events SET created_at = now() - interval '8 days'")
         .execute(pool)
         .await

@@ -73,6 +73,13 @@ pub(crate) fn options(owner: &str) -> RelayOptions {
     options
 }
 
+/// For a relay that a test runs in single passes: nothing renews its leases during a pass.
+pub(crate) fn long_lease(owner: &str) -> RelayOptions {
+    let mut options = options(owner);
+    options.lease = Duration::from_hours(1);
+    options
+}
+
 pub(crate) fn relay(pool: &PgPool, broker: &Broker, options: RelayOptions) -> Relay<Broker> {
     let (relay, _wake): (_, Wake) = Relay::new(pool, broker.clone(), options).unwrap();
     relay

@@ -12,7 +12,7 @@ use crate::{
     topic::all_published,
 };
 
-const SOON: Duration = Duration::from_secs(30);
+const SOON: Duration = Duration::from_mins(1);
 
 /// Settings without polling.
 fn without_polling(owner: &str) -> RelayOptions {

@@ -13,7 +13,7 @@ use tercet_testbed::postgres::TestDatabase;
 use uuid::Uuid;
 
 pub(crate) const TOPIC: &str = "shipping.events";
-pub(crate) const WITHIN: Duration = Duration::from_secs(20);
+pub(crate) const WITHIN: Duration = Duration::from_mins(1);
 
 const SCHEMA: &str = "CREATE TABLE shipments (
     order_id uuid PRIMARY KEY,

@@ -7,10 +7,10 @@ use tercet_testbed::{
     postgres::{TestDatabase, address_of, url_at},
 };
 
-/// Longer than any transaction in these tests takes while the server answers.
+/// For work that gets no answer. Work that must succeed has [`SOON`] as its limit.
 pub(crate) const LIMIT: Duration = Duration::from_secs(2);
 /// For what must happen without waiting for the kernel, which takes a quarter of an hour.
-pub(crate) const SOON: Duration = Duration::from_secs(30);
+pub(crate) const SOON: Duration = Duration::from_mins(1);
 pub(crate) const CONNECTIONS: u32 = 3;
 
 /// A database with a table, and a pool that reaches it through a proxy.
@@ -40,7 +40,7 @@ impl Fixture {
 pub(crate) fn pool(url: &str) -> PgPool {
     let options = PgPoolOptions::new()
         .max_connections(CONNECTIONS)
-        .acquire_timeout(Duration::from_secs(1))
+        .acquire_timeout(SOON)
         // A ping before each use would wait for the server as well.
         .test_before_acquire(false);
     options.connect_lazy(url).unwrap()

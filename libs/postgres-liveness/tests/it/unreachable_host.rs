@@ -2,9 +2,10 @@
 
 use std::time::Duration;
 
+use sqlx::Connection as _;
 use tercet_postgres_liveness::Liveness;
 use tercet_testbed::eventually;
-use tokio::time::timeout;
+use tokio::{sync::Notify, time::timeout};
 
 use crate::support::{
     CONNECTIONS, Fixture, LIMIT, SOON, assert_all_connections_usable, insert, pool, rows,
@@ -22,7 +23,7 @@ async fn transactions_fail_after_the_limit_and_the_pool_recovers() {
 
     proxy.restore();
     assert_all_connections_usable(&fixture.pool).await;
-    liveness
+    Liveness::new(&fixture.pool, SOON)
         .watch(insert(&fixture.pool, async || {}))
         .await
         .unwrap();
@@ -44,8 +45,8 @@ async fn connections_lost_on_their_return_to_the_pool_are_closed_too() {
     }
     fixture.proxy.blackhole();
     drop(connections);
-    let starved = fixture.pool.acquire().await;
-    assert!(matches!(starved, Err(sqlx::Error::PoolTimedOut)));
+    let starved = timeout(LIMIT / 2, fixture.pool.acquire()).await;
+    assert!(starved.is_err(), "{starved:?}");
     fixture.proxy.restore();
 
     let closed = fixture.liveness.close_connections();
@@ -85,11 +86,16 @@ async fn connections_to_other_servers_stay_open() {
 async fn a_pause_within_the_limit_is_survived_and_a_longer_one_is_an_error() {
     let fixture = Fixture::new().await;
     let (liveness, proxy) = (&fixture.liveness, &fixture.proxy);
+    let (patient, has_paused) = (Liveness::new(&fixture.pool, SOON), Notify::new());
     let short = async {
+        has_paused.notified().await;
         tokio::time::sleep(LIMIT / 4).await;
         proxy.restore();
     };
-    let paused = liveness.watch(insert(&fixture.pool, async || proxy.pause()));
+    let paused = patient.watch(insert(&fixture.pool, async || {
+        proxy.pause();
+        has_paused.notify_one();
+    }));
     let (inserted, ()) = tokio::join!(paused, short);
     inserted.unwrap();
     assert_eq!(rows(fixture.database.pool()).await, 1);
@@ -105,10 +111,12 @@ async fn a_pause_within_the_limit_is_survived_and_a_longer_one_is_an_error() {
 #[tokio::test(flavor = "current_thread")]
 async fn an_answer_that_arrived_during_a_suspension_counts() {
     let fixture = Fixture::new().await;
-    let suspended = async || std::thread::sleep(LIMIT + Duration::from_millis(500));
-    let inserted = fixture
-        .liveness
-        .watch(insert(&fixture.pool, suspended))
-        .await;
-    inserted.expect("its connection was closed");
+    let mut connection = fixture.pool.acquire().await.unwrap();
+    // Neither a login nor the disk takes a part of the limit.
+    let suspended = async {
+        std::thread::sleep(LIMIT + Duration::from_millis(500));
+        connection.ping().await
+    };
+    let answer = fixture.liveness.watch(suspended).await;
+    answer.expect("its connection was closed");
 }

@@ -10,7 +10,7 @@ use tercet_service_kit::shutdown::Shutdown;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 
-const SOON: Duration = Duration::from_secs(20);
+const SOON: Duration = Duration::from_mins(1);
 
 #[tokio::test]
 #[expect(clippy::disallowed_methods, reason = "stops with the test")]

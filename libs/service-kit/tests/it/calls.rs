@@ -16,7 +16,7 @@ use crate::echo::{self, Server, call, message};
 const GRACE: Duration = Duration::from_secs(30);
 /// How long a server accepts calls after the shutdown has begun.
 const NOT_SERVING: Duration = Duration::from_millis(500);
-const SOON: Duration = Duration::from_secs(20);
+const SOON: Duration = Duration::from_mins(1);
 
 fn reason(status: &Status) -> (Code, String) {
     (status.code(), decode(status).reason)

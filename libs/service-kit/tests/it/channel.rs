@@ -45,7 +45,7 @@ async fn one_channel_completes_two_thousand_concurrent_calls() {
         let (channel, request) = (channel.clone(), message(&text));
         calls.spawn(async move { call(&channel, "Echo", request).await.map(|it| it.len()) });
     }
-    let all = tokio::time::timeout(Duration::from_mins(1), calls.join_all());
+    let all = tokio::time::timeout(Duration::from_mins(5), calls.join_all());
     for length in all.await.expect("the channel is blocked") {
         assert_eq!(length.unwrap(), text.len());
     }

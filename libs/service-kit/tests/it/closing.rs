@@ -102,7 +102,7 @@ fn send(client: &mut SendRequest<Bytes>, method: &str) -> ResponseFuture {
 
 #[tokio::test]
 async fn responses_reach_a_client_that_still_sends_while_the_server_closes() {
-    let server = Server::start(Limits::default(), Duration::from_secs(10)).await;
+    let server = Server::start(Limits::default(), Duration::from_mins(1)).await;
     let state = watch::Sender::<State>::default();
     let io = SlowReader {
         stream: TcpStream::connect(server.addr).await.unwrap(),

@@ -15,7 +15,7 @@ use tercet_service_kit::owned;
 use tercet_testbed::postgres::TestDatabase;
 use time::OffsetDateTime;
 
-const SOON: Duration = Duration::from_secs(20);
+const SOON: Duration = Duration::from_mins(1);
 /// More than a transaction has awaits, so that the last callers are dropped after its end.
 const POLLS_MAX: usize = 40;
 

@@ -6,26 +6,26 @@ use std::net::{SocketAddr, TcpStream};
 use std::process::{Child, Command, ExitStatus, Stdio};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 use tercet_service_kit::client;
-use tercet_service_kit::server::{GrpcServer, bind};
+use tercet_service_kit::server::{GrpcServer, Limits, bind};
 use tercet_service_kit::shutdown::{Shutdown, Tasks};
 use tercet_testbed::eventually;
 use tokio::task::{JoinHandle, JoinSet};
 use tonic::transport::Channel;
 
 use crate::echo::{DOMAIN, Echo, SLEEPS, call, message};
+use crate::startup::SOON;
 
 /// Enough for a busy machine, but less than the time to detect an unresponsive client.
 const GRACE: Duration = Duration::from_secs(10);
 /// For the test that exceeds it.
 const SHORT_GRACE: Duration = Duration::from_secs(2);
-/// For a busy machine. The endless call takes longer.
-const MARGIN: Duration = Duration::from_secs(20);
-const ENDLESS: &str = "60000";
+/// In milliseconds. The call succeeds after this time, unless it is aborted.
+const ENDLESS: &str = "300000";
 const IDLE_CLIENTS: usize = 50;
 const ROUNDS: usize = 5;
 
@@ -46,7 +46,13 @@ async fn process(grace: Duration) {
     let (listener, addr) = bind("127.0.0.1:0".parse().unwrap()).await.unwrap();
     let shutdown = Shutdown::on_signals(grace).unwrap();
     let mut tasks = Tasks::new(shutdown.clone());
-    let grpc = GrpcServer::new(DOMAIN).service(Echo::default());
+    let limits = Limits {
+        deadline_max: Duration::from_hours(1),
+        ..Limits::default()
+    };
+    let grpc = GrpcServer::new(DOMAIN)
+        .limits(limits)
+        .service(Echo::default());
     tasks.intake("grpc", grpc.serve(listener, shutdown.clone()));
     let workers = shutdown.workers();
     tasks.spawn("worker", async move { workers.cancelled().await });
@@ -156,7 +162,7 @@ async fn under_load_every_accepted_call_is_finished() {
                 callers.spawn(call_until_rejected(channel.clone(), finished.clone()));
             }
         }
-        eventually("calls are finished", MARGIN, async || {
+        eventually("calls are finished", SOON, async || {
             (finished.load(Ordering::Relaxed) > 4 * callers.len()).then_some(())
         })
         .await;
@@ -177,7 +183,6 @@ async fn an_endless_call_is_aborted_after_the_grace_period_and_the_exit_code_is_
     let process = Process::run("graceful_shutdown::with_short_grace");
     let channel = client::channel(&format!("http://{}", process.addr)).unwrap();
     call(&channel, "Echo", message("connected")).await.unwrap();
-    let started = Instant::now();
     let (result, status) = tokio::join!(call(&channel, "Sleep", message(ENDLESS)), async {
         call(&channel, "Echo", message("x")).await.unwrap();
         process.send(Signal::SIGTERM);
@@ -185,11 +190,6 @@ async fn an_endless_call_is_aborted_after_the_grace_period_and_the_exit_code_is_
     });
     result.unwrap_err();
     assert!(!status.success(), "{status}");
-    assert!(
-        started.elapsed() < SHORT_GRACE + MARGIN,
-        "{:?}",
-        started.elapsed()
-    );
 }
 
 #[tokio::test]

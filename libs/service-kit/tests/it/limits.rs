@@ -13,7 +13,7 @@ use crate::echo::{Server, call, message};
 const GRACE: Duration = Duration::from_secs(1);
 const SHORT: Duration = Duration::from_millis(200);
 /// For the machine to be busy.
-const SOON: Duration = Duration::from_secs(20);
+const SOON: Duration = Duration::from_mins(1);
 
 /// Frame types in RFC 9113.
 const SETTINGS: u8 = 4;
@@ -106,7 +106,8 @@ async fn old_connections_are_replaced_without_failed_calls() {
     let channel = server.channel();
     let started = Instant::now();
     let (mut finished, mut not_processed) = (0, 0);
-    while started.elapsed() < SHORT * 10 {
+    let is_over = |finished| started.elapsed() > if finished > 0 { SHORT * 10 } else { SOON };
+    while !is_over(finished) {
         match call(&channel, "Sleep", message("3")).await {
             Ok(_) => finished += 1,
             Err(status) if was_not_processed(&status) => not_processed += 1,

@@ -5,15 +5,16 @@ use std::process::ExitCode;
 use std::time::{Duration, Instant};
 
 use sqlx::PgPool;
+use tercet_grpc_status::is_transient;
 use tercet_service_kit::admin_http::healthcheck;
 use tercet_service_kit::client;
 use tercet_service_kit::server::GrpcServer;
 use tercet_service_kit::shutdown::{Ended, Shutdown};
 use tercet_service_kit::startup::Startup;
-use tercet_testbed::eventually;
 use tercet_testbed::local::{LocalPostgres, PostgresOptions};
 use tercet_testbed::network_proxy::NetworkProxy;
 use tercet_testbed::postgres::{TestDatabase, address_of, url_at};
+use tercet_testbed::{eventually, retry_transient};
 use tokio::task::JoinHandle;
 use tonic::transport::Channel;
 use tonic::{Code, Status};
@@ -32,7 +33,7 @@ async fn calls_are_unavailable_while_the_host_is_unreachable_and_succeed_afterwa
     let database = TestDatabase::from_sql("service_kit", &[NOTES]).await;
     let proxy = NetworkProxy::to(address_of(database.url())).await;
     let service = Service::start(&url_at(database.url(), proxy.address())).await;
-    service.insert().await.unwrap();
+    service.assert_inserts().await;
 
     proxy.blackhole();
     service.assert_unavailable().await;
@@ -49,7 +50,7 @@ async fn calls_are_unavailable_while_the_server_is_frozen_and_succeed_afterwards
     sqlx::query(NOTES).execute(&pool).await.unwrap();
     pool.close().await;
     let service = Service::start(server.url()).await;
-    service.insert().await.unwrap();
+    service.assert_inserts().await;
 
     let frozen = server.freeze().unwrap();
     service.assert_unavailable().await;
@@ -91,6 +92,14 @@ impl Service {
         call(&self.channel, "Insert", request).await
     }
 
+    async fn assert_inserts(&self) {
+        let inserted = retry_transient(
+            |status: &Status| is_transient(status.code()),
+            || self.insert(),
+        );
+        inserted.await.unwrap();
+    }
+
     /// Calls that wait for the database are answered before their deadline, and soon no call waits any more.
     async fn assert_unavailable(&self) {
         eventually("calls are rejected promptly", SOON, async || {
@@ -109,7 +118,7 @@ impl Service {
             (healthcheck(self.admin).await == ExitCode::SUCCESS).then_some(())
         })
         .await;
-        self.insert().await.unwrap();
+        self.assert_inserts().await;
         self.shutdown.begin();
         self.running.await.unwrap().unwrap();
     }

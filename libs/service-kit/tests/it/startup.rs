@@ -19,7 +19,7 @@ use tokio::net::TcpStream;
 
 use crate::echo::{DOMAIN, Echo};
 
-pub(crate) const SOON: Duration = Duration::from_secs(20);
+pub(crate) const SOON: Duration = Duration::from_mins(1);
 pub(crate) static NOTHING: Migrator = Migrator::DEFAULT;
 pub(crate) const NOTES: &str = "CREATE TABLE notes (note text NOT NULL)";
 

@@ -1,6 +1,6 @@
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
-use tokio::net::TcpListener;
+use tokio::{net::TcpListener, time::timeout};
 
 use crate::collector::Collector;
 use crate::program::{CALLER_TRACE, Ran, run};
@@ -65,14 +65,12 @@ async fn a_disabled_sdk_exports_nothing_but_propagates_the_context() {
 async fn an_unresponsive_collector_does_not_delay_the_exit() {
     let unresponsive = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let url = format!("http://{}", unresponsive.local_addr().unwrap());
-    let started = Instant::now();
-    let exporter_waits = ("OTEL_EXPORTER_OTLP_TIMEOUT", "60000");
-    let ran = run_with_collector(&url, &[exporter_waits]).await;
-    assert!(ran.succeeded, "{}", ran.stdout);
-    assert!(
-        started.elapsed() < Duration::from_secs(50),
-        "{:?}",
-        started.elapsed()
+    let exporter_waits = [("OTEL_EXPORTER_OTLP_TIMEOUT", "600000")];
+    let ran = timeout(
+        Duration::from_mins(3),
+        run_with_collector(&url, &exporter_waits),
     );
+    let ran = ran.await.expect("it waits for the collector");
+    assert!(ran.succeeded, "{}", ran.stdout);
     ran.line_with_message(NOT_EXPORTED);
 }

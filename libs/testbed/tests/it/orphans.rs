@@ -13,7 +13,7 @@ use tercet_testbed::eventually;
 use tercet_testbed::local::{LocalPostgres, PostgresOptions, free_port};
 use tercet_testbed::process::{Process, ProcessOptions, Ready};
 
-const SOON: Duration = Duration::from_secs(20);
+const SOON: Duration = Duration::from_mins(1);
 
 #[tokio::test]
 #[ignore = "a process that the other test kills"]

@@ -7,7 +7,7 @@ use std::time::Duration;
 use tercet_testbed::local::free_port;
 use tercet_testbed::process::{Process, ProcessOptions, Ready};
 
-const SOON: Duration = Duration::from_secs(10);
+const SOON: Duration = Duration::from_mins(1);
 
 fn shell(script: &str, ready: Ready) -> (tempfile::TempDir, Process) {
     let directory = tempfile::tempdir().unwrap();
@@ -44,7 +44,7 @@ async fn an_early_exit_is_an_error_with_the_log() {
 
 #[tokio::test]
 async fn a_process_that_is_not_ready_in_time_is_an_error() {
-    let (_directory, mut process) = shell("sleep 60", not_listening());
+    let (_directory, mut process) = shell("sleep 600", not_listening());
     let error = process
         .wait_ready(Duration::from_millis(50))
         .await
@@ -58,7 +58,7 @@ async fn a_process_that_is_not_ready_in_time_is_an_error() {
 #[tokio::test]
 async fn a_restarted_process_appends_to_its_log() {
     let (_listener, ready) = listening();
-    let (_directory, mut process) = shell("echo started; exec sleep 60", ready);
+    let (_directory, mut process) = shell("echo started; exec sleep 600", ready);
     process.wait_ready(SOON).await.unwrap();
     let first = process.pid();
     wait_for_log(&process, "started\n").await;
@@ -73,7 +73,7 @@ async fn a_restarted_process_appends_to_its_log() {
 #[tokio::test]
 async fn terminate_sends_sigterm_and_kills_after_the_timeout() {
     let (_listener, ready) = listening();
-    let (_directory, mut process) = shell("exec sleep 60", ready.clone());
+    let (_directory, mut process) = shell("exec sleep 600", ready.clone());
     let status = process.terminate(SOON).await.unwrap();
     assert_eq!(status.signal(), Some(15));
     let script = "trap '' TERM; echo started; while :; do sleep 1; done";
