@@ -174,8 +174,8 @@ crash-matrix: build-tests ## Crash a process at every crash point [TERCET_CRASH_
 restore-matrix: build-tests ## Restore each set of databases after each step of a history [TERCET_RESTORE_ONLY=order+payment,busy; TERCET_RESTORE_SEED=N]
 	$(TESTBED) $(CARGO) test --workspace --test e2e recover::matrix:: -- --include-ignored --nocapture
 
-interleavings: ## Check two orders for the last unit in every interleaving; needs 5 GB of memory [ARGS="--direct 1 --hold 0": the most faults]
-	$(CARGO) run --package tercet-interleavings -- $(or $(ARGS),--direct 1 --hold 1)
+interleavings: ## Check two orders for the last unit, and outside calls, in every interleaving; needs 5 GB of memory [ARGS="--direct 1 --hold 0 --outside 2": the most faults]
+	$(CARGO) run --package tercet-interleavings -- $(or $(ARGS),--direct 1 --hold 1 --outside 3)
 
 fuzz: export TERCET_FUZZ_INPUTS ?= 100000
 fuzz: export TERCET_FUZZ_SEED ?= $(shell date +%s)

@@ -15,10 +15,10 @@ use crate::{
 pub(crate) struct Guards(BTreeMap<Key, Guard>);
 
 #[derive(Clone, Debug, PartialEq, Hash)]
-struct Guard {
+pub(crate) struct Guard {
     epoch: i64,
-    undone: bool,
-    outcome: Option<Reply>,
+    pub(crate) undone: bool,
+    pub(crate) outcome: Option<Reply>,
 }
 
 impl World {
@@ -67,12 +67,16 @@ impl Guards {
         Ok(Message::Answer(key.clone(), Answer::Event(outcome)))
     }
 
+    pub(crate) fn get(&self, key: &Key) -> Option<&Guard> {
+        self.0.get(key)
+    }
+
     pub(crate) fn retain(&mut self, is_needed: impl Fn(Uuid) -> bool) {
         self.0.retain(|key, _| is_needed(key.saga_id));
     }
 
     /// Also returns whether an undo has nothing to undo.
-    fn admit(&mut self, key: &Key, epoch: i64) -> anyhow::Result<(Admission, bool)> {
+    pub(crate) fn admit(&mut self, key: &Key, epoch: i64) -> anyhow::Result<(Admission, bool)> {
         let forward = Key {
             is_undo: false,
             ..key.clone()

@@ -48,7 +48,7 @@ impl Hash for Live {
 }
 
 #[rustfmt::skip]
-fn saga<D: std::fmt::Debug>(saga: &Instance<D>, to: &mut impl Hasher) {
+pub(crate) fn saga<D: std::fmt::Debug>(saga: &Instance<D>, to: &mut impl Hasher) {
     let Instance {
         saga_id, status, stuck_reason, step, direction, wait, waiting_reason, attempt, epoch, learned,
         command_id: _, asks: _, version: _, data: _, failure: _, started_at: _, step_since: _, next_action_at: _,

@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use tercet_saga::{Direction, command_id};
+use tercet_saga::{Direction, Input, command_id};
 use uuid::Uuid;
 
 use crate::{
@@ -60,6 +60,8 @@ pub(crate) enum Reply {
     PaymentRefunded(i64),
     RefundDelayed(String),
     RefundRefused,
+    StepDone,
+    StepRefused,
 }
 
 /// What a saga hears about a command. It does not save the ack of a first send.
@@ -112,6 +114,21 @@ fn deliver(world: &mut World, message: &Message) -> anyhow::Result<()> {
         Message::LateCall(request) => {
             let _unread = world.processor.execute(request, None);
             Ok(())
+        }
+    }
+}
+
+impl Answer {
+    pub(crate) fn to_input(&self, key: &Key) -> Input<Reply> {
+        let command_id = key.command_id();
+        match self.clone() {
+            Self::Event(reply) => Input::Outcome { command_id, reply },
+            Self::InProgress => Input::Acked { command_id },
+            Self::AlreadyUndone => Input::AlreadyUndone { command_id },
+            Self::StaleEpoch(highest) => Input::StaleEpoch {
+                command_id,
+                highest,
+            },
         }
     }
 }

@@ -26,9 +26,9 @@ use crate::{
 };
 
 /// After the first try's wait, and within every budget.
-const EARLY: Duration = Duration::seconds(3);
+pub(crate) const EARLY: Duration = Duration::seconds(3);
 /// After every budget and every limit of a sleep.
-const LATE: Duration = Duration::DAY;
+pub(crate) const LATE: Duration = Duration::DAY;
 
 /// The order's live saga. It has one at most.
 #[derive(Clone, Debug)]
@@ -76,17 +76,7 @@ impl World {
     }
 
     pub(crate) fn receive_answer(&mut self, key: &Key, answer: &Answer) -> anyhow::Result<()> {
-        let command_id = key.command_id();
-        let input = match answer.clone() {
-            Answer::Event(reply) => Input::Outcome { command_id, reply },
-            Answer::InProgress => Input::Acked { command_id },
-            Answer::AlreadyUndone => Input::AlreadyUndone { command_id },
-            Answer::StaleEpoch(highest) => Input::StaleEpoch {
-                command_id,
-                highest,
-            },
-        };
-        self.advance(input, false)
+        self.advance(answer.to_input(key), false)
     }
 
     pub(crate) fn fire_timer(&mut self, time_is_up: bool) -> anyhow::Result<()> {

@@ -26,7 +26,7 @@ use crate::{
     world::{Flow, Kind, Step, World},
 };
 
-const PROPERTY: &str = "no rule is broken";
+pub(crate) const PROPERTY: &str = "no rule is broken";
 const NAMES: [&str; 2] = ["A", "B"];
 
 #[derive(Debug, Default)]

@@ -15,6 +15,8 @@
 
 #[path = "../../../libs/command-guard/src/admission.rs"]
 pub(crate) mod admission;
+#[path = "../../../libs/sdk/src/participant/rules.rs"]
+pub(crate) mod attempt_rules;
 #[path = "../../../services/inventory/src/domain/mod.rs"]
 pub(crate) mod inventory;
 #[path = "../../../services/payment/src/gateway/notes.rs"]

@@ -8,6 +8,7 @@ mod money;
 mod order;
 mod order_model;
 mod outbox;
+mod outside_calls;
 mod participant;
 mod payment;
 mod saga;
@@ -30,6 +31,7 @@ pub(crate) const ALL: &[&[Bug]] = &[
     payment::BUGS,
     order_model::BUGS,
     order::BUGS,
+    outside_calls::BUGS,
 ];
 
 /// These must also break a rule of `make interleavings`.

@@ -55,7 +55,7 @@ pub(super) const BUGS: &[Bug] = &[
     Bug {
         name: "an operator's action ignores the saga's version",
         file: "libs/saga-postgres/src/transitions/intervene.rs",
-        before: "if version != expected_version {",
+        before: "if version != request.expected_version {",
         after: "if false {",
         test: It("intervene::retry_sends_under_a_higher_epoch_and_is_recorded"),
     },

@@ -12,9 +12,9 @@ pub(super) const BUGS: &[Bug] = &[
     },
     Bug {
         name: "an undo runs although its step was refused",
-        file: "libs/sdk/src/participant/execute.rs",
-        before: "&& !has_effect(tx.conn(), &command).await? {",
-        after: "&& !has_effect(tx.conn(), &command).await? && false {",
+        file: "libs/sdk/src/participant/rules.rs",
+        before: "Forward::Open | Forward::Refused => Next::NothingToUndo,",
+        after: "Forward::Open => Next::NothingToUndo, Forward::Refused => Next::RunHandler,",
         test: It("commands::undo_runs_once_and_only_after_a_command_that_took_effect"),
     },
 ];

@@ -52,7 +52,10 @@ fn test_exists(package: &Path, test: Test) -> bool {
     let (sources, path) = match test {
         Test::Unit(path) => (package.join("src"), path),
         Test::It(path) => (package.join("tests/it"), path),
-        Test::Interleavings => return false, // not for an entry
+        Test::Interleavings => {
+            let source = fs::read_to_string(package.join("tests/it/main.rs"));
+            return source.is_ok_and(|source| contains_test(&source, test.name()));
+        }
     };
     let Some((module, function)) = path.rsplit_once("::") else {
         return false;
