@@ -38,7 +38,7 @@ impl Scene {
         let signups = TestDatabase::from_sql("empty", &[]).await;
         let office = TestDatabase::from_sql("empty", &[]).await;
         let [http, admin, workspaces] =
-            [(); 3].map(|()| SocketAddr::from(([127, 0, 0, 1], free_port().unwrap())));
+            [(); 3].map(|()| SocketAddr::from(([127, 0, 0, 1], free_port())));
         let variables = [
             ("SIGNUPS_DATABASE_URL", signups.url().to_owned()),
             ("SIGNUPS_GRPC_ADDR", admin.to_string()),
