@@ -7,7 +7,6 @@ from sqlite3 import Connection
 
 import grpc
 
-import outbox
 from tercet.saga.v1.command_pb2 import (
     DIRECTION_BACKWARD,
     DIRECTION_FORWARD,
@@ -50,9 +49,9 @@ def validate(context: CommandContext, direction: str) -> None:
 
 
 def decide(
-    db: Connection, context: CommandContext, direction: str, work: Callable[[], outbox.Event]
+    db: Connection, context: CommandContext, direction: str, work: Callable[[], DecidedOutcome]
 ) -> CommandAck:
-    """Runs `work` if the command is fresh.
+    """Runs `work` if the command is fresh. It adds its outcome to the outbox, and returns a copy.
 
     The work ends in this transaction, so no command is ever open. Transactions run one at a time,
     so reading before inserting is safe. In a database with concurrent writers, insert first.
@@ -84,6 +83,6 @@ def decide(
             " ON CONFLICT DO UPDATE SET undone = 1",
             (saga_id, step, epoch),
         )
-    outcome = outbox.add(db, context, work()).SerializeToString()
+    outcome = work().SerializeToString()
     db.execute("INSERT INTO guards VALUES (?, ?, ?, ?, 0, ?)", (*key, epoch, outcome))
     return CommandAck(state=CommandAck.STATE_ACCEPTED)

@@ -1,4 +1,4 @@
-"""A stand-in for inventory-service: its four commands and the health check."""
+"""A stand-in for inventory-service: its five commands and the health check."""
 
 import argparse
 import logging
@@ -18,15 +18,15 @@ from grpc_status import rpc_status
 import guard
 import stock
 from database import Database
-from outbox import Event, Relay
+from outbox import Event, Relay, add
 from tercet.inventory.v1 import inventory_service_pb2 as rpc
 
-SERVICE = "tercet.inventory.v1.InventoryService"
 COMMANDS: dict[str, tuple[str | None, Callable[[Connection, Any], Event]]] = {
     "ReserveStock": ("forward", stock.reserve),
     "ReleaseReservation": ("backward", stock.release),
     "CommitReservation": ("forward", stock.commit),
     "ReturnStock": (None, stock.take_back),  # A step, and the undo of CommitReservation.
+    "RestockLines": ("forward", stock.restock),
 }
 DRAIN_SECONDS = 5
 
@@ -39,7 +39,12 @@ def handler(name: str, database: Database, relay: Relay) -> "grpc.RpcMethodHandl
         direction = only_direction or ("backward" if guard.is_undo(request.context) else "forward")
         try:
             with database.transaction() as db:
-                ack = guard.decide(db, request.context, direction, lambda: work(db, request))
+                ack = guard.decide(
+                    db,
+                    request.context,
+                    direction,
+                    lambda: add(db, request.context, work(db, request)),
+                )
         except guard.CommandError as error:
             context.abort_with_status(status(error))
         # Only now is the command stored, and may be acknowledged.
@@ -74,21 +79,34 @@ def main() -> None:
     )
     parser.add_argument("--database", default="inventory.db", help="SQLite's file")
     arguments = parser.parse_args()
-    address = os.environ.get("INVENTORY_GRPC_ADDR", "127.0.0.1:50053")
-    brokers = os.environ.get("KAFKA_BROKERS", "127.0.0.1:19092")
-    topic = os.environ.get("TOPIC_PREFIX", "tercet") + ".inventory.events.v1"
-    logging.basicConfig(level=logging.INFO)
 
     database = Database(arguments.database)
     with database.transaction() as db:
         db.executemany("INSERT INTO stock VALUES (?, ?) ON CONFLICT DO NOTHING", arguments.stock)
+    relay = start_relay(database, "inventory")
+    services = []
+    for service in rpc.DESCRIPTOR.services_by_name.values():
+        names = COMMANDS.keys() & service.methods_by_name.keys()
+        handlers = {name: handler(name, database, relay) for name in names}
+        services.append(grpc.method_handlers_generic_handler(service.full_name, handlers))
+    serve(os.environ.get("INVENTORY_GRPC_ADDR", "127.0.0.1:50053"), services)
+
+
+def start_relay(database: Database, service: str) -> Relay:
+    brokers = os.environ.get("KAFKA_BROKERS", "127.0.0.1:19092")
+    topic = os.environ.get("TOPIC_PREFIX", "tercet") + f".{service}.events.v1"
+    logging.basicConfig(level=logging.INFO)
+    logging.info("publishing to %s", topic)
     relay = Relay(database, brokers, topic)
     threading.Thread(target=relay.run, daemon=True).start()
+    return relay
 
+
+def serve(address: str, services: list[grpc.GenericRpcHandler]) -> None:
+    """Until SIGINT or SIGTERM."""
     # By default a second process could listen on the same port, with another database.
     server = grpc.server(ThreadPoolExecutor(), options=[("grpc.so_reuseport", 0)])
-    handlers = {name: handler(name, database, relay) for name in COMMANDS}
-    server.add_generic_rpc_handlers([grpc.method_handlers_generic_handler(SERVICE, handlers)])
+    server.add_generic_rpc_handlers(services)
     checks = health.HealthServicer()
     health_pb2_grpc.add_HealthServicer_to_server(checks, server)
     server.add_insecure_port(address)
@@ -97,7 +115,7 @@ def main() -> None:
     for number in (signal.SIGINT, signal.SIGTERM):
         signal.signal(number, lambda *_: stopping.set())
     server.start()
-    logging.info("serving at %s, publishing to %s", address, topic)
+    logging.info("serving at %s", address)
     stopping.wait()
     checks.enter_graceful_shutdown()
     server.stop(DRAIN_SECONDS).wait()

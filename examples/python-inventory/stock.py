@@ -1,4 +1,4 @@
-"""The four commands of inventory. The guard calls each at most once."""
+"""The five commands of inventory. The guard calls each at most once."""
 
 import json
 from collections import Counter
@@ -43,7 +43,7 @@ def reserve(db: Connection, request: rpc.ReserveStockRequest) -> Event:
         return save(db, reservation, "REFUSED", refused)
 
     reservation.lines = dict(wanted)
-    move(db, reservation, -1)
+    move(db, reservation.lines, -1)
     reserved = events.StockReserved(lines=[StockLine(sku=s, quantity=n) for s, n in wanted.items()])
     reserved.expire_time.FromDatetime(datetime.now(UTC) + request.hold_ttl.ToTimedelta())
     return save(db, reservation, "PENDING", reserved)
@@ -53,7 +53,7 @@ def release(db: Connection, request: rpc.ReleaseReservationRequest) -> Event:
     reservation = load(db, request.reservation_id, request.order_id)
     changed = reservation.state == "PENDING"
     if changed:
-        move(db, reservation, +1)
+        move(db, reservation.lines, +1)
     # If the undo comes first, this row is the tombstone.
     state = "RELEASED" if reservation.state in ("NEW", "PENDING") else reservation.state
     return save(db, reservation, state, events.ReservationReleased(changed=changed))
@@ -72,9 +72,24 @@ def take_back(db: Connection, request: rpc.ReturnStockRequest) -> Event:
     require(was_sold or is_undo(request.context), "the reservation was not sold")
     changed = reservation.state == "COMMITTED"
     if changed:
-        move(db, reservation, +1)
+        move(db, reservation.lines, +1)
     state = "RETURNED" if was_sold else reservation.state
     return save(db, reservation, state, events.StockReturned(changed=changed))
+
+
+def restock(db: Connection, request: rpc.RestockLinesRequest) -> Event:
+    reservation = load(db, request.reservation_id, request.order_id)
+    require(reservation.state in ("COMMITTED", "RETURNED"), "the reservation was not sold")
+    restocked = events.LinesRestocked(unsellable=request.unsellable)
+    for line in request.lines if reservation.state == "COMMITTED" else []:
+        sold = reservation.lines.get(line.sku, 0)
+        require(0 < line.quantity <= sold, f"the quantity of {line.sku} must be 1 to {sold}")
+        # A later ReturnStock takes back only the rest.
+        reservation.lines[line.sku] = sold - line.quantity
+        restocked.lines.add(sku=line.sku, quantity=line.quantity)
+        if not request.unsellable:
+            move(db, {line.sku: line.quantity}, +1)
+    return save(db, reservation, reservation.state, restocked)
 
 
 def load(db: Connection, reservation_id: str, order_id: str | None) -> Reservation:
@@ -103,6 +118,6 @@ def available(db: Connection, sku: str) -> int:
     return row["available"] if row else 0
 
 
-def move(db: Connection, reservation: Reservation, sign: int) -> None:
-    changes = [(sign * quantity, sku) for sku, quantity in reservation.lines.items()]
+def move(db: Connection, lines: dict[str, int], sign: int) -> None:
+    changes = [(sign * quantity, sku) for sku, quantity in lines.items()]
     db.executemany("UPDATE stock SET available = available + ? WHERE sku = ?", changes)
