@@ -1,244 +1,222 @@
-//! The rules for events: "Stored outcome", "Topics" and "Headers" of docs/protocol.md.
+//! The rules for events: "Stored outcome", "Topics" and "Headers" of docs/protocol.md. Each is applied to the replies
+//! to each command that a trial has sent.
 
-use std::{
-    collections::{BTreeMap, BTreeSet},
-    time::{Duration, Instant},
-};
+use std::collections::BTreeSet;
 
-use anyhow::{Context as _, ensure};
-use rdkafka::{
-    Message as _, Offset, TopicPartitionList,
-    consumer::Consumer as _,
-    message::{BorrowedHeaders, BorrowedMessage, Headers as _},
-    metadata::MetadataTopic,
-};
 use serde_json::Value;
-use tercet_connect::kafka::KafkaConsumer;
 use tercet_contracts::command::{
     COMMAND_ID_HEADER, CORRELATION_ID_HEADER, FINAL, INFO, OUTCOME_HEADER, SAGA_ID_HEADER,
 };
-use tercet_inspect::connect;
 use time::{OffsetDateTime, format_description::well_known::Rfc3339};
-use tokio::task::spawn_blocking;
 use uuid::Uuid;
 
-use super::step::Outcome;
+use super::{
+    body,
+    commands::short_name,
+    role::{Aggregate, Role},
+    topic::{Event, partition_of},
+    trial::Sent,
+};
 
-const ANSWER_WITHIN: Duration = Duration::from_secs(10);
-/// After the last outcome, for events that must not come.
-const QUIET: Duration = Duration::from_secs(1);
 const VERSION: &str = "ce_aggregateversion";
 
-type Check = fn(&[Outcome], &[Event]) -> Result<(), String>;
+/// An event, and the command that it replies to.
+pub(super) struct Reply<'a> {
+    pub(super) role: &'a Role,
+    pub(super) sent: &'a Sent,
+    pub(super) event: &'a Event,
+    /// Of the topic.
+    pub(super) partitions: usize,
+}
+
+/// `Err` says what was seen instead.
+type Check = fn(&Reply<'_>) -> Result<(), String>;
 
 /// A header, what it must be in words, and whether a value is that.
 type HeaderRule<'a> = (&'a str, &'a str, &'a dyn Fn(&str) -> bool);
 
-pub(super) const RULES: [(&str, Check); 3] = [
-    (
-        "each outcome is published as it is stored, and no other",
-        published,
-    ),
+pub(super) const PUBLISHED: &str = "each outcome is published as it is stored, and no other";
+pub(super) const MATCHES_REQUEST: &str = "each reply has the IDs and amounts of its request";
+pub(super) const PARTITION: &str = "the partition is the murmur2 hash of the key";
+
+pub(super) const RULES: [(&str, Check); 7] = [
+    ("each reply is listed for its command", listed),
+    ("each reply is ProtoJSON of its type", body::readable),
+    (MATCHES_REQUEST, body::matches_request),
     ("each event has the protocol's headers", headers),
-    ("an aggregate's versions come in order, from 1", versions),
+    ("the key is the aggregate's ID", key),
+    ("an aggregate's versions come in order, from 1", version),
+    (PARTITION, partition),
 ];
 
-pub(super) struct Event {
-    key: String,
-    partition: i32,
-    headers: BTreeMap<String, String>,
-    /// `None` if it is no JSON.
-    body: Option<Value>,
+/// The stored outcome counts also if its event names another command.
+pub(super) fn replies_to<'a>(sent: &Sent, events: &'a [Event]) -> Vec<&'a Event> {
+    let stored_id = sent
+        .outcome
+        .as_ref()
+        .map(|outcome| outcome.event_id.as_str());
+    let is_reply = |event: &&Event| {
+        event.header(COMMAND_ID_HEADER) == sent.context.command_id || stored_id == Some(event.id())
+    };
+    events.iter().filter(is_reply).collect()
 }
 
-/// A topic, from where it ended when it was opened.
-pub(super) struct Topic(KafkaConsumer);
-
-impl Topic {
-    pub(super) async fn open(brokers: String, name: String) -> anyhow::Result<Self> {
-        let open = move || {
-            let consumer = connect::kafka_consumer(&brokers, &format!("{name}.check"), |_| {})?;
-            let metadata = consumer.fetch_metadata(Some(&name), ANSWER_WITHIN);
-            let metadata =
-                metadata.with_context(|| format!("Kafka at {brokers} does not answer"))?;
-            let mut ends = TopicPartitionList::new();
-            for partition in metadata.topics().iter().flat_map(MetadataTopic::partitions) {
-                let (_, end) = consumer.fetch_watermarks(&name, partition.id(), ANSWER_WITHIN)?;
-                ends.add_partition_offset(&name, partition.id(), Offset::Offset(end))?;
-            }
-            ensure!(ends.count() > 0, "Kafka at {brokers} has no topic {name}");
-            consumer.assign(&ends)?;
-            Ok(Self(consumer))
-        };
-        spawn_blocking(open).await?
+pub(super) fn published(sent: &Sent, replies: &[&Event]) -> Result<(), String> {
+    if let (false, Some(event)) = (sent.may_be_stored, replies.first()) {
+        return Err(format!(
+            "a rejected command published {}",
+            event.event_type()
+        ));
     }
-
-    /// The events that name one of these sagas anywhere, so that one with wrong headers is found too.
-    pub(super) async fn replies(
-        self,
-        outcomes: &[Outcome],
-        wait: Duration,
-    ) -> anyhow::Result<Vec<Event>> {
-        let sagas: BTreeSet<_> = outcomes
-            .iter()
-            .map(|it| it.command.saga_id.clone())
-            .collect();
-        let ids: BTreeSet<_> = outcomes
-            .iter()
-            .map(|it| it.stored.event_id.clone())
-            .collect();
-        let read = move || {
-            let (mut events, mut missing, mut deadline) =
-                (Vec::new(), ids.clone(), Instant::now() + wait);
-            while let Some(left) = deadline.checked_duration_since(Instant::now()) {
-                let Some(Ok(message)) = self.0.poll(left.min(QUIET)) else {
-                    continue;
-                };
-                let event = Event::from(&message);
-                let names_a_saga = |value: &String| sagas.iter().any(|it| value.contains(it));
-                if missing.remove(event.header("ce_id")) && missing.is_empty() {
-                    deadline = Instant::now() + QUIET;
-                }
-                if ids.contains(event.header("ce_id")) || event.headers.values().any(names_a_saga) {
-                    events.push(event);
-                }
-            }
-            events
-        };
-        Ok(spawn_blocking(read).await?)
+    let finals = replies
+        .iter()
+        .filter(|event| event.header(OUTCOME_HEADER) == FINAL);
+    let finals: BTreeSet<_> = finals.map(|event| event.id()).collect();
+    if finals.len() > 1 {
+        return Err(format!(
+            "{} has {} final events",
+            sent.context.command_id,
+            finals.len()
+        ));
     }
-}
-
-impl From<&BorrowedMessage<'_>> for Event {
-    fn from(message: &BorrowedMessage<'_>) -> Self {
-        let text =
-            |bytes: Option<&[u8]>| String::from_utf8_lossy(bytes.unwrap_or_default()).into_owned();
-        let headers = message
-            .headers()
-            .into_iter()
-            .flat_map(BorrowedHeaders::iter);
-        Self {
-            key: text(message.key()),
-            partition: message.partition(),
-            headers: headers
-                .map(|it| (it.key.to_owned(), text(it.value)))
-                .collect(),
-            body: serde_json::from_slice(message.payload().unwrap_or_default()).ok(),
-        }
+    let Some(stored) = &sent.outcome else {
+        return Ok(());
+    };
+    let (id, name) = (&stored.event_id, &stored.event_type);
+    if !finals.contains(id.as_str()) {
+        return Err(format!(
+            "{name} {id} did not come on the topic with {OUTCOME_HEADER} = {FINAL}"
+        ));
     }
-}
-
-impl Event {
-    /// Empty if it is missing.
-    fn header(&self, name: &str) -> &str {
-        self.headers.get(name).map_or("", String::as_str)
+    let body = serde_json::from_str::<Value>(&stored.payload).unwrap_or_default();
+    let is_copy = |event: &&&Event| event.id() == id;
+    if replies
+        .iter()
+        .filter(is_copy)
+        .any(|event| event.body != body || event.event_type() != name)
+    {
+        return Err(format!("{name} {id} differs from the stored one"));
     }
-}
-
-fn published(outcomes: &[Outcome], events: &[Event]) -> Result<(), String> {
-    if outcomes.is_empty() {
-        return Err("no command had an outcome".to_owned());
-    }
-    for Outcome { command, stored } in outcomes {
-        let (id, name) = (&stored.event_id, &stored.event_type);
-        let found = events.iter().find(|it| it.header("ce_id") == id);
-        let event = found.ok_or_else(|| format!("{name} {id} did not come on the topic"))?;
-        let body = serde_json::from_str(&stored.payload)
-            .ok()
-            .filter(Value::is_object);
-        if body.is_none() || body != event.body || event.header("ce_type") != name {
-            return Err(format!(
-                "{name} {id} is no JSON object, or differs from the stored one"
-            ));
-        }
-        for (header, value) in [
-            (SAGA_ID_HEADER, &command.saga_id),
-            (COMMAND_ID_HEADER, &command.command_id),
-        ] {
-            if stored.headers.get(header) != Some(value) || event.header(header) != value {
-                return Err(format!(
-                    "{name} or its stored copy lacks {header} = {value}"
-                ));
-            }
-        }
-        let is_final = |it: &&Event| {
-            it.header(COMMAND_ID_HEADER) == command.command_id && it.header(OUTCOME_HEADER) == FINAL
-        };
-        let finals: BTreeSet<_> = events
-            .iter()
-            .filter(is_final)
-            .map(|it| it.header("ce_id"))
-            .collect();
-        if finals != BTreeSet::from([id.as_str()]) {
-            return Err(format!(
-                "{} has {} final events, and {id} must be the only one",
-                command.command_id,
-                finals.len()
-            ));
+    for (header, value) in [
+        (SAGA_ID_HEADER, &sent.context.saga_id),
+        (COMMAND_ID_HEADER, &sent.context.command_id),
+    ] {
+        if stored.headers.get(header) != Some(value) {
+            return Err(format!("the stored {name} lacks {header} = {value}"));
         }
     }
     Ok(())
 }
 
-fn headers(_: &[Outcome], events: &[Event]) -> Result<(), String> {
-    for event in events {
-        let (name, saga_id) = (event.header("ce_type"), event.header(SAGA_ID_HEADER));
-        let schema = format!("urn:tercet:schema:{name}");
-        let is_uuid = |it: &str| Uuid::try_parse(it).is_ok();
-        let is_time = |it: &str| OffsetDateTime::parse(it, &Rfc3339).is_ok();
-        let rules: [HeaderRule<'_>; 12] = [
-            ("ce_specversion", "1.0", &|it| it == "1.0"),
-            ("content-type", "application/json", &|it| {
-                it == "application/json"
-            }),
-            ("ce_id", "a UUID", &is_uuid),
-            ("ce_dataschema", &schema, &|it| it == schema),
-            ("ce_source", "//PREFIX/NAME", &|it| it.starts_with("//")),
-            ("ce_installation", "a UUID", &|it| {
-                it.is_empty() || is_uuid(it)
-            }),
-            ("ce_aggregatetype", "a name", &|it| !it.is_empty()),
-            ("ce_subject", "the record's key", &|it| {
-                !it.is_empty() && it == event.key
-            }),
-            (VERSION, "a number", &|it| it.parse::<i64>().is_ok()),
-            ("ce_time", "a time in RFC 3339", &is_time),
-            (CORRELATION_ID_HEADER, SAGA_ID_HEADER, &|it| it == saga_id),
-            (OUTCOME_HEADER, "final or info", &|it| {
-                it == FINAL || it == INFO
-            }),
-        ];
-        if let Some((header, expected, _)) = rules
-            .iter()
-            .find(|(header, _, is_valid)| !is_valid(event.header(header)))
-        {
-            return Err(format!(
-                "{header} of {name} is {:?}, not {expected}",
-                event.header(header)
-            ));
-        }
+fn listed(reply: &Reply<'_>) -> Result<(), String> {
+    let (command, event_type) = (reply.sent.command, reply.event.event_type());
+    let (package, name) = (reply.role.aggregate.package(), short_name(event_type));
+    if event_type != format!("{package}.{name}") || !command.replies.contains(&name) {
+        let listed = command.replies.join(", ");
+        return Err(format!("{event_type:?} is none of {listed} in {package}"));
     }
-    seen(events)
+    let expected = if command.is_progress(name) {
+        INFO
+    } else {
+        FINAL
+    };
+    expect(
+        reply,
+        OUTCOME_HEADER,
+        reply.event.header(OUTCOME_HEADER),
+        expected,
+    )
 }
 
-fn versions(_: &[Outcome], events: &[Event]) -> Result<(), String> {
-    let (mut latest, mut ids) = (BTreeMap::new(), BTreeSet::new());
-    for event in events.iter().filter(|it| ids.insert(it.header("ce_id"))) {
-        let (key, version) = (&event.key, event.header(VERSION));
-        let (partition, next) = latest.entry(key).or_insert((event.partition, 0));
-        *next += 1;
-        if *partition != event.partition {
-            return Err(format!("the events of {key} are in several partitions"));
-        }
-        if version != next.to_string() {
-            return Err(format!("event {next} of {key} has the version {version:?}"));
+fn headers(reply: &Reply<'_>) -> Result<(), String> {
+    let Reply {
+        role, sent, event, ..
+    } = reply;
+    let is_own = role.aggregate == Aggregate::Command;
+    let is_uuid = |value: &str| Uuid::try_parse(value).is_ok();
+    let is_utc = |value: &str| {
+        OffsetDateTime::parse(value, &Rfc3339).is_ok_and(|time| time.offset().is_utc())
+    };
+    let is_trace = |value: &str| {
+        value.split('-').map(str::len).eq([2, 32, 16, 2])
+            && value
+                .chars()
+                .all(|letter| matches!(letter, '0'..='9' | 'a'..='f' | '-'))
+    };
+    let schema = format!("urn:tercet:schema:{}", event.event_type());
+    let source = format!("//tercet/{}", role.name);
+    let values = [
+        ("ce_specversion", "1.0"),
+        ("content-type", "application/json"),
+        ("ce_dataschema", &schema),
+        ("ce_aggregatetype", role.aggregate.name()),
+        ("ce_subject", &event.key),
+        (SAGA_ID_HEADER, &sent.context.saga_id),
+        (CORRELATION_ID_HEADER, &sent.context.saga_id),
+        (COMMAND_ID_HEADER, &sent.context.command_id),
+    ];
+    for (header, expected) in values
+        .into_iter()
+        .chain((!is_own).then_some(("ce_source", &*source)))
+    {
+        expect(reply, header, event.header(header), expected)?;
+    }
+    let forms: [HeaderRule<'_>; 7] = [
+        ("ce_id", "a UUID", &is_uuid),
+        ("ce_source", "//PREFIX/NAME", &|value| {
+            value.starts_with("//")
+        }),
+        ("ce_installation", "a UUID", &|value| {
+            is_uuid(value) || (is_own && value.is_empty())
+        }),
+        (VERSION, "a number", &|value| value.parse::<i64>().is_ok()),
+        ("ce_time", "a time in RFC 3339, in UTC", &is_utc),
+        (OUTCOME_HEADER, "final or info", &|value| {
+            value == FINAL || value == INFO
+        }),
+        ("traceparent", "a W3C trace context", &|value| {
+            value.is_empty() || is_trace(value)
+        }),
+    ];
+    for (header, expected, is_valid) in forms {
+        if !is_valid(event.header(header)) {
+            return Err(mismatch(reply, header, event.header(header), expected));
         }
     }
-    seen(events)
+    Ok(())
 }
 
-fn seen(events: &[Event]) -> Result<(), String> {
-    (!events.is_empty())
-        .then_some(())
-        .ok_or_else(|| "no event came".to_owned())
+fn key(reply: &Reply<'_>) -> Result<(), String> {
+    let expected = match reply.role.aggregate {
+        Aggregate::Reservation | Aggregate::Payment => &reply.sent.request.aggregate_id,
+        Aggregate::Command => &reply.sent.context.command_id,
+    };
+    expect(reply, "the key", &reply.event.key, expected)
+}
+
+fn version(reply: &Reply<'_>) -> Result<(), String> {
+    let expected = reply.event.number.to_string();
+    expect(reply, VERSION, reply.event.header(VERSION), &expected)
+}
+
+fn partition(reply: &Reply<'_>) -> Result<(), String> {
+    let expected = partition_of(&reply.event.key, reply.partitions).to_string();
+    expect(
+        reply,
+        "the partition",
+        &reply.event.partition.to_string(),
+        &expected,
+    )
+}
+
+fn expect(reply: &Reply<'_>, what: &str, found: &str, expected: &str) -> Result<(), String> {
+    if found == expected {
+        return Ok(());
+    }
+    Err(mismatch(reply, what, found, expected))
+}
+
+fn mismatch(reply: &Reply<'_>, what: &str, found: &str, expected: &str) -> String {
+    let name = short_name(reply.event.event_type());
+    format!("{what} of {name} is {found:?}, not {expected}")
 }
