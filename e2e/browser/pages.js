@@ -11,7 +11,7 @@ Operator.run(async (me, scene, open) => {
   await afterTheSale(me, scene);
   await products(me, scene, await open());
   await messages(me, scene);
-  await bulkJobs(me);
+  await bulkJobs(me, scene);
   await withoutJavaScript(await open({ javaScriptEnabled: false }));
 
   await me.press("Orders", "nav");
@@ -75,7 +75,7 @@ async function sagas(me, { hostile, stuck, waiting }, other) {
   await other.inspect("retry-changed", "it has changed since you looked");
 
   await me.press("Close as cancelled");
-  await me.inspect("close", "Money kept\n10.00 EUR", "Settle it first");
+  await me.inspect("close", "Money kept\n10.00 EUR", "will not run: the undo of charge-payment", "Settle it first");
   await me.confirm("Close the saga", stuck[0]);
   await me.reads(DONE, "FAILED");
   await me.visit(`/actions/retry-saga?id=${stuck[0]}`);
@@ -219,7 +219,15 @@ async function messages(me, { hostile }) {
   await me.reads(DONE, "No quarantined events");
 }
 
-async function bulkJobs(me) {
+async function bulkJobs(me, { url, stuck }) {
+  // A job cannot select by order, and must not take all stuck sagas instead.
+  await me.visit(`/sagas?stuck=on&subject=${stuck[1]}`);
+  await me.reads(stuck[1]);
+  assert.doesNotMatch(await me.text(), new RegExp(`Retry all|${stuck[2]}`));
+  const form = { action: "ACTION_RETRY", limit: "9", stuck: "on", subject: stuck[1] };
+  const refused = await me.page.request.post("/bulk-jobs", { form, headers: { origin: url } });
+  assert.match(await refused.text(), /cannot select by order or version/);
+
   await me.visit("/sagas?stuck=on");
   await me.type("At most", "3");
   await me.press("Retry all");

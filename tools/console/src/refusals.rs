@@ -1,24 +1,78 @@
 //! Why the service would refuse an action on a saga, for buttons and previews.
+//!
+//! An orchestrator of an earlier release sends no outline. What cannot be known without one is offered, and the
+//! orchestrator decides.
 
-use tercet_client::view::SagaView;
+use tercet_client::{stuck::is_unrunnable, view::WholeSagaView};
 use tercet_contracts::saga::v1::saga::Status;
 use tercet_order_model::saga::StepInfo;
 
-pub(crate) fn retry_refusal(saga: &SagaView) -> Option<&'static str> {
-    (!saga.is_live()).then_some("The saga is finished.")
+pub(crate) fn retry_refusal(whole: &WholeSagaView) -> Option<&'static str> {
+    (!whole.saga.is_live()).then_some("The saga is finished.")
 }
 
-/// At a step of another program or version, the service decides.
-pub(crate) fn compensate_refusal(saga: &SagaView) -> Option<&'static str> {
+pub(crate) fn compensate_refusal(whole: &WholeSagaView) -> Option<&'static str> {
+    let saga = &whole.saga;
     let is_compensating = saga.status() == Status::Compensating;
-    let is_at_pivot = saga.is_of_an_order()
-        && StepInfo::find(&saga.step).is_some_and(|step| !step.is_before_pivot());
-    retry_refusal(saga)
+    let is_at_pivot = match &whole.outline {
+        Some(outline) => !outline.can_compensate,
+        None => saga.is_of_an_order() && has_order_reached_pivot(&saga.step),
+    };
+    change_refusal(whole)
         .or(is_compensating.then_some("The saga is being compensated already."))
         .or(is_at_pivot.then_some("The saga has reached its pivot, and can only go forward."))
 }
 
-pub(crate) fn close_refusal(saga: &SagaView) -> Option<&'static str> {
-    let is_not_stuck = saga.stuck_reason.is_empty();
-    retry_refusal(saga).or(is_not_stuck.then_some("The saga is not stuck, and may still finish."))
+/// `false` at a step that only another version of the program has.
+pub(crate) fn has_order_reached_pivot(step: &str) -> bool {
+    StepInfo::find(step).is_some_and(|step| !step.is_before_pivot())
+}
+
+pub(crate) fn skip_refusal(whole: &WholeSagaView) -> Option<&'static str> {
+    let can_skip = (whole.outline.as_ref()).is_some_and(|outline| outline.can_skip);
+    change_refusal(whole).or((!can_skip).then_some(
+        "Only a stuck step after the pivot can be skipped, and only if its orchestrator allows it.",
+    ))
+}
+
+pub(crate) fn close_refusal(whole: &WholeSagaView) -> Option<&'static str> {
+    let is_not_stuck = whole.saga.stuck_reason.is_empty();
+    change_refusal(whole).or(is_not_stuck.then_some("The saga is not stuck, and may still finish."))
+}
+
+/// Not for an order, which has its own rules for closing.
+pub(crate) fn close_as_undone_refusal(whole: &WholeSagaView) -> Option<&'static str> {
+    let is_past_pivot = whole.step().is_some_and(|step| step.class == "RETRIABLE");
+    close_refusal(whole)
+        .or(is_past_pivot.then_some("The saga's pivot is done, so it can only be closed as done."))
+}
+
+/// What prevents every action that needs the saga's definition.
+fn change_refusal(whole: &WholeSagaView) -> Option<&'static str> {
+    // A sleeping saga is not marked as stuck yet. But an orchestrator that sends data also sends an outline if it can.
+    let lacks_definition = whole.outline.is_none()
+        && (whole.data.is_some() || is_unrunnable(&whole.saga.stuck_reason));
+    retry_refusal(whole).or(lacks_definition
+        .then_some("The orchestrator lacks this version of the saga, or cannot read its row."))
+}
+
+#[cfg(test)]
+mod tests {
+    use tercet_contracts::{current::saga::v1 as pb, message};
+
+    use super::*;
+
+    #[test]
+    fn order_without_an_outline_is_compensated_only_before_its_pivot() {
+        for step in StepInfo::all() {
+            let saga = message!(pb::Saga {
+                kind: step.saga.to_owned(),
+                step: step.name.to_owned(),
+                status: Status::Running.into(),
+            });
+            let answer = message!(pb::GetSagaResponse { saga: Some(saga) });
+            let refusal = compensate_refusal(&WholeSagaView::new(answer).unwrap());
+            assert_eq!(refusal.is_none(), step.is_before_pivot(), "{step:?}");
+        }
+    }
 }

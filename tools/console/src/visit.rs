@@ -7,7 +7,7 @@ use axum::{
     http::{HeaderMap, HeaderName, Method, StatusCode, Uri, header::SET_COOKIE, request::Parts},
 };
 use clap::Args;
-use tercet_client::{admin::Remotes, failure::Failure};
+use tercet_client::{admin::Remotes, failure::Failure, view::SagaView};
 use tercet_connect::Secret;
 use url::form_urlencoded;
 
@@ -78,6 +78,11 @@ impl Visit {
 
     pub(crate) fn remotes_for(&self, token: &Secret) -> Remotes {
         remotes(&self.console, token, &Method::GET)
+    }
+
+    /// Whether the saga's subject is an order of the shop. Another orchestrator may use the same name for a kind.
+    pub(crate) fn is_order(&self, saga: &SagaView) -> bool {
+        !self.console.settings.has_only_sagas && saga.is_of_an_order()
     }
 
     /// A parameter; empty if it is missing.

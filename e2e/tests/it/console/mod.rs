@@ -3,9 +3,12 @@
 mod access;
 mod benchmark;
 mod drill;
+mod onboarding;
+mod own_saga;
 mod pages;
 mod playground;
 mod proxy;
+mod released_admin;
 mod search;
 
 use std::{
@@ -39,20 +42,24 @@ struct Console {
 impl Console {
     /// Its log is among the system's, which are searched for tokens and customer data.
     async fn start(fixture: &Fixture, more: &[(&str, String)]) -> Self {
-        let address = SocketAddr::from(([127, 0, 0, 1], free_port()));
         let mut variables = fixture.service_urls();
         variables.push(("PAYMENT_GATEWAY_URL".to_owned(), fixture.stripe.url.clone()));
-        variables.push(("CONSOLE_ADDR".to_owned(), address.to_string()));
         variables.extend(
             more.iter()
                 .map(|(name, value)| ((*name).to_owned(), value.clone())),
         );
+        Self::with(variables, fixture.stack.directory().join("console.log")).await
+    }
+
+    async fn with(mut variables: Vec<(String, String)>, log: PathBuf) -> Self {
+        let address = SocketAddr::from(([127, 0, 0, 1], free_port()));
+        variables.push(("CONSOLE_ADDR".to_owned(), address.to_string()));
         let mut process = Process::start(ProcessOptions {
             name: "console".to_owned(),
             program: program("tercet"),
             arguments: vec!["console".to_owned()],
             variables,
-            log: fixture.stack.directory().join("console.log"),
+            log,
             ready: Ready::Tcp(address),
         })
         .unwrap();

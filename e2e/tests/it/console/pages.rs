@@ -12,7 +12,7 @@ use tercet_testbed::eventually;
 use super::{Console, browser, counts, for_an_outage, stuck_orders};
 use crate::fixture::{self, Basket, Fixture, NEVER};
 
-const HOSTILE: &str =
+pub(super) const HOSTILE: &str =
     r#"</td><img src=x onerror=alert(1)>"'<script>alert(2)</script>{{7*7}}$(false)\"#;
 const ACTOR: &str = "Zoë <b>O'Hara";
 const KEY: &str = "cart/7+8&9";
@@ -220,7 +220,7 @@ enum AnyCommand {
 }
 
 /// A shell splits it into words, and `tercet` accepts them.
-fn assert_parses(command: &str) {
+pub(super) fn assert_parses(command: &str) {
     let script = format!("tercet() {{ printf '%s\\n' tercet \"$@\"; }}; {command}");
     let output = std::process::Command::new("sh")
         .args(["-c", &script])

@@ -31,6 +31,7 @@ impl Form<'_> {
         match name {
             "retry-saga" => sagas::retry(self).await,
             "compensate-saga" | "turn-back-saga" => sagas::compensate(self).await,
+            "skip-step" => sagas::skip(self).await,
             "close-saga" => sagas::close(self).await,
             "cancel-order" => orders::cancel(self).await,
             "claim-order" => after_sale::claim(self).await,

@@ -1,97 +1,115 @@
-//! Retry, compensate and close one saga.
+//! Retry, skip a step of, compensate and close one saga.
 
 use tercet_client::{
+    admin::End,
     call,
     failure::Failure,
-    remote::required,
-    view::{PaymentView, SagaView, money},
+    view::{PaymentView, SagaView, WholeSagaView, money},
 };
 use tercet_contracts::{
-    inventory::v1::reservation::State as Reservation,
-    payment::v1::payment::State as Payment,
-    saga::v1::{self as pb, close_saga_request::OrderEnd},
+    inventory::v1::reservation::State as Reservation, payment::v1::payment::State as Payment,
+    saga::v1 as pb,
 };
 
 use super::{Form, Plan, payments::kept_minor};
 use crate::{
     command::Command,
     pages::{optional, orders, payments},
-    refusals::{close_refusal, compensate_refusal, retry_refusal},
+    refusals::{
+        close_as_undone_refusal, close_refusal, compensate_refusal, retry_refusal, skip_refusal,
+    },
 };
 
 pub(super) async fn retry<'a>(form: &'a Form<'a>) -> Result<Plan<'a>, Failure> {
-    let (saga, saga_id, wish) = fetch(form).await?;
-    let call = async move {
-        call!(
-            form.visit.remotes.order,
-            sagas.retry_saga,
-            pb::RetrySagaRequest { saga_id, wish }
-        )
-        .await
+    let (whole, saga_id, wish) = fetch(form).await?;
+    let request = pb::RetrySagaRequest {
+        saga_id,
+        wish: Some(wish),
     };
+    let call = async move { call!(form.visit.remotes.order, sagas.retry_saga, request).await };
     Ok(Plan {
         effect: "Sends the saga's outstanding command again now. It takes effect at most once."
             .into(),
-        refusal: retry_refusal(&saga),
-        ..plan(&saga, "Retry the saga", "saga retry", call)
+        refusal: retry_refusal(&whole),
+        ..plan(form, &whole, "Retry the saga", "saga retry", call)
+    })
+}
+
+pub(super) async fn skip<'a>(form: &'a Form<'a>) -> Result<Plan<'a>, Failure> {
+    let (whole, saga_id, wish) = fetch(form).await?;
+    let call = form.visit.remotes.order.skip_step(saga_id, wish);
+    let step = &whole.saga.step;
+    Ok(Plan {
+        effect: format!(
+            "Continues the saga after {step}, without a result of that step. Its command is not sent again, but may still take effect unless it was refused. This cannot be undone."
+        ),
+        refusal: skip_refusal(&whole),
+        confirmation: Some(step.clone()),
+        ..plan(form, &whole, "Skip the step", "saga skip", call)
     })
 }
 
 pub(super) async fn compensate<'a>(form: &'a Form<'a>) -> Result<Plan<'a>, Failure> {
-    let (saga, saga_id, wish) = fetch(form).await?;
-    let request = pb::TurnBackSagaRequest { saga_id, wish };
+    let (whole, saga_id, wish) = fetch(form).await?;
+    let request = pb::TurnBackSagaRequest {
+        saga_id,
+        wish: Some(wish),
+    };
     let call = async move { call!(form.visit.remotes.order, sagas.turn_back_saga, request).await };
-    let effect = if saga.is_of_an_order() {
+    let effect = if form.visit.is_order(&whole.saga) {
         "Compensates the saga: any charge is refunded, the stock is released, and the order is cancelled."
     } else {
         "Compensates the saga: its steps are undone, the last one first."
     };
     Ok(Plan {
         effect: effect.into(),
-        refusal: compensate_refusal(&saga),
-        ..plan(&saga, "Compensate the saga", "saga compensate", call)
+        refusal: compensate_refusal(&whole),
+        ..plan(form, &whole, "Compensate the saga", "saga compensate", call)
+    })
+}
+
+pub(super) async fn close<'a>(form: &'a Form<'a>) -> Result<Plan<'a>, Failure> {
+    let end = match form.value {
+        "done" | "confirmed" => End::Done,
+        "undone" | "cancelled" => End::Undone,
+        _ => return Err(Failure::usage("the saga must end as done or as undone")),
+    };
+    let (whole, saga_id, wish) = fetch(form).await?;
+    let call = form.visit.remotes.order.close_saga(saga_id, wish, end);
+    let mut plan = plan(form, &whole, "Close the saga", "saga close", call);
+    plan.refusal = close_refusal(&whole);
+    let not_run = whole.close_warning(end);
+    let (saga, is_order) = (&whole.saga, form.visit.is_order(&whole.saga));
+    if is_order && !tercet_order_model::saga::is_returning(&saga.kind) {
+        return close_order(form, saga, end, not_run, plan).await;
+    }
+    // A return can only be closed as done.
+    let end = if is_order || end == End::Done {
+        "done"
+    } else {
+        plan.refusal = close_as_undone_refusal(&whole);
+        "undone"
+    };
+    let check = format!("First make sure at its participants that the steps are {end}.");
+    Ok(Plan {
+        effect: format!(
+            "Ends the saga as FAILED, and treats its steps as {end}. No further command is sent. This cannot be undone."
+        ),
+        warning: warning([not_run, Some(check)]),
+        confirmation: Some(saga.saga_id.clone()),
+        command: plan.command.option("as", end),
+        ..plan
     })
 }
 
 /// Shows money and stock, because closing settles neither. So it needs both participants.
-pub(super) async fn close<'a>(form: &'a Form<'a>) -> Result<Plan<'a>, Failure> {
-    let end = match form.value {
-        "confirmed" => OrderEnd::Confirmed,
-        "cancelled" => OrderEnd::Cancelled,
-        _ => {
-            return Err(Failure::usage(
-                "the order must end as confirmed or as cancelled",
-            ));
-        }
-    };
-    let (saga, saga_id, wish) = fetch(form).await?;
-    let request = pb::CloseSagaRequest {
-        saga_id,
-        wish,
-        order_end: end.into(),
-    };
-    let call = async move { call!(form.visit.remotes.order, sagas.close_saga, request).await };
-    let mut plan = plan(&saga, "Close the saga", "saga close", call);
-    let is_return = tercet_order_model::saga::is_returning(&saga.kind);
-    if is_return || !saga.is_of_an_order() {
-        let end = if is_return || end == OrderEnd::Confirmed {
-            "done"
-        } else {
-            "undone"
-        };
-        return Ok(Plan {
-            effect: format!(
-                "Ends the saga as FAILED, and treats its steps as {end}. No further command is sent. This cannot be undone."
-            ),
-            warning: Some(format!(
-                "First make sure at its participants that the steps are {end}."
-            )),
-            refusal: close_refusal(&saga),
-            confirmation: Some(saga.saga_id),
-            command: plan.command.option("as", end),
-            ..plan
-        });
-    }
+async fn close_order<'a>(
+    form: &Form<'_>,
+    saga: &SagaView,
+    end: End,
+    not_run: Option<String>,
+    mut plan: Plan<'a>,
+) -> Result<Plan<'a>, Failure> {
     let order = orders::fetch(form.visit, &saga.order_id).await?;
     let payment = optional(payments::fetch(form.visit, &order.payment_id).await)?;
     let payment = payment.map(|it| it.payment);
@@ -104,23 +122,30 @@ pub(super) async fn close<'a>(form: &'a Form<'a>) -> Result<Plan<'a>, Failure> {
         ("Money kept", money(kept, &order.currency)),
         ("Reservation", or_none(stock.map(orders::reservation_name))),
     ]);
-    let value = form.value;
+    let value = match end {
+        End::Done => "confirmed",
+        End::Undone => "cancelled",
+    };
+    let unsettled = format!("Money or stock is not what a {value} order needs. Settle it first.");
     Ok(Plan {
         effect: format!(
             "Ends the saga as FAILED and the order as {value}. No further command is sent. This cannot be undone."
         ),
-        warning: (!is_settled)
-            .then(|| format!("Money or stock is not what a {value} order needs. Settle it first.")),
-        refusal: close_refusal(&saga),
-        confirmation: Some(saga.order_id),
+        warning: warning([not_run, (!is_settled).then_some(unsettled)]),
+        confirmation: Some(saga.order_id.clone()),
         command: plan.command.option("order", value),
         ..plan
     })
 }
 
+fn warning(sentences: [Option<String>; 2]) -> Option<String> {
+    let sentences = sentences.into_iter().flatten();
+    sentences.reduce(|first, second| format!("{first} {second}"))
+}
+
 /// Whether money and stock are as an order with this end needs them.
-fn is_settled(end: OrderEnd, payment: Option<Payment>, stock: Option<Reservation>) -> bool {
-    if end == OrderEnd::Confirmed {
+fn is_settled(end: End, payment: Option<Payment>, stock: Option<Reservation>) -> bool {
+    if end == End::Done {
         return payment == Some(Payment::Charged) && stock == Some(Reservation::Committed);
     }
     let unpaid = [Payment::Declined, Payment::Voided, Payment::Refunded];
@@ -133,27 +158,26 @@ fn is_settled(end: OrderEnd, payment: Option<Payment>, stock: Option<Reservation
     payment.is_none_or(|it| unpaid.contains(&it)) && stock.is_none_or(|it| unsold.contains(&it))
 }
 
-async fn fetch(form: &Form<'_>) -> Result<(SagaView, String, Option<pb::Wish>), Failure> {
-    let request = pb::GetSagaRequest {
-        saga_id: form.id.to_owned(),
-    };
-    let answer = call!(form.visit.remotes.order, sagas.get_saga, request).await?;
-    let saga = SagaView::from(required(answer.saga, "saga")?);
+/// The form's id may be a subject's, whose latest saga can change. So the call gets the id of the saga that is shown.
+async fn fetch(form: &Form<'_>) -> Result<(WholeSagaView, String, pb::Wish), Failure> {
+    let whole = form.visit.remotes.order.saga(form.id).await?;
     let wish = pb::Wish {
         actor: form.actor.clone(),
         reason: form.reason.clone(),
-        expected_version: saga.version,
+        expected_version: whole.saga.version,
     };
-    let saga_id = saga.saga_id.clone();
-    Ok((saga, saga_id, Some(wish)))
+    let saga_id = whole.saga.saga_id.clone();
+    Ok((whole, saga_id, wish))
 }
 
 fn plan<'a, T>(
-    saga: &SagaView,
+    form: &Form<'_>,
+    whole: &WholeSagaView,
     title: &'static str,
     command: &'static str,
     call: impl Future<Output = Result<T, Failure>> + Send + 'a,
 ) -> Plan<'a> {
+    let saga = &whole.saga;
     let SagaView {
         status,
         command_id,
@@ -162,20 +186,28 @@ fn plan<'a, T>(
         ..
     } = saga;
     let command = Command::new(command).argument(&saga.saga_id);
-    let (subject, back) = if saga.is_of_an_order() {
+    let (subject, back) = if form.visit.is_order(saga) {
         ("Order", format!("/orders/{}", saga.order_id))
     } else {
         ("Subject", format!("/sagas/{}", saga.saga_id))
     };
     Plan {
         facts: vec![
-            (subject, saga.order_id.clone()),
+            (subject, saga.subject_id().to_owned()),
             ("Saga", format!("{}, {status}", saga.kind)),
             (
                 "Step",
                 format!("{} {}", saga.step, saga.direction.to_lowercase()),
             ),
-            ("Stuck reason", stuck_reason.clone()),
+            ("Stuck reason", whole.stuck_cause.clone()),
+            (
+                "Last error",
+                whole
+                    .last_errors
+                    .get(&saga.step)
+                    .cloned()
+                    .unwrap_or_default(),
+            ),
             ("Waiting reason", saga.waiting_reason.clone()),
         ],
         // Not the version: it rises whenever a timer resends the command, also while a reason is typed.

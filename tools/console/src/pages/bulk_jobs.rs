@@ -3,7 +3,7 @@
 use axum::{extract::Path, response::Redirect};
 use serde_json::json;
 use tercet_client::{
-    admin::{DeadLetterFilter, SagaFilter},
+    admin::{DeadLetterFilter, SagaSearch},
     call,
     failure::Failure,
     ids,
@@ -44,7 +44,11 @@ pub(crate) async fn prepare(visit: Visit) -> Answer<Redirect> {
     if action == Action::Redrive {
         request.dead_letters = Some(visit.options::<DeadLetterFilter>(unused)?.into());
     } else {
-        request.sagas = Some(visit.options::<SagaFilter>(unused)?.into());
+        let search = visit.options::<SagaSearch>(unused)?;
+        if !search.fits_a_bulk_job() {
+            return Err(Failure::usage("a bulk job cannot select by order or version").into());
+        }
+        request.sagas = Some(search.filter.into());
     }
     call!(visit.remotes.order, bulk_jobs.prepare_bulk_job, request).await?;
     Ok(Redirect::to(&format!("/bulk-jobs/{id}")))

@@ -8,6 +8,7 @@ pub(crate) mod overview;
 pub(crate) mod payments;
 pub(crate) mod playground;
 pub(crate) mod products;
+mod saga_card;
 pub(crate) mod sagas;
 pub(crate) mod sign_in;
 pub(crate) mod stock;

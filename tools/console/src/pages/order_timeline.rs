@@ -10,23 +10,23 @@ use tercet_client::{
     screen::Tone,
     service::Service,
     timeline::{Form, Moment, Timeline, TimelineBuilder, Who},
-    view::timestamp,
+    view::{WholeSagaView, timestamp},
 };
 use tercet_contracts::{
     admin::v1::{AuditEntry, EventHeaders, ListEventHeadersRequest},
     order::v1::HistoryEvent,
     payment::v1::GatewayCall,
-    saga::v1::{Direction, GetSagaResponse},
     wkt::Timestamp,
 };
-use time::OffsetDateTime;
+use tercet_saga::Direction;
+use time::{OffsetDateTime, format_description::well_known::Rfc3339};
 
 use super::keep;
 use crate::visit::Visit;
 
 /// What the services have stored about an order.
 pub(super) struct Records<'a> {
-    pub(super) sagas: &'a [GetSagaResponse],
+    pub(super) sagas: &'a [WholeSagaView],
     pub(super) events: &'a [HistoryEvent],
     pub(super) headers: &'a [EventHeaders],
     pub(super) calls: &'a [GatewayCall],
@@ -111,8 +111,9 @@ impl Records<'_> {
             }
         }
         for it in self.sagas.iter().flat_map(|it| &it.log) {
-            if let Some(at) = time(it.time) {
-                let is_undo = it.direction() == Direction::Backward;
+            if let Ok(at) = OffsetDateTime::parse(it.time.as_deref().unwrap_or_default(), &Rfc3339)
+            {
+                let is_undo = it.direction == Direction::Backward.as_str();
                 timeline.add_saga_entry(at, &it.entry, (&it.step, is_undo), &it.detail);
             }
         }

@@ -17,24 +17,21 @@ use tercet_contracts::{
     admin::v1::{AuditEntry, ListAuditEntriesRequest},
     inventory::v1::{GetReservationRequest, reservation},
     order::v1 as pb,
-    payment::v1::{GatewayCall, GetPaymentRequest, GetPaymentResponse},
-    saga::v1::{Direction, GetSagaRequest, GetSagaResponse},
+    payment::v1::{GetPaymentRequest, GetPaymentResponse},
 };
-use tercet_order_model::saga::StepInfo;
 use tercet_payment_model::SHOWN_CALLS_MAX;
+use tercet_saga::Direction;
 use tercet_service_kit::clock::{Clock as _, SystemClock};
 use time::{OffsetDateTime, format_description::well_known::Rfc3339};
 
 use super::{
     keep, optional,
     order_timeline::{Records, fetch_headers},
-    views,
+    saga_card, views,
 };
 use crate::{
     command::Command,
     page::{Answer, Page},
-    pictures::{lanes, outline::Outline, steps},
-    refusals::{close_refusal, compensate_refusal},
     visit::Visit,
 };
 
@@ -70,9 +67,7 @@ pub(crate) async fn show(visit: Visit, Path(id): Path<String>) -> Answer {
     let whole = CheckoutView::fetch(&visit.remotes.order, id.clone()).await?;
     let (order, remotes) = (&whole.order, &visit.remotes);
 
-    let get_saga = |saga_id| async {
-        optional(call!(remotes.order, sagas.get_saga, GetSagaRequest { saga_id }).await)
-    };
+    let get_saga = |id: String| async move { optional(remotes.order.saga(&id).await) };
     let (payment_id, mut failures) = (order.payment_id.clone(), Vec::new());
     let history = async {
         let request = pb::GetOrderHistoryRequest { order_id: id };
@@ -121,7 +116,8 @@ pub(crate) async fn show(visit: Visit, Path(id): Path<String>) -> Answer {
         "customer": customer,
         "basket": order.basket(),
         "because": order.cancel_reason.as_ref().map(CancelView::sentence),
-        "sagas": sagas.iter().rev().filter_map(|it| saga(&visit, it, records.calls, is_captured)).collect::<Vec<_>>(),
+        "sagas": sagas.iter().rev().map(|whole| saga_card::of(&visit, whole, Some(records.calls))).collect::<Vec<_>>(),
+        "remedies": sagas.iter().rev().filter_map(|whole| remedy(&whole.saga, is_captured)).collect::<Vec<_>>(),
         "timeline": records.rows(&customer),
         "shown_calls": (records.calls.len() >= SHOWN_CALLS_MAX.into()).then_some(SHOWN_CALLS_MAX),
         "payment": payment.map(|it| json!({ "found": it.map(PaymentDetails::from) })),
@@ -162,38 +158,15 @@ fn customer(visit: &Visit, id: &str) -> String {
     }
 }
 
-fn saga(
-    visit: &Visit,
-    answer: &GetSagaResponse,
-    calls: &[GatewayCall],
-    is_captured: bool,
-) -> Option<Value> {
-    let saga = answer.saga.as_ref()?;
-    let view = SagaView::from(saga.clone());
-    let jaeger = visit.console.settings.jaeger_url.trim_end_matches('/');
-    let program =
-        StepInfo::find(&saga.step).map_or("its participant", |it| it.service.facts().program);
-    let is_backward = saga.direction() == Direction::Backward;
-    let remedy = || {
-        stuck::remedy_by_capture(
-            &saga.saga_id,
-            &saga.stuck_reason,
-            is_backward,
-            program,
-            is_captured,
-        )
-    };
-    let outline = Outline::of_order(&view);
-    let log = views(answer.log.clone());
-    Some(json!({
-        "compensate_refusal": compensate_refusal(&view),
-        "close_refusal": close_refusal(&view),
-        "remedy": (!saga.stuck_reason.is_empty()).then(remedy),
-        "trace_url": (!saga.trace_id.is_empty()).then(|| format!("{jaeger}/trace/{}", saga.trace_id)),
-        "steps": steps::of(&view, &log, &outline),
-        "lanes": lanes::of(&view, &log, &outline, Some(calls), SystemClock.now()),
-        "saga": view,
-    }))
+/// `None` unless the saga is stuck.
+fn remedy(saga: &SagaView, is_captured: bool) -> Option<Value> {
+    let (id, reason) = (&saga.saga_id, &saga.stuck_reason);
+    let step = (
+        saga.step.as_str(),
+        saga.direction == Direction::Backward.as_str(),
+    );
+    let remedy = || stuck::remedy_of_order(id, reason, step, is_captured);
+    (!reason.is_empty()).then(|| json!({ "saga": saga, "remedy": remedy() }))
 }
 
 pub(crate) async fn fetch(visit: &Visit, id: &str) -> Result<OrderView, Failure> {

@@ -1,85 +1,103 @@
-//! The stuck groups, the sagas that a filter selects, and one saga without its order.
+//! The stuck groups, the live versions, the sagas that a filter selects, and one saga without its order.
 
 use axum::{extract::Path, response::Redirect};
-use serde_json::json;
+use serde_json::{Value, json};
 use tercet_client::{
-    admin::SagaFilter,
+    admin::SagaSearch,
     call,
-    remote::required,
-    view::{InterventionView, SagaLogView, SagaView, StuckGroupView},
+    failure::Failure,
+    id_forms::{self, Id},
+    view::StuckGroupView,
 };
 use tercet_contracts::saga::v1 as pb;
 
-use super::views;
+use super::{saga_card, views};
 use crate::{
     command::Command,
     page::{Answer, Page},
-    refusals::{close_refusal, compensate_refusal},
-    visit::{Visit, encode},
+    refusals::{close_as_undone_refusal, has_order_reached_pivot},
+    visit::Visit,
 };
 
-pub(crate) async fn list(visit: Visit) -> Answer {
+pub(crate) async fn list(visit: Visit) -> Page {
+    match selection(&visit).await {
+        Ok((data, command)) => Page::new("sagas.html", data).command(&command),
+        // With its form, so that a mistake can be corrected.
+        Err(failure) => Page::new("sagas.html", json!({})).failed(failure),
+    }
+}
+
+async fn selection(visit: &Visit) -> Result<(Value, Command), Failure> {
     let mut command = Command::new("saga list");
-    let filter = match visit.options::<SagaFilter>(&mut command) {
-        Ok(filter) => pb::SagaFilter::from(filter),
-        // With its form, so that the mistake can be corrected.
-        Err(failure) => return Ok(Page::new("sagas.html", json!({})).failed(failure)),
-    };
+    let search = visit.options::<SagaSearch>(&mut command)?;
+    let filter = pb::SagaFilter::from(search.filter.clone());
     // Who has waited longest comes first.
     let oldest_first = filter.stuck_only || !filter.stuck_reason.is_empty();
     if oldest_first {
         command = command.flag("oldest-first");
     }
     let has_finished_only = filter.status() > pb::saga::Status::Compensating;
-    let can_retry = filter != pb::SagaFilter::default() && !has_finished_only;
+    let can_retry =
+        filter != pb::SagaFilter::default() && !has_finished_only && search.fits_a_bulk_job();
     let is_backward = filter.status() == pb::saga::Status::Compensating
         || filter.direction() == pb::Direction::Backward;
-    let search = pb::SearchSagasRequest {
-        page_size: 0,
-        page_token: visit.get("page").to_owned(),
-        filter: Some(filter),
-        oldest_first,
-    };
     let remote = &visit.remotes.order;
-    let (page, stuck) = tokio::try_join!(
-        call!(remote, sagas.search_sagas, search),
+    let versions = async {
+        match remote.live_versions().await {
+            // An orchestrator of an earlier release.
+            Err(failure) if failure.has_reason("UNIMPLEMENTED") => Ok(None),
+            versions => versions.map(Some),
+        }
+    };
+    let ((sagas, next), stuck, versions) = tokio::try_join!(
+        remote.search_sagas(&search, oldest_first, 0, visit.get("page").to_owned()),
         call!(
             remote,
             sagas.list_stuck_groups,
             pb::ListStuckGroupsRequest {}
         ),
+        versions,
     )?;
+    // Bulk jobs are only for orders. Of the sagas on other pages, only the filter's step is known.
+    let is_whole_list = next.is_empty() && visit.get("page").is_empty();
+    let all_reached_pivot = has_order_reached_pivot(&filter.step)
+        || is_whole_list && sagas.iter().all(|saga| has_order_reached_pivot(&saga.step));
     let data = json!({
         "groups": views::<StuckGroupView, _>(stuck.groups),
-        "sagas": views::<SagaView, _>(page.sagas),
+        "versions": versions,
+        "sagas": sagas,
         "oldest_first": oldest_first,
         "can_retry": can_retry,
-        "can_compensate": can_retry && !is_backward,
-        "next": visit.link_with("page", &page.next_page_token),
+        "can_compensate": can_retry && !is_backward && !all_reached_pivot,
+        "next": visit.link_with("page", &next),
     });
-    Ok(Page::new("sagas.html", data).command(&command))
+    Ok((data, command))
 }
 
 /// By its own id or its subject's.
-pub(crate) async fn show(visit: Visit, Path(saga_id): Path<String>) -> Answer {
-    let found = call!(
-        visit.remotes.order,
-        sagas.get_saga,
-        pb::GetSagaRequest { saga_id }
-    )
-    .await?;
-    let saga = SagaView::from(required(found.saga, "saga")?);
+pub(crate) async fn show(visit: Visit, Path(id): Path<String>) -> Answer {
+    let whole = visit.remotes.order.saga(&id).await?;
     let data = json!({
-        "saga": saga,
-        "is_live": saga.is_live(),
-        "compensate_refusal": compensate_refusal(&saga),
-        "close_refusal": close_refusal(&saga),
-        "log": views::<SagaLogView, _>(found.log),
-        "interventions": views::<InterventionView, _>(found.interventions),
+        "entry": saga_card::of(&visit, &whole, None),
+        "sentence": whole.sentence,
+        "advice": whole.advice,
+        "data": whole.data.as_ref().and_then(saga_card::indented),
+        "is_live": whole.saga.is_live(),
+        "undone_refusal": close_as_undone_refusal(&whole).filter(|_| !visit.is_order(&whole.saga)),
+        // An orchestrator of an earlier release sends neither.
+        "can_select_subject": whole.outline.is_some() || whole.data.is_some(),
+        "log": whole.log,
+        "interventions": whole.interventions,
     });
-    Ok(Page::new("saga.html", data).command(&Command::new("saga show").argument(&saga.saga_id)))
+    let command = Command::new("saga show").argument(&whole.saga.saga_id);
+    Ok(Page::new("saga.html", data).command(&command))
 }
 
-pub(crate) async fn search(visit: Visit) -> Redirect {
-    Redirect::to(&format!("/sagas/{}", encode(visit.get("q").trim())))
+pub(crate) async fn search(visit: Visit) -> Answer<Redirect> {
+    match id_forms::parse(visit.get("q")).0 {
+        Id::Uuid(id, _) | Id::Command(id) => Ok(Redirect::to(&format!("/sagas/{id}"))),
+        Id::Gateway(_) | Id::Key => {
+            Err(Failure::usage("enter the id of a saga, of its subject or of a command").into())
+        }
+    }
 }

@@ -11,7 +11,7 @@ use tercet_payment_model::{CallFailure, SHOWN_CALLS_MAX};
 use tercet_saga::Entry;
 use time::{OffsetDateTime, format_description::well_known::Rfc3339};
 
-use super::{outline::Outline, percent};
+use super::{STEP_SKIPPED, outline::Outline, percent, shortened, step_lines};
 
 const CARD_PROCESSOR: &str = "card processor";
 /// The payment database has another clock.
@@ -61,7 +61,7 @@ pub(crate) fn of(
 
     let mut bars = vec![Bar::new(
         outline.orchestrator,
-        format!("saga {}", saga.kind),
+        format!("saga {}", shortened(&saga.kind)),
         0.0,
     )];
     bars.extend(commands(log, outline, offset));
@@ -89,18 +89,25 @@ fn commands<'a>(
     offset: impl Fn(Option<&str>) -> f64,
 ) -> Vec<Bar<'a>> {
     let mut bars = Vec::<Bar<'_>>::new();
-    for it in log {
+    for it in step_lines(log) {
+        let at = offset(it.time.as_deref());
+        if let Some(bar) = bars.last_mut().filter(|_| it.entry == STEP_SKIPPED) {
+            bar.finish(at, Some("skipped"));
+        }
         let (Ok(entry), Some(step)) = (it.entry.parse(), outline.step(&it.step)) else {
             continue;
         };
-        let at = offset(it.time.as_deref());
         if matches!(entry, Entry::StepStarted | Entry::UndoStarted) {
             let undo = if entry == Entry::UndoStarted {
                 "undo "
             } else {
                 ""
             };
-            bars.push(Bar::new(step.lane, format!("{undo}{}", step.name), at));
+            bars.push(Bar::new(
+                step.lane,
+                format!("{undo}{}", shortened(step.name)),
+                at,
+            ));
         } else if let Some(bar) = bars.last_mut().filter(|it| it.end.is_none()) {
             match entry {
                 Entry::AskedAgain | Entry::Retried => {
@@ -110,6 +117,7 @@ fn commands<'a>(
                 Entry::StepSucceeded | Entry::UndoSucceeded => bar.finish(at, None),
                 Entry::StepRefused => bar.finish(at, Some("refused")),
                 Entry::StepUnknown => bar.finish(at, Some("unknown")),
+                Entry::ClosedByHand => bar.finish(at, Some("closed")),
                 Entry::Stuck => bar.problem = Some("stuck".to_owned()),
                 Entry::Unstuck => bar.problem = None,
                 _ => {}

@@ -5,6 +5,31 @@ pub(crate) mod lanes;
 pub(crate) mod outline;
 pub(crate) mod steps;
 
+use tercet_client::view::SagaLogView;
+use tercet_saga::Entry;
+
+/// The timeline's entry for a step that an operator left out. It is no `tercet_saga::Entry`.
+const STEP_SKIPPED: &str = "STEP_SKIPPED";
+/// Text in an SVG does not wrap, and a name may have 63 characters.
+const NAME_CHARS_MAX: usize = 24;
+
+/// The log without the `STEP_UNKNOWN` in which a close lists what it leaves out. A step that was really given up is
+/// followed by the compensation.
+fn step_lines(log: &[SagaLogView]) -> impl DoubleEndedIterator<Item = &SagaLogView> {
+    let is = |line: &SagaLogView, entry: Entry| line.entry == entry.as_str();
+    let turned_back = log.iter().position(|line| is(line, Entry::TurnedBack));
+    log.iter().enumerate().filter_map(move |(index, line)| {
+        (!is(line, Entry::StepUnknown) || Some(index) < turned_back).then_some(line)
+    })
+}
+
+fn shortened(name: &str) -> String {
+    if name.chars().count() <= NAME_CHARS_MAX {
+        return name.to_owned();
+    }
+    name.chars().take(NAME_CHARS_MAX - 1).chain(['…']).collect()
+}
+
 /// `part` of `whole` in percent, with two decimals.
 fn percent(part: f64, whole: f64) -> f64 {
     if whole > 0.0 {

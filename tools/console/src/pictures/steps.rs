@@ -5,7 +5,17 @@ use tercet_client::view::{SagaLogView, SagaView};
 use tercet_contracts::saga::v1::saga::Status;
 use tercet_saga::{Class, Direction, Entry};
 
-use super::outline::{Outline, Step};
+use super::{
+    STEP_SKIPPED,
+    outline::{Outline, Step},
+    shortened, step_lines,
+};
+
+/// The measures of a box, in the picture's units.
+const BOX_WIDTH_MIN: usize = 150;
+const BOX_PADDING: usize = 20;
+const CHAR_WIDTH: usize = 7;
+const BOLD_CHAR_WIDTH: usize = 8;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Progress {
@@ -14,6 +24,8 @@ enum Progress {
     Stuck,
     Done,
     Refused,
+    /// An operator left it out.
+    Skipped,
     /// It may have taken effect, so it is undone.
     Unknown,
     /// It was outstanding when an operator closed the saga.
@@ -32,6 +44,7 @@ impl Progress {
             Self::Stuck => ("stuck", "bad"),
             Self::Done => ("done", "good"),
             Self::Refused => ("refused", "bad"),
+            Self::Skipped => ("skipped", "warn"),
             Self::Unknown => ("unknown", "warn"),
             Self::Closed => ("closed", "bad"),
             Self::IfNeeded => ("if needed", "unused"),
@@ -40,8 +53,17 @@ impl Progress {
     }
 }
 
-/// A row for each step.
-pub(crate) fn of(saga: &SagaView, log: &[SagaLogView], outline: &Outline<'_>) -> Vec<Value> {
+/// A row for each step, and a width of their boxes that fits every text.
+pub(crate) fn of(saga: &SagaView, log: &[SagaLogView], outline: &Outline<'_>) -> Value {
+    let steps = progress(saga, log, outline);
+    let widths = steps.iter().flat_map(|(step, forward, _)| {
+        let below = format!("{} · {}", shortened(step.service), forward.shown().0);
+        [
+            shortened(step.name).chars().count() * BOLD_CHAR_WIDTH,
+            below.chars().count() * CHAR_WIDTH,
+        ]
+    });
+    let box_width = BOX_WIDTH_MIN.max(widths.max().unwrap_or_default() + BOX_PADDING);
     let row = |(step, forward, undo): (&Step<'_>, Progress, Option<Progress>)| {
         let node = |progress: Progress| {
             let (state, tone) = progress.shown();
@@ -50,13 +72,14 @@ pub(crate) fn of(saga: &SagaView, log: &[SagaLogView], outline: &Outline<'_>) ->
         };
         json!({
             "name": step.name,
-            "service": step.service,
-            "is_pivot": step.class == Class::Pivot,
+            "title": shortened(step.name),
+            "service": shortened(step.service),
+            "is_pivot": step.class == Some(Class::Pivot),
             "step": node(forward),
             "undo": undo.map(node),
         })
     };
-    progress(saga, log, outline).into_iter().map(row).collect()
+    json!({ "box_width": box_width, "rows": steps.into_iter().map(row).collect::<Vec<_>>() })
 }
 
 fn progress<'a>(
@@ -66,7 +89,7 @@ fn progress<'a>(
 ) -> Vec<(&'a Step<'a>, Progress, Option<Progress>)> {
     let can_compensate = outline
         .step(&saga.step)
-        .is_some_and(|step| step.class != Class::Retriable);
+        .is_some_and(|step| step.class != Some(Class::Retriable));
     let steps = outline.steps.iter().map(|step| {
         let known = |direction| known(saga, log, step.name, direction);
         let forward = known(Direction::Forward).unwrap_or(match saga.status() {
@@ -90,23 +113,33 @@ fn known(
     step: &str,
     direction: Direction,
 ) -> Option<Progress> {
-    if saga.step == step && saga.direction == direction.as_str() {
-        match (saga.is_live(), saga.stuck_reason.is_empty()) {
-            (true, true) => return Some(Progress::Running),
-            (true, false) => return Some(Progress::Stuck),
-            (false, _) if saga.status() == Status::Failed => return Some(Progress::Closed),
-            (false, _) => {}
-        }
+    if saga.is_live() && saga.step == step && saga.direction == direction.as_str() {
+        let is_stuck = !saga.stuck_reason.is_empty();
+        return Some(if is_stuck {
+            Progress::Stuck
+        } else {
+            Progress::Running
+        });
     }
-    let mut entries = log.iter().rev().filter(|it| it.step == step);
-    entries.find_map(|it| match (it.entry.parse().ok()?, direction) {
-        (Entry::StepSucceeded | Entry::LocalStepDone, Direction::Forward)
-        | (Entry::UndoSucceeded | Entry::LocalUndoDone, Direction::Backward) => {
-            Some(Progress::Done)
+    let mut lines = step_lines(log).rev().filter(|line| line.step == step);
+    lines.find_map(|line| {
+        if line.entry == STEP_SKIPPED && direction == Direction::Forward {
+            return Some(Progress::Skipped);
         }
-        (Entry::StepRefused, Direction::Forward) => Some(Progress::Refused),
-        (Entry::StepUnknown, Direction::Forward) => Some(Progress::Unknown),
-        _ => None,
+        match (line.entry.parse().ok()?, direction) {
+            (Entry::StepSucceeded | Entry::LocalStepDone, Direction::Forward)
+            | (Entry::UndoSucceeded | Entry::LocalUndoDone, Direction::Backward) => {
+                Some(Progress::Done)
+            }
+            (Entry::StepRefused, Direction::Forward) => Some(Progress::Refused),
+            (Entry::StepUnknown, Direction::Forward) => Some(Progress::Unknown),
+            // The saga's row does not say so: closing runs the remaining local steps, and moves on to them.
+            (Entry::StepStarted, Direction::Forward)
+            | (Entry::UndoStarted, Direction::Backward) => {
+                (saga.status() == Status::Failed).then_some(Progress::Closed)
+            }
+            _ => None,
+        }
     })
 }
 
@@ -183,6 +216,24 @@ mod tests {
                 (Refused, None),
                 (NotRun, None)
             ]
+        );
+    }
+
+    #[test]
+    fn closed_undo_leaves_its_step_done() {
+        let log = [
+            ("STEP_SUCCEEDED", "reserve-stock"),
+            ("STEP_UNKNOWN", "charge-payment"),
+            ("TURNED_BACK", "charge-payment"),
+            ("UNDO_SUCCEEDED", "charge-payment"),
+            ("UNDO_STARTED", "reserve-stock"),
+            ("STEP_UNKNOWN", "reserve-stock"),
+            ("CLOSED_BY_HAND", "reserve-stock"),
+        ];
+        let at = ("reserve-stock", Direction::Backward);
+        assert_eq!(
+            drawn(Status::Failed, at, "", &log)[..2],
+            [(Done, Some(Closed)), (Unknown, Some(Done))]
         );
     }
 
