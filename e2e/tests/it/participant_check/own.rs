@@ -36,6 +36,8 @@ async fn ask(_: Call<'_>, (): ()) -> Result<Reply> {
 fn with_venue(test: impl AsyncFnOnce(&str, &[(String, String)], &PgPool)) {
     fixture::run(async {
         let (prefix, brokers) = (kafka::unique("check"), kafka::brokers());
+        // The service would create it too, but does not wait until it can be read.
+        kafka::create_topic(&format!("{prefix}.venue.events.v1"), 3).await;
         let database =
             TestDatabase::from_sql("venue", &["CREATE TABLE holds (id text PRIMARY KEY)"]).await;
         let mut config = Config::new("venue", database.url(), &brokers);
