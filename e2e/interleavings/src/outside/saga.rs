@@ -65,14 +65,14 @@ impl tercet_saga::Reply for Outcome {
     }
 }
 
-/// Built once: that takes longer than a transition.
+/// With the SDK's settings. Built once: that takes longer than a transition.
 fn definition() -> anyhow::Result<&'static Definition<Onboarding>> {
     static BUILT: OnceLock<Definition<Onboarding>> = OnceLock::new();
     if let Some(built) = BUILT.get() {
         return Ok(built);
     }
     let built = Definition::build(Timing::default())?.replacing_refused_commands();
-    Ok(BUILT.get_or_init(|| built))
+    Ok(BUILT.get_or_init(|| built.counting_errors_across_acks()))
 }
 
 impl Orchestrator {
