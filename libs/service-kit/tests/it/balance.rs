@@ -15,7 +15,6 @@ use tercet_service_kit::shutdown::Shutdown;
 use tercet_service_kit::startup::Startup;
 use tercet_testbed::eventually;
 use tercet_testbed::network_proxy::NetworkProxy;
-use tercet_testbed::postgres::TestDatabase;
 use tokio::sync::watch;
 use tokio::task::JoinSet;
 use tonic::{Code, Status};
@@ -24,7 +23,7 @@ use tonic_health::pb::{HealthCheckRequest, health_client::HealthClient};
 use tracing::Span;
 
 use crate::echo::{DOMAIN, Echo, call, message};
-use crate::startup::{NOTHING, SOON, address, at};
+use crate::startup::{SOON, address};
 
 /// Longer than a test.
 const NEVER: Duration = Duration::from_hours(1);
@@ -38,13 +37,13 @@ struct Instance {
     _running: JoinSet<()>,
 }
 
-async fn start<const N: usize>() -> ([Instance; N], TestDatabase) {
-    let database = TestDatabase::from_sql("service_kit", &[]).await;
+async fn start<const N: usize>() -> [Instance; N] {
     let start = async |_| {
         let startup = Startup::begin(address(), address(), Shutdown::new(SOON));
-        let mut startup = startup.await.unwrap();
-        let (settings, readiness) = (at(database.url()), startup.readiness());
-        startup.database(&settings, &NOTHING).await.unwrap();
+        let startup = startup.await.unwrap();
+        // Without a database, whose slow answer would make an instance unready.
+        let readiness = startup.readiness();
+        readiness.set("database", Ok(()));
         let grpc = GrpcServer::new(DOMAIN).service(Echo::default());
         let application = startup.serve(grpc).unwrap();
         let (address, mut running) = (application.grpc_addr, JoinSet::new());
@@ -56,7 +55,7 @@ async fn start<const N: usize>() -> ([Instance; N], TestDatabase) {
         }
     };
     let instances = join_all((0..N).map(start)).await;
-    (instances.try_into().ok().unwrap(), database)
+    instances.try_into().ok().unwrap()
 }
 
 fn peer(addresses: &[SocketAddr]) -> Peer {
@@ -93,7 +92,7 @@ async fn calls_reach(peer: &Peer, instances: &[&Instance]) {
 
 #[tokio::test]
 async fn calls_are_spread_evenly_over_several_urls() {
-    let (instances, _database) = start::<3>().await;
+    let instances = start::<3>().await;
     let addresses = instances.each_ref().map(|it| it.address);
     let answers = answering(&peer(&addresses)).await;
     let share = |address| answers.iter().filter(|it| **it == address).count();
@@ -102,7 +101,7 @@ async fn calls_are_spread_evenly_over_several_urls() {
 
 #[tokio::test]
 async fn dead_instances_fail_no_call_and_open_no_circuit_breaker() {
-    let ([alive], _database) = start().await;
+    let [alive] = start().await;
     let peer = peer(&[address(), alive.address, address()]);
     for _ in 0..2 {
         assert_eq!(answering(&peer).await, [alive.address; CALLS]);
@@ -125,7 +124,7 @@ async fn circuit_breaker_opens_when_all_instances_are_dead() {
 
 #[tokio::test]
 async fn instance_gets_no_calls_while_it_is_not_ready() {
-    let ([a, b], _database) = start().await;
+    let [a, b] = start().await;
     let peer = peer(&[a.address, b.address]);
     let _following = follow(&peer);
     calls_reach(&peer, &[&a, &b]).await;
@@ -139,32 +138,36 @@ async fn instance_gets_no_calls_while_it_is_not_ready() {
 
 #[tokio::test]
 async fn calls_on_an_unresponsive_instance_move_to_another() {
-    let ([a, b], _database) = start().await;
+    let [a, b] = start().await;
     let proxy = NetworkProxy::to(a.address.to_string()).await;
     let peer = peer(&[proxy.address(), b.address]);
     let _following = follow(&peer);
-    calls_reach(&peer, &[&a, &b]).await;
-
-    proxy.pause();
-    let attempts = AtomicUsize::new(0);
-    let counted = |channel| {
-        attempts.fetch_add(1, Ordering::Relaxed);
-        async move { call(&channel, "Address", message("")).await }
-    };
-    // Without being abandoned, a call would hang until the connection's ping fails, 15 s later.
-    let limit = Duration::from_secs(9);
-    let calls = (0..CALLS).map(|_| peer.call_idempotent(Span::none(), "Address", limit, counted));
-    for answer in join_all(calls).await {
-        assert_eq!(answer.unwrap(), b.address.to_string());
-    }
-    assert!(attempts.into_inner() > CALLS, "no call was repeated");
-    proxy.restore();
+    // On a busy machine a health check may time out before the pause, and then that instance gets no call.
+    eventually("a call is repeated", SOON, async || {
+        calls_reach(&peer, &[&a, &b]).await;
+        proxy.pause();
+        let attempts = AtomicUsize::new(0);
+        let counted = |channel| {
+            attempts.fetch_add(1, Ordering::Relaxed);
+            async move { call(&channel, "Address", message("")).await }
+        };
+        // Without being abandoned, a call would hang until the connection's ping fails, 15 s later.
+        let limit = Duration::from_secs(9);
+        let calls =
+            (0..CALLS).map(|_| peer.call_idempotent(Span::none(), "Address", limit, counted));
+        for answer in join_all(calls).await {
+            assert_eq!(answer.unwrap(), b.address.to_string());
+        }
+        proxy.restore();
+        (attempts.into_inner() > CALLS).then_some(())
+    })
+    .await;
     calls_reach(&peer, &[&a, &b]).await;
 }
 
 #[tokio::test]
 async fn call_that_may_have_been_processed_is_reported_so() {
-    let ([alive], _database) = start().await;
+    let [alive] = start().await;
     let peer = peer(&[alive.address, address()]);
     let status = send(&peer, "Unavailable").await.unwrap_err();
     assert_eq!(status.code(), Code::Unavailable);
@@ -173,7 +176,7 @@ async fn call_that_may_have_been_processed_is_reported_so() {
 
 #[tokio::test]
 async fn addresses_of_a_name_are_followed_and_kept_while_dns_fails() {
-    let ([a, b, c], _database) = start().await;
+    let [a, b, c] = start().await;
     let peer = Peer::new("echo", "http://echo.invalid:1").unwrap();
     let records = watch::Sender::new(Some(vec![a.address]));
     let lookups = watch::Sender::new(0);
@@ -206,7 +209,7 @@ async fn addresses_of_a_name_are_followed_and_kept_while_dns_fails() {
 
 #[tokio::test]
 async fn localhost_and_ip_addresses_are_not_looked_up() {
-    let ([a], _database) = start().await;
+    let [a] = start().await;
     for host in ["localhost", "127.0.0.1"] {
         let peer = Peer::new("echo", &format!("http://{host}:{}", a.address.port())).unwrap();
         let lookups = AtomicUsize::new(0);
@@ -225,7 +228,7 @@ async fn localhost_and_ip_addresses_are_not_looked_up() {
 
 #[tokio::test]
 async fn grpc_health_follows_the_required_readiness_checks() {
-    let ([instance], _database) = start().await;
+    let [instance] = start().await;
     let channel = client::channel(&format!("http://{}", instance.address)).unwrap();
     let mut client = HealthClient::new(channel);
     let statuses = client.watch(HealthCheckRequest::default()).await;

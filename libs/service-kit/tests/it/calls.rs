@@ -11,7 +11,7 @@ use tonic_health::ServingStatus;
 use tonic_health::pb::HealthCheckRequest;
 use tonic_health::pb::health_client::HealthClient;
 
-use crate::echo::{self, Server, call, message};
+use crate::echo::{self, Server, call, message, without_deadline};
 
 const GRACE: Duration = Duration::from_secs(30);
 /// How long a server accepts calls after the shutdown has begun.
@@ -61,7 +61,7 @@ async fn nested_calls_get_at_most_the_remaining_deadline() {
 
 #[tokio::test]
 async fn a_panic_fails_only_its_own_call_and_reveals_nothing() {
-    let server = Server::start(Limits::default(), GRACE).await;
+    let server = Server::start(without_deadline(), GRACE).await;
     let channel = server.channel();
     let other = call(&channel, "Sleep", message("300"));
     let panicking = call(&channel, "Panic", message(""));
@@ -74,7 +74,7 @@ async fn a_panic_fails_only_its_own_call_and_reveals_nothing() {
 
 #[tokio::test]
 async fn an_unknown_method_is_rejected_with_a_reason() {
-    let server = Server::start(Limits::default(), GRACE).await;
+    let server = Server::start(without_deadline(), GRACE).await;
     let refused = call(&server.channel(), "Nothing", message("")).await;
     let expected = (Code::Unimplemented, "UNIMPLEMENTED".to_owned());
     assert_eq!(reason(&refused.unwrap_err()), expected);
@@ -84,7 +84,7 @@ async fn an_unknown_method_is_rejected_with_a_reason() {
 async fn an_overloaded_server_rejects_calls_but_answers_health_checks() {
     let limits = Limits {
         calls_max: 2,
-        ..Limits::default()
+        ..without_deadline()
     };
     let server = Server::start(limits, GRACE).await;
     let channel = server.channel();
@@ -111,7 +111,7 @@ async fn an_overloaded_server_rejects_calls_but_answers_health_checks() {
 async fn owned_work_counts_towards_the_limit_after_its_caller_has_gone() {
     let limits = Limits {
         calls_max: 1,
-        ..Limits::default()
+        ..without_deadline()
     };
     let server = Server::start(limits, GRACE).await;
     let channel = server.channel();
@@ -137,7 +137,7 @@ async fn owned_work_counts_towards_the_limit_after_its_caller_has_gone() {
 async fn streams_do_not_count_towards_the_limit_but_delay_the_shutdown() {
     let limits = Limits {
         calls_max: 1,
-        ..Limits::default()
+        ..without_deadline()
     };
     let server = Server::start(limits, Duration::from_secs(1)).await;
     let channel = server.channel();
@@ -157,7 +157,7 @@ async fn shutdown_reports_not_serving_first_and_finishes_running_calls() {
 
 /// `None` if the machine was so busy that the late call was not made in time.
 async fn shut_down_gracefully() -> Option<()> {
-    let server = Server::start(Limits::default(), GRACE).await;
+    let server = Server::start(without_deadline(), GRACE).await;
     let channel = server.channel();
     for service in ["", echo::NAME] {
         assert_eq!(health(&channel, service).await, SERVING);

@@ -9,7 +9,7 @@ use tercet_testbed::network_proxy::NetworkProxy;
 use tokio::task::JoinSet;
 use tonic::Code;
 
-use crate::echo::{Server, call, message};
+use crate::echo::{Server, call, message, without_deadline};
 
 const GRACE: Duration = Duration::from_secs(1);
 
@@ -37,7 +37,7 @@ async fn requests_contain_their_deadline() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn one_channel_completes_two_thousand_concurrent_calls() {
-    let server = Server::start(Limits::default(), GRACE).await;
+    let server = Server::start(without_deadline(), GRACE).await;
     let channel = server.channel();
     let text = "x".repeat(32 * 1024);
     let mut calls = JoinSet::new();

@@ -8,12 +8,11 @@ use std::time::Duration;
 use axum::body::Bytes;
 use h2::client::{ResponseFuture, SendRequest};
 use prost::Message as _;
-use tercet_service_kit::server::Limits;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::net::TcpStream;
 use tokio::sync::watch;
 
-use crate::echo::{NAME, Server};
+use crate::echo::{NAME, Server, without_deadline};
 
 /// A connection whose reader can be stopped: what has arrived is kept until it continues.
 struct SlowReader {
@@ -102,7 +101,7 @@ fn send(client: &mut SendRequest<Bytes>, method: &str) -> ResponseFuture {
 
 #[tokio::test]
 async fn responses_reach_a_client_that_still_sends_while_the_server_closes() {
-    let server = Server::start(Limits::default(), Duration::from_mins(1)).await;
+    let server = Server::start(without_deadline(), Duration::from_mins(1)).await;
     let state = watch::Sender::<State>::default();
     let io = SlowReader {
         stream: TcpStream::connect(server.addr).await.unwrap(),

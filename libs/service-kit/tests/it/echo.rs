@@ -133,6 +133,14 @@ async fn insert(pool: PgPool, note: String) -> sqlx::Result<()> {
     tx.commit().await
 }
 
+/// For calls that take as long as the machine needs, or that a test holds back.
+pub fn without_deadline() -> Limits {
+    Limits {
+        deadline_max: Duration::from_hours(1),
+        ..Limits::default()
+    }
+}
+
 /// A server around [`Echo`], in this process.
 pub struct Server {
     pub addr: SocketAddr,

@@ -11,13 +11,13 @@ use std::time::Duration;
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 use tercet_service_kit::client;
-use tercet_service_kit::server::{GrpcServer, Limits, bind};
+use tercet_service_kit::server::{GrpcServer, bind};
 use tercet_service_kit::shutdown::{Shutdown, Tasks};
 use tercet_testbed::eventually;
 use tokio::task::{JoinHandle, JoinSet};
 use tonic::transport::Channel;
 
-use crate::echo::{DOMAIN, Echo, SLEEPS, call, message};
+use crate::echo::{DOMAIN, Echo, SLEEPS, call, message, without_deadline};
 use crate::startup::SOON;
 
 /// Enough for a busy machine, but less than the time to detect an unresponsive client.
@@ -46,12 +46,8 @@ async fn process(grace: Duration) {
     let (listener, addr) = bind("127.0.0.1:0".parse().unwrap()).await.unwrap();
     let shutdown = Shutdown::on_signals(grace).unwrap();
     let mut tasks = Tasks::new(shutdown.clone());
-    let limits = Limits {
-        deadline_max: Duration::from_hours(1),
-        ..Limits::default()
-    };
     let grpc = GrpcServer::new(DOMAIN)
-        .limits(limits)
+        .limits(without_deadline())
         .service(Echo::default());
     tasks.intake("grpc", grpc.serve(listener, shutdown.clone()));
     let workers = shutdown.workers();
