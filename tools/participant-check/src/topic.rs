@@ -9,6 +9,7 @@ use anyhow::{Context as _, ensure};
 use rdkafka::{
     Message as _, Offset, TopicPartitionList,
     consumer::Consumer as _,
+    error::KafkaResult,
     message::{BorrowedHeaders, BorrowedMessage, Headers as _},
     metadata::MetadataTopic,
 };
@@ -20,6 +21,7 @@ use tokio::task::spawn_blocking;
 use super::trial::Sent;
 
 const ANSWER_WITHIN: Duration = Duration::from_secs(10);
+const LEADER_PAUSE: Duration = Duration::from_millis(100);
 /// After the last outcome, for events that must not come.
 const QUIET: Duration = Duration::from_secs(1);
 
@@ -48,7 +50,7 @@ impl Topic {
                 metadata.with_context(|| format!("Kafka at {brokers} does not answer"))?;
             let mut ends = TopicPartitionList::new();
             for partition in metadata.topics().iter().flat_map(MetadataTopic::partitions) {
-                let (_, end) = consumer.fetch_watermarks(&name, partition.id(), ANSWER_WITHIN)?;
+                let end = end_of(&consumer, &name, partition.id())?;
                 ends.add_partition_offset(&name, partition.id(), Offset::Offset(end))?;
             }
             let partitions = ends.count();
@@ -95,6 +97,17 @@ impl Topic {
             events
         };
         Ok(spawn_blocking(read).await?)
+    }
+}
+
+/// A participant that has just started may have created its topic, whose partitions have no leader yet.
+fn end_of(consumer: &KafkaConsumer, topic: &str, partition: i32) -> KafkaResult<i64> {
+    let deadline = Instant::now() + ANSWER_WITHIN;
+    loop {
+        match consumer.fetch_watermarks(topic, partition, ANSWER_WITHIN) {
+            Err(_) if Instant::now() < deadline => std::thread::sleep(LEADER_PAUSE),
+            watermarks => return watermarks.map(|(_, end)| end),
+        }
     }
 }
 
