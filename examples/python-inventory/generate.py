@@ -10,6 +10,7 @@ FILES = [
     "tercet/events/v1/parts.proto",
     "tercet/inventory/v1/inventory_service.proto",
     "tercet/saga/v1/command.proto",
+    "tercet/saga/v1/participant.proto",
 ]
 
 if __name__ == "__main__":
