@@ -38,7 +38,7 @@ const LONGEST: &str = "
     WITH progress AS (
         SELECT l.saga_id, l.seq, l.at, l.entry || ' ' || l.step AS what
           FROM saga_log l
-         WHERE l.entry NOT IN ('ASKED_AGAIN', 'WAITING', 'LATE_OUTCOME', 'RESUMED', 'EPOCH_RAISED')
+         WHERE l.entry NOT IN ('ASKED_AGAIN', 'STEP_ERROR', 'WAITING', 'LATE_OUTCOME', 'RESUMED', 'EPOCH_RAISED')
     ), gaps AS (
         SELECT saga_id, what,
                at - lag(at) OVER (PARTITION BY saga_id ORDER BY seq) AS gap
