@@ -253,7 +253,9 @@ pub(crate) fn code_below(top: &Path) -> Vec<(PathBuf, String)> {
         folders.extend(folders_in(&folder));
         for file in entries(&folder).into_iter().filter(|it| it.is_file()) {
             if file.file_name().is_some_and(|name| name != "tests.rs") {
-                let text = fs::read_to_string(&file).unwrap();
+                // A crate may have binary files.
+                let bytes = fs::read(&file).unwrap();
+                let text = String::from_utf8_lossy(&bytes);
                 found.push((file, without_comments_and_tests(&text)));
             }
         }

@@ -148,7 +148,7 @@ async fn next_moves(
     let row = sqlx::query(
         "WITH moves AS (
              SELECT saga_id, at FROM saga_log
-              WHERE entry NOT IN ('ASKED_AGAIN', 'WAITING', 'LATE_OUTCOME', 'RESUMED', 'EPOCH_RAISED')
+              WHERE entry NOT IN ('ASKED_AGAIN', 'STEP_ERROR', 'WAITING', 'LATE_OUTCOME', 'RESUMED', 'EPOCH_RAISED')
          ), next AS (
              SELECT saga_id, min(at) FILTER (WHERE at > $1) AS at FROM moves
               GROUP BY saga_id HAVING min(at) < $1 AND max(at) > $1

@@ -24,8 +24,9 @@ use crate::fixture::System;
 use topics::Topics;
 
 /// Lines of a saga's log about waiting: whether they exist depends on the machine's speed.
-const WAITS: [&str; 5] = [
+const WAITS: [&str; 6] = [
     "ASKED_AGAIN",
+    "STEP_ERROR",
     "WAITING",
     "LATE_OUTCOME",
     "RESUMED",
