@@ -13,6 +13,8 @@ use tercet_client::{
 };
 use tercet_contracts::{current::saga::v1 as pb, message};
 
+const REPEATS_MAX: usize = 5;
+
 #[derive(Debug, Args)]
 pub struct Intervention {
     /// The saga's id, or its subject's
@@ -53,43 +55,77 @@ enum CloseAs {
 }
 
 impl Intervention {
-    /// The saga as it is now, and the request's part that all interventions have.
-    async fn resolve(self, remote: &Remote) -> Result<(WholeSagaView, pb::Wish), Failure> {
-        let whole = fetch(remote, &self.saga_id).await?;
-        let wish = pb::Wish {
-            actor: self.actor,
-            reason: self.reason,
-            expected_version: self.expected_version.unwrap_or(whole.saga.version),
+    /// Sends the wish for the saga as it was `seen`. The version also rises when a timer resends the command. So
+    /// unless the operator has named a version, the wish is repeated while the saga is at the same position.
+    async fn send<T>(
+        &self,
+        remote: &Remote,
+        seen: &SagaView,
+        send: impl AsyncFn(String, pb::Wish) -> Result<T, Failure>,
+    ) -> Result<T, Failure> {
+        let wish = |expected_version| pb::Wish {
+            actor: self.actor.clone(),
+            reason: self.reason.clone(),
+            expected_version,
         };
-        Ok((whole, wish))
+        if let Some(version) = self.expected_version {
+            return send(seen.saga_id.clone(), wish(version)).await;
+        }
+        let mut answer = send(seen.saga_id.clone(), wish(seen.version)).await;
+        for _ in 0..REPEATS_MAX {
+            if !matches!(&answer, Err(failure) if failure.has_reason("SAGA_CHANGED")) {
+                break;
+            }
+            let now = fetch(remote, &seen.saga_id).await?.saga;
+            if position(&now) != position(seen) {
+                break;
+            }
+            answer = send(now.saga_id, wish(now.version)).await;
+        }
+        answer
+    }
+
+    /// Prints the changed saga.
+    async fn run(
+        self,
+        remote: &Remote,
+        screen: &Screen,
+        send: impl AsyncFn(String, pb::Wish) -> Result<SagaView, Failure>,
+    ) -> Result<(), Failure> {
+        let seen = fetch(remote, &self.saga_id).await?.saga;
+        let saga = self.send(remote, &seen, send).await?;
+        screen.one(&saga, SagaView::draw);
+        screen.suggest(&format!("tercet saga show {}", saga.saga_id));
+        Ok(())
     }
 
     pub(super) async fn retry(self, remote: &Remote, screen: &Screen) -> Result<(), Failure> {
-        let (whole, wish) = self.resolve(remote).await?;
-        let request = message!(pb::RetrySagaRequest {
-            saga_id: whole.saga.saga_id,
-            wish: Some(wish)
-        });
-        let answer = call!(remote, current_sagas.retry_saga, request).await?;
-        show(screen, &required(answer.saga, "saga")?.into());
-        Ok(())
+        let retry = async |saga_id: String, wish: pb::Wish| -> Result<SagaView, Failure> {
+            let request = message!(pb::RetrySagaRequest {
+                saga_id,
+                wish: Some(wish)
+            });
+            let answer = call!(remote, current_sagas.retry_saga, request).await?;
+            Ok(required(answer.saga, "saga")?.into())
+        };
+        self.run(remote, screen, retry).await
     }
 
     pub(super) async fn compensate(self, remote: &Remote, screen: &Screen) -> Result<(), Failure> {
-        let (whole, wish) = self.resolve(remote).await?;
-        let request = message!(pb::TurnBackSagaRequest {
-            saga_id: whole.saga.saga_id,
-            wish: Some(wish)
-        });
-        let answer = call!(remote, current_sagas.turn_back_saga, request).await?;
-        show(screen, &required(answer.saga, "saga")?.into());
-        Ok(())
+        let compensate = async |saga_id: String, wish: pb::Wish| -> Result<SagaView, Failure> {
+            let request = message!(pb::TurnBackSagaRequest {
+                saga_id,
+                wish: Some(wish)
+            });
+            let answer = call!(remote, current_sagas.turn_back_saga, request).await?;
+            Ok(required(answer.saga, "saga")?.into())
+        };
+        self.run(remote, screen, compensate).await
     }
 
     pub(super) async fn skip(self, remote: &Remote, screen: &Screen) -> Result<(), Failure> {
-        let (whole, wish) = self.resolve(remote).await?;
-        show(screen, &remote.skip_step(whole.saga.saga_id, wish).await?);
-        Ok(())
+        let skip = async |saga_id, wish| remote.skip_step(saga_id, wish).await;
+        self.run(remote, screen, skip).await
     }
 }
 
@@ -99,27 +135,19 @@ impl Close {
             CloseAs::Done => End::Done,
             CloseAs::Undone => End::Undone,
         };
-        let has_version = self.intervention.expected_version.is_some();
-        let (seen, mut wish) = self.intervention.resolve(remote).await?;
-        let saga_id = seen.saga.saga_id.clone();
-        // A script is never asked. The orchestrator refuses to close a saga that is not stuck.
-        let asks = !self.yes
-            && screen.is_live()
-            && io::stdin().is_terminal()
-            && !seen.saga.stuck_reason.is_empty();
+        let seen = fetch(remote, &self.intervention.saga_id).await?;
+        // A script is never asked, and a saga that is not stuck is refused anyway.
+        let is_person = screen.is_live() && io::stdin().is_terminal();
+        let asks = is_person && !self.yes && !seen.saga.stuck_reason.is_empty();
         if let Some(warning) = seen.close_warning(end).filter(|_| asks) {
             screen.message(&screen.message_style().warn(&warning));
             if !screen.confirm("Close the saga?") {
                 let what = "the close was not confirmed, and nothing was changed";
                 return Err(Failure::usage(what).advise("add --yes to close without a question"));
             }
-            // The version also rises when a timer resends the command, as it may while the question is read.
-            let now = fetch(remote, &saga_id).await?.saga;
-            if !has_version && position(&now) == position(&seen.saga) {
-                wish.expected_version = now.version;
-            }
         }
-        let closed = remote.close_saga(saga_id, wish, end).await?;
+        let close = async |saga_id, wish| remote.close_saga(saga_id, wish, end).await;
+        let closed = self.intervention.send(remote, &seen.saga, close).await?;
         screen.one(&closed, ClosedSagaView::draw);
         screen.suggest(&format!("tercet saga show {}", closed.saga.saga_id));
         Ok(())
@@ -129,11 +157,6 @@ impl Close {
 /// What an operator's decision depends on.
 fn position(saga: &SagaView) -> (&str, &str, i64) {
     (&saga.command_id, &saga.stuck_reason, saga.epoch)
-}
-
-fn show(screen: &Screen, saga: &SagaView) {
-    screen.one(saga, SagaView::draw);
-    screen.suggest(&format!("tercet saga show {}", saga.saga_id));
 }
 
 /// By its own id or its subject's.
