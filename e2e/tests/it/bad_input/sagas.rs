@@ -2,9 +2,13 @@
 
 use prost::Message;
 use serde_json::json;
-use tercet_contracts::saga::v1::{
-    CloseSagaRequest, GetSagaRequest, ListSagasRequest, RetrySagaRequest, SagaFilter,
-    SearchSagasRequest, TurnBackSagaRequest, Wish, close_saga_request::OrderEnd,
+use tercet_contracts::{
+    current::saga::v1::{
+        CloseSagaRequest, GetSagaRequest, ListSagasRequest, RetrySagaRequest, SagaFilter,
+        SearchSagasRequest, SkipStepRequest, TurnBackSagaRequest, Wish,
+        close_saga_request::{End, OrderEnd},
+    },
+    message,
 };
 use tercet_grpc_status::Code;
 
@@ -18,9 +22,11 @@ pub(super) fn tables(known: &KnownData) -> Vec<MethodTable> {
         list_sagas(known),
         search_sagas(known),
         Table::new("tercet.saga.v1.SagaAdminService/ListStuckGroups", ()).done(),
+        Table::new("tercet.saga.v1.SagaAdminService/ListLiveVersions", ()).done(),
         get_saga(known),
         retry_saga(known),
         turn_back_saga(known),
+        skip_step(known),
         close_saga(known),
     ]
 }
@@ -52,14 +58,14 @@ fn list_sagas(known: &KnownData) -> MethodTable {
         "all fields together",
         ["status", "page_size", "page_token", "stuck_reason", "step"],
         |it| {
-            *it = ListSagasRequest {
+            *it = message!(ListSagasRequest {
                 page_size: -1,
                 page_token: "?".to_owned(),
                 status: 99,
                 stuck_only: true,
                 stuck_reason: "\0".to_owned(),
                 step: "\0".to_owned(),
-            };
+            });
         },
     )
     .done()
@@ -90,6 +96,12 @@ fn search_sagas(known: &KnownData) -> MethodTable {
             it.filter.get_or_insert_default().older_than = bad;
         },
     )
+    .none_of("subject_id", [" ", "7", "\0"], |it, bad| {
+        it.subject_id = bad.into()
+    })
+    .none_of("definition_version", [-1, i32::MIN], |it, bad| {
+        it.definition_version = Some(bad)
+    })
     .bad("all fields together", fields, |it| {
         it.filter = Some(SagaFilter {
             status: 99,
@@ -104,9 +116,9 @@ fn search_sagas(known: &KnownData) -> MethodTable {
 }
 
 fn get_saga(known: &KnownData) -> MethodTable {
-    let valid = GetSagaRequest {
+    let valid = message!(GetSagaRequest {
         saga_id: known.order.saga_id.clone(),
-    };
+    });
     Table::new("tercet.saga.v1.SagaAdminService/GetSaga", valid)
         .none_of("saga_id", NOT_IDS, |it, bad| it.saga_id = bad.into())
         .refused(
@@ -121,32 +133,63 @@ fn get_saga(known: &KnownData) -> MethodTable {
 }
 
 fn retry_saga(known: &KnownData) -> MethodTable {
-    let valid = RetrySagaRequest {
+    let valid = message!(RetrySagaRequest {
         saga_id: known.order.saga_id.clone(),
         wish: Some(a_wish()),
-    };
+    });
     let table = Table::new("tercet.saga.v1.SagaAdminService/RetrySaga", valid);
     intervention(table, |it| (&mut it.saga_id, &mut it.wish)).done()
 }
 
 fn turn_back_saga(known: &KnownData) -> MethodTable {
-    let valid = TurnBackSagaRequest {
+    let valid = message!(TurnBackSagaRequest {
         saga_id: known.order.saga_id.clone(),
         wish: Some(a_wish()),
-    };
+    });
     let table = Table::new("tercet.saga.v1.SagaAdminService/TurnBackSaga", valid);
     intervention(table, |it| (&mut it.saga_id, &mut it.wish)).done()
 }
 
+/// No step of an order is skipped, whatever the version.
+fn skip_step(known: &KnownData) -> MethodTable {
+    let valid = message!(SkipStepRequest {
+        saga_id: known.order.saga_id.clone(),
+        wish: Some(a_wish()),
+    });
+    let table = Table::new("tercet.saga.v1.SagaAdminService/SkipStep", valid);
+    invalid_wishes(table, |it| (&mut it.saga_id, &mut it.wish))
+        .refused(
+            "the saga of an order",
+            Due(Code::FailedPrecondition, "SAGA_STATE"),
+            &[],
+            |_| {},
+        )
+        .done()
+}
+
 fn close_saga(known: &KnownData) -> MethodTable {
-    let valid = CloseSagaRequest {
+    let valid = message!(CloseSagaRequest {
         saga_id: known.order.saga_id.clone(),
         wish: Some(a_wish()),
         order_end: OrderEnd::Cancelled.into(),
-    };
+    });
     let table = Table::new("tercet.saga.v1.SagaAdminService/CloseSaga", valid);
     intervention(table, |it| (&mut it.saga_id, &mut it.wish))
         .none_of("order_end", [0, -1, 3], |it, bad| it.order_end = bad)
+        .none_of("end", [-1, 3], |it, bad| it.end = bad)
+        .bad("two ends that differ", ["order_end"], |it| {
+            it.set_end(End::Done)
+        })
+        .refused(
+            "a subject and an end",
+            Due(Code::Aborted, "SAGA_CHANGED"),
+            &[],
+            |it| {
+                it.saga_id.clone_from(&known.order.order_id);
+                it.set_order_end(OrderEnd::Unspecified);
+                it.set_end(End::Undone);
+            },
+        )
         .bad(
             "an empty message",
             [
@@ -170,8 +213,21 @@ fn a_wish() -> Wish {
     }
 }
 
-/// The requests that every change of a saga rejects.
+/// The requests that a change of an order's saga rejects.
 fn intervention<M: Message + Clone>(
+    table: Table<M>,
+    parts: impl Fn(&mut M) -> (&mut String, &mut Option<Wish>),
+) -> Table<M> {
+    invalid_wishes(table, parts).refused(
+        "a version that it does not have",
+        Due(Code::Aborted, "SAGA_CHANGED"),
+        &[],
+        |_| {},
+    )
+}
+
+/// Those that are rejected before the saga's version is compared.
+fn invalid_wishes<M: Message + Clone>(
     table: Table<M>,
     parts: impl Fn(&mut M) -> (&mut String, &mut Option<Wish>),
 ) -> Table<M> {
@@ -203,12 +259,6 @@ fn intervention<M: Message + Clone>(
             Due(Code::NotFound, "SAGA_NOT_FOUND"),
             &[],
             |it| *parts(it).0 = UNKNOWN_ID.into(),
-        )
-        .refused(
-            "a version that it does not have",
-            Due(Code::Aborted, "SAGA_CHANGED"),
-            &[],
-            |_| {},
         )
 }
 

@@ -9,4 +9,5 @@ mod lost_outcome;
 mod participants;
 mod processor;
 mod rejected_event;
+mod unreadable_saga;
 mod unresponsive;
