@@ -75,6 +75,32 @@ pub struct WholeSagaView {
     pub interventions: Vec<InterventionView>,
 }
 
+/// Where one step of a saga stands.
+#[derive(Debug, Clone, Copy)]
+enum StepState {
+    Pending,
+    Running,
+    Waiting,
+    Stuck,
+    Done,
+    Refused,
+    Skipped,
+    Undoing,
+    Undone,
+    NotRun,
+    /// Its command was sent, and the timeline has no outcome of it.
+    Unknown,
+}
+
+impl StepState {
+    fn label(self) -> String {
+        match self {
+            Self::NotRun => "NOT_RUN".to_owned(),
+            one_word => format!("{one_word:?}").to_uppercase(),
+        }
+    }
+}
+
 impl WholeSagaView {
     /// Fails if the answer has no saga.
     pub fn new(answer: pb::GetSagaResponse) -> Result<Self, Failure> {
@@ -157,16 +183,14 @@ impl WholeSagaView {
         (!commands.is_empty()).then(|| format!("These will not run: {}.", commands.join(", ")))
     }
 
-    /// `PENDING`, `RUNNING`, `WAITING`, `STUCK`, `DONE`, `REFUSED`, `SKIPPED`, `UNDOING`, `UNDONE`, `NOT_RUN`, or
-    /// `UNKNOWN` if a command was sent and the timeline has no outcome of it.
-    pub fn step_state(&self, step: &str) -> &'static str {
+    fn step_state(&self, step: &str) -> StepState {
         let saga = &self.saga;
         if saga.is_live() && saga.step == step {
             return match self.waiting_reason() {
-                _ if !saga.stuck_reason.is_empty() => "STUCK",
-                _ if saga.is_backward() => "UNDOING",
-                Some(_) => "WAITING",
-                None => "RUNNING",
+                _ if !saga.stuck_reason.is_empty() => StepState::Stuck,
+                _ if saga.is_backward() => StepState::Undoing,
+                Some(_) => StepState::Waiting,
+                None => StepState::Running,
             };
         }
         let lines = self.log.iter().filter(|line| line.step == step);
@@ -179,9 +203,9 @@ impl WholeSagaView {
         let mut later = self.steps().skip_while(|other| other.name != saga.step);
         match logged {
             Some(state) => state,
-            None if is_cut && !later.any(|other| other.name == step) => "UNKNOWN",
-            None if saga.is_live() && !saga.is_backward() => "PENDING",
-            None => "NOT_RUN",
+            None if is_cut && !later.any(|other| other.name == step) => StepState::Unknown,
+            None if saga.is_live() && !saga.is_backward() => StepState::Pending,
+            None => StepState::NotRun,
         }
     }
 
@@ -225,7 +249,7 @@ impl WholeSagaView {
         let mut lines = Vec::new();
         for name in names {
             let state = self.step_state(name);
-            let state = style.paint(tone(state), &format!("{state:<8}"));
+            let state = style.paint(tone(state), &format!("{:<8}", state.label()));
             let step = self.steps().find(|step| step.name == *name);
             let about = style.dim(&step.map(StepView::about).unwrap_or_default());
             lines.push(
@@ -266,25 +290,27 @@ impl StepView {
 }
 
 /// `None` for an entry that does not change its step's state.
-fn state_after(entry: &str) -> Option<&'static str> {
+fn state_after(entry: &str) -> Option<StepState> {
     if entry == STEP_SKIPPED {
-        return Some("SKIPPED");
+        return Some(StepState::Skipped);
     }
     match entry.parse().ok()? {
-        Entry::StepSucceeded | Entry::LocalStepDone => Some("DONE"),
-        Entry::StepRefused => Some("REFUSED"),
-        Entry::UndoSucceeded | Entry::LocalUndoDone | Entry::NothingToUndo => Some("UNDONE"),
-        Entry::StepStarted | Entry::UndoStarted => Some("UNKNOWN"),
+        Entry::StepSucceeded | Entry::LocalStepDone => Some(StepState::Done),
+        Entry::StepRefused => Some(StepState::Refused),
+        Entry::UndoSucceeded | Entry::LocalUndoDone | Entry::NothingToUndo => {
+            Some(StepState::Undone)
+        }
+        Entry::StepStarted | Entry::UndoStarted => Some(StepState::Unknown),
         _ => None,
     }
 }
 
-fn tone(state: &str) -> Tone {
+fn tone(state: StepState) -> Tone {
     match state {
-        "DONE" => Tone::Good,
-        "STUCK" | "REFUSED" => Tone::Bad,
-        "PENDING" | "NOT_RUN" => Tone::Dim,
-        "UNDONE" => Tone::Plain,
+        StepState::Done => Tone::Good,
+        StepState::Stuck | StepState::Refused => Tone::Bad,
+        StepState::Pending | StepState::NotRun => Tone::Dim,
+        StepState::Undone => Tone::Plain,
         _ => Tone::Warn,
     }
 }

@@ -8,7 +8,6 @@ mod cause;
 mod causes;
 pub(crate) mod facts;
 mod gather;
-mod own_saga;
 mod report;
 mod words;
 
@@ -19,8 +18,7 @@ pub use cause::Cause;
 pub use causes::diagnose;
 pub use facts::Facts;
 pub use gather::{READ_WITHIN, gather};
-pub use own_saga::SagaReport;
-pub use report::{Also, Diagnosis, Evidence, Report};
+pub use report::{Also, Diagnosis, Evidence, Report, draw_body};
 pub use tercet_client::id_forms as id;
 
 use crate::endpoints::Endpoints;

@@ -88,7 +88,7 @@ impl Report {
 }
 
 /// What follows the line with the cause.
-pub(super) fn draw_body(
+pub fn draw_body(
     sentence: &str,
     evidence: &[Evidence],
     [next, advice, also]: [&[String]; 3],

@@ -26,6 +26,7 @@ mod topic;
 mod trace;
 pub(crate) mod webhook;
 mod why;
+mod why_saga;
 
 use clap::Subcommand;
 

@@ -10,10 +10,12 @@ use tercet_client::{
 use tercet_inspect::{
     endpoints::Endpoints,
     why::{
-        self, Cause, Report, SagaReport,
+        self, Cause, Report,
         id::{self, Id},
     },
 };
+
+use super::why_saga::SagaReport;
 
 #[derive(Debug, Args)]
 #[command(after_help = "\

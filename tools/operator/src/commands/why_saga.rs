@@ -2,34 +2,35 @@
 
 use serde::Serialize;
 use tercet_client::{
-    screen::TextStyle,
+    screen::{TextStyle, Tone},
     stuck,
     view::{WholeSagaView, clock, one_line},
 };
+use tercet_contracts::saga::v1::saga::Status;
+use tercet_inspect::why::{Evidence, draw_body};
 
-use super::report::{Evidence, draw_body};
-
-/// The answer, with the same field names as a [`Diagnosis`](super::Diagnosis) where they mean the same.
+/// The answer, with the same field names as a [`Diagnosis`](tercet_inspect::why::Diagnosis) where they mean the same.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
-#[non_exhaustive]
-pub struct SagaReport {
+pub(super) struct SagaReport {
     /// The id that was given.
-    pub asked: String,
-    pub saga_id: String,
-    pub subject_id: String,
+    asked: String,
+    saga_id: String,
+    subject_id: String,
     /// `STUCK`, or else the saga's status.
-    pub cause: String,
+    cause: String,
     /// One sentence.
-    pub sentence: String,
-    pub evidence: Vec<Evidence>,
+    sentence: String,
+    evidence: Vec<Evidence>,
     /// The next automatic actions, and their times.
-    pub next: Vec<String>,
+    next: Vec<String>,
     /// An operator's options.
-    pub advice: Vec<String>,
+    advice: Vec<String>,
+    #[serde(skip)]
+    tone: Tone,
 }
 
 impl SagaReport {
-    pub fn new(asked: &str, whole: &WholeSagaView) -> Self {
+    pub(super) fn new(asked: &str, whole: &WholeSagaView) -> Self {
         let saga = &whole.saga;
         let (next, cause) = match stuck::remedy_of_saga(whole) {
             Some(remedy) => (remedy.next.map(str::to_owned), "STUCK"),
@@ -43,6 +44,12 @@ impl SagaReport {
                 };
                 (time.map(timer), saga.status.as_str())
             }
+        };
+        let tone = match saga.status() {
+            _ if !saga.stuck_reason.is_empty() => Tone::Bad,
+            Status::Failed => Tone::Bad,
+            Status::Compensating => Tone::Warn,
+            _ => Tone::Good,
         };
         let mut advice = whole.advice.clone();
         advice.push(format!(
@@ -58,15 +65,12 @@ impl SagaReport {
             evidence: evidence(whole),
             next: next.into_iter().collect(),
             advice,
+            tone,
         }
     }
 
-    pub fn draw(&self, style: TextStyle) -> String {
-        let cause = match self.cause.as_str() {
-            "STUCK" | "FAILED" => style.bad(&self.cause),
-            "COMPENSATING" => style.warn(&self.cause),
-            _ => style.good(&self.cause),
-        };
+    pub(super) fn draw(&self, style: TextStyle) -> String {
+        let cause = style.paint(self.tone, &self.cause);
         let parts = [&*self.next, &self.advice, &[]];
         let body = draw_body(&self.sentence, &self.evidence, parts, style);
         cause + body.trim_end()
