@@ -11,6 +11,7 @@ mod commands;
 mod library;
 mod office;
 mod outside;
+mod released;
 mod results;
 mod retry;
 mod sagas;
