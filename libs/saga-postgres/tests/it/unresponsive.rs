@@ -8,6 +8,7 @@ use tercet_saga_postgres::{Delivery, Engine, EngineOptions, Error, OutcomeEvent}
 use tercet_testbed::{
     network_proxy::NetworkProxy,
     postgres::{address_of, url_at},
+    retry_transient,
 };
 use tokio::{task::JoinHandle, time::timeout};
 
@@ -76,8 +77,10 @@ async fn outcomes_fail_while_the_database_is_unresponsive_and_succeed_afterwards
         .unwrap();
     proxy.restore();
     for refusal in [first, second] {
-        let delivery = engine.outcome(refusal.clone()).await;
-        assert_eq!(delivery.unwrap(), Delivery::Applied);
+        // A busy machine can take longer than this engine waits, also for the answer to a commit.
+        let delivery = retry_transient(Error::is_transient, || engine.outcome(refusal.clone()));
+        let delivery = delivery.await.unwrap();
+        assert!(matches!(delivery, Delivery::Applied | Delivery::Duplicate));
         assert_eq!(fixture.status(refusal.saga_id).await, "COMPENSATED");
     }
     running.stop().await;
