@@ -35,7 +35,7 @@ pub use participants::{
     Ack, BoxError, LocalStep, OnCommit, OtherVersion, OutcomeEvent, Outgoing, Participants,
     ParticipantsFn, ReadError, SagaRef, SendError, Stuck, participants_fn,
 };
-pub use store::{CORRUPT_ROW, STEP_ERROR, STEP_SKIPPED, UNKNOWN_DEFINITION};
+pub use store::{CORRUPT_ROW, UNKNOWN_DEFINITION};
 pub use tercet_inbox::INBOX_SCHEMA;
 pub use transitions::NewSaga;
 

@@ -65,6 +65,12 @@ pub struct SendCommand<C> {
 /// In the place of an [`Entry`], for the lines that a long timeline leaves out when it is shown.
 pub const NOT_SHOWN: &str = "NOT_SHOWN";
 
+/// In the place of an [`Entry`], for an engine's line with the error that a command has ended with.
+pub const STEP_ERROR: &str = "STEP_ERROR";
+
+/// In the place of an [`Entry`], for an engine's line that an operator has skipped the step.
+pub const STEP_SKIPPED: &str = "STEP_SKIPPED";
+
 /// One line of a saga's timeline.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct LogEntry {

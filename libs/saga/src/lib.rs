@@ -22,7 +22,9 @@ mod transition;
 #[allow(deprecated, reason = "the former name keeps working")]
 pub use compat::UnknownWord;
 pub use definition::{Definition, DefinitionId};
-pub use effect::{Effect, Entry, LogEntry, NOT_SHOWN, SendCommand, Transition};
+pub use effect::{
+    Effect, Entry, LogEntry, NOT_SHOWN, STEP_ERROR, STEP_SKIPPED, SendCommand, Transition,
+};
 pub use enum_names::UnknownName;
 pub use error::{DefinitionError, Unrunnable};
 pub use input::{

@@ -4,10 +4,10 @@ use std::collections::BTreeMap;
 
 use serde_json::Value;
 use sqlx::{PgConnection, types::Json};
-use tercet_saga::{Entry, Failure};
+use tercet_saga::{Entry, Failure, STEP_ERROR};
 use uuid::Uuid;
 
-use crate::store::{STEP_ERROR, STEP_RESULT};
+use crate::store::STEP_RESULT;
 
 /// Of a saga of any kind, also one that this program cannot run.
 #[derive(Clone, Debug, PartialEq)]

@@ -10,7 +10,8 @@ use serde_json::Value;
 use sqlx::PgConnection;
 use tercet_saga::{
     Class, Definition, DefinitionId, Direction, Effect, Entry, Input, Instance, Jitter, LogEntry,
-    Saga, SendCommand, SendFailure, Timing, Transition, Unrunnable, advance, skip, start,
+    STEP_SKIPPED, Saga, SendCommand, SendFailure, Timing, Transition, Unrunnable, advance, skip,
+    start,
 };
 use time::OffsetDateTime;
 use tokio::time::Instant;
@@ -25,7 +26,7 @@ use crate::{
     participants::{
         BoxError, LocalStep, OnCommit, OutcomeEvent, Outgoing, Participants, SagaRef, Stuck,
     },
-    store::{Note, STEP_RESULT, STEP_SKIPPED, SagaRow, Save, State},
+    store::{Note, STEP_RESULT, SagaRow, Save, State},
 };
 
 pub(crate) struct Registered<S: Saga, P> {

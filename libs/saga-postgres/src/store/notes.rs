@@ -4,15 +4,11 @@
 //! cost a saga without any nothing.
 
 use sqlx::PgConnection;
-use tercet_saga::{Direction, LogEntry};
+use tercet_saga::{Direction, LogEntry, STEP_ERROR};
 use uuid::Uuid;
 
 use crate::error::Error;
 
-/// In a timeline: a command ended with an error, which is the line's detail. A repeated error is written once.
-pub const STEP_ERROR: &str = "STEP_ERROR";
-/// In a timeline: an operator has skipped the step.
-pub const STEP_SKIPPED: &str = "STEP_SKIPPED";
 /// The detail is the step's result as JSON. It is left out where a timeline is shown.
 pub(crate) const STEP_RESULT: &str = "STEP_RESULT";
 

@@ -96,12 +96,10 @@ fn outcome(decided: pb::DecidedOutcome) -> Result<OutcomeEvent, String> {
 
 pub(crate) fn error(status: &Status) -> SendError {
     let decoded = decode(status);
-    let text = format!(
-        "{:?} {} {}",
-        status.code(),
-        decoded.reason,
-        status.message()
-    );
+    let text = match decoded.reason.as_str() {
+        "" => format!("{:?}: {}", status.code(), status.message()),
+        reason => format!("{reason}: {}", status.message()),
+    };
     // A refused credential says nothing about this command: it is an outage, and the saga waits.
     if was_not_processed(status) || is_credential_refused(status) {
         return SendError::CannotConnect(text);

@@ -13,7 +13,6 @@ use time::OffsetDateTime;
 
 pub use builder::{Form, TimelineBuilder};
 pub use events::history_cut;
-pub(crate) use saga_log::STEP_SKIPPED;
 pub use saga_log::{resend_count, saga_entry};
 
 use crate::{

@@ -1,13 +1,8 @@
 //! The entries of a saga's log as text.
 
-use tercet_saga::Entry;
+use tercet_saga::{Entry, STEP_ERROR, STEP_SKIPPED};
 
 use crate::screen::Tone;
-
-/// A send failed. Like the next, it is no [`Entry`], because that enum is released and cannot grow.
-const STEP_ERROR: &str = "STEP_ERROR";
-/// An operator left the step out.
-pub(crate) const STEP_SKIPPED: &str = "STEP_SKIPPED";
 
 /// An entry of a saga's log as text; nothing if an event of a service says the same.
 pub fn saga_entry(entry: &str, step: &str, detail: &str) -> Option<(Tone, String)> {
@@ -57,6 +52,8 @@ pub(super) fn describe(
         }
         Entry::CancelRequested => with_detail(Tone::Warn, "cancel requested"),
         Entry::TurnedBack => with_detail(Tone::Warn, "compensates"),
+        // What a close leaves out.
+        Entry::StepUnknown if detail.starts_with("not ") => Some((Tone::Warn, detail.to_owned())),
         Entry::StepUnknown => with_detail(Tone::Warn, &format!("{step} unknown")),
         Entry::Waiting => with_detail(Tone::Dim, &format!("waits at {command}")),
         Entry::Stuck => with_detail(Tone::Bad, "STUCK"),

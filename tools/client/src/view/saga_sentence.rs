@@ -2,8 +2,9 @@
 
 use tercet_contracts::saga::v1::saga::Status;
 
+use tercet_saga::STEP_SKIPPED;
+
 use super::{WholeSagaView, one_line};
-use crate::timeline::STEP_SKIPPED;
 
 pub(super) fn sentence(whole: &WholeSagaView) -> String {
     let saga = &whole.saga;

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use serde::Serialize;
 use serde_json::Value;
 use tercet_contracts::current::saga::v1 as pb;
-use tercet_saga::{Entry, OUTCOME_PENDING};
+use tercet_saga::{Entry, OUTCOME_PENDING, STEP_SKIPPED};
 
 use super::{
     InterventionView, SagaLogView, SagaView, declare::view, draw_timeline, one_line,
@@ -17,7 +17,6 @@ use crate::{
     remote::required,
     screen::{TextStyle, Tone, fields, hanging},
     stuck,
-    timeline::STEP_SKIPPED,
 };
 
 view! {

@@ -8,10 +8,10 @@ use tercet_client::{
 };
 use tercet_contracts::payment::v1::GatewayCall;
 use tercet_payment_model::{CallFailure, SHOWN_CALLS_MAX};
-use tercet_saga::Entry;
+use tercet_saga::{Entry, STEP_SKIPPED};
 use time::{OffsetDateTime, format_description::well_known::Rfc3339};
 
-use super::{STEP_SKIPPED, outline::Outline, percent, shortened, step_lines};
+use super::{outline::Outline, percent, shortened, step_lines};
 
 const CARD_PROCESSOR: &str = "card processor";
 /// The payment database has another clock.

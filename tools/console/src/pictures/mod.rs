@@ -8,8 +8,6 @@ pub(crate) mod steps;
 use tercet_client::view::SagaLogView;
 use tercet_saga::Entry;
 
-/// The timeline's entry for a step that an operator left out. It is no `tercet_saga::Entry`.
-const STEP_SKIPPED: &str = "STEP_SKIPPED";
 /// Text in an SVG does not wrap, and a name may have 63 characters.
 const NAME_CHARS_MAX: usize = 24;
 

@@ -3,10 +3,9 @@
 use serde_json::{Value, json};
 use tercet_client::view::{SagaLogView, SagaView};
 use tercet_contracts::saga::v1::saga::Status;
-use tercet_saga::{Class, Direction, Entry};
+use tercet_saga::{Class, Direction, Entry, STEP_SKIPPED};
 
 use super::{
-    STEP_SKIPPED,
     outline::{Outline, Step},
     shortened, step_lines,
 };
