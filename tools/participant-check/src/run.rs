@@ -262,7 +262,7 @@ impl<'a> Run<'a> {
     pub(super) fn print_leftovers(&self, screen: &Screen) {
         let Session { role, sent, .. } = &self.session;
         let warn = |text: String| {
-            screen.message(&screen.message_style().warn(&format!("warning: {text}")))
+            screen.message(&screen.message_style().warn(&format!("warning: {text}")));
         };
         let first = sent
             .iter()

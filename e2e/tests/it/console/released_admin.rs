@@ -46,6 +46,6 @@ pub(super) async fn serve(orchestrator_url: String) -> (String, AbortOnDropHandl
     let server = Server::builder()
         .add_service(SagaAdminServiceServer::new(proxy))
         .serve_with_incoming(TcpIncoming::from(listener));
-    let task = tokio::spawn(async { server.await.unwrap() });
+    let task = tokio_util::task::TaskTracker::new().spawn(async { server.await.unwrap() });
     (url, AbortOnDropHandle::new(task))
 }

@@ -45,7 +45,10 @@ async fn run(call: Call<'_>, step: String) -> Result<Reply> {
     match (fault.fetch_optional(call.db).await?, step.as_str()) {
         (None, _) => Ok(Reply::Done(json!({ "number": 7, "accessToken": KEY }))),
         (Some(_), "account") => Err("the directory answered 403".into()),
-        (Some(_), _) => Ok(Reply::refused("NO_MAILBOX", "the mailbox is \u{1b}[2J full")),
+        (Some(_), _) => Ok(Reply::refused(
+            "NO_MAILBOX",
+            "the mailbox is \u{1b}[2J full",
+        )),
     }
 }
 
@@ -116,11 +119,18 @@ impl Shell {
         command.args(line.split(' ')).env_clear().kill_on_drop(true);
         command.env("TERCET_SAGAS_URL", &self.0).env("USER", "ann");
         let output = command.output().await.unwrap();
-        let text = if output.status.success() { output.stdout } else { output.stderr };
+        let text = if output.status.success() {
+            output.stdout
+        } else {
+            output.stderr
+        };
         let text = String::from_utf8(text).unwrap();
         // The JSON keeps its released field.
         let words = text.replace("\"order_id\"", "").to_lowercase();
-        assert!(!words.contains("order") && !text.contains(KEY), "{line}: {text}");
+        assert!(
+            !words.contains("order") && !text.contains(KEY),
+            "{line}: {text}"
+        );
         assert!(!text.contains('\u{1b}'), "{line}: {text:?}");
         (output.status.code().unwrap(), text)
     }
@@ -168,19 +178,30 @@ fn operator_finds_and_ends_sagas_that_fail() {
 
         let repair = sqlx::query("DELETE FROM faults WHERE subject_id = $1").bind(retried);
         repair.execute(company.office.db()).await.unwrap();
-        shell.json(&format!("saga retry {retried} --reason emptied")).await;
+        shell
+            .json(&format!("saga retry {retried} --reason emptied"))
+            .await;
         let saga = shell.ended(retried, "COMPLETED").await;
-        assert_eq!(saga["sentence"], "The hire saga is completed: every step is done.");
+        assert_eq!(
+            saga["sentence"],
+            "The hire saga is completed: every step is done."
+        );
 
-        shell.json(&format!("saga skip {skipped} --reason phoned")).await;
+        shell
+            .json(&format!("saga skip {skipped} --reason phoned"))
+            .await;
         let saga = shell.ended(skipped, "COMPLETED").await;
         assert_eq!(saga["interventions"][0]["action"], "SKIP");
         let words = ["an operator skipped mail", "mail SKIPPED", "badge DONE"];
         shell.says(&format!("saga show {skipped}"), 0, &words).await;
 
         let close = format!("saga close {closed} --reason left --as");
-        shell.says(&format!("{close} undone"), 4, &["SAGA_PAST_PIVOT"]).await;
-        shell.says(&format!("{close} done"), 0, &["not run mail, badge"]).await;
+        shell
+            .says(&format!("{close} undone"), 4, &["SAGA_PAST_PIVOT"])
+            .await;
+        shell
+            .says(&format!("{close} done"), 0, &["not run mail, badge"])
+            .await;
         let words = ["closed as done by ann: left", "badge NOT_RUN"];
         shell.says(&format!("saga show {closed}"), 0, &words).await;
         shell.says("saga versions", 0, &["no live sagas"]).await;
@@ -190,7 +211,10 @@ fn operator_finds_and_ends_sagas_that_fail() {
 
 async fn refusal_is_explained(shell: &Shell, subject: Uuid) {
     let saga = shell.json(&format!("saga show {subject}")).await;
-    assert_eq!([&saga["subject_id"], &saga["order_id"]], [&json!(subject); 2]);
+    assert_eq!(
+        [&saga["subject_id"], &saga["order_id"]],
+        [&json!(subject); 2]
+    );
     let data = json!({ "name": "Ada", "logins": [{ "api_key": "[redacted]" }] });
     assert_eq!(saga["data"], data);
     assert_eq!(saga["results"]["account"]["number"], 7);
@@ -201,18 +225,33 @@ async fn refusal_is_explained(shell: &Shell, subject: Uuid) {
     assert_eq!(saga["outline"]["can_compensate"], false);
 
     let command = saga["command_id"].as_str().unwrap();
-    for line in [format!("saga show {subject}"), format!("why {subject}"), format!("why {command}")] {
-        let words = ["STUCK at mail because of NO_MAILBOX: the mailbox is", "saga retry", "saga skip"];
+    for line in [
+        format!("saga show {subject}"),
+        format!("why {subject}"),
+        format!("why {command}"),
+    ] {
+        let words = [
+            "STUCK at mail because of NO_MAILBOX: the mailbox is",
+            "saga retry",
+            "saga skip",
+        ];
         let text = shell.says(&line, 0, &words).await;
         assert!(!text.contains("compensate"), "{text}");
     }
     let why = shell.json(&format!("why {subject}")).await;
-    assert_eq!((&why["cause"], &why["sentence"]), (&json!("STUCK"), &saga["sentence"]));
+    assert_eq!(
+        (&why["cause"], &why["sentence"]),
+        (&json!("STUCK"), &saga["sentence"])
+    );
     for line in ["why", "saga show", "saga skip --reason none"] {
         let line = format!("{line} {}", Uuid::now_v7());
-        shell.says(&line, 3, &["neither a saga nor the subject of one"]).await;
+        shell
+            .says(&line, 3, &["neither a saga nor the subject of one"])
+            .await;
     }
-    shell.says("why nonsense", 3, &["not the id of a saga"]).await;
+    shell
+        .says("why nonsense", 3, &["not the id of a saga"])
+        .await;
 }
 
 async fn lists_select_and_count(shell: &Shell, subject: Uuid) {
@@ -225,10 +264,16 @@ async fn lists_select_and_count(shell: &Shell, subject: Uuid) {
         let sagas = shell.json(&format!("saga list {options}")).await;
         assert_eq!(sagas.as_array().unwrap().len(), count, "{options}");
     }
-    shell.says("saga list", 0, &[&format!("hire v1 {subject}")]).await;
-    shell.says("saga list --subject=", 2, &["must be a UUID"]).await;
+    shell
+        .says("saga list", 0, &[&format!("hire v1 {subject}")])
+        .await;
+    shell
+        .says("saga list --subject=", 2, &["must be a UUID"])
+        .await;
     shell.says("saga versions", 0, &["hire 1 3 3"]).await;
-    shell.says("overview", 0, &["up", "hire v1: 3 live, 3 stuck"]).await;
+    shell
+        .says("overview", 0, &["up", "hire v1: 3 live, 3 stuck"])
+        .await;
 }
 
 async fn error_is_shown(company: &Company, shell: &Shell) {
@@ -240,14 +285,30 @@ async fn error_is_shown(company: &Company, shell: &Shell) {
     })
     .await;
     shell.says(&show, 0, &["last error", "answered 403"]).await;
-    shell.says(&format!("why {subject}"), 0, &["answered 403"]).await;
-    shell.says(&format!("saga skip {subject} --reason early"), 4, &["SAGA_STATE"]).await;
+    shell
+        .says(&format!("why {subject}"), 0, &["answered 403"])
+        .await;
+    shell
+        .says(
+            &format!("saga skip {subject} --reason early"),
+            4,
+            &["SAGA_STATE"],
+        )
+        .await;
     let compensate = format!("saga compensate {subject} --reason denied");
-    shell.says(&format!("{compensate} --expected-version 1000000"), 4, &["SAGA_CHANGED"]).await;
+    shell
+        .says(
+            &format!("{compensate} --expected-version 1000000"),
+            4,
+            &["SAGA_CHANGED"],
+        )
+        .await;
     shell.json(&compensate).await;
     let saga = shell.ended(subject, "COMPENSATED").await;
     assert_ne!(saga["failure_message"], "");
-    shell.says(&show, 0, &["account UNDONE", "contract NOT_RUN"]).await;
+    shell
+        .says(&show, 0, &["account UNDONE", "contract NOT_RUN"])
+        .await;
 }
 
 /// Passes on what it is asked to do.
@@ -270,10 +331,19 @@ fn older_orchestrator_is_served_and_never_ignores_a_filter() {
         let admin = SagaAdmin::new(company.staff.db().clone(), Recorder(wishes));
         let incoming = TcpIncoming::bind(([127, 0, 0, 1], 0).into()).unwrap();
         let shell = Shell(format!("http://{}", incoming.local_addr().unwrap()));
-        let server = Server::builder().serve_with_incoming(SagaAdminServiceServer::new(admin), incoming);
+        let server =
+            Server::builder().serve_with_incoming(SagaAdminServiceServer::new(admin), incoming);
         let commands = async {
-            shell.says("saga list --kind hire", 0, &[&subject.to_string()]).await;
-            shell.says(&format!("why {subject}"), 0, &["STUCK at mail because of NO_MAILBOX"]).await;
+            shell
+                .says("saga list --kind hire", 0, &[&subject.to_string()])
+                .await;
+            shell
+                .says(
+                    &format!("why {subject}"),
+                    0,
+                    &["STUCK at mail because of NO_MAILBOX"],
+                )
+                .await;
             for line in [
                 format!("saga list --subject {}", Uuid::now_v7()),
                 "saga list --definition-version 2".to_owned(),
@@ -282,9 +352,17 @@ fn older_orchestrator_is_served_and_never_ignores_a_filter() {
             ] {
                 shell.says(&line, 1, &["older release"]).await;
             }
-            for (end, state) in [("--as done", EndState::Done), ("--order cancelled", EndState::Undone)] {
-                shell.json(&format!("saga close {subject} {end} --reason left")).await;
-                assert_eq!(asked.recv().await.unwrap().operation, Operation::Close(state));
+            for (end, state) in [
+                ("--as done", EndState::Done),
+                ("--order cancelled", EndState::Undone),
+            ] {
+                shell
+                    .json(&format!("saga close {subject} {end} --reason left"))
+                    .await;
+                assert_eq!(
+                    asked.recv().await.unwrap().operation,
+                    Operation::Close(state)
+                );
             }
         };
         tokio::select! {

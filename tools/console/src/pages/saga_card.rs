@@ -1,4 +1,4 @@
-//! What the page of an order and the page of a saga both show of a saga: templates/saga_card.html.
+//! What the page of an order and the page of a saga both show of a saga: `templates/saga_card.html`.
 
 use serde_json::{Value, json};
 use tercet_client::view::WholeSagaView;

@@ -32,24 +32,15 @@ pub(super) struct SagaReport {
 impl SagaReport {
     pub(super) fn new(asked: &str, whole: &WholeSagaView) -> Self {
         let saga = &whole.saga;
-        let (next, cause) = match stuck::remedy_of_saga(whole) {
-            Some(remedy) => (remedy.next.map(str::to_owned), "STUCK"),
-            None => {
-                let time = saga.next_action_time.as_deref().filter(|_| saga.is_live());
-                let timer = |time| {
-                    format!(
-                        "it continues with its command's outcome, or at its timer of {}",
-                        clock(Some(time))
-                    )
-                };
-                (time.map(timer), saga.status.as_str())
-            }
-        };
-        let tone = match saga.status() {
-            _ if !saga.stuck_reason.is_empty() => Tone::Bad,
-            Status::Failed => Tone::Bad,
-            Status::Compensating => Tone::Warn,
-            _ => Tone::Good,
+        let (next, cause) = if let Some(remedy) = stuck::remedy_of_saga(whole) {
+            (remedy.next.map(str::to_owned), "STUCK")
+        } else {
+            let time = saga.next_action_time.as_deref().filter(|_| saga.is_live());
+            let timer = |time| {
+                let time = clock(Some(time));
+                format!("it continues with its command's outcome, or at its timer of {time}")
+            };
+            (time.map(timer), saga.status.as_str())
         };
         let mut advice = whole.advice.clone();
         advice.push(format!(
