@@ -35,10 +35,17 @@ pub struct Intervention {
 pub struct Close {
     #[command(flatten)]
     intervention: Intervention,
-    /// How its steps count. First make that true at the participants.
-    /// For an order also: --order confirmed, or --order cancelled
-    #[arg(long = "as", alias = "order", value_enum, value_name = "END")]
-    end: CloseAs,
+    /// How its steps count. First make that true at the participants
+    #[arg(
+        long = "as",
+        value_enum,
+        value_name = "END",
+        required_unless_present = "order"
+    )]
+    end: Option<CloseAs>,
+    /// The released name of `--as`. It never asks, because a script with it may run in a terminal.
+    #[arg(long, value_enum, conflicts_with = "end", hide = true)]
+    order: Option<CloseAs>,
     /// On a terminal, close without asking
     #[arg(long)]
     yes: bool,
@@ -131,14 +138,16 @@ impl Intervention {
 
 impl Close {
     pub(super) async fn run(self, remote: &Remote, screen: &Screen) -> Result<(), Failure> {
-        let end = match self.end {
-            CloseAs::Done => End::Done,
-            CloseAs::Undone => End::Undone,
+        let end = match self.end.or(self.order) {
+            Some(CloseAs::Done) => End::Done,
+            Some(CloseAs::Undone) => End::Undone,
+            None => return Err(Failure::usage("add --as done or --as undone")),
         };
         let seen = fetch(remote, &self.intervention.saga_id).await?;
         // A script is never asked, and a saga that is not stuck is refused anyway.
         let is_person = screen.is_live() && io::stdin().is_terminal();
-        let asks = is_person && !self.yes && !seen.saga.stuck_reason.is_empty();
+        let asks =
+            is_person && !self.yes && self.order.is_none() && !seen.saga.stuck_reason.is_empty();
         if let Some(warning) = seen.close_warning(end).filter(|_| asks) {
             screen.message(&screen.message_style().warn(&warning));
             if !screen.confirm("Close the saga?") {
