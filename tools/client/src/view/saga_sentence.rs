@@ -1,7 +1,6 @@
 //! One plain sentence about any saga, for `tercet why`, `tercet saga show` and the console.
 
 use tercet_contracts::saga::v1::saga::Status;
-
 use tercet_saga::STEP_SKIPPED;
 
 use super::{WholeSagaView, one_line};

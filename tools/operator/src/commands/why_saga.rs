@@ -42,6 +42,12 @@ impl SagaReport {
             };
             (time.map(timer), saga.status.as_str())
         };
+        let tone = match saga.status() {
+            _ if !saga.stuck_reason.is_empty() => Tone::Bad,
+            Status::Failed => Tone::Bad,
+            Status::Compensating => Tone::Warn,
+            _ => Tone::Good,
+        };
         let mut advice = whole.advice.clone();
         advice.push(format!(
             "tercet saga show {} shows its steps and history",
