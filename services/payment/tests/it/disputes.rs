@@ -20,6 +20,10 @@ impl Scene {
 
     /// As an operator requests it.
     async fn check(&self) {
+        // An earlier event may wait for its retry, which a slow machine would reach.
+        let later = "UPDATE processor_events SET next_attempt_at = now() + interval '1 hour'
+                      WHERE next_attempt_at IS NOT NULL AND $1 IS NOT NULL";
+        self.execute(later, self.saga).await;
         let queued = self.instance.app.request_check(self.saga.payment.into());
         assert!(queued.await.unwrap());
         assert_eq!(self.instance.worker.check_due().await.unwrap(), 1);
