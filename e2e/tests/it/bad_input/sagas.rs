@@ -97,10 +97,10 @@ fn search_sagas(known: &KnownData) -> MethodTable {
         },
     )
     .none_of("subject_id", [" ", "7", "\0"], |it, bad| {
-        it.subject_id = bad.into()
+        it.subject_id = bad.into();
     })
     .none_of("definition_version", [-1, i32::MIN], |it, bad| {
-        it.definition_version = Some(bad)
+        it.definition_version = Some(bad);
     })
     .bad("all fields together", fields, |it| {
         it.filter = Some(SagaFilter {
@@ -178,7 +178,7 @@ fn close_saga(known: &KnownData) -> MethodTable {
         .none_of("order_end", [0, -1, 3], |it, bad| it.order_end = bad)
         .none_of("end", [-1, 3], |it, bad| it.end = bad)
         .bad("two ends that differ", ["order_end"], |it| {
-            it.set_end(End::Done)
+            it.set_end(End::Done);
         })
         .refused(
             "a subject and an end",
