@@ -3,7 +3,7 @@
 //! The services under test have the timeouts of production, which are a few seconds. More tests than the cores can
 //! serve finish no sooner, but make those timeouts expire.
 
-use std::{fs, num::NonZero, thread, time::Duration};
+use std::{fs, iter, num::NonZero, thread, time::Duration};
 
 use anyhow::Context as _;
 
@@ -13,8 +13,10 @@ const CORES_VARIABLE: &str = "TERCET_TEST_CORES";
 pub(crate) const SYSTEMS_VARIABLE: &str = "TERCET_E2E_SYSTEMS";
 
 const LOAD_SAMPLE: Duration = Duration::from_millis(300);
-/// With less free CPU time than this, another program would only slow down those that run.
-const FREE_PERCENT_MIN: u64 = 20;
+/// A server that has just started is busy for a moment. Only a load that outlasts so many samples counts.
+const START_SAMPLES: usize = 15;
+/// With less than this of its cores' time free, another program would only slow down those that run.
+const FREE_PERCENT_MIN: usize = 20;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Capacity {
@@ -26,7 +28,8 @@ pub(crate) struct Capacity {
     pub(crate) systems: usize,
     /// Doc tests, each of which runs the compiler and the linker.
     pub(crate) compilers: usize,
-    follows_load: bool,
+    /// Of all cores. `None`: the load is ignored.
+    free_percent_min: Option<usize>,
 }
 
 impl Capacity {
@@ -35,16 +38,21 @@ impl Capacity {
         let given = std::env::var(CORES_VARIABLE).unwrap_or_default();
         if given.is_empty() {
             let cores = thread::available_parallelism().map_or(1, NonZero::get);
-            return Ok(Self::of_cores(cores, true));
+            let samples = iter::repeat_with(free_percent).take(START_SAMPLES);
+            let free = free_cores(cores, samples);
+            if free < cores {
+                eprintln!("other programs are busy: testing as on {free} of {cores} cores");
+            }
+            return Ok(Self::of_cores(free, Some(FREE_PERCENT_MIN * free / cores)));
         }
         let cores: NonZero<usize> = given
             .parse()
             .with_context(|| format!("{CORES_VARIABLE} is {given:?}; set it to 1 or more"))?;
-        Ok(Self::of_cores(cores.get(), false))
+        Ok(Self::of_cores(cores.get(), None))
     }
 
     /// It does not grow beyond four cores, because all tests share the connections of one PostgreSQL server.
-    fn of_cores(cores: usize, follows_load: bool) -> Self {
+    fn of_cores(cores: usize, free_percent_min: Option<usize>) -> Self {
         let (programs, threads, systems, compilers) = match cores {
             0 | 1 => (2, 2, 1, 1),
             2 | 3 => (3, 2, 2, 1),
@@ -55,19 +63,34 @@ impl Capacity {
             threads,
             systems,
             compilers,
-            follows_load,
+            free_percent_min,
         }
     }
 
     /// Whether the machine can serve one more program now. It measures for a moment. True without Linux's `/proc`.
     pub(crate) fn has_free_cpu(self) -> bool {
-        let measure = || {
-            let before = CpuTime::read()?;
-            thread::sleep(LOAD_SAMPLE);
-            CpuTime::read()?.free_percent_since(before)
-        };
-        !self.follows_load || measure().is_none_or(|percent| percent >= FREE_PERCENT_MIN)
+        let is_free = |min| free_percent().is_none_or(|percent| percent >= min);
+        self.free_percent_min.is_none_or(is_free)
     }
+}
+
+/// How many of `cores` other programs leave in the best of the samples; at least one.
+fn free_cores(cores: usize, free_percents: impl Iterator<Item = Option<usize>>) -> usize {
+    let mut best = 1;
+    for percent in free_percents {
+        best = best.max(percent.map_or(cores, |percent| (cores * percent + 50) / 100));
+        if best == cores {
+            break;
+        }
+    }
+    best
+}
+
+/// Measures for a moment. `None` without Linux's `/proc`.
+fn free_percent() -> Option<usize> {
+    let before = CpuTime::read()?;
+    thread::sleep(LOAD_SAMPLE);
+    CpuTime::read()?.free_percent_since(before)
 }
 
 /// Of all cores since the boot, in ticks. Unlike the load average, it does not include the build that has just ended.
@@ -97,15 +120,27 @@ impl CpuTime {
         })
     }
 
-    fn free_percent_since(self, before: Self) -> Option<u64> {
+    fn free_percent_since(self, before: Self) -> Option<usize> {
         let free = self.free.checked_sub(before.free)?;
-        (free * 100).checked_div(self.total.checked_sub(before.total)?)
+        let percent = (free * 100).checked_div(self.total.checked_sub(before.total)?)?;
+        percent.try_into().ok()
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn only_a_lasting_load_takes_cores_away() {
+        let free =
+            |cores, percents: &[usize]| free_cores(cores, percents.iter().copied().map(Some));
+        assert_eq!(free(2, &[48, 51, 50]), 1);
+        assert_eq!(free(2, &[10, 40, 90]), 2);
+        assert_eq!(free(8, &[48, 51]), 4);
+        assert_eq!(free(4, &[0]), 1);
+        assert_eq!(free_cores(4, [None].into_iter()), 4);
+    }
 
     #[test]
     fn only_idle_and_low_priority_time_is_free() {
