@@ -1,4 +1,4 @@
-use std::time::Duration;
+use std::{fs, num::NonZero, thread, time::Duration};
 
 use tokio::time::{Instant, sleep};
 
@@ -6,11 +6,17 @@ use tokio::time::{Instant, sleep};
 const PAUSE_MIN: Duration = Duration::from_millis(5);
 const PAUSE_MAX: Duration = Duration::from_millis(200);
 
+/// A wait on an overloaded machine takes at most so many times its limit.
+const STRETCH_MAX: u32 = 10;
+
 /// Calls `probe` until it returns `Some`, and returns the value. Panics with `what` after `within`.
+///
+/// That limit is meant to catch a hang, not a slow machine. So on Linux it grows with the load: with three runnable
+/// processes for each core, the wait may take three times as long.
 ///
 /// ```
 /// # tokio::runtime::Builder::new_current_thread().enable_time().build().unwrap().block_on(async {
-/// use std::time::Duration;
+/// use std::{fs, num::NonZero, thread, time::Duration};
 /// let mut calls = 0;
 /// let value = tercet_testbed::eventually("the third call", Duration::from_secs(1), async || {
 ///     calls += 1;
@@ -35,7 +41,8 @@ where
 
 /// Between the attempts of a wait.
 pub(crate) struct Pauses {
-    deadline: Instant,
+    began: Instant,
+    limit: Duration,
     attempt_began: Instant,
     next: Duration,
 }
@@ -44,7 +51,8 @@ impl Pauses {
     pub(crate) fn within(limit: Duration) -> Self {
         let now = Instant::now();
         Self {
-            deadline: now + limit,
+            began: now,
+            limit,
             attempt_began: now,
             next: PAUSE_MIN,
         }
@@ -53,13 +61,43 @@ impl Pauses {
     /// Waits for the next attempt. False if there is none.
     pub(crate) async fn wait(&mut self) -> bool {
         // Only an attempt that began after the deadline counts: on a busy machine the previous one may be long ago.
-        if self.attempt_began >= self.deadline {
+        let mut deadline = self.began + self.limit;
+        if self.attempt_began >= deadline {
+            deadline = self.began + self.limit * overload();
+        }
+        if self.attempt_began >= deadline {
             return false;
         }
-        let remaining = self.deadline.saturating_duration_since(Instant::now());
+        let remaining = deadline.saturating_duration_since(Instant::now());
         sleep(self.next.min(remaining)).await;
         self.next = (self.next * 2).min(PAUSE_MAX);
         self.attempt_began = Instant::now();
         true
+    }
+}
+
+/// How many processes have shared each core during the last minute. 1 if that is unknown.
+fn overload() -> u32 {
+    let cores = thread::available_parallelism().map_or(1, NonZero::get);
+    let load_average = fs::read_to_string("/proc/loadavg").unwrap_or_default();
+    per_core(&load_average, cores)
+}
+
+fn per_core(load_average: &str, cores: usize) -> u32 {
+    let whole = load_average.split('.').next().unwrap_or_default();
+    let load: usize = whole.parse().unwrap_or_default();
+    u32::try_from(load / cores).map_or(STRETCH_MAX, |shared| shared.clamp(1, STRETCH_MAX))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn limit_grows_with_the_load_of_each_core() {
+        assert_eq!(per_core("0.52 0.58 0.59 1/389 12", 2), 1);
+        assert_eq!(per_core("7.90 0.58 0.59 9/389 12", 2), 3);
+        assert_eq!(per_core("250.00 0.58 0.59 9/389 12", 2), STRETCH_MAX);
+        assert_eq!(per_core("", 2), 1);
     }
 }

@@ -20,7 +20,7 @@ use tercet_testbed::{
 
 use super::{Broker, Databases, Part, Programs, StackOptions, environment::Wiring, ports::Ports};
 
-const READY_WITHIN: Duration = Duration::from_secs(45);
+const READY_WITHIN: Duration = Duration::from_mins(3);
 const STOP_WITHIN: Duration = Duration::from_secs(25);
 
 /// A step of a stack's start.

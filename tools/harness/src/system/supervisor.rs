@@ -21,7 +21,7 @@ use crate::stack::{Part, Stack};
 
 /// About six seconds of restarts: another program may hold the port for a moment.
 const ATTEMPTS_MAX: u32 = 6;
-const READY_WITHIN: Duration = Duration::from_secs(45);
+const READY_WITHIN: Duration = Duration::from_mins(3);
 const POLL_EVERY: Duration = Duration::from_millis(20);
 
 impl System {
