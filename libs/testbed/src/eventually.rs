@@ -16,7 +16,7 @@ const STRETCH_MAX: u32 = 10;
 ///
 /// ```
 /// # tokio::runtime::Builder::new_current_thread().enable_time().build().unwrap().block_on(async {
-/// use std::{fs, num::NonZero, thread, time::Duration};
+/// use std::time::Duration;
 /// let mut calls = 0;
 /// let value = tercet_testbed::eventually("the third call", Duration::from_secs(1), async || {
 ///     calls += 1;
