@@ -43,6 +43,8 @@ where
 pub(crate) struct Pauses {
     began: Instant,
     limit: Duration,
+    /// By how much the limit is stretched. It reads a file, so it is called only once the limit has passed.
+    stretch: fn() -> u32,
     attempt_began: Instant,
     next: Duration,
 }
@@ -53,6 +55,7 @@ impl Pauses {
         Self {
             began: now,
             limit,
+            stretch: overload,
             attempt_began: now,
             next: PAUSE_MIN,
         }
@@ -63,7 +66,7 @@ impl Pauses {
         // Only an attempt that began after the deadline counts: on a busy machine the previous one may be long ago.
         let mut deadline = self.began + self.limit;
         if self.attempt_began >= deadline {
-            deadline = self.began + self.limit * overload();
+            deadline = self.began + self.limit * (self.stretch)();
         }
         if self.attempt_began >= deadline {
             return false;
@@ -92,6 +95,20 @@ fn per_core(load_average: &str, cores: usize) -> u32 {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[tokio::test(start_paused = true)]
+    async fn wait_ends_at_its_stretched_limit() {
+        let waited = async |stretch| {
+            let mut pauses = Pauses {
+                stretch,
+                ..Pauses::within(Duration::from_secs(2))
+            };
+            while pauses.wait().await {}
+            pauses.began.elapsed()
+        };
+        assert_eq!(waited(|| 1).await, Duration::from_secs(2));
+        assert_eq!(waited(|| 3).await, Duration::from_secs(6));
+    }
 
     #[test]
     fn limit_grows_with_the_load_of_each_core() {

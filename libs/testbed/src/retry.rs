@@ -7,7 +7,7 @@ use crate::eventually::Pauses;
 const TIMEOUT: Duration = Duration::from_mins(2);
 
 /// Repeats an idempotent `call` while it fails with a transient error, and returns its first other result. Panics with
-/// the last error after two minutes.
+/// the last error after two minutes, which grow with the load as in [`eventually`](crate::eventually()).
 ///
 /// A service with the timeouts of production may reject any call on a busy machine, and expects its client to retry.
 ///
