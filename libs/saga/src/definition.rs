@@ -13,6 +13,8 @@ use crate::{
 
 /// A checked list of steps with its waits. Nothing runs without one.
 pub struct Definition<S: Saga> {
+    pub(crate) kind: &'static str,
+    version: u32,
     steps: Vec<Step<S>>,
     hash: String,
     timing: Timing,
@@ -23,7 +25,7 @@ pub struct Definition<S: Saga> {
 /// Name, version and hash of a definition. Only the definition that a row names continues it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct DefinitionId {
-    /// [`Saga::NAME`].
+    /// [`Saga::kind_of`] its data: by default [`Saga::NAME`].
     pub kind: String,
     /// [`Saga::VERSION`].
     pub version: u32,
@@ -34,13 +36,24 @@ pub struct DefinitionId {
 impl<S: Saga> Definition<S> {
     /// Checks the steps of `S` against the rules of sagas, and `timing` against the steps.
     pub fn build(timing: Timing) -> Result<Self, DefinitionError> {
-        let steps = S::steps();
-        rules::names::<S>(&steps)?;
+        Self::of_kind(S::NAME, S::VERSION, timing)
+    }
+
+    /// [`build`](Self::build) for the steps that [`Saga::steps_of`] returns for this kind and version.
+    pub fn of_kind(
+        kind: &'static str,
+        version: u32,
+        timing: Timing,
+    ) -> Result<Self, DefinitionError> {
+        let steps = S::steps_of(kind, version);
+        rules::names(kind, version, &steps)?;
         rules::order(&steps)?;
         rules::undos(&steps)?;
         rules::waits(&steps)?;
         timing.check(&steps.iter().map(|step| step.name).collect::<Vec<_>>())?;
         let definition = Self {
+            kind,
+            version,
             hash: rules::hash(&steps),
             steps,
             timing,
@@ -49,6 +62,17 @@ impl<S: Saga> Definition<S> {
         };
         definition.check_budgets()?;
         Ok(definition)
+    }
+
+    /// A copy with other waits, and all else as it was set.
+    pub fn with_timing(&self, timing: Timing) -> Result<Self, DefinitionError> {
+        let mut copy = Self::of_kind(self.kind, self.version, timing)?;
+        for (step, original) in copy.steps.iter_mut().zip(&self.steps) {
+            step.wait_max = original.wait_max.as_ref().map(WaitLimit::copy);
+        }
+        copy.replaces_refused_commands = self.replaces_refused_commands;
+        copy.counts_errors_across_acks = self.counts_errors_across_acks;
+        Ok(copy)
     }
 
     /// Replaces the limit of each step that [may wait](Step::may_wait), for example by a setting.
@@ -98,8 +122,8 @@ impl<S: Saga> Definition<S> {
     /// The ID that is stored with each saga of this definition.
     pub fn id(&self) -> DefinitionId {
         DefinitionId {
-            kind: S::NAME.to_owned(),
-            version: S::VERSION,
+            kind: self.kind.to_owned(),
+            version: self.version,
             hash: self.hash.clone(),
         }
     }

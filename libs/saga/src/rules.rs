@@ -13,14 +13,18 @@ use crate::{
 pub(crate) const NAME_LEN_MAX: usize = 63;
 
 /// Names are kebab-case and unique, there is a step, and versions count from 1.
-pub(crate) fn names<S: Saga>(steps: &[Step<S>]) -> Result<(), DefinitionError> {
-    if S::VERSION == 0 {
-        return Err(DefinitionError::VersionZero { saga: S::NAME });
+pub(crate) fn names<S: Saga>(
+    kind: &'static str,
+    version: u32,
+    steps: &[Step<S>],
+) -> Result<(), DefinitionError> {
+    if version == 0 {
+        return Err(DefinitionError::VersionZero { saga: kind });
     }
     if steps.is_empty() {
-        return Err(DefinitionError::NoSteps { saga: S::NAME });
+        return Err(DefinitionError::NoSteps { saga: kind });
     }
-    let names = std::iter::once(S::NAME).chain(steps.iter().map(|step| step.name));
+    let names = std::iter::once(kind).chain(steps.iter().map(|step| step.name));
     if let Some(name) = names.into_iter().find(|name| !is_kebab_case(name)) {
         return Err(DefinitionError::BadName { name });
     }

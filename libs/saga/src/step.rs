@@ -30,6 +30,17 @@ pub trait Saga: Send + Sync + 'static + Sized {
     /// The steps, in the order in which they run.
     fn steps() -> Vec<Step<Self>>;
 
+    /// The name under which a saga with this data is stored. Implement it, with [`steps_of`](Self::steps_of), if the
+    /// data decides between several lists of steps, and register a [definition](crate::Definition::of_kind) for each.
+    fn kind_of(_data: &Self::Data) -> &'static str {
+        Self::NAME
+    }
+
+    /// The steps of one kind in one of its versions.
+    fn steps_of(_kind: &str, _version: u32) -> Vec<Step<Self>> {
+        Self::steps()
+    }
+
     /// Keeps something from a forward step's reply for the *forward* functions of later steps.
     /// Undo functions get the data as it was at the start, because a step that must be undone may never have
     /// answered.
@@ -121,6 +132,15 @@ pub struct Step<S: Saga> {
 pub(crate) enum WaitLimit<D> {
     Fixed(Duration),
     FromData(fn(&D) -> Duration),
+}
+
+impl<D> WaitLimit<D> {
+    pub(crate) fn copy(&self) -> Self {
+        match *self {
+            Self::Fixed(limit) => Self::Fixed(limit),
+            Self::FromData(limit) => Self::FromData(limit),
+        }
+    }
 }
 
 pub(crate) enum Action<S: Saga> {

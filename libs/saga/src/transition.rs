@@ -47,7 +47,7 @@ pub fn start<S: Saga>(
         next_action_at: None,
     };
     let mut next = TransitionBuilder::new(definition, instance, now, Jitter::NONE);
-    next.log(Entry::SagaStarted, format!("{} started", S::NAME));
+    next.log(Entry::SagaStarted, format!("{} started", definition.kind));
     next.run_from(0);
     next.build(Judgement::Applied)
 }

@@ -45,8 +45,11 @@ impl Registry {
             .ok_or_else(|| Error::unknown_definition(row.saga.saga_id, started_by))
     }
 
-    pub(crate) fn kind_for<S: Saga>(&self) -> Result<Arc<dyn Kind>, Error> {
-        let kind = self.kinds().find(|kind| kind.is(TypeId::of::<S>()));
-        kind.cloned().ok_or(Error::NotRegistered { kind: S::NAME })
+    /// The definition that starts a saga with this data. Of several versions, it is the one that was registered first.
+    pub(crate) fn kind_for<S: Saga>(&self, data: &S::Data) -> Result<Arc<dyn Kind>, Error> {
+        let name = S::kind_of(data);
+        let mut of_type = self.kinds().filter(|kind| kind.is(TypeId::of::<S>()));
+        let kind = of_type.find(|kind| kind.definition().kind == name);
+        kind.cloned().ok_or(Error::NotRegistered { kind: name })
     }
 }

@@ -44,8 +44,8 @@ impl<S: Saga, P: Participants<S>> Registered<S, P> {
         parked.cap_cannot_connect = parked.cap_cannot_connect.max(PARKED_MAX);
         Self {
             id: definition.id(),
+            parked: definition.with_timing(parked).ok(),
             definition,
-            parked: Definition::build(parked).ok(),
             retries: Mutex::default(),
             participants,
         }
@@ -101,7 +101,7 @@ impl<S: Saga, P: Participants<S>> Registered<S, P> {
         let reason = instance.stuck_reason.clone().filter(|_| is_marked);
         let stuck = reason.map(|reason| Stuck {
             saga: saga.clone(),
-            kind: S::NAME.to_owned(),
+            kind: self.id.kind.clone(),
             step: instance.step.clone(),
             reason,
         });

@@ -55,19 +55,16 @@ impl Save {
 /// A saga to be inserted.
 #[derive(Clone, Copy)]
 pub(crate) struct New<'a> {
+    pub(crate) definition: &'a DefinitionId,
     pub(crate) saga: &'a SagaRef,
     pub(crate) save: &'a Save,
     pub(crate) data: &'a Value,
 }
 
 /// [`insert_in`] as a statement of its own.
-pub(crate) async fn insert(
-    conn: &mut PgConnection,
-    definition: &DefinitionId,
-    sagas: &[New<'_>],
-) -> Result<(), Error> {
+pub(crate) async fn insert(conn: &mut PgConnection, sagas: &[New<'_>]) -> Result<(), Error> {
     let mut statement = Statement::new();
-    insert_in(&mut statement, definition, sagas);
+    insert_in(&mut statement, sagas);
     let Err(error) = statement.execute(conn).await else {
         return Ok(());
     };
@@ -97,7 +94,7 @@ fn stored_len(json: &Value) -> usize {
 
 /// Inserts sagas that were started at the Unix epoch: their times are added to the database's *now*, which
 /// saves a query for the clock.
-pub(crate) fn insert_in(statement: &mut Statement, definition: &DefinitionId, sagas: &[New<'_>]) {
+pub(crate) fn insert_in(statement: &mut Statement, sagas: &[New<'_>]) {
     let first_try = |it: &New<'_>| {
         let at = it.save.instance.next_action_at?;
         Some((at - OffsetDateTime::UNIX_EPOCH).as_seconds_f64())
@@ -107,20 +104,20 @@ pub(crate) fn insert_in(statement: &mut Statement, definition: &DefinitionId, sa
              INSERT INTO sagas (id, kind, subject_id, definition_version, definition_hash, status,
                  step, direction, command_id, wait, attempt, asks, epoch, version, data, learned,
                  traceparent, started_at, step_since, next_action_at, updated_at)
-             SELECT id, $1, subject_id, $2, $3, status, step, direction, command_id, wait, 0, 0, epoch,
-                 version, data, learned, traceparent, now(), now(),
+             SELECT id, kind, subject_id, definition_version, hash, status, step, direction, command_id, wait,
+                 0, 0, epoch, version, data, learned, traceparent, now(), now(),
                  now() + make_interval(secs => first_try), now()
-               FROM unnest($4::uuid[], $5::uuid[], $6::text[], $7::text[], $8::text[], $9::text[],
-                           $10::text[], $11::bigint[], $12::bigint[], $13::jsonb[], $14::jsonb[],
-                           $15::text[], $16::float8[])
-                    AS new (id, subject_id, status, step, direction, command_id, wait, epoch, version,
-                            data, learned, traceparent, first_try)
+               FROM unnest($1::text[], $2::int[], $3::text[], $4::uuid[], $5::uuid[], $6::text[], $7::text[],
+                           $8::text[], $9::text[], $10::text[], $11::bigint[], $12::bigint[], $13::jsonb[],
+                           $14::jsonb[], $15::text[], $16::float8[])
+                    AS new (kind, definition_version, hash, id, subject_id, status, step, direction, command_id,
+                            wait, epoch, version, data, learned, traceparent, first_try)
               ORDER BY subject_id
          )",
     )
-    .bind(&definition.kind)
-    .bind(as_i32(definition.version))
-    .bind(&definition.hash)
+    .bind(column(sagas, |new| new.definition.kind.as_str()))
+    .bind(column(sagas, |new| as_i32(new.definition.version)))
+    .bind(column(sagas, |new| new.definition.hash.as_str()))
     .bind(column(sagas, |it| it.saga.saga_id))
     .bind(column(sagas, |it| it.saga.subject_id))
     .bind(column(sagas, |it| it.save.instance.status.as_str()))

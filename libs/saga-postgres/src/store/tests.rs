@@ -53,11 +53,12 @@ async fn insert_started(conn: &mut PgConnection, saga_id: Uuid) {
         hash: "h".to_owned(),
     };
     let new = New {
+        definition: &definition,
         saga: &saga,
         save: &started(saga_id),
         data: &Value::Null,
     };
-    insert(conn, &definition, &[new]).await.unwrap();
+    insert(conn, &[new]).await.unwrap();
 }
 
 /// Two batches over the same sagas in crossed order: the one that waits for a saga has locked none behind it.

@@ -1,7 +1,5 @@
 //! Starts sagas: their rows, their timelines, and the local steps before their first commands.
 
-use std::sync::Arc;
-
 use serde_json::Value;
 use sqlx::PgConnection;
 use tercet_saga::Saga;
@@ -12,7 +10,7 @@ use super::advance::{only, run_own_code};
 use crate::{
     error::Error,
     participants::SagaRef,
-    registry::{AfterCommit, Change, Kind, Registry},
+    registry::{AfterCommit, Change, Registry},
     store::{self, New},
 };
 
@@ -27,9 +25,8 @@ pub struct NewSaga<D> {
     pub span: Span,
 }
 
-/// New sagas of one kind, each after its first transition.
+/// New sagas, each after its first transition.
 pub(crate) struct Started {
-    kind: Arc<dyn Kind>,
     changes: Vec<(Change, Span)>,
     /// The data of each.
     data: Vec<Value>,
@@ -41,23 +38,22 @@ impl Started {
         registry: &Registry,
         sagas: Vec<NewSaga<S::Data>>,
     ) -> Result<Self, Error> {
-        let kind = registry.kind_for::<S>()?;
-        let (mut changes, mut all_data) = (Vec::new(), Vec::new());
+        let mut started = Self {
+            changes: Vec::new(),
+            data: Vec::new(),
+        };
         for NewSaga { saga, data, span } in sagas {
-            let (change, data) = span.in_scope(|| Arc::clone(&kind).start(saga, Box::new(data)))?;
-            changes.push((change, span));
-            all_data.push(data);
+            let kind = registry.kind_for::<S>(&data)?;
+            let (change, data) = span.in_scope(|| kind.start(saga, Box::new(data)))?;
+            started.changes.push((change, span));
+            started.data.push(data);
         }
-        Ok(Self {
-            kind,
-            changes,
-            data: all_data,
-        })
+        Ok(started)
     }
 
     /// Inserts them with a statement of their own, and [finishes](Self::finish).
     pub(crate) async fn insert(self, conn: &mut PgConnection) -> Result<Vec<AfterCommit>, Error> {
-        store::insert(conn, self.kind.definition(), &self.rows()).await?;
+        store::insert(conn, &self.rows()).await?;
         self.finish(conn).await
     }
 
@@ -75,7 +71,7 @@ impl Started {
 
     /// Adds their rows and timelines to `statement`.
     pub(crate) fn insert_in(&self, statement: &mut Statement) {
-        store::insert_in(statement, self.kind.definition(), &self.rows());
+        store::insert_in(statement, &self.rows());
     }
 
     /// Runs the local steps before their first commands, once they are inserted.
@@ -88,6 +84,7 @@ impl Started {
         let sagas = self.changes.iter().zip(&self.data);
         let rows = sagas.filter_map(|((change, _), data)| {
             Some(New {
+                definition: change.after_commit.kind.definition(),
                 saga: &change.after_commit.saga,
                 save: change.save.as_ref()?,
                 data,

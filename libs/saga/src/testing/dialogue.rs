@@ -29,7 +29,7 @@ impl Dialogue {
     /// Starts a saga with the waits given.
     #[track_caller]
     pub fn start_with<S: Saga>(data: S::Data, timing: Timing) -> Conversation<S> {
-        let definition = match Definition::build(timing) {
+        let definition = match Definition::of_kind(S::kind_of(&data), S::VERSION, timing) {
             Ok(definition) => definition,
             Err(error) => panic!("{error}"),
         };
