@@ -13,10 +13,10 @@ use std::{
 use prost::Message;
 use protox::prost_reflect::prost_types::FileDescriptorSet;
 
-/// The modules of these packages are in `src`, because they have more than the messages and services.
-const OWN_MODULES: [&str; 3] = ["catalogue", "events", "saga"];
+/// The crate `tercet-protocol` generates this package.
+const SAGA: &str = "tercet.saga.v1";
 
-/// Packages whose messages and services have grown. `current` has their types, and their former paths have those of
+/// Packages whose messages and services have grown. `current` has their types, and `compat` has those of
 /// `released.binpb`, which never changes.
 const GROWN: [&str; 3] = ["tercet.events.v1", "tercet.order.v1", "tercet.payment.v1"];
 
@@ -35,12 +35,13 @@ fn proto_files(folder: &Path) -> io::Result<Vec<PathBuf>> {
     Ok(files)
 }
 
-/// The Rust module `NAME::v1` for each package `tercet.NAME.v1`.
+/// The Rust module `NAME::v1` for each package `tercet.NAME.v1` that `current.rs` does not list.
 fn modules(packages: &BTreeSet<&str>) -> Result<String, fmt::Error> {
     let mut code = String::new();
     for package in packages {
         if let ["tercet", name, version] = package.split('.').collect::<Vec<_>>()[..]
-            && !OWN_MODULES.contains(&name)
+            && *package != SAGA
+            && !GROWN.contains(package)
         {
             writeln!(code, "/// The package `{package}`.")?;
             let inside = format!("tonic::include_proto!({package:?});");

@@ -10,7 +10,7 @@ use std::{
 use prost::Message;
 use protox::prost_reflect::prost_types::{DescriptorProto, FileDescriptorSet};
 
-/// This file has grown. `current` has its types, and `v1` has those of `released.binpb`, which never changes.
+/// This file has grown. `current` has its types, and `fixed` has those of `released.binpb`, which never changes.
 const GROWN: &str = "tercet/saga/v1/saga_admin.proto";
 
 /// Its messages that are one Rust type in both modules, so they cannot change. Bulk jobs take the released
@@ -64,7 +64,7 @@ fn generate(files: FileDescriptorSet, out: &Path, can_grow: bool) -> Result<(), 
         for name in SHARED.into_iter().chain(["Direction"]) {
             prost.extern_path(
                 format!(".tercet.saga.v1.{name}"),
-                format!("crate::v1::{name}"),
+                format!("crate::fixed::{name}"),
             );
         }
     }

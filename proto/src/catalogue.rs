@@ -1,8 +1,7 @@
-//! The products, for operators, and the rules that clients can check before they call.
+//! The rules of the catalogue, which clients can check before they call.
 
-pub mod v1 {
-    tonic::include_proto!("tercet.catalogue.v1");
-}
+#[doc(hidden)]
+pub use crate::compat::catalogue::v1;
 
 /// The most products or SKUs in one call. So many products with the longest names fit into one message.
 pub const BATCH_MAX: usize = 500;

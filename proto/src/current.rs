@@ -1,7 +1,7 @@
-//! The packages that have grown since they were released, with all their fields and RPCs.
+//! Every package with all its fields and RPCs: `order::v1` is the package `tercet.order.v1`.
 //!
-//! These types can gain fields, so other crates build them with [`message!`](crate::message). The types at the crate's
-//! root stay as they were released. Both are the same on the wire.
+//! The messages of `order`, `payment` and `events`, and most of `SagaAdminService`, can gain fields.
+//! Other crates therefore build them with [`message!`](crate::message).
 
 pub use tercet_protocol::current::convert;
 
@@ -27,7 +27,10 @@ pub mod events {
     }
 }
 
-/// The administration of sagas, in the package `tercet.saga.v1`.
+/// The package `tercet.saga.v1`, which every saga uses.
 pub mod saga {
     pub use tercet_protocol::current::v1;
 }
+
+// A module for each other package, such as `inventory::v1` for `tercet.inventory.v1`.
+include!(concat!(env!("OUT_DIR"), "/packages.rs"));

@@ -1,13 +1,17 @@
-//! `SagaAdminService`, which has grown since it was released, with all its fields and RPCs.
+//! The package `tercet.saga.v1`, with all its fields and RPCs.
 //!
-//! These types can gain fields, so other crates build them with [`message!`](crate::message). Those in
-//! [`v1`](crate::v1) stay as they were released. Both are the same on the wire.
+//! Most messages of `SagaAdminService` can gain fields, so other crates build them with
+//! [`message!`](crate::message).
 
 use prost::{DecodeError, Message};
 
-/// The file `saga_admin.proto` of the package `tercet.saga.v1`.
+/// The commands of sagas, their outcomes, and the administration of sagas.
 pub mod v1 {
-    pub use crate::v1::{Direction, SagaFilter, SagaIntervention, SagaLogEntry, StuckGroup, Wish};
+    pub use crate::fixed::{
+        CommandAck, CommandContext, DecidedOutcome, Direction, ExecuteRequest, ExecuteResponse,
+        SagaFilter, SagaIntervention, SagaLogEntry, SagaStuck, StepDone, StepRefused, StepWaiting,
+        StuckGroup, Wish, command_ack, participant_service_client, participant_service_server,
+    };
 
     tonic::include_proto!("current/tercet.saga.v1");
 }

@@ -1,13 +1,18 @@
 #![doc = include_str!("../README.md")]
 
 pub mod command;
+mod compat;
 pub mod current;
 pub mod wkt;
 
 use tercet_grpc_status::ErrorDomain;
 
-/// The package `tercet.saga.v1`. `SagaAdminService` is as it was released: [`current`] has all of it.
-pub mod v1 {
+#[doc(hidden)]
+pub use compat::v1;
+
+/// The types that cannot gain a field: those of commands, and `SagaAdminService` as it was released.
+/// [`current`] exports the ones that have no newer form.
+mod fixed {
     tonic::include_proto!("tercet.saga.v1");
 }
 
