@@ -12,8 +12,8 @@ use std::time::Duration;
 use crate::{
     App, Error,
     domain::{
-        ChargeOutcome, Decision, EventKind, InvalidTransition, ListedRefund, Money, NextStep,
-        OperatorAction, Origin, Payment, PaymentId, Reason, Refund, RefundRejected, ReplyTo, Undo,
+        ChargeOutcome, EventKind, InvalidTransition, ListedRefund, Money, NextStep, OperatorAction,
+        Origin, Payment, PaymentDecision, PaymentId, Reason, Refund, RefundRejected, ReplyTo, Undo,
     },
     gateway::{Failure, IntentState, UnknownCause},
 };
@@ -44,7 +44,8 @@ pub(crate) mod root {
 pub(crate) mod domain {
     pub use crate::domain::{
         ChargeOutcome as ChargeAnswer, EventKind as Fact, NextStep as NextTry,
-        RefundRejected as NoRefund, ReplyTo as Answers,
+        PaymentDecision as Decision, ProcessorCall as Call, RefundRejected as NoRefund,
+        ReplyTo as Answers,
     };
     use crate::domain::{InvalidTransition, ListedRefund, OperatorAction, RefundState};
 
@@ -98,7 +99,7 @@ impl Payment {
     /// Renamed to [`finish_charge`](Self::finish_charge).
     #[deprecated(since = "0.1.1", note = "renamed to `finish_charge`")]
     #[must_use]
-    pub fn charge_answered(&self, outcome: ChargeOutcome) -> Option<Decision> {
+    pub fn charge_answered(&self, outcome: ChargeOutcome) -> Option<PaymentDecision> {
         self.finish_charge(outcome)
     }
 
@@ -142,21 +143,21 @@ impl Payment {
     /// Renamed to [`finish_refund`](Self::finish_refund).
     #[deprecated(since = "0.1.1", note = "renamed to `finish_refund`")]
     #[must_use]
-    pub fn refunded(&self, refund: &Refund) -> Option<Decision> {
+    pub fn refunded(&self, refund: &Refund) -> Option<PaymentDecision> {
         self.finish_refund(refund)
     }
 
     /// Renamed to [`delay`](Self::delay).
     #[deprecated(since = "0.1.1", note = "renamed to `delay`")]
     #[must_use]
-    pub fn unanswered(&self, reason: Reason) -> Option<Decision> {
+    pub fn unanswered(&self, reason: Reason) -> Option<PaymentDecision> {
         self.delay(reason)
     }
 
     /// Renamed to [`refuse_refund`](Self::refuse_refund).
     #[deprecated(since = "0.1.1", note = "renamed to `refuse_refund`")]
     #[must_use]
-    pub fn refund_refused(&self, refund: &Refund, reason: Reason) -> Option<Decision> {
+    pub fn refund_refused(&self, refund: &Refund, reason: Reason) -> Option<PaymentDecision> {
         self.refuse_refund(refund, reason)
     }
 }

@@ -33,6 +33,7 @@ pub use app::{
     Ack, App, ChargePayment, Error, EventOptions, PaymentDetails, QueueReceiver, QueueSender,
     RecordRepayment, RefundPart, RefundPayment, Worker, worker_queue,
 };
+#[doc(hidden)]
 pub use compat::root::*;
 pub use run::run;
 pub use store::{

@@ -16,7 +16,7 @@ use self::worker::Worker;
 pub(crate) use self::worker::steps;
 use crate::{
     domain::{
-        Capture, CommandRef, Currency, Decision, Hold, HoldStage, Money, Origin, Payment,
+        Capture, CommandRef, Currency, Hold, HoldStage, Money, Origin, Payment, PaymentDecision,
         PaymentMethod, Refund, RefundId, Status, Undo, Work,
     },
     guard::Guards,
@@ -237,8 +237,8 @@ impl World {
     }
 }
 
-fn without_events(payment: Payment) -> Decision {
-    Decision {
+fn without_events(payment: Payment) -> PaymentDecision {
+    PaymentDecision {
         payment,
         events: Vec::new(),
     }

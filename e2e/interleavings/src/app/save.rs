@@ -6,8 +6,8 @@ use anyhow::{Context as _, bail};
 
 use crate::{
     domain::{
-        AttemptResult, CommandRef, Decision, EventKind, HoldStage, Origin, RefundChange, ReplyTo,
-        Status, Work, decide,
+        AttemptResult, CommandRef, EventKind, HoldStage, Origin, PaymentDecision, RefundChange,
+        ReplyTo, Status, Work, decide,
     },
     network::{Answer, Key, Message, Reply},
     store::payments::Record,
@@ -60,7 +60,7 @@ impl World {
 
     pub(super) fn save(
         &mut self,
-        decision: Decision,
+        decision: PaymentDecision,
         hold: Option<HoldStage>,
         answers_return: bool,
         work: Work,
@@ -90,7 +90,7 @@ impl World {
     fn publish(
         &mut self,
         before: &Record,
-        decision: &Decision,
+        decision: &PaymentDecision,
         hold: Option<HoldStage>,
         answers_return: bool,
     ) -> anyhow::Result<()> {

@@ -11,7 +11,7 @@ use super::{
     transition::{Transition, command_ref},
 };
 use crate::{
-    domain::{Capture, Decision, HoldStage, InvalidTransition, PaymentId, Status, Work},
+    domain::{Capture, HoldStage, InvalidTransition, PaymentDecision, PaymentId, Status, Work},
     store::{
         holds,
         payments::{self, Record},
@@ -80,7 +80,7 @@ fn capture<'a>(
     let (decision, work) = match record.payment.request_capture(hold.stage) {
         Capture::Begin => {
             let (payment, events) = (record.payment.clone(), Vec::new());
-            (Decision { payment, events }, Work::Continue)
+            (PaymentDecision { payment, events }, Work::Continue)
         }
         Capture::Done(decision) => (*decision, Work::Done),
         Capture::NotHeld => return Err(not_held.into()),

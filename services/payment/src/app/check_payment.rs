@@ -16,7 +16,7 @@ use super::{
 };
 use crate::{
     domain::{
-        Call, Differences, DisputeDetails, EventKind, NextStep, Payment, Reason, Refund,
+        Differences, DisputeDetails, EventKind, NextStep, Payment, ProcessorCall, Reason, Refund,
         RefundList, RefundState, Status,
     },
     gateway::{Failure, Gateway, IntentId},
@@ -132,7 +132,7 @@ impl App {
         before: &Payment,
         listed: &RefundList,
         listed_disputes: &[DisputeDetails],
-        calls: &[Call],
+        calls: &[ProcessorCall],
     ) -> Result<Option<Differences>, Error> {
         let payment = lock_payment(tx.conn(), before.id).await?.payment;
         if payment.version != before.version {

@@ -17,8 +17,8 @@ use tercet_participant::Transaction;
 use super::{Error, state::Inner, transition::Transition};
 use crate::{
     domain::{
-        AttemptResult, Call, CommandRef, Payment, PaymentId, Reason, RefundChange, RefundId,
-        Status, decide,
+        AttemptResult, CommandRef, Payment, PaymentId, ProcessorCall, Reason, RefundChange,
+        RefundId, Status, decide,
     },
     store::{
         gateway_attempts::{self, LoggedCall},
@@ -33,7 +33,7 @@ pub(super) struct FinishedAttempt {
     /// The payment as the worker claimed it.
     pub(super) claim: Record,
     pub(super) result: AttemptResult,
-    pub(super) calls: Vec<Call>,
+    pub(super) calls: Vec<ProcessorCall>,
     /// The charge's intent, if the attempt found it out.
     pub(super) intent_id: Option<String>,
     /// The processor's ID of the charge, if the attempt saw the capture.

@@ -16,7 +16,7 @@ use super::{
     transition::{Transition, command_ref, direction},
 };
 use crate::{
-    domain::{Decision, EventKind, Money, OrderId, Origin, PaymentEvent, PaymentId, Undo},
+    domain::{EventKind, Money, OrderId, Origin, PaymentDecision, PaymentEvent, PaymentId, Undo},
     messaging::events,
     store::{
         StoreError,
@@ -126,7 +126,7 @@ impl Refund {
             }
             Undo::Refund(payment) => {
                 let events = Vec::new();
-                (Decision { payment, events }, Work::Continue)
+                (PaymentDecision { payment, events }, Work::Continue)
             }
             Undo::Done(decision) => (decision, Work::Done),
             Undo::InProgress => return Err(Error::RefundInProgress(record.payment.id)),

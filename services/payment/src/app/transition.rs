@@ -7,7 +7,9 @@ use tracing::Span;
 
 use super::{Error, state::Inner};
 use crate::{
-    domain::{CommandRef, Decision, HoldStage, Origin, Payment, PaymentEvent, PaymentId, ReplyTo},
+    domain::{
+        CommandRef, HoldStage, Origin, Payment, PaymentDecision, PaymentEvent, PaymentId, ReplyTo,
+    },
     messaging::events,
     store::{
         StoreError,
@@ -19,7 +21,7 @@ use crate::{
 #[derive(Debug)]
 pub(super) struct Transition<'a> {
     pub(super) before: Record,
-    pub(super) decision: Decision,
+    pub(super) decision: PaymentDecision,
     /// The stage that its hold has reached.
     pub(super) hold: Option<HoldStage>,
     /// The undo that the events reply to.
@@ -108,7 +110,7 @@ impl Transition<'_> {
 pub(super) async fn save_amounts(
     tx: &mut Transaction,
     before: &Payment,
-    decisions: &[Decision],
+    decisions: &[PaymentDecision],
 ) -> Result<(), Error> {
     let mut from = before.status;
     for decision in decisions {

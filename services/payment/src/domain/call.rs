@@ -4,7 +4,7 @@ use crate::domain::Operation;
 
 /// The operation and its result.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Call {
+pub struct ProcessorCall {
     pub operation: Operation,
     /// `UPPER_SNAKE`.
     pub result: &'static str,

@@ -8,8 +8,8 @@ use std::collections::{HashMap, HashSet};
 use tercet_payment_model::recovery::MAY_BE_REPAID;
 
 use crate::domain::{
-    Decision, Dispute, DisputeDetails, DisputeState, EventKind, ListedRefund, Money, Payment,
-    Reason, RefundId, RefundState, Status,
+    Dispute, DisputeDetails, DisputeState, EventKind, ListedRefund, Money, Payment,
+    PaymentDecision, Reason, RefundId, RefundState, Status,
 };
 
 /// Why money is owed that a lost dispute had returned in place of a saga's refund.
@@ -41,7 +41,7 @@ pub struct Differences {
     /// The payment after all `decisions`.
     pub payment: Payment,
     /// Each moves money once: it is one transaction of the ledger.
-    pub decisions: Vec<Decision>,
+    pub decisions: Vec<PaymentDecision>,
     /// Our refunds that had succeeded, and have failed.
     pub failed: Vec<RefundId>,
     /// New and changed ones.
@@ -129,7 +129,7 @@ impl Differences {
         self.refunds.is_empty() && self.disputes.is_empty() && self.failed.is_empty()
     }
 
-    fn apply(&mut self, decision: Decision) {
+    fn apply(&mut self, decision: PaymentDecision) {
         self.payment = decision.payment.clone();
         self.decisions.push(decision);
     }
@@ -249,7 +249,7 @@ pub enum RepaymentRejected {
 
 impl Payment {
     /// Applies an operator's statement that the customer got what is owed, without the processor.
-    pub fn repay(&self, amount: Money) -> Result<Decision, RepaymentRejected> {
+    pub fn repay(&self, amount: Money) -> Result<PaymentDecision, RepaymentRejected> {
         let owed = tercet_money::Money {
             minor: self.owed_minor,
             currency: self.amount.currency(),
@@ -273,11 +273,11 @@ impl Payment {
 
     /// The money is back at the processor, and the customer waits for it. It is not refunded again without an
     /// operator: most refunds fail because the card is closed.
-    fn fail_refund(&self, amount: Money, reason: Reason) -> Decision {
+    fn fail_refund(&self, amount: Money, reason: Reason) -> PaymentDecision {
         self.reverse_refund(amount, reason, true)
     }
 
-    fn reverse_refund(&self, amount: Money, reason: Reason, is_owed: bool) -> Decision {
+    fn reverse_refund(&self, amount: Money, reason: Reason, is_owed: bool) -> PaymentDecision {
         let mut after = self.clone();
         after.refunded_minor = self.refunded_minor.saturating_sub(amount.minor());
         if is_owed {
@@ -294,7 +294,7 @@ impl Payment {
         }])
     }
 
-    fn refund_outside(&self, amount: Money, pays_debt: bool) -> Decision {
+    fn refund_outside(&self, amount: Money, pays_debt: bool) -> PaymentDecision {
         let mut after = self.clone();
         after.refunded_minor = self.refunded_minor.saturating_add(amount.minor());
         let resolved = after.reduce_owed(if pays_debt { amount.minor() } else { 0 });
@@ -304,7 +304,7 @@ impl Payment {
     }
 
     /// `open` and `lost`: what all disputes in these states withhold after the change.
-    fn change_dispute(&self, dispute: Dispute, open: i64, lost: i64) -> Decision {
+    fn change_dispute(&self, dispute: Dispute, open: i64, lost: i64) -> PaymentDecision {
         let mut after = self.clone();
         (after.disputed_minor, after.charged_back_minor) = (open, lost);
         let more_lost = lost.saturating_sub(self.charged_back_minor);

@@ -4,7 +4,9 @@ use std::time::Duration;
 
 use time::OffsetDateTime;
 
-use crate::domain::{CommandRef, Decision, EventKind, HoldStage, Origin, Payment, Reason, Status};
+use crate::domain::{
+    CommandRef, EventKind, HoldStage, Origin, Payment, PaymentDecision, Reason, Status,
+};
 
 /// The intent was cancelled at the processor, for example because the hold expired.
 pub(crate) const HOLD_CANCELED: &str = "HOLD_CANCELED";
@@ -33,7 +35,7 @@ pub struct Hold {
 pub(crate) enum Capture {
     Begin,
     /// The hold has ended without this command.
-    Done(Box<Decision>),
+    Done(Box<PaymentDecision>),
     /// The payment does not show the hold yet, or is being undone: a database was restored.
     NotHeld,
 }

@@ -17,7 +17,7 @@ mod returns;
 mod text;
 mod verdict;
 
-pub use call::Call;
+pub use call::ProcessorCall;
 pub use check::{Differences, Listed, Recorded, RepaymentRejected};
 pub use command::CommandRef;
 pub use dispute::{Dispute, DisputeDetails};
@@ -26,7 +26,7 @@ pub(crate) use hold::{Capture, HOLD_CANCELED, Hold, Terms};
 pub use ids::{EventId, OrderId, PaymentId, RefundId};
 pub use money::{Money, NotPositive};
 pub use operator_action::OperatorAction;
-pub use payment::{ChargeOutcome, Decision, Payment, RefundRejected, Undo};
+pub use payment::{ChargeOutcome, Payment, PaymentDecision, RefundRejected, Undo};
 pub use processor_event::ProcessorEvent;
 pub use refund::{ListedRefund, NextStep, Origin, Refund, RefundList, RefundState};
 pub use tercet_money::{Currency, UnknownCurrency};
@@ -36,4 +36,5 @@ pub use tercet_typed_id::InvalidId;
 pub use text::{InvalidText, PaymentMethod, Reason, Remark};
 pub(crate) use verdict::{AttemptResult, REFUND_PENDING, RefundChange, Snapshot, Work, decide};
 
+#[doc(hidden)]
 pub use crate::compat::domain::*;

@@ -58,7 +58,7 @@ pub enum ChargeOutcome {
 
 /// The payment after a decision, and the events to publish.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Decision {
+pub struct PaymentDecision {
     pub payment: Payment,
     pub events: Vec<PaymentEvent>,
 }
@@ -82,7 +82,7 @@ pub enum Undo {
     /// Refund the remainder.
     Refund(Payment),
     /// There is nothing to refund.
-    Done(Decision),
+    Done(PaymentDecision),
     /// Another undo is in progress.
     InProgress,
 }
@@ -91,7 +91,7 @@ impl Payment {
     /// Applies the outcome of the charge. A waiting undo is decided in the same step, so that a
     /// CHARGED payment never has an undo that is still waiting.
     #[must_use]
-    pub fn finish_charge(&self, outcome: ChargeOutcome) -> Option<Decision> {
+    pub fn finish_charge(&self, outcome: ChargeOutcome) -> Option<PaymentDecision> {
         match self.status {
             Status::Charging | Status::OutcomeUnknown => {}
             _ => return None,
@@ -128,7 +128,7 @@ impl Payment {
     }
 
     /// It stays open until its intent is cancelled.
-    pub(super) fn begin_decline(&self, reason: Reason) -> Decision {
+    pub(super) fn begin_decline(&self, reason: Reason) -> PaymentDecision {
         let mut after = self.clone();
         after.decline_reason = Some(reason);
         after.with_events([])
@@ -144,7 +144,7 @@ impl Payment {
     }
 
     /// No saga waits for this outcome: it got one when the payment was closed.
-    fn finish_reopened(&self, outcome: &ChargeOutcome) -> Decision {
+    fn finish_reopened(&self, outcome: &ChargeOutcome) -> PaymentDecision {
         let mut after = self.clone();
         if *outcome == ChargeOutcome::Captured {
             after.status = Status::Refunding;
@@ -290,7 +290,7 @@ impl Payment {
 
     /// Applies the success of `refund`, which was open.
     #[must_use]
-    pub fn finish_refund(&self, refund: &Refund) -> Option<Decision> {
+    pub fn finish_refund(&self, refund: &Refund) -> Option<PaymentDecision> {
         if self.status != Status::Refunding {
             return None;
         }
@@ -317,7 +317,7 @@ impl Payment {
 
     /// Ends the open refund without an effect. A waiting undo continues with the remainder, if there is one.
     #[must_use]
-    pub fn drop_refund(&self) -> Option<Decision> {
+    pub fn drop_refund(&self) -> Option<PaymentDecision> {
         (self.status == Status::Refunding).then(|| {
             let mut after = self.clone();
             after.status = self.status_without_refund();
@@ -347,7 +347,7 @@ impl Payment {
 
     /// Applies a call without a definite answer. Each new reason is reported once to a waiting undo.
     #[must_use]
-    pub fn delay(&self, reason: Reason) -> Option<Decision> {
+    pub fn delay(&self, reason: Reason) -> Option<PaymentDecision> {
         let mut after = self.clone();
         if self.status == Status::Charging {
             after.status = Status::OutcomeUnknown;
@@ -360,7 +360,7 @@ impl Payment {
     /// Applies the processor's refusal of `refund`. The undo of a charge is retried; for the others the
     /// refusal is final, and the money stays.
     #[must_use]
-    pub fn refuse_refund(&self, refund: &Refund, reason: Reason) -> Option<Decision> {
+    pub fn refuse_refund(&self, refund: &Refund, reason: Reason) -> Option<PaymentDecision> {
         if self.status != Status::Refunding {
             return None;
         }
@@ -382,7 +382,11 @@ impl Payment {
 
     /// Reports to the waiting undo why it is not done: one event for each change of the reason, not one
     /// for each attempt, as an outage may last for days. For a reopened payment no saga waits.
-    fn report(mut self, reason: Reason, event: impl FnOnce(Reason) -> EventKind) -> Decision {
+    fn report(
+        mut self,
+        reason: Reason,
+        event: impl FnOnce(Reason) -> EventKind,
+    ) -> PaymentDecision {
         let undo_waits = self.undo.is_some() && !self.is_reopened;
         if !undo_waits || self.reported_reason.as_ref() == Some(&reason) {
             return self.with_events([]);
@@ -392,7 +396,10 @@ impl Payment {
     }
 
     /// Each event takes the next version.
-    pub(super) fn with_events(mut self, kinds: impl IntoIterator<Item = EventKind>) -> Decision {
+    pub(super) fn with_events(
+        mut self,
+        kinds: impl IntoIterator<Item = EventKind>,
+    ) -> PaymentDecision {
         let mut events = Vec::new();
         for kind in kinds {
             self.version = self.version.saturating_add(1);
@@ -403,7 +410,7 @@ impl Payment {
                 kind,
             });
         }
-        Decision {
+        PaymentDecision {
             payment: self,
             events,
         }

@@ -1,6 +1,6 @@
 //! The refund of a return is made like an operator's. But a saga waits for it, and it pays no debt of a failed refund.
 
-use crate::domain::{Decision, EventKind, Payment, Reason, Refund};
+use crate::domain::{EventKind, Payment, PaymentDecision, Reason, Refund};
 
 impl Payment {
     /// What a return with this share gets.
@@ -11,7 +11,7 @@ impl Payment {
     }
 
     /// Like the next two, its first event is the reply to the return.
-    pub(super) fn finish_return(&self, refund: &Refund) -> Option<Decision> {
+    pub(super) fn finish_return(&self, refund: &Refund) -> Option<PaymentDecision> {
         let (amount, changed) = (refund.amount, true);
         let mut after = self.clone();
         after.refunded_minor += amount.minor();
@@ -19,7 +19,7 @@ impl Payment {
         after.close_return([Some(EventKind::Refunded { amount, changed }), resolved])
     }
 
-    pub(super) fn refuse_return(&self, reason: Reason) -> Option<Decision> {
+    pub(super) fn refuse_return(&self, reason: Reason) -> Option<PaymentDecision> {
         self.clone().close_return([
             Some(EventKind::RefundRefused {
                 reason,
@@ -30,13 +30,13 @@ impl Payment {
     }
 
     /// Reports each reason once.
-    pub(super) fn delay_return(&self, reason: Reason) -> Decision {
+    pub(super) fn delay_return(&self, reason: Reason) -> PaymentDecision {
         let mut after = self.clone();
         let is_new = after.reported_reason.replace(reason.clone()).as_ref() != Some(&reason);
         after.with_events(is_new.then_some(EventKind::RefundDelayed { reason }))
     }
 
-    fn close_return(mut self, events: [Option<EventKind>; 2]) -> Option<Decision> {
+    fn close_return(mut self, events: [Option<EventKind>; 2]) -> Option<PaymentDecision> {
         self.reported_reason = None;
         let replied = self.with_events(events.into_iter().flatten());
         let mut closed = replied.payment.drop_refund()?;

@@ -3,7 +3,8 @@
 use std::time::Duration;
 
 use crate::domain::{
-    ChargeOutcome, Decision, HoldStage, Origin, Payment, Reason, Refund, RefundId, Status, backoff,
+    ChargeOutcome, HoldStage, Origin, Payment, PaymentDecision, Reason, Refund, RefundId, Status,
+    backoff,
 };
 
 /// A saga that waits for this reason has no time budget.
@@ -85,7 +86,7 @@ pub(crate) struct Snapshot<'a> {
 /// Everything that a result changes.
 #[derive(Debug)]
 pub(crate) struct Verdict<'a> {
-    pub(crate) decision: Decision,
+    pub(crate) decision: PaymentDecision,
     /// The stage that the hold has reached. Its event has the version before those of the decision.
     pub(crate) hold: Option<HoldStage>,
     pub(crate) refund: RefundChange<'a>,
@@ -220,7 +221,7 @@ fn reach(now: Snapshot<'_>, stage: HoldStage) -> Verdict<'static> {
 
 impl<'a> Verdict<'a> {
     /// The worker continues if the payment is open.
-    fn new(decision: Decision) -> Self {
+    fn new(decision: PaymentDecision) -> Self {
         let is_open = decision.payment.status.is_open();
         Self {
             decision,
@@ -231,7 +232,7 @@ impl<'a> Verdict<'a> {
         }
     }
 
-    fn for_return(decision: Decision) -> Self {
+    fn for_return(decision: PaymentDecision) -> Self {
         Self {
             answers_return: true,
             ..Self::new(decision)

@@ -21,4 +21,5 @@ pub use port::{
     IntentState, Intervals, NewIntent, NewRefund, UnknownCause,
 };
 
+#[doc(hidden)]
 pub use crate::compat::gateway::*;

@@ -5,7 +5,7 @@ use tercet_statements::Statement;
 use time::OffsetDateTime;
 
 use crate::{
-    domain::{Call, Operation, PaymentId},
+    domain::{Operation, PaymentId, ProcessorCall},
     store::{StoreError, column},
 };
 
@@ -14,7 +14,7 @@ use crate::{
 pub struct LoggedCall<'a> {
     pub payment_id: PaymentId,
     pub attempt: i32,
-    pub call: &'a Call,
+    pub call: &'a ProcessorCall,
     /// The attempt captures a hold. Its `Operation::Confirm` is that capture.
     pub is_capturing: bool,
 }

@@ -22,7 +22,7 @@ use tercet_payment_model::CallFailure;
 pub(super) use self::refund::{pending, refunded};
 pub(super) use crate::domain::AttemptResult;
 use crate::{
-    domain::{Call, Operation, Reason},
+    domain::{Operation, ProcessorCall, Reason},
     gateway::{Failure, UnknownCause, with_notes},
 };
 
@@ -55,7 +55,7 @@ impl<G> Attempt<G> {
 
 /// Calls to the processor, oldest first.
 #[derive(Debug, Default)]
-pub(super) struct Calls(pub(super) Vec<Call>);
+pub(super) struct Calls(pub(super) Vec<ProcessorCall>);
 
 impl Calls {
     /// Awaits `call`, and adds it. `describe` names an answer that is no failure.
@@ -107,7 +107,7 @@ impl Calls {
                 (result.as_str(), Some(detail.clone()))
             }
         };
-        self.0.push(Call {
+        self.0.push(ProcessorCall {
             operation,
             result,
             detail,

@@ -56,7 +56,7 @@ fn declined() -> ChargeOutcome {
     ChargeOutcome::Declined(Reason::from_code("CARD_DECLINED"))
 }
 
-fn kinds(decision: &Decision) -> Vec<&EventKind> {
+fn kinds(decision: &PaymentDecision) -> Vec<&EventKind> {
     decision.events.iter().map(|event| &event.kind).collect()
 }
 
@@ -371,9 +371,9 @@ struct Run {
 }
 
 impl Run {
-    fn apply(&mut self, input: &Input) -> Option<Decision> {
+    fn apply(&mut self, input: &Input) -> Option<PaymentDecision> {
         let (payment, reason) = (&self.payment, Reason::from_code("WHY"));
-        let without_events = |payment| Decision {
+        let without_events = |payment| PaymentDecision {
             payment,
             events: Vec::new(),
         };
