@@ -26,7 +26,7 @@ pub(super) const BUGS: &[Bug] = &[
     },
     Bug {
         name: "a challenge captures without its saga",
-        file: "services/payment/src/gateway/http.rs",
+        file: "services/payment/src/gateway/http/intents.rs",
         before: r#"then_some("manual")"#,
         after: r#"then_some("automatic")"#,
         test: It("holds::passed_challenge_moves_no_money_before_its_capture"),
@@ -75,7 +75,7 @@ pub(super) const BUGS: &[Bug] = &[
     },
     Bug {
         name: "a charge is confirmed without its idempotency key",
-        file: "services/payment/src/gateway/http.rs",
+        file: "services/payment/src/gateway/http/intents.rs",
         before: r#".header("idempotency-key", key("charge", payment_id, key_number))"#,
         after: "",
         test: It("advance_payment::charge_with_a_lost_answer_is_captured_once"),

@@ -1,26 +1,31 @@
 //! The port over Stripe's HTTP API: form-encoded POST, JSON answers, `Idempotency-Key`.
 
+mod answer;
+mod external_ids;
 mod hold;
+mod intents;
+mod lists;
 
 use std::{ops::Range, time::Duration};
 
 use reqwest::RequestBuilder;
 use secrecy::SecretString;
-use serde::{Deserialize, de::DeserializeOwned};
-use tercet_admin::ExternalIds;
+use serde::de::DeserializeOwned;
 use tercet_connect::{Invalid, Variables};
 use tercet_payment_model::{CHALLENGE_EVENT_TYPES, EVENT_TYPES};
 use tercet_service_kit::startup::Dependency;
 use time::OffsetDateTime;
 use uuid::Uuid;
 
+use self::{
+    answer::{failure, parse, parse_error, unreadable, wrong_object},
+    lists::seconds,
+};
 use super::{
-    client::{Answer, HttpClient, InvalidGateway, NO_FIELDS},
-    events::{Event, is_id},
-    notes::note,
+    client::{HttpClient, InvalidGateway, NO_FIELDS},
     port::{
         CreatedRefund, Failure, Gateway, HoldCall, HoldState, Intent, IntentId, IntentOptions,
-        NewIntent, NewRefund, UnknownCause,
+        NewIntent, NewRefund,
     },
     wire,
 };
@@ -28,10 +33,6 @@ use crate::domain::{
     Dispute, DisputeDetails, ListedRefund, PaymentId, ProcessorEvent, Reason, RefundList,
 };
 
-/// Stripe's limit.
-const PAGE_MAX: &str = "100";
-/// A million objects: a day's intents, or a month's events.
-const PAGES_MAX: usize = 10_000;
 const RETRIEVE_INTENT: &str = "GET /v1/payment_intents/{id}";
 
 /// The processor at one URL.
@@ -73,94 +74,6 @@ impl HttpGateway {
         }
     }
 
-    /// Sends a call that returns an intent, which some errors contain, too. An intent that is not
-    /// `expected` decides nothing.
-    async fn send_for_intent(
-        &self,
-        call: &'static str,
-        request: RequestBuilder,
-        expected: impl Fn(&wire::Intent) -> bool + Send,
-    ) -> Result<Intent, Failure> {
-        let answer = self.client.send(call, request).await?;
-        if answer.status.is_success() {
-            let intent: wire::Intent = parse(&answer.body)?;
-            return if expected(&intent) {
-                note(|notes| notes.charge_id = intent.charge_id());
-                Ok(intent.into())
-            } else {
-                Err(wrong_object())
-            };
-        }
-        let error = parse_error(&answer, expected)?;
-        if let Some(error) = &error
-            && let Some(intent) = error.final_intent()
-        {
-            note(|notes| {
-                notes.error = Some(error.describe(answer.status));
-                notes.charge_id = error
-                    .payment_intent
-                    .as_ref()
-                    .and_then(wire::Intent::charge_id);
-            });
-            return Ok(intent);
-        }
-        Err(failure(&answer, error))
-    }
-
-    async fn create(
-        &self,
-        intent: &NewIntent,
-        options: IntentOptions<'_>,
-        installation: Option<&str>,
-    ) -> Result<Intent, Failure> {
-        let payment_id = intent.payment_id;
-        let key = key("create", payment_id, intent.key_number);
-        let request = self
-            .client
-            .post(&["payment_intents"])?
-            .header("idempotency-key", key)
-            .form(&[
-                ("amount", Some(intent.amount.minor().to_string().as_str())),
-                ("currency", Some(&wire::currency(intent.amount))),
-                ("customer", intent.payment_method.customer()),
-                ("payment_method", Some(intent.payment_method.card())),
-                ("payment_method_types[]", Some("card")),
-                ("metadata[payment_id]", Some(&payment_id.to_string())),
-                ("metadata[installation]", installation),
-                ("metadata[reference]", options.reference),
-                // After a challenge the payment continues without us, also when its saga has given up.
-                ("capture_method", options.is_hold.then_some("manual")),
-            ]);
-        let amount = intent.amount;
-        self.send_for_intent("POST /v1/payment_intents", request, |received| {
-            received.metadata.payment_id() == Some(payment_id) && received.has_amount(amount)
-        })
-        .await
-    }
-
-    /// A key must be repeated with the same fields, also by another version of this service.
-    async fn confirm(
-        &self,
-        intent: &IntentId,
-        payment_id: PaymentId,
-        key_number: u32,
-        is_saved_card: bool,
-    ) -> Result<Intent, Failure> {
-        let request = self
-            .client
-            .post(&["payment_intents", &intent.0, "confirm"])?
-            .form(&[
-                // No customer is there to authenticate: such a card must be declined, not wait.
-                ("error_on_requires_action", Some("true")),
-                // A create accepts it only if it confirms, too.
-                ("off_session", is_saved_card.then_some("true")),
-            ])
-            .header("idempotency-key", key("charge", payment_id, key_number));
-        let call = "POST /v1/payment_intents/{id}/confirm";
-        self.send_for_intent(call, request, |received| received.id == intent.0)
-            .await
-    }
-
     /// Sends any other call. An error about another intent than `intent` decides nothing.
     async fn send_for<T: DeserializeOwned>(
         &self,
@@ -176,50 +89,6 @@ impl HttpGateway {
             intent.is_none_or(|intent| received.id == intent.0)
         })?;
         Err(failure(&answer, error))
-    }
-
-    async fn events(
-        &self,
-        kinds: &[&str],
-        since: OffsetDateTime,
-    ) -> Result<Vec<ProcessorEvent>, Failure> {
-        let names: Vec<_> = (0..kinds.len()).map(|at| format!("types[{at}]")).collect();
-        let types = names.iter().zip(kinds);
-        let types = types.map(|(name, kind)| (name.as_str(), (*kind).to_owned()));
-        let filter: Vec<_> = types.chain([("created[gte]", seconds(since))]).collect();
-        let select = |event: Event| Ok((event.id.clone(), event.relevant()));
-        self.list("GET /v1/events", &filter, select).await
-    }
-
-    /// Reads all pages of a list. `select` returns an object's ID, and the object if it is wanted.
-    async fn list<T: DeserializeOwned + Send, U: Send>(
-        &self,
-        call: &'static str,
-        filter: &[(&str, String)],
-        select: impl Fn(T) -> Result<(String, Option<U>), Failure> + Send,
-    ) -> Result<Vec<U>, Failure> {
-        let path = call.trim_start_matches("GET /v1/");
-        let (mut selected, mut after) = (Vec::new(), None);
-        for _ in 0..PAGES_MAX {
-            let request = self.client.get(&[path])?.query(filter);
-            let request = request.query(&[("limit", PAGE_MAX)]);
-            let request = request.query(&[("starting_after", &after)]);
-            let page: Page<T> = self.send_for(call, request, None).await?;
-            let before = after.clone();
-            for object in page.data {
-                let (id, wanted) = select(object)?;
-                after = Some(id);
-                selected.extend(wanted);
-            }
-            if !page.has_more {
-                return Ok(selected);
-            }
-            if after == before {
-                break;
-            }
-        }
-        // The wanted item may be on a later page.
-        Err(unreadable("the end of the list"))
     }
 }
 
@@ -411,30 +280,6 @@ impl Gateway for HttpGateway {
     }
 }
 
-/// The processor's ID of a refund is stored only if the refund failed or Tercet did not request it.
-impl ExternalIds for HttpGateway {
-    type Error = Failure;
-
-    /// Returns the ID of the refund's payment, or else of its intent.
-    async fn translate(&self, id: &str) -> Result<Option<String>, Failure> {
-        if !is_id(id, "re_") {
-            return Ok(None);
-        }
-        let request = self.client.get(&["refunds", id])?;
-        let answer = self.client.send("GET /v1/refunds/{id}", request).await?;
-        if answer.status.is_success() {
-            let refund: wire::Refund = parse(&answer.body)?;
-            let payment_id = refund.metadata.payment_id().map(|it| it.to_string());
-            let translated = (refund.id == id).then(|| payment_id.or(refund.payment_intent));
-            return translated.ok_or_else(wrong_object);
-        }
-        match wire::parse_error(&answer.body) {
-            Some(error) if error.code.as_deref() == Some("resource_missing") => Ok(None),
-            error => Err(failure(&answer, error)),
-        }
-    }
-}
-
 impl Dependency for HttpGateway {
     const EVERY: Duration = Duration::from_secs(10);
     /// A command is acknowledged before the processor is called.
@@ -445,61 +290,9 @@ impl Dependency for HttpGateway {
     }
 }
 
-#[derive(Deserialize)]
-struct Page<T> {
-    data: Vec<T>,
-    #[serde(default)]
-    has_more: bool,
-}
-
 fn key(call: &str, payment_id: PaymentId, number: u32) -> String {
     match number {
         0 => format!("{call}:{payment_id}"),
         n => format!("{call}:{payment_id}:r{n}"),
-    }
-}
-
-/// Stripe rejects times before the epoch.
-fn seconds(at: OffsetDateTime) -> String {
-    at.unix_timestamp().max(0).to_string()
-}
-
-fn failure(answer: &Answer, error: Option<wire::Error>) -> Failure {
-    wire::failure(
-        answer.status,
-        answer.retry_after,
-        answer.is_stored_error,
-        error,
-    )
-}
-
-fn parse<T: DeserializeOwned>(body: &[u8]) -> Result<T, Failure> {
-    serde_json::from_slice(body).map_err(|_| unreadable("the answer"))
-}
-
-fn parse_error(
-    answer: &Answer,
-    expected: impl Fn(&wire::Intent) -> bool,
-) -> Result<Option<wire::Error>, Failure> {
-    let error = wire::parse_error(&answer.body);
-    let intent = error.as_ref().and_then(|it| it.payment_intent.as_ref());
-    match intent {
-        Some(intent) if !expected(intent) => Err(wrong_object()),
-        _ => Ok(error),
-    }
-}
-
-fn unreadable(what: &str) -> Failure {
-    Failure::Unknown {
-        cause: UnknownCause::Inconclusive,
-        detail: format!("cannot read {what}"),
-    }
-}
-
-/// The answer belongs to another call: a proxy may have confused its connections.
-fn wrong_object() -> Failure {
-    Failure::Unknown {
-        cause: UnknownCause::Inconclusive,
-        detail: "the answer is about another object".to_owned(),
     }
 }

@@ -1,6 +1,10 @@
 //! The requests about a hold.
 
-use super::{RETRIEVE_INTENT, failure, key, parse, parse_error, wrong_object};
+use super::{
+    RETRIEVE_INTENT,
+    answer::{failure, parse, parse_error, wrong_object},
+    key,
+};
 use crate::{
     domain::PaymentId,
     gateway::{

@@ -1,0 +1,107 @@
+//! The requests that create and confirm an intent, and the answers that contain one.
+
+use reqwest::RequestBuilder;
+
+use super::{
+    HttpGateway,
+    answer::{failure, parse, parse_error, wrong_object},
+    key,
+};
+use crate::{
+    domain::PaymentId,
+    gateway::{
+        notes::note,
+        port::{Failure, Intent, IntentId, IntentOptions, NewIntent},
+        wire,
+    },
+};
+
+impl HttpGateway {
+    /// Sends a call that returns an intent, which some errors contain, too. An intent that is not
+    /// `expected` decides nothing.
+    pub(super) async fn send_for_intent(
+        &self,
+        call: &'static str,
+        request: RequestBuilder,
+        expected: impl Fn(&wire::Intent) -> bool + Send,
+    ) -> Result<Intent, Failure> {
+        let answer = self.client.send(call, request).await?;
+        if answer.status.is_success() {
+            let intent: wire::Intent = parse(&answer.body)?;
+            return if expected(&intent) {
+                note(|notes| notes.charge_id = intent.charge_id());
+                Ok(intent.into())
+            } else {
+                Err(wrong_object())
+            };
+        }
+        let error = parse_error(&answer, expected)?;
+        if let Some(error) = &error
+            && let Some(intent) = error.final_intent()
+        {
+            note(|notes| {
+                notes.error = Some(error.describe(answer.status));
+                notes.charge_id = error
+                    .payment_intent
+                    .as_ref()
+                    .and_then(wire::Intent::charge_id);
+            });
+            return Ok(intent);
+        }
+        Err(failure(&answer, error))
+    }
+
+    pub(super) async fn create(
+        &self,
+        intent: &NewIntent,
+        options: IntentOptions<'_>,
+        installation: Option<&str>,
+    ) -> Result<Intent, Failure> {
+        let payment_id = intent.payment_id;
+        let key = key("create", payment_id, intent.key_number);
+        let request = self
+            .client
+            .post(&["payment_intents"])?
+            .header("idempotency-key", key)
+            .form(&[
+                ("amount", Some(intent.amount.minor().to_string().as_str())),
+                ("currency", Some(&wire::currency(intent.amount))),
+                ("customer", intent.payment_method.customer()),
+                ("payment_method", Some(intent.payment_method.card())),
+                ("payment_method_types[]", Some("card")),
+                ("metadata[payment_id]", Some(&payment_id.to_string())),
+                ("metadata[installation]", installation),
+                ("metadata[reference]", options.reference),
+                // After a challenge the payment continues without us, also when its saga has given up.
+                ("capture_method", options.is_hold.then_some("manual")),
+            ]);
+        let amount = intent.amount;
+        self.send_for_intent("POST /v1/payment_intents", request, |received| {
+            received.metadata.payment_id() == Some(payment_id) && received.has_amount(amount)
+        })
+        .await
+    }
+
+    /// A key must be repeated with the same fields, also by another version of this service.
+    pub(super) async fn confirm(
+        &self,
+        intent: &IntentId,
+        payment_id: PaymentId,
+        key_number: u32,
+        is_saved_card: bool,
+    ) -> Result<Intent, Failure> {
+        let request = self
+            .client
+            .post(&["payment_intents", &intent.0, "confirm"])?
+            .form(&[
+                // No customer is there to authenticate: such a card must be declined, not wait.
+                ("error_on_requires_action", Some("true")),
+                // A create accepts it only if it confirms, too.
+                ("off_session", is_saved_card.then_some("true")),
+            ])
+            .header("idempotency-key", key("charge", payment_id, key_number));
+        let call = "POST /v1/payment_intents/{id}/confirm";
+        self.send_for_intent(call, request, |received| received.id == intent.0)
+            .await
+    }
+}
