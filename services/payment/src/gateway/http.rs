@@ -23,6 +23,7 @@ use self::{
 };
 use super::{
     client::{HttpClient, InvalidGateway, NO_FIELDS},
+    errors,
     port::{
         CreatedRefund, Failure, Gateway, HoldCall, HoldState, Intent, IntentId, IntentOptions,
         NewIntent, NewRefund,
@@ -190,7 +191,7 @@ impl Gateway for HttpGateway {
             let payment_id = (received.id == intent.0).then(|| received.metadata.payment_id());
             return payment_id.ok_or_else(wrong_object);
         }
-        match wire::parse_error(&answer.body) {
+        match errors::parse_error(&answer.body) {
             Some(error) if error.code.as_deref() == Some("resource_missing") => Ok(None),
             error => Err(failure(&answer, error)),
         }

@@ -2,6 +2,7 @@
 
 mod client;
 mod disputes;
+mod errors;
 mod events;
 mod http;
 mod notes;

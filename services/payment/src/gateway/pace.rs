@@ -24,7 +24,7 @@ use tokio::{
     time::{Instant, sleep_until},
 };
 
-use super::{port::Intervals, wire};
+use super::{errors, port::Intervals};
 
 /// The share of the accepted calls per second that a 429 leaves.
 const KEPT: f64 = 0.85;
@@ -55,7 +55,7 @@ impl Scope {
             return None;
         }
         let reason = headers.get("stripe-rate-limited-reason");
-        let code = wire::parse_error(body).and_then(|error| error.code);
+        let code = errors::parse_error(body).and_then(|error| error.code);
         match (reason.and_then(|it| it.to_str().ok()), code.as_deref()) {
             (Some("endpoint-rate" | "endpoint-concurrency"), _) => Some(Self::Endpoint),
             (Some("resource-specific"), _) | (None, Some("lock_timeout")) => None,

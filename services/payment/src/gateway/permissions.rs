@@ -64,7 +64,7 @@ impl Permissions {
         let missing = match status.as_u16() {
             403 => {
                 // The 403 of a proxy says nothing about the key.
-                let Some(error) = super::wire::parse_error(body) else {
+                let Some(error) = super::errors::parse_error(body) else {
                     return;
                 };
                 let before = state.known.get(&permission);

@@ -4,12 +4,13 @@ use serde::de::DeserializeOwned;
 
 use crate::gateway::{
     client::Answer,
+    errors,
     port::{Failure, UnknownCause},
     wire,
 };
 
-pub(super) fn failure(answer: &Answer, error: Option<wire::Error>) -> Failure {
-    wire::failure(
+pub(super) fn failure(answer: &Answer, error: Option<errors::Error>) -> Failure {
+    errors::failure(
         answer.status,
         answer.retry_after,
         answer.is_stored_error,
@@ -24,8 +25,8 @@ pub(super) fn parse<T: DeserializeOwned>(body: &[u8]) -> Result<T, Failure> {
 pub(super) fn parse_error(
     answer: &Answer,
     expected: impl Fn(&wire::Intent) -> bool,
-) -> Result<Option<wire::Error>, Failure> {
-    let error = wire::parse_error(&answer.body);
+) -> Result<Option<errors::Error>, Failure> {
+    let error = errors::parse_error(&answer.body);
     let intent = error.as_ref().and_then(|it| it.payment_intent.as_ref());
     match intent {
         Some(intent) if !expected(intent) => Err(wrong_object()),

@@ -6,7 +6,7 @@ use super::{
     HttpGateway,
     answer::{failure, parse, wrong_object},
 };
-use crate::gateway::{events::is_id, port::Failure, wire};
+use crate::gateway::{errors, events::is_id, port::Failure, wire};
 
 /// The processor's ID of a refund is stored only if the refund failed or Tercet did not request it.
 impl ExternalIds for HttpGateway {
@@ -25,7 +25,7 @@ impl ExternalIds for HttpGateway {
             let translated = (refund.id == id).then(|| payment_id.or(refund.payment_intent));
             return translated.ok_or_else(wrong_object);
         }
-        match wire::parse_error(&answer.body) {
+        match errors::parse_error(&answer.body) {
             Some(error) if error.code.as_deref() == Some("resource_missing") => Ok(None),
             error => Err(failure(&answer, error)),
         }
