@@ -1,0 +1,147 @@
+//! Which worker has an open payment, and when it is due.
+
+use std::time::Duration;
+
+use sqlx::{PgConnection, Row as _};
+use tercet_error_chain::chain;
+use uuid::Uuid;
+
+use super::row::{Record, columns, record};
+use crate::{
+    domain::{PaymentId, Status},
+    store::StoreError,
+};
+
+/// The process that works on a payment, and for how long no other may.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Lease {
+    pub owner: String,
+    pub length: Duration,
+}
+
+/// Makes open work due now. A locked row is skipped, as a worker has it: waiting for that worker while
+/// holding a command guard that it needs would be a deadlock.
+pub async fn retry_now(conn: &mut PgConnection, id: PaymentId) -> Result<(), StoreError> {
+    sqlx::query(
+        "UPDATE payments SET next_attempt_at = now()
+          WHERE payment_id = (SELECT payment_id FROM payments
+                               WHERE payment_id = $1 AND next_attempt_at > now()
+                                 FOR UPDATE SKIP LOCKED)",
+    )
+    .bind(id.uuid())
+    .execute(conn)
+    .await?;
+    Ok(())
+}
+
+/// The work that an open payment has at the processor.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Phase {
+    /// To capture the money, or to prevent that.
+    Charge,
+    Refund,
+}
+
+impl Phase {
+    pub(crate) fn of(record: &Record) -> Self {
+        match record.payment.status {
+            Status::Refunding => Self::Refund,
+            _ => Self::Charge,
+        }
+    }
+}
+
+/// Leases open payments that are due and not leased, including those of a process that died. Rows that
+/// another worker is claiming are skipped. A row that cannot be read is logged, and claimed again after a minute.
+/// With a `phase`, only its payments.
+pub async fn claim_due(
+    conn: &mut PgConnection,
+    lease: &Lease,
+    phase: Option<Phase>,
+    limit: i64,
+) -> Result<Vec<Record>, StoreError> {
+    let rows = sqlx::query(concat!(
+        "WITH due AS MATERIALIZED (
+             SELECT payment_id AS id FROM payments
+              WHERE next_attempt_at <= now() AND lease_until <= now()
+                AND ($4::bool IS NULL OR (status = 'REFUNDING') = $4)
+              ORDER BY next_attempt_at LIMIT $1 FOR UPDATE SKIP LOCKED
+         )
+         UPDATE payments
+            SET lease_owner = $2, lease_until = now() + make_interval(secs => $3),
+                attempts = attempts + 1
+           FROM due WHERE payment_id = due.id
+         RETURNING ",
+        columns!()
+    ))
+    .bind(limit)
+    .bind(&lease.owner)
+    .bind(lease.length.as_secs_f64())
+    .bind(phase.map(|phase| phase == Phase::Refund))
+    .fetch_all(&mut *conn)
+    .await?;
+    let mut records = Vec::with_capacity(rows.len());
+    for row in &rows {
+        match record(row) {
+            Ok(record) => records.push(record),
+            Err(error) => {
+                let id: Uuid = row.try_get("payment_id")?;
+                tracing::error!(tercet.payment.id = %id, error = chain(&error), "payment skipped");
+                let postpone = "UPDATE payments SET lease_until = now() + interval '1 minute'
+                                 WHERE payment_id = $1";
+                sqlx::query(postpone).bind(id).execute(&mut *conn).await?;
+            }
+        }
+    }
+    Ok(records)
+}
+
+/// Gives up first claims of a phase, under which no call was made or will be. The next claim is then the
+/// first, and need not ask the processor what an earlier one did.
+pub(crate) async fn release_first_claims(
+    conn: &mut PgConnection,
+    claims: &[Record],
+    lease: &Lease,
+) -> Result<(), StoreError> {
+    let payments = || claims.iter().map(|it| &it.payment);
+    sqlx::query(
+        "WITH claimed AS MATERIALIZED (
+             SELECT payment_id AS id FROM payments
+               JOIN unnest($1::uuid[], $2::text[], $3::bigint[]) AS claim (payment_id, status, version)
+                    USING (payment_id, status, version)
+              WHERE attempts = 1 AND lease_owner = $4
+              ORDER BY payment_id FOR UPDATE OF payments
+         )
+         UPDATE payments SET attempts = 0, lease_owner = NULL, lease_until = '-infinity'
+           FROM claimed WHERE payment_id = claimed.id",
+    )
+    .bind(payments().map(|it| it.id.uuid()).collect::<Vec<_>>())
+    .bind(payments().map(|it| it.status.as_str()).collect::<Vec<_>>())
+    .bind(payments().map(|it| it.version).collect::<Vec<_>>())
+    .bind(&lease.owner)
+    .execute(conn)
+    .await?;
+    Ok(())
+}
+
+/// Renews the lease of this claim. `false`: another worker has the payment, or it is closed.
+pub async fn renew_lease(
+    conn: &mut PgConnection,
+    id: PaymentId,
+    attempts: i32,
+    lease: &Lease,
+) -> Result<bool, StoreError> {
+    let renewed = sqlx::query(
+        "UPDATE payments SET lease_until = now() + make_interval(secs => $4)
+          WHERE payment_id = $1 AND lease_owner = $2 AND attempts = $3
+            AND next_attempt_at IS NOT NULL",
+    )
+    .bind(id.uuid())
+    .bind(&lease.owner)
+    .bind(attempts)
+    .bind(lease.length.as_secs_f64())
+    .execute(conn)
+    .await?
+    .rows_affected();
+    Ok(renewed == 1)
+}
