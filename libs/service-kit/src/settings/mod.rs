@@ -3,9 +3,13 @@
 //! A service defines its settings as a `#[derive(clap::Parser)]` struct with an `env` for each, so that `--help`
 //! shows variable, default and unit. A setting with `hide_env_values` is a secret: its value is never printed, and
 //! `X_FILE` can name a file with the value of the variable `X`.
+//!
+//! To rename a setting, give it the former flag as an `alias`. That also keeps its former variable working: the same
+//! prefix, and then the alias in upper snake case.
 
 mod gather;
 pub(crate) mod outbox;
+mod renamed;
 mod retention;
 mod security;
 mod service;
@@ -18,6 +22,8 @@ use std::process::ExitCode;
 
 use clap::{CommandFactory, Parser};
 use tercet_connect::{Variables, arguments::read_secret_files};
+
+use renamed::FormerNames;
 
 #[doc(hidden)]
 pub use outbox::HELP as OUTBOX_HELP;
@@ -52,7 +58,8 @@ impl WrongSettings {
 
 impl fmt::Display for WrongSettings {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let (program, count) = (&self.program, self.problems.len());
+        let program = &self.program;
+        let count = self.problems.len();
         let noun = if count == 1 {
             "setting is"
         } else {
@@ -147,23 +154,33 @@ fn try_parse_with<T: Parser>(
     let command = <T as CommandFactory>::command();
     let (command, unreadable) = read_secret_files(command, &arguments, &Variables::from_env());
     problems.extend(unreadable.iter().map(ToString::to_string));
-    let program = arguments.first().and_then(|it| Path::new(it).file_name());
+    let program = arguments
+        .first()
+        .and_then(|path| Path::new(path).file_name());
     let program = program.map_or(command.get_name().into(), OsStr::to_string_lossy);
     let program = program.into_owned();
 
-    let parsed = gather::matches(command, &arguments).and_then(|matches| {
+    let former_names = FormerNames::find(&command, &arguments, |name| std::env::var_os(name));
+    problems.extend_from_slice(former_names.conflicts());
+    let matches = match gather::matches(former_names.apply(command.clone()), &arguments) {
+        // The help shows only the present names.
+        Err(gather::Failed::Shown(_)) => gather::matches(command, &arguments),
+        matches => matches,
+    };
+    let reword = |problem: String| former_names.reword(problem);
+    let parsed = matches.and_then(|matches| {
         T::from_arg_matches(&matches)
             .map_err(|error| gather::Failed::Wrong(vec![error.to_string()]))
     });
     match parsed {
         Ok(settings) => {
-            problems.extend(check(&settings));
+            problems.extend(check(&settings).into_iter().map(reword));
             if problems.is_empty() {
                 return Ok(settings);
             }
         }
         Err(gather::Failed::Shown(answer)) => return Err(Stop::Shown(answer)),
-        Err(gather::Failed::Wrong(found)) => problems.extend(found),
+        Err(gather::Failed::Wrong(found)) => problems.extend(found.into_iter().map(reword)),
     }
     Err(Stop::Wrong(WrongSettings { program, problems }))
 }

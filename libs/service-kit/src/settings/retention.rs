@@ -43,9 +43,9 @@ Retention (variables only; see `tercet explain retention`):
             let name = format!("RETENTION_{table}_DAYS");
             let days = variables
                 .get(&name)
-                .map_or(Some(default), |it| it.parse().ok());
+                .map_or(Some(default), |text| text.parse().ok());
             let days = days
-                .filter(|it| (min..=DAYS_MAX).contains(it))
+                .filter(|days| (min..=DAYS_MAX).contains(days))
                 .unwrap_or_else(|| {
                     problems.push(format!(
                         "{name}: must be a number of days from {min} to {DAYS_MAX}"
