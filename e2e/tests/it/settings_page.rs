@@ -17,6 +17,11 @@ The text below a table names the settings that are only variables. [Connect](con
 [retention](retention.md) explain them. A name that begins with `_` replaces the end of the one before it, and \
 `OTEL_EXPORTER_OTLP_TRACES_…` works like `OTEL_EXPORTER_OTLP_…`.
 
+Three settings also work under their former names, as variables and as flags: \
+`ORDER_HOLD_TTL_SECONDS` is `ORDER_RESERVATION_TTL_SECONDS`, `ORDER_ALLOW_SHORT_HOLD` is \
+`ORDER_ALLOW_SHORT_RESERVATION`, and `INVENTORY_HOLD_MAX_SECONDS` is `INVENTORY_RESERVATION_MAX_SECONDS`. \
+A service does not start if the two variables of a setting have different values.
+
 The chart's settings are in [values.yaml](../deploy/helm/tercet/values.yaml), and \
 Compose's ports in [docker-compose.yml](../docker-compose.yml).
 ";

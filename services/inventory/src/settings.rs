@@ -16,7 +16,8 @@ tercet_service_kit::service_settings! {
     }
 
     /// Maximum time for which stock stays reserved, in seconds.
-    #[arg(long, env = "INVENTORY_HOLD_MAX_SECONDS", default_value_t = 3_600,
+    #[arg(long = "reservation-max-seconds", alias = "hold-max-seconds", value_name = "SECONDS",
+          env = "INVENTORY_RESERVATION_MAX_SECONDS", default_value_t = 3_600,
           value_parser = clap::value_parser!(u64).range(1..=604_800))]
     pub hold_max_seconds: u64,
 

@@ -8,6 +8,17 @@ use super::{Databases, Part, StackOptions, Timings, ports::Ports};
 
 const WEBHOOK_SECRET: &str = "whsec_tercet";
 
+/// The settings that have a former name. A stack gives both names the same value: the programs of an earlier release
+/// know only the former one, and a service refuses two that differ, as when it inherits one from the shell.
+const RENAMED: [[&str; 2]; 3] = [
+    ["ORDER_RESERVATION_TTL_SECONDS", "ORDER_HOLD_TTL_SECONDS"],
+    ["ORDER_ALLOW_SHORT_RESERVATION", "ORDER_ALLOW_SHORT_HOLD"],
+    [
+        "INVENTORY_RESERVATION_MAX_SECONDS",
+        "INVENTORY_HOLD_MAX_SECONDS",
+    ],
+];
+
 /// Everything that the processes' settings are made of.
 pub(crate) struct Wiring<'a> {
     pub(crate) options: &'a StackOptions,
@@ -23,6 +34,7 @@ impl Wiring<'_> {
         let mut variables = shared.unwrap_or_default();
         variables.extend(part.own_variables(self));
         variables.extend(self.options.extra.get(&part).cloned().unwrap_or_default());
+        set_under_both_names(&mut variables);
         variables
     }
 
@@ -98,10 +110,13 @@ impl Wiring<'_> {
             )
         };
         let mut variables: Vec<_> = Service::participants().map(url).collect();
-        variables.push(set("ORDER_HOLD_TTL_SECONDS", seconds(timings.hold_ttl)));
+        variables.push(set(
+            "ORDER_RESERVATION_TTL_SECONDS",
+            seconds(timings.hold_ttl),
+        ));
         // By default, the service refuses a reservation time that may end before the order is paid. The demo
         // and the tests show what happens then.
-        variables.push(set("ORDER_ALLOW_SHORT_HOLD", true));
+        variables.push(set("ORDER_ALLOW_SHORT_RESERVATION", true));
         variables.push(set(
             "ORDER_RESERVE_BUDGET_SECONDS",
             seconds(timings.reserve_budget),
@@ -141,6 +156,18 @@ impl Wiring<'_> {
             set("INSTANCE_ID", format!("{}-{part}", self.options.name)),
             set("LOG_FORMAT", "json"),
         ]
+    }
+}
+
+/// The value that was set last counts, under whichever name.
+fn set_under_both_names(variables: &mut Vec<(String, String)>) {
+    for names in RENAMED {
+        let last = variables
+            .iter()
+            .rfind(|(name, _)| names.contains(&name.as_str()));
+        if let Some((_, value)) = last.cloned() {
+            variables.extend(names.map(|name| set(name, &value)));
+        }
     }
 }
 

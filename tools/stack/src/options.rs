@@ -16,7 +16,7 @@ pub enum Broker {
 /// Time limits that a demo or a test shortens.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Timings {
-    /// How long stock stays reserved for an order.
+    /// The reservation's TTL: how long stock stays reserved for an order. It is not about a hold on a card.
     pub hold_ttl: Duration,
     /// Time between two searches for expired reservations.
     pub sweep_interval: Duration,

@@ -63,7 +63,7 @@ pub(super) fn options(options: StackOptions, http_port: u16) -> StackOptions {
         )
         .with_variable(
             SHORT_RESERVATION,
-            "ORDER_HOLD_TTL_SECONDS",
+            "ORDER_RESERVATION_TTL_SECONDS",
             SHORT_RESERVATION_SECONDS,
         )
 }

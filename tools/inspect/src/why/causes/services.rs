@@ -121,7 +121,7 @@ pub(super) fn hold_expired(facts: &Facts) -> Option<Finding> {
                 .because(fact, "order database, orders")
                 .next("nothing: it has finished")
                 .advise(format!(
-                    "set ORDER_HOLD_TTL_SECONDS above {} + {} (by default {} s)",
+                    "set ORDER_RESERVATION_TTL_SECONDS above {} + {} (by default {} s)",
                     budgets::RESERVE.variable,
                     budgets::CHARGE.variable,
                     budgets::RESERVE.default_seconds + budgets::CHARGE.default_seconds
