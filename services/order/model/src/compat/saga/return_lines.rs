@@ -71,7 +71,7 @@ pub struct ReturnLines;
 
 impl Saga for ReturnLines {
     const NAME: &'static str = "return-lines";
-    const LONG_WAITS: &'static [&'static str] = &[super::REFUND_PENDING];
+    const LONG_WAITS: &'static [&'static str] = &[crate::saga::REFUND_PENDING];
     type Data = Returning;
     type Command = Command;
     type Local = Local;

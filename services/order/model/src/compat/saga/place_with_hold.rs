@@ -9,12 +9,12 @@ use tercet_saga::{Failure, Notice, Saga, Step, Verdict};
 
 use super::{
     about::{About, OrderSaga},
-    budgets,
     place_order::{self, CONFIRM_ORDER, Local, OrderInProgress, PlaceOrder, RESERVE_STOCK},
 };
 use crate::{
     Service,
     domain::{OrderId, PaymentId, ReservationId},
+    saga::budgets,
 };
 
 pub const HOLD_PAYMENT: &str = "hold-payment";
@@ -187,6 +187,3 @@ impl tercet_saga::Reply for Reply {
         }
     }
 }
-
-#[cfg(test)]
-mod tests;

@@ -122,7 +122,7 @@ pub struct PlaceOrder;
 impl Saga for PlaceOrder {
     const NAME: &'static str = "place-order";
     const VERSION: u32 = 1;
-    const LONG_WAITS: &'static [&'static str] = &[super::REFUND_PENDING];
+    const LONG_WAITS: &'static [&'static str] = &[crate::saga::REFUND_PENDING];
     type Data = OrderInProgress;
     type Command = Command;
     type Local = Local;
@@ -272,6 +272,3 @@ fn refused(reason: &str, message: &str, missing_lines: &[MissingLine]) -> Failur
         detail: json!({ "missing_lines": missing_lines }),
     }
 }
-
-#[cfg(test)]
-pub(super) mod tests;

@@ -88,7 +88,7 @@ pub struct CancelOrder;
 impl Saga for CancelOrder {
     const NAME: &'static str = "cancel-order";
     const VERSION: u32 = 1;
-    const LONG_WAITS: &'static [&'static str] = &[super::REFUND_PENDING];
+    const LONG_WAITS: &'static [&'static str] = &[crate::saga::REFUND_PENDING];
     type Data = ConfirmedOrder;
     type Command = Command;
     type Local = Local;
@@ -154,6 +154,3 @@ impl tercet_saga::Reply for Reply {
         }
     }
 }
-
-#[cfg(test)]
-mod tests;

@@ -5,7 +5,10 @@
     reason = "former variants; they still work as patterns"
 )]
 
-use crate::{domain::OrderState, saga::cancel_order::Reply};
+pub(crate) mod saga;
+
+use crate::domain::OrderState;
+use saga::cancel_order::Reply;
 
 impl OrderState {
     /// Renamed to [`is_finished`](Self::is_finished).
