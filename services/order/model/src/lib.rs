@@ -1,4 +1,4 @@
-//! The order service's states, rows and sagas, its lookup of ids and its rules for archiving. The service and the
+//! The order service's states, rows and steps, its lookup of ids and its rules for archiving. The service and the
 //! tools both use them.
 
 pub mod archive;

@@ -11,9 +11,9 @@ use uuid::Uuid;
 use crate::{
     OrderState, Service,
     domain::AfterSale,
-    saga::{
-        place_order::{CHARGE_PAYMENT, COMMIT_STOCK, RESERVE_STOCK},
-        place_with_hold::{CAPTURE_PAYMENT, CHALLENGE_OPEN, HOLD_PAYMENT, SELL_STOCK},
+    saga::steps::{
+        CAPTURE_PAYMENT, CHALLENGE_OPEN, CHARGE_PAYMENT, COMMIT_STOCK, HOLD_PAYMENT, RESERVE_STOCK,
+        SELL_STOCK,
     },
 };
 

@@ -175,7 +175,7 @@ impl Saga {
 
     /// Whether it sleeps until its customer has authenticated.
     pub fn waits_for_customer(&self) -> bool {
-        self.waiting_reason.as_deref() == Some(crate::saga::place_with_hold::CHALLENGE_OPEN)
+        self.waiting_reason.as_deref() == Some(crate::saga::steps::CHALLENGE_OPEN)
             && self.stuck_reason.is_none()
     }
 

@@ -16,15 +16,21 @@ pub async fn save(
     after_sale: &AfterSale,
     events: i64,
 ) -> sqlx::Result<()> {
-    sqlx::query(
-        "WITH first_claim AS (
-             INSERT INTO shipping (open_from) SELECT now() - make_interval(days => $7)
-              WHERE $6 AND NOT EXISTS (SELECT FROM shipping) ON CONFLICT DO NOTHING)
-         UPDATE orders SET after_sale = $3, has_open_units = $4, version = version + $5, updated_at = now()
-          WHERE id = $1 AND version = $2",
-    )
-    .bind(id).bind(version).bind(Json(after_sale)).bind(!after_sale.open(ordered).is_empty()).bind(events).bind(after_sale.is_with_warehouse()).bind(LOOK_BACK_DAYS)
-    .execute(connection).await.map(drop)
+    const SAVE: &str = "
+        WITH first_claim AS (
+            INSERT INTO shipping (open_from) SELECT now() - make_interval(days => $7)
+             WHERE $6 AND NOT EXISTS (SELECT FROM shipping) ON CONFLICT DO NOTHING)
+        UPDATE orders SET after_sale = $3, has_open_units = $4, version = version + $5, updated_at = now()
+         WHERE id = $1 AND version = $2";
+    let save = sqlx::query(SAVE)
+        .bind(id)
+        .bind(version)
+        .bind(Json(after_sale))
+        .bind(!after_sale.open(ordered).is_empty())
+        .bind(events)
+        .bind(after_sale.is_with_warehouse())
+        .bind(LOOK_BACK_DAYS);
+    save.execute(connection).await.map(drop)
 }
 
 /// Whether any order was ever claimed.

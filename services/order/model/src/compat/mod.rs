@@ -5,6 +5,7 @@
     reason = "former variants; they still work as patterns"
 )]
 
+pub(crate) mod order;
 pub(crate) mod saga;
 
 use crate::domain::OrderState;

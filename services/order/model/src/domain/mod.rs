@@ -8,10 +8,10 @@ mod text;
 
 pub use after_sale::{AfterSale, Change, Return, Shipment, ShipmentState, Units};
 pub use ids::{EventId, OrderId, PaymentId, ReservationId, SagaId};
-pub use order::{
-    CancelReason, LINES_MAX, MissingLine, NewOrder, Order, OrderIds, OrderState, PricedLine,
-    QUANTITY_MAX, UnknownState,
-};
+pub use order::{CancelReason, LINES_MAX, MissingLine, OrderState, QUANTITY_MAX, UnknownState};
 pub use product::{Product, Sku};
 pub use tercet_money::{Currency, Money, UnknownCurrency};
 pub use text::{CustomerId, InvalidText, PaymentMethod, Remark};
+
+#[doc(hidden)]
+pub use crate::compat::order::{NewOrder, Order, OrderIds, PricedLine};

@@ -1,12 +1,8 @@
-//! An order, its states, and why it was cancelled.
+//! An order's limits, its states, and why it was cancelled.
 
 use serde::{Deserialize, Serialize};
-use time::OffsetDateTime;
 
-use crate::domain::{
-    Currency, CustomerId, Money, OrderId, PaymentId, PaymentMethod, ReservationId, SagaId, Sku,
-    Units,
-};
+use crate::domain::Sku;
 
 /// Per order.
 pub const LINES_MAX: usize = 50;
@@ -29,56 +25,6 @@ pub enum OrderState {
 pub struct UnknownState(pub String);
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct PricedLine {
-    pub sku: Sku,
-    pub quantity: i64,
-    pub unit_price_minor: i64,
-}
-
-/// A valid, priced order that is not saved yet.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct NewOrder {
-    pub customer_id: CustomerId,
-    pub payment_method: PaymentMethod,
-    pub lines: Vec<PricedLine>,
-    pub total: Money,
-}
-
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Order {
-    pub id: OrderId,
-    pub customer_id: CustomerId,
-    pub state: OrderState,
-    pub currency: Currency,
-    pub total_minor: i64,
-    pub payment_method: PaymentMethod,
-    pub lines: Vec<PricedLine>,
-    pub cancel_reason: Option<CancelReason>,
-    /// The saga that places the order.
-    pub saga_id: SagaId,
-    /// The latest saga that cancels, or tried to cancel, the order after it was confirmed.
-    #[serde(default)]
-    pub cancel_saga_id: Option<SagaId>,
-    pub payment_id: PaymentId,
-    pub reservation_id: ReservationId,
-    /// Increases by one with every event of the order.
-    pub version: i64,
-    #[serde(with = "time::serde::rfc3339")]
-    pub created_at: OffsetDateTime,
-    #[serde(with = "time::serde::rfc3339")]
-    pub updated_at: OffsetDateTime,
-}
-
-/// Chosen before the first command is sent.
-#[derive(Clone, Copy, Debug)]
-pub struct OrderIds {
-    pub order: OrderId,
-    pub saga: SagaId,
-    pub payment: PaymentId,
-    pub reservation: ReservationId,
-}
-
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct CancelReason {
     /// `UPPER_SNAKE`, for example `OUT_OF_STOCK`.
     pub reason: String,
@@ -93,19 +39,6 @@ pub struct MissingLine {
     pub sku: Sku,
     pub requested: i64,
     pub available: i64,
-}
-
-impl Order {
-    pub fn units(&self) -> Units {
-        self.lines
-            .iter()
-            .map(|it| (it.sku.to_string(), it.quantity))
-            .collect()
-    }
-
-    pub fn latest_saga_id(&self) -> SagaId {
-        self.cancel_saga_id.unwrap_or(self.saga_id)
-    }
 }
 
 impl CancelReason {
@@ -155,21 +88,6 @@ impl OrderState {
     /// The order does not change any more without a new request.
     pub const fn is_finished(self) -> bool {
         matches!(self, Self::Confirmed | Self::Cancelled)
-    }
-}
-
-impl OrderIds {
-    #[allow(
-        clippy::new_without_default,
-        reason = "a default that differs each time misleads"
-    )]
-    pub fn new() -> Self {
-        Self {
-            order: OrderId::new(),
-            saga: SagaId::new(),
-            payment: PaymentId::new(),
-            reservation: ReservationId::new(),
-        }
     }
 }
 

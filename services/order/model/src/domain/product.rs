@@ -20,8 +20,8 @@ pub struct Product {
 }
 
 impl Sku {
-    /// 50 lines with SKUs of this length must fit into a saga's 4 KiB of data; a test in
-    /// `saga::place_order` checks it.
+    /// 50 lines with SKUs of this length must fit into a saga's 4 KiB of data; a test of the
+    /// service's `saga::place` checks it.
     pub const LENGTH_MAX: usize = 40;
 
     pub fn parse(text: &str) -> Result<Self, InvalidText> {

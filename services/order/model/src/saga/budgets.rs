@@ -1,9 +1,6 @@
 //! The time budgets that have a setting: order-service reads them, and `tercet why` names them.
 
-use super::{
-    place_order::{CHARGE_PAYMENT, RESERVE_STOCK},
-    place_with_hold::HOLD_PAYMENT,
-};
+use super::steps::{CHARGE_PAYMENT, HOLD_PAYMENT, RESERVE_STOCK};
 
 /// A setting of order-service.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -1,9 +1,12 @@
-//! The definitions of an order's sagas. They do no IO.
+//! What the service and the tools both know about an order's sagas: their kinds, their steps and their budgets.
 
 pub mod budgets;
+pub mod kind;
 mod step_info;
+pub mod steps;
 
 pub use step_info::{StepInfo, awaited, is_placing, is_returning, kinds, stage};
+pub use steps::Wording;
 pub use tercet_saga::{Class, Direction};
 
 #[doc(hidden)]

@@ -5,12 +5,8 @@ use std::sync::LazyLock;
 use tercet_saga::{Class, Direction};
 
 use super::{
-    about::{OrderSaga, Wording},
-    cancel_order::CancelOrder,
-    place_order::PlaceOrder,
-    place_with_hold::PlaceWithHold,
-    return_lines::ReturnLines,
-    variants::{CancelFree, PlaceFree, PlaceWithReference, ReturnFree},
+    kind::{KINDS, Price},
+    steps::Wording,
 };
 use crate::Service;
 
@@ -30,28 +26,23 @@ pub struct StepInfo {
 }
 
 static STEPS: LazyLock<Vec<StepInfo>> = LazyLock::new(|| {
-    infos::<PlaceOrder>()
-        .chain(infos::<CancelOrder>())
-        .chain(infos::<PlaceWithHold>())
-        .chain(infos::<PlaceWithReference>())
-        .chain(infos::<PlaceFree>())
-        .chain(infos::<CancelFree>())
-        .chain(infos::<ReturnLines>())
-        .chain(infos::<ReturnFree>())
-        .collect()
+    let mut steps = Vec::new();
+    for (kind, rows, price) in KINDS {
+        let taken = rows
+            .iter()
+            .filter(|row| price == Price::Paid || row.service != Service::Payment);
+        steps.extend(taken.map(|row| StepInfo {
+            name: row.name,
+            saga: kind,
+            class: row.class,
+            service: row.service,
+            since: row.since,
+            forward: row.forward,
+            backward: row.backward,
+        }));
+    }
+    steps
 });
-
-fn infos<S: OrderSaga>() -> impl Iterator<Item = StepInfo> {
-    S::order_steps().into_iter().map(|it| StepInfo {
-        name: it.step.name(),
-        saga: S::NAME,
-        class: it.step.class(),
-        service: it.about.service,
-        since: it.about.since,
-        forward: it.about.forward,
-        backward: it.about.backward,
-    })
-}
 
 impl StepInfo {
     /// The steps of all sagas, those of each in the order in which they run.
@@ -68,7 +59,7 @@ impl StepInfo {
     pub fn of_saga(kind: &str, version: u32) -> impl Iterator<Item = &'static Self> {
         STEPS
             .iter()
-            .filter(move |it| it.saga == kind && it.since <= version)
+            .filter(move |step| step.saga == kind && step.since <= version)
     }
 
     pub fn has_undo(&self) -> bool {
@@ -90,9 +81,7 @@ impl StepInfo {
 
 /// The kinds of sagas, for example `place-order`.
 pub fn kinds() -> Vec<&'static str> {
-    let mut kinds: Vec<_> = STEPS.iter().map(|step| step.saga).collect();
-    kinds.dedup();
-    kinds
+    KINDS.iter().map(|(kind, ..)| *kind).collect()
 }
 
 /// Whether sagas of this kind place an order. Queries and alerts match the same prefix.
@@ -124,4 +113,26 @@ pub fn awaited(step: &str, direction: Direction) -> String {
 }
 
 #[cfg(test)]
-pub(super) mod tests;
+mod tests {
+    use super::*;
+    use crate::saga::steps::CHARGE_PAYMENT;
+
+    #[test]
+    fn wording_follows_the_direction_also_for_an_unknown_step() {
+        use Direction::{Backward, Forward};
+        assert_eq!(awaited(CHARGE_PAYMENT, Forward), "its payment");
+        assert_eq!(awaited(CHARGE_PAYMENT, Backward), "its refund");
+        assert_eq!(awaited("later", Backward), "its step later to be undone");
+        assert_eq!(stage("later", Backward), "later is being undone");
+    }
+
+    /// The stage of an order is derived from the step alone.
+    #[test]
+    fn step_means_the_same_in_every_saga() {
+        let meaning = |step: &StepInfo| (step.class, step.service, step.forward, step.backward);
+        for step in StepInfo::all() {
+            let first = StepInfo::find(step.name).unwrap();
+            assert_eq!(meaning(step), meaning(first), "{}", step.name);
+        }
+    }
+}

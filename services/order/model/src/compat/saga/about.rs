@@ -1,4 +1,4 @@
-//! What the service and the tools know about a saga beside its steps: who does each, and how people read it.
+//! What the service and the tools know about a saga beside its steps: who does each.
 
 use std::{marker::PhantomData, time::Duration};
 
@@ -31,32 +31,21 @@ pub struct OrderStep<S: Saga> {
     pub(super) about: About,
 }
 
-/// Who does a step, and how people read it.
+/// Who does a step.
 #[derive(Clone, Copy, Debug)]
 pub struct About {
     step: &'static str,
     pub(super) service: Service,
     /// The first version of the saga that has the step.
-    pub(super) since: u32,
-    pub(super) forward: Wording,
-    /// For a step that has an undo.
-    pub(super) backward: Option<Wording>,
+    since: u32,
 }
 
 impl About {
-    /// `stage` and `awaited` are those of [`Wording`].
-    pub(super) const fn new(
-        step: &'static str,
-        service: Service,
-        stage: &'static str,
-        awaited: &'static str,
-    ) -> Self {
+    pub(super) const fn new(step: &'static str, service: Service) -> Self {
         Self {
             step,
             service,
             since: 1,
-            forward: Wording { stage, awaited },
-            backward: None,
         }
     }
 
@@ -66,22 +55,6 @@ impl About {
         self.since = version;
         self
     }
-
-    /// The wording of its undo.
-    pub(super) const fn undo(mut self, stage: &'static str, awaited: &'static str) -> Self {
-        self.backward = Some(Wording { stage, awaited });
-        self
-    }
-}
-
-/// How people read that a step, or its undo, is running.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
-pub struct Wording {
-    /// The `stage` of the order: "stock is being reserved".
-    pub stage: &'static str,
-    /// Follows "the order waits for": "its stock to be reserved".
-    pub awaited: &'static str,
 }
 
 /// The version before `S`: it lacks the steps that `S` added. The service runs it beside `S`, so that the sagas that

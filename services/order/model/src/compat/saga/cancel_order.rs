@@ -10,10 +10,7 @@ use crate::{
     domain::{Currency, Order, OrderId, PaymentId, ReservationId},
 };
 
-pub const MARK_CANCELLING: &str = "mark-cancelling";
-pub const REFUND_PAYMENT: &str = "refund-payment";
-pub const RETURN_STOCK: &str = "return-stock";
-pub const MARK_CANCELLED: &str = "mark-cancelled";
+pub use crate::saga::steps::{MARK_CANCELLED, MARK_CANCELLING, REFUND_PAYMENT, RETURN_STOCK};
 
 // === parameters ===
 
@@ -109,15 +106,12 @@ impl Saga for CancelOrder {
     }
 }
 
-// Who does each step, the order's stage while it runs, and what the order then waits for.
 impl OrderSaga for CancelOrder {
-    #[rustfmt::skip]
     const ABOUT: &'static [About] = &[
-        About::new(MARK_CANCELLING, Service::Order, "being cancelled", "its cancellation to begin")
-            .undo("order is being confirmed again", "its confirmation"),
-        About::new(REFUND_PAYMENT, Service::Payment, "being cancelled: payment is being refunded", "its refund"),
-        About::new(RETURN_STOCK, Service::Inventory, "being cancelled: stock is being returned", "its stock to be returned"),
-        About::new(MARK_CANCELLED, Service::Order, "being cancelled", "its cancellation to finish"),
+        About::new(MARK_CANCELLING, Service::Order),
+        About::new(REFUND_PAYMENT, Service::Payment),
+        About::new(RETURN_STOCK, Service::Inventory),
+        About::new(MARK_CANCELLED, Service::Order),
     ];
 }
 

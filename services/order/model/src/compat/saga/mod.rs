@@ -1,6 +1,6 @@
 //! The released definitions of the sagas. They describe version 1 of each kind, and never change.
 
-pub(super) mod about;
+mod about;
 pub mod cancel_order;
 pub mod place_order;
 pub mod place_with_hold;

@@ -16,10 +16,7 @@ use crate::{
     },
 };
 
-pub const RESERVE_STOCK: &str = "reserve-stock";
-pub const CHARGE_PAYMENT: &str = "charge-payment";
-pub const COMMIT_STOCK: &str = "commit-stock";
-pub const CONFIRM_ORDER: &str = "confirm-order";
+pub use crate::saga::steps::{CHARGE_PAYMENT, COMMIT_STOCK, CONFIRM_ORDER, RESERVE_STOCK};
 
 // === parameters ===
 
@@ -142,16 +139,12 @@ impl Saga for PlaceOrder {
     }
 }
 
-// Who does each step, the order's stage while it runs, and what the order then waits for.
 impl OrderSaga for PlaceOrder {
-    #[rustfmt::skip]
     const ABOUT: &'static [About] = &[
-        About::new(RESERVE_STOCK, Service::Inventory, "stock is being reserved", "its stock to be reserved")
-            .undo("stock is being released", "its stock to be released"),
-        About::new(CHARGE_PAYMENT, Service::Payment, "payment is being confirmed", "its payment")
-            .undo("payment is being refunded", "its refund"),
-        About::new(COMMIT_STOCK, Service::Inventory, "stock is being committed", "its stock to be committed"),
-        About::new(CONFIRM_ORDER, Service::Order, "order is being confirmed", "its confirmation"),
+        About::new(RESERVE_STOCK, Service::Inventory),
+        About::new(CHARGE_PAYMENT, Service::Payment),
+        About::new(COMMIT_STOCK, Service::Inventory),
+        About::new(CONFIRM_ORDER, Service::Order),
     ];
 }
 

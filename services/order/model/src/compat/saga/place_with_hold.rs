@@ -17,12 +17,7 @@ use crate::{
     saga::budgets,
 };
 
-pub const HOLD_PAYMENT: &str = "hold-payment";
-pub const SELL_STOCK: &str = "sell-stock";
-pub const CAPTURE_PAYMENT: &str = "capture-payment";
-
-/// The reason for which the saga sleeps.
-pub const CHALLENGE_OPEN: &str = "CHALLENGE_OPEN";
+pub use crate::saga::steps::{CAPTURE_PAYMENT, CHALLENGE_OPEN, HOLD_PAYMENT, SELL_STOCK};
 
 /// How long the saga sleeps at most. payment-service ends a challenge at its deadline, and this is a little later.
 pub fn sleep_limit(challenge_seconds: u32) -> Duration {
@@ -109,13 +104,10 @@ impl Saga for PlaceWithHold {
 
 // Its first and its last step are those of `PlaceOrder`.
 impl OrderSaga for PlaceWithHold {
-    #[rustfmt::skip]
     const ABOUT: &'static [About] = &[
-        About::new(HOLD_PAYMENT, Service::Payment, "payment is being authorized", "the hold on its card")
-            .undo("hold is being released", "its hold to be released"),
-        About::new(SELL_STOCK, Service::Inventory, "stock is being committed", "its stock to be committed")
-            .undo("stock is being returned", "its stock to be returned"),
-        About::new(CAPTURE_PAYMENT, Service::Payment, "payment is being captured", "its hold to be captured"),
+        About::new(HOLD_PAYMENT, Service::Payment),
+        About::new(SELL_STOCK, Service::Inventory),
+        About::new(CAPTURE_PAYMENT, Service::Payment),
     ];
     const SHARED: &'static [About] = PlaceOrder::ABOUT;
 }

@@ -13,9 +13,7 @@ use crate::{
     domain::{Return, Units},
 };
 
-pub const REFUND_RETURN: &str = "refund-return";
-pub const RESTOCK_LINES: &str = "restock-lines";
-pub const FINISH_RETURN: &str = "finish-return";
+pub use crate::saga::steps::{FINISH_RETURN, REFUND_RETURN, RESTOCK_LINES};
 
 // === parameters ===
 
@@ -97,11 +95,10 @@ impl Saga for ReturnLines {
 }
 
 impl OrderSaga for ReturnLines {
-    #[rustfmt::skip]
     const ABOUT: &'static [About] = &[
-        About::new(REFUND_RETURN, Service::Payment, "a return is being refunded", "the refund of a return"),
-        About::new(RESTOCK_LINES, Service::Inventory, "a return is being restocked", "a return to be restocked"),
-        About::new(FINISH_RETURN, Service::Order, "a return is being finished", "a return to finish"),
+        About::new(REFUND_RETURN, Service::Payment),
+        About::new(RESTOCK_LINES, Service::Inventory),
+        About::new(FINISH_RETURN, Service::Order),
     ];
 }
 
