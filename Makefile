@@ -81,7 +81,7 @@ compose-e2e: up ## Test the system in Docker: README examples, and end-to-end te
 	@tools/setup.sh grpcurl
 	docker compose up -d prometheus
 	TERCET_E2E_OUTSIDE=yes PATH="$$PATH:$(TOOLS)" $(CARGO) test --workspace --test e2e -- --include-ignored \
-	  compose:: endings:: --skip expired_hold --skip compose::tls --skip compose::debezium
+	  compose:: endings:: --skip expired_reservation --skip compose::tls --skip compose::debezium
 	$(MAKE) --no-print-directory up RELAY=debezium
 	TERCET_E2E_OUTSIDE=yes $(CARGO) test --workspace --test e2e -- --include-ignored compose::debezium
 	$(MAKE) --no-print-directory down up TLS=1

@@ -8,7 +8,7 @@ mod command;
 mod execute;
 mod facts;
 mod guards;
-mod hold;
+mod mark;
 mod plan;
 mod processor;
 mod record;

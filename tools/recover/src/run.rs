@@ -23,7 +23,7 @@ use crate::{
     Recover,
     execute::{CALLS_MAX, Executor},
     facts::{Databases, Facts, Outside},
-    guards, hold,
+    guards, mark,
     plan::{self, Case},
     record::{Operator, record},
     report::{self, Line, State},
@@ -235,7 +235,7 @@ impl<'a> Run<'a> {
         let what = format!("cases that have not ended: {}", left.len());
         let failure = Failure::new(Exit::Failed, what)
             .advise("take the next step of each, and run this again");
-        Err(if hold::needs_stock(left) {
+        Err(if mark::needs_stock(left) {
             failure.advise("after a restore, new orders wait until these have their stock or --except names them")
         } else {
             failure

@@ -8,7 +8,7 @@ pub(super) const BUGS: &[Bug] = &[
         file: "libs/outbox/src/publish_order.rs",
         before: "if row.previous.is_some() {",
         after: "if false {",
-        test: It("held::events_after_a_failed_one_are_held_until_it_is_published"),
+        test: It("blocked::events_after_a_failed_one_are_held_until_it_is_published"),
     },
     Bug {
         name: "two events of one aggregate are in flight",
@@ -141,7 +141,7 @@ pub(super) const BUGS: &[Bug] = &[
         file: "libs/outbox/src/pending.rs",
         before: ".bind(HOLD_MAX)",
         after: ".bind(HOLD_MAX * 1_000)",
-        test: It("held::others_are_published_before_a_long_backlog_is_held"),
+        test: It("blocked::others_are_published_before_a_long_backlog_is_held"),
     },
     Bug {
         name: "each poll of the status is compiled by the JIT",

@@ -11,7 +11,7 @@ mod charge_timed_out;
 mod confirmed;
 mod declined_card;
 mod duplicate_request;
-mod expired_hold;
+mod expired_reservation;
 mod out_of_stock;
 
 /// The log up to a step's own outcome, which is the same for all orders.

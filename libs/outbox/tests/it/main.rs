@@ -9,11 +9,11 @@
 )]
 
 mod backlog;
+mod blocked;
 mod concurrent_relays;
 mod crashes;
 mod database_errors;
 mod enqueue;
-mod held;
 mod kafka;
 mod leases;
 mod leaving;
