@@ -27,14 +27,15 @@ be repeated. Exit code 1 if cases are left. More: tercet explain recovery
 Examples:
   tercet recover --since 2026-03-01T09:00:00Z --dry-run
   tercet recover --since 2026-03-01T09:00:00Z --reason \"restored the backup of 09:00\" --yes
-  tercet recover --hold inventory")]
+  tercet recover --mark inventory")]
 pub struct Recover {
     /// When the loss began: the start of the backup, or when the standby was last up to date
-    #[arg(long, value_name = "TIME", value_parser = parse_time, required_unless_present = "hold")]
+    #[arg(long, value_name = "TIME", value_parser = parse_time, required_unless_present = "mark")]
     since: Option<OffsetDateTime>,
     /// Only mark these databases as restored, before their services start. Needed unless `pg_restore` was used
-    #[arg(long, value_name = "SERVICE", value_parser = parse_service, value_delimiter = ',', conflicts_with_all = ["since", "dry_run"])]
-    hold: Vec<Service>,
+    #[arg(long, alias = "hold", value_name = "SERVICE", value_parser = parse_service)]
+    #[arg(value_delimiter = ',', conflicts_with_all = ["since", "dry_run"])]
+    mark: Vec<Service>,
     /// Leave these orders out, for example because they were shipped. A lost one is left out of later runs too
     #[arg(long, value_name = "ORDER_ID", value_delimiter = ',', num_args = 1..)]
     pub(crate) except: Vec<Uuid>,
@@ -42,7 +43,7 @@ pub struct Recover {
     #[arg(long, value_name = "ORDER_ID", value_delimiter = ',', num_args = 1..)]
     pub(crate) refund_shipped: Vec<Uuid>,
     /// Why you do it; stored with each case
-    #[arg(long, required_unless_present_any = ["dry_run", "hold"], value_parser = text)]
+    #[arg(long, required_unless_present_any = ["dry_run", "mark"], value_parser = text)]
     pub(crate) reason: Option<String>,
     /// Who you are; stored with each case
     #[arg(long, env = "USER", default_value_t = user_name(), value_parser = text)]
@@ -86,7 +87,7 @@ impl Recover {
                 .installations()
                 .await
                 .map_err(Failure::unreachable)?;
-            for service in &self.hold {
+            for service in &self.mark {
                 databases.mark(*service, true).await?;
                 screen.message(&format!("The {service} database is marked as restored."));
             }

@@ -52,7 +52,7 @@ use crate::{
 pub(crate) const CALLS_MAX: usize = 8;
 
 /// Of a reservation that is made again. Inventory may shorten it, and a commit takes expired stock too.
-const HOLD_TTL: Duration = Duration::from_mins(15);
+const RESERVATION_TTL: Duration = Duration::from_mins(15);
 
 pub(crate) struct Executor<'a> {
     pub(crate) services: &'a Services,
@@ -173,7 +173,7 @@ impl Executor<'_> {
             reservation_id: order.reservation_id.to_string(),
             order_id: order.id.to_string(),
             lines: order.lines.iter().map(line).collect(),
-            hold_ttl: Some(HOLD_TTL.into()),
+            hold_ttl: Some(RESERVATION_TTL.into()),
         };
         let send = |mut it: Request<_>| async move {
             it.metadata_mut()

@@ -32,7 +32,7 @@ impl Databases {
     }
 
     /// New orders wait for as long as one of all `cases` needs stock.
-    pub(crate) async fn hold_stock(
+    pub(crate) async fn update_stock_mark(
         &mut self,
         cases: &[Case],
         screen: &Screen,
@@ -55,7 +55,7 @@ impl Databases {
         screen: &Screen,
     ) -> Result<(), Failure> {
         if !needs_stock(left) {
-            self.hold_stock(left, screen).await?;
+            self.update_stock_mark(left, screen).await?;
         }
         if left.iter().any(Case::can_advance) {
             return Ok(());

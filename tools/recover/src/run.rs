@@ -159,7 +159,9 @@ impl<'a> Run<'a> {
                 progress.failed();
                 return Ok(Some(cases));
             }
-            self.databases.hold_stock(&cases, self.screen).await?;
+            self.databases
+                .update_stock_mark(&cases, self.screen)
+                .await?;
             self.execute(&cases).await?;
             sleep(ROUND_EVERY).await;
             cases = self.find(outside, Some(&ids)).await?;

@@ -110,14 +110,17 @@ pub(super) fn name_later_orders(all: &[Facts], planned: &mut [Vec<Step>]) {
             Some(OrderState::Pending | OrderState::Confirmed)
         )
     };
-    let mut holders = BTreeMap::<&str, Vec<_>>::new();
+    let mut orders_by_sku = BTreeMap::<&str, Vec<_>>::new();
     for order in all
         .iter()
         .filter(has_stock)
         .filter_map(|it| it.order.as_ref().filter(stays))
     {
         for (sku, quantity) in &order.lines {
-            holders.entry(sku).or_default().push((order.id, *quantity));
+            orders_by_sku
+                .entry(sku)
+                .or_default()
+                .push((order.id, *quantity));
         }
     }
     // What is free, or was named, beyond the needs of the older shortages.
@@ -130,8 +133,8 @@ pub(super) fn name_later_orders(all: &[Facts], planned: &mut [Vec<Step>]) {
             let spare = spare.entry(shortage.sku.clone()).or_insert(shortage.free);
             *spare -= shortage.needed;
             while *spare < 0
-                && let Some(holders) = holders.get_mut(shortage.sku.as_str())
-                && let Some((id, quantity)) = holders.pop_if(|(id, _)| *id > facts.id)
+                && let Some(orders) = orders_by_sku.get_mut(shortage.sku.as_str())
+                && let Some((id, quantity)) = orders.pop_if(|(id, _)| *id > facts.id)
             {
                 shortage.later_orders.push(id);
                 *spare += quantity;
