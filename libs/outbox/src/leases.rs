@@ -22,7 +22,7 @@ pub(crate) struct Leases {
     length: Duration,
     /// How long before its end a lease is no longer used to queue records: the delivery timeout and a margin.
     reserve: Duration,
-    held: BTreeMap<i16, Lease>,
+    owned: BTreeMap<i16, Lease>,
     /// To be released for another relay as soon as no record is in flight. Nothing more is queued.
     releasing: BTreeSet<i16>,
     relays: usize,
@@ -44,7 +44,7 @@ impl Leases {
             owner,
             length,
             reserve,
-            held: BTreeMap::new(),
+            owned: BTreeMap::new(),
             releasing: BTreeSet::new(),
             relays: 1,
             cannot_publish_since: None,
@@ -55,14 +55,14 @@ impl Leases {
     pub(crate) fn may_queue(&self, partition: i16) -> bool {
         !self.releasing.contains(&partition)
             && self
-                .held
+                .owned
                 .get(&partition)
                 .is_some_and(|lease| Instant::now() + self.reserve < lease.until)
     }
 
     /// The partitions whose records may be queued now.
     pub(crate) fn usable(&self) -> Vec<i16> {
-        self.held
+        self.owned
             .keys()
             .copied()
             .filter(|partition| self.may_queue(*partition))
@@ -71,7 +71,7 @@ impl Leases {
 
     /// The epoch of the lease on this partition, while it is held.
     pub(crate) fn epoch(&self, partition: i16) -> Option<i64> {
-        self.held.get(&partition).map(|lease| lease.epoch)
+        self.owned.get(&partition).map(|lease| lease.epoch)
     }
 
     /// Whether no other relay is running.
@@ -121,34 +121,34 @@ impl Leases {
             _ => PARTITIONS.div_ceil(relays.max(1)),
         };
 
-        let mut held: BTreeMap<i16, Lease> = self
-            .renew_held(&mut tx)
+        let mut owned: BTreeMap<i16, Lease> = self
+            .renew_owned(&mut tx)
             .await?
             .into_iter()
             .map(|(partition, epoch)| (partition, Lease { epoch, until }))
             .collect();
         let lost = self
-            .held
+            .owned
             .keys()
             .copied()
-            .filter(|p| !held.contains_key(p))
+            .filter(|p| !owned.contains_key(p))
             .collect();
 
-        let mut releasing: BTreeSet<i16> = held.keys().copied().skip(share).collect();
+        let mut releasing: BTreeSet<i16> = owned.keys().copied().skip(share).collect();
         let idle: Vec<i16> = releasing.iter().copied().filter(|p| !busy(*p)).collect();
         self.release(&mut tx, &idle).await?;
         for partition in &idle {
-            held.remove(partition);
+            owned.remove(partition);
             releasing.remove(partition);
         }
 
-        let wanted = share.saturating_sub(held.len());
-        let known: Vec<i16> = held.keys().copied().collect();
+        let wanted = share.saturating_sub(owned.len());
+        let known: Vec<i16> = owned.keys().copied().collect();
         for (partition, epoch) in self.claim(&mut tx, wanted, &known).await? {
-            held.insert(partition, Lease { epoch, until });
+            owned.insert(partition, Lease { epoch, until });
         }
         durable("outbox.lease", tx.commit()).await?;
-        (self.held, self.releasing, self.relays) = (held, releasing, relays);
+        (self.owned, self.releasing, self.relays) = (owned, releasing, relays);
         self.cannot_publish_since = cannot_publish_since;
         Ok(lost)
     }
@@ -161,9 +161,9 @@ impl Leases {
 
     /// Releases all partitions, so that other relays do not wait for the leases to expire.
     pub(crate) async fn release_all(&mut self, conn: &mut PgConnection) -> Result<(), Error> {
-        let all: Vec<i16> = self.held.keys().copied().collect();
+        let all: Vec<i16> = self.owned.keys().copied().collect();
         self.unregister(conn, &all).await?;
-        self.held.clear();
+        self.owned.clear();
         Ok(())
     }
 
@@ -180,7 +180,7 @@ impl Leases {
     }
 
     /// Renews the leases that have not expired. An expired one must be claimed again, with a new epoch.
-    async fn renew_held(&self, conn: &mut PgConnection) -> Result<Vec<(i16, i64)>, Error> {
+    async fn renew_owned(&self, conn: &mut PgConnection) -> Result<Vec<(i16, i64)>, Error> {
         let (partitions, epochs) = self.partitions_and_epochs();
         let rows = sqlx::query(
             "UPDATE outbox_partitions AS o SET lease_until = now() + make_interval(secs => $2)
@@ -255,7 +255,7 @@ impl Leases {
     }
 
     fn partitions_and_epochs(&self) -> (Vec<i16>, Vec<i64>) {
-        self.held
+        self.owned
             .iter()
             .map(|(partition, lease)| (*partition, lease.epoch))
             .unzip()

@@ -13,12 +13,12 @@ use crate::{
     row::{Aggregate, Row},
 };
 
-/// Rows of one blocked aggregate that one statement marks as held. Bounds its time, in which other events
+/// Rows of one blocked aggregate that one statement marks as blocked. Bounds its time, in which other events
 /// wait.
-const HOLD_MAX: i64 = 2_000;
+const MARK_MAX: i64 = 2_000;
 
 /// Rows that one partition may contribute to a read beyond its share. More than [`QUEUE_MAX`], so that the read
-/// shows when an aggregate has more events than its queue takes, and the others can be held.
+/// shows when an aggregate has more events than its queue takes, and the others can be marked as blocked.
 const BEYOND_SHARE_MAX: i64 = 128;
 
 /// `NOT IN` makes a hash table of the ids. `<> ALL` would compare each row with each of them.
@@ -55,7 +55,7 @@ pub(crate) type Blocked = BTreeMap<Aggregate, i64>;
 ///
 /// Reads row numbers from `from`. Events that have failed before are only included above `retries_after`.
 ///
-/// The rows are not locked: the partition's lease protects them. `previous` includes waiting, held and
+/// The rows are not locked: the partition's lease protects them. `previous` includes waiting, blocked and
 /// quarantined rows of the same snapshot. A version that is not in the snapshot was not committed, and then
 /// no later version of its aggregate was, either.
 pub(crate) async fn read(
@@ -91,8 +91,8 @@ pub(crate) async fn read(
     Ok((rows, is_all))
 }
 
-/// Deletes acknowledged rows, whichever relay has their partition now. Releases the next held versions of
-/// their aggregates, as many as fit into a queue. Returns the lowest released id.
+/// Deletes acknowledged rows, whichever relay has their partition now. Unblocks the next versions of
+/// their aggregates, as many as fit into a queue. Returns the lowest unblocked id.
 pub(crate) async fn mark_published(
     conn: &mut PgConnection,
     ids: &[i64],
@@ -184,10 +184,15 @@ pub(crate) async fn mark_failed(
 }
 
 /// Excludes the blocked events of these aggregates from the next reads: all but the lowest version. Returns
-/// the aggregates that have more than [`HOLD_MAX`], with the version to continue from.
-pub(crate) async fn hold(conn: &mut PgConnection, blocked: &Blocked) -> Result<Blocked, Error> {
-    let hold = sqlx::query(
-        "WITH held AS (
+/// the aggregates that have more than [`MARK_MAX`], with the version to continue from.
+///
+/// The mark is the column `held`.
+pub(crate) async fn mark_blocked(
+    conn: &mut PgConnection,
+    blocked: &Blocked,
+) -> Result<Blocked, Error> {
+    let mark = sqlx::query(
+        "WITH marked AS (
              UPDATE outbox_pending AS p SET held = true
                FROM unnest($1::text[], $2::text[], $3::bigint[]) AS a (kind, id, version)
               CROSS JOIN LATERAL (
@@ -202,15 +207,15 @@ pub(crate) async fn hold(conn: &mut PgConnection, blocked: &Blocked) -> Result<B
               WHERE p.id = blocked.id
              RETURNING p.aggregate_type, p.aggregate_id, p.aggregate_version
          )
-         SELECT aggregate_type, aggregate_id, max(aggregate_version) + 1 AS next FROM held
+         SELECT aggregate_type, aggregate_id, max(aggregate_version) + 1 AS next FROM marked
           GROUP BY aggregate_type, aggregate_id HAVING count(*) >= $4",
     )
     .bind(blocked.keys().map(|a| a.kind.as_str()).collect::<Vec<_>>())
     .bind(blocked.keys().map(|a| a.id.as_str()).collect::<Vec<_>>())
     .bind(blocked.values().copied().collect::<Vec<_>>())
-    .bind(HOLD_MAX)
+    .bind(MARK_MAX)
     .fetch_all(conn);
-    let rows = durable("outbox.hold", hold).await?;
+    let rows = durable("outbox.hold", mark).await?;
     let mut more = Blocked::new();
     for row in rows {
         let aggregate = Aggregate {
@@ -222,10 +227,10 @@ pub(crate) async fn hold(conn: &mut PgConnection, blocked: &Blocked) -> Result<B
     Ok(more)
 }
 
-/// Releases rows that are held although no event precedes them. That happens when a late delivery report
-/// deletes a row just before its successor is marked as held. Reads one row per aggregate, however long its
+/// Unblocks rows that are marked although no event precedes them. That happens when a late delivery report
+/// deletes a row just before its successor is marked. Reads one row per aggregate, however long its
 /// backlog is.
-pub(crate) async fn release_held(
+pub(crate) async fn unblock_first(
     conn: &mut PgConnection,
     partitions: &[i16],
 ) -> Result<u64, Error> {

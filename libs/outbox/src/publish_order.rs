@@ -15,7 +15,7 @@ use crate::{
 };
 
 /// Limits the memory that one aggregate with a long backlog takes. Further events stay in the table, marked
-/// `held`.
+/// as blocked.
 pub(crate) const QUEUE_MAX: usize = 32;
 
 /// The result of [`AggregateQueues::push`].

@@ -8,7 +8,7 @@ pub(super) const BUGS: &[Bug] = &[
         file: "libs/outbox/src/publish_order.rs",
         before: "if row.previous.is_some() {",
         after: "if false {",
-        test: It("blocked::events_after_a_failed_one_are_held_until_it_is_published"),
+        test: It("blocked::events_after_a_failed_one_are_blocked_until_it_is_published"),
     },
     Bug {
         name: "two events of one aggregate are in flight",
@@ -137,11 +137,11 @@ pub(super) const BUGS: &[Bug] = &[
         test: It("backlog::database_backup_does_not_slow_the_relay"),
     },
     Bug {
-        name: "other events wait until a whole backlog is held",
+        name: "other events wait until a whole backlog is marked",
         file: "libs/outbox/src/pending.rs",
-        before: ".bind(HOLD_MAX)",
-        after: ".bind(HOLD_MAX * 1_000)",
-        test: It("blocked::others_are_published_before_a_long_backlog_is_held"),
+        before: ".bind(MARK_MAX)",
+        after: ".bind(MARK_MAX * 1_000)",
+        test: It("blocked::others_are_published_before_a_long_backlog_is_marked"),
     },
     Bug {
         name: "each poll of the status is compiled by the JIT",

@@ -21,7 +21,7 @@ pub(crate) struct Metrics {
     parked: Counter<u64>,
     dead_letters: Gauge<i64>,
     rebuilds: Counter<u64>,
-    held: UpDownCounter<i64>,
+    blocking: UpDownCounter<i64>,
     lag: Gauge<i64>,
     process_duration: Histogram<f64>,
 }
@@ -62,7 +62,7 @@ impl Metrics {
                 .u64_counter("tercet.inbox.rebuilds")
                 .with_description("Times that the Kafka client was recreated")
                 .build(),
-            held: meter
+            blocking: meter
                 .i64_up_down_counter("tercet.inbox.held_messages")
                 .with_description(
                     "Failed messages that block their partition until a retry succeeds",
@@ -127,7 +127,8 @@ impl Metrics {
     }
 
     pub(crate) fn blocked(&self, change: i64) {
-        self.held.add(change, std::slice::from_ref(&self.consumer));
+        self.blocking
+            .add(change, std::slice::from_ref(&self.consumer));
     }
 
     pub(crate) fn lag(&self, messages: i64) {

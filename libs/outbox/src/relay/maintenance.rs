@@ -1,4 +1,4 @@
-//! Work beside publishing: leases, held events, a failed producer, metrics, and the purge.
+//! Work beside publishing: leases, blocked events, a failed producer, metrics, and the purge.
 
 use std::{sync::Arc, time::Duration};
 
@@ -58,13 +58,13 @@ impl<P: Publisher> Relay<P> {
         Ok(())
     }
 
-    /// Releases events that are held without need, and measures the backlog.
+    /// Unblocks events that are marked as blocked without need, and measures the backlog.
     pub(super) async fn maintain(&mut self) -> Result<(), Error> {
         let mut session = self.session().await?;
-        let released = pending::release_held(&mut session, &self.leases.usable()).await?;
+        let released = pending::unblock_first(&mut session, &self.leases.usable()).await?;
         if released > 0 {
             self.read_all_next();
-            tracing::debug!(released, "held events released");
+            tracing::debug!(released, "blocked events released");
         }
         self.metrics.backlog(&pending::backlog(&mut session).await?);
         self.session = Some(session);

@@ -52,7 +52,7 @@ impl<P: Publisher> Relay<P> {
             self.retries.limit_reached();
         }
         if !self.blocked.is_empty() {
-            self.blocked = pending::hold(&mut session, &self.blocked).await?;
+            self.blocked = pending::mark_blocked(&mut session, &self.blocked).await?;
         }
         self.session = Some(session);
         Ok(found)

@@ -40,7 +40,7 @@ pub struct Relay<P> {
     pub(super) spans: Spans,
     pub(super) health: watch::Sender<Health>,
     pub(super) queues: AggregateQueues,
-    /// Aggregates with blocked events that are not marked as held yet. They are not read, because they
+    /// Aggregates with blocked events that are not marked in the table yet. They are not read, because they
     /// could fill a read and hide the events after them.
     pub(super) blocked: Blocked,
     pub(super) scan_start: ScanStart,

@@ -1,4 +1,4 @@
-//! `held` excludes blocked events from reads, and never prevents their publication.
+//! The column `held` excludes blocked events from reads, and never prevents their publication.
 
 use std::time::Duration;
 
@@ -11,7 +11,7 @@ use crate::support::{
 
 const SOON: Duration = Duration::from_mins(1);
 
-async fn held(pool: &sqlx::PgPool) -> Vec<i64> {
+async fn blocked(pool: &sqlx::PgPool) -> Vec<i64> {
     sqlx::query_scalar("SELECT id FROM outbox_pending WHERE held ORDER BY id")
         .fetch_all(pool)
         .await
@@ -19,7 +19,7 @@ async fn held(pool: &sqlx::PgPool) -> Vec<i64> {
 }
 
 #[tokio::test]
-async fn events_after_a_failed_one_are_held_until_it_is_published() {
+async fn events_after_a_failed_one_are_blocked_until_it_is_published() {
     let (database, broker) = (database().await, Broker::default());
     for version in 1..=4 {
         committed(database.pool(), "A", version).await;
@@ -31,7 +31,7 @@ async fn events_after_a_failed_one_are_held_until_it_is_published() {
     let mut relay = relay(database.pool(), &broker, slow);
     relay.one_pass().await.unwrap();
     relay.one_pass().await.unwrap();
-    assert_eq!(held(database.pool()).await, [2, 3, 4]);
+    assert_eq!(blocked(database.pool()).await, [2, 3, 4]);
 
     sqlx::query("UPDATE outbox_pending SET next_attempt_at = now()")
         .execute(database.pool())
@@ -53,7 +53,7 @@ async fn long_backlog_of_one_aggregate_delays_no_other() {
     let b = committed(database.pool(), "B", 1).await;
     let mut relay = relay(database.pool(), &broker, long_lease("r"));
     assert!(relay.one_pass().await.unwrap().published.contains(&b));
-    assert!(!held(database.pool()).await.is_empty());
+    assert!(!blocked(database.pool()).await.is_empty());
     while pending(database.pool()).await > 0 {
         assert!(
             !relay.one_pass().await.unwrap().published.is_empty(),
@@ -72,9 +72,9 @@ async fn long_backlog_of_one_aggregate_delays_no_other() {
     );
 }
 
-/// A long backlog is held in parts, and the other events of its partition are published in between.
+/// A long backlog is marked in parts, and the other events of its partition are published in between.
 #[tokio::test]
-async fn others_are_published_before_a_long_backlog_is_held() {
+async fn others_are_published_before_a_long_backlog_is_marked() {
     const BACKLOG: i64 = 10_000;
     let (database, broker) = (database().await, Broker::default());
     let pool = database.pool();
@@ -94,13 +94,13 @@ async fn others_are_published_before_a_long_backlog_is_held() {
         relay.one_pass().await.unwrap().published.pop()
     });
     assert_eq!(published.await, other);
-    let held = i64::try_from(held(pool).await.len()).unwrap();
-    assert!(0 < held && held < BACKLOG / 2, "{held}");
+    let marked = i64::try_from(blocked(pool).await.len()).unwrap();
+    assert!(0 < marked && marked < BACKLOG / 2, "{marked}");
 }
 
 /// The relay releases it within five seconds.
 #[tokio::test]
-async fn event_held_without_need_is_released() {
+async fn event_blocked_without_need_is_released() {
     let (database, broker) = (database().await, Broker::default());
     let id = committed(database.pool(), "A", 2).await;
     sqlx::query("UPDATE outbox_pending SET held = true")
