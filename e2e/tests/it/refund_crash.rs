@@ -92,7 +92,7 @@ async fn refunded_once(fixture: &Fixture, order: &Order) {
             "PaymentRefunded ← charge-payment:backward",
         ]
     );
-    assert_eq!(story.hold(), "RELEASED");
+    assert_eq!(story.reservation_state(), "RELEASED");
     assert_eq!(story.stock_of(SKU), (5, 0));
 }
 

@@ -1,4 +1,4 @@
-//! Whoever holds something may never come back.
+//! A client that reserves something may never come back.
 
 use anyhow::Result;
 
@@ -16,7 +16,7 @@ pub(super) const LAB: Lab = Lab {
                CREATE TABLE reservations (id bigserial, state text NOT NULL, expires_at timestamptz)"],
     headings: NAIVE_AND_PROTECTED,
     cases: &[Case {
-        what: "There are three teapots. Three checkouts crash while they hold one. An hour later, a customer orders.",
+        what: "There are three teapots. Three checkouts crash after reserving one. An hour later, a customer orders.",
         sides: [|db| Box::pin(run(db, WITHOUT_END)), |db| Box::pin(run(db, WITH_TTL))],
     }],
     in_tercet: "In Tercet, a PENDING reservation has a TTL, and a sweeper releases it afterwards. A commit that \
@@ -68,10 +68,10 @@ async fn run(db: &Db, ttl: Option<i32>) -> Result<Found> {
     let sold = db
         .number("SELECT count(*) FROM reservations WHERE state = 'COMMITTED'")
         .await?;
-    let held = db
+    let reserved = db
         .number("SELECT count(*) FROM reservations WHERE state = 'PENDING'")
         .await?;
     let available = db.number("SELECT available FROM stock").await?;
-    let text = format!("{sold} sold, {held} held, {available} available");
-    Ok(Found::new((sold, held, available) == (1, 0, 2), text))
+    let text = format!("{sold} sold, {reserved} reserved, {available} available");
+    Ok(Found::new((sold, reserved, available) == (1, 0, 2), text))
 }

@@ -24,17 +24,17 @@ pub struct Violation {
 pub struct FieldViolations(Vec<Violation>);
 
 impl FieldViolations {
-    /// Adds `field` unless `holds`; returns `holds`.
+    /// Adds `field` unless `is_valid`; returns `is_valid`.
     pub fn check(
         &mut self,
-        holds: bool,
+        is_valid: bool,
         field: impl Into<String>,
         description: impl Into<String>,
     ) -> bool {
-        if !holds {
+        if !is_valid {
             self.add(field, description);
         }
-        holds
+        is_valid
     }
 
     /// Adds `field`.

@@ -63,7 +63,7 @@ fn reserve_stock(known: &KnownData) -> MethodTable {
             nanos: 0,
         }),
     };
-    let holds = [
+    let ttls = [
         (0, 0),
         (-1, 0),
         (i64::MIN, 0),
@@ -71,7 +71,7 @@ fn reserve_stock(known: &KnownData) -> MethodTable {
         (5, -1),
         (5, i32::MAX),
     ];
-    let holds = holds.map(|(seconds, nanos)| Some(Duration { seconds, nanos }));
+    let ttls = ttls.map(|(seconds, nanos)| Some(Duration { seconds, nanos }));
     let quantities = [0, -1, i64::MIN, QUANTITY_MAX + 1, i64::MAX];
     let all = ["context", "reservation_id", "order_id", "lines", "hold_ttl"];
     Table::new("tercet.inventory.v1.InventoryService/ReserveStock", valid)
@@ -84,8 +84,8 @@ fn reserve_stock(known: &KnownData) -> MethodTable {
         .none_of("lines[0].quantity", quantities, |it, bad| {
             it.lines[0].quantity = bad;
         })
-        .none_of("hold_ttl", holds, |it, bad| it.hold_ttl = bad)
-        .bad("no hold", ["hold_ttl"], |it| it.hold_ttl = None)
+        .none_of("hold_ttl", ttls, |it, bad| it.hold_ttl = bad)
+        .bad("no TTL", ["hold_ttl"], |it| it.hold_ttl = None)
         .bad("an empty basket", ["lines"], |it| it.lines.clear())
         .bad("a line too many", ["lines"], |it| {
             it.lines = vec![line(SKU, 1); LINES_MAX + 1];

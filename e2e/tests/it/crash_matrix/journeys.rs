@@ -239,7 +239,11 @@ async fn ended(system: &System, order: &Order) -> Vec<String> {
     let (charges, refunds) = story.keys();
     let mut lines = vec![
         format!("order {}, saga {}", story.order.state, story.saga.status),
-        format!("hold {}, money {:?}", story.hold(), story.money()),
+        format!(
+            "hold {}, money {:?}",
+            story.reservation_state(),
+            story.money()
+        ),
         format!("{} charges, {} refunds", charges.len(), refunds.len()),
     ];
     lines.extend(

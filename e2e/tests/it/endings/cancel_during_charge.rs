@@ -43,7 +43,7 @@ fn cancel_during_charge() {
             (vec![charge_key.as_str()], vec![payment_id.as_str()])
         );
 
-        assert_eq!(story.hold(), "RELEASED");
+        assert_eq!(story.reservation_state(), "RELEASED");
         assert_eq!(story.stock_of(SKU), (6, 0));
         assert_eq!(
             story.journal,

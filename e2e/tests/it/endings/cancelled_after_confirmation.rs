@@ -50,7 +50,7 @@ fn cancelled_after_confirmation() {
         let payment_id = story.order.payment_id.to_string();
         assert_eq!(story.keys().1, [payment_id]);
 
-        assert_eq!(story.hold(), "RETURNED");
+        assert_eq!(story.reservation_state(), "RETURNED");
         assert_eq!(story.stock_of(SKU), (5, 0));
         assert_eq!(
             story.journal,
@@ -129,7 +129,7 @@ fn refused_cancel_can_be_repeated() {
         assert_eq!(story.saga.status, "COMPENSATED");
         assert_eq!(story.money(), ("CHARGED", PRICE_MINOR, 0));
         assert_eq!(
-            (story.hold(), story.stock_of(REFUSED)),
+            (story.reservation_state(), story.stock_of(REFUSED)),
             ("COMMITTED", (0, 0))
         );
         assert_eq!(story.events.order.last().unwrap(), "OrderCancelRefused");
@@ -148,7 +148,7 @@ fn refused_cancel_can_be_repeated() {
             "the refusal is stored under the first"
         );
         assert_eq!(
-            (story.hold(), story.stock_of(REFUSED)),
+            (story.reservation_state(), story.stock_of(REFUSED)),
             ("RETURNED", (1, 0))
         );
         fixture.leave().await;

@@ -35,7 +35,7 @@ fn cancelled_before_charge() {
         let intents: Vec<&str> = story.account.intents.values().map(String::as_str).collect();
         assert_eq!(intents, ["canceled"], "the fence against a late confirm");
 
-        assert_eq!(story.hold(), "RELEASED");
+        assert_eq!(story.reservation_state(), "RELEASED");
         assert_eq!(story.stock_of(SKU), (2, 0));
         assert_eq!(
             story.journal,

@@ -35,7 +35,7 @@ fn charge_timed_out() {
         .unwrap();
         assert!(unanswered >= 2, "the first confirm was answered after all");
 
-        assert_eq!(story.hold(), "COMMITTED");
+        assert_eq!(story.reservation_state(), "COMMITTED");
         assert_eq!(story.stock_of(SKU), (0, 0));
         assert_eq!(
             story.journal,

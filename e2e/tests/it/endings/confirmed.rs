@@ -31,7 +31,7 @@ fn confirmed() {
         let charge_key = format!("charge:{}", story.order.payment_id);
         assert_eq!(story.keys(), (vec![charge_key.as_str()], vec![]));
 
-        assert_eq!(story.hold(), "COMMITTED");
+        assert_eq!(story.reservation_state(), "COMMITTED");
         assert_eq!(story.stock_of(SKU), (7, 0));
         assert_eq!(
             story.journal,

@@ -31,7 +31,7 @@ fn declined_card() {
         assert_eq!(story.money(), ("DECLINED", 0, 0));
         assert_eq!(story.keys(), (vec![], vec![]));
 
-        assert_eq!(story.hold(), "RELEASED");
+        assert_eq!(story.reservation_state(), "RELEASED");
         assert_eq!(story.stock_of(SKU), (5, 0));
         assert_eq!(
             story.journal,

@@ -52,7 +52,7 @@ fn duplicate_request() {
         assert_eq!(story.money(), ("CHARGED", PRICE_MINOR, 0));
         let charge_key = format!("charge:{}", story.order.payment_id);
         assert_eq!(story.keys(), (vec![charge_key.as_str()], vec![]));
-        assert_eq!(story.hold(), "COMMITTED");
+        assert_eq!(story.reservation_state(), "COMMITTED");
         assert_eq!(story.stock_of(SKU), (39, 0));
         assert_eq!(
             story.journal,

@@ -9,7 +9,7 @@ use crate::{
 };
 
 const SKU: &str = "E2E-EXPIRED";
-const HOLD_TTL: Duration = Duration::from_secs(2);
+const RESERVATION_TTL: Duration = Duration::from_secs(2);
 
 /// The processor is slow, the reservation expires meanwhile, and the stock is sold to another
 /// customer. The charge succeeds too late.
@@ -18,7 +18,7 @@ fn expired_reservation() {
     fixture::run(async {
         let fixture = Fixture::start("expired-hold", |options| {
             options.with_timings(Timings {
-                hold_ttl: HOLD_TTL,
+                hold_ttl: RESERVATION_TTL,
                 ..long_timings()
             })
         })
@@ -26,7 +26,7 @@ fn expired_reservation() {
         fixture.api.offer(SKU, 3).await;
         let order = fixture.api.place("pm_sim_confirm_held", &[(SKU, 2)]).await;
         fixture.charging(&order).await;
-        fixture.hold_expired(&order).await;
+        fixture.reservation_expired(&order).await;
         fixture.api.adjust(SKU, -3).await;
         assert!(fixture.api.release(&order.payment_id).await);
         fixture.api.ended(&order.order_id).await;
@@ -58,7 +58,7 @@ fn expired_reservation() {
             (vec![charge_key.as_str()], vec![payment_id.as_str()])
         );
 
-        assert_eq!(story.hold(), "RELEASED");
+        assert_eq!(story.reservation_state(), "RELEASED");
         assert_eq!(story.stock_of(SKU), (0, 0));
         assert_eq!(
             story.journal,

@@ -50,7 +50,7 @@ fn out_of_stock() {
         assert_eq!(story.account, tercet_operator::records::Account::default());
 
         // All lines or none.
-        assert_eq!(story.hold(), "REFUSED");
+        assert_eq!(story.reservation_state(), "REFUSED");
         assert_eq!(story.stock_of(PLENTY), (100, 0));
         assert_eq!(story.stock_of(SCARCE), (1, 0));
         assert_eq!(story.journal, [""; 0]);

@@ -144,7 +144,7 @@ impl Story {
     }
 
     /// The reservation's state.
-    pub(crate) fn hold(&self) -> &str {
+    pub(crate) fn reservation_state(&self) -> &str {
         &self
             .reservation
             .as_ref()

@@ -288,7 +288,7 @@ impl<'a> Customers<'a> {
     async fn pay_late(&self, sku: &str, meanwhile: impl AsyncFnOnce()) -> Order {
         let api = &self.0.api;
         let order = api.place("pm_sim_confirm_held", &[(sku, 1)]).await;
-        self.0.hold_expired(&order).await;
+        self.0.reservation_expired(&order).await;
         meanwhile().await;
         // The processor may not have received the charge yet.
         eventually("the processor continues", FINISHES_WITHIN, async || {

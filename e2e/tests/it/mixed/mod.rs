@@ -33,7 +33,7 @@ const CUSTOMERS: usize = 30;
 /// Audits during the run; each reads everything.
 const LOOKS: usize = 3;
 /// Shorter than some of the processor's responses take.
-const HOLD_TTL: Duration = Duration::from_secs(2);
+const RESERVATION_TTL: Duration = Duration::from_secs(2);
 /// Longer than any order here is idle.
 const SETTLE: Duration = Duration::from_secs(30);
 
@@ -77,7 +77,7 @@ fn adjust(options: StackOptions, shop: &Receiver) -> StackOptions {
         .with_variable(Part::Gateway, "GATEWAY_WEBHOOK_FAULTS", WEBHOOK_FAULTS)
         .with_variable(Part::Payment, "PAYMENT_EVENT_POLL_MS", "3000");
     options.with_timings(Timings {
-        hold_ttl: HOLD_TTL,
+        hold_ttl: RESERVATION_TTL,
         ..long_timings()
     })
 }

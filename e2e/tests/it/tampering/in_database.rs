@@ -36,7 +36,7 @@ impl DatabaseChange {
 
 pub(super) const ALL: &[DatabaseChange] = &[DatabaseChange { what: "an order shows a return of more than was sold, which never happened", service: "order",
 sql: r#"UPDATE orders SET after_sale = '{"is_claimed": false, "shipments": [], "returns": [{
-                    "id": "{paid.hold}", "key": "a", "lines": {"E2E-TAMPERING": 2}, "dropped": {}, "is_unsellable": false,
+                    "id": "{paid.reservation}", "key": "a", "lines": {"E2E-TAMPERING": 2}, "dropped": {}, "is_unsellable": false,
                     "refunds_shipping": false, "amount_minor": 9, "refunded_minor": 9}]}'
                  WHERE id = '{paid.order}'"#,
 found: &["SHIPPED_AND_RETURNED_WAS_SOLD order {paid.order}", "RETURN_REFUNDED_ONCE order {paid.order}", "RETURN_RESTOCKED_ONCE order {paid.order}"] },
@@ -93,7 +93,7 @@ found: &["SHIPPED_AND_RETURNED_WAS_SOLD order {paid.order}", "RETURN_REFUNDED_ON
         what: "more was sold than was ordered",
         service: "inventory",
         sql: "UPDATE reservation_lines SET quantity = quantity + 1
-               WHERE reservation_id = '{paid.hold}'",
+               WHERE reservation_id = '{paid.reservation}'",
         found: &["CONFIRMED_HAS_ITS_GOODS order {paid.order}"],
     },
     DatabaseChange {
@@ -107,9 +107,9 @@ found: &["SHIPPED_AND_RETURNED_WAS_SOLD order {paid.order}", "RETURN_REFUNDED_ON
         what: "the stock of a cancelled order was never given back",
         service: "inventory",
         sql: "UPDATE reservations SET state = 'PENDING', expires_at = now() + interval '1 hour'
-               WHERE id = '{declined.hold}';
+               WHERE id = '{declined.reservation}';
               DELETE FROM stock_journal
-               WHERE reservation_id = '{declined.hold}' AND movement = 'RELEASED';
+               WHERE reservation_id = '{declined.reservation}' AND movement = 'RELEASED';
               UPDATE stock SET reserved = reserved + 1 WHERE sku = 'E2E-TAMPERING'",
         found: &["CANCELLED_HOLDS_NOTHING order {declined.order}"],
     },
@@ -216,7 +216,7 @@ found: &["SHIPPED_AND_RETURNED_WAS_SOLD order {paid.order}", "RETURN_REFUNDED_ON
         what: "an event was marked as published and never was",
         service: "inventory",
         sql: "UPDATE outbox_events SET event_id = gen_random_uuid()
-               WHERE aggregate_id = '{paid.hold}' AND aggregate_version = 1",
-        found: &["TOPICS_HOLD_EVERY_EVENT aggregate {paid.hold}"],
+               WHERE aggregate_id = '{paid.reservation}' AND aggregate_version = 1",
+        found: &["TOPICS_HOLD_EVERY_EVENT aggregate {paid.reservation}"],
     },
 ];

@@ -11,7 +11,7 @@ pub(super) async fn is_found(service: Service, fixture: &Fixture, scene: &Scene)
     let name = service.facts().name;
     let (exit, found) = audit(fixture, Some((name, MINUTES_AGO))).await;
     assert_eq!(exit, 1, "{service}");
-    let key = model(service).key.pick("order", "payment", "hold");
+    let key = model(service).key.pick("order", "payment", "reservation");
     let id = (
         "aggregate".to_owned(),
         scene.named(&format!("{{paid.{key}}}")),
@@ -65,10 +65,10 @@ pub(super) const ALL: &[OldBackup] = &[
         service: Service::Inventory,
         lost: &[
             "CONFIRMED_HAS_ITS_GOODS order {on_its_way.order}",
-            "PUBLISHED_IS_REMEMBERED aggregate {on_its_way.hold}",
+            "PUBLISHED_IS_REMEMBERED aggregate {on_its_way.reservation}",
             "CONFIRMED_HAS_ITS_GOODS order {paid.order}",
-            "PUBLISHED_IS_REMEMBERED aggregate {paid.hold}",
-            "PUBLISHED_IS_REMEMBERED aggregate {declined.hold}",
+            "PUBLISHED_IS_REMEMBERED aggregate {paid.reservation}",
+            "PUBLISHED_IS_REMEMBERED aggregate {declined.reservation}",
         ],
     },
 ];

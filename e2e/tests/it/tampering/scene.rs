@@ -59,7 +59,7 @@ impl Scene {
                 ("order", &order.order_id),
                 ("saga", &order.saga_id),
                 ("payment", &order.payment_id),
-                ("hold", &order.reservation_id),
+                ("reservation", &order.reservation_id),
             ] {
                 named = named.replace(&format!("{{{name}.{what}}}"), id);
             }

@@ -12,7 +12,7 @@ use super::command::Answer;
 use crate::fixture::{self, Fixture, SOON, long_timings};
 
 const SKU: &str = "E2E-WHY-GONE";
-const HOLD_TTL: Duration = Duration::from_secs(2);
+const RESERVATION_TTL: Duration = Duration::from_secs(2);
 
 #[test]
 #[ignore = "slow: make test-all"]
@@ -20,7 +20,7 @@ fn unavailable_participant_and_refused_refund_are_named() {
     fixture::run(async {
         let mut fixture = Fixture::start("why-participants", |options| {
             options.with_timings(Timings {
-                hold_ttl: HOLD_TTL,
+                hold_ttl: RESERVATION_TTL,
                 ..long_timings()
             })
         })

@@ -106,14 +106,14 @@ impl<S: Saga> Conversation<S> {
             .failure
             .as_ref()
             .map_or("", |failure| &failure.reason);
-        let holds = match expected {
+        let is_expected = match expected {
             Ending::Completed => self.instance.status == Status::Completed,
             Ending::Failed => self.instance.status == Status::Failed,
             Ending::Compensated { because: reason } => {
                 self.instance.status == Status::Compensated && because == reason
             }
         };
-        if !holds || self.instance.next_action_at.is_some() {
+        if !is_expected || self.instance.next_action_at.is_some() {
             self.fail(&format!("expected it to have finished: {expected:?}"));
         }
         self.sends_nothing();

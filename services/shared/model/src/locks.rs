@@ -42,14 +42,14 @@ const GUARDS: &str = "
 impl Model {
     /// The locks on whole tables, such as those of a migration. While there is one, a read would wait for it.
     pub async fn table_locks(&self, connection: &mut PgConnection) -> sqlx::Result<Vec<Lock>> {
-        let held = "
+        let locked = "
             SELECT c.relname, NULL, l.pid
               FROM pg_locks l JOIN pg_class c ON c.oid = l.relation
              WHERE l.locktype = 'relation' AND l.granted AND l.mode = 'AccessExclusiveLock'
                AND l.database = (SELECT oid FROM pg_database WHERE datname = current_database())
                AND c.relname = ANY ($1)";
         let tables = [self.tables, &LIBRARY_TABLES].concat();
-        let locks = sqlx::query_as(with_sessions(held));
+        let locks = sqlx::query_as(with_sessions(locked));
         locks.bind(tables).fetch_all(connection).await
     }
 
@@ -70,29 +70,29 @@ impl Model {
         // A locked row shows its lock also while nothing waits for it: its xmax is the transaction that locked it,
         // and a live transaction holds the lock on its own id. Rows that several transactions share are not found:
         // their xmax is no transaction.
-        let held = format!(
-            "SELECT held.of_table, held.of_row, l.pid FROM ({rows}) AS held (of_table, of_row, xid)
-               JOIN pg_locks l ON l.locktype = 'transactionid' AND l.granted AND l.transactionid = held.xid
+        let locked = format!(
+            "SELECT locked.of_table, locked.of_row, l.pid FROM ({rows}) AS locked (of_table, of_row, xid)
+               JOIN pg_locks l ON l.locktype = 'transactionid' AND l.granted AND l.transactionid = locked.xid
               WHERE l.pid <> pg_backend_pid()"
         );
-        let locks = sqlx::query_as(with_sessions(&held));
+        let locks = sqlx::query_as(with_sessions(&locked));
         let locks = locks.bind(key).bind(saga_id).bind(skus);
         locks.fetch_all(connection).await
     }
 }
 
-/// Selects a [`Lock`] for each table, row and pid that `held` selects.
-fn with_sessions(held: &str) -> AssertSqlSafe<String> {
+/// Selects a [`Lock`] for each table, row and pid that `locked` selects.
+fn with_sessions(locked: &str) -> AssertSqlSafe<String> {
     AssertSqlSafe(format!(
-        "SELECT held.of_table::text AS table, held.of_row::text AS row, held.pid,
+        "SELECT locked.of_table::text AS table, locked.of_row::text AS row, locked.pid,
                 a.usename::text AS username, a.application_name AS application, a.state,
                 left(a.query, 300) AS query,
                 CASE WHEN a.xact_start IS NOT NULL THEN ARRAY[a.xact_start, now()] END AS since,
                 ARRAY(SELECT w.pid FROM pg_stat_activity w
                        WHERE w.datname = current_database() AND w.wait_event_type = 'Lock'
-                         AND held.pid = ANY (pg_blocking_pids(w.pid))) AS waiting
-           FROM ({held}) AS held (of_table, of_row, pid)
-           LEFT JOIN pg_stat_activity a ON a.pid = held.pid
+                         AND locked.pid = ANY (pg_blocking_pids(w.pid))) AS waiting
+           FROM ({locked}) AS locked (of_table, of_row, pid)
+           LEFT JOIN pg_stat_activity a ON a.pid = locked.pid
           ORDER BY a.xact_start"
     ))
 }

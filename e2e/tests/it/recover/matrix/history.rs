@@ -401,7 +401,7 @@ async fn expire(fixture: &Fixture, order: &Order) {
         .execute(&fixture.pools.inventory)
         .await
         .unwrap();
-    fixture.hold_expired(order).await;
+    fixture.reservation_expired(order).await;
 }
 
 /// Repeats a call until it is accepted or refused.

@@ -31,28 +31,30 @@ const WITHIN: Duration = Duration::from_secs(30);
 
 /// Makes the COMMIT of a charge wait for a lock of this session. A service publishes within a millisecond of its
 /// commit, so it must be stopped while it waits for that.
-const HOLD_THE_COMMIT: &str = "
+const BLOCK_THE_COMMIT: &str = "
     SELECT pg_advisory_lock(1);
-    CREATE FUNCTION demo_hold() RETURNS trigger LANGUAGE plpgsql SET lock_timeout = 0 AS
+    CREATE FUNCTION demo_block() RETURNS trigger LANGUAGE plpgsql SET lock_timeout = 0 AS
         'BEGIN PERFORM pg_advisory_xact_lock(1); RETURN NULL; END';
-    CREATE CONSTRAINT TRIGGER demo_hold AFTER INSERT ON outbox_events INITIALLY DEFERRED
-        FOR EACH ROW WHEN (NEW.event_type LIKE '%.PaymentCharged') EXECUTE FUNCTION demo_hold()";
-const IS_HELD: &str =
+    CREATE CONSTRAINT TRIGGER demo_block AFTER INSERT ON outbox_events INITIALLY DEFERRED
+        FOR EACH ROW WHEN (NEW.event_type LIKE '%.PaymentCharged') EXECUTE FUNCTION demo_block()";
+const IS_BLOCKED: &str =
     "SELECT EXISTS (SELECT FROM pg_locks WHERE pg_backend_pid() = ANY (pg_blocking_pids(pid)))";
 const RELEASE_THE_COMMIT: &str = "SELECT pg_advisory_unlock(1)";
 /// Only after the kill: it would wait for any open transaction of the stopped service.
-const CLEAN_UP: &str = "DROP FUNCTION demo_hold CASCADE";
+const CLEAN_UP: &str = "DROP FUNCTION demo_block CASCADE";
 
 async fn scenario(run: &ScenarioRun<'_>) -> anyhow::Result<Outcome> {
     let stack = run.clients().stack();
     let mut payments = PgConnection::connect(&stack.databases().payment.admin_url).await?;
-    sqlx::raw_sql(HOLD_THE_COMMIT)
+    sqlx::raw_sql(BLOCK_THE_COMMIT)
         .execute(&mut payments)
         .await?;
     let placed = run.place(&[(MUG, 1)], "pm_card_visa").await?;
     let paused = until("payment-service commits", WITHIN, async || {
-        let is_held: bool = sqlx::query_scalar(IS_HELD).fetch_one(&mut payments).await?;
-        Ok(is_held
+        let is_blocked: bool = sqlx::query_scalar(IS_BLOCKED)
+            .fetch_one(&mut payments)
+            .await?;
+        Ok(is_blocked
             .then(|| stack.pause_supervised(Part::Payment).ok())
             .flatten())
     });

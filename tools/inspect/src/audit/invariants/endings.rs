@@ -38,7 +38,7 @@ pub(super) fn money_back(evidence: &Evidence, settle: Duration) -> Vec<Finding> 
     broken(evidence, settle, OrderState::Cancelled, rules)
 }
 
-pub(super) fn holds_nothing(evidence: &Evidence, settle: Duration) -> Vec<Finding> {
+pub(super) fn keeps_no_stock(evidence: &Evidence, settle: Duration) -> Vec<Finding> {
     const EMPTY: [&str; 5] = [
         NONE,
         State::Released.as_str(),

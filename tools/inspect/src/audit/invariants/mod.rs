@@ -95,7 +95,7 @@ invariants! {
     CANCELLED_GAVE_MONEY_BACK [ORDERS, PAYMENTS, PROCESSOR]: endings::money_back,
         "CANCELLED means that the customer has all captured money back, and that nothing is held or can be captured any more",
         "tercet recover --since TIME refunds the rest, or records the refund that was made";
-    CANCELLED_HOLDS_NOTHING [ORDERS, STOCK]: endings::holds_nothing,
+    CANCELLED_HOLDS_NOTHING [ORDERS, STOCK]: endings::keeps_no_stock,
         "CANCELLED means that no stock is reserved or sold for it",
         "tercet recover --since TIME releases or returns the stock";
     SHIPPED_AND_RETURNED_WAS_SOLD [ORDERS]: after_sale::within_the_order as AfterSale,
@@ -140,13 +140,13 @@ invariants! {
     STOCK_EQUALS_ITS_JOURNAL [STOCK]: stock::equals_journal,
         "on_hand and reserved are the sums of the journal",
         "the stock was edited: set the column to the journal's sum, then record the real count with tercet stock adjust {sku}";
-    RESERVED_EQUALS_THE_HOLDS [STOCK]: stock::equals_holds,
+    RESERVED_EQUALS_THE_HOLDS [STOCK]: stock::equals_pending,
         "reserved is the sum of the PENDING reservations",
         "the stock or a reservation was edited: put back the row as stock_journal has it";
     STOCK_IS_NEVER_OVERSOLD [STOCK]: stock::never_oversold,
         "on_hand is never below reserved, nor reserved below zero",
         "count the stock, correct it with tercet stock adjust {sku}, and add the constraint stock_never_oversold again";
-    HOLDS_END [STOCK]: stock::holds_end,
+    HOLDS_END [STOCK]: stock::expired_end,
         "a reservation that has expired is released",
         "inventory-service releases it when it runs: tercet doctor --for running";
     EVENTS_ARE_PUBLISHED []: events::published,
@@ -161,7 +161,7 @@ invariants! {
     COMMANDS_ARE_DECIDED [ORDERS]: commands::decided,
         "when a saga has finished, every command that a participant accepted has its outcome",
         "start the participant, which finishes it; after a restore, then tercet recover --since TIME";
-    TOPICS_HOLD_EVERY_EVENT [KAFKA]: topics::hold_every_event, unless topics::incomplete,
+    TOPICS_HOLD_EVERY_EVENT [KAFKA]: topics::have_every_event, unless topics::incomplete,
         "every published event is on its topic at least once",
         "tercet outbox republish publishes it again";
     TOPICS_ARE_IN_VERSION_ORDER [ORDERS, KAFKA]: topics::in_version_order, unless topics::incomplete,

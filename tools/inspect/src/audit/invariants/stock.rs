@@ -25,7 +25,7 @@ pub(super) fn equals_journal(evidence: &Evidence, _settle: Duration) -> Vec<Find
     findings
 }
 
-pub(super) fn equals_holds(evidence: &Evidence, _settle: Duration) -> Vec<Finding> {
+pub(super) fn equals_pending(evidence: &Evidence, _settle: Duration) -> Vec<Finding> {
     wrong_shards(
         evidence,
         |Shard {
@@ -60,7 +60,7 @@ fn wrong_shards(evidence: &Evidence, wrong: fn(&Shard) -> Option<String>) -> Vec
     findings.collect()
 }
 
-pub(super) fn holds_end(evidence: &Evidence, settle: Duration) -> Vec<Finding> {
+pub(super) fn expired_end(evidence: &Evidence, settle: Duration) -> Vec<Finding> {
     let pending = evidence.reservations.values();
     let pending = pending.filter(|reservation| reservation.state() == Some(State::Pending));
     let findings = pending.filter_map(|reservation| {

@@ -9,7 +9,7 @@ use tercet_client::view::short_type;
 
 use crate::audit::{Evidence, Finding, topics::Publication};
 
-pub(super) fn hold_every_event(evidence: &Evidence, _settle: Duration) -> Vec<Finding> {
+pub(super) fn have_every_event(evidence: &Evidence, _settle: Duration) -> Vec<Finding> {
     if evidence.topics.incomplete.is_some() {
         return Vec::new();
     }

@@ -17,7 +17,7 @@ use crate::{
 const LONG: Duration = Duration::from_secs(1);
 const QUERY_CHARS: usize = 160;
 
-pub(super) fn lock_held(facts: &Facts) -> Option<Finding> {
+pub(super) fn open_lock(facts: &Facts) -> Option<Finding> {
     let live = Live::of(facts);
     let services = match (&facts.found, live) {
         (None, _) => Service::ALL.to_vec(),
@@ -52,7 +52,7 @@ fn describe(facts: &Facts, live: Option<Live<'_>>, service: Service, lock: &Lock
         Some(row) => format!("the row {row} of {}", lock.table),
         None => format!("the whole table {}", lock.table),
     };
-    let (held, fact) = match lock.since.and_then(When::ago).map(span) {
+    let (clause, fact) = match lock.since.and_then(When::ago).map(span) {
         Some(since) => {
             let state = lock.state.as_deref().unwrap_or("in an unknown state");
             let query = lock.query.as_deref().unwrap_or_default();
@@ -70,7 +70,7 @@ fn describe(facts: &Facts, live: Option<Live<'_>>, service: Service, lock: &Lock
                 .to_owned(),
         ),
     };
-    let sentence = format!("{waiting}, and pid {pid} ({client}) {held}");
+    let sentence = format!("{waiting}, and pid {pid} ({client}) {clause}");
     let source = format!("{database}, pg_locks and pg_stat_activity");
     let mut finding = Finding::new(Cause::LockHeld, sentence).because(fact, source);
     if !lock.waiting.is_empty() {
@@ -87,7 +87,7 @@ fn describe(facts: &Facts, live: Option<Live<'_>>, service: Service, lock: &Lock
 
 pub(super) fn unknown_id(facts: &Facts) -> Option<Finding> {
     // Behind a lock nothing can be looked up.
-    if facts.found.is_some() || lock_held(facts).is_some() {
+    if facts.found.is_some() || open_lock(facts).is_some() {
         return None;
     }
     let asked = &facts.asked;

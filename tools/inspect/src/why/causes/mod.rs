@@ -34,7 +34,7 @@ use super::{
 use crate::records::{Guard, Order, Saga};
 
 const RULES: [fn(&Facts) -> Option<Finding>; 17] = [
-    databases::lock_held,
+    databases::open_lock,
     databases::unknown_id,
     databases::down,
     operators::closed,
@@ -44,7 +44,7 @@ const RULES: [fn(&Facts) -> Option<Finding>; 17] = [
     services::participant_down,
     pending_refund::waits,
     payment::open,
-    services::hold_expired,
+    services::reservation_expired,
     services::no_ack,
     services::engine_stalled,
     payment::refund_failed,

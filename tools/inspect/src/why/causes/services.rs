@@ -103,7 +103,7 @@ fn start(service: Service, why: &str) -> String {
     }
 }
 
-pub(super) fn hold_expired(facts: &Facts) -> Option<Finding> {
+pub(super) fn reservation_expired(facts: &Facts) -> Option<Finding> {
     let order = facts.order()?;
     let name = order_name(facts);
     if let Some(reason) = order

@@ -75,7 +75,7 @@ pub(super) fn reservation(state: &str, expires_in_ms: i64) -> Reservation {
     }
 }
 
-pub(super) fn lock(held_ms: i64) -> Lock {
+pub(super) fn lock(age_ms: i64) -> Lock {
     Lock {
         table: "sagas".to_owned(),
         row: Some(SAGA.to_string()),
@@ -84,7 +84,7 @@ pub(super) fn lock(held_ms: i64) -> Lock {
         application: Some("psql".to_owned()),
         state: Some("idle in transaction".to_owned()),
         query: Some("UPDATE sagas SET data = '{}'".to_owned()),
-        since: Some(at(-held_ms)),
+        since: Some(at(-age_ms)),
         waiting: vec![815],
     }
 }
