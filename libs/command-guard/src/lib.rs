@@ -4,6 +4,7 @@
 mod admission;
 mod backward;
 mod command;
+mod compat;
 mod error;
 mod forward;
 mod lock;
@@ -13,10 +14,14 @@ mod row;
 pub use admission::{Admission, BackwardAdmission};
 pub use backward::{admit_backward, admit_backward_all};
 pub use command::{CommandKey, Direction};
+#[doc(hidden)]
+pub use compat::Decision;
 pub use error::Error;
 pub use forward::{admit_forward, admit_forward_all};
 pub use lock::lock_step;
-pub use outcome::{Decision, Kept, KeptOutcome, keep_outcome, keep_outcomes, keep_outcomes_in};
+pub use outcome::{
+    DecidedCommand, Kept, KeptOutcome, keep_outcome, keep_outcomes, keep_outcomes_in,
+};
 
 /// The table `command_guards`. Copy it into a migration of your service.
 pub const SCHEMA: &str = include_str!("../schema.sql");

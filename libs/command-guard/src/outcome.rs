@@ -34,7 +34,7 @@ pub async fn keep_outcome(
     direction: Direction,
     outcome: &KeptOutcome,
 ) -> Result<(), Error> {
-    let decision = Decision {
+    let decision = DecidedCommand {
         saga_id,
         step,
         direction,
@@ -45,7 +45,7 @@ pub async fn keep_outcome(
 
 /// The outcome of an admitted command, for [`keep_outcomes`].
 #[derive(Debug, Clone, Copy)]
-pub struct Decision<'a> {
+pub struct DecidedCommand<'a> {
     /// The saga that sent the command.
     pub saga_id: Uuid,
     /// The command's step.
@@ -59,7 +59,7 @@ pub struct Decision<'a> {
 /// [`keep_outcome`] for commands of different sagas, with one statement.
 pub async fn keep_outcomes(
     conn: &mut PgConnection,
-    decisions: &[Decision<'_>],
+    decisions: &[DecidedCommand<'_>],
 ) -> Result<(), Error> {
     let mut statement = Statement::new();
     let kept = keep_outcomes_in(&mut statement, decisions, None);
@@ -71,7 +71,7 @@ pub async fn keep_outcomes(
 /// `added_fields` is an SQL expression: a `jsonb` object to add to each payload, as another part adds it to the event.
 pub fn keep_outcomes_in(
     statement: &mut Statement,
-    decisions: &[Decision<'_>],
+    decisions: &[DecidedCommand<'_>],
     added_fields: Option<&'static str>,
 ) -> Kept {
     let sagas: Vec<Uuid> = decisions.iter().map(|it| it.saga_id).collect();
@@ -98,7 +98,7 @@ pub fn keep_outcomes_in(
     );
     let part = statement.with(&part);
     part.bind(sagas).bind(steps).bind(directions).bind(outcomes);
-    let command = |it: &Decision<'_>| (it.saga_id, it.step.to_owned(), it.direction);
+    let command = |it: &DecidedCommand<'_>| (it.saga_id, it.step.to_owned(), it.direction);
     Kept {
         commands: decisions.iter().map(command).collect(),
         places: statement.select("ARRAY(SELECT place FROM guards_decided)"),

@@ -8,6 +8,7 @@ mod trigger;
 use std::sync::LazyLock;
 
 #[allow(deprecated, reason = "the former name keeps working")]
+#[doc(hidden)]
 pub use compat::close;
 pub use halt::halt_this_thread_after;
 use opentelemetry::{KeyValue, global, metrics::Counter};

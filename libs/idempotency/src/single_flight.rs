@@ -40,13 +40,13 @@ struct CallKey {
 }
 
 struct Entry<T> {
-    call: Arc<Call<T>>,
+    call: Arc<SharedCall<T>>,
     /// The number of [`Caller`]s. `Arc::strong_count` would be too high: a dropped `Caller` releases its
     /// `Arc` last.
     callers: usize,
 }
 
-struct Call<T> {
+struct SharedCall<T> {
     fingerprint: RequestHash,
     /// The call that holds the lock does the work. After a success this is the response.
     response: tokio::sync::Mutex<Option<T>>,
@@ -91,7 +91,7 @@ impl<T: Clone> SingleFlight<T> {
         };
         let mut calls = lock(&self.calls);
         let entry = calls.entry(key.clone()).or_insert_with(|| Entry {
-            call: Arc::new(Call {
+            call: Arc::new(SharedCall {
                 fingerprint: claim.fingerprint,
                 response: tokio::sync::Mutex::new(None),
             }),
@@ -110,7 +110,7 @@ impl<T: Clone> SingleFlight<T> {
 
 /// Counts one caller until it is dropped. The last one removes the entry.
 struct Caller<T> {
-    call: Arc<Call<T>>,
+    call: Arc<SharedCall<T>>,
     key: CallKey,
     calls: Calls<T>,
 }

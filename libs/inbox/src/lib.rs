@@ -12,6 +12,7 @@ mod retention;
 mod retention_check;
 
 #[allow(deprecated, reason = "the former name keeps working")]
+#[doc(hidden)]
 pub use compat::{GUARD_SCHEMA, guard};
 pub use consumer::{Consumer, ConsumerOptions, Health};
 pub use dedupe::{RECORD_ALL, Seen, record, record_all};

@@ -9,6 +9,8 @@ use time::OffsetDateTime;
 use uuid::Uuid;
 
 use crate::Error;
+#[doc(hidden)]
+pub use crate::compat::Decision;
 
 /// The stand-in's id is the `UUIDv5` of this name in the namespace of the discarded event's id.
 const STAND_IN: &[u8] = b"discarded";
@@ -55,9 +57,9 @@ impl FromRow<'_, PgRow> for Quarantined {
     }
 }
 
-/// An operator's decision. Both fields are stored, and must not be empty.
+/// Who requeues or discards an event, and why. Both fields are stored, and must not be empty.
 #[derive(Debug, Clone, Copy)]
-pub struct Decision<'a> {
+pub struct Justification<'a> {
     /// The operator or program.
     pub actor: &'a str,
     /// The reason.
@@ -89,7 +91,7 @@ pub async fn list(conn: &mut PgConnection, limit: i64) -> Result<Vec<Quarantined
 pub async fn requeue(
     conn: &mut PgConnection,
     event_id: Uuid,
-    decision: Decision<'_>,
+    decision: Justification<'_>,
 ) -> Result<bool, Error> {
     let decided = sqlx::query(
         "WITH requeued AS (
@@ -120,7 +122,7 @@ pub async fn discard(
     conn: &mut PgConnection,
     event_id: Uuid,
     stand_in_type: &str,
-    decision: Decision<'_>,
+    decision: Justification<'_>,
 ) -> Result<Option<Uuid>, Error> {
     // Derived, so that consumers can deduplicate a stand-in that is published twice.
     let stand_in_id = Uuid::new_v5(&event_id, STAND_IN);

@@ -1,7 +1,7 @@
 //! A command that is sent twice is executed once. `testbed exec -- cargo run --example ship_once`
 #![allow(clippy::print_stdout, reason = "an example prints")]
 
-use tercet_participant::{Call, CommandKey, Error, Event, Handler, Outcome};
+use tercet_participant::{AdmittedCommand, CommandKey, Error, Event, Handler, Outcome};
 use tercet_participant::{Participant, Transaction};
 use tercet_testbed::postgres::TestDatabase;
 
@@ -12,7 +12,11 @@ impl Handler for Ship {
     type Error = Error;
     const CRASH_POINT: &str = "shipping.ship";
 
-    async fn execute(&self, _: &mut Transaction, call: &Call<'_, u32>) -> Result<Outcome, Error> {
+    async fn execute(
+        &self,
+        _: &mut Transaction,
+        call: &AdmittedCommand<'_, u32>,
+    ) -> Result<Outcome, Error> {
         println!("order {} is shipped", call.command); // the work, in the transaction
         let body = serde_json::json!({ "carrier": "post" });
         let shipped = Event::new("shipment", call.command, 1, "Shipped", body);

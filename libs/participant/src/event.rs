@@ -79,7 +79,7 @@ pub struct OpenCommand {
 }
 
 impl OpenCommand {
-    /// From the stored fields of [`Call::open_command`](crate::Call::open_command).
+    /// From the stored fields of [`AdmittedCommand::open_command`](crate::AdmittedCommand::open_command).
     pub fn new(saga_id: Uuid, step: &str, command_id: &str, direction: Direction) -> Self {
         Self {
             saga_id,

@@ -32,7 +32,7 @@ pub trait Handler: Sized + Send + Sync + 'static {
     fn execute(
         &self,
         tx: &mut Transaction,
-        call: &Call<'_, Self::Command>,
+        call: &AdmittedCommand<'_, Self::Command>,
     ) -> impl Future<Output = Result<Outcome, Self::Error>> + Send {
         async move {
             let call = slice::from_ref(call);
@@ -46,7 +46,7 @@ pub trait Handler: Sized + Send + Sync + 'static {
     fn execute_all(
         &self,
         tx: &mut Transaction,
-        calls: &[Call<'_, Self::Command>],
+        calls: &[AdmittedCommand<'_, Self::Command>],
     ) -> impl Future<Output = Result<Vec<Outcome>, Self::Error>> + Send {
         async move {
             let mut outcomes = Vec::with_capacity(calls.len());
@@ -63,7 +63,7 @@ pub trait Handler: Sized + Send + Sync + 'static {
     fn resume(
         &self,
         _tx: &mut Transaction,
-        _call: &Call<'_, Self::Command>,
+        _call: &AdmittedCommand<'_, Self::Command>,
     ) -> impl Future<Output = Result<(), Self::Error>> + Send {
         async { Ok(()) }
     }
@@ -81,7 +81,7 @@ pub trait Handler: Sized + Send + Sync + 'static {
 
 /// A command that the guard has admitted.
 #[derive(Debug)]
-pub struct Call<'a, C> {
+pub struct AdmittedCommand<'a, C> {
     /// Its saga and step.
     pub key: &'a CommandKey,
     /// Its arguments.
@@ -94,7 +94,7 @@ pub struct Call<'a, C> {
     pub(crate) direction: Direction,
 }
 
-impl<C> Call<'_, C> {
+impl<C> AdmittedCommand<'_, C> {
     /// The command as [`Transaction::finish`] needs it after [`Outcome::Later`].
     pub fn open_command(&self) -> OpenCommand {
         let key = self.key;

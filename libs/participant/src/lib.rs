@@ -1,16 +1,19 @@
 #![doc = include_str!("../README.md")]
 #![warn(missing_docs)]
 
+mod compat;
 mod error;
 mod event;
 mod handler;
 mod participant;
 
+#[doc(hidden)]
+pub use compat::Call;
 pub use error::Error;
 pub use event::{
     COMMAND_ID_HEADER, CORRELATION_ID_HEADER, Event, FINAL, INFO, OUTCOME_HEADER, OpenCommand,
     SAGA_ID_HEADER,
 };
-pub use handler::{Call, Handler, Outcome};
+pub use handler::{AdmittedCommand, Handler, Outcome};
 pub use participant::{Ack, Endpoint, Participant, Transaction};
 pub use tercet_command_guard::{CommandKey, Direction, KeptOutcome, lock_step};

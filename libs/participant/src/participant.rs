@@ -9,7 +9,7 @@ use std::{fmt, mem, sync::Arc, time::Duration};
 use sqlx::{PgConnection, PgPool, Postgres};
 use tercet_batching::{Batch, Batcher, Job, Limits, detached};
 use tercet_command_guard::{
-    Admission, BackwardAdmission, CommandKey, Decision, Direction, Kept, KeptOutcome,
+    Admission, BackwardAdmission, CommandKey, DecidedCommand, Direction, Kept, KeptOutcome,
     admit_backward_all, admit_forward_all, keep_outcomes_in,
 };
 use tercet_outbox::{Appended, Enqueued, NewEvent, Wake, enqueue_in};
@@ -17,7 +17,7 @@ use tercet_outbox::{Appended, Enqueued, NewEvent, Wake, enqueue_in};
 use tercet_statements::{BatchPool, Statement};
 use uuid::Uuid;
 
-use crate::{Call, Error, Event, FINAL, Handler, INFO, OpenCommand, Outcome};
+use crate::{AdmittedCommand, Error, Event, FINAL, Handler, INFO, OpenCommand, Outcome};
 
 /// They bound the time for which a batch holds its locks.
 const LIMITS: Limits = Limits {
@@ -167,7 +167,7 @@ async fn execute<H: Handler>(
     let (mut fresh, mut acks) = (Vec::new(), Vec::with_capacity(jobs.len()));
     for (job, (admission, nothing_to_undo)) in jobs.iter().zip(admissions) {
         let (key, command) = &job.item;
-        let call = Call {
+        let call = AdmittedCommand {
             key,
             command,
             nothing_to_undo,
@@ -204,7 +204,7 @@ async fn execute<H: Handler>(
 }
 
 /// Inserts the guards, which are the transaction's first locks. Returns each command's admission, and
-/// [`Call::nothing_to_undo`].
+/// [`AdmittedCommand::nothing_to_undo`].
 async fn admit(
     conn: &mut PgConnection,
     direction: Direction,
@@ -327,13 +327,13 @@ fn copy_of(event: &NewEvent) -> KeptOutcome {
 }
 
 fn keep(statement: &mut Statement, outcomes: &[(OpenCommand, KeptOutcome)]) -> Kept {
-    let decisions = outcomes.iter().map(|(command, outcome)| Decision {
+    let decisions = outcomes.iter().map(|(command, outcome)| DecidedCommand {
         saga_id: command.saga_id,
         step: &command.step,
         direction: command.direction,
         outcome,
     });
-    let decisions: Vec<Decision<'_>> = decisions.collect();
+    let decisions: Vec<DecidedCommand<'_>> = decisions.collect();
     keep_outcomes_in(statement, &decisions, Some(Enqueued::ADDED_FIELDS))
 }
 

@@ -24,6 +24,7 @@ mod transitions;
 
 pub use admission::{Admission, AdmissionLimits, Overloaded};
 #[allow(deprecated, reason = "the former name keeps working")]
+#[doc(hidden)]
 pub use compat::Fed;
 pub use delivery::Delivery;
 pub use engine::{AnyKind, Engine, EngineBuilder, FollowUp, Starting};

@@ -1,5 +1,7 @@
 //! Former names, for programs that were written for an earlier release.
 
+#[cfg(feature = "testing")]
+pub use crate::testing::CommandResult as Decision;
 use crate::{Judgement, UnknownName, recovery::SkipReason};
 
 /// Renamed to [`UnknownName`].

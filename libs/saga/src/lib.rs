@@ -20,6 +20,7 @@ pub mod testing;
 mod transition;
 
 #[allow(deprecated, reason = "the former name keeps working")]
+#[doc(hidden)]
 pub use compat::UnknownWord;
 pub use definition::{Definition, DefinitionId};
 pub use effect::{

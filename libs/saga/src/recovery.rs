@@ -15,6 +15,7 @@ use time::OffsetDateTime;
 use uuid::Uuid;
 
 #[allow(deprecated, reason = "the former name keeps working")]
+#[doc(hidden)]
 pub use crate::compat::Leave;
 use crate::{definition::DefinitionId, instance::Status, retry::later};
 

@@ -17,6 +17,7 @@ use std::{
 use tercet_telemetry::metrics::definitions::BREAKER;
 
 #[allow(deprecated, reason = "the former name keeps working")]
+#[doc(hidden)]
 pub use crate::compat::Leave;
 
 /// Consecutive failures before the breaker opens. A single call that hangs is not an outage.

@@ -30,6 +30,7 @@ use crate::code;
 use crate::server::{KEYS_UNAVAILABLE, deadline};
 
 #[allow(deprecated, reason = "the former name keeps working")]
+#[doc(hidden)]
 pub use crate::compat::was_never_taken;
 
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);

@@ -34,6 +34,7 @@ pub mod settings;
 pub mod shutdown;
 pub mod startup;
 
+#[doc(hidden)]
 pub use compat::chain;
 pub use owned::{Aborted, owned};
 

@@ -35,9 +35,10 @@
 
 use std::{error::Error, ffi::OsString, net::SocketAddr, process::ExitCode, time::Duration};
 
+use tercet_error_chain::chain;
 use tercet_telemetry::LogFormat;
 
-use crate::{admin_http, chain, settings, shutdown::Shutdown, startup::Application};
+use crate::{admin_http, settings, shutdown::Shutdown, startup::Application};
 
 /// The settings of a service. [`service_settings!`](crate::service_settings) implements it.
 pub trait ServiceSettings: clap::Parser {

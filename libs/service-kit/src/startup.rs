@@ -15,13 +15,13 @@ use secrecy::{ExposeSecret, SecretString};
 use sqlx::PgPool;
 use sqlx::migrate::Migrator;
 use tercet_connect::{Secret, Variables};
+use tercet_error_chain::chain;
 use tercet_postgres_check::{Requirements, Trial};
 use tokio::sync::watch;
 use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;
 
 use crate::admin_http::{self, Readiness};
-use crate::chain;
 use crate::client::Peer;
 use crate::database::{
     self, DatabaseHealth, DatabaseProbe, Login, MigrateMode, PoolSettings, RequirementsCheck,

@@ -9,4 +9,5 @@ pub use redrive::{OperatorAction, Redriven, redrive};
 pub(crate) use store::{count, store};
 
 #[allow(deprecated, reason = "the former name keeps working")]
+#[doc(hidden)]
 pub use crate::compat::Wish;

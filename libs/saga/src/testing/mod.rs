@@ -22,4 +22,7 @@ mod sweep;
 
 pub use dialogue::{Conversation, Dialogue};
 pub use expect::Ending;
-pub use sweep::{Decision, Run, sweep};
+pub use sweep::{CommandResult, Run, sweep};
+
+#[doc(hidden)]
+pub use crate::compat::Decision;

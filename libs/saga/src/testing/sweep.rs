@@ -11,9 +11,9 @@ use crate::{
     step::{Action, Class, Saga},
 };
 
-/// A participant's decision about a command.
+/// What a participant does with a command.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Decision {
+pub enum CommandResult {
     /// It is carried out.
     Done,
     /// It is refused, and has left no effect.
@@ -47,7 +47,7 @@ pub struct Run<C, L> {
 #[track_caller]
 pub fn sweep<S: Saga>(
     data: S::Data,
-    answer: impl Fn(&S::Command, Decision) -> Option<S::Reply>,
+    answer: impl Fn(&S::Command, CommandResult) -> Option<S::Reply>,
 ) -> Vec<Run<S::Command, S::Local>> {
     let mut runs = Vec::new();
     for (problem, at) in problems::<S>(&data) {
@@ -151,7 +151,7 @@ fn problems<S: Saga>(data: &S::Data) -> Vec<(Problem, &'static str)> {
 struct Decided<S: Saga> {
     command_id: String,
     command: S::Command,
-    decision: Decision,
+    decision: CommandResult,
     reply: S::Reply,
 }
 
@@ -165,7 +165,7 @@ struct Simulation<'a, S: Saga, A> {
     compensates: bool,
 }
 
-impl<S: Saga, A: Fn(&S::Command, Decision) -> Option<S::Reply>> Simulation<'_, S, A> {
+impl<S: Saga, A: Fn(&S::Command, CommandResult) -> Option<S::Reply>> Simulation<'_, S, A> {
     #[track_caller]
     fn run(mut self, fault: String) -> Run<S::Command, S::Local> {
         // Each step is done once and undone once, at most.
@@ -182,7 +182,7 @@ impl<S: Saga, A: Fn(&S::Command, Decision) -> Option<S::Reply>> Simulation<'_, S
         if self.saga.instance.status != expected {
             self.saga.fail(&format!("expected it to finish {expected}"));
         }
-        let done = |it: Decided<S>| (it.decision == Decision::Done).then_some(it.command);
+        let done = |it: Decided<S>| (it.decision == CommandResult::Done).then_some(it.command);
         Run {
             fault,
             status: expected,
@@ -233,16 +233,19 @@ impl<S: Saga, A: Fn(&S::Command, Decision) -> Option<S::Reply>> Simulation<'_, S
 
     #[track_caller]
     fn decide(&mut self, send: &SendCommand<S::Command>, refuse: bool) -> S::Reply {
-        let refusal = refuse.then(|| (self.answer)(&send.command, Decision::Refused));
+        let refusal = refuse.then(|| (self.answer)(&send.command, CommandResult::Refused));
         let (decision, reply) = match refusal.flatten() {
-            Some(reply) => (Decision::Refused, Some(reply)),
-            None => (Decision::Done, (self.answer)(&send.command, Decision::Done)),
+            Some(reply) => (CommandResult::Refused, Some(reply)),
+            None => (
+                CommandResult::Done,
+                (self.answer)(&send.command, CommandResult::Done),
+            ),
         };
         let Some(reply) = reply else {
             self.saga
                 .fail(&format!("`answer` has no reply to {:?}", send.command));
         };
-        self.compensates |= decision == Decision::Refused;
+        self.compensates |= decision == CommandResult::Refused;
         self.decided.push(Decided {
             command_id: send.command_id.clone(),
             command: send.command.clone(),

@@ -61,7 +61,7 @@ impl guarded::Handler for Named {
     async fn execute(
         &self,
         tx: &mut Transaction,
-        call: &guarded::Call<'_, Arguments>,
+        call: &guarded::AdmittedCommand<'_, Arguments>,
     ) -> Result<Outcome> {
         if self.outside.is_none() {
             self.run(tx, call).await?;
@@ -70,7 +70,11 @@ impl guarded::Handler for Named {
     }
 
     /// An undo may have found an outside attempt running.
-    async fn resume(&self, tx: &mut Transaction, call: &guarded::Call<'_, Arguments>) -> Result {
+    async fn resume(
+        &self,
+        tx: &mut Transaction,
+        call: &guarded::AdmittedCommand<'_, Arguments>,
+    ) -> Result {
         if self.outside.is_some() || self.direction == Direction::Forward {
             return Ok(());
         }
@@ -80,7 +84,11 @@ impl guarded::Handler for Named {
 }
 
 impl Named {
-    async fn run(&self, tx: &mut Transaction, call: &guarded::Call<'_, Arguments>) -> Result {
+    async fn run(
+        &self,
+        tx: &mut Transaction,
+        call: &guarded::AdmittedCommand<'_, Arguments>,
+    ) -> Result {
         let command = call.open_command();
         let (next, result) = match self.direction {
             Direction::Forward => (Next::RunHandler, None),

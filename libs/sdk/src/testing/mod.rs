@@ -6,10 +6,14 @@
 //! | [`sweep`]    | only the steps, with replies that you give       | nothing    |
 //! | [`Dialogue`] | one run of the steps, as a conversation          | nothing    |
 
+mod compat;
 mod database;
 mod fault;
 mod faults;
 mod process;
 
 pub use faults::{Aftermath, Faults};
-pub use tercet_saga::testing::{Conversation, Decision, Dialogue, Ending, Run, sweep};
+pub use tercet_saga::testing::{CommandResult, Conversation, Dialogue, Ending, Run, sweep};
+
+#[doc(hidden)]
+pub use crate::testing::compat::Decision;

@@ -4,11 +4,11 @@ use std::time::Duration;
 
 use secrecy::SecretString;
 use sqlx::postgres::{PgConnection, PgPool};
+use tercet_error_chain::chain;
 use tercet_telemetry::metrics::Gauge;
 use tokio::time::{Instant, timeout};
 
 use super::{DatabaseHealth, Error, Login, connect_once, disconnect};
-use crate::chain;
 use crate::startup::Dependency;
 
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(2);

@@ -4,11 +4,12 @@ use std::time::Duration;
 
 use sqlx::PgPool;
 use tercet_connect::{Invalid, Variables};
+use tercet_error_chain::chain;
 use tercet_postgres_check::{Fault, Requirements, TRIAL_VARIABLE};
 use tokio::time::{sleep, timeout};
 
 use super::DatabaseHealth;
-use crate::{admin_http::Readiness, chain};
+use crate::admin_http::Readiness;
 
 /// The check of `/readyz` for the faults that leave the service's main work possible.
 const SCHEMA: &str = "schema";

@@ -40,10 +40,10 @@ pub(super) struct CallLayer {
 }
 
 impl<S> Layer<S> for CallLayer {
-    type Service = Call<S>;
+    type Service = CallService<S>;
 
-    fn layer(&self, inner: S) -> Call<S> {
-        Call {
+    fn layer(&self, inner: S) -> CallService<S> {
+        CallService {
             inner,
             layer: self.clone(),
         }
@@ -51,14 +51,14 @@ impl<S> Layer<S> for CallLayer {
 }
 
 #[derive(Debug, Clone)]
-pub(super) struct Call<S> {
+pub(super) struct CallService<S> {
     inner: S,
     layer: CallLayer,
 }
 
 type ResponseFuture = Pin<Box<dyn Future<Output = Result<Response<Body>, Infallible>> + Send>>;
 
-impl<S> Service<Request<Body>> for Call<S>
+impl<S> Service<Request<Body>> for CallService<S>
 where
     S: Service<Request<Body>, Response = Response<Body>, Error = Infallible>,
     S: Clone + Send + 'static,
@@ -94,7 +94,7 @@ where
     }
 }
 
-impl<S> Call<S>
+impl<S> CallService<S>
 where
     S: Service<Request<Body>, Response = Response<Body>, Error = Infallible>,
     S::Future: Send + 'static,

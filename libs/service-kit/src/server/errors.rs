@@ -2,10 +2,10 @@
 
 use std::{cell::Cell, error::Error, time::Duration};
 
+use tercet_error_chain::chain;
 use tercet_grpc_status::{Code, ErrorDomain, Problem};
 
 use super::{INTERNAL, TEMPORARILY_UNAVAILABLE};
-use crate::chain;
 
 const RETRY_AFTER: Duration = Duration::from_secs(1);
 

@@ -19,6 +19,7 @@ mod limits;
 mod responses;
 
 #[allow(deprecated, reason = "the former name")]
+#[doc(hidden)]
 pub use crate::compat::Frame;
 pub(crate) use builder::Reserved;
 pub use builder::{GrpcServer, ServeError, bind};

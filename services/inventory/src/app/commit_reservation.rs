@@ -2,7 +2,7 @@
 //! because the customer has paid.
 
 use sqlx::PgConnection;
-use tercet_participant::{Call, CommandKey, Handler, Outcome, Transaction};
+use tercet_participant::{AdmittedCommand, CommandKey, Handler, Outcome, Transaction};
 
 use super::{Ack, App, Error};
 use crate::{
@@ -41,7 +41,7 @@ impl Handler for Commit {
     async fn execute_all(
         &self,
         tx: &mut Transaction,
-        calls: &[Call<'_, ReservationId>],
+        calls: &[AdmittedCommand<'_, ReservationId>],
     ) -> Result<Vec<Outcome>, Error> {
         // Lock order: guards, reservations, stock.
         let wanted = calls

@@ -1,6 +1,6 @@
 //! Release reserved stock: the undo of `ReserveStock`. It may arrive before that command, or without it.
 
-use tercet_participant::{Call, CommandKey, Direction, Handler, Outcome, Transaction};
+use tercet_participant::{AdmittedCommand, CommandKey, Direction, Handler, Outcome, Transaction};
 
 use super::{Ack, App, Error};
 use crate::{
@@ -47,7 +47,7 @@ impl Handler for Release {
     async fn execute_all(
         &self,
         tx: &mut Transaction,
-        calls: &[Call<'_, ReleaseReservation>],
+        calls: &[AdmittedCommand<'_, ReleaseReservation>],
     ) -> Result<Vec<Outcome>, Error> {
         let reserved = calls.iter().filter(|it| !it.nothing_to_undo);
         let wanted = reserved.map(|it| (it.command.id, Owner::Saga(it.key.saga_id)));

@@ -5,7 +5,7 @@
 use std::time::Duration;
 
 use sqlx::PgConnection;
-use tercet_participant::{Call, CommandKey, Handler, Outcome, Transaction};
+use tercet_participant::{AdmittedCommand, CommandKey, Handler, Outcome, Transaction};
 
 use super::{Ack, App, Error};
 use crate::{
@@ -61,7 +61,7 @@ impl Handler for Reserve {
     async fn execute_all(
         &self,
         tx: &mut Transaction,
-        calls: &[Call<'_, ReserveStock>],
+        calls: &[AdmittedCommand<'_, ReserveStock>],
     ) -> Result<Vec<Outcome>, Error> {
         let wanted = calls.iter().map(|call| Wanted {
             id: call.command.reservation_id,
@@ -77,7 +77,7 @@ impl Handler for Reserve {
             ShardScope::All => reserve_from_all_shards(tx.conn(), wanted).await?,
         };
         let mut outcomes = Vec::with_capacity(calls.len());
-        for (Call { command, .. }, kind) in calls.iter().zip(kinds) {
+        for (AdmittedCommand { command, .. }, kind) in calls.iter().zip(kinds) {
             let event = ReservationEvent::first(command.reservation_id, command.order_id, kind);
             outcomes.push(Outcome::Now(events::event(&event)?));
         }

@@ -1,6 +1,6 @@
 //! Take a part of the sold stock back, for a return. Units that cannot be sold again get a journal row that adds nothing.
 
-use tercet_participant::{Call, CommandKey, Handler, Outcome, Transaction};
+use tercet_participant::{AdmittedCommand, CommandKey, Handler, Outcome, Transaction};
 
 use super::{Ack, App, Error};
 use crate::{
@@ -52,7 +52,7 @@ impl Handler for Restock {
     async fn execute(
         &self,
         tx: &mut Transaction,
-        call: &Call<'_, RestockLines>,
+        call: &AdmittedCommand<'_, RestockLines>,
     ) -> Result<Outcome, Error> {
         let RestockLines {
             id,

@@ -1,6 +1,6 @@
 //! Take sold stock back: the order was cancelled after it had been confirmed, or before its hold was captured.
 
-use tercet_participant::{Call, CommandKey, Direction, Handler, Outcome, Transaction};
+use tercet_participant::{AdmittedCommand, CommandKey, Direction, Handler, Outcome, Transaction};
 
 use super::{Ack, App, Error};
 use crate::{
@@ -52,7 +52,7 @@ impl Handler for Return {
     async fn execute_all(
         &self,
         tx: &mut Transaction,
-        calls: &[Call<'_, ReturnStock>],
+        calls: &[AdmittedCommand<'_, ReturnStock>],
     ) -> Result<Vec<Outcome>, Error> {
         let wanted = calls
             .iter()

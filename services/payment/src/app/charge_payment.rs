@@ -3,7 +3,7 @@
 
 use std::sync::Arc;
 
-use tercet_participant::{Call, CommandKey, Handler, Outcome, Transaction};
+use tercet_participant::{AdmittedCommand, CommandKey, Handler, Outcome, Transaction};
 use tercet_telemetry::propagation::current_headers;
 
 use super::{Ack, App, Error, state::Inner, transition::command_ref};
@@ -54,7 +54,7 @@ impl Handler for Charge {
     async fn execute_all(
         &self,
         tx: &mut Transaction,
-        calls: &[Call<'_, (ChargePayment, Terms)>],
+        calls: &[AdmittedCommand<'_, (ChargePayment, Terms)>],
     ) -> Result<Vec<Outcome>, Error> {
         let new: Vec<NewPayment> = calls.iter().map(new_payment).collect();
         let mut leased = payments::insert_all(tx.conn(), &new, &self.0.lease).await?;
@@ -68,13 +68,13 @@ impl Handler for Charge {
     async fn resume(
         &self,
         tx: &mut Transaction,
-        call: &Call<'_, (ChargePayment, Terms)>,
+        call: &AdmittedCommand<'_, (ChargePayment, Terms)>,
     ) -> Result<(), Error> {
         self.0.retry_now(tx, call.command.0.payment_id).await
     }
 }
 
-fn new_payment(call: &Call<'_, (ChargePayment, Terms)>) -> NewPayment {
+fn new_payment(call: &AdmittedCommand<'_, (ChargePayment, Terms)>) -> NewPayment {
     let (request, terms) = call.command;
     NewPayment {
         id: request.payment_id,

@@ -4,7 +4,7 @@
 
 use std::sync::Arc;
 
-use tercet_participant::{Call, Handler, Outcome, Transaction};
+use tercet_participant::{AdmittedCommand, Handler, Outcome, Transaction};
 
 use super::{
     Ack, App, Error, RefundPayment,
@@ -45,7 +45,7 @@ impl Handler for RefundReturn {
     async fn execute(
         &self,
         tx: &mut Transaction,
-        call: &Call<'_, RefundPayment>,
+        call: &AdmittedCommand<'_, RefundPayment>,
     ) -> Result<Outcome, Error> {
         self.resume(tx, call).await.map(|()| Outcome::Later)
     }
@@ -53,7 +53,7 @@ impl Handler for RefundReturn {
     async fn resume(
         &self,
         tx: &mut Transaction,
-        call: &Call<'_, RefundPayment>,
+        call: &AdmittedCommand<'_, RefundPayment>,
     ) -> Result<(), Error> {
         let (id, share) = (call.command.payment_id, call.command.amount);
         let record = lock_payment(tx.conn(), id).await?;
@@ -92,7 +92,7 @@ impl Handler for RefundReturn {
 /// No money moves now.
 async fn finish(
     tx: &mut Transaction,
-    call: &Call<'_, RefundPayment>,
+    call: &AdmittedCommand<'_, RefundPayment>,
     payment: &Payment,
     refunded_minor: i64,
 ) -> Result<(), Error> {
@@ -106,7 +106,7 @@ async fn finish(
 /// The other refund may be pending for days, and the saga must not count that as stuck.
 async fn wait(
     tx: &mut Transaction,
-    call: &Call<'_, RefundPayment>,
+    call: &AdmittedCommand<'_, RefundPayment>,
     payment: &Payment,
 ) -> Result<(), Error> {
     if refunds::find_pending(tx.conn(), payment.id)

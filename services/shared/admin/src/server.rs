@@ -16,7 +16,7 @@ use tercet_crash_point::durable;
 use tercet_grpc_status::{Code, FieldViolations, Problem, Reason};
 use tercet_outbox::{
     Error,
-    quarantine::{self, Decision, Quarantined},
+    quarantine::{self, Justification, Quarantined},
 };
 use tercet_service_kit::{
     access,
@@ -222,8 +222,8 @@ fn parse_decision(id: &str, actor: &str, reason: &str) -> Result<(Uuid, Operator
     Ok((id.unwrap_or_default(), action))
 }
 
-fn decision(OperatorAction { actor, reason }: &OperatorAction) -> Decision<'_> {
-    Decision { actor, reason }
+fn decision(OperatorAction { actor, reason }: &OperatorAction) -> Justification<'_> {
+    Justification { actor, reason }
 }
 
 fn event(event: Quarantined) -> pb::QuarantinedEvent {

@@ -16,7 +16,7 @@ use tercet_client::{
 use tercet_contracts::events::v1::EventDiscarded;
 use tercet_error_chain::chain;
 use tercet_inspect::{endpoints::Databases, health::bounded};
-use tercet_outbox::quarantine::{self, Decision};
+use tercet_outbox::quarantine::{self, Justification};
 use uuid::Uuid;
 
 use super::{
@@ -78,7 +78,7 @@ impl Outbox {
             Self::Republish(republish) => return republish.run(screen).await,
             Self::Connector(connector) => return connector.run(screen).await,
             Self::Requeue(decide) => {
-                let requeue = async |outbox: &mut PgConnection, decision: Decision<'_>| {
+                let requeue = async |outbox: &mut PgConnection, decision: Justification<'_>| {
                     let requeued = quarantine::requeue(outbox, decide.event_id, decision).await?;
                     Ok(requeued.then_some(None))
                 };
@@ -86,7 +86,7 @@ impl Outbox {
             }
             Self::Discard(decide) => {
                 let stand_in = EventDiscarded::full_name();
-                let discard = async |outbox: &mut PgConnection, decision: Decision<'_>| {
+                let discard = async |outbox: &mut PgConnection, decision: Justification<'_>| {
                     let id = decide.event_id;
                     let stand_in = quarantine::discard(outbox, id, &stand_in, decision).await?;
                     Ok(stand_in.map(Some))
@@ -134,10 +134,10 @@ impl Decide {
         &self,
         decide: impl AsyncFn(
             &mut PgConnection,
-            Decision<'_>,
+            Justification<'_>,
         ) -> Result<Option<Option<Uuid>>, tercet_outbox::Error>,
     ) -> Result<DecisionView, Failure> {
-        let decision = Decision {
+        let decision = Justification {
             actor: &self.actor,
             reason: &self.reason,
         };

@@ -28,10 +28,10 @@ use super::{
     response::{Errors, ProtoJson},
     routes::Route,
 };
-use crate::server::{UNIMPLEMENTED, call::Call, connection::Client};
+use crate::server::{UNIMPLEMENTED, call::CallService, connection::Client};
 
 /// The server's methods, behind the layer that all its calls pass.
-pub(super) type Calls = Call<Routes>;
+pub(super) type Calls = CallService<Routes>;
 type Request = http::Request<Incoming>;
 
 const OPENAPI: &str = "/openapi.json";

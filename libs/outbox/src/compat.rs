@@ -1,0 +1,3 @@
+//! Former names, for programs that were written for an earlier release.
+
+pub use crate::quarantine::Justification as Decision;
