@@ -1,0 +1,96 @@
+//! Makes an engine, for one kind of saga or for several.
+
+use std::{fmt, marker::PhantomData, sync::Arc};
+
+use sqlx::PgPool;
+use tercet_saga::{Definition, Saga};
+
+use super::handle::Engine;
+use crate::{
+    options::EngineOptions,
+    participants::Participants,
+    parts::Parts,
+    registry::{Kind, Registered, Registry},
+};
+
+/// Registers kinds of sagas with a new [`Engine`].
+#[must_use = "`build` makes the engine"]
+pub struct EngineBuilder {
+    pool: PgPool,
+    options: EngineOptions,
+    kinds: Vec<Arc<dyn Kind>>,
+    batch_connections: u32,
+}
+
+impl Engine {
+    /// An engine over the database of `pool`. Register its kinds of sagas with the builder. For default
+    /// options, the name of this process is enough.
+    pub fn builder(pool: PgPool, options: impl Into<EngineOptions>) -> EngineBuilder {
+        EngineBuilder {
+            pool,
+            options: options.into(),
+            kinds: Vec::new(),
+            batch_connections: 0,
+        }
+    }
+}
+
+impl EngineBuilder {
+    /// Opens up to this many connections beside the pool, on which a transition needs no `SET LOCAL`: see
+    /// [`BatchPool`](tercet_statements::BatchPool). They do not run the pool's `after_connect`. Default: none.
+    pub fn batch_connections(mut self, connections: u32) -> Self {
+        self.batch_connections = connections;
+        self
+    }
+
+    /// Registers a kind of saga, or a version of one: running sagas keep to the version that started them.
+    pub fn saga<S: Saga>(
+        mut self,
+        definition: Definition<S>,
+        participants: impl Participants<S>,
+    ) -> Self {
+        let registered = Registered::new(definition, participants);
+        self.kinds.push(Arc::new(registered));
+        self
+    }
+
+    /// Makes the engine. Commands go out while [`Engine::run`] runs.
+    pub fn build(self) -> Engine {
+        Engine::over(self)
+    }
+}
+
+impl<S: Saga, P: Participants<S>> Engine<S, P> {
+    /// An engine for one kind of saga over the database of `pool`. Commands go out while
+    /// [`run`](Self::run) runs. For default options, the name of this process is enough.
+    pub fn new(
+        pool: PgPool,
+        definition: Definition<S>,
+        participants: P,
+        options: impl Into<EngineOptions>,
+    ) -> Self {
+        let builder = Engine::builder(pool, options).saga(definition, participants);
+        Self::over(builder)
+    }
+}
+
+impl<S, P> Engine<S, P> {
+    fn over(it: EngineBuilder) -> Self {
+        let registry = Registry::new(it.kinds);
+        let parts = Parts::new(it.pool, registry, it.options, it.batch_connections);
+        Self {
+            parts: Arc::new(parts),
+            kind: PhantomData,
+        }
+    }
+}
+
+impl fmt::Debug for EngineBuilder {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let definitions: Vec<_> = self.kinds.iter().map(|kind| kind.definition()).collect();
+        f.debug_struct("EngineBuilder")
+            .field("definitions", &definitions)
+            .field("options", &self.options)
+            .finish_non_exhaustive()
+    }
+}
