@@ -1,67 +1,25 @@
 //! Timers that are due, and orphaned sagas. A page of them shares a transaction. If that fails, each runs alone, so
 //! that one that cannot be run never delays others.
 
-use std::{panic::AssertUnwindSafe, sync::Arc, time::Duration};
+use std::time::Duration;
 
-use futures::FutureExt as _;
-use sqlx::PgPool;
-use tercet_crash_point::{commit, durable};
-use tercet_error_chain::chain;
-use tercet_postgres_liveness::Liveness;
-use tercet_saga::{
-    Input,
-    recovery::{self, Candidate},
-};
+use tercet_saga::recovery::Candidate;
 use time::OffsetDateTime;
 use tokio::time::{Instant, timeout};
 use tokio_util::sync::CancellationToken;
 use uuid::Uuid;
 
-use super::{hand_over::HandedOver, quarantine::quarantine};
-use crate::{
-    error::Error,
-    options::EngineOptions,
-    registry::Registry,
-    sender::Sender,
-    store::{self, Asking, Lease, Rival},
-    transitions::Transitions,
-};
-
-/// When a saga whose step failed is tried again.
-const RETRY_FAILED_AFTER: Duration = Duration::from_secs(5);
+use super::{run::Trigger, state::Timers};
+use crate::{error::Error, store, transitions::Transitions};
 
 /// A smaller page is not worth a transaction while more sagas wait.
 const PAGE_MIN: i64 = 32;
 const ROOM_WAIT_MAX: Duration = Duration::from_millis(250);
 
-/// Why a saga is run.
-#[derive(Clone, Copy)]
-pub(super) enum Trigger {
-    Timer,
-    /// It is parked, and its participant may be back.
-    Wake,
-    Resume,
-}
-
 /// The shutdown of a running engine. `None` for a single call: it waits for no room, because nothing may be sending.
 type Running<'a> = Option<&'a CancellationToken>;
 
-/// The part of the engine that acts when nothing arrives.
-pub(crate) struct Timers {
-    pub(crate) pool: PgPool,
-    pub(crate) liveness: Liveness,
-    pub(crate) options: EngineOptions,
-    pub(crate) transitions: Arc<Transitions>,
-    /// Knows which participants are away.
-    pub(crate) sender: Arc<Sender>,
-    pub(crate) handed_over: HandedOver,
-}
-
 impl Timers {
-    pub(super) fn registry(&self) -> &Registry {
-        &self.transitions.registry
-    }
-
     /// Fires the timers that are due, and those of parked sagas whose participants are back. Returns how many it read.
     pub(crate) async fn fire_timers(&self, running: Running<'_>) -> Result<usize, Error> {
         self.check_handed_over().await?;
@@ -202,115 +160,6 @@ impl Timers {
             self.quarantine(saga_id, &error).await;
         }
         is_here
-    }
-
-    fn is_orphaned(&self, candidate: &Candidate, now: OffsetDateTime) -> bool {
-        let overdue_after = self.options.overdue_after;
-        recovery::decide(candidate, &candidate.definition, now, overdue_after).is_ok()
-    }
-
-    /// Runs these sagas, and returns for how many there was anything to do. The failure of a saga, and a panic of its
-    /// code, is logged here and affects no other; only an unavailable database is an error.
-    pub(super) async fn run_page(
-        &self,
-        saga_ids: &[Uuid],
-        trigger: Trigger,
-    ) -> Result<usize, Error> {
-        if saga_ids.len() > 1 {
-            match self.liveness.watch(self.run(saga_ids, trigger)).await {
-                Ok(ran) => return Ok(ran),
-                Err(error) if error.is_about_the_database() => return Err(error),
-                Err(_) => tracing::debug!("batch failed, running its sagas one by one"),
-            }
-        }
-        let mut ran = 0;
-        for &saga_id in saga_ids {
-            match self.liveness.watch(self.run(&[saga_id], trigger)).await {
-                Ok(count) => ran += count,
-                Err(error) if error.is_about_the_database() => return Err(error),
-                Err(error) if error.is_about_the_row() => self.quarantine(saga_id, &error).await,
-                Err(error) => {
-                    tracing::error!(tercet.saga.id = %saga_id, error = %chain(&error), "saga step failed");
-                    self.liveness.watch(self.postpone(saga_id)).await;
-                }
-            }
-        }
-        Ok(ran)
-    }
-
-    /// One transaction for these sagas. Those that another transaction has locked are left out.
-    async fn run(&self, saga_ids: &[Uuid], trigger: Trigger) -> Result<usize, Error> {
-        let (input, lease, occasion) = match trigger {
-            Trigger::Timer | Trigger::Wake => (Input::Timer, None, "timer"),
-            Trigger::Resume => {
-                let lease = Lease {
-                    owner: &self.options.owner,
-                    seconds: self.options.lease.as_secs_f64(),
-                };
-                (Input::Resume, Some(lease), "resume")
-            }
-        };
-        let mut tx = self.transitions.begin(saga_ids.len()).await?;
-        let advanced = async {
-            if let Trigger::Wake = trigger {
-                store::wake(&mut tx, saga_ids).await?;
-            }
-            let mut inputs = Vec::with_capacity(saga_ids.len());
-            for row in store::lock(&mut tx, saga_ids, Rival::Skip).await? {
-                let kind = self.registry().kind_of(&row)?;
-                // Checked again under the lock: another engine may have resumed it.
-                if matches!(trigger, Trigger::Resume) && !self.is_orphaned(&row.head, row.now) {
-                    continue;
-                }
-                let span = kind.span(&row.saga, occasion);
-                inputs.push((row, input.clone(), span));
-            }
-            self.transitions.advance_all(&mut tx, inputs, lease).await
-        };
-        // Unwind safe: all that a panic leaves behind is the transaction. Its rollback is awaited, so that the sagas
-        // are not locked when they run alone.
-        let advanced = AssertUnwindSafe(advanced).catch_unwind().await;
-        let saga_id = saga_ids.first().copied().unwrap_or_default();
-        let advanced = advanced.unwrap_or(Err(Error::Panicked { saga_id }));
-        let advanced = commit("saga.timer", tx, advanced).await?;
-        let ran = advanced.len();
-        for (_, after_commit) in advanced {
-            self.transitions.follow_up(after_commit);
-        }
-        Ok(ran)
-    }
-
-    /// [`store::make_due`]
-    pub(crate) async fn ask_now(
-        &self,
-        id: Uuid,
-        command_id: &str,
-        asking: Asking,
-    ) -> Result<bool, Error> {
-        let mut conn = self.pool.acquire().await?;
-        let make_due = store::make_due(&mut conn, id, command_id, asking);
-        durable("saga.bring_forward", make_due).await
-    }
-
-    async fn quarantine(&self, saga_id: Uuid, why: &Error) {
-        if let Error::UnknownDefinition { kind, version, .. } = why
-            && (self.options.beside.iter()).any(|it| it.kind == *kind && it.version == *version)
-        {
-            return;
-        }
-        let quarantine = quarantine(&self.pool, self.registry(), saga_id, why);
-        self.liveness.watch(quarantine).await;
-    }
-
-    async fn postpone(&self, saga_id: Uuid) {
-        let postpone = async {
-            let mut conn = self.pool.acquire().await?;
-            let postpone = store::postpone(&mut conn, saga_id, RETRY_FAILED_AFTER.as_secs_f64());
-            durable("saga.put_off", postpone).await
-        };
-        if let Err(error) = postpone.await {
-            tracing::warn!(tercet.saga.id = %saga_id, error = %chain(&error), "cannot move saga timer");
-        }
     }
 }
 

@@ -10,39 +10,15 @@
 //!
 //! Only step 3 depends on memory. After a crash, the scan for orphaned sagas sets the mark.
 
-use std::{
-    collections::VecDeque,
-    sync::{Mutex, MutexGuard, PoisonError},
-};
-
+use tercet_crash_point::durable;
 use tokio::time::Instant;
 use uuid::Uuid;
 
-use super::fire::{Timers, Trigger};
+use super::{run::Trigger, state::Timers, unapplied::Unapplied};
 use crate::{
     error::Error,
-    store::{self, Asking, HAND_OVER},
+    store::{self, Asking},
 };
-
-/// The sagas that wait for step 3, the oldest first.
-#[derive(Default)]
-pub(crate) struct HandedOver(Mutex<VecDeque<Unapplied>>);
-
-struct Unapplied {
-    since: Instant,
-    saga_id: Uuid,
-    command_id: String,
-}
-
-impl HandedOver {
-    fn lock(&self) -> MutexGuard<'_, VecDeque<Unapplied>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
-    fn pop_expired(&self) -> Option<Unapplied> {
-        (self.lock()).pop_front_if(|reply| reply.since.elapsed() >= HAND_OVER)
-    }
-}
 
 impl Timers {
     /// Step 1, for a reply to this command.
@@ -89,5 +65,17 @@ impl Timers {
             self.ask_now(saga_id, &command_id, Asking::Once).await?;
         }
         Ok(())
+    }
+
+    /// [`store::make_due`]
+    pub(crate) async fn ask_now(
+        &self,
+        id: Uuid,
+        command_id: &str,
+        asking: Asking,
+    ) -> Result<bool, Error> {
+        let mut conn = self.pool.acquire().await?;
+        let make_due = store::make_due(&mut conn, id, command_id, asking);
+        durable("saga.bring_forward", make_due).await
     }
 }

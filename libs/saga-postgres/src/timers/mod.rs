@@ -3,6 +3,9 @@
 mod fire;
 mod hand_over;
 mod quarantine;
+mod run;
+mod state;
+mod unapplied;
 
-pub(crate) use fire::Timers;
-pub(crate) use hand_over::HandedOver;
+pub(crate) use state::Timers;
+pub(crate) use unapplied::HandedOver;
