@@ -8,8 +8,8 @@ use crate::{
     error::Unrunnable,
     input::{EndState, Judgement, RESTORED},
     instance::{Direction, Failure, Instance, Status, Wait, command_id, truncate},
-    retry::{Jitter, NO_ENGINE_AFTER, later},
-    step::{Action, Class, Saga, Step, Undo},
+    retry::Jitter,
+    step::{Action, Saga, Step, Undo},
 };
 
 pub(crate) struct TransitionBuilder<'a, S: Saga> {
@@ -261,34 +261,6 @@ impl<'a, S: Saga> TransitionBuilder<'a, S> {
         self.instance.learned = (data != self.instance.data).then_some(data);
     }
 
-    /// Whether the outstanding command is in one of the [`Saga::LONG_WAITS`].
-    pub(crate) fn is_long_wait(&self, step: &Step<S>) -> bool {
-        let reason = self.instance.waiting_reason.as_deref();
-        reason.is_some_and(|it| S::LONG_WAITS.contains(&it)) && !self.is_before_pivot(step)
-    }
-
-    pub(crate) fn is_asleep(&self) -> bool {
-        self.definition.is_asleep(&self.instance)
-    }
-
-    /// The reason of a long wait or a sleep outlasts failed sends and acks: the participant reports it only once.
-    pub(crate) fn lasting_reason(&self, step: &Step<S>) -> Option<String> {
-        let reason = self.instance.waiting_reason.clone();
-        reason.filter(|_| self.is_long_wait(step) || self.is_asleep())
-    }
-
-    /// The wait before the next send that asks for the outcome.
-    pub(crate) fn ask_delay(&self, step: &Step<S>) -> std::time::Duration {
-        let timing = self.definition.timing();
-        if self.is_asleep() && self.may_give_up(step) {
-            std::time::Duration::MAX // until its deadline
-        } else if self.is_long_wait(step) {
-            timing.long_ask_delay(self.instance.asks)
-        } else {
-            timing.ask_delay(self.instance.asks)
-        }
-    }
-
     /// Sets the state of the outstanding command. Logged when it is new.
     pub(crate) fn set_wait(&mut self, wait: Wait, why: Option<String>) {
         let shown = |instance: &Instance<S::Data>| {
@@ -321,68 +293,6 @@ impl<'a, S: Saga> TransitionBuilder<'a, S> {
         if self.instance.stuck_reason.take().is_some() {
             self.log(Entry::Unstuck, why.to_owned());
         }
-    }
-
-    /// Sets the timer, but not beyond the step's deadline, which must be noticed.
-    pub(crate) fn set_timer(&mut self, wait: std::time::Duration, step: &Step<S>) {
-        let at = later(self.now, wait);
-        // For a saga that is stuck already, the deadline changes nothing unless it makes the saga compensate.
-        let deadline_matters = self.instance.stuck_reason.is_none() || self.may_give_up(step);
-        self.instance.next_action_at = Some(if deadline_matters {
-            at.min(self.deadline(step).max(self.now))
-        } else {
-            at
-        });
-    }
-
-    /// Whether the timer fires so late that no engine can have been running to receive an outcome.
-    pub(crate) fn no_engine_was_running(&self) -> bool {
-        let timer = self.instance.next_action_at;
-        timer.is_none_or(|at| later(at, NO_ENGINE_AFTER) <= self.now)
-    }
-
-    /// When a command that was sent once is sent again.
-    pub(crate) fn first_due(&self, step: &Step<S>) -> OffsetDateTime {
-        let first = later(self.instance.step_since, self.definition.timing().first_try);
-        first.min(self.deadline(step))
-    }
-
-    /// When the outstanding command's budget is spent.
-    pub(crate) fn deadline(&self, step: &Step<S>) -> OffsetDateTime {
-        if self.is_long_wait(step) {
-            return later(self.now, std::time::Duration::MAX);
-        }
-        if let Some(limit) = step
-            .wait_limit(&self.instance.data)
-            .filter(|_| self.is_asleep())
-        {
-            return later(self.instance.step_since, limit);
-        }
-        let budget = self.definition.budget(step, self.instance.direction);
-        let own = later(self.instance.step_since, budget);
-        let all = later(
-            self.instance.started_at,
-            self.definition.budget_before_pivot(),
-        );
-        let all = later(all, self.definition.waits_before(step, &self.instance.data));
-        // If the common budget was spent while no engine was running, a step that starts after that has its
-        // own: no step is given up before it can be answered.
-        let answered_by = later(self.instance.step_since, self.definition.timing().first_try);
-        if self.is_before_pivot(step) && answered_by < all {
-            own.min(all)
-        } else {
-            own
-        }
-    }
-
-    fn is_before_pivot(&self, step: &Step<S>) -> bool {
-        self.instance.direction == Direction::Forward && step.class == Class::Compensatable
-    }
-
-    /// Whether the saga compensates if the step has no outcome in time. Not if a database was restored: that
-    /// is for an operator to decide.
-    pub(crate) fn may_give_up(&self, step: &Step<S>) -> bool {
-        self.is_before_pivot(step) && self.instance.stuck_reason.as_deref() != Some(RESTORED)
     }
 
     pub(crate) fn log(&mut self, entry: Entry, detail: String) {

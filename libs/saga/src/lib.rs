@@ -4,6 +4,7 @@
 mod apply;
 mod builder;
 mod compat;
+mod deadlines;
 mod definition;
 mod effect;
 mod enum_names;
