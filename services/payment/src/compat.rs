@@ -7,6 +7,8 @@
     reason = "former variants; they still work as patterns"
 )]
 
+pub(crate) mod gateway;
+
 use std::time::Duration;
 
 use crate::{
@@ -73,14 +75,6 @@ pub(crate) mod domain {
     pub mod pause {
         pub use crate::domain::backoff::{after_no_answer as after_silence, after_refusal};
     }
-}
-
-pub(crate) mod gateway {
-    pub use crate::gateway::UnknownCause as Silence;
-
-    /// Renamed to [`CreatedRefund`](crate::gateway::CreatedRefund).
-    #[deprecated(since = "0.1.1", note = "renamed to `CreatedRefund`")]
-    pub type Refunded = crate::gateway::CreatedRefund;
 }
 
 impl App {

@@ -25,7 +25,7 @@ use tercet_service_kit::{
 
 use crate::{
     app::{App, EventOptions, Worker, worker_queue},
-    gateway::{HttpGateway, InvalidGateway},
+    gateway::{HttpProcessor, InvalidGateway},
     grpc::Server,
     settings::Settings,
     store::{admin::QUERIES, payments::Lease},
@@ -91,7 +91,7 @@ pub async fn build(
 fn start_workers(
     settings: &Settings,
     pool: PgPool,
-    gateway: HttpGateway,
+    gateway: HttpProcessor,
     startup: &mut Startup,
 ) -> Result<App, StartError> {
     let id = &settings.instance_id;
@@ -156,9 +156,9 @@ pub(crate) fn webhook_credentials(
     Ok(Some((secret, tls)))
 }
 
-pub(crate) fn gateway(settings: &Settings) -> Result<HttpGateway, Invalid> {
+pub(crate) fn gateway(settings: &Settings) -> Result<HttpProcessor, Invalid> {
     let (url, key) = (&settings.gateway_url, &settings.gateway_key);
-    HttpGateway::with_variables(url, key, settings.gateway_timeout(), &Variables::from_env())
+    HttpProcessor::new(url, key, settings.gateway_timeout(), &Variables::from_env())
 }
 
 fn grpc_services(server: Server) -> GrpcServer {

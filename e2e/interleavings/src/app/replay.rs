@@ -1,4 +1,4 @@
-//! A [`Gateway`] that gives an attempt the responses that it had before, and stops it at its next call.
+//! A [`CardProcessor`] that gives an attempt the responses that it had before, and stops it at its next call.
 
 use std::{
     collections::VecDeque,
@@ -10,10 +10,10 @@ use std::{
 use time::OffsetDateTime;
 
 use crate::{
-    domain::{Dispute, ListedRefund, PaymentId, ProcessorEvent, Reason},
+    domain::{DisputeDetails, ListedRefund, PaymentId, ProcessorEvent, Reason, RefundList},
     gateway::{
-        CreatedRefund, Failure, Gateway, HoldCall, HoldState, Intent, IntentId, IntentOptions,
-        IntentState, NewIntent, NewRefund, UnknownCause,
+        CardKind, CardProcessor, CreatedRefund, Failure, HoldCall, HoldState, Intent, IntentId,
+        IntentRequest, IntentState, Intervals, NewRefund, UnknownCause,
     },
     processor::{self, Call, Request, Response},
     world::NOW,
@@ -62,18 +62,14 @@ impl Replay {
     }
 }
 
-impl Gateway for Replay {
-    async fn create_intent(&self, new: &NewIntent) -> Result<Intent, Failure> {
-        self.intent(Call::Create, Some(format!("create:{}", new.key_number)))
-            .await
+impl CardProcessor for Replay {
+    fn intervals(&self) -> Intervals {
+        Intervals::default()
     }
 
-    async fn create_intent_with(
-        &self,
-        new: &NewIntent,
-        _: IntentOptions<'_>,
-    ) -> Result<Intent, Failure> {
-        self.create_intent(new).await
+    async fn create_intent(&self, new: &IntentRequest<'_>) -> Result<Intent, Failure> {
+        self.intent(Call::Create, Some(format!("create:{}", new.key_number)))
+            .await
     }
 
     async fn confirm_intent(
@@ -81,6 +77,7 @@ impl Gateway for Replay {
         intent: &IntentId,
         _: PaymentId,
         key_number: u32,
+        _: CardKind,
     ) -> Result<Intent, Failure> {
         self.intent(
             Call::Charge(index(intent)),
@@ -141,7 +138,7 @@ impl Gateway for Replay {
         }
     }
 
-    async fn list_refunds(&self, _: &IntentId) -> Result<Vec<ListedRefund>, Failure> {
+    async fn list_refunds(&self, _: &IntentId) -> Result<RefundList, Failure> {
         let listed = |(id, it): (usize, processor::Refund)| ListedRefund {
             id: id.to_string(),
             refund_id: Some(it.id),
@@ -152,7 +149,10 @@ impl Gateway for Replay {
             created_at: NOW,
         };
         match self.send(Call::ListRefunds, None).await {
-            Response::Refunds(all) => Ok(all.into_iter().enumerate().rev().map(listed).collect()),
+            Response::Refunds(all) => Ok(RefundList {
+                refunds: all.into_iter().enumerate().rev().map(listed).collect(),
+                ..RefundList::default()
+            }),
             other => Err(failure(&other)),
         }
     }
@@ -171,7 +171,14 @@ impl Gateway for Replay {
         pending().await
     }
 
-    async fn list_disputes(&self, _: &IntentId) -> Result<Vec<Dispute>, Failure> {
+    async fn list_disputes(&self, _: &IntentId) -> Result<Vec<DisputeDetails>, Failure> {
+        pending().await
+    }
+
+    async fn list_challenge_events(
+        &self,
+        _: OffsetDateTime,
+    ) -> Result<Vec<ProcessorEvent>, Failure> {
         pending().await
     }
 

@@ -46,7 +46,7 @@ impl<G> Clone for Worker<G> {
     }
 }
 
-impl<G: Gateway> Worker<G> {
+impl<G: CardProcessor> Worker<G> {
     /// `retry_max`: the longest wait before an open payment is tried again.
     pub fn new(app: App, gateway: G, retry_max: Duration) -> Self {
         Self {

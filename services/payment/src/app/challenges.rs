@@ -12,7 +12,7 @@ use tokio::time::sleep;
 use super::{App, Error, Worker, check_payment::CheckError};
 use crate::{
     domain::{HoldStage, PaymentId, ProcessorEvent},
-    gateway::{Gateway, IntentId},
+    gateway::{CardProcessor, IntentId},
     store::{holds, payments},
 };
 
@@ -55,7 +55,7 @@ impl App {
     }
 }
 
-impl<G: Gateway> Worker<G> {
+impl<G: CardProcessor> Worker<G> {
     pub(super) async fn keep_polling_challenges(&self, at_least_every: Duration) {
         let mut newest = None;
         loop {

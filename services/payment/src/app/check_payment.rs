@@ -19,7 +19,7 @@ use crate::{
         Differences, DisputeDetails, EventKind, NextStep, Payment, ProcessorCall, Reason, Refund,
         RefundList, RefundState, Status,
     },
-    gateway::{Failure, Gateway, IntentId},
+    gateway::{CardProcessor, Failure, IntentId},
     store::{
         checks, disputes,
         gateway_attempts::{self, LoggedCall},
@@ -41,7 +41,7 @@ pub(super) enum CheckError {
     Outdated,
 }
 
-impl<G: Gateway> Worker<G> {
+impl<G: CardProcessor> Worker<G> {
     /// `before` was read before this call. `attempt` keeps only the calls of a check that failed.
     pub(super) async fn check(
         &self,

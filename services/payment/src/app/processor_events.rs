@@ -17,7 +17,7 @@ use tokio_util::sync::CancellationToken;
 use super::{App, Error, Worker, attempt::Attempt, check_payment::CheckError};
 use crate::{
     domain::{ProcessorEvent, Status},
-    gateway::{Gateway, IntentId},
+    gateway::{CardProcessor, IntentId},
     store::{
         payments,
         processor_events::{self, Claimed},
@@ -60,7 +60,7 @@ impl App {
     }
 }
 
-impl<G: Gateway> Worker<G> {
+impl<G: CardProcessor> Worker<G> {
     /// Polls, checks and purges until `shutdown`. What is interrupted is claimed again.
     pub async fn run_events(self, options: EventOptions, shutdown: CancellationToken) {
         let challenges = self.keep_polling_challenges(options.poll_every);

@@ -23,7 +23,7 @@ use super::{
     worker_queue::{Leased, QueueReceiver},
 };
 use crate::{
-    gateway::{Gateway, Intervals},
+    gateway::{CardProcessor, Intervals},
     store::{
         holds,
         payments::{self, Phase, Record},
@@ -55,7 +55,7 @@ enum ClaimChange {
     GiveBack(Vec<Record>),
 }
 
-impl<G: Gateway> Worker<G> {
+impl<G: CardProcessor> Worker<G> {
     /// Claims payments that are due, advances them, and returns their number: one pass of
     /// [`run`](Self::run), for tests and tools.
     pub async fn advance_due(&self) -> Result<usize, Error> {

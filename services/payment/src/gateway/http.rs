@@ -22,37 +22,29 @@ use self::{
     lists::seconds,
 };
 use super::{
-    client::{HttpClient, InvalidGateway, NO_FIELDS},
+    client::{HttpClient, NO_FIELDS},
     errors,
     port::{
-        CreatedRefund, Failure, Gateway, HoldCall, HoldState, Intent, IntentId, IntentOptions,
-        NewIntent, NewRefund,
+        CardKind, CardProcessor, CreatedRefund, Failure, HoldCall, HoldState, Intent, IntentId,
+        IntentRequest, NewRefund,
     },
     wire,
 };
-use crate::domain::{
-    Dispute, DisputeDetails, ListedRefund, PaymentId, ProcessorEvent, Reason, RefundList,
-};
+use crate::domain::{DisputeDetails, PaymentId, ProcessorEvent, Reason, RefundList};
 
 const RETRIEVE_INTENT: &str = "GET /v1/payment_intents/{id}";
 
 /// The processor at one URL.
 #[derive(Debug, Clone)]
-pub struct HttpGateway {
+pub(crate) struct HttpProcessor {
     client: HttpClient,
     installation: Option<String>,
 }
 
-impl HttpGateway {
-    /// `timeout` limits each call from its start to the end of its answer.
-    #[expect(clippy::needless_pass_by_value, reason = "a released signature")]
-    pub fn new(base: &str, key: SecretString, timeout: Duration) -> Result<Self, InvalidGateway> {
-        Self::with_variables(base, &key, timeout, &Variables::default())
-            .map_err(|_| InvalidGateway::Url)
-    }
-
-    /// The same with the files that the variables `PAYMENT_GATEWAY_…_FILE` name. They may be rotated.
-    pub fn with_variables(
+impl HttpProcessor {
+    /// `timeout` limits each call from its start to the end of its answer. `variables` may name files for the key
+    /// and for TLS (`PAYMENT_GATEWAY_…_FILE`), which may be rotated.
+    pub(crate) fn new(
         base: &str,
         key: &SecretString,
         timeout: Duration,
@@ -93,21 +85,12 @@ impl HttpGateway {
     }
 }
 
-impl Gateway for HttpGateway {
+impl CardProcessor for HttpProcessor {
     fn intervals(&self) -> super::Intervals {
         self.client.pace.intervals()
     }
 
-    async fn create_intent(&self, intent: &NewIntent) -> Result<Intent, Failure> {
-        self.create_intent_with(intent, IntentOptions::default())
-            .await
-    }
-
-    async fn create_intent_with(
-        &self,
-        intent: &NewIntent,
-        options: IntentOptions<'_>,
-    ) -> Result<Intent, Failure> {
+    async fn create_intent(&self, intent: &IntentRequest<'_>) -> Result<Intent, Failure> {
         // The processor would not refuse it, but charge another amount.
         if let Err(error) = tercet_money::card::check_currency(intent.amount.currency()) {
             return Err(Failure::Refused {
@@ -115,17 +98,13 @@ impl Gateway for HttpGateway {
                 detail: format!("not sent: {error}"),
             });
         }
-        let plain = IntentOptions {
-            reference: None,
-            ..options
-        };
         let installation = self.installation.as_deref();
-        let mut created = self.create(intent, options, installation).await;
+        let mut created = self.create(intent, intent.reference, installation).await;
         // An earlier release may have used the key, without the reference or without both fields.
-        let earlier = options.reference.map(|_| installation);
+        let earlier = intent.reference.map(|_| installation);
         for installation in earlier.into_iter().chain([None]) {
             if created.as_ref().is_err_and(Failure::is_key_reused) {
-                created = self.create(intent, plain, installation).await;
+                created = self.create(intent, None, installation).await;
             }
         }
         created
@@ -136,17 +115,9 @@ impl Gateway for HttpGateway {
         intent: &IntentId,
         payment_id: PaymentId,
         key_number: u32,
+        card: CardKind,
     ) -> Result<Intent, Failure> {
-        self.confirm(intent, payment_id, key_number, false).await
-    }
-
-    async fn confirm_saved_card(
-        &self,
-        intent: &IntentId,
-        payment_id: PaymentId,
-        key_number: u32,
-    ) -> Result<Intent, Failure> {
-        self.confirm(intent, payment_id, key_number, true).await
+        self.confirm(intent, payment_id, key_number, card).await
     }
 
     async fn cancel_intent(&self, intent: &IntentId) -> Result<Intent, Failure> {
@@ -219,11 +190,7 @@ impl Gateway for HttpGateway {
         Ok(CreatedRefund { id, state })
     }
 
-    async fn list_refunds(&self, intent: &IntentId) -> Result<Vec<ListedRefund>, Failure> {
-        Ok(self.list_refund_details(intent).await?.refunds)
-    }
-
-    async fn list_refund_details(&self, intent: &IntentId) -> Result<RefundList, Failure> {
+    async fn list_refunds(&self, intent: &IntentId) -> Result<RefundList, Failure> {
         let select = |refund: wire::Refund| match &refund.payment_intent {
             Some(id) if *id == intent.0 => Ok((refund.id.clone(), Some(refund))),
             // The list of another charge contains none of our refunds, so we would refund again.
@@ -231,23 +198,14 @@ impl Gateway for HttpGateway {
         };
         let filter = [("payment_intent", intent.0.clone())];
         let refunds = self.list("GET /v1/refunds", &filter, select).await?;
-        let reason = |it: &wire::Refund| Some((it.id.clone(), it.pending_reason()?));
+        let reason = |refund: &wire::Refund| Some((refund.id.clone(), refund.pending_reason()?));
         Ok(RefundList {
             refunds: refunds.iter().map(wire::Refund::listed).collect(),
             pending_reasons: refunds.iter().filter_map(reason).collect(),
         })
     }
 
-    async fn list_disputes(&self, intent: &IntentId) -> Result<Vec<Dispute>, Failure> {
-        let listed = self.list_dispute_details(intent).await?.into_iter();
-        let moving = listed.filter(|it| !it.movements.is_empty());
-        Ok(moving.map(|it| it.dispute).collect())
-    }
-
-    async fn list_dispute_details(
-        &self,
-        intent: &IntentId,
-    ) -> Result<Vec<DisputeDetails>, Failure> {
+    async fn list_disputes(&self, intent: &IntentId) -> Result<Vec<DisputeDetails>, Failure> {
         let select = |dispute: super::disputes::Dispute| match &dispute.payment_intent {
             Some(id) if *id == intent.0 && dispute.is_inquiry() => Ok((dispute.id, None)),
             Some(id) if *id == intent.0 => {
@@ -281,7 +239,7 @@ impl Gateway for HttpGateway {
     }
 }
 
-impl Dependency for HttpGateway {
+impl Dependency for HttpProcessor {
     const EVERY: Duration = Duration::from_secs(10);
     /// A command is acknowledged before the processor is called.
     const IS_REQUIRED: bool = false;

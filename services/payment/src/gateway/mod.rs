@@ -14,12 +14,12 @@ mod wire;
 
 pub use client::{API_VERSION, InvalidGateway};
 pub use events::{InvalidWebhook, read_webhook};
-pub use http::HttpGateway;
+pub(crate) use http::HttpProcessor;
 pub(crate) use notes::with_notes;
-pub use notes::with_request_id;
+pub(crate) use port::{CardKind, CardProcessor, IntentRequest};
 pub use port::{
-    CreatedRefund, Failure, Gateway, HoldCall, HoldState, Intent, IntentId, IntentOptions,
-    IntentState, Intervals, NewIntent, NewRefund, UnknownCause,
+    CreatedRefund, Failure, HoldCall, HoldState, Intent, IntentId, IntentState, Intervals,
+    NewRefund, UnknownCause,
 };
 
 #[doc(hidden)]

@@ -23,12 +23,6 @@ pub(crate) async fn with_notes<T>(call: impl Future<Output = T>) -> (T, Notes) {
     NOTES.scope(RefCell::default(), call).await
 }
 
-/// Awaits a call of the gateway. Also returns the processor's ID of its last request, if that was answered.
-pub async fn with_request_id<T>(call: impl Future<Output = T>) -> (T, Option<String>) {
-    let (answer, notes) = with_notes(call).await;
-    (answer, notes.request_id)
-}
-
 /// Does nothing outside of [`with_notes`].
 pub(super) fn note(write: impl FnOnce(&mut Notes)) {
     let _ = NOTES.try_with(|notes| write(&mut notes.borrow_mut()));

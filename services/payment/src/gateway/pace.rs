@@ -71,7 +71,7 @@ pub(super) struct Pace {
     endpoints: Mutex<HashMap<&'static str, Arc<Gate>>>,
 }
 
-// As `HttpGateway` promises. The queues guard no data, and a panic only ends a turn.
+// The adapter that contains it is unwind safe. The queues guard no data, and a panic only ends a turn.
 impl UnwindSafe for Pace {}
 impl RefUnwindSafe for Pace {}
 

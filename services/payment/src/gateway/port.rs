@@ -10,22 +10,37 @@ use secrecy::SecretString;
 use time::OffsetDateTime;
 
 use crate::domain::{
-    Dispute, DisputeDetails, ListedRefund, Money, PaymentId, PaymentMethod, ProcessorEvent, Reason,
-    RefundId, RefundList, RefundState,
+    DisputeDetails, Money, PaymentId, PaymentMethod, ProcessorEvent, Reason, RefundId, RefundList,
+    RefundState,
 };
 
 /// The processor's ID of a charge.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct IntentId(pub String);
 
-/// A charge to create. Nothing is captured before it is confirmed.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct NewIntent {
+/// An intent to create. Nothing is captured before it is confirmed.
+#[derive(Debug, Clone)]
+#[non_exhaustive]
+pub struct IntentRequest<'a> {
     pub payment_id: PaymentId,
     pub amount: Money,
     pub payment_method: PaymentMethod,
     /// Zero, unless the keys before it have a stored 500.
     pub key_number: u32,
+    /// A confirm only holds the amount.
+    pub is_hold: bool,
+    /// The shop's number of the order.
+    pub reference: Option<&'a str>,
+}
+
+/// Where the card of a charge comes from.
+#[derive(Debug, Clone, Copy)]
+#[non_exhaustive]
+pub enum CardKind {
+    /// It was entered for this payment.
+    OneTime,
+    /// It is saved for a customer, who is not present.
+    Saved,
 }
 
 /// A charge at the processor.
@@ -51,16 +66,6 @@ impl IntentState {
     pub const fn is_final(&self) -> bool {
         !matches!(self, Self::Open | Self::RequiresAction)
     }
-}
-
-/// What an intent has beside its [`NewIntent`].
-#[derive(Debug, Clone, Copy, Default)]
-#[non_exhaustive]
-pub struct IntentOptions<'a> {
-    /// A confirm only holds the amount.
-    pub is_hold: bool,
-    /// The shop's number of the order.
-    pub reference: Option<&'a str>,
 }
 
 /// A call about the intent of a hold. Keys after the first end in `:r{n}`.
@@ -95,13 +100,6 @@ pub enum HoldState {
     /// Until it is cancelled, a browser that has its secret can confirm it again.
     Declined(Reason),
     Canceled,
-}
-
-fn holds_not_supported() -> Failure {
-    Failure::Refused {
-        reason: Reason::from_code("HOLD_NOT_SUPPORTED"),
-        detail: "not sent: this gateway has no holds".to_owned(),
-    }
 }
 
 /// A refund to create.
@@ -192,49 +190,15 @@ pub struct Intervals {
 }
 
 /// The card processor. Every call may be repeated; the adapter's timeout limits its duration.
-pub trait Gateway: Send + Sync + 'static {
+pub trait CardProcessor: Send + Sync + 'static {
     /// Calls that come faster wait before they are sent. The timeout starts after that.
-    fn intervals(&self) -> Intervals {
-        Intervals::default()
-    }
+    fn intervals(&self) -> Intervals;
 
     /// Idempotency key `create:{payment_id}`, later ones end in `:r{n}`: a repetition returns the same intent.
     fn create_intent(
         &self,
-        intent: &NewIntent,
+        intent: &IntentRequest<'_>,
     ) -> impl Future<Output = Result<Intent, Failure>> + Send;
-
-    /// [`create_intent`](Self::create_intent) with options. By default a hold is refused, and the rest ignored.
-    fn create_intent_with(
-        &self,
-        intent: &NewIntent,
-        options: IntentOptions<'_>,
-    ) -> impl Future<Output = Result<Intent, Failure>> + Send {
-        async move {
-            if options.is_hold {
-                return Err(holds_not_supported());
-            }
-            self.create_intent(intent).await
-        }
-    }
-
-    /// Needed only by a gateway that creates holds, like the next.
-    fn call_hold(
-        &self,
-        _intent: &IntentId,
-        _payment_id: PaymentId,
-        _call: HoldCall<'_>,
-    ) -> impl Future<Output = Result<HoldState, Failure>> + Send {
-        async { Err(holds_not_supported()) }
-    }
-
-    /// The events that may have ended a challenge, from `since` on.
-    fn list_challenge_events(
-        &self,
-        _since: OffsetDateTime,
-    ) -> impl Future<Output = Result<Vec<ProcessorEvent>, Failure>> + Send {
-        async { Ok(Vec::new()) }
-    }
 
     /// Captures the money. Idempotency key `charge:{payment_id}`, later ones end in `:r{n}`.
     fn confirm_intent(
@@ -242,17 +206,16 @@ pub trait Gateway: Send + Sync + 'static {
         intent: &IntentId,
         payment_id: PaymentId,
         key_number: u32,
+        card: CardKind,
     ) -> impl Future<Output = Result<Intent, Failure>> + Send;
 
-    /// [`confirm_intent`](Self::confirm_intent) for a saved card, whose holder is not present.
-    fn confirm_saved_card(
+    /// Confirms, captures or reads the intent of a hold.
+    fn call_hold(
         &self,
         intent: &IntentId,
         payment_id: PaymentId,
-        key_number: u32,
-    ) -> impl Future<Output = Result<Intent, Failure>> + Send {
-        self.confirm_intent(intent, payment_id, key_number)
-    }
+        call: HoldCall<'_>,
+    ) -> impl Future<Output = Result<HoldState, Failure>> + Send;
 
     /// After the answer [`IntentState::Canceled`], a late confirm captures nothing.
     fn cancel_intent(
@@ -290,41 +253,22 @@ pub trait Gateway: Send + Sync + 'static {
     fn list_refunds(
         &self,
         intent: &IntentId,
-    ) -> impl Future<Output = Result<Vec<ListedRefund>, Failure>> + Send;
+    ) -> impl Future<Output = Result<RefundList, Failure>> + Send;
 
-    /// The disputes of a charge, without inquiries.
+    /// The disputes of a charge, without inquiries, and the money that each has moved.
     fn list_disputes(
         &self,
         intent: &IntentId,
-    ) -> impl Future<Output = Result<Vec<Dispute>, Failure>> + Send;
-
-    /// [`list_refunds`](Self::list_refunds), with the reasons of those that are pending.
-    fn list_refund_details(
-        &self,
-        intent: &IntentId,
-    ) -> impl Future<Output = Result<RefundList, Failure>> + Send {
-        async move {
-            Ok(RefundList {
-                refunds: self.list_refunds(intent).await?,
-                ..RefundList::default()
-            })
-        }
-    }
-
-    /// [`list_disputes`](Self::list_disputes), with the money that each has moved. By default, that is its whole
-    /// amount.
-    fn list_dispute_details(
-        &self,
-        intent: &IntentId,
-    ) -> impl Future<Output = Result<Vec<DisputeDetails>, Failure>> + Send {
-        async move {
-            let disputes = self.list_disputes(intent).await?;
-            Ok(disputes.into_iter().map(DisputeDetails::from).collect())
-        }
-    }
+    ) -> impl Future<Output = Result<Vec<DisputeDetails>, Failure>> + Send;
 
     /// The events of all refunds and disputes from `since` on. The processor keeps them for 30 days.
     fn list_events(
+        &self,
+        since: OffsetDateTime,
+    ) -> impl Future<Output = Result<Vec<ProcessorEvent>, Failure>> + Send;
+
+    /// The events that may have ended a challenge, from `since` on.
+    fn list_challenge_events(
         &self,
         since: OffsetDateTime,
     ) -> impl Future<Output = Result<Vec<ProcessorEvent>, Failure>> + Send;

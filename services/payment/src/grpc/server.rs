@@ -14,17 +14,17 @@ use tonic::{Request, Response, Status};
 use super::convert;
 use crate::{
     app::App,
-    gateway::{Gateway as _, HoldCall, HoldState, HttpGateway},
+    gateway::{CardProcessor as _, HoldCall, HoldState, HttpProcessor},
 };
 
 #[derive(Debug, Clone)]
 pub struct Server {
     pub(super) app: App,
-    gateway: HttpGateway,
+    gateway: HttpProcessor,
 }
 
 impl Server {
-    pub fn new(app: App, gateway: HttpGateway) -> Self {
+    pub fn new(app: App, gateway: HttpProcessor) -> Self {
         Self { app, gateway }
     }
 

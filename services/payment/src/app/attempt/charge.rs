@@ -12,7 +12,7 @@ use time::Duration;
 use super::{Attempt, AttemptResult, STORED_ERROR, UNAVAILABLE, unavailable, undecided};
 use crate::{
     domain::{ChargeOutcome, Operation, Reason},
-    gateway::{Failure, Gateway, Intent, IntentId, IntentOptions, IntentState, NewIntent},
+    gateway::{CardKind, CardProcessor, Failure, Intent, IntentId, IntentRequest, IntentState},
     store::payments::Record,
 };
 
@@ -30,7 +30,7 @@ const PERIODS: [(Duration, Duration); 3] = [
 /// `Err`: the attempt ends here.
 pub(super) type Step<T> = Result<T, AttemptResult>;
 
-impl<G: Gateway> Attempt<G> {
+impl<G: CardProcessor> Attempt<G> {
     /// Captures the money, or finds out whether it was captured.
     pub(in crate::app) async fn charge(&mut self, record: &Record) -> AttemptResult {
         let state = async {
@@ -68,17 +68,14 @@ impl<G: Gateway> Attempt<G> {
     }
 
     async fn confirm(&mut self, record: &Record, intent: &IntentId) -> Step<IntentState> {
-        let (gateway, id) = (Arc::clone(&self.gateway), record.payment.id);
-        let method = record.payment_method.as_ref();
-        let is_saved_card = method.is_some_and(|it| it.customer().is_some());
+        let gateway = Arc::clone(&self.gateway);
+        let card = match &record.payment_method {
+            Some(method) if method.customer().is_some() => CardKind::Saved,
+            _ => CardKind::OneTime,
+        };
         for key_number in 0..KEYS_MAX {
-            let confirm = around("gateway.confirm", async {
-                if is_saved_card {
-                    gateway.confirm_saved_card(intent, id, key_number).await
-                } else {
-                    gateway.confirm_intent(intent, id, key_number).await
-                }
-            });
+            let confirm = gateway.confirm_intent(intent, record.payment.id, key_number, card);
+            let confirm = around("gateway.confirm", confirm);
             match self.log_intent(Operation::Confirm, confirm).await {
                 Err(failure) if failure.is_stored_error() => {}
                 Err(Failure::Refused { reason, .. }) => {
@@ -179,20 +176,15 @@ impl<G: Gateway> Attempt<G> {
             return found.ok_or_else(|| declined(Reason::from_code("CHARGE_NOT_FOUND")));
         }
         for key_number in 0..KEYS_MAX {
-            let new = NewIntent {
+            let request = IntentRequest {
                 payment_id: record.payment.id,
                 amount: record.payment.amount,
                 payment_method: payment_method.clone(),
                 key_number,
-            };
-            let options = IntentOptions {
                 is_hold: record.hold.is_some(),
                 reference: record.reference.as_deref(),
             };
-            let create = around(
-                "gateway.create",
-                self.gateway.create_intent_with(&new, options),
-            );
+            let create = around("gateway.create", self.gateway.create_intent(&request));
             let created = self.calls.log(Operation::CreateIntent, create, describe);
             match created.await {
                 Ok(intent) => return Ok(self.set_intent(intent.id)),

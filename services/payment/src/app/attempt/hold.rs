@@ -11,11 +11,11 @@ use super::{
 };
 use crate::{
     domain::{ChargeOutcome, HOLD_CANCELED, Hold, HoldStage, Operation, PaymentId, Reason},
-    gateway::{Failure, Gateway, HoldCall, HoldState, IntentId},
+    gateway::{CardProcessor, Failure, HoldCall, HoldState, IntentId},
     store::payments::Record,
 };
 
-impl<G: Gateway> Attempt<G> {
+impl<G: CardProcessor> Attempt<G> {
     pub(in crate::app) async fn hold(&mut self, record: &Record, hold: &Hold) -> AttemptResult {
         self.try_hold(record, hold)
             .await

@@ -8,7 +8,7 @@ use crate::{
         DisputeDetails, NextStep, Operation, Origin, Payment, REFUND_PENDING, Reason, Refund,
         RefundList, RefundState,
     },
-    gateway::{CreatedRefund, Failure, Gateway, IntentId, NewRefund},
+    gateway::{CardProcessor, CreatedRefund, Failure, IntentId, NewRefund},
     store::payments::Record,
 };
 
@@ -16,7 +16,7 @@ use crate::{
 const OPERATOR_KEYS_MAX: i32 = 3;
 const REFUND_ID_REUSED: &str = "REFUND_ID_REUSED";
 
-impl<G: Gateway> Attempt<G> {
+impl<G: CardProcessor> Attempt<G> {
     /// Refunds the money once. `listed` was read just before, and the payment has recorded its other refunds.
     pub(in crate::app) async fn refund(
         &mut self,
@@ -141,19 +141,13 @@ impl<G: Gateway> Attempt<G> {
         intent: &IntentId,
     ) -> Result<(RefundList, Vec<DisputeDetails>), Failure> {
         let refunds = self.list_refunds(intent).await?;
-        let list = around(
-            "gateway.list_disputes",
-            self.gateway.list_dispute_details(intent),
-        );
+        let list = around("gateway.list_disputes", self.gateway.list_disputes(intent));
         let disputes = self.calls.log(Operation::ListDisputes, list, |_| "LISTED");
         Ok((refunds, disputes.await?))
     }
 
     async fn list_refunds(&mut self, intent: &IntentId) -> Result<RefundList, Failure> {
-        let list = around(
-            "gateway.list_refunds",
-            self.gateway.list_refund_details(intent),
-        );
+        let list = around("gateway.list_refunds", self.gateway.list_refunds(intent));
         let listed = self.calls.log(Operation::ListRefunds, list, |_| "LISTED");
         listed.await
     }

@@ -3,13 +3,13 @@
 use tercet_admin::ExternalIds;
 
 use super::{
-    HttpGateway,
+    HttpProcessor,
     answer::{failure, parse, wrong_object},
 };
 use crate::gateway::{errors, events::is_id, port::Failure, wire};
 
 /// The processor's ID of a refund is stored only if the refund failed or Tercet did not request it.
-impl ExternalIds for HttpGateway {
+impl ExternalIds for HttpProcessor {
     type Error = Failure;
 
     /// Returns the ID of the refund's payment, or else of its intent.

@@ -3,7 +3,7 @@
 use reqwest::RequestBuilder;
 
 use super::{
-    HttpGateway,
+    HttpProcessor,
     answer::{failure, parse, parse_error, wrong_object},
     key,
 };
@@ -11,12 +11,12 @@ use crate::{
     domain::PaymentId,
     gateway::{
         notes::note,
-        port::{Failure, Intent, IntentId, IntentOptions, NewIntent},
+        port::{CardKind, Failure, Intent, IntentId, IntentRequest},
         wire,
     },
 };
 
-impl HttpGateway {
+impl HttpProcessor {
     /// Sends a call that returns an intent, which some errors contain, too. An intent that is not
     /// `expected` decides nothing.
     pub(super) async fn send_for_intent(
@@ -51,10 +51,12 @@ impl HttpGateway {
         Err(failure(&answer, error))
     }
 
+    /// `reference` and `installation` are given apart from `intent`, because a key must be repeated with the fields
+    /// of its first use.
     pub(super) async fn create(
         &self,
-        intent: &NewIntent,
-        options: IntentOptions<'_>,
+        intent: &IntentRequest<'_>,
+        reference: Option<&str>,
         installation: Option<&str>,
     ) -> Result<Intent, Failure> {
         let payment_id = intent.payment_id;
@@ -71,9 +73,9 @@ impl HttpGateway {
                 ("payment_method_types[]", Some("card")),
                 ("metadata[payment_id]", Some(&payment_id.to_string())),
                 ("metadata[installation]", installation),
-                ("metadata[reference]", options.reference),
+                ("metadata[reference]", reference),
                 // After a challenge the payment continues without us, also when its saga has given up.
-                ("capture_method", options.is_hold.then_some("manual")),
+                ("capture_method", intent.is_hold.then_some("manual")),
             ]);
         let amount = intent.amount;
         self.send_for_intent("POST /v1/payment_intents", request, |received| {
@@ -88,8 +90,9 @@ impl HttpGateway {
         intent: &IntentId,
         payment_id: PaymentId,
         key_number: u32,
-        is_saved_card: bool,
+        card: CardKind,
     ) -> Result<Intent, Failure> {
+        let is_saved_card = matches!(card, CardKind::Saved);
         let request = self
             .client
             .post(&["payment_intents", &intent.0, "confirm"])?

@@ -3,7 +3,7 @@
 use serde::{Deserialize, de::DeserializeOwned};
 use time::OffsetDateTime;
 
-use super::{HttpGateway, answer::unreadable};
+use super::{HttpProcessor, answer::unreadable};
 use crate::{
     domain::ProcessorEvent,
     gateway::{events::Event, port::Failure},
@@ -14,7 +14,7 @@ const PAGE_MAX: &str = "100";
 /// A million objects: a day's intents, or a month's events.
 const PAGES_MAX: usize = 10_000;
 
-impl HttpGateway {
+impl HttpProcessor {
     pub(super) async fn events(
         &self,
         kinds: &[&str],

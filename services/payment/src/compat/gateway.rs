@@ -1,0 +1,22 @@
+//! The released names of `gateway`.
+
+mod adapter;
+mod http;
+mod port;
+
+pub use self::{
+    http::HttpGateway,
+    port::{Gateway, IntentOptions, NewIntent},
+};
+pub use crate::gateway::UnknownCause as Silence;
+use crate::gateway::{CreatedRefund, with_notes};
+
+/// Renamed to [`CreatedRefund`].
+#[deprecated(since = "0.1.1", note = "renamed to `CreatedRefund`")]
+pub type Refunded = CreatedRefund;
+
+/// Awaits a call of the gateway. Also returns the processor's ID of its last request, if that was answered.
+pub async fn with_request_id<T>(call: impl Future<Output = T>) -> (T, Option<String>) {
+    let (answer, notes) = with_notes(call).await;
+    (answer, notes.request_id)
+}

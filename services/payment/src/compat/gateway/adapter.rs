@@ -1,0 +1,103 @@
+//! Lets the worker call any implementation of the released port.
+
+use std::ops::Range;
+
+use time::OffsetDateTime;
+
+use super::port::{Gateway, IntentOptions, NewIntent};
+use crate::{
+    domain::{DisputeDetails, PaymentId, ProcessorEvent, RefundList},
+    gateway::{
+        CardKind, CardProcessor, CreatedRefund, Failure, HoldCall, HoldState, Intent, IntentId,
+        IntentRequest, Intervals, NewRefund,
+    },
+};
+
+impl<G: Gateway> CardProcessor for G {
+    fn intervals(&self) -> Intervals {
+        Gateway::intervals(self)
+    }
+
+    async fn create_intent(&self, intent: &IntentRequest<'_>) -> Result<Intent, Failure> {
+        let new = NewIntent {
+            payment_id: intent.payment_id,
+            amount: intent.amount,
+            payment_method: intent.payment_method.clone(),
+            key_number: intent.key_number,
+        };
+        let options = IntentOptions {
+            is_hold: intent.is_hold,
+            reference: intent.reference,
+        };
+        Gateway::create_intent_with(self, &new, options).await
+    }
+
+    async fn confirm_intent(
+        &self,
+        intent: &IntentId,
+        payment_id: PaymentId,
+        key_number: u32,
+        card: CardKind,
+    ) -> Result<Intent, Failure> {
+        match card {
+            CardKind::OneTime => {
+                Gateway::confirm_intent(self, intent, payment_id, key_number).await
+            }
+            CardKind::Saved => {
+                Gateway::confirm_saved_card(self, intent, payment_id, key_number).await
+            }
+        }
+    }
+
+    async fn list_refunds(&self, intent: &IntentId) -> Result<RefundList, Failure> {
+        Gateway::list_refund_details(self, intent).await
+    }
+
+    async fn list_disputes(&self, intent: &IntentId) -> Result<Vec<DisputeDetails>, Failure> {
+        Gateway::list_dispute_details(self, intent).await
+    }
+
+    async fn call_hold(
+        &self,
+        intent: &IntentId,
+        payment_id: PaymentId,
+        call: HoldCall<'_>,
+    ) -> Result<HoldState, Failure> {
+        Gateway::call_hold(self, intent, payment_id, call).await
+    }
+
+    async fn cancel_intent(&self, intent: &IntentId) -> Result<Intent, Failure> {
+        Gateway::cancel_intent(self, intent).await
+    }
+
+    async fn retrieve_intent(&self, intent: &IntentId) -> Result<Intent, Failure> {
+        Gateway::retrieve_intent(self, intent).await
+    }
+
+    async fn find_intents(
+        &self,
+        payment_id: PaymentId,
+        created: Range<OffsetDateTime>,
+    ) -> Result<Vec<Intent>, Failure> {
+        Gateway::find_intents(self, payment_id, created).await
+    }
+
+    async fn find_payment(&self, intent: &IntentId) -> Result<Option<PaymentId>, Failure> {
+        Gateway::find_payment(self, intent).await
+    }
+
+    async fn create_refund(&self, refund: &NewRefund) -> Result<CreatedRefund, Failure> {
+        Gateway::create_refund(self, refund).await
+    }
+
+    async fn list_events(&self, since: OffsetDateTime) -> Result<Vec<ProcessorEvent>, Failure> {
+        Gateway::list_events(self, since).await
+    }
+
+    async fn list_challenge_events(
+        &self,
+        since: OffsetDateTime,
+    ) -> Result<Vec<ProcessorEvent>, Failure> {
+        Gateway::list_challenge_events(self, since).await
+    }
+}
