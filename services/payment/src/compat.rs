@@ -7,6 +7,7 @@
     reason = "former variants; they still work as patterns"
 )]
 
+mod charge_payment;
 pub(crate) mod gateway;
 
 use std::time::Duration;
@@ -21,6 +22,7 @@ use crate::{
 };
 
 pub(crate) mod root {
+    pub use super::charge_payment::ChargePayment;
     pub use crate::PartialRefundState as PartState;
     use crate::{PartialRefund, QueueReceiver, QueueSender, worker_queue};
 

@@ -8,53 +8,47 @@ use tercet_telemetry::propagation::current_headers;
 
 use super::{Ack, App, Error, state::Inner, transition::command_ref};
 use crate::{
-    domain::{Money, OrderId, PaymentId, PaymentMethod, Terms},
+    domain::{HoldTerms, Money, OrderId, PaymentId, PaymentMethod},
     store::payments::{self, NewPayment},
 };
 
-/// The command.
+/// The command to charge a card, or to hold an amount on it.
 #[derive(Debug, Clone)]
-pub struct ChargePayment {
-    pub command: CommandKey,
-    /// Chosen by the saga.
-    pub payment_id: PaymentId,
-    pub order_id: OrderId,
-    pub amount: Money,
-    pub payment_method: PaymentMethod,
+pub(crate) struct OpenPayment {
+    pub(crate) command: CommandKey,
+    /// Chosen by the saga, so that its undo can name the payment before this command has arrived.
+    pub(crate) payment_id: PaymentId,
+    pub(crate) order_id: OrderId,
+    pub(crate) amount: Money,
+    pub(crate) payment_method: PaymentMethod,
+    /// The shop's number of the order.
+    pub(crate) reference: Option<String>,
+    /// Without it, the amount is captured immediately.
+    pub(crate) hold: Option<HoldTerms>,
 }
 
 impl App {
-    pub async fn charge_payment(&self, request: ChargePayment) -> Result<Ack, Error> {
-        self.open_payment(request, Terms::default()).await
-    }
-
     #[tracing::instrument(name = "charge_payment", skip_all, fields(
         tercet.saga.id = %request.command.saga_id,
         tercet.command.id = request.command.command_id,
         tercet.order.id = %request.order_id,
     ))]
-    pub(crate) async fn open_payment(
-        &self,
-        request: ChargePayment,
-        terms: Terms,
-    ) -> Result<Ack, Error> {
-        self.charges
-            .submit(request.command.clone(), (request, terms))
-            .await
+    pub(crate) async fn open_payment(&self, request: OpenPayment) -> Result<Ack, Error> {
+        self.charges.submit(request.command.clone(), request).await
     }
 }
 
 pub(super) struct Charge(pub(super) Arc<Inner>);
 
 impl Handler for Charge {
-    type Command = (ChargePayment, Terms);
+    type Command = OpenPayment;
     type Error = Error;
     const CRASH_POINT: &str = "payment.charge";
 
     async fn execute_all(
         &self,
         tx: &mut Transaction,
-        calls: &[AdmittedCommand<'_, (ChargePayment, Terms)>],
+        calls: &[AdmittedCommand<'_, OpenPayment>],
     ) -> Result<Vec<Outcome>, Error> {
         let new: Vec<NewPayment> = calls.iter().map(new_payment).collect();
         let mut leased = payments::insert_all(tx.conn(), &new, &self.0.lease).await?;
@@ -68,20 +62,21 @@ impl Handler for Charge {
     async fn resume(
         &self,
         tx: &mut Transaction,
-        call: &AdmittedCommand<'_, (ChargePayment, Terms)>,
+        call: &AdmittedCommand<'_, OpenPayment>,
     ) -> Result<(), Error> {
-        self.0.retry_now(tx, call.command.0.payment_id).await
+        self.0.retry_now(tx, call.command.payment_id).await
     }
 }
 
-fn new_payment(call: &AdmittedCommand<'_, (ChargePayment, Terms)>) -> NewPayment {
-    let (request, terms) = call.command;
+fn new_payment(call: &AdmittedCommand<'_, OpenPayment>) -> NewPayment {
+    let request = call.command;
     NewPayment {
         id: request.payment_id,
         order_id: request.order_id,
         amount: request.amount,
         payment_method: request.payment_method.clone(),
-        terms: terms.clone(),
+        reference: request.reference.clone(),
+        hold: request.hold.clone(),
         charge: command_ref(call.key),
         trace_context: call.span.in_scope(current_headers),
     }

@@ -46,7 +46,7 @@ use self::{
 use crate::{domain::Origin, store::payments::Lease};
 
 pub use advance_payment::Worker;
-pub use charge_payment::ChargePayment;
+pub(crate) use charge_payment::OpenPayment;
 pub use error::Error;
 pub use get_payment::PaymentDetails;
 pub(crate) use get_processor_details::ProcessorDetails;

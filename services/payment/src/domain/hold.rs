@@ -11,13 +11,13 @@ use crate::domain::{
 /// The intent was cancelled at the processor, for example because the hold expired.
 pub(crate) const HOLD_CANCELED: &str = "HOLD_CANCELED";
 
-/// What a command says about a payment beside its amount and its card.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Terms {
-    pub reference: Option<String>,
-    /// Set if and only if it is a hold.
-    pub challenge_ttl: Option<Duration>,
-    pub return_url: Option<String>,
+/// How a hold treats a bank that asks the customer to authenticate.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct HoldTerms {
+    /// How long the customer has for the challenge.
+    pub(crate) challenge_ttl: Duration,
+    /// Where the bank sends the customer's browser afterwards.
+    pub(crate) return_url: Option<String>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -22,7 +22,7 @@ pub use check::{Differences, Listed, Recorded, RepaymentRejected};
 pub use command::CommandRef;
 pub use dispute::{Dispute, DisputeDetails};
 pub use event::{EventKind, PaymentEvent, ReplyTo};
-pub(crate) use hold::{Capture, HOLD_CANCELED, Hold, Terms};
+pub(crate) use hold::{Capture, HOLD_CANCELED, Hold, HoldTerms};
 pub use ids::{EventId, OrderId, PaymentId, RefundId};
 pub use money::{Money, NotPositive};
 pub use operator_action::OperatorAction;

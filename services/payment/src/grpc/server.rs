@@ -43,8 +43,8 @@ impl PaymentService for Server {
         &self,
         request: Request<pb::ChargePaymentRequest>,
     ) -> Result<Response<pb::ChargePaymentResponse>, Status> {
-        let (command, terms) = convert::charge_payment(&request)?;
-        let ack = self.app.open_payment(command, terms).await?;
+        let command = convert::charge_payment(&request)?;
+        let ack = self.app.open_payment(command).await?;
         let ack = Some(command_ack(ack));
         Ok(Response::new(message!(pb::ChargePaymentResponse { ack })))
     }
@@ -53,8 +53,8 @@ impl PaymentService for Server {
         &self,
         request: Request<pb::HoldPaymentRequest>,
     ) -> Result<Response<pb::HoldPaymentResponse>, Status> {
-        let (command, terms) = convert::hold_payment(&request)?;
-        let ack = Some(command_ack(self.app.open_payment(command, terms).await?));
+        let command = convert::hold_payment(&request)?;
+        let ack = Some(command_ack(self.app.open_payment(command).await?));
         Ok(Response::new(message!(pb::HoldPaymentResponse { ack })))
     }
 

@@ -18,7 +18,7 @@ pub use self::{
 };
 pub(crate) use crate::domain::Work;
 use crate::{
-    domain::{CommandRef, Money, OrderId, Payment, PaymentId, PaymentMethod, Status, Terms},
+    domain::{CommandRef, HoldTerms, Money, OrderId, Payment, PaymentId, PaymentMethod, Status},
     store::{StoreError, column},
 };
 
@@ -29,7 +29,8 @@ pub struct NewPayment {
     pub order_id: OrderId,
     pub amount: Money,
     pub payment_method: PaymentMethod,
-    pub terms: Terms,
+    pub reference: Option<String>,
+    pub hold: Option<HoldTerms>,
     pub charge: CommandRef,
     pub trace_context: BTreeMap<String, String>,
 }
@@ -71,9 +72,9 @@ pub async fn insert_all(
     .bind(column(new, |it| Json(&it.trace_context)))
     .bind(&lease.owner)
     .bind(lease.length.as_secs_f64())
-    .bind(column(new, |it| it.terms.reference.as_deref()))
-    .bind(column(new, |it| it.terms.return_url.as_deref()))
-    .bind(column(new, |it| it.terms.challenge_ttl.map(|it| it.as_secs_f64())))
+    .bind(column(new, |it| it.reference.as_deref()))
+    .bind(column(new, |it| it.hold.as_ref()?.return_url.as_deref()))
+    .bind(column(new, |it| it.hold.as_ref().map(|hold| hold.challenge_ttl.as_secs_f64())))
     .fetch_all(conn)
     .await
     // Exact for one payment; several are inserted one by one after an error.

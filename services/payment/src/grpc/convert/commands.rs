@@ -15,44 +15,36 @@ use tonic::{Request, Status as GrpcStatus};
 
 use super::fields::money;
 use crate::{
-    app::{ChargePayment, RefundPayment},
-    domain::{OrderId, PaymentId, PaymentMethod, Terms},
+    app::{OpenPayment, RefundPayment},
+    domain::{HoldTerms, OrderId, PaymentId, PaymentMethod},
 };
 
-pub fn charge_payment(
-    call: &Request<pb::ChargePaymentRequest>,
-) -> Result<(ChargePayment, Terms), GrpcStatus> {
-    new_payment(
-        call,
-        call.get_ref(),
-        Terms::default(),
-        FieldViolations::default(),
-    )
+pub fn charge_payment(call: &Request<pb::ChargePaymentRequest>) -> Result<OpenPayment, GrpcStatus> {
+    open_payment(call, call.get_ref(), None, FieldViolations::default())
 }
 
-pub fn hold_payment(
-    call: &Request<pb::HoldPaymentRequest>,
-) -> Result<(ChargePayment, Terms), GrpcStatus> {
-    let (request, mut violations) = (call.get_ref().clone(), FieldViolations::default());
-    let ttl = request
+pub fn hold_payment(call: &Request<pb::HoldPaymentRequest>) -> Result<OpenPayment, GrpcStatus> {
+    let request = call.get_ref().clone();
+    let mut violations = FieldViolations::default();
+    let ttl_seconds = request
         .challenge_ttl
-        .and_then(|it| u64::try_from(it.seconds).ok());
-    let ttl = ttl.filter(|it| (1..=86_400).contains(it));
+        .and_then(|ttl| u64::try_from(ttl.seconds).ok())
+        .filter(|seconds| (1..=86_400).contains(seconds));
     violations.check(
-        ttl.is_some(),
+        ttl_seconds.is_some(),
         "challenge_ttl",
         "must be from a second to a day",
     );
-    let return_url = Some(request.return_url).filter(|it| !it.is_empty());
+    let return_url = Some(request.return_url).filter(|url| !url.is_empty());
     violations.take(
         "return_url",
         return_url.as_deref().map_or(Ok(()), card::check_return_url),
     );
-    let terms = Terms {
-        reference: None,
-        challenge_ttl: ttl.map(Duration::from_secs),
+    // Without a valid TTL there is a violation, so the hold cannot become a charge.
+    let hold = ttl_seconds.map(|seconds| HoldTerms {
+        challenge_ttl: Duration::from_secs(seconds),
         return_url,
-    };
+    });
     let charge = message!(pb::ChargePaymentRequest {
         context: request.context,
         payment_id: request.payment_id,
@@ -62,25 +54,26 @@ pub fn hold_payment(
         payment_method: request.payment_method,
         reference: request.reference
     });
-    new_payment(call, &charge, terms, violations)
+    open_payment(call, &charge, hold, violations)
 }
 
 pub fn capture_payment(
     call: &Request<pb::CapturePaymentRequest>,
 ) -> Result<(CommandKey, PaymentId), GrpcStatus> {
-    let (request, mut violations) = (call.get_ref(), FieldViolations::default());
+    let request = call.get_ref();
+    let mut violations = FieldViolations::default();
     let context = request.context.as_ref();
     let command = command_key(call, context, Direction::Forward, &mut violations);
     let id = violations.take("payment_id", PaymentId::parse(&request.payment_id));
     complete(command.zip(id), violations)
 }
 
-fn new_payment<T>(
+fn open_payment<T>(
     call: &Request<T>,
     request: &pb::ChargePaymentRequest,
-    mut terms: Terms,
+    hold: Option<HoldTerms>,
     mut violations: FieldViolations,
-) -> Result<(ChargePayment, Terms), GrpcStatus> {
+) -> Result<OpenPayment, GrpcStatus> {
     let context = request.context.as_ref();
     let command = command_key(call, context, Direction::Forward, &mut violations);
     let id = violations.take("payment_id", PaymentId::parse(&request.payment_id));
@@ -93,18 +86,19 @@ fn new_payment<T>(
             PaymentMethod::parse(&request.payment_method),
         )
     });
+    violations.take("reference", card::check_reference(&request.reference));
     let parsed = (|| {
-        Some(ChargePayment {
+        Some(OpenPayment {
             command: command?,
             payment_id: id?,
             order_id: order_id?,
             amount: amount?,
             payment_method: method?,
+            reference: Some(request.reference.clone()).filter(|text| !text.is_empty()),
+            hold,
         })
     })();
-    violations.take("reference", card::check_reference(&request.reference));
-    terms.reference = Some(request.reference.clone()).filter(|it| !it.is_empty());
-    complete(parsed.map(|it| (it, terms)), violations)
+    complete(parsed, violations)
 }
 
 pub fn refund_payment(
@@ -120,13 +114,13 @@ pub fn refund_payment(
 }
 
 pub fn refund_return(call: &Request<pb::RefundReturnRequest>) -> Result<RefundPayment, GrpcStatus> {
-    let it = call.get_ref().clone();
+    let returned = call.get_ref().clone();
     let request = message!(pb::RefundPaymentRequest {
-        context: it.context,
-        payment_id: it.payment_id,
-        order_id: it.order_id,
-        amount_minor: it.amount_minor,
-        currency: it.currency
+        context: returned.context,
+        payment_id: returned.payment_id,
+        order_id: returned.order_id,
+        amount_minor: returned.amount_minor,
+        currency: returned.currency
     });
     refund_command(call, &request, Direction::Forward)
 }
@@ -136,7 +130,8 @@ fn refund_command<T>(
     request: &pb::RefundPaymentRequest,
     direction: Direction,
 ) -> Result<RefundPayment, GrpcStatus> {
-    let (context, mut violations) = (request.context.as_ref(), FieldViolations::default());
+    let context = request.context.as_ref();
+    let mut violations = FieldViolations::default();
     let command = command_key(call, context, direction, &mut violations);
     let id = violations.take("payment_id", PaymentId::parse(&request.payment_id));
     let order_id = violations.take("order_id", OrderId::parse(&request.order_id));
