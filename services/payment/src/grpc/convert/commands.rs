@@ -3,9 +3,11 @@
 use std::time::Duration;
 
 use tercet_contracts::{
-    current::payment::v1 as pb,
+    current::{
+        payment::v1 as pb,
+        saga::v1::{CommandContext, Direction},
+    },
     message,
-    saga::v1::{CommandContext, Direction},
 };
 use tercet_grpc_status::FieldViolations;
 use tercet_money::card;
