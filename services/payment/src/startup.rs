@@ -157,7 +157,8 @@ pub(crate) fn webhook_credentials(
 }
 
 pub(crate) fn gateway(settings: &Settings) -> Result<HttpProcessor, Invalid> {
-    let (url, key) = (&settings.gateway_url, &settings.gateway_key);
+    let url = &settings.gateway_url;
+    let key = &settings.gateway_key;
     HttpProcessor::new(url, key, settings.gateway_timeout(), &Variables::from_env())
 }
 

@@ -86,7 +86,8 @@ async fn receive(
     let signature = signature
         .and_then(|it| it.to_str().ok())
         .unwrap_or_default();
-    let (secrets, now) = (secrets.get(), SystemClock.now());
+    let secrets = secrets.get();
+    let now = SystemClock.now();
     let event = read_webhook(signature, &body, secrets.expose_secret(), now).map_err(|error| {
         let result = match error {
             InvalidWebhook::Signature => "invalid_signature",

@@ -157,7 +157,7 @@ impl<G: CardProcessor> Worker<G> {
         let has_others = listed
             .refunds
             .iter()
-            .any(|it| it.refund_id != Some(refund.id));
+            .any(|other| other.refund_id != Some(refund.id));
         let is_live = matches!(
             refund.next_step(&listed.refunds),
             NextStep::Finish | NextStep::Poll
@@ -185,7 +185,9 @@ impl<G: CardProcessor> Worker<G> {
         if !is_undo || payment.gateway_intent_id.is_some() {
             return Ok(false);
         }
-        let (app, id, attempt) = (self.app.clone(), payment.id, claim.attempts);
+        let app = self.app.clone();
+        let id = payment.id;
+        let attempt = claim.attempts;
         owned(async move {
             let mut conn = app.inner.pool.acquire().await?;
             Ok(gateway_attempts::all_ended_at_create(&mut conn, id, attempt).await?)
@@ -196,7 +198,8 @@ impl<G: CardProcessor> Worker<G> {
     /// The refund to request; `None` if this worker has lost its claim. Checked before the call, not
     /// only when its result is saved: what was refunded already must not be requested again.
     async fn find_open_refund(&self, claim: &Record) -> Result<Option<Refund>, Error> {
-        let (id, attempts) = (claim.payment.id, claim.attempts);
+        let id = claim.payment.id;
+        let attempts = claim.attempts;
         let app = self.app.clone();
         owned(async move {
             let mut conn = app.inner.pool.acquire().await?;
@@ -240,7 +243,8 @@ impl<G: CardProcessor> Worker<G> {
     }
 
     async fn renew_lease(&self, record: &Record) {
-        let (id, attempts) = (record.payment.id, record.attempts);
+        let id = record.payment.id;
+        let attempts = record.attempts;
         let app = self.app.clone();
         // Owned, because the caller drops this future when the attempt finishes first, and a running
         // statement must not be cancelled.

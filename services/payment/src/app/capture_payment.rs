@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use tercet_participant::{Call, CommandKey, Handler, Outcome, Transaction};
+use tercet_participant::{AdmittedCommand, CommandKey, Handler, Outcome, Transaction};
 use tercet_telemetry::propagation::current_headers;
 
 use super::{
@@ -42,11 +42,12 @@ impl Handler for CaptureHold {
     async fn execute_all(
         &self,
         tx: &mut Transaction,
-        calls: &[Call<'_, PaymentId>],
+        calls: &[AdmittedCommand<'_, PaymentId>],
     ) -> Result<Vec<Outcome>, Error> {
         let ids: Vec<PaymentId> = calls.iter().map(|it| *it.command).collect();
         let mut locked = payments::lock_all(tx.conn(), &ids, &[]).await?;
-        let (mut captures, mut transitions) = (Vec::new(), Vec::new());
+        let mut captures = Vec::new();
+        let mut transitions = Vec::new();
         for call in calls {
             captures.push((*call.command, command_ref(call.key)));
             transitions.push(capture(call, locked.remove(call.command))?);
@@ -59,13 +60,17 @@ impl Handler for CaptureHold {
         Ok(vec![Outcome::Later; calls.len()])
     }
 
-    async fn resume(&self, tx: &mut Transaction, call: &Call<'_, PaymentId>) -> Result<(), Error> {
+    async fn resume(
+        &self,
+        tx: &mut Transaction,
+        call: &AdmittedCommand<'_, PaymentId>,
+    ) -> Result<(), Error> {
         self.0.retry_now(tx, *call.command).await
     }
 }
 
 fn capture<'a>(
-    call: &Call<'a, PaymentId>,
+    call: &AdmittedCommand<'a, PaymentId>,
     record: Option<Record>,
 ) -> Result<Transition<'a>, Error> {
     let is_own = |it: &Record| it.charge.as_ref().map(|it| it.saga_id) == Some(call.key.saga_id);
@@ -79,7 +84,8 @@ fn capture<'a>(
     let hold = record.hold.as_mut().ok_or(not_held)?;
     let (decision, work) = match record.payment.request_capture(hold.stage) {
         Capture::Begin => {
-            let (payment, events) = (record.payment.clone(), Vec::new());
+            let payment = record.payment.clone();
+            let events = Vec::new();
             (PaymentDecision { payment, events }, Work::Continue)
         }
         Capture::Done(decision) => (*decision, Work::Done),

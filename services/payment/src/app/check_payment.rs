@@ -60,7 +60,8 @@ impl<G: CardProcessor> Worker<G> {
             }
             fits
         });
-        let (app, before) = (self.app.clone(), before.clone());
+        let app = self.app.clone();
+        let before = before.clone();
         let saving = async move {
             let mut tx = app.inner.participant.begin(1).await?;
             let saved = app
@@ -202,7 +203,8 @@ fn log_differences(found: &Differences) {
                 tracing::warn!(tercet.payment.id = %id, "refunded outside Tercet");
             }
             EventKind::DisputeChanged(dispute) => {
-                let (state, dispute) = (dispute.state.as_str(), &dispute.id);
+                let state = dispute.state.as_str();
+                let dispute = &dispute.id;
                 tracing::warn!(tercet.payment.id = %id, dispute, state, "dispute changed");
             }
             _ => {}

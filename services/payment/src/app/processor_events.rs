@@ -48,7 +48,8 @@ impl App {
         }
         let app = self.clone();
         owned(async move {
-            let (mut conn, events) = (app.inner.pool.acquire().await?, [event]);
+            let mut conn = app.inner.pool.acquire().await?;
+            let events = [event];
             let insert = processor_events::insert_all(&mut conn, &events);
             let is_new = durable("processor_event.receive", insert).await? > 0;
             if is_new {
@@ -71,7 +72,8 @@ impl<G: CardProcessor> Worker<G> {
 
     async fn keep_polling(&self, options: EventOptions) {
         let soon = POLL_SOON.min(options.poll_every);
-        let (mut pause, mut polled_at) = (soon, Instant::now());
+        let mut pause = soon;
+        let mut polled_at = Instant::now();
         PAYMENT_PROCESSOR_EVENTS_LAG.record(0.0, &[]);
         loop {
             sleep(pause).await;
@@ -109,7 +111,8 @@ impl<G: CardProcessor> Worker<G> {
 
     /// Stores the events that the processor lists since the last poll of any instance.
     pub async fn poll_events(&self) -> Result<(), String> {
-        let (reader, app) = (self.app.clone(), self.app.clone());
+        let reader = self.app.clone();
+        let app = self.app.clone();
         let poll = async {
             let cursor = owned(async move {
                 let mut conn = reader.inner.pool.acquire().await?;
@@ -168,7 +171,8 @@ impl<G: CardProcessor> Worker<G> {
     async fn handle_event(&self, event: Claimed) {
         let handled = async {
             let is_done = self.check_event(&event).await?;
-            let (app, id) = (self.app.clone(), event.id.clone());
+            let app = self.app.clone();
+            let id = event.id.clone();
             let finished = owned(async move {
                 let mut conn = app.inner.pool.acquire().await?;
                 let finish = processor_events::finish(&mut conn, &id, is_done);

@@ -76,13 +76,17 @@ impl Results {
         jobs: &[Job<FinishedAttempt>],
     ) -> Result<Vec<Option<Record>>, Error> {
         let claims: Vec<&Record> = jobs.iter().map(|job| &job.item.claim).collect();
-        let ids: Vec<PaymentId> = claims.iter().map(|it| it.payment.id).collect();
+        let ids: Vec<PaymentId> = claims.iter().map(|claim| claim.payment.id).collect();
         // This also locks the guards of the charges' undos, which have the same sagas and steps. The guard of
         // a cancel may be locked after the payment. Only a batch with a repeated cancel can wait for a payment
         // while it has such a guard, and a batch does not wait for long.
-        let charges = claims
-            .iter()
-            .flat_map(|it| [it.charge.as_ref(), it.capture(), it.returning.as_ref()]);
+        let charges = claims.iter().flat_map(|claim| {
+            [
+                claim.charge.as_ref(),
+                claim.capture(),
+                claim.returning.as_ref(),
+            ]
+        });
         let charges: Vec<&CommandRef> = charges.flatten().collect();
         let mut locked = payments::lock_all(tx.conn(), &ids, &charges).await?;
         let mut transitions = Vec::with_capacity(jobs.len());
@@ -95,7 +99,10 @@ impl Results {
         let leased = self.0.save(tx, &transitions).await?;
         let calls: Vec<LoggedCall<'_>> = jobs.iter().flat_map(calls).collect();
         gateway_attempts::record(tx.last_statement(), &calls);
-        let mut leased: HashMap<_, _> = leased.into_iter().map(|it| (it.payment.id, it)).collect();
+        let mut leased: HashMap<_, _> = leased
+            .into_iter()
+            .map(|record| (record.payment.id, record))
+            .collect();
         Ok(ids.iter().map(|id| leased.remove(id)).collect())
     }
 }
@@ -105,7 +112,8 @@ fn transition(
     now: Record,
     job: &Job<FinishedAttempt>,
 ) -> Option<(Transition<'_>, RefundChange<'_>)> {
-    let (attempt, claim) = (&job.item, job.item.claim.snapshot());
+    let attempt = &job.item;
+    let claim = job.item.claim.snapshot();
     let verdict = decide(now.snapshot(), claim, &attempt.result, attempt.retry_max)?;
     let mut decision = verdict.decision;
     if let Some(intent_id) = &job.item.intent_id {

@@ -42,7 +42,9 @@ impl App {
         tx: &mut Transaction,
         request: &RefundPart,
     ) -> Result<PartialRefund, Error> {
-        let (id, payment_id, amount) = (request.id, request.payment_id, request.amount);
+        let id = request.id;
+        let payment_id = request.payment_id;
+        let amount = request.amount;
         // Before the refund is read, so that a concurrent duplicate either is visible or waits.
         let record = lock_payment(tx.conn(), payment_id).await?;
         let checked = refunds::find_checked(tx.conn(), payment_id, id).await?;

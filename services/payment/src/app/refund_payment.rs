@@ -7,7 +7,7 @@
 
 use std::sync::Arc;
 
-use tercet_participant::{Call, CommandKey, Direction, Handler, Outcome, Transaction};
+use tercet_participant::{AdmittedCommand, CommandKey, Direction, Handler, Outcome, Transaction};
 use tercet_telemetry::propagation::current_headers;
 
 use super::{
@@ -68,13 +68,14 @@ impl Handler for Refund {
     async fn execute_all(
         &self,
         tx: &mut Transaction,
-        calls: &[Call<'_, RefundPayment>],
+        calls: &[AdmittedCommand<'_, RefundPayment>],
     ) -> Result<Vec<Outcome>, Error> {
-        let charged = calls.iter().filter(|it| !it.nothing_to_undo);
-        let charged: Vec<PaymentId> = charged.map(|it| it.command.payment_id).collect();
+        let charged = calls.iter().filter(|call| !call.nothing_to_undo);
+        let charged: Vec<PaymentId> = charged.map(|call| call.command.payment_id).collect();
         let mut locked = payments::lock_all(tx.conn(), &charged, &[]).await?;
 
-        let (mut outcomes, mut transitions) = (Vec::with_capacity(calls.len()), Vec::new());
+        let mut outcomes = Vec::with_capacity(calls.len());
+        let mut transitions = Vec::new();
         for call in calls {
             outcomes.push(if call.nothing_to_undo {
                 insert_tombstone(tx, call.command).await?
@@ -86,8 +87,11 @@ impl Handler for Refund {
                 Outcome::Later
             });
         }
-        let to_refund = transitions.iter().filter(|it| it.work == Work::Continue);
-        let new = to_refund.map(|it| NewRefund::of_remainder(&it.decision.payment, self.origin));
+        let to_refund = transitions
+            .iter()
+            .filter(|transition| transition.work == Work::Continue);
+        let new = to_refund
+            .map(|transition| NewRefund::of_remainder(&transition.decision.payment, self.origin));
         let new: Vec<_> = new.collect();
         refunds::insert_all(tx.conn(), &new).await?;
         for record in self.inner.save(tx, &transitions).await? {
@@ -99,7 +103,7 @@ impl Handler for Refund {
     async fn resume(
         &self,
         tx: &mut Transaction,
-        call: &Call<'_, RefundPayment>,
+        call: &AdmittedCommand<'_, RefundPayment>,
     ) -> Result<(), Error> {
         self.inner.retry_now(tx, call.command.payment_id).await
     }
@@ -111,7 +115,7 @@ impl Refund {
     async fn undo<'a>(
         &self,
         tx: &mut Transaction,
-        call: &Call<'a, RefundPayment>,
+        call: &AdmittedCommand<'a, RefundPayment>,
         record: Record,
     ) -> Result<Option<Transition<'a>>, Error> {
         let command = command_ref(call.key);
@@ -163,7 +167,8 @@ impl Refund {
 
 /// The undo arrived before its charge. From now on, the guard rejects that charge.
 async fn insert_tombstone(tx: &mut Transaction, request: &RefundPayment) -> Result<Outcome, Error> {
-    let (payment_id, order_id) = (request.payment_id, request.order_id);
+    let payment_id = request.payment_id;
+    let order_id = request.order_id;
     payments::insert_tombstone(tx.conn(), payment_id, order_id, request.amount).await?;
     let event = PaymentEvent {
         payment_id,

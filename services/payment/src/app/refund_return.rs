@@ -55,9 +55,11 @@ impl Handler for RefundReturn {
         tx: &mut Transaction,
         call: &AdmittedCommand<'_, RefundPayment>,
     ) -> Result<(), Error> {
-        let (id, share) = (call.command.payment_id, call.command.amount);
+        let id = call.command.payment_id;
+        let share = call.command.amount;
         let record = lock_payment(tx.conn(), id).await?;
-        let (payment, refund_id) = (&record.payment, RefundId::from(call.key.saga_id));
+        let payment = &record.payment;
+        let refund_id = RefundId::from(call.key.saga_id);
         if payment.order_id != call.command.order_id {
             return Err(Error::PaymentNotFound(id));
         }

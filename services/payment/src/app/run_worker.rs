@@ -69,7 +69,8 @@ impl<G: CardProcessor> Worker<G> {
 
     /// Runs until `shutdown`, then finishes the payments in progress.
     pub async fn run(self, mut queue: QueueReceiver, shutdown: CancellationToken) {
-        let (mut tasks, mut backlog) = (Tasks::default(), Backlog::default());
+        let mut tasks = Tasks::default();
+        let mut backlog = Backlog::default();
         let mut poll = interval(POLL);
         poll.set_missed_tick_behavior(MissedTickBehavior::Delay);
         let mut measure = interval(MEASURE);
@@ -121,7 +122,8 @@ impl<G: CardProcessor> Worker<G> {
     }
 
     fn spawn(&self, tasks: &mut Tasks, record: Record) {
-        let (worker, place) = (self.clone(), tasks.places.take(Phase::of(&record)));
+        let worker = self.clone();
+        let place = tasks.places.take(Phase::of(&record));
         tasks.running.spawn(async move {
             let has_result = worker.advance(record).await;
             drop(place);
@@ -136,7 +138,8 @@ impl<G: CardProcessor> Worker<G> {
         } else {
             &[Some(Phase::Refund), Some(Phase::Charge)]
         };
-        let (limit, mut found) = (tasks.room().min(CLAIM_MAX), 0);
+        let limit = tasks.room().min(CLAIM_MAX);
+        let mut found = 0;
         for &phase in phases {
             let free = phase.and_then(|phase| tasks.places.free(phase, intervals));
             // Half is left for charges, if refunds alone could take all.
@@ -171,7 +174,8 @@ impl<G: CardProcessor> Worker<G> {
     async fn change_claims(&self, change: ClaimChange) -> Result<Vec<Record>, Error> {
         let app = self.app.clone();
         owned(async move {
-            let (mut conn, lease) = (app.inner.pool.acquire().await?, &app.inner.lease);
+            let mut conn = app.inner.pool.acquire().await?;
+            let lease = &app.inner.lease;
             let statement = async {
                 match change {
                     ClaimChange::TakeDue { phase, limit } => {

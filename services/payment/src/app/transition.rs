@@ -56,14 +56,18 @@ impl Inner {
             return Ok(Vec::new());
         }
         let after = payments::update_all(tx.conn(), &changes, &self.lease).await?;
-        let leased = changes.iter().zip(after).filter(|(it, _)| keeps_lease(it));
+        let leased = changes
+            .iter()
+            .zip(after)
+            .filter(|(change, _)| keeps_lease(change));
         Ok(leased.map(|(_, record)| record).collect())
     }
 }
 
 impl Transition<'_> {
     fn add_events(&self, tx: &mut Transaction) -> Result<(), Error> {
-        let (payment, charge) = (&self.before.payment, self.before.charge.as_ref());
+        let payment = &self.before.payment;
+        let charge = self.before.charge.as_ref();
         if let Some(stage) = self.hold {
             let hold = open_command(charge, payment.id, Direction::Forward)?;
             if stage == HoldStage::Challenged {
@@ -131,7 +135,7 @@ fn add_event(
     undo: Option<&CommandRef>,
 ) -> Result<(), Error> {
     let open = |command, direction| open_command(command, event.payment_id, direction);
-    let undo_direction = undo.map_or(Direction::Backward, |it| direction(it.origin()));
+    let undo_direction = undo.map_or(Direction::Backward, |undo| direction(undo.origin()));
     let message = events::event(event)?;
     match event.kind.reply_to() {
         ReplyTo::Charge => tx.finish(open(charge, Direction::Forward)?, message),
@@ -147,11 +151,11 @@ fn open_command(
     id: PaymentId,
     direction: Direction,
 ) -> Result<OpenCommand, Error> {
-    let it = command.ok_or(StoreError::NoCommand(id))?;
+    let command = command.ok_or(StoreError::NoCommand(id))?;
     Ok(OpenCommand::new(
-        it.saga_id,
-        &it.step,
-        &it.command_id,
+        command.saga_id,
+        &command.step,
+        &command.command_id,
         direction,
     ))
 }

@@ -161,7 +161,8 @@ impl Differences {
         match (refund.state, amount) {
             (RefundState::Succeeded, Some(amount)) => {
                 // A lost refund may have followed a lost repayment, so it pays a debt only if nothing else explains it.
-                let (owed, remaining) = (self.payment.owed_minor, self.payment.remaining_minor());
+                let owed = self.payment.owed_minor;
+                let remaining = self.payment.remaining_minor();
                 let pays_debt =
                     !is_lost || (amount.minor() == owed && remaining.saturating_sub(owed) != owed);
                 self.apply(self.payment.refund_outside(amount, pays_debt));
@@ -226,7 +227,8 @@ impl Differences {
             let disputes = all.iter().filter(|it| it.dispute.state == state);
             disputes.fold(0_i64, |sum, it| sum.saturating_add(it.withheld_minor()))
         };
-        let (open, lost) = (withheld(DisputeState::Open), withheld(DisputeState::Lost));
+        let open = withheld(DisputeState::Open);
+        let lost = withheld(DisputeState::Lost);
         let is_changed = state_before != Some(dispute.dispute.state)
             || (open, lost) != (self.payment.disputed_minor, self.payment.charged_back_minor);
         if is_changed {

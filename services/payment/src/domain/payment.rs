@@ -223,7 +223,8 @@ impl Payment {
 
     /// The undo has had its outcome, and must not get a second one.
     pub(super) fn forget_undo(&mut self) {
-        (self.undo, self.reported_reason) = (None, None);
+        self.undo = None;
+        self.reported_reason = None;
         self.is_reopened = false;
     }
 
@@ -282,7 +283,8 @@ impl Payment {
                 Undo::Done(after.with_events([EventKind::Voided { changed: false }]))
             }
             Status::Refunded => {
-                let (amount, changed) = (self.amount, false);
+                let amount = self.amount;
+                let changed = false;
                 Undo::Done(after.with_events([EventKind::Refunded { amount, changed }]))
             }
         }
@@ -341,7 +343,8 @@ impl Payment {
         if self.status == Status::Charged {
             self.forget_undo();
         }
-        let (amount, changed) = (self.amount, false);
+        let amount = self.amount;
+        let changed = false;
         is_done.then_some(EventKind::Refunded { amount, changed })
     }
 
@@ -372,7 +375,8 @@ impl Payment {
             }),
             Origin::Cancel if self.remaining_minor() > 0 => {
                 after.status = Status::Charged;
-                (after.undo, after.reported_reason) = (None, None);
+                after.undo = None;
+                after.reported_reason = None;
                 let is_final = true;
                 after.with_events([EventKind::RefundRefused { reason, is_final }])
             }

@@ -12,7 +12,8 @@ impl Payment {
 
     /// Like the next two, its first event is the reply to the return.
     pub(super) fn finish_return(&self, refund: &Refund) -> Option<PaymentDecision> {
-        let (amount, changed) = (refund.amount, true);
+        let amount = refund.amount;
+        let changed = true;
         let mut after = self.clone();
         after.refunded_minor += amount.minor();
         let resolved = after.reduce_owed(0);

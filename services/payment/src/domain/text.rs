@@ -74,7 +74,8 @@ impl Remark {
     pub const LENGTH_MAX: usize = 500;
 
     pub fn parse(text: &str) -> Result<Self, InvalidText> {
-        let (text, max) = (text.trim(), Self::LENGTH_MAX);
+        let text = text.trim();
+        let max = Self::LENGTH_MAX;
         match text.chars().count() {
             0 => Err(InvalidText::Empty),
             length if length > max => Err(InvalidText::TooLong { max }),

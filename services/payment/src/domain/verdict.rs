@@ -127,10 +127,8 @@ pub(crate) fn decide<'a>(
     let delayed = |reason: &Reason| payment.delay(reason.clone()).map(Verdict::new);
     let is_return = |refund: &Refund| now.return_id == Some(refund.id);
     let pending = |refund| {
-        let (reason, wait) = (
-            Reason::from_code(REFUND_PENDING),
-            backoff::while_pending(claim.attempts, retry_max),
-        );
+        let reason = Reason::from_code(REFUND_PENDING);
+        let wait = backoff::while_pending(claim.attempts, retry_max);
         let verdict = if is_return(refund) {
             Verdict::for_return(payment.delay_return(reason))
         } else {
@@ -197,7 +195,7 @@ fn finish_charge(now: Snapshot<'_>, outcome: &ChargeOutcome) -> Option<Verdict<'
     // A restored database finds the capture of a hold whose command is open again.
     let skips_hold = *outcome == ChargeOutcome::Captured
         && !payment.is_reopened
-        && now.hold.is_some_and(|it| it < HoldStage::Held);
+        && now.hold.is_some_and(|stage| stage < HoldStage::Held);
     payment.version += i64::from(skips_hold);
     let mut verdict = Verdict::new(payment.finish_charge(outcome.clone())?);
     verdict.hold = skips_hold.then_some(HoldStage::Held);

@@ -106,7 +106,8 @@ impl HttpClient {
         let base = Url::parse(base).ok().filter(|url| !url.cannot_be_a_base());
         let base =
             base.ok_or_else(|| Invalid::new(TLS.address, "must be an http:// or https:// URL"))?;
-        let (tls, url) = (ClientTls::read(variables, TLS)?, base.clone());
+        let tls = ClientTls::read(variables, TLS)?;
+        let url = base.clone();
         let configure = move |builder: reqwest::ClientBuilder| {
             builder
                 .timeout(timeout)
@@ -302,7 +303,8 @@ impl HttpClient {
             body.extend_from_slice(&chunk);
         }
         let header = |name| response.headers().get(name)?.to_str().ok();
-        let (status, request_id) = (response.status(), header("request-id"));
+        let status = response.status();
+        let request_id = header("request-id");
         let is_replayed = header("idempotent-replayed") == Some("true");
         Ok(Answer {
             status,

@@ -53,7 +53,7 @@ impl Error {
     /// The permissions that the message of a 403 names.
     pub(super) fn permission_codes(&self) -> Vec<String> {
         let message = redact(self.message.as_deref().unwrap_or_default());
-        let words = message.split(|it: char| !it.is_ascii_alphanumeric() && it != '_');
+        let words = message.split(|c: char| !c.is_ascii_alphanumeric() && c != '_');
         let codes = words.filter(|word| word.starts_with("rak_"));
         codes.map(str::to_owned).collect()
     }

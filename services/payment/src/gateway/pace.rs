@@ -78,7 +78,8 @@ impl RefUnwindSafe for Pace {}
 impl Pace {
     /// Waits until a call may be sent, counts it, and returns that moment. Cancel safe.
     pub(super) async fn turn(&self, endpoint: &'static str) -> Instant {
-        let (endpoint, account) = (self.endpoint(endpoint), &self.account);
+        let endpoint = self.endpoint(endpoint);
+        let account = &self.account;
         if endpoint.interval().is_some() || account.interval().is_some() {
             // Only the first call of each endpoint is in the account's queue: that makes them take turns.
             let mut endpoint_opens = endpoint.opens_at.lock().await;
@@ -93,7 +94,8 @@ impl Pace {
 
     /// The call that had its turn at `sent` got a 429.
     pub(super) fn slow_down(&self, endpoint: &'static str, sent: Instant, scope: Scope) {
-        let (gate, now) = (self.endpoint(endpoint), Instant::now());
+        let gate = self.endpoint(endpoint);
+        let now = Instant::now();
         lock(&gate.rate).uncount(sent);
         lock(&self.account.rate).uncount(sent);
         let mut rate = lock(match scope {

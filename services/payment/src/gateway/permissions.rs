@@ -165,7 +165,8 @@ mod tests {
         let mut now = Instant::now();
         let secret = key("rk_1");
         let permissions = Permissions::new(Arc::clone(&secret));
-        let (mut disputes, mut events) = (0, 0);
+        let mut disputes = 0;
+        let mut events = 0;
         for _ in 0..8_640 {
             let due = permissions.take_due(Arc::clone(&secret), now);
             if due.contains(&Permission::ReadDisputes) {

@@ -85,7 +85,7 @@ impl Intent {
             IntentState::Open => HoldState::Open,
             IntentState::RequiresAction => HoldState::Challenged {
                 client_secret: self.client_secret.unwrap_or_default().into(),
-                redirect_url: redirect.and_then(|it| it.as_str()).map(Into::into),
+                redirect_url: redirect.and_then(|url| url.as_str()).map(Into::into),
             },
             IntentState::Succeeded => HoldState::Captured,
             IntentState::Declined(reason) => HoldState::Declined(reason),
@@ -135,9 +135,11 @@ impl Refund {
 
     /// Why it is not finished: Stripe's reason, or else a status that says more than `pending`.
     pub(super) fn pending_reason(&self) -> Option<Reason> {
-        let status = self.status.as_deref().filter(|it| *it != "pending");
+        let status = self.status.as_deref().filter(|status| *status != "pending");
         let reason = self.pending_reason.as_deref().or(status);
-        let is_pending = self.state().is_none_or(|it| it == RefundState::Pending);
+        let is_pending = self
+            .state()
+            .is_none_or(|state| state == RefundState::Pending);
         reason.filter(|_| is_pending).map(Reason::from_code)
     }
 

@@ -81,7 +81,7 @@ impl PaymentService for Server {
             if let HoldState::Challenged {
                 client_secret,
                 redirect_url,
-            } = state.map_err(|it| unavailable(ERRORS, &it))?
+            } = state.map_err(|failure| unavailable(ERRORS, &failure))?
             {
                 response.client_secret = client_secret.expose_secret().into();
                 response.redirect_url = redirect_url.unwrap_or_default().expose_secret().into();
@@ -150,7 +150,7 @@ impl PaymentService for Server {
     ) -> Result<Response<pb::GetPaymentResponse>, Status> {
         let id = convert::payment_id(&request.get_ref().payment_id)?;
         let details = self.app.get_payment(id).await?;
-        let is_operator = Caller::current().is_none_or(|it| it.has_any(&[OPERATOR]));
+        let is_operator = Caller::current().is_none_or(|caller| caller.has_any(&[OPERATOR]));
         Ok(Response::new(convert::details(details, is_operator)))
     }
 

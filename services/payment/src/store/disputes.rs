@@ -23,7 +23,8 @@ pub type Position = (TimePosition, String);
 impl StoredDispute {
     pub fn position(&self) -> Position {
         let dispute = &self.details.dispute;
-        let (at, id) = (dispute.created_at, self.payment_id.uuid());
+        let at = dispute.created_at;
+        let id = self.payment_id.uuid();
         (TimePosition { at, id }, dispute.id.clone())
     }
 }

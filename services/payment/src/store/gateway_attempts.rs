@@ -30,15 +30,15 @@ pub fn record(statement: &mut Statement, calls: &[LoggedCall<'_>]) {
              SELECT * FROM unnest($1::uuid[], $2::int[], $3::text[], $4::text[], $5::text[], $6::text[])
          )",
     );
-    part.bind(column(calls, |it| it.payment_id.uuid()))
-        .bind(column(calls, |it| it.attempt.max(1)))
-        .bind(column(calls, |it| match it.call.operation {
-            Operation::Confirm if it.is_capturing => tercet_payment_model::CAPTURE,
+    part.bind(column(calls, |logged| logged.payment_id.uuid()))
+        .bind(column(calls, |logged| logged.attempt.max(1)))
+        .bind(column(calls, |logged| match logged.call.operation {
+            Operation::Confirm if logged.is_capturing => tercet_payment_model::CAPTURE,
             operation => operation.as_str(),
         }))
-        .bind(column(calls, |it| it.call.result))
-        .bind(column(calls, |it| it.call.detail.as_deref()))
-        .bind(column(calls, |it| it.call.request_id.as_deref()));
+        .bind(column(calls, |logged| logged.call.result))
+        .bind(column(calls, |logged| logged.call.detail.as_deref()))
+        .bind(column(calls, |logged| logged.call.request_id.as_deref()));
 }
 
 /// Whether every attempt before `attempt` has saved its calls, and none came further than the create. Of a payment

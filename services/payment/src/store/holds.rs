@@ -19,8 +19,8 @@ pub async fn save_captures(
           WHERE payment_id = id",
     )
     .bind(column(captures, |(id, _)| id.uuid()))
-    .bind(column(captures, |(_, it)| it.step.as_str()))
-    .bind(column(captures, |(_, it)| it.command_id.as_str()))
+    .bind(column(captures, |(_, command)| command.step.as_str()))
+    .bind(column(captures, |(_, command)| command.command_id.as_str()))
     .execute(conn)
     .await?;
     Ok(())

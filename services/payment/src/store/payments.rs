@@ -45,7 +45,7 @@ pub async fn insert_all(
     let Some(first) = new.first() else {
         return Ok(HashMap::new());
     };
-    let rows = sqlx::query(concat!(
+    let sql = concat!(
         "INSERT INTO payments (payment_id, order_id, status, amount_minor, currency,
              payment_method, version, charge_saga_id, charge_step, charge_command_id,
              trace_context, next_attempt_at, attempts, lease_owner, lease_until,
@@ -60,25 +60,33 @@ pub async fn insert_all(
                         reference, return_url, ttl)
          RETURNING ",
         columns!()
-    ))
-    .bind(column(new, |it| it.id.uuid()))
-    .bind(column(new, |it| it.order_id.uuid()))
-    .bind(column(new, |it| it.amount.minor()))
-    .bind(column(new, |it| it.amount.currency().code()))
-    .bind(column(new, |it| it.payment_method.as_str()))
-    .bind(column(new, |it| it.charge.saga_id))
-    .bind(column(new, |it| it.charge.step.as_str()))
-    .bind(column(new, |it| it.charge.command_id.as_str()))
-    .bind(column(new, |it| Json(&it.trace_context)))
-    .bind(&lease.owner)
-    .bind(lease.length.as_secs_f64())
-    .bind(column(new, |it| it.reference.as_deref()))
-    .bind(column(new, |it| it.hold.as_ref()?.return_url.as_deref()))
-    .bind(column(new, |it| it.hold.as_ref().map(|hold| hold.challenge_ttl.as_secs_f64())))
-    .fetch_all(conn)
-    .await
-    // Exact for one payment; several are inserted one by one after an error.
-    .map_err(|error| insert_error(error, first.id))?;
+    );
+    let rows = sqlx::query(sql)
+        .bind(column(new, |payment| payment.id.uuid()))
+        .bind(column(new, |payment| payment.order_id.uuid()))
+        .bind(column(new, |payment| payment.amount.minor()))
+        .bind(column(new, |payment| payment.amount.currency().code()))
+        .bind(column(new, |payment| payment.payment_method.as_str()))
+        .bind(column(new, |payment| payment.charge.saga_id))
+        .bind(column(new, |payment| payment.charge.step.as_str()))
+        .bind(column(new, |payment| payment.charge.command_id.as_str()))
+        .bind(column(new, |payment| Json(&payment.trace_context)))
+        .bind(&lease.owner)
+        .bind(lease.length.as_secs_f64())
+        .bind(column(new, |payment| payment.reference.as_deref()))
+        .bind(column(new, |payment| {
+            payment.hold.as_ref()?.return_url.as_deref()
+        }))
+        .bind(column(new, |payment| {
+            payment
+                .hold
+                .as_ref()
+                .map(|hold| hold.challenge_ttl.as_secs_f64())
+        }))
+        .fetch_all(conn)
+        .await
+        // Exact for one payment; several are inserted one by one after an error.
+        .map_err(|error| insert_error(error, first.id))?;
     by_id(&rows)
 }
 
@@ -89,17 +97,16 @@ pub async fn insert_tombstone(
     order_id: OrderId,
     amount: Money,
 ) -> Result<(), StoreError> {
-    sqlx::query(
-        "INSERT INTO payments (payment_id, order_id, status, amount_minor, currency, version)
-         VALUES ($1, $2, 'VOIDED', $3, $4, 1)",
-    )
-    .bind(id.uuid())
-    .bind(order_id.uuid())
-    .bind(amount.minor())
-    .bind(amount.currency().code())
-    .execute(conn)
-    .await
-    .map_err(|error| insert_error(error, id))?;
+    let sql = "INSERT INTO payments (payment_id, order_id, status, amount_minor, currency, version)
+         VALUES ($1, $2, 'VOIDED', $3, $4, 1)";
+    sqlx::query(sql)
+        .bind(id.uuid())
+        .bind(order_id.uuid())
+        .bind(amount.minor())
+        .bind(amount.currency().code())
+        .execute(conn)
+        .await
+        .map_err(|error| insert_error(error, id))?;
     Ok(())
 }
 
@@ -119,7 +126,7 @@ pub async fn lock_all(
     }
     // A payment that changed during the wait for a guard is read in its new version, because it is locked
     // afterwards.
-    let rows = sqlx::query(concat!(
+    let sql = concat!(
         "WITH guards AS MATERIALIZED (
              SELECT 1
                FROM (SELECT * FROM unnest($2::uuid[], $3::text[]) AS charge (saga, name)
@@ -133,12 +140,13 @@ pub async fn lock_all(
                 LATERAL (SELECT ",
         columns!(),
         " FROM payments WHERE payment_id = claim.id FOR UPDATE) AS payment"
-    ))
-    .bind(column(ids, |id| id.uuid()))
-    .bind(column(charges, |it| it.saga_id))
-    .bind(column(charges, |it| it.step.as_str()))
-    .fetch_all(conn)
-    .await?;
+    );
+    let rows = sqlx::query(sql)
+        .bind(column(ids, |id| id.uuid()))
+        .bind(column(charges, |charge| charge.saga_id))
+        .bind(column(charges, |charge| charge.step.as_str()))
+        .fetch_all(conn)
+        .await?;
     by_id(&rows)
 }
 
@@ -175,19 +183,20 @@ pub async fn list(
     after: Option<TimePosition>,
     limit: i64,
 ) -> Result<Vec<Payment>, StoreError> {
-    let list = sqlx::query(concat!(
+    let sql = concat!(
         "SELECT ",
         columns!(),
         " FROM payments
           WHERE ($1::text IS NULL OR status = $1) AND (NOT $5 OR owed_minor > 0)
             AND ($2::timestamptz IS NULL OR (created_at, payment_id) < ($2, $3))
           ORDER BY created_at DESC, payment_id DESC LIMIT $4"
-    ))
-    .bind(filter.status.map(Status::as_str))
-    .bind(after.map(|position| position.at))
-    .bind(after.map(|position| position.id))
-    .bind(limit)
-    .bind(filter.refund_failed);
+    );
+    let list = sqlx::query(sql)
+        .bind(filter.status.map(Status::as_str))
+        .bind(after.map(|position| position.at))
+        .bind(after.map(|position| position.id))
+        .bind(limit)
+        .bind(filter.refund_failed);
     // A plan for any filter would not use the index of the failed refunds.
     let rows = tercet_statements::fetch_unprepared(conn, list).await?;
     rows.iter()
@@ -203,19 +212,18 @@ pub async fn save_waiting_undo(
     undo: &CommandRef,
     trace_context: &BTreeMap<String, String>,
 ) -> Result<(), StoreError> {
-    sqlx::query(
-        "UPDATE payments
+    let sql = "UPDATE payments
             SET refund_saga_id = $2, refund_step = $3, refund_command_id = $4, trace_context = $5,
                 next_attempt_at = now(), updated_at = now()
-          WHERE payment_id = $1 AND status IN ('CHARGING', 'OUTCOME_UNKNOWN', 'REFUNDING')",
-    )
-    .bind(id.uuid())
-    .bind(undo.saga_id)
-    .bind(&undo.step)
-    .bind(&undo.command_id)
-    .bind(Json(trace_context))
-    .execute(conn)
-    .await?;
+          WHERE payment_id = $1 AND status IN ('CHARGING', 'OUTCOME_UNKNOWN', 'REFUNDING')";
+    sqlx::query(sql)
+        .bind(id.uuid())
+        .bind(undo.saga_id)
+        .bind(&undo.step)
+        .bind(&undo.command_id)
+        .bind(Json(trace_context))
+        .execute(conn)
+        .await?;
     Ok(())
 }
 

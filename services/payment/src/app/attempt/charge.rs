@@ -143,7 +143,7 @@ impl<G: CardProcessor> Attempt<G> {
         let gateway = Arc::clone(&self.gateway);
         let retrieve = around("gateway.retrieve", gateway.retrieve_intent(intent));
         let found = self.log_intent(Operation::RetrieveIntent, retrieve).await;
-        Ok(found.map_err(|it| unavailable(&it))?.state)
+        Ok(found.map_err(|failure| unavailable(&failure))?.state)
     }
 
     /// Logs a call whose answer may show the capture.
@@ -207,7 +207,8 @@ impl<G: CardProcessor> Attempt<G> {
 
     /// Finds the intent by the payment's ID, where the create request must not be repeated.
     async fn find_intent(&mut self, record: &Record) -> Step<Option<IntentId>> {
-        let (id, at) = (record.payment.id, record.payment.created_at);
+        let id = record.payment.id;
+        let at = record.payment.created_at;
         let mut intents = Vec::new();
         for (from, until) in PERIODS {
             let find = self.gateway.find_intents(id, at + from..at + until);
@@ -216,7 +217,7 @@ impl<G: CardProcessor> Attempt<G> {
             let found = self.calls.log(Operation::FindIntents, find, describe).await;
             intents.extend(found.map_err(|failure| unavailable(&failure))?);
             // Any other may be left from a create that failed.
-            if (intents.iter()).any(|it: &Intent| it.state == IntentState::Succeeded) {
+            if (intents.iter()).any(|intent: &Intent| intent.state == IntentState::Succeeded) {
                 break;
             }
         }

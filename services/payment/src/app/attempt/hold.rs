@@ -23,7 +23,8 @@ impl<G: CardProcessor> Attempt<G> {
     }
 
     async fn try_hold(&mut self, record: &Record, hold: &Hold) -> Step<AttemptResult> {
-        let (intent, id) = (self.intent(record).await?, record.payment.id);
+        let intent = self.intent(record).await?;
+        let id = record.payment.id;
         let state = match hold.stage {
             HoldStage::Requested | HoldStage::Capturing => {
                 self.write_hold(&intent, id, hold).await?

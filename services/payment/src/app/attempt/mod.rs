@@ -80,7 +80,7 @@ impl Calls {
         let call = with_notes(Box::pin(call));
         async move {
             let (answer, notes) = call.await;
-            let result = answer.as_ref().map(|it| (describe(it), notes.error));
+            let result = answer.as_ref().map(|value| (describe(value), notes.error));
             self.push(operation, result, notes.request_id);
             (answer, notes.charge_id)
         }

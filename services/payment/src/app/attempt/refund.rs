@@ -55,14 +55,18 @@ impl<G: CardProcessor> Attempt<G> {
         let mut own = listed
             .refunds
             .iter()
-            .filter(|it| it.refund_id == Some(refund.id));
+            .filter(|entry| entry.refund_id == Some(refund.id));
         match own.next() {
-            Some(it) if it.amount_minor != refund.amount.minor() => {
-                let (refund, reason) = (refund.clone(), Reason::from_code(REFUND_ID_REUSED));
+            Some(entry) if entry.amount_minor != refund.amount.minor() => {
+                let refund = refund.clone();
+                let reason = Reason::from_code(REFUND_ID_REUSED);
                 return Err(AttemptResult::RefundRefused { refund, reason });
             }
-            Some(it) if it.is_reversed => {
-                return Err(AttemptResult::Refunded(refund.clone(), Some(it.id.clone())));
+            Some(entry) if entry.is_reversed => {
+                return Err(AttemptResult::Refunded(
+                    refund.clone(),
+                    Some(entry.id.clone()),
+                ));
             }
             Some(_) => {}
             // The usual case is not worth a row in the log.
@@ -93,8 +97,9 @@ impl<G: CardProcessor> Attempt<G> {
                 .refunds
                 .iter()
                 .filter(|_| created.state == RefundState::Pending);
-            let failed = listed.find(|it| it.id == created.id && it.state == RefundState::Failed);
-            failed.map_or(created.state, |it| it.state)
+            let failed =
+                listed.find(|entry| entry.id == created.id && entry.state == RefundState::Failed);
+            failed.map_or(created.state, |entry| entry.state)
         };
         let create = around("gateway.refund", self.gateway.create_refund(&request));
         let describe = |created: &_| state_of(created).as_str();
@@ -155,8 +160,9 @@ impl<G: CardProcessor> Attempt<G> {
 
 pub(in crate::app) fn refunded(refund: Refund, listed: &RefundList) -> AttemptResult {
     let mut all = listed.refunds.iter();
-    let own = all.find(|it| it.refund_id == Some(refund.id) && it.state == RefundState::Succeeded);
-    AttemptResult::Refunded(refund, own.map(|it| it.id.clone()))
+    let own = all
+        .find(|entry| entry.refund_id == Some(refund.id) && entry.state == RefundState::Succeeded);
+    AttemptResult::Refunded(refund, own.map(|entry| entry.id.clone()))
 }
 
 pub(in crate::app) fn pending(refund: Refund, listed: &RefundList) -> AttemptResult {

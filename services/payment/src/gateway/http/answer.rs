@@ -27,7 +27,9 @@ pub(super) fn parse_error(
     expected: impl Fn(&wire::Intent) -> bool,
 ) -> Result<Option<errors::Error>, Failure> {
     let error = errors::parse_error(&answer.body);
-    let intent = error.as_ref().and_then(|it| it.payment_intent.as_ref());
+    let intent = error
+        .as_ref()
+        .and_then(|error| error.payment_intent.as_ref());
     match intent {
         Some(intent) if !expected(intent) => Err(wrong_object()),
         _ => Ok(error),

@@ -21,7 +21,7 @@ impl ExternalIds for HttpProcessor {
         let answer = self.client.send("GET /v1/refunds/{id}", request).await?;
         if answer.status.is_success() {
             let refund: wire::Refund = parse(&answer.body)?;
-            let payment_id = refund.metadata.payment_id().map(|it| it.to_string());
+            let payment_id = refund.metadata.payment_id().map(|id| id.to_string());
             let translated = (refund.id == id).then(|| payment_id.or(refund.payment_intent));
             return translated.ok_or_else(wrong_object);
         }

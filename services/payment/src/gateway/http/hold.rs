@@ -29,7 +29,7 @@ pub(super) async fn call(
     if !answer.status.is_success() {
         return Err(failure(
             &answer,
-            parse_error(&answer, |it| it.id == intent.0)?,
+            parse_error(&answer, |received| received.id == intent.0)?,
         ));
     }
     let received: wire::Intent = parse(&answer.body)?;
@@ -55,7 +55,7 @@ async fn send(
             "POST /v1/payment_intents/{id}/confirm",
             post("confirm")?
                 .header("idempotency-key", key("hold", payment_id, key_number))
-                .form(&[return_url.map_or(("use_stripe_sdk", "true"), |it| ("return_url", it))]),
+                .form(&[return_url.map_or(("use_stripe_sdk", "true"), |url| ("return_url", url))]),
         ),
         HoldCall::Capture { key_number } => (
             "POST /v1/payment_intents/{id}/capture",

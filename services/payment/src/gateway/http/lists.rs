@@ -36,7 +36,8 @@ impl HttpProcessor {
         select: impl Fn(T) -> Result<(String, Option<U>), Failure> + Send,
     ) -> Result<Vec<U>, Failure> {
         let path = call.trim_start_matches("GET /v1/");
-        let (mut selected, mut after) = (Vec::new(), None);
+        let mut selected = Vec::new();
+        let mut after = None;
         for _ in 0..PAGES_MAX {
             let request = self.client.get(&[path])?.query(filter);
             let request = request.query(&[("limit", PAGE_MAX)]);

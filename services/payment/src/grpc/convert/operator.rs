@@ -32,7 +32,8 @@ pub fn refund_part(request: &pb::RefundPartRequest) -> Result<RefundPart, GrpcSt
     let payment_id = violations.take("payment_id", PaymentId::parse(&request.payment_id));
     let amount = money(request.amount_minor, &request.currency, &mut violations);
     if let Some(amount) = amount {
-        let (minor, currency) = (amount.minor(), amount.currency());
+        let minor = amount.minor();
+        let currency = amount.currency();
         let checked = card::check_refund(tercet_money::Money { minor, currency });
         violations.take("amount_minor", checked);
     }

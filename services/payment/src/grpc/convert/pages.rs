@@ -70,7 +70,8 @@ fn token_scope(filter: Filter) -> String {
 pub fn page(payments: Vec<Payment>, more: bool, filter: Filter) -> pb::ListPaymentsResponse {
     let last = payments.last().filter(|_| more);
     let next_page_token = last.map(|last| {
-        let (at, id) = (last.created_at, last.id.uuid());
+        let at = last.created_at;
+        let id = last.id.uuid();
         page_token::encode(&token_scope(filter), &TimePosition { at, id })
     });
     message!(pb::ListPaymentsResponse {

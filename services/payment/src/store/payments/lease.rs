@@ -22,15 +22,11 @@ pub struct Lease {
 /// Makes open work due now. A locked row is skipped, as a worker has it: waiting for that worker while
 /// holding a command guard that it needs would be a deadlock.
 pub async fn retry_now(conn: &mut PgConnection, id: PaymentId) -> Result<(), StoreError> {
-    sqlx::query(
-        "UPDATE payments SET next_attempt_at = now()
+    let sql = "UPDATE payments SET next_attempt_at = now()
           WHERE payment_id = (SELECT payment_id FROM payments
                                WHERE payment_id = $1 AND next_attempt_at > now()
-                                 FOR UPDATE SKIP LOCKED)",
-    )
-    .bind(id.uuid())
-    .execute(conn)
-    .await?;
+                                 FOR UPDATE SKIP LOCKED)";
+    sqlx::query(sql).bind(id.uuid()).execute(conn).await?;
     Ok(())
 }
 
@@ -60,7 +56,7 @@ pub async fn claim_due(
     phase: Option<Phase>,
     limit: i64,
 ) -> Result<Vec<Record>, StoreError> {
-    let rows = sqlx::query(concat!(
+    let sql = concat!(
         "WITH due AS MATERIALIZED (
              SELECT payment_id AS id FROM payments
               WHERE next_attempt_at <= now() AND lease_until <= now()
@@ -73,13 +69,14 @@ pub async fn claim_due(
            FROM due WHERE payment_id = due.id
          RETURNING ",
         columns!()
-    ))
-    .bind(limit)
-    .bind(&lease.owner)
-    .bind(lease.length.as_secs_f64())
-    .bind(phase.map(|phase| phase == Phase::Refund))
-    .fetch_all(&mut *conn)
-    .await?;
+    );
+    let rows = sqlx::query(sql)
+        .bind(limit)
+        .bind(&lease.owner)
+        .bind(lease.length.as_secs_f64())
+        .bind(phase.map(|phase| phase == Phase::Refund))
+        .fetch_all(&mut *conn)
+        .await?;
     let mut records = Vec::with_capacity(rows.len());
     for row in &rows {
         match record(row) {
@@ -103,9 +100,8 @@ pub(crate) async fn release_first_claims(
     claims: &[Record],
     lease: &Lease,
 ) -> Result<(), StoreError> {
-    let payments = || claims.iter().map(|it| &it.payment);
-    sqlx::query(
-        "WITH claimed AS MATERIALIZED (
+    let payments = || claims.iter().map(|claim| &claim.payment);
+    let sql = "WITH claimed AS MATERIALIZED (
              SELECT payment_id AS id FROM payments
                JOIN unnest($1::uuid[], $2::text[], $3::bigint[]) AS claim (payment_id, status, version)
                     USING (payment_id, status, version)
@@ -113,14 +109,26 @@ pub(crate) async fn release_first_claims(
               ORDER BY payment_id FOR UPDATE OF payments
          )
          UPDATE payments SET attempts = 0, lease_owner = NULL, lease_until = '-infinity'
-           FROM claimed WHERE payment_id = claimed.id",
-    )
-    .bind(payments().map(|it| it.id.uuid()).collect::<Vec<_>>())
-    .bind(payments().map(|it| it.status.as_str()).collect::<Vec<_>>())
-    .bind(payments().map(|it| it.version).collect::<Vec<_>>())
-    .bind(&lease.owner)
-    .execute(conn)
-    .await?;
+           FROM claimed WHERE payment_id = claimed.id";
+    sqlx::query(sql)
+        .bind(
+            payments()
+                .map(|payment| payment.id.uuid())
+                .collect::<Vec<_>>(),
+        )
+        .bind(
+            payments()
+                .map(|payment| payment.status.as_str())
+                .collect::<Vec<_>>(),
+        )
+        .bind(
+            payments()
+                .map(|payment| payment.version)
+                .collect::<Vec<_>>(),
+        )
+        .bind(&lease.owner)
+        .execute(conn)
+        .await?;
     Ok(())
 }
 
@@ -131,17 +139,16 @@ pub async fn renew_lease(
     attempts: i32,
     lease: &Lease,
 ) -> Result<bool, StoreError> {
-    let renewed = sqlx::query(
-        "UPDATE payments SET lease_until = now() + make_interval(secs => $4)
+    let sql = "UPDATE payments SET lease_until = now() + make_interval(secs => $4)
           WHERE payment_id = $1 AND lease_owner = $2 AND attempts = $3
-            AND next_attempt_at IS NOT NULL",
-    )
-    .bind(id.uuid())
-    .bind(&lease.owner)
-    .bind(attempts)
-    .bind(lease.length.as_secs_f64())
-    .execute(conn)
-    .await?
-    .rows_affected();
+            AND next_attempt_at IS NOT NULL";
+    let renewed = sqlx::query(sql)
+        .bind(id.uuid())
+        .bind(&lease.owner)
+        .bind(attempts)
+        .bind(lease.length.as_secs_f64())
+        .execute(conn)
+        .await?
+        .rows_affected();
     Ok(renewed == 1)
 }

@@ -38,7 +38,7 @@ pub struct Record {
 
 impl Record {
     pub(crate) fn stage(&self) -> Option<HoldStage> {
-        self.hold.as_ref().map(|it| it.stage)
+        self.hold.as_ref().map(|hold| hold.stage)
     }
 
     pub(crate) fn capture(&self) -> Option<&CommandRef> {
@@ -49,7 +49,10 @@ impl Record {
         Snapshot {
             payment: &self.payment,
             hold: self.stage(),
-            return_id: self.returning.as_ref().map(|it| it.saga_id.into()),
+            return_id: self
+                .returning
+                .as_ref()
+                .map(|command| command.saga_id.into()),
             attempts: self.attempts,
         }
     }

@@ -69,9 +69,11 @@ pub async fn update_all(
     let mut statement = Statement::new();
     update_in(&mut statement, changes, lease)?;
     let mut saved = by_id(&statement.rows_of(conn, "saved").await?)?;
-    let saved = changes
-        .iter()
-        .map(|it| saved.remove(&it.after.id).ok_or_else(|| it.outdated()));
+    let saved = changes.iter().map(|change| {
+        saved
+            .remove(&change.after.id)
+            .ok_or_else(|| change.outdated())
+    });
     saved.collect()
 }
 
@@ -114,34 +116,40 @@ pub fn update_in(
         columns!(),
         ")"
     ));
-    part.bind(column(changes, |it| it.after.id.uuid()))
-        .bind(column(changes, |it| it.from.as_str()))
-        .bind(column(changes, |it| it.after.status.as_str()))
-        .bind(column(changes, |it| it.after.captured_minor))
-        .bind(column(changes, |it| it.after.refunded_minor))
-        .bind(column(changes, |it| {
-            it.after.decline_reason.as_ref().map(Reason::as_str)
+    part.bind(column(changes, |change| change.after.id.uuid()))
+        .bind(column(changes, |change| change.from.as_str()))
+        .bind(column(changes, |change| change.after.status.as_str()))
+        .bind(column(changes, |change| change.after.captured_minor))
+        .bind(column(changes, |change| change.after.refunded_minor))
+        .bind(column(changes, |change| {
+            change.after.decline_reason.as_ref().map(Reason::as_str)
         }))
-        .bind(column(changes, |it| it.after.gateway_intent_id.as_deref()))
-        .bind(column(changes, |it| it.after.version))
-        .bind(column(changes, |it| {
-            it.after.reported_reason.as_ref().map(Reason::as_str)
+        .bind(column(changes, |change| {
+            change.after.gateway_intent_id.as_deref()
         }))
-        .bind(column(changes, |it| it.undo.map(|undo| undo.saga_id)))
-        .bind(column(changes, |it| it.undo.map(|undo| undo.step.as_str())))
-        .bind(column(changes, |it| {
-            it.undo.map(|undo| undo.command_id.as_str())
+        .bind(column(changes, |change| change.after.version))
+        .bind(column(changes, |change| {
+            change.after.reported_reason.as_ref().map(Reason::as_str)
         }))
-        .bind(column(changes, |it| it.after.status.is_open()))
-        .bind(column(changes, |it| it.work.wait().as_secs_f64()))
-        .bind(column(changes, |it| it.work == Work::Continue))
-        .bind(column(changes, |it| it.trace_context.map(Json)))
-        .bind(column(changes, |it| it.after.is_reopened))
+        .bind(column(changes, |change| {
+            change.undo.map(|undo| undo.saga_id)
+        }))
+        .bind(column(changes, |change| {
+            change.undo.map(|undo| undo.step.as_str())
+        }))
+        .bind(column(changes, |change| {
+            change.undo.map(|undo| undo.command_id.as_str())
+        }))
+        .bind(column(changes, |change| change.after.status.is_open()))
+        .bind(column(changes, |change| change.work.wait().as_secs_f64()))
+        .bind(column(changes, |change| change.work == Work::Continue))
+        .bind(column(changes, |change| change.trace_context.map(Json)))
+        .bind(column(changes, |change| change.after.is_reopened))
         .bind(&lease.owner)
         .bind(lease.length.as_secs_f64())
-        .bind(column(changes, |it| it.after.owed_minor))
-        .bind(column(changes, |it| it.charge_id))
-        .bind(column(changes, |it| it.hold.map(HoldStage::as_str)));
+        .bind(column(changes, |change| change.after.owed_minor))
+        .bind(column(changes, |change| change.charge_id))
+        .bind(column(changes, |change| change.hold.map(HoldStage::as_str)));
     statement.require(
         "(SELECT count(*) FROM saved) = (SELECT changes FROM wanted)",
         "a payment's status changed while its row was locked",
@@ -166,8 +174,7 @@ pub async fn update_amounts(
         hold: None,
     };
     change.check()?;
-    let changed = sqlx::query(
-        "UPDATE payments
+    let sql = "UPDATE payments
             SET status = $3, version = $4, refunded_minor = $5, owed_minor = $6, refund_failure = $7,
                 repaid_minor = $8, disputed_minor = $9, charged_back_minor = $10, is_doubted = $11,
                 told_reason = $12, refund_saga_id = CASE WHEN $13 THEN refund_saga_id END,
@@ -175,23 +182,23 @@ pub async fn update_amounts(
                 refund_command_id = CASE WHEN $13 THEN refund_command_id END,
                 next_attempt_at = CASE WHEN next_attempt_at IS NOT NULL THEN now() END,
                 updated_at = now()
-          WHERE payment_id = $1 AND status = $2",
-    )
-    .bind(after.id.uuid())
-    .bind(from.as_str())
-    .bind(after.status.as_str())
-    .bind(after.version)
-    .bind(after.refunded_minor)
-    .bind(after.owed_minor)
-    .bind(after.refund_failure.as_ref().map(Reason::as_str))
-    .bind(after.repaid_minor)
-    .bind(after.disputed_minor)
-    .bind(after.charged_back_minor)
-    .bind(after.is_reopened)
-    .bind(after.reported_reason.as_ref().map(Reason::as_str))
-    .bind(after.undo.is_some())
-    .execute(conn)
-    .await?;
+          WHERE payment_id = $1 AND status = $2";
+    let changed = sqlx::query(sql)
+        .bind(after.id.uuid())
+        .bind(from.as_str())
+        .bind(after.status.as_str())
+        .bind(after.version)
+        .bind(after.refunded_minor)
+        .bind(after.owed_minor)
+        .bind(after.refund_failure.as_ref().map(Reason::as_str))
+        .bind(after.repaid_minor)
+        .bind(after.disputed_minor)
+        .bind(after.charged_back_minor)
+        .bind(after.is_reopened)
+        .bind(after.reported_reason.as_ref().map(Reason::as_str))
+        .bind(after.undo.is_some())
+        .execute(conn)
+        .await?;
     match changed.rows_affected() {
         1 => Ok(()),
         _ => Err(change.outdated()),
