@@ -1,5 +1,16 @@
-//! Advance one leased payment as far as possible now: attempt, save the result, and continue with the
-//! next phase if there is one.
+//! Advances one leased payment as far as is possible now.
+//!
+//! The card processor and the database share no transaction, so a worker can die after the processor has acted and
+//! before that is saved. Each step is therefore safe to repeat:
+//!
+//! 1. The payment's row says what to do: charge, hold, cancel or refund. The worker has no other state to lose.
+//! 2. One attempt (`attempt/`) calls the processor outside any transaction, and the lease is renewed meanwhile.
+//!    After a crash the lease expires, and another worker makes the attempt again. It uses the same idempotency
+//!    keys, so the processor does not move the money twice.
+//! 3. One transaction saves the result (`record_attempt.rs`). A crash before its commit is the same as one in step 2.
+//!
+//! If the result leaves work that can be done immediately, the worker keeps the lease and returns to step 1. An
+//! example is the refund of a charge whose undo was already waiting.
 
 use std::{sync::Arc, time::Duration};
 
@@ -142,6 +153,7 @@ impl<G: CardProcessor> Worker<G> {
         owned(async move { Ok(app.results.submit(finished).await?) }).await?
     }
 
+    /// Makes the attempt for a refund. It starts with the processor's list, which may already contain the refund.
     async fn refund(
         &self,
         attempt: &mut Attempt<G>,
@@ -153,7 +165,8 @@ impl<G: CardProcessor> Worker<G> {
             Err(result) => return result,
         };
         let mut payment = record.payment.clone();
-        // Other refunds, and failed ones, decide how much is left. While this one is live, nothing is sent.
+        // Other refunds and failed ones change how much is left, so they are recorded before this one is requested.
+        // If the processor already lists this one as pending or succeeded, nothing will be requested.
         let has_others = listed
             .refunds
             .iter()
@@ -176,9 +189,10 @@ impl<G: CardProcessor> Worker<G> {
         }
     }
 
-    /// Whether no worker has got the intent of a charge that is being undone, so that none can have confirmed it.
-    /// Later claims see the undo. An earlier claim without a saved result may have crashed after its confirm, or may
-    /// still send it.
+    /// Whether the undo of a charge needs no call, because no worker has got an intent that it could have confirmed.
+    ///
+    /// Only earlier claims matter, since later ones see the undo. Each of them must have saved its calls: one that has
+    /// not may have crashed after its confirm, or may still send it.
     async fn has_no_intent(&self, claim: &Record) -> Result<bool, Error> {
         let payment = &claim.payment;
         let is_undo = payment.undo == Some(Origin::Undo) && !payment.is_reopened;

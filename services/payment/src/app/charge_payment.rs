@@ -1,5 +1,15 @@
-//! Accept a charge or hold: save the payment, leased to this process. The worker calls the processor afterwards, and the
-//! processor's answer is the outcome.
+//! Accepts the command to charge a card, or to hold an amount on it.
+//!
+//! A call to the card processor can take seconds, and cannot be rolled back. So the command's transaction makes none:
+//!
+//! 1. It saves the payment as CHARGING, leased to this process. After a crash before the commit nothing exists, and
+//!    the saga sends the command again.
+//! 2. After the commit, the payment goes to this process's worker through a queue in memory. A crash loses the
+//!    queue but not the row, and another worker claims the payment when its lease expires.
+//! 3. The worker calls the processor (`advance_payment.rs`), and saves the answer as the command's outcome.
+//!
+//! If the saga repeats the command before there is an outcome, no second payment is saved. The first one becomes due,
+//! so that it does not wait for the end of a backoff.
 
 use std::sync::Arc;
 

@@ -1,8 +1,15 @@
-//! Save the results of attempts that finish together: one transaction for the payments, their events, the
-//! outcomes of commands, and the log of the calls.
+//! Saves the results of attempts. Those that finish together share one transaction.
 //!
-//! The guards of the charges are locked first, then the payments, as an undo does. Each decision is based on
-//! the locked row, not on what the worker read before its attempt.
+//! No lock is held during an attempt, so the payment may have changed meanwhile: an undo may have arrived, or another
+//! worker may have claimed it. The result is therefore applied to the row as it is now:
+//!
+//! 1. Lock the guards of the commands that wait for an outcome, and then the payments. An undo locks them in the same
+//!    order, which prevents a deadlock with it.
+//! 2. [`decide`] what each result means for its locked row. A result that is out of date changes nothing.
+//! 3. Save the refunds, the payments, their events, the outcomes of the commands and the log of the calls.
+//!
+//! All of that commits together, so a saga gets an outcome if and only if the payment has changed accordingly. After a
+//! crash before the commit the payment is still open, and a worker repeats the attempt when the lease has expired.
 
 use std::{
     collections::{HashMap, HashSet},

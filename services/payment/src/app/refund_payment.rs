@@ -1,9 +1,20 @@
-//! Refund a charge, for one of two sagas.
+//! Accepts the command to refund a charge, from one of two sagas.
 //!
-//! - The saga that charged undoes its step. The charge may have succeeded, failed, be in progress, or
-//!   not have arrived yet. The refund is retried until it succeeds. A hold is released instead.
-//! - The saga that cancels a confirmed order refunds as a forward step. A refusal of the processor is
-//!   final.
+//! - The saga that charged undoes its step. The refund is retried until it succeeds. A hold is released instead.
+//! - The saga that cancels a confirmed order refunds as a forward step. A refusal of the processor is final.
+//!
+//! An undo may arrive at any moment of its charge, because a saga also undoes a step whose outcome it never got. One
+//! transaction locks the payment and decides by its state:
+//!
+//! | The charge | so the transaction | and the outcome |
+//! |---|---|---|
+//! | has not arrived | saves a VOIDED payment as a tombstone; the guard rejects the late charge | is immediate |
+//! | is in progress | saves the undo with the payment | follows the result of the charge |
+//! | has succeeded | opens a refund of the remainder, leased to this process | follows the result of the refund |
+//! | has failed, or is refunded | moves no money | is immediate |
+//!
+//! The processor is not called here. After a crash before the commit, the saga sends the command again. After the
+//! commit, the undo is in the payment's row, where any worker finds it.
 
 use std::sync::Arc;
 
@@ -30,7 +41,7 @@ use crate::{
 pub struct RefundPayment {
     pub command: CommandKey,
     pub payment_id: PaymentId,
-    /// For the tombstone, like the amount.
+    /// An undo that arrives before its charge saves this and the amount in the tombstone.
     pub order_id: OrderId,
     pub amount: Money,
 }
@@ -83,7 +94,8 @@ impl Handler for Refund {
                 let id = call.command.payment_id;
                 let record = locked.remove(&id).ok_or(Error::PaymentNotFound(id))?;
                 transitions.extend(self.undo(tx, call, record).await?);
-                // `save` finishes the command: below if nothing is left to refund, or else for the worker.
+                // The outcome is stored by `save`: by the call below if nothing is left to refund, and otherwise by
+                // the one that saves the worker's result.
                 Outcome::Later
             });
         }

@@ -1,5 +1,15 @@
-//! The worker's loop: payments from this process's handlers, and payments that are due in the table,
-//! including those of a process that died.
+//! The worker's loop, which finds the open payments and advances each in a task of its own.
+//!
+//! A new payment should not wait for a poll, and no payment may depend on the process that accepted it. So there are
+//! two sources:
+//!
+//! 1. The queue in memory has the payments that this process's handlers have just leased. It is only a shortcut, and
+//!    a crash may lose it.
+//! 2. The table has every open payment. The loop regularly claims those that are due and not leased: retries, and the
+//!    payments of a process that died.
+//!
+//! While the processor limits the rate of calls, a new payment gives up its lease and waits in the table, so that it
+//! does not overtake older ones. At shutdown the loop stops claiming, and finishes the payments that it has.
 
 use std::{future::ready, iter, time::Duration};
 

@@ -1,4 +1,9 @@
-//! Decided changes of payments, and how those of one transaction are saved.
+//! Saves decided changes of payments, together with their events.
+//!
+//! A saga waits for an event that the worker produces long after the command was acknowledged. So the payment's row
+//! keeps the commands that are still open, and each event is matched to one of them here: as its outcome, as a report
+//! of its progress, or as a plain event that no saga waits for. The events and the rows are written in the caller's
+//! transaction, so a crash loses both or neither.
 
 use std::collections::BTreeMap;
 

@@ -1,4 +1,17 @@
 //! What the result of an attempt at the card processor means for a payment: [`decide`].
+//!
+//! A worker can lose its lease without noticing, so two workers may bring results for one payment, in either order.
+//! An undo may also arrive during an attempt. The decision therefore compares the payment as the worker claimed it
+//! with the locked row:
+//!
+//! 1. A definite result, such as a capture or a finished refund, is a fact at the processor. It counts from any
+//!    worker, unless the payment has already recorded it.
+//! 2. Any other result counts only from the worker that still has the claim. A late "no answer" thus cannot postpone
+//!    a payment or spend a key that another worker is using.
+//! 3. The [`Verdict`] names everything that changes: the payment and its events, its hold, its refund, and when the
+//!    work continues.
+//!
+//! The function is pure, and its caller saves the verdict in one transaction. So a crash leaves all of it or none.
 
 use std::time::Duration;
 

@@ -1,4 +1,7 @@
-//! Payments: the row, its lease, and the guarded updates that change its state.
+//! The table `payments`: inserting, locking and reading its rows.
+//!
+//! The table is also the workers' queue, so no crash can separate an open payment from the work that it needs.
+//! `lease.rs` decides which worker has a row, and `update.rs` has the guarded updates that change its state.
 
 mod lease;
 mod row;
@@ -85,7 +88,8 @@ pub async fn insert_all(
         }))
         .fetch_all(conn)
         .await
-        // Exact for one payment; several are inserted one by one after an error.
+        // The error does not say which ID was taken. That of the first is right for one payment, and a batch that
+        // fails is repeated one payment at a time.
         .map_err(|error| insert_error(error, first.id))?;
     by_id(&rows)
 }

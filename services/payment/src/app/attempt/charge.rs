@@ -1,8 +1,21 @@
 //! The calls that capture a payment's money, or prevent that.
 //!
-//! A key under which the processor has stored a 500 is useless. Every attempt starts at the first key, and takes
-//! the next one only when the processor replays that 500. So all workers arrive at the same key without a
-//! stored counter, and only one intent of a payment is ever confirmed.
+//! The processor calls a charge an *intent*. An attempt may be the repetition of one that crashed or got no answer,
+//! and the card must still be charged only once:
+//!
+//! 1. *Create* the intent, which moves no money. The idempotency key derives from the payment's ID, so a worker that
+//!    repeats the call after a crash gets the same intent.
+//! 2. *Confirm* it, which captures the money. The processor captures an intent at most once, so this can be repeated,
+//!    too.
+//! 3. If the answer is an error that does not show what happened, *retrieve* the intent. If there is no answer, the
+//!    confirm may still be running, so the attempt ends undecided and is repeated later.
+//!
+//! An undo *cancels* the intent instead of confirming it. After that, a confirm that arrives late captures nothing.
+//!
+//! The processor stores the first result of a key, even a 500, and replays it for every repetition. Such a key can
+//! never succeed. Every attempt therefore starts at the first key, and takes the next one only when the processor
+//! replays a 500. So all workers arrive at the same key without a stored counter, and only one intent of a payment is
+//! ever confirmed.
 
 use std::sync::Arc;
 
@@ -16,7 +29,8 @@ use crate::{
     store::payments::Record,
 };
 
-/// For the create, and for the confirm. With the default backoff, they last for 90 seconds of errors.
+/// The number of keys for the create, and again for the confirm. With the default backoff, they last for 90 seconds
+/// of errors.
 pub(super) const KEYS_MAX: u32 = 10;
 
 /// Where an intent is looked for, from the payment's creation: first where it usually is, then as long as it
@@ -27,7 +41,7 @@ const PERIODS: [(Duration, Duration); 3] = [
     (Duration::hours(-1), Duration::minutes(-5)),
 ];
 
-/// `Err`: the attempt ends here.
+/// The value that the next call needs, or the result with which the attempt ends early.
 pub(super) type Step<T> = Result<T, AttemptResult>;
 
 impl<G: CardProcessor> Attempt<G> {
@@ -67,6 +81,7 @@ impl<G: CardProcessor> Attempt<G> {
         charge_result(state.await)
     }
 
+    /// Confirms the intent under the first key that has no stored 500, and returns its state.
     async fn confirm(&mut self, record: &Record, intent: &IntentId) -> Step<IntentState> {
         let gateway = Arc::clone(&self.gateway);
         let card = match &record.payment_method {
@@ -83,7 +98,8 @@ impl<G: CardProcessor> Attempt<G> {
                 }
                 answer => return self.state_after(intent, answer).await,
             }
-            // Once is enough: the processor captures an intent once, under whichever key.
+            // The confirm may have captured the money despite its 500. Later keys skip this read, because the
+            // processor captures an intent only once, under whichever key.
             if key_number == 0 {
                 match self.retrieve(intent).await? {
                     IntentState::Open => {}
@@ -104,7 +120,7 @@ impl<G: CardProcessor> Attempt<G> {
             IntentState::Open | IntentState::RequiresAction => {
                 Err(AttemptResult::MustCancel(reason))
             }
-            // By an attempt that is not saved, for example because the database was restored.
+            // An attempt that is not saved has cancelled it, for example before the database was restored.
             IntentState::Canceled => Ok(IntentState::Declined(reason)),
             state => Ok(state),
         }
@@ -125,6 +141,7 @@ impl<G: CardProcessor> Attempt<G> {
         self.state_after(intent, answer).await
     }
 
+    /// The intent's state after a confirm or a cancel that got this `answer`.
     async fn state_after(
         &mut self,
         intent: &IntentId,
@@ -188,7 +205,7 @@ impl<G: CardProcessor> Attempt<G> {
             let created = self.calls.log(Operation::CreateIntent, create, describe);
             match created.await {
                 Ok(intent) => return Ok(self.set_intent(intent.id)),
-                // An intent that it may have left is unconfirmed, and stays so.
+                // The failed create may have left an intent. No worker has its ID, so none confirms it.
                 Err(failure) if failure.is_stored_error() => {}
                 Err(failure @ Failure::Unknown { .. }) => return Err(unavailable(&failure)),
                 // Nothing was created, so there is nothing to confirm.
@@ -216,7 +233,7 @@ impl<G: CardProcessor> Attempt<G> {
             let describe = |found: &Vec<_>| if found.is_empty() { "NONE" } else { "FOUND" };
             let found = self.calls.log(Operation::FindIntents, find, describe).await;
             intents.extend(found.map_err(|failure| unavailable(&failure))?);
-            // Any other may be left from a create that failed.
+            // An intent that has not succeeded may be left from a create that failed, so the search continues.
             if (intents.iter()).any(|intent: &Intent| intent.state == IntentState::Succeeded) {
                 break;
             }

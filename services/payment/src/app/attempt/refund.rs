@@ -1,4 +1,17 @@
 //! The calls that refund a charge, and those that read what has become of it.
+//!
+//! An intent is captured at most once, but it can have many refunds. An idempotency key alone does not prevent a
+//! second one, because the processor may forget the key after a day. So each refund carries our ID for it, and an
+//! attempt reads before it writes:
+//!
+//! 1. List the charge's refunds. A worker that crashed after its request has left its refund there, and so has one
+//!    whose result was lost in a restore.
+//! 2. If ours is listed as succeeded or pending, that state is the result, and nothing is requested.
+//! 3. Otherwise request it, under the key that the refund's row determines. If an earlier request is still on its
+//!    way, both have the same key, and the processor makes one refund.
+//!
+//! An attempt never changes the key itself. It reports that the key is spent, and the next key is saved before it is
+//! used, so a worker that takes over after a crash uses the same one.
 
 use tercet_crash_point::around;
 
@@ -69,7 +82,7 @@ impl<G: CardProcessor> Attempt<G> {
                 ));
             }
             Some(_) => {}
-            // The usual case is not worth a row in the log.
+            // A first list without our refund is the usual case, so its call is not logged.
             None => drop(self.calls.0.pop()),
         }
         Ok((intent, listed))

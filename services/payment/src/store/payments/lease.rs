@@ -1,4 +1,15 @@
 //! Which worker has an open payment, and when it is due.
+//!
+//! A row lock would keep a transaction open for as long as the card processor takes. A worker takes a lease instead:
+//!
+//! 1. A *claim* writes the owner and the end of the lease into a row that is due, and increments `attempts`. That
+//!    number identifies the claim.
+//! 2. The worker *renews* the lease during its attempt. If it crashes, the lease expires and the row can be claimed
+//!    again. If it was only slow, its renewal then fails, because `attempts` has changed.
+//! 3. The update that saves the result ends the lease, or extends it for the next attempt.
+//!
+//! A lease only avoids duplicate work. Idempotency keys and the decision on the locked row keep a payment correct
+//! when two workers have it.
 
 use std::time::Duration;
 
