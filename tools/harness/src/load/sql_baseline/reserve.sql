@@ -3,7 +3,7 @@ WITH decided AS (
     VALUES ($1, 'reserve-stock', 'FORWARD', $1 || ':reserve-stock:forward', 1,
             jsonb_build_object('event_id', $1, 'payload', jsonb_build_object('lines', $2),
                                'headers', jsonb_build_object('ce_sagaid', $1, 'ce_commandid', $1)))
-), taken AS (
+), reservation AS (
     INSERT INTO reservations (id, order_id, state, version, expires_at)
     VALUES ($1, $1, 'PENDING', 1, now() + interval '15 minutes')
 ), lines AS (
