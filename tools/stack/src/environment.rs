@@ -34,8 +34,7 @@ impl Wiring<'_> {
         let mut variables = shared.unwrap_or_default();
         variables.extend(part.own_variables(self));
         variables.extend(self.options.extra.get(&part).cloned().unwrap_or_default());
-        set_under_both_names(&mut variables);
-        variables
+        under_all_names(&variables)
     }
 
     pub(crate) fn broker(&self) -> Vec<(String, String)> {
@@ -159,16 +158,23 @@ impl Wiring<'_> {
     }
 }
 
-/// The value that was set last counts, under whichever name.
-fn set_under_both_names(variables: &mut Vec<(String, String)>) {
-    for names in RENAMED {
-        let last = variables
-            .iter()
-            .rfind(|(name, _)| names.contains(&name.as_str()));
-        if let Some((_, value)) = last.cloned() {
-            variables.extend(names.map(|name| set(name, &value)));
+/// All names of the setting that `name` names: itself, unless the setting was renamed.
+pub(crate) fn names_of(name: &str) -> Vec<&str> {
+    for [present, former] in RENAMED {
+        if name == present || name == former {
+            return vec![present, former];
         }
     }
+    vec![name]
+}
+
+/// Keeps the order, so the value that was set last counts, under whichever name.
+fn under_all_names(variables: &[(String, String)]) -> Vec<(String, String)> {
+    let mut all = Vec::new();
+    for (name, value) in variables {
+        all.extend(names_of(name).into_iter().map(|name| set(name, value)));
+    }
+    all
 }
 
 fn set(name: &str, value: impl Display) -> (String, String) {

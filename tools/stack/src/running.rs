@@ -18,7 +18,11 @@ use tercet_testbed::{
     process::{Process, ProcessOptions, Ready},
 };
 
-use super::{Broker, Databases, Part, Programs, StackOptions, environment::Wiring, ports::Ports};
+use super::{
+    Broker, Databases, Part, Programs, StackOptions,
+    environment::{Wiring, names_of},
+    ports::Ports,
+};
 
 const READY_WITHIN: Duration = Duration::from_mins(3);
 const STOP_WITHIN: Duration = Duration::from_secs(25);
@@ -230,9 +234,11 @@ impl Stack {
         value: Option<&str>,
     ) -> anyhow::Result<()> {
         let process = self.process(part)?;
-        match value {
-            Some(value) => process.set_variable(name, value),
-            None => process.remove_variable(name),
+        for name in names_of(name) {
+            match value {
+                Some(value) => process.set_variable(name, value),
+                None => process.remove_variable(name),
+            }
         }
         Ok(())
     }
