@@ -26,10 +26,10 @@ pub(super) const BUGS: &[Bug] = &[
     },
     Bug {
         name: "one unit more than the last ones is given away",
-        file: "services/inventory/src/domain/stock.rs",
+        file: "services/inventory/src/domain/basket.rs",
         before: "(available < requested).then(",
         after: "(available + 1 < requested).then(",
-        test: Unit("domain::stock::tests::last_units_go_to_the_first_baskets_that_fit"),
+        test: Unit("domain::basket::tests::last_units_go_to_the_first_baskets_that_fit"),
     },
     Bug {
         name: "stock is counted without a lock",

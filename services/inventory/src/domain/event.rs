@@ -3,9 +3,9 @@
 use time::OffsetDateTime;
 
 use super::{
+    basket::{Line, MissingLine},
     ids::{OrderId, ReservationId},
     reservation::Reservation,
-    stock::{Line, MissingLine},
 };
 
 /// One event of one reservation. `version` was taken under the reservation's row lock.

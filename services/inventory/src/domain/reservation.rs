@@ -4,8 +4,8 @@ use tercet_inventory_model::State;
 use time::OffsetDateTime;
 
 use super::{
+    basket::Line,
     ids::{OrderId, ReservationId},
-    stock::Line,
 };
 
 /// A reservation as stored.
