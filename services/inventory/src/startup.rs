@@ -7,7 +7,7 @@ use sqlx::{PgPool, migrate::Migrator};
 use tercet_contracts::{
     ERRORS, FILE_DESCRIPTOR_SET,
     access::METHODS,
-    inventory::v1::{
+    current::inventory::v1::{
         inventory_service_server::InventoryServiceServer,
         restock_service_server::RestockServiceServer,
         stock_batch_service_server::StockBatchServiceServer,

@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use tercet_contracts::{
+use tercet_contracts::current::{
     inventory::v1 as pb,
     saga::v1::{CommandContext, Direction},
 };

@@ -1,6 +1,8 @@
 //! Converts domain events to messages of `tercet.events.v1`, as ProtoJSON.
+//!
+//! No message sets `occurred_at`: `outbox_append` does that, from the database's clock.
 
-use tercet_contracts::{current::events::v1 as current, events::v1 as pb, message};
+use tercet_contracts::{current::events::v1 as pb, message};
 use tercet_inventory_model::MODEL;
 use tercet_participant::{Error, Event};
 use tercet_participant_proto::to_json;
@@ -9,10 +11,21 @@ use crate::domain::{EventKind, Line, MissingLine, Reservation, ReservationEvent}
 
 const AGGREGATE: &str = MODEL.aggregate_type;
 
+/// Why a commit is refused: the reservation has expired and its stock is gone. The text is part of the protocol.
+const RESERVATION_EXPIRED: &str = "HOLD_EXPIRED";
+/// Why a commit is refused: the reservation was released or refused before.
+const NOT_RESERVED: &str = "NOT_HELD";
+
 pub fn event(event: &ReservationEvent) -> Result<Event, Error> {
     let (event_type, payload) = body(event)?;
-    let (id, version) = (event.reservation_id, event.version);
-    Ok(Event::new(AGGREGATE, id, version, event_type, payload))
+    let id = event.reservation_id;
+    Ok(Event::new(
+        AGGREGATE,
+        id,
+        event.version,
+        event_type,
+        payload,
+    ))
 }
 
 /// The event after `before`.
@@ -21,13 +34,7 @@ pub(crate) fn restocked(
     lines: &[Line],
     is_sellable: bool,
 ) -> Result<Event, Error> {
-    let line = |it: &Line| {
-        message!(current::StockLine {
-            sku: it.sku.to_string(),
-            quantity: it.quantity.get()
-        })
-    };
-    let (name, payload) = to_json(&message!(current::LinesRestocked {
+    let (name, payload) = to_json(&message!(pb::LinesRestocked {
         reservation_id: before.id.to_string(),
         order_id: before.order_id.to_string(),
         lines: lines.iter().map(line).collect(),
@@ -46,47 +53,43 @@ fn body(event: &ReservationEvent) -> Result<(String, serde_json::Value), serde_j
     let reservation_id = event.reservation_id.to_string();
     let order_id = event.order_id.to_string();
     match &event.kind {
-        EventKind::Reserved { lines, expires_at } => to_json(&pb::StockReserved {
+        EventKind::Reserved { lines, expires_at } => to_json(&message!(pb::StockReserved {
             reservation_id,
-            occurred_at: None, // set by `outbox_append`, from the database's clock
             order_id,
             lines: lines.iter().map(line).collect(),
             expire_time: Some((*expires_at).into()),
-        }),
-        EventKind::ReservationRefused { missing_lines } => to_json(&pb::ReservationRefused {
+        })),
+        EventKind::ReservationRefused { missing_lines } => {
+            to_json(&message!(pb::ReservationRefused {
+                reservation_id,
+                order_id,
+                reason: "OUT_OF_STOCK".to_owned(),
+                missing_lines: missing_lines.iter().map(missing_line).collect(),
+            }))
+        }
+        EventKind::Committed { after_expiry } => to_json(&message!(pb::ReservationCommitted {
             reservation_id,
-            occurred_at: None,
-            order_id,
-            reason: "OUT_OF_STOCK".to_owned(),
-            missing_lines: missing_lines.iter().map(missing_line).collect(),
-        }),
-        EventKind::Committed { after_expiry } => to_json(&pb::ReservationCommitted {
-            reservation_id,
-            occurred_at: None,
             order_id,
             after_expiry: *after_expiry,
-        }),
+        })),
         EventKind::CommitRefused { missing_lines } => {
-            commit_refused(event, "HOLD_EXPIRED", missing_lines)
+            commit_refused(event, RESERVATION_EXPIRED, missing_lines)
         }
-        EventKind::NotReserved => commit_refused(event, "NOT_HELD", &[]),
-        EventKind::Released { changed } => to_json(&pb::ReservationReleased {
+        EventKind::NotReserved => commit_refused(event, NOT_RESERVED, &[]),
+        EventKind::Released { changed } => to_json(&message!(pb::ReservationReleased {
             reservation_id,
-            occurred_at: None,
             order_id,
             changed: *changed,
-        }),
-        EventKind::Expired => to_json(&pb::ReservationExpired {
+        })),
+        EventKind::Expired => to_json(&message!(pb::ReservationExpired {
             reservation_id,
-            occurred_at: None,
             order_id,
-        }),
-        EventKind::Returned { changed } => to_json(&pb::StockReturned {
+        })),
+        EventKind::Returned { changed } => to_json(&message!(pb::StockReturned {
             reservation_id,
-            occurred_at: None,
             order_id,
             changed: *changed,
-        }),
+        })),
     }
 }
 
@@ -95,26 +98,25 @@ fn commit_refused(
     reason: &str,
     missing_lines: &[MissingLine],
 ) -> Result<(String, serde_json::Value), serde_json::Error> {
-    to_json(&pb::CommitRefused {
+    to_json(&message!(pb::CommitRefused {
         reservation_id: event.reservation_id.to_string(),
-        occurred_at: None,
         order_id: event.order_id.to_string(),
         reason: reason.to_owned(),
         missing_lines: missing_lines.iter().map(missing_line).collect(),
-    })
+    }))
 }
 
 fn line(line: &Line) -> pb::StockLine {
-    pb::StockLine {
+    message!(pb::StockLine {
         sku: line.sku.to_string(),
         quantity: line.quantity.get(),
-    }
+    })
 }
 
 fn missing_line(line: &MissingLine) -> pb::MissingLine {
-    pb::MissingLine {
+    message!(pb::MissingLine {
         sku: line.sku.to_string(),
         requested: line.requested,
         available: line.available,
-    }
+    })
 }
