@@ -2,7 +2,7 @@
 //!
 //! | Guarantee | Where |
 //! |---|---|
-//! | a basket is reserved completely or not at all; nothing is oversold | one statement in `store/reservations.rs`, and a CHECK of the table |
+//! | a basket is reserved completely or not at all; nothing is oversold | one statement in `store/reservations/reserve.rs`, and a CHECK of the table |
 //! | a command is decided once; a repeated command returns the same outcome | `tercet-participant`, which runs each command of `app/` |
 //! | a command that arrives after its undo is rejected | `tercet-participant`; `app/release_reservation.rs` inserts the tombstone |
 //! | `stock` equals the sums of its journal | each statement that changes stock writes to the journal |
@@ -21,7 +21,9 @@ pub mod settings;
 pub mod startup;
 mod store;
 
-pub use app::{Ack, App, Error, ReserveStock};
+pub use app::{Ack, Error, ReserveStock};
+#[doc(hidden)]
+pub use compat::app::App;
 pub use run::run;
 
 #[cfg(doctest)]

@@ -11,12 +11,8 @@ use crate::{
 };
 
 impl App {
-    pub async fn adjust_stock(&self, adjustment: Adjustment) -> Result<StockLevel, Error> {
-        self.adjust_stock_by(adjustment, None).await
-    }
-
     /// With an `actor`, the adjustment is written to the audit log.
-    pub(crate) async fn adjust_stock_by(
+    pub(crate) async fn adjust_stock(
         &self,
         adjustment: Adjustment,
         actor: Option<String>,
@@ -40,7 +36,8 @@ async fn adjust(
     match stock::adjust(conn, adjustment).await? {
         AdjustResult::Done(level) => {
             if let Some(actor) = actor {
-                let (reason, sku) = (adjustment.reason.clone(), adjustment.sku.as_str());
+                let reason = adjustment.reason.clone();
+                let sku = adjustment.sku.as_str();
                 let before = level.on_hand - adjustment.delta.get();
                 let detail = format!("on hand: {before} → {}", level.on_hand);
                 let action = OperatorAction { actor, reason };

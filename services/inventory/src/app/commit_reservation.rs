@@ -19,15 +19,15 @@ use crate::{
 
 impl App {
     #[tracing::instrument(skip_all, fields(
-        tercet.saga.id = %command.saga_id,
-        tercet.command.id = command.command_id,
+        tercet.saga.id = %key.saga_id,
+        tercet.command.id = key.command_id,
     ))]
-    pub async fn commit_reservation(
+    pub(crate) async fn commit_reservation(
         &self,
-        command: CommandKey,
+        key: CommandKey,
         id: ReservationId,
     ) -> Result<Ack, Error> {
-        self.commits.submit(command, id).await?.try_into()
+        self.commits.submit(key, id).await?.try_into()
     }
 }
 

@@ -19,7 +19,7 @@ const BATCH_MAX: i64 = 50;
 
 impl App {
     /// Expires one batch and returns its size.
-    pub async fn expire_reservations(&self) -> Result<usize, Error> {
+    pub(crate) async fn expire_reservations(&self) -> Result<usize, Error> {
         let app = self.clone();
         owned(async move {
             let mut tx = app.participant.begin(1).await?;
@@ -43,7 +43,7 @@ async fn expire_batch(tx: &mut Transaction) -> Result<usize, Error> {
 }
 
 /// Expires reservations every `interval` until `shutdown`; after a full batch without a pause.
-pub async fn run_sweeper(app: App, interval: Duration, shutdown: CancellationToken) {
+pub(crate) async fn run_sweeper(app: App, interval: Duration, shutdown: CancellationToken) {
     let full = usize::try_from(BATCH_MAX).unwrap_or(usize::MAX);
     loop {
         let pause = match app.expire_reservations().await {

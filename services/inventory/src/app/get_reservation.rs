@@ -7,7 +7,7 @@ use crate::{
 };
 
 impl App {
-    pub async fn get_reservation(&self, id: ReservationId) -> Result<Reservation, Error> {
+    pub(crate) async fn get_reservation(&self, id: ReservationId) -> Result<Reservation, Error> {
         let app = self.clone();
         tercet_service_kit::owned(async move {
             let mut conn = app.pool.acquire().await?;

@@ -8,7 +8,7 @@ use crate::{
 
 impl App {
     /// At most `limit` SKUs after `after`, and whether there are more.
-    pub async fn list_stock(
+    pub(crate) async fn list_stock(
         &self,
         after: Option<Sku>,
         limit: u32,

@@ -23,6 +23,9 @@ mod state;
 
 pub use ack::Ack;
 pub use error::Error;
-pub use expire_reservations::run_sweeper;
+pub(crate) use expire_reservations::run_sweeper;
+pub(crate) use release_reservation::ReleaseReservation;
 pub use reserve_stock::ReserveStock;
-pub use state::App;
+pub(crate) use restock_lines::RestockLines;
+pub(crate) use return_stock::ReturnStock;
+pub(crate) use state::App;

@@ -10,26 +10,25 @@ use crate::{
 };
 
 /// The command.
-pub(super) struct ReleaseReservation {
-    id: ReservationId,
+#[derive(Debug)]
+pub(crate) struct ReleaseReservation {
+    pub(crate) id: ReservationId,
     /// For the tombstone.
-    order_id: OrderId,
+    pub(crate) order_id: OrderId,
 }
 
 impl App {
     #[tracing::instrument(skip_all, fields(
-        tercet.saga.id = %command.saga_id,
-        tercet.command.id = command.command_id,
-        tercet.order.id = %order_id,
+        tercet.saga.id = %key.saga_id,
+        tercet.command.id = key.command_id,
+        tercet.order.id = %command.order_id,
     ))]
-    pub async fn release_reservation(
+    pub(crate) async fn release_reservation(
         &self,
-        command: CommandKey,
-        id: ReservationId,
-        order_id: OrderId,
+        key: CommandKey,
+        command: ReleaseReservation,
     ) -> Result<Ack, Error> {
-        let request = ReleaseReservation { id, order_id };
-        self.releases.submit(command, request).await?.try_into()
+        self.releases.submit(key, command).await?.try_into()
     }
 }
 

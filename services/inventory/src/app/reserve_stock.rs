@@ -35,7 +35,7 @@ impl App {
         tercet.command.id = request.command.command_id,
         tercet.order.id = %request.order_id,
     ))]
-    pub async fn reserve_stock(&self, request: ReserveStock) -> Result<Ack, Error> {
+    pub(crate) async fn reserve_stock(&self, request: ReserveStock) -> Result<Ack, Error> {
         let key = request.command.clone();
         self.reservations.submit(key, request).await?.try_into()
     }

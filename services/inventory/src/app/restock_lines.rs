@@ -4,41 +4,33 @@ use tercet_participant::{AdmittedCommand, CommandKey, Handler, Outcome, Transact
 
 use super::{Ack, App, Error};
 use crate::{
-    domain::{Basket, Line, OrderId, ReservationId, ReturnAction},
+    domain::{Line, OrderId, ReservationId, ReturnAction},
     messaging::events,
     store::reservations::{self, Owner},
 };
 
 /// The command.
-pub(super) struct RestockLines {
-    id: ReservationId,
-    order_id: OrderId,
-    lines: Vec<Line>,
-    is_sellable: bool,
+#[derive(Debug)]
+pub(crate) struct RestockLines {
+    pub(crate) id: ReservationId,
+    pub(crate) order_id: OrderId,
+    /// Each SKU once. Empty if only shipping costs go back.
+    pub(crate) lines: Vec<Line>,
+    pub(crate) is_sellable: bool,
 }
 
 impl App {
-    /// `basket` is `None` if only shipping costs go back.
     #[tracing::instrument(skip_all, fields(
-        tercet.saga.id = %command.saga_id,
-        tercet.command.id = command.command_id,
-        tercet.order.id = %order_id,
+        tercet.saga.id = %key.saga_id,
+        tercet.command.id = key.command_id,
+        tercet.order.id = %command.order_id,
     ))]
-    pub async fn restock_lines(
+    pub(crate) async fn restock_lines(
         &self,
-        command: CommandKey,
-        (id, order_id): (ReservationId, OrderId),
-        basket: Option<Basket>,
-        is_sellable: bool,
+        key: CommandKey,
+        command: RestockLines,
     ) -> Result<Ack, Error> {
-        let lines = basket.iter().flat_map(Basket::lines).collect();
-        let request = RestockLines {
-            id,
-            order_id,
-            lines,
-            is_sellable,
-        };
-        self.restocks.submit(command, request).await?.try_into()
+        self.restocks.submit(key, command).await?.try_into()
     }
 }
 
@@ -70,14 +62,10 @@ impl Handler for Restock {
             ReturnAction::Nothing => &[],
         };
         if !reservations::restock(tx.conn(), id, call.key.saga_id, lines, is_sellable).await? {
-            return Err(reservation
-                .wrong_state("returned beyond what is sold")
-                .into());
+            let refusal = reservation.wrong_state("returned beyond what is sold");
+            return Err(refusal.into());
         }
-        Ok(Outcome::Now(events::restocked(
-            &reservation,
-            lines,
-            is_sellable,
-        )?))
+        let event = events::restocked(&reservation, lines, is_sellable)?;
+        Ok(Outcome::Now(event))
     }
 }

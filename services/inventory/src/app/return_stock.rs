@@ -10,34 +10,34 @@ use crate::{
 };
 
 /// The command.
-pub(super) struct ReturnStock {
-    id: ReservationId,
-    order_id: OrderId,
+#[derive(Debug)]
+pub(crate) struct ReturnStock {
+    pub(crate) id: ReservationId,
+    pub(crate) order_id: OrderId,
+    /// Forward as the step of a cancellation, backward as the undo of a commit.
+    pub(crate) direction: Direction,
 }
 
 impl App {
     #[tracing::instrument(skip_all, fields(
-        tercet.saga.id = %command.saga_id,
-        tercet.command.id = command.command_id,
-        tercet.order.id = %order_id,
+        tercet.saga.id = %key.saga_id,
+        tercet.command.id = key.command_id,
+        tercet.order.id = %command.order_id,
     ))]
-    pub async fn return_stock(
+    pub(crate) async fn return_stock(
         &self,
-        command: CommandKey,
-        id: ReservationId,
-        order_id: OrderId,
+        key: CommandKey,
+        command: ReturnStock,
     ) -> Result<Ack, Error> {
-        let request = ReturnStock { id, order_id };
-        let is_undo = command.command_id.ends_with(":backward");
-        let returns = if is_undo {
-            &self.undone_commits
-        } else {
-            &self.returns
+        let endpoint = match command.direction {
+            Direction::Forward => &self.returns,
+            Direction::Backward => &self.undone_commits,
         };
-        returns.submit(command, request).await?.try_into()
+        endpoint.submit(key, command).await?.try_into()
     }
 }
 
+/// There is one handler for each direction, because the guard stores a step and its undo separately.
 pub(super) struct Return(pub(super) Direction);
 
 impl Handler for Return {

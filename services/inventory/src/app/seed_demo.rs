@@ -14,7 +14,7 @@ const DEMO: [(&str, i64); 6] = [
 ];
 
 impl App {
-    pub async fn seed_demo(&self) -> Result<(), Error> {
+    pub(crate) async fn seed_demo(&self) -> Result<(), Error> {
         for (sku, on_hand) in DEMO {
             let (Ok(sku), Ok(delta)) = (Sku::parse(sku), Delta::parse(on_hand)) else {
                 continue;
@@ -25,7 +25,7 @@ impl App {
                 delta,
                 reason: "demo stock".to_owned(),
             };
-            match self.adjust_stock(adjustment).await {
+            match self.adjust_stock(adjustment, None).await {
                 // Reused: another version of the program added another quantity. Keep that.
                 Ok(_) | Err(Error::AdjustmentReused) => {}
                 Err(error) => return Err(error),

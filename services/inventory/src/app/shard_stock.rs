@@ -11,13 +11,8 @@ use crate::{
 };
 
 impl App {
-    pub async fn shard_stock(&self, sku: Sku, count: ShardCount) -> Result<StockLevel, Error> {
-        self.shard_stock_by(sku, count, OperatorAction::default())
-            .await
-    }
-
     /// A change of the number is written to the audit log.
-    pub(crate) async fn shard_stock_by(
+    pub(crate) async fn shard_stock(
         &self,
         sku: Sku,
         count: ShardCount,

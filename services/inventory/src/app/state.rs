@@ -19,7 +19,7 @@ const LOCK_TIMEOUT: Duration = Duration::from_millis(250);
 
 /// The use cases are its methods. Cheap to clone.
 #[derive(Debug, Clone)]
-pub struct App {
+pub(crate) struct App {
     pub(super) pool: PgPool,
     pub(super) participant: Participant,
     pub(super) reservations: Endpoint<Reserve>,
@@ -33,7 +33,12 @@ pub struct App {
 
 impl App {
     /// `wake` notifies the outbox relay; `reservation_ttl_max` caps the TTL that a saga asks for.
-    pub fn new(pool: PgPool, wake: Wake, topic: String, reservation_ttl_max: Duration) -> Self {
+    pub(crate) fn new(
+        pool: PgPool,
+        wake: Wake,
+        topic: String,
+        reservation_ttl_max: Duration,
+    ) -> Self {
         let participant =
             Participant::new(pool.clone(), wake, topic).with_lock_timeout(LOCK_TIMEOUT);
         Self {

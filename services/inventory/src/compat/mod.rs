@@ -7,6 +7,8 @@
     reason = "former variants; they still work as patterns"
 )]
 
+pub(crate) mod app;
+
 use crate::domain::{
     CommitAction, EventId, EventKind, ReleaseAction, Reservation, ReturnAction, WrongState,
 };

@@ -18,4 +18,5 @@ pub use sku::{InvalidSku, Sku};
 pub use stock::{Adjustment, Delta, InvalidDelta, Movement, StockLevel};
 pub use tercet_inventory_model::{State, UnknownState};
 
+#[doc(hidden)]
 pub use crate::compat::domain::*;

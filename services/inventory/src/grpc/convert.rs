@@ -8,14 +8,14 @@ use tercet_contracts::current::{
     saga::v1::{CommandContext, Direction},
 };
 use tercet_grpc_status::FieldViolations;
-use tercet_participant::CommandKey;
+use tercet_participant::{self as participant, CommandKey};
 use tercet_participant_proto::{command_key, complete};
 use tercet_service_kit::page_token;
 use tonic::{Request, Status};
 use uuid::Uuid;
 
 use crate::{
-    app::ReserveStock,
+    app::{ReleaseReservation, ReserveStock, RestockLines, ReturnStock},
     domain::{
         Adjustment, Basket, Delta, Line, OrderId, Quantity, Reservation, ReservationId, ShardCount,
         Sku, State, StockLevel,
@@ -92,62 +92,73 @@ fn basket(lines: Vec<pb::StockLine>, violations: &mut FieldViolations) -> Option
 pub fn commit_reservation(
     call: &Request<pb::CommitReservationRequest>,
 ) -> Result<(CommandKey, ReservationId), Status> {
-    let (request, mut violations) = (call.get_ref(), FieldViolations::default());
+    let request = call.get_ref();
+    let mut violations = FieldViolations::default();
     let context = request.context.as_ref();
-    let command = command_key(call, context, Direction::Forward, &mut violations);
+    let key = command_key(call, context, Direction::Forward, &mut violations);
     let id = reservation_id(&request.reservation_id, &mut violations);
-    complete(command.zip(id), violations)
+    complete(key.zip(id), violations)
 }
 
-pub fn release_reservation(
+pub(super) fn release_reservation(
     call: &Request<pb::ReleaseReservationRequest>,
-) -> Result<(CommandKey, ReservationId, OrderId), Status> {
+) -> Result<(CommandKey, ReleaseReservation), Status> {
     let request = call.get_ref();
-    let ids = (&*request.reservation_id, &*request.order_id);
-    command_with_ids(call, request.context.as_ref(), Direction::Backward, ids)
+    let mut violations = FieldViolations::default();
+    let context = request.context.as_ref();
+    let key = command_key(call, context, Direction::Backward, &mut violations);
+    let id = reservation_id(&request.reservation_id, &mut violations);
+    let order_id = order_id(&request.order_id, &mut violations);
+    let command = id
+        .zip(order_id)
+        .map(|(id, order_id)| ReleaseReservation { id, order_id });
+    complete(key.zip(command), violations)
 }
 
-pub fn return_stock(
+/// This RPC is a step of one saga and an undo in another, so the caller chooses its direction.
+pub(super) fn return_stock(
     call: &Request<pb::ReturnStockRequest>,
-) -> Result<(CommandKey, ReservationId, OrderId), Status> {
+) -> Result<(CommandKey, ReturnStock), Status> {
     let request = call.get_ref();
-    let ids = (&*request.reservation_id, &*request.order_id);
+    let mut violations = FieldViolations::default();
     let context = request.context.as_ref();
-    let direction = match context.map(CommandContext::direction) {
-        Some(Direction::Backward) => Direction::Backward,
-        _ => Direction::Forward,
+    let (expected, direction) = match context.map(CommandContext::direction) {
+        Some(Direction::Backward) => (Direction::Backward, participant::Direction::Backward),
+        _ => (Direction::Forward, participant::Direction::Forward),
     };
-    command_with_ids(call, context, direction, ids)
+    let key = command_key(call, context, expected, &mut violations);
+    let id = reservation_id(&request.reservation_id, &mut violations);
+    let order_id = order_id(&request.order_id, &mut violations);
+    let command = id.zip(order_id).map(|(id, order_id)| ReturnStock {
+        id,
+        order_id,
+        direction,
+    });
+    complete(key.zip(command), violations)
 }
 
 pub(super) fn restock_lines(
     call: Request<pb::RestockLinesRequest>,
-) -> Result<(CommandKey, ReservationId, OrderId, Option<Basket>), Status> {
+) -> Result<(CommandKey, RestockLines), Status> {
     let mut violations = FieldViolations::default();
     let context = call.get_ref().context.as_ref();
-    let command = command_key(&call, context, Direction::Forward, &mut violations);
+    let key = command_key(&call, context, Direction::Forward, &mut violations);
     let request = call.into_inner();
     let id = reservation_id(&request.reservation_id, &mut violations);
     let order_id = order_id(&request.order_id, &mut violations);
-    let basket = Some(request.lines)
-        .filter(|it| !it.is_empty())
-        .and_then(|it| basket(it, &mut violations));
-    let parsed = (|| Some((command?, id?, order_id?, basket)))();
-    complete(parsed, violations)
-}
-
-fn command_with_ids<T>(
-    call: &Request<T>,
-    context: Option<&CommandContext>,
-    direction: Direction,
-    (reservation, order): (&str, &str),
-) -> Result<(CommandKey, ReservationId, OrderId), Status> {
-    let mut violations = FieldViolations::default();
-    let command = command_key(call, context, direction, &mut violations);
-    let reservation_id = reservation_id(reservation, &mut violations);
-    let order_id = order_id(order, &mut violations);
-    let parsed = (|| Some((command?, reservation_id?, order_id?)))();
-    complete(parsed, violations)
+    let is_sellable = !request.unsellable;
+    let basket = if request.lines.is_empty() {
+        None
+    } else {
+        basket(request.lines, &mut violations)
+    };
+    let command = id.zip(order_id).map(|(id, order_id)| RestockLines {
+        id,
+        order_id,
+        lines: basket.iter().flat_map(Basket::lines).collect(),
+        is_sellable,
+    });
+    complete(key.zip(command), violations)
 }
 
 pub fn get_reservation(request: &pb::GetReservationRequest) -> Result<ReservationId, Status> {

@@ -5,5 +5,5 @@ mod server;
 mod status;
 mod stock_batch;
 
-pub use server::Server;
+pub(crate) use server::Server;
 pub(crate) use stock_batch::StockBatch;

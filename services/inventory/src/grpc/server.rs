@@ -13,12 +13,12 @@ use crate::app::App;
 
 /// The service's RPCs.
 #[derive(Debug, Clone)]
-pub struct Server {
+pub(crate) struct Server {
     app: App,
 }
 
 impl Server {
-    pub fn new(app: App) -> Self {
+    pub(crate) fn new(app: App) -> Self {
         Self { app }
     }
 }
@@ -53,8 +53,8 @@ impl InventoryService for Server {
         &self,
         request: Request<pb::ReleaseReservationRequest>,
     ) -> Result<Response<pb::ReleaseReservationResponse>, Status> {
-        let (key, id, order_id) = convert::release_reservation(&request)?;
-        let ack = self.app.release_reservation(key, id, order_id).await?;
+        let (key, command) = convert::release_reservation(&request)?;
+        let ack = self.app.release_reservation(key, command).await?;
         let ack = Some(command_ack(ack.into()));
         Ok(Response::new(pb::ReleaseReservationResponse { ack }))
     }
@@ -63,8 +63,8 @@ impl InventoryService for Server {
         &self,
         request: Request<pb::ReturnStockRequest>,
     ) -> Result<Response<pb::ReturnStockResponse>, Status> {
-        let (key, id, order_id) = convert::return_stock(&request)?;
-        let ack = self.app.return_stock(key, id, order_id).await?;
+        let (key, command) = convert::return_stock(&request)?;
+        let ack = self.app.return_stock(key, command).await?;
         let ack = Some(command_ack(ack.into()));
         Ok(Response::new(pb::ReturnStockResponse { ack }))
     }
@@ -104,7 +104,7 @@ impl InventoryService for Server {
     ) -> Result<Response<pb::AdjustStockResponse>, Status> {
         let adjustment = convert::adjust_stock(request.get_ref())?;
         let by = OperatorAction::from_metadata(request.metadata())?.unwrap_or_default();
-        let stock = self.app.adjust_stock_by(adjustment, Some(by.actor)).await?;
+        let stock = self.app.adjust_stock(adjustment, Some(by.actor)).await?;
         let stock = Some(convert::stock(&stock));
         Ok(Response::new(pb::AdjustStockResponse { stock }))
     }
@@ -115,7 +115,7 @@ impl InventoryService for Server {
     ) -> Result<Response<pb::ShardStockResponse>, Status> {
         let (sku, shards) = convert::shard_stock(request.get_ref())?;
         let by = OperatorAction::from_metadata(request.metadata())?.unwrap_or_default();
-        let stock = self.app.shard_stock_by(sku, shards, by).await?;
+        let stock = self.app.shard_stock(sku, shards, by).await?;
         let stock = Some(convert::stock(&stock));
         Ok(Response::new(pb::ShardStockResponse { stock }))
     }
@@ -127,12 +127,9 @@ impl RestockService for Server {
         &self,
         request: Request<pb::RestockLinesRequest>,
     ) -> Result<Response<pb::RestockLinesResponse>, Status> {
-        let is_sellable = !request.get_ref().unsellable;
-        let (key, id, order_id, basket) = convert::restock_lines(request)?;
-        let ack = self
-            .app
-            .restock_lines(key, (id, order_id), basket, is_sellable);
-        let ack = Some(command_ack(ack.await?.into()));
+        let (key, command) = convert::restock_lines(request)?;
+        let ack = self.app.restock_lines(key, command).await?;
+        let ack = Some(command_ack(ack.into()));
         Ok(Response::new(pb::RestockLinesResponse { ack }))
     }
 }
