@@ -1,5 +1,15 @@
-//! Sell the reserved stock. An expired reservation is committed too if its stock is still available,
-//! because the customer has paid.
+//! Sell the reserved stock. For an order that is charged directly this is the pivot: after it, the saga only goes on.
+//!
+//! The sweeper may expire a reservation at the same moment, and its stock must not be both sold and released. So one
+//! transaction runs these steps:
+//!
+//! 1. It locks the reservations. The sweeper skips a locked one, and one that it got first is read as EXPIRED.
+//! 2. [`Reservation::commit`] decides from the state. An expired reservation is committed too if its stock is still
+//!    available, because the customer has paid.
+//! 3. It changes the reservations, the stock and the journal, and stores the outcomes.
+//!
+//! A crash before the commit leaves the reservation as it was, and the saga sends the command again. After the commit,
+//! the guard answers a repeat with the stored outcome, so nothing is sold twice.
 
 use sqlx::PgConnection;
 use tercet_participant::{AdmittedCommand, CommandKey, Handler, Outcome, Transaction};
@@ -46,10 +56,11 @@ impl Handler for Commit {
         // Lock order: guards, reservations, stock.
         let wanted = calls
             .iter()
-            .map(|it| (*it.command, Owner::Saga(it.key.saga_id)));
+            .map(|call| (*call.command, Owner::Saga(call.key.saga_id)));
         let wanted: Vec<_> = wanted.collect();
         let locked = reservations::lock(tx.conn(), &wanted).await?;
-        let (mut changes, mut outcomes) = (Vec::new(), Vec::new());
+        let mut changes = Vec::new();
+        let mut outcomes = Vec::new();
         for (call, reservation) in calls.iter().zip(locked) {
             let reservation = reservation.ok_or(Error::ReservationNotFound(*call.command))?;
             let kind = match reservation.commit()? {
@@ -73,8 +84,9 @@ impl Handler for Commit {
     }
 }
 
-/// This is rare, so it works on one reservation. This may lock stock rows out of order: in a batch, which has a short
-/// lock timeout, a deadlock ends soon, and each command is executed alone.
+/// Sells from the available stock. This is rare, so it works on one reservation at a time, which can lock the stock
+/// rows of a batch out of order. A batch has a short lock timeout, so a deadlock ends soon, and each of its commands is
+/// then executed alone.
 async fn commit_expired(
     conn: &mut PgConnection,
     reservation: &Reservation,

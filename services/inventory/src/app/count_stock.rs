@@ -45,9 +45,9 @@ async fn count(
     counts: &[Count],
     by: &OperatorAction,
 ) -> Result<Vec<Counted>, Error> {
-    let in_stock = counts.iter().filter(|it| it.on_hand > 0);
-    counts::insert_missing(conn, in_stock.map(|it| it.sku.as_str()).collect()).await?;
-    let skus: Vec<&str> = counts.iter().map(|it| it.sku.as_str()).collect();
+    let in_stock = counts.iter().filter(|count| count.on_hand > 0);
+    counts::insert_missing(conn, in_stock.map(|count| count.sku.as_str()).collect()).await?;
+    let skus: Vec<&str> = counts.iter().map(|count| count.sku.as_str()).collect();
     let locked = shards::lock_first(conn, &skus).await?;
     let locked: Vec<&str> = locked.iter().map(String::as_str).collect();
     shards::gather_locked(conn, &locked).await?;
@@ -56,25 +56,29 @@ async fn count(
     for result in &mut results {
         // A SKU that was counted as 0 may have got its first stock just now, which then came after the count.
         if locked.binary_search(&result.sku.as_str()).is_err() {
-            (result.before, result.after) = (0, 0);
+            result.before = 0;
+            result.after = 0;
         }
         result.adjustment_id = (result.difference() != 0).then(AdjustmentId::new);
     }
-    let changes: Vec<&Counted> = results.iter().filter(|it| it.difference() != 0).collect();
+    let changes: Vec<&Counted> = results
+        .iter()
+        .filter(|result| result.difference() != 0)
+        .collect();
     counts::adjust(conn, &changes, &by.reason).await?;
     shards::distribute(conn, &locked).await?;
 
-    let entries = changes.iter().map(|it| {
-        let detail = format!("on hand: {} → {}", it.before, it.after);
-        ("COUNT_STOCK", it.sku.as_str(), detail)
+    let entries = changes.iter().map(|change| {
+        let detail = format!("on hand: {} → {}", change.before, change.after);
+        ("COUNT_STOCK", change.sku.as_str(), detail)
     });
     by.record_all(conn, entries.collect()).await?;
     Ok(results)
 }
 
 async fn compare(conn: &mut PgConnection, counts: &[Count]) -> Result<Vec<Counted>, Error> {
-    let levels = stock::find_all(conn, counts.iter().map(|it| &it.sku).collect()).await?;
-    let levels: HashMap<_, _> = levels.iter().map(|it| (&it.sku, it)).collect();
+    let levels = stock::find_all(conn, counts.iter().map(|count| &count.sku).collect()).await?;
+    let levels: HashMap<_, _> = levels.iter().map(|level| (&level.sku, level)).collect();
     let compare = |count: &Count| count.against(levels.get(&count.sku).copied());
     Ok(counts.iter().map(compare).collect())
 }

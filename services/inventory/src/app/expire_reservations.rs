@@ -32,7 +32,7 @@ impl App {
 
 async fn expire_batch(tx: &mut Transaction) -> Result<usize, Error> {
     let expired = reservations::claim_expired(tx.conn(), BATCH_MAX).await?;
-    let change = |it| Change::new(it, State::Expired, Some(Movement::Expired));
+    let change = |reservation| Change::new(reservation, State::Expired, Some(Movement::Expired));
     let changes: Vec<Change> = expired.iter().map(change).collect();
     reservations::change(tx.last_statement(), &changes);
     for reservation in &expired {

@@ -1,4 +1,14 @@
-//! Release reserved stock: the undo of `ReserveStock`. It may arrive before that command, or without it.
+//! Release reserved stock: the undo of `ReserveStock`.
+//!
+//! A saga also undoes a step whose outcome it never saw, so the undo may arrive before its command, or without it. If
+//! it then did nothing, the late command would reserve stock for a cancelled order. There are two cases:
+//!
+//! - The command was executed. Its reservation is locked, and its stock is released if it is still reserved.
+//! - It was not. The guard stores a tombstone that rejects the command if it still arrives. A RELEASED reservation
+//!   without lines is inserted too, so that the outcome has a reservation to belong to.
+//!
+//! Either case commits together with its outcome. A crash before the commit leaves nothing, and the saga sends the undo
+//! again. After the commit, the guard answers a repeat with the stored outcome.
 
 use tercet_participant::{AdmittedCommand, CommandKey, Direction, Handler, Outcome, Transaction};
 
@@ -48,12 +58,14 @@ impl Handler for Release {
         tx: &mut Transaction,
         calls: &[AdmittedCommand<'_, ReleaseReservation>],
     ) -> Result<Vec<Outcome>, Error> {
-        let reserved = calls.iter().filter(|it| !it.nothing_to_undo);
-        let wanted = reserved.map(|it| (it.command.id, Owner::Saga(it.key.saga_id)));
+        let reserved = calls.iter().filter(|call| !call.nothing_to_undo);
+        let wanted = reserved.map(|call| (call.command.id, Owner::Saga(call.key.saga_id)));
         let wanted: Vec<_> = wanted.collect();
         let mut locked = reservations::lock(tx.conn(), &wanted).await?.into_iter();
 
-        let (mut changes, mut tombstones, mut outcomes) = (Vec::new(), Vec::new(), Vec::new());
+        let mut changes = Vec::new();
+        let mut tombstones = Vec::new();
+        let mut outcomes = Vec::new();
         for call in calls {
             let ReleaseReservation { id, order_id } = *call.command;
             let event = if call.nothing_to_undo {

@@ -1,6 +1,16 @@
 //! Reserve a whole basket for an order, or nothing. "Out of stock" is an outcome, not an error.
 //!
-//! [`reserve_baskets`] is the mechanism. The rest of the file after it is an optimisation for hot SKUs.
+//! Many orders want the same units at the same time, and a saga repeats its command until it has an outcome. So
+//! neither a race nor a repeat may take a unit twice. One transaction runs these steps for a batch of commands:
+//!
+//! 1. The guard of `tercet-participant` admits each command. A repeat gets its stored outcome and stops there.
+//! 2. [`reserve_baskets`] takes the stock and inserts the reservations. A refusal is stored as a reservation too.
+//! 3. Each outcome is stored with its guard and appended to the outbox.
+//!
+//! A crash before the commit leaves nothing, and the saga sends the command again. After the commit, the relay
+//! publishes the outcome even if the reply is lost. If the saga never comes back, the reservation expires.
+//!
+//! The rest of the file after [`reserve_baskets`] is an optimisation for hot SKUs.
 
 use std::time::Duration;
 
@@ -106,9 +116,10 @@ async fn reserve_baskets(
         ReserveResult::Written(kinds) => return Ok(kinds),
         ReserveResult::TooFew { available } => available,
     };
-    let baskets: Vec<&Basket> = wanted.iter().map(|it| it.basket).collect();
-    for (it, missing_lines) in wanted.iter_mut().zip(last_units(&baskets, available)) {
-        it.missing_lines = missing_lines;
+    let baskets: Vec<&Basket> = wanted.iter().map(|order| order.basket).collect();
+    let missing = last_units(&baskets, available);
+    for (order, missing_lines) in wanted.iter_mut().zip(missing) {
+        order.missing_lines = missing_lines;
     }
     if scope == ShardScope::One {
         check_no_other_shards(conn, &wanted).await?;
@@ -152,7 +163,10 @@ async fn reserve_from_all_shards(
     conn: &mut PgConnection,
     wanted: Vec<Wanted<'_>>,
 ) -> Result<Vec<EventKind>, Error> {
-    let skus: Vec<&str> = wanted.iter().flat_map(|it| it.basket.skus()).collect();
+    let skus: Vec<&str> = wanted
+        .iter()
+        .flat_map(|order| order.basket.skus())
+        .collect();
     shards::gather(conn, &skus).await?;
     let kinds = reserve_baskets(conn, wanted, ShardScope::All).await?;
     shards::distribute(conn, &skus).await?;

@@ -1,4 +1,15 @@
 //! Take sold stock back: the order was cancelled after it had been confirmed, or before its hold was captured.
+//!
+//! A cancellation is a saga of its own, and one order can have several. The guard only stops the repeats of one saga,
+//! so the reservation's state has to keep the stock from coming back twice. One transaction runs these steps:
+//!
+//! 1. It locks the reservations. They are found by their order, because another saga may have made them.
+//! 2. A COMMITTED reservation becomes RETURNED, and its units are on hand again. For one that is RETURNED already, the
+//!    outcome says that nothing has changed. So it does for the undo of a commit that sold nothing.
+//! 3. It stores the outcomes.
+//!
+//! A crash before the commit leaves the stock sold, and the saga sends the command again. After the commit, the guard
+//! answers a repeat with the stored outcome.
 
 use tercet_participant::{AdmittedCommand, CommandKey, Direction, Handler, Outcome, Transaction};
 
@@ -56,10 +67,11 @@ impl Handler for Return {
     ) -> Result<Vec<Outcome>, Error> {
         let wanted = calls
             .iter()
-            .map(|it| (it.command.id, Owner::Order(it.command.order_id)));
+            .map(|call| (call.command.id, Owner::Order(call.command.order_id)));
         let wanted: Vec<_> = wanted.collect();
         let locked = reservations::lock(tx.conn(), &wanted).await?;
-        let (mut changes, mut outcomes) = (Vec::new(), Vec::new());
+        let mut changes = Vec::new();
+        let mut outcomes = Vec::new();
         for (call, reservation) in calls.iter().zip(locked) {
             let reservation = reservation.ok_or(Error::ReservationNotFound(call.command.id))?;
             let action = match self.0 {

@@ -99,7 +99,8 @@ impl Basket {
 pub fn last_units(baskets: &[&Basket], mut available: BTreeMap<Sku, i64>) -> Vec<Vec<MissingLine>> {
     let mut take = |basket: &Basket| {
         let missing = basket.0.iter().filter_map(|(sku, requested)| {
-            let (requested, available) = (requested.get(), *available.get(sku).unwrap_or(&0));
+            let requested = requested.get();
+            let available = *available.get(sku).unwrap_or(&0);
             (available < requested).then(|| MissingLine {
                 sku: sku.clone(),
                 requested,

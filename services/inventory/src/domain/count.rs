@@ -24,11 +24,12 @@ pub(crate) struct Counted {
 impl Count {
     /// Reserved units are promised to orders, so they stay even if fewer were counted.
     pub(crate) fn against(&self, level: Option<&StockLevel>) -> Counted {
-        let (before, reserved) = level.map_or((0, 0), |it| (it.on_hand, it.reserved));
+        let before = level.map_or(0, |level| level.on_hand);
+        let reserved = level.map_or(0, |level| level.reserved);
         Counted {
             sku: self.sku.clone(),
             before,
-            after: if self.expected.is_some_and(|it| it != before) {
+            after: if self.expected.is_some_and(|expected| expected != before) {
                 before
             } else {
                 self.on_hand.max(reserved)

@@ -48,17 +48,18 @@ impl StockBatchService for StockBatch {
         &self,
         request: Request<pb::CountStockRequest>,
     ) -> Result<Response<pb::CountStockResponse>, Status> {
-        let (it, mut violations) = (request.get_ref(), FieldViolations::default());
+        let request = request.get_ref();
+        let mut violations = FieldViolations::default();
         let counts = parse_batch(
             &mut violations,
             "counts",
-            &it.counts,
-            |it| &it.sku,
-            |violations, path, it| count(violations, path, (&it.sku, it.on_hand, None)),
+            &request.counts,
+            |row| &row.sku,
+            |violations, path, row| count(violations, path, &row.sku, row.on_hand, None),
         );
-        let by = OperatorAction::parse(&mut violations, &it.actor, &it.reason);
+        let by = OperatorAction::parse(&mut violations, &request.actor, &request.reason);
         violations.into_result().map_err(bad_request)?;
-        let results = if it.validate_only {
+        let results = if request.validate_only {
             self.0.preview_counts(counts).await?
         } else {
             self.0.count_stock(counts, by).await?
@@ -74,21 +75,24 @@ impl StockCountService for StockBatch {
         &self,
         request: Request<pb::ReplaceCountsRequest>,
     ) -> Result<Response<pb::ReplaceCountsResponse>, Status> {
-        let (it, mut violations) = (request.get_ref(), FieldViolations::default());
+        let request = request.get_ref();
+        let mut violations = FieldViolations::default();
         let counts = parse_batch(
             &mut violations,
             "counts",
-            &it.counts,
-            |it| &it.sku,
-            |violations, path, it| {
+            &request.counts,
+            |row| &row.sku,
+            |violations, path, row| {
                 count(
                     violations,
                     path,
-                    (&it.sku, it.on_hand, Some(it.expected_on_hand)),
+                    &row.sku,
+                    row.on_hand,
+                    Some(row.expected_on_hand),
                 )
             },
         );
-        let by = OperatorAction::parse(&mut violations, &it.actor, &it.reason);
+        let by = OperatorAction::parse(&mut violations, &request.actor, &request.reason);
         violations.into_result().map_err(bad_request)?;
         let results = self.0.count_stock(counts, by).await?;
         let results = results.iter().map(counted).collect();
@@ -99,7 +103,9 @@ impl StockCountService for StockBatch {
 fn count(
     violations: &mut FieldViolations,
     path: &str,
-    (sku, on_hand, expected): (&str, i64, Option<i64>),
+    sku: &str,
+    on_hand: i64,
+    expected: Option<i64>,
 ) -> Option<Count> {
     let sku = violations.take(format!("{path}.sku"), Sku::parse(sku));
     violations.check(
@@ -114,12 +120,12 @@ fn count(
     })
 }
 
-fn counted(it: &Counted) -> pb::CountedStock {
+fn counted(result: &Counted) -> pb::CountedStock {
     pb::CountedStock {
-        sku: it.sku.to_string(),
-        previous_on_hand: it.before,
-        on_hand: it.after,
-        adjustment_id: it
+        sku: result.sku.to_string(),
+        previous_on_hand: result.before,
+        on_hand: result.after,
+        adjustment_id: result
             .adjustment_id
             .map(|id| id.to_string())
             .unwrap_or_default(),

@@ -29,9 +29,9 @@ pub(crate) async fn adjust(
     changes: &[&Counted],
     reason: &str,
 ) -> Result<(), StoreError> {
-    let skus: Vec<&str> = changes.iter().map(|it| it.sku.as_str()).collect();
-    let differences: Vec<i64> = changes.iter().map(|it| it.difference()).collect();
-    let id = |it: &&Counted| it.adjustment_id.map(AdjustmentId::uuid);
+    let skus: Vec<&str> = changes.iter().map(|change| change.sku.as_str()).collect();
+    let differences: Vec<i64> = changes.iter().map(|change| change.difference()).collect();
+    let id = |change: &&Counted| change.adjustment_id.map(AdjustmentId::uuid);
     let ids: Vec<Option<Uuid>> = changes.iter().map(id).collect();
     sqlx::query(
         "WITH journal AS (

@@ -144,7 +144,8 @@ pub async fn commit_expired(
     .await?;
     let inconsistent = |reason| StoreError::Inconsistent { id, reason };
     let row = row.ok_or_else(|| inconsistent(LOCKED_STATE_CHANGED))?;
-    let (sold, wanted): (i64, i64) = (row.try_get("sold")?, row.try_get("wanted")?);
+    let sold: i64 = row.try_get("sold")?;
+    let wanted: i64 = row.try_get("wanted")?;
     match (row.try_get("committed")?, sold) {
         (true, sold) if sold == wanted => Ok(Vec::new()),
         (false, 0) => missing(row.try_get("missing_lines")?),

@@ -1,4 +1,14 @@
 //! The conditional update that prevents overselling.
+//!
+//! If two transactions each read "one unit left" and then reserve it, that unit is sold twice. So the check and the
+//! write are one `UPDATE`, whose condition PostgreSQL evaluates while the row is locked. [`reserve`] has three steps:
+//!
+//! 1. [`lock`] locks the stock rows in a fixed order, so that baskets with the same SKUs wait and do not deadlock.
+//! 2. One statement takes the units of each SKU that has enough ([`TAKE`]). Only if that was every SKU does it insert
+//!    the reservations and the journal rows ([`RECORD`]).
+//! 3. If a SKU had too little, [`give_back`] undoes the others, and the caller decides who gets the last units.
+//!
+//! All of it runs in the caller's transaction, so a crash between two steps leaves nothing behind.
 
 use std::{collections::BTreeMap, time::Duration};
 
@@ -81,9 +91,9 @@ pub async fn reserve(
     let mut statement = Statement::new();
     statement
         .with(TAKE)
-        .bind(column(&locked, |it| it.sku.as_str()))
-        .bind(column(&locked, |it| it.shard))
-        .bind(column(&locked, |it| it.quantity));
+        .bind(column(&locked, |stock| stock.sku.as_str()))
+        .bind(column(&locked, |stock| stock.shard))
+        .bind(column(&locked, |stock| stock.quantity));
     record(&mut statement, wanted, totals.len());
     let taken = statement.select::<Vec<String>>("ARRAY(SELECT sku FROM taken)");
     let ids = statement.select::<Vec<Uuid>>("ARRAY(SELECT id FROM reservation ORDER BY id)");
@@ -91,14 +101,15 @@ pub async fn reserve(
         "ARRAY(SELECT expires_at FROM reservation ORDER BY id)",
     );
     let written = statement.execute(conn).await;
-    let written = written.map_err(|error| map_conflict(wanted.first().map(|it| it.id), error))?;
+    let written =
+        written.map_err(|error| map_conflict(wanted.first().map(|order| order.id), error))?;
 
     let taken = written.get(taken)?;
     if taken.len() < totals.len() {
         give_back(conn, &locked, &taken).await?;
         let available = locked
             .iter()
-            .map(|it| Ok((row::sku(&it.sku)?, it.available)));
+            .map(|stock| Ok((row::sku(&stock.sku)?, stock.available)));
         let available = available.collect::<Result<_, StoreError>>()?;
         return Ok(ReserveResult::TooFew { available });
     }
@@ -109,8 +120,13 @@ pub async fn reserve(
 /// The units of each SKU, for all baskets that are not refused.
 fn totals<'a>(wanted: &[Wanted<'a>]) -> BTreeMap<&'a str, i64> {
     let mut totals = BTreeMap::new();
-    for it in wanted.iter().filter(|it| it.missing_lines.is_empty()) {
-        for (sku, quantity) in it.basket.skus().into_iter().zip(it.basket.quantities()) {
+    for order in wanted.iter().filter(|order| order.missing_lines.is_empty()) {
+        for (sku, quantity) in order
+            .basket
+            .skus()
+            .into_iter()
+            .zip(order.basket.quantities())
+        {
             *totals.entry(sku).or_default() += quantity;
         }
     }
@@ -145,23 +161,25 @@ async fn lock(conn: &mut PgConnection, totals: &BTreeMap<&str, i64>) -> sqlx::Re
 }
 
 fn record(statement: &mut Statement, wanted: &[Wanted<'_>], skus: usize) {
-    let of_each_line = |it: &Wanted<'_>| {
-        let line = (it.id.uuid(), !it.missing_lines.is_empty());
-        vec![line; it.basket.skus().len()]
+    let of_each_line = |order: &Wanted<'_>| {
+        let line = (order.id.uuid(), !order.missing_lines.is_empty());
+        vec![line; order.basket.skus().len()]
     };
     let (line_ids, refused): (Vec<Uuid>, Vec<bool>) = wanted.iter().flat_map(of_each_line).unzip();
     statement
         .with(RECORD)
         .bind(i64::try_from(skus).unwrap_or(i64::MAX))
-        .bind(column(wanted, |it| it.id.uuid()))
-        .bind(column(wanted, |it| it.order_id.uuid()))
-        .bind(column(wanted, |it| it.saga_id))
-        .bind(column(wanted, |it| it.ttl.as_secs_f64()))
-        .bind(column(wanted, |it| row::missing_column(&it.missing_lines)))
+        .bind(column(wanted, |order| order.id.uuid()))
+        .bind(column(wanted, |order| order.order_id.uuid()))
+        .bind(column(wanted, |order| order.saga_id))
+        .bind(column(wanted, |order| order.ttl.as_secs_f64()))
+        .bind(column(wanted, |order| {
+            row::missing_column(&order.missing_lines)
+        }))
         .bind(line_ids)
         .bind(refused)
-        .bind(column(wanted, |it| it.basket.skus()).concat())
-        .bind(column(wanted, |it| it.basket.quantities()).concat());
+        .bind(column(wanted, |order| order.basket.skus()).concat())
+        .bind(column(wanted, |order| order.basket.quantities()).concat());
 }
 
 /// All or none: undoes [`TAKE`] for the SKUs that had enough. The rows are still locked, so nobody has seen it.
@@ -178,9 +196,9 @@ async fn give_back(
            FROM unnest($1::text[], $2::int[], $3::bigint[]) AS wanted (sku, shard, quantity)
           WHERE stock.sku = wanted.sku AND stock.shard = wanted.shard AND wanted.sku = ANY($4)",
     )
-    .bind(column(locked, |it| it.sku.as_str()))
-    .bind(column(locked, |it| it.shard))
-    .bind(column(locked, |it| it.quantity))
+    .bind(column(locked, |stock| stock.sku.as_str()))
+    .bind(column(locked, |stock| stock.shard))
+    .bind(column(locked, |stock| stock.quantity))
     .bind(taken)
     .execute(conn)
     .await?;
@@ -192,16 +210,16 @@ fn outcomes(
     wanted: &[Wanted<'_>],
     expiries: &BTreeMap<Uuid, Option<OffsetDateTime>>,
 ) -> Result<Vec<EventKind>, StoreError> {
-    let outcome = |it: &Wanted<'_>| match expiries.get(&it.id.uuid()) {
+    let outcome = |order: &Wanted<'_>| match expiries.get(&order.id.uuid()) {
         Some(Some(expires_at)) => Ok(EventKind::Reserved {
-            lines: it.basket.lines().collect(),
+            lines: order.basket.lines().collect(),
             expires_at: *expires_at,
         }),
         Some(None) => Ok(EventKind::ReservationRefused {
-            missing_lines: it.missing_lines.clone(),
+            missing_lines: order.missing_lines.clone(),
         }),
         None => Err(StoreError::Inconsistent {
-            id: it.id,
+            id: order.id,
             reason: "it was not inserted",
         }),
     };
