@@ -87,7 +87,7 @@ async fn list_orders() -> anyhow::Result<Vec<Order>> {
             page_token,
         }));
         let page = remote
-            .current_orders()
+            .order_service()
             .list_orders(request)
             .await?
             .into_inner();

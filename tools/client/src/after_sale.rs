@@ -47,7 +47,7 @@ impl WaitingFilter {
             claimed: self.claimed,
             include_old: self.include_old
         });
-        let page = call!(remote, current_orders.list_waiting_orders, request).await?;
+        let page = call!(remote, order_service.list_waiting_orders, request).await?;
         let orders = page.orders.into_iter().map(Some).map(CheckoutView::of);
         Ok((orders.collect::<Result<_, _>>()?, page.next_page_token))
     }

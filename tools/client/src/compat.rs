@@ -8,13 +8,14 @@ use crate::{
     timeline::Who,
 };
 
+mod released_messages;
+
 pub(crate) mod screen {
     pub use crate::screen::TextStyle as Ink;
 }
 
 pub(crate) mod view {
     use serde::Serialize;
-    use tercet_contracts::{current, saga::v1 as released};
 
     use crate::{
         screen::TextStyle,
@@ -37,14 +38,6 @@ pub(crate) mod view {
         pub fn draw(&self, style: TextStyle) -> String {
             let timeline = draw_timeline(&self.log, &self.interventions, style);
             format!("{}\n\n{timeline}", self.saga.draw(style))
-        }
-    }
-
-    impl From<released::Saga> for SagaView {
-        fn from(saga: released::Saga) -> Self {
-            // Every released field is a current one, so this cannot fail.
-            let saga = current::convert::<current::saga::v1::Saga>(&saga);
-            saga.unwrap_or_default().into()
         }
     }
 }

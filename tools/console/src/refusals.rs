@@ -4,7 +4,7 @@
 //! orchestrator decides.
 
 use tercet_client::{stuck::is_unrunnable, view::WholeSagaView};
-use tercet_contracts::saga::v1::saga::Status;
+use tercet_contracts::current::saga::v1::saga::Status;
 use tercet_order_model::saga::StepInfo;
 
 pub(crate) fn retry_refusal(whole: &WholeSagaView) -> Option<&'static str> {
@@ -13,7 +13,7 @@ pub(crate) fn retry_refusal(whole: &WholeSagaView) -> Option<&'static str> {
 
 pub(crate) fn compensate_refusal(whole: &WholeSagaView) -> Option<&'static str> {
     let saga = &whole.saga;
-    let is_compensating = saga.status() == Status::Compensating;
+    let is_compensating = saga.saga_status() == Status::Compensating;
     let is_at_pivot = match &whole.outline {
         Some(outline) => !outline.can_compensate,
         None => saga.is_of_an_order() && has_order_reached_pivot(&saga.step),

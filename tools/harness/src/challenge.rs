@@ -18,7 +18,7 @@ pub(crate) async fn find_open(orders: &Remote, order_id: &str) -> anyhow::Result
         order_id: order_id.to_owned()
     }));
     let answer = orders
-        .current_orders()
+        .order_service()
         .get_order(request)
         .await
         .context("GetOrder")?;

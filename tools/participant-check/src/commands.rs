@@ -1,11 +1,9 @@
 //! The commands of each role: the table "Commands" of docs/protocol.md, and what must precede each.
 
-use tercet_contracts::saga::v1::Direction;
-use tercet_order_model::saga::{
-    cancel_order::{REFUND_PAYMENT, RETURN_STOCK},
-    place_order::{CHARGE_PAYMENT, COMMIT_STOCK, RESERVE_STOCK},
-    place_with_hold::{CAPTURE_PAYMENT, HOLD_PAYMENT, SELL_STOCK},
-    return_lines::{REFUND_RETURN, RESTOCK_LINES},
+use tercet_contracts::current::saga::v1::Direction;
+use tercet_order_model::saga::steps::{
+    CAPTURE_PAYMENT, CHARGE_PAYMENT, COMMIT_STOCK, HOLD_PAYMENT, REFUND_PAYMENT, REFUND_RETURN,
+    RESERVE_STOCK, RESTOCK_LINES, RETURN_STOCK, SELL_STOCK,
 };
 
 use self::Position::{After, AfterSale, First};

@@ -2,10 +2,12 @@
 
 use tercet_client::remote::Remote;
 use tercet_contracts::{
-    current::payment::v1 as payment,
-    inventory::v1 as inventory,
+    current::{
+        inventory::v1 as inventory,
+        payment::v1 as payment,
+        saga::v1::{CommandAck, CommandContext, ExecuteRequest},
+    },
     message,
-    saga::v1::{CommandAck, CommandContext, ExecuteRequest},
 };
 use tonic::Status;
 
@@ -73,16 +75,16 @@ impl Request {
                 inventory::ReturnStockRequest { context, reservation_id, order_id }).ack,
             Rpc::RestockLines => call!(restock.restock_lines,
                 inventory::RestockLinesRequest { context, reservation_id, order_id, lines }).ack,
-            Rpc::ChargePayment => call!(current_payments.charge_payment, payment::ChargePaymentRequest {
+            Rpc::ChargePayment => call!(payment_service.charge_payment, payment::ChargePaymentRequest {
                 context, payment_id, order_id, amount_minor, currency, payment_method: argument }).ack,
-            Rpc::HoldPayment => call!(current_payments.hold_payment, payment::HoldPaymentRequest {
+            Rpc::HoldPayment => call!(payment_service.hold_payment, payment::HoldPaymentRequest {
                 context, payment_id, order_id, amount_minor, currency, payment_method: argument,
                 challenge_ttl: Some(TTL) }).ack,
-            Rpc::CapturePayment => call!(current_payments.capture_payment,
+            Rpc::CapturePayment => call!(payment_service.capture_payment,
                 payment::CapturePaymentRequest { context, payment_id }).ack,
-            Rpc::RefundPayment => call!(current_payments.refund_payment,
+            Rpc::RefundPayment => call!(payment_service.refund_payment,
                 payment::RefundPaymentRequest { context, payment_id, order_id, amount_minor, currency }).ack,
-            Rpc::RefundReturn => call!(current_payments.refund_return,
+            Rpc::RefundReturn => call!(payment_service.refund_return,
                 payment::RefundReturnRequest { context, payment_id, order_id, amount_minor, currency }).ack,
             Rpc::Execute | Rpc::ExecuteUndo => {
                 let response = call!(participant.execute,

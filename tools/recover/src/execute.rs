@@ -12,18 +12,19 @@ use tercet_client::{
 };
 use tercet_contracts::{
     command::command_id,
-    current::order::v1::{CheckChallengeRequest, ReturnLinesRequest, Units},
-    inventory::v1::{
-        CommitReservationRequest, ReleaseReservationRequest, ReserveStockRequest,
-        RestockLinesRequest, ReturnStockRequest, StockLine,
+    current::{
+        inventory::v1::{
+            CommitReservationRequest, ReleaseReservationRequest, ReserveStockRequest,
+            RestockLinesRequest, ReturnStockRequest, StockLine,
+        },
+        order::v1::{CancelOrderRequest, CheckChallengeRequest, ReturnLinesRequest, Units},
+        payment::v1::{CheckPaymentRequest, DoubtPaymentRequest, RefundPaymentRequest},
+        saga::v1::{
+            Direction::{Backward, Forward},
+            TurnBackSagaRequest, Wish,
+        },
     },
     message,
-    order::v1::CancelOrderRequest,
-    payment::v1::{CheckPaymentRequest, DoubtPaymentRequest, RefundPaymentRequest},
-    saga::v1::{
-        Direction::{Backward, Forward},
-        TurnBackSagaRequest, Wish,
-    },
 };
 use tercet_inventory_model::recovery::RECOVERY_METADATA;
 use tercet_order_model::{
@@ -31,9 +32,7 @@ use tercet_order_model::{
     recovery::Order,
     saga::{
         budgets::CHALLENGE,
-        cancel_order::RETURN_STOCK,
-        place_order::{CHARGE_PAYMENT, RESERVE_STOCK},
-        return_lines::RESTOCK_LINES,
+        steps::{CHARGE_PAYMENT, RESERVE_STOCK, RESTOCK_LINES, RETURN_STOCK},
     },
 };
 use tercet_payment_model::recovery::{self, Capture};
@@ -81,7 +80,7 @@ impl Executor<'_> {
             Step::Wake => {
                 let order_id = facts.id.to_string();
                 let request = message!(CheckChallengeRequest { order_id });
-                call!(self.services.order, current_orders.check_challenge, request)
+                call!(self.services.order, order_service.check_challenge, request)
                     .await
                     .map(drop)
             }
@@ -95,10 +94,14 @@ impl Executor<'_> {
             }
             Step::CheckPayment => {
                 let payment_id = id_in(facts, Service::Payment);
-                let request = CheckPaymentRequest { payment_id };
-                call!(self.services.payment, payment_admin.check_payment, request)
-                    .await
-                    .map(drop)
+                let request = message!(CheckPaymentRequest { payment_id });
+                call!(
+                    self.services.payment,
+                    payment_admin_service.check_payment,
+                    request
+                )
+                .await
+                .map(drop)
             }
             Step::Refund { saga_id, .. } => self.refund(facts, *saga_id).await,
             Step::Reserve => self.reserve(order()?).await,
@@ -139,14 +142,18 @@ impl Executor<'_> {
     }
 
     async fn reopen(&self, facts: &Facts) -> Result<(), Failure> {
-        let request = DoubtPaymentRequest {
+        let request = message!(DoubtPaymentRequest {
             payment_id: id_in(facts, Service::Payment),
             actor: self.operator.actor.to_owned(),
             reason: self.operator.reason.to_owned(),
-        };
-        call!(self.services.payment, payments.doubt_payment, request)
-            .await
-            .map(drop)
+        });
+        call!(
+            self.services.payment,
+            payment_service.doubt_payment,
+            request
+        )
+        .await
+        .map(drop)
     }
 
     async fn refund(&self, facts: &Facts, saga_id: Uuid) -> Result<(), Failure> {
@@ -154,14 +161,16 @@ impl Executor<'_> {
             &self.participants.payment,
             facts.payment.clone().unwrap_or_default(),
         );
-        let message = |context| RefundPaymentRequest {
-            context,
-            payment_id: payment.id.to_string(),
-            order_id: facts.id.to_string(),
-            amount_minor: payment.amount_minor,
-            currency: payment.currency.clone(),
+        let message = |context| {
+            message!(RefundPaymentRequest {
+                context,
+                payment_id: payment.id.to_string(),
+                order_id: facts.id.to_string(),
+                amount_minor: payment.amount_minor,
+                currency: payment.currency.clone(),
+            })
         };
-        let send = |it| async move { remote.payments().refund_payment(it).await };
+        let send = |it| async move { remote.payment_service().refund_payment(it).await };
         let step = payment.charge_step.as_deref().unwrap_or(CHARGE_PAYMENT);
         command(remote, (saga_id, step, Backward), message, send).await
     }
@@ -266,7 +275,7 @@ impl Executor<'_> {
             self.operator.actor,
             self.operator.reason,
         );
-        send!(remote, current_orders.return_lines, request)
+        send!(remote, order_service.return_lines, request)
             .await
             .map(drop)
     }
@@ -275,23 +284,29 @@ impl Executor<'_> {
         let (remote, order_id) = (&self.services.order, order.id.to_string());
         // One key, so that a cancellation whose refund is refused does not begin again in each round.
         let key = format!("tercet-recover-{order_id}");
-        let request = remote.keyed(CancelOrderRequest { order_id }, &key)?;
+        let request = remote.keyed(message!(CancelOrderRequest { order_id }), &key)?;
         let request = with_operator(request, self.operator.actor, self.operator.reason);
-        send!(remote, orders.cancel_order, request).await.map(drop)
+        send!(remote, order_service.cancel_order, request)
+            .await
+            .map(drop)
     }
 
     async fn compensate(&self, order: &Order) -> Result<(), Failure> {
-        let request = TurnBackSagaRequest {
+        let request = message!(TurnBackSagaRequest {
             saga_id: order.saga_id.to_string(),
             wish: Some(Wish {
                 actor: self.operator.actor.to_owned(),
                 reason: self.operator.reason.to_owned(),
                 expected_version: order.saga_version,
             }),
-        };
-        call!(self.services.order, sagas.turn_back_saga, request)
-            .await
-            .map(drop)
+        });
+        call!(
+            self.services.order,
+            saga_admin_service.turn_back_saga,
+            request
+        )
+        .await
+        .map(drop)
     }
 }
 

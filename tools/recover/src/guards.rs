@@ -7,8 +7,11 @@ use tercet_client::{
     service::{PerService, Service},
 };
 use tercet_contracts::{
-    inventory::v1::GetReservationRequest, order::v1::GetOrderRequest,
-    payment::v1::GetPaymentRequest,
+    current::{
+        inventory::v1::GetReservationRequest, order::v1::GetOrderRequest,
+        payment::v1::GetPaymentRequest,
+    },
+    message,
 };
 use tercet_model::{installation::Installation, outbox};
 use tercet_order_model::OrderState;
@@ -167,12 +170,16 @@ async fn check_lost(services: &Services, service: Service, id: Uuid) -> Result<(
     let (remote, text) = (&services[service], id.to_string());
     let found = match service {
         Service::Order => {
-            let request = GetOrderRequest { order_id: text };
-            call!(remote, orders.get_order, request).await.map(drop)
+            let request = message!(GetOrderRequest { order_id: text });
+            call!(remote, order_service.get_order, request)
+                .await
+                .map(drop)
         }
         Service::Payment => {
-            let request = GetPaymentRequest { payment_id: text };
-            call!(remote, payments.get_payment, request).await.map(drop)
+            let request = message!(GetPaymentRequest { payment_id: text });
+            call!(remote, payment_service.get_payment, request)
+                .await
+                .map(drop)
         }
         Service::Inventory => {
             let request = GetReservationRequest {

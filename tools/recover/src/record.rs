@@ -7,8 +7,7 @@ use serde::Serialize;
 use sqlx::{Connection as _, PgConnection};
 use tercet_client::service::Service;
 use tercet_contracts::{
-    current::events::v1::{OrderRefundFailed, OrderRefundResolved},
-    events::v1::OrderCancelled,
+    current::events::v1::{OrderCancelled, OrderRefundFailed, OrderRefundResolved},
     message,
 };
 use tercet_order_model::{
@@ -82,13 +81,11 @@ pub(crate) async fn record(
 
 /// Consumers may have seen the order confirmed, and must not ship it.
 fn cancelled(order_id: Uuid, version: i64, topic: &str) -> serde_json::Result<NewEvent> {
-    let event = OrderCancelled {
+    let event = message!(OrderCancelled {
         order_id: order_id.to_string(),
-        occurred_at: None,
         reason: "ORDER_LOST".to_owned(),
         message: "the shop has lost the order; any payment is refunded".to_owned(),
-        missing_lines: Vec::new(),
-    };
+    });
     new_event(order_id, version, topic, &event)
 }
 

@@ -6,8 +6,7 @@ use prost::Name;
 use serde::Deserialize;
 use tercet_client::service::{PerService, Service};
 use tercet_contracts::{
-    current::events::v1 as pb,
-    events::v1::{OrderRefundFailed, OrderRefundResolved, OrderStuck},
+    current::events::v1::{self as pb, OrderRefundFailed, OrderRefundResolved, OrderStuck},
     message,
 };
 use tercet_inspect::audit::{Record, TopicSource, Topics};

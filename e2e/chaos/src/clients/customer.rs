@@ -205,7 +205,7 @@ impl Customer {
     }
 
     async fn call(&self, remote: &Remote, call: Call<'_>) -> Result<Order, Status> {
-        let (mut orders, key) = (remote.current_orders(), &self.request.customer_id);
+        let (mut orders, key) = (remote.order_service(), &self.request.customer_id);
         let bad_key = |_| Status::failed_precondition("the idempotency key is not ASCII");
         let order = match call {
             Call::Place => {

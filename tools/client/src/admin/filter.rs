@@ -1,7 +1,10 @@
 //! The options that select sagas, dead letters and payments. The web console's addresses have the same names.
 
 use clap::{Args, ValueEnum};
-use tercet_contracts::{bulk::v1 as bulk, payment::v1 as payment, saga::v1 as pb};
+use tercet_contracts::{
+    current::{bulk::v1 as bulk, payment::v1 as payment, saga::v1 as pb},
+    message,
+};
 
 #[derive(Debug, Clone, Args)]
 pub struct SagaFilter {
@@ -145,17 +148,17 @@ impl PaymentFilter {
         "refunded",
     ];
 
-    pub fn page(&self, page_size: i32, page_token: String) -> payment::ListPaymentsRequest {
+    pub fn request(&self, page_size: i32, page_token: String) -> payment::ListPaymentsRequest {
         let name = self
             .state
             .as_ref()
             .map(|it| format!("STATE_{}", it.to_uppercase().replace('-', "_")));
         let state = name.and_then(|it| payment::payment::State::from_str_name(&it));
-        payment::ListPaymentsRequest {
+        message!(payment::ListPaymentsRequest {
             page_size,
             page_token,
             state: state.unwrap_or_default().into(),
-        }
+        })
     }
 }
 
@@ -169,15 +172,15 @@ pub struct DisputeFilter {
 impl DisputeFilter {
     pub const STATES: [&str; 3] = ["open", "won", "lost"];
 
-    pub fn page(&self, page_size: i32, page_token: String) -> payment::ListDisputesRequest {
+    pub fn request(&self, page_size: i32, page_token: String) -> payment::ListDisputesRequest {
         let state = self.state.as_ref();
         let name = state.map(|it| format!("STATE_{}", it.to_uppercase()));
         let state = name.and_then(|it| payment::dispute::State::from_str_name(&it));
-        payment::ListDisputesRequest {
+        message!(payment::ListDisputesRequest {
             page_size,
             page_token,
             state: state.unwrap_or_default().into(),
-        }
+        })
     }
 }
 

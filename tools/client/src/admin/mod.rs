@@ -5,7 +5,7 @@ mod filter;
 mod order_filter;
 
 use futures::future::join_all;
-use tercet_contracts::admin::v1 as pb;
+use tercet_contracts::current::admin::v1 as pb;
 
 pub use audit_log::{AuditLog, end_of_full_page};
 pub use filter::{DeadLetterFilter, DisputeFilter, PaymentFilter, SagaFilter, SagaSearch};

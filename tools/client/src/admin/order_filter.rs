@@ -2,9 +2,8 @@
 
 use clap::Args;
 use tercet_contracts::{
-    current::{self, order::v1::ListOrdersRequest},
+    current::order::v1::{self as pb, order::State},
     message,
-    order::v1::{self as pb, order::State},
 };
 
 use crate::{call, failure::Failure, remote::Remote};
@@ -26,7 +25,7 @@ impl OrderFilter {
     pub const STATES: [&str; 4] = ["pending", "confirmed", "cancelling", "cancelled"];
 
     /// A page of orders, and the token of the next.
-    pub async fn page(
+    pub async fn list(
         &self,
         remote: &Remote,
         page_size: i32,
@@ -38,23 +37,22 @@ impl OrderFilter {
             .as_ref()
             .map(|it| format!("STATE_{}", it.to_uppercase()));
         if let Some(state) = name.and_then(|it| State::from_str_name(&it)) {
-            let request = pb::SearchOrdersRequest {
+            let request = message!(pb::SearchOrdersRequest {
                 page_size,
                 page_token,
                 state: state.into(),
                 customer_id,
-            };
-            let page = call!(remote, reports.search_orders, request).await?;
+            });
+            let page = call!(remote, order_report_service.search_orders, request).await?;
             return Ok((page.orders, page.next_page_token));
         }
-        let request = message!(ListOrdersRequest {
+        let request = message!(pb::ListOrdersRequest {
             page_size,
             page_token,
             customer_id,
             reference: self.reference.clone().unwrap_or_default()
         });
-        let page = call!(remote, current_orders.list_orders, request).await?;
-        let page: pb::ListOrdersResponse = current::convert(&page).map_err(anyhow::Error::from)?;
+        let page = call!(remote, order_service.list_orders, request).await?;
         Ok((page.orders, page.next_page_token))
     }
 }

@@ -13,37 +13,33 @@ use tercet_connect::{
 };
 use tercet_contracts::{
     ACTOR, IDEMPOTENCY_KEY, REASON,
-    admin::v1::{
-        GetOverviewRequest, admin_service_client::AdminServiceClient,
-        outbox_service_client::OutboxServiceClient,
-    },
-    bulk::v1::bulk_job_service_client::BulkJobServiceClient,
-    catalogue::v1::catalogue_service_client::CatalogueServiceClient,
-    current::order::v1::{
-        order_service_client::OrderServiceClient as CurrentOrders,
-        webhook_service_client::WebhookServiceClient,
-    },
-    current::payment::v1::payment_service_client::PaymentServiceClient as CurrentPayments,
-    current::saga::v1::saga_admin_service_client::SagaAdminServiceClient as CurrentSagas,
-    inbox::v1::inbox_admin_service_client::InboxAdminServiceClient,
-    inventory::v1::{
-        inventory_service_client::InventoryServiceClient,
-        restock_service_client::RestockServiceClient,
-        stock_batch_service_client::StockBatchServiceClient,
-        stock_count_service_client::StockCountServiceClient,
-    },
-    order::v1::{
-        order_history_service_client::OrderHistoryServiceClient,
-        order_report_service_client::OrderReportServiceClient,
-        order_service_client::OrderServiceClient,
-    },
-    payment::v1::{
-        payment_admin_service_client::PaymentAdminServiceClient,
-        payment_service_client::PaymentServiceClient,
-    },
-    saga::v1::{
-        participant_service_client::ParticipantServiceClient,
-        saga_admin_service_client::SagaAdminServiceClient,
+    current::{
+        admin::v1::{
+            GetOverviewRequest, admin_service_client::AdminServiceClient,
+            outbox_service_client::OutboxServiceClient,
+        },
+        bulk::v1::bulk_job_service_client::BulkJobServiceClient,
+        catalogue::v1::catalogue_service_client::CatalogueServiceClient,
+        inbox::v1::inbox_admin_service_client::InboxAdminServiceClient,
+        inventory::v1::{
+            inventory_service_client::InventoryServiceClient,
+            restock_service_client::RestockServiceClient,
+            stock_batch_service_client::StockBatchServiceClient,
+            stock_count_service_client::StockCountServiceClient,
+        },
+        order::v1::{
+            order_history_service_client::OrderHistoryServiceClient,
+            order_report_service_client::OrderReportServiceClient,
+            order_service_client::OrderServiceClient, webhook_service_client::WebhookServiceClient,
+        },
+        payment::v1::{
+            payment_admin_service_client::PaymentAdminServiceClient,
+            payment_service_client::PaymentServiceClient,
+        },
+        saga::v1::{
+            participant_service_client::ParticipantServiceClient,
+            saga_admin_service_client::SagaAdminServiceClient,
+        },
     },
 };
 use tonic::{
@@ -69,7 +65,7 @@ const CONNECT_TIMEOUT: Duration = Duration::from_secs(3);
 const KEEPALIVE_INTERVAL: Duration = Duration::from_secs(10);
 const KEEPALIVE_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// Calls a method, and explains a failure: `call!(remote, sagas.get_saga, message).await`.
+/// Calls a method, and explains a failure: `call!(remote, saga_admin_service.get_saga, message).await`.
 #[macro_export]
 macro_rules! call {
     ($remote:expr, $client:ident.$method:ident, $message:expr) => {
@@ -97,7 +93,7 @@ macro_rules! send {
 pub struct Remote {
     service: &'static str,
     url: String,
-    channel: Channel,
+    pub(crate) channel: Channel,
     credentials: Credentials,
     timeout: Duration,
 }
@@ -200,13 +196,8 @@ impl Remote {
         BulkJobServiceClient::new(self.channel.clone())
     }
 
-    pub fn orders(&self) -> OrderServiceClient<Channel> {
+    pub fn order_service(&self) -> OrderServiceClient<Channel> {
         OrderServiceClient::new(self.channel.clone())
-    }
-
-    /// [`orders`](Self::orders) with all fields and RPCs.
-    pub fn current_orders(&self) -> CurrentOrders<Channel> {
-        CurrentOrders::new(self.channel.clone())
     }
 
     pub fn webhooks(&self) -> WebhookServiceClient<Channel> {
@@ -217,17 +208,12 @@ impl Remote {
         CatalogueServiceClient::new(self.channel.clone())
     }
 
-    pub fn history(&self) -> OrderHistoryServiceClient<Channel> {
+    pub fn order_history_service(&self) -> OrderHistoryServiceClient<Channel> {
         OrderHistoryServiceClient::new(self.channel.clone())
     }
 
-    pub fn sagas(&self) -> SagaAdminServiceClient<Channel> {
+    pub fn saga_admin_service(&self) -> SagaAdminServiceClient<Channel> {
         SagaAdminServiceClient::new(self.channel.clone())
-    }
-
-    /// [`sagas`](Self::sagas) with all fields and RPCs.
-    pub fn current_sagas(&self) -> CurrentSagas<Channel> {
-        CurrentSagas::new(self.channel.clone())
     }
 
     pub fn participant(&self) -> ParticipantServiceClient<Channel> {
@@ -242,20 +228,15 @@ impl Remote {
         OutboxServiceClient::new(self.channel.clone())
     }
 
-    pub fn reports(&self) -> OrderReportServiceClient<Channel> {
+    pub fn order_report_service(&self) -> OrderReportServiceClient<Channel> {
         OrderReportServiceClient::new(self.channel.clone())
     }
 
-    pub fn payments(&self) -> PaymentServiceClient<Channel> {
+    pub fn payment_service(&self) -> PaymentServiceClient<Channel> {
         PaymentServiceClient::new(self.channel.clone())
     }
 
-    /// [`payments`](Self::payments) with all fields and RPCs.
-    pub fn current_payments(&self) -> CurrentPayments<Channel> {
-        CurrentPayments::new(self.channel.clone())
-    }
-
-    pub fn payment_admin(&self) -> PaymentAdminServiceClient<Channel> {
+    pub fn payment_admin_service(&self) -> PaymentAdminServiceClient<Channel> {
         PaymentAdminServiceClient::new(self.channel.clone())
     }
 

@@ -23,7 +23,7 @@ impl Remote {
         let request = message!(pb::GetSagaRequest {
             saga_id: id.to_owned()
         });
-        WholeSagaView::new(call!(self, current_sagas.get_saga, request).await?)
+        WholeSagaView::new(call!(self, saga_admin_service.get_saga, request).await?)
     }
 
     /// One page, and the token of the next.
@@ -42,7 +42,7 @@ impl Remote {
             subject_id: search.subject.clone().unwrap_or_default(),
             definition_version: search.definition_version,
         });
-        let page = call!(self, current_sagas.search_sagas, request).await?;
+        let page = call!(self, saga_admin_service.search_sagas, request).await?;
         let is_older_server = page.sagas.iter().any(|saga| saga.subject_id.is_empty());
         if is_older_server && !search.fits_a_bulk_job() {
             let service = self.service;
@@ -58,7 +58,7 @@ impl Remote {
     /// The versions of definitions that have live sagas.
     pub async fn live_versions(&self) -> Result<Vec<LiveVersionView>, Failure> {
         let request = pb::ListLiveVersionsRequest::default();
-        let answer = call!(self, current_sagas.list_live_versions, request).await?;
+        let answer = call!(self, saga_admin_service.list_live_versions, request).await?;
         Ok(answer.versions.into_iter().map(Into::into).collect())
     }
 
@@ -68,7 +68,7 @@ impl Remote {
             saga_id,
             wish: Some(wish)
         });
-        let answer = call!(self, current_sagas.skip_step, request).await?;
+        let answer = call!(self, saga_admin_service.skip_step, request).await?;
         Ok(required(answer.saga, "saga")?.into())
     }
 
@@ -89,7 +89,7 @@ impl Remote {
             order_end: order_end.into(),
             end: end.into(),
         });
-        let answer = call!(self, current_sagas.close_saga, request).await?;
+        let answer = call!(self, saga_admin_service.close_saga, request).await?;
         Ok(ClosedSagaView {
             saga: required(answer.saga, "saga")?.into(),
             not_run: answer.not_run,

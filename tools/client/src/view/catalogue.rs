@@ -1,7 +1,7 @@
 //! A product as operators see it.
 
 use serde::Serialize;
-use tercet_contracts::catalogue::v1 as pb;
+use tercet_contracts::current::catalogue::v1 as pb;
 
 use super::money;
 use crate::screen::{Record, Tone};

@@ -1,11 +1,7 @@
-//! An order with the fields that the released [`OrderView`] cannot gain.
+//! All of an order. The JSON of a list has only the fields of [`OrderView`], so this view contains that one.
 
 use serde::Serialize;
-use tercet_contracts::{
-    current::{self, order::v1 as pb},
-    message,
-    order::v1::Order,
-};
+use tercet_contracts::{current::order::v1 as pb, message};
 use tercet_order_model::domain::Units;
 
 use super::{
@@ -54,13 +50,12 @@ impl CheckoutView {
     /// Of the field `order` of a response.
     pub fn of(order: Option<pb::Order>) -> Result<Self, Failure> {
         let order = required(order, "order")?;
-        let released: Order = current::convert(&order).map_err(anyhow::Error::from)?;
         let units = |quantity: fn(&pb::OrderLine) -> i64| {
             let lines = order.lines.iter().filter(|it| quantity(it) > 0);
             lines.map(|it| (it.sku.clone(), quantity(it))).collect()
         };
         Ok(Self {
-            order: released.into(),
+            order: order.clone().into(),
             claimed: order.claimed,
             open: units(|it| it.open_quantity),
             shipped: units(|it| it.shipped_quantity),
@@ -77,24 +72,31 @@ impl CheckoutView {
 
     pub async fn fetch(remote: &Remote, order_id: String) -> Result<Self, Failure> {
         let request = message!(pb::GetOrderRequest { order_id });
-        Self::of(
-            call!(remote, current_orders.get_order, request)
-                .await?
-                .order,
-        )
+        Self::of(call!(remote, order_service.get_order, request).await?.order)
     }
 
     pub fn draw(&self, style: TextStyle) -> String {
-        let currency = &self.order.currency;
-        let all = self.adjustments.iter();
-        let all: Vec<_> = all
-            .map(|it| format!("{} {}", it.name, money(it.amount_minor, currency)))
-            .collect();
-        let order = self
-            .order
-            .draw_with(style, &self.reference, &all.join(", "));
+        let mut facts = Vec::new();
+        for (name, value) in self.order.facts(style) {
+            facts.push((name, value));
+            match name {
+                "order" => facts.push(("reference", self.reference.clone())),
+                "basket" => facts.push(("adjustments", self.listed_adjustments())),
+                _ => {}
+            }
+        }
+        let order = fields(style, facts);
         let text = format!("{order}\n{}", fields(style, self.after_sale()));
         text.trim_end().to_owned()
+    }
+
+    fn listed_adjustments(&self) -> String {
+        let describe = |adjustment: &AdjustmentView| {
+            let amount = money(adjustment.amount_minor, &self.order.currency);
+            format!("{} {amount}", adjustment.name)
+        };
+        let all: Vec<_> = self.adjustments.iter().map(describe).collect();
+        all.join(", ")
     }
 
     pub fn is_with_warehouse(&self) -> bool {

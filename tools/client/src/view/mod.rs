@@ -37,4 +37,5 @@ pub use text::{
 };
 pub use whole_saga::{OutlineView, StepView, WholeSagaView};
 
+#[doc(hidden)]
 pub use crate::compat::view::*;

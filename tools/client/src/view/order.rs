@@ -2,12 +2,13 @@
 
 use std::fmt::Write as _;
 
-use tercet_contracts::order::v1::{self as pb, order::State};
+use tercet_contracts::current::order::v1::{self as pb, order::State};
 
 use super::{basket, clock, declare::view, money, shortage, state, timestamp};
 use crate::screen::{Record, TextStyle, Tone, fields};
 
 view! {
+    /// An order as lists and `order watch` show it. [`CheckoutView`](super::CheckoutView) shows all of it.
     pub struct OrderView from order: pb::Order {
         order_id: String,
         customer_id: String,
@@ -67,13 +68,13 @@ view! {
 
 impl OrderView {
     /// [`state`](Self#structfield.state) as the API's enum.
-    pub fn state(&self) -> State {
+    pub fn order_state(&self) -> State {
         State::from_str_name(&format!("STATE_{}", self.state)).unwrap_or_default()
     }
 
     /// Whether it has finished: nothing changes it any more unless it is cancelled.
     pub fn has_ended(&self) -> bool {
-        matches!(self.state(), State::Confirmed | State::Cancelled)
+        matches!(self.order_state(), State::Confirmed | State::Cancelled)
     }
 
     /// The saga that decides how it ends.
@@ -96,39 +97,35 @@ impl OrderView {
     }
 
     pub fn draw(&self, style: TextStyle) -> String {
-        self.draw_with(style, "", "")
+        fields(style, self.facts(style))
     }
 
-    pub(super) fn draw_with(&self, style: TextStyle, reference: &str, adjustments: &str) -> String {
+    /// As names and values, in the order in which they are drawn.
+    pub(super) fn facts(&self, style: TextStyle) -> Vec<(&'static str, String)> {
         let reason = self.cancel_reason.as_ref().map(CancelView::sentence);
-        fields(
-            style,
-            [
-                ("order", style.bold(&self.order_id)),
-                ("reference", reference.to_owned()),
-                ("state", self.state_in(style)),
-                ("stage", self.stage.clone()),
-                ("customer", self.customer_id.clone()),
-                ("basket", self.basket()),
-                ("adjustments", adjustments.to_owned()),
-                ("total", money(self.total_minor, &self.currency)),
-                ("card", self.payment_method.clone()),
-                ("because", reason.unwrap_or_default()),
-                ("saga", self.saga_id.clone()),
-                ("cancel saga", self.cancel_saga_id.clone()),
-                ("payment", self.payment_id.clone()),
-                ("reservation", self.reservation_id.clone()),
-                ("placed", clock(self.create_time.as_deref())),
-                ("changed", clock(self.update_time.as_deref())),
-            ],
-        )
+        vec![
+            ("order", style.bold(&self.order_id)),
+            ("state", self.state_in(style)),
+            ("stage", self.stage.clone()),
+            ("customer", self.customer_id.clone()),
+            ("basket", self.basket()),
+            ("total", money(self.total_minor, &self.currency)),
+            ("card", self.payment_method.clone()),
+            ("because", reason.unwrap_or_default()),
+            ("saga", self.saga_id.clone()),
+            ("cancel saga", self.cancel_saga_id.clone()),
+            ("payment", self.payment_id.clone()),
+            ("reservation", self.reservation_id.clone()),
+            ("placed", clock(self.create_time.as_deref())),
+            ("changed", clock(self.update_time.as_deref())),
+        ]
     }
 
     fn tone(&self) -> Tone {
-        match self.state() {
+        match self.order_state() {
             State::Confirmed => Tone::Good,
             State::Cancelled => Tone::Bad,
-            State::Unspecified | State::Pending | State::Cancelling => Tone::Warn,
+            _ => Tone::Warn,
         }
     }
 }
@@ -195,6 +192,8 @@ impl Record for ProductView {
 
 #[cfg(test)]
 mod tests {
+    use tercet_contracts::order::v1::{self as pb, order::State};
+
     use super::*;
 
     fn cancelled() -> OrderView {

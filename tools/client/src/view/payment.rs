@@ -1,6 +1,6 @@
 //! Payments and refunds.
 
-use tercet_contracts::payment::v1 as pb;
+use tercet_contracts::current::payment::v1 as pb;
 
 use super::{declare::view, money, state, timestamp};
 use crate::screen::{Record, TextStyle, Tone, table};
@@ -30,7 +30,7 @@ view! {
 
 impl PaymentView {
     /// [`state`](Self#structfield.state) as the API's enum.
-    pub fn state(&self) -> pb::payment::State {
+    pub fn payment_state(&self) -> pb::payment::State {
         pb::payment::State::from_str_name(&format!("STATE_{}", self.state)).unwrap_or_default()
     }
 }

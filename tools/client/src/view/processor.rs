@@ -1,7 +1,7 @@
 //! What the card processor has reported about payments: disputes, pending refunds and its errors.
 
 use serde::Serialize;
-use tercet_contracts::payment::v1 as pb;
+use tercet_contracts::current::payment::v1 as pb;
 
 use super::{DisputeView, PaymentDetails, PaymentView, clock, declare::view, money, timestamp};
 use crate::screen::{Record, TextStyle, Tone, hanging};

@@ -1,7 +1,7 @@
 //! A saga and its log.
 
 use serde::{Serialize, Serializer};
-use tercet_contracts::{current::saga::v1 as pb, saga::v1::saga::Status};
+use tercet_contracts::current::saga::v1::{self as pb, saga::Status};
 use time::{OffsetDateTime, format_description::well_known::Rfc3339};
 
 use super::{clock, declare::view, one_line, state, timestamp};
@@ -136,7 +136,7 @@ pub(super) fn is_live(status: &str) -> bool {
 
 impl SagaView {
     /// [`status`](Self#structfield.status) as the API's enum.
-    pub fn status(&self) -> Status {
+    pub fn saga_status(&self) -> Status {
         Status::from_str_name(&format!("STATUS_{}", self.status)).unwrap_or_default()
     }
 
@@ -173,12 +173,12 @@ impl SagaView {
     }
 
     fn tone(&self) -> Tone {
-        match self.status() {
+        match self.saga_status() {
             _ if !self.stuck_reason.is_empty() => Tone::Bad,
             Status::Completed => Tone::Good,
             Status::Compensated => Tone::Plain,
             Status::Failed => Tone::Bad,
-            Status::Unspecified | Status::Running | Status::Compensating => Tone::Warn,
+            _ => Tone::Warn,
         }
     }
 

@@ -1,6 +1,6 @@
 //! One plain sentence about any saga, for `tercet why`, `tercet saga show` and the console.
 
-use tercet_contracts::saga::v1::saga::Status;
+use tercet_contracts::current::saga::v1::saga::Status;
 use tercet_saga::STEP_SKIPPED;
 
 use super::{WholeSagaView, one_line};
@@ -8,7 +8,7 @@ use super::{WholeSagaView, one_line};
 pub(super) fn sentence(whole: &WholeSagaView) -> String {
     let saga = &whole.saga;
     let failure = whole.failure();
-    let state = match saga.status() {
+    let state = match saga.saga_status() {
         Status::Completed => completed(whole),
         Status::Compensated => format!("is compensated because of {failure}"),
         Status::Failed => closed(whole),
@@ -22,7 +22,7 @@ pub(super) fn sentence(whole: &WholeSagaView) -> String {
             "is being compensated because of {failure}; it {}",
             waits(whole)
         ),
-        Status::Running | Status::Unspecified => waits(whole),
+        _ => waits(whole),
     };
     let state = state.trim_end_matches(['.', ' ']);
     one_line(&format!("The {} saga {state}.", saga.kind))

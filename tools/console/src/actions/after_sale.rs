@@ -20,7 +20,7 @@ pub(super) async fn claim<'a>(form: &'a Form<'a>) -> Result<Plan<'a>, Failure> {
         form,
         remote.request(message!(pb::ClaimOrderRequest { order_id })),
     );
-    let call = async move { send!(remote, current_orders.claim_order, request).await };
+    let call = async move { send!(remote, order_service.claim_order, request).await };
     let effect = "Takes the order for packing. It can no longer be cancelled.";
     plan(
         form,
@@ -37,7 +37,7 @@ pub(super) async fn release<'a>(form: &'a Form<'a>) -> Result<Plan<'a>, Failure>
         form,
         remote.request(message!(pb::ReleaseClaimRequest { order_id })),
     );
-    let call = async move { send!(remote, current_orders.release_claim, request).await };
+    let call = async move { send!(remote, order_service.release_claim, request).await };
     let effect = "What is not shipped waits for the warehouse again, and the customer can drop it.";
     plan(
         form,
@@ -63,7 +63,7 @@ pub(super) async fn ship<'a>(form: &'a Form<'a>) -> Result<Plan<'a>, Failure> {
         ),
     ];
     let request = signed(form, remote.request(message));
-    let call = async move { send!(remote, current_orders.report_shipment, request).await };
+    let call = async move { send!(remote, order_service.report_shipment, request).await };
     let effect =
         "Records the parcel. Without lines, a new one has all that is left. This cannot be undone.";
     let mut plan = plan(form, ("Report the parcel", effect), command, call).await?;
@@ -79,7 +79,7 @@ pub(super) async fn take_back<'a>(form: &'a Form<'a>) -> Result<Plan<'a>, Failur
         .request(form.id.to_owned(), lines);
     let mut quote = message.clone();
     quote.validate_only = true;
-    let effect = match call!(remote, current_orders.return_lines, quote).await {
+    let effect = match call!(remote, order_service.return_lines, quote).await {
         Ok(quote) => {
             let planned = ReturnView::from(required(quote.order_return, "return")?);
             let amount = money(
@@ -97,7 +97,7 @@ pub(super) async fn take_back<'a>(form: &'a Form<'a>) -> Result<Plan<'a>, Failur
     };
     let call = async move {
         let request = signed(form, remote.keyed(message, &form.request_id)?);
-        send!(remote, current_orders.return_lines, request).await
+        send!(remote, order_service.return_lines, request).await
     };
     plan(form, ("Take the return", &effect), command, call).await
 }

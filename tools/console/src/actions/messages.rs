@@ -7,8 +7,10 @@ use tercet_client::{
     service::{self, Service},
 };
 use tercet_contracts::{
-    admin::v1 as admin, current::order::v1::ResendDeliveriesRequest,
-    inbox::v1::RedriveDeadLetterRequest, message,
+    current::{
+        admin::v1 as admin, inbox::v1::RedriveDeadLetterRequest, order::v1::ResendDeliveriesRequest,
+    },
+    message,
 };
 
 use super::{Form, Plan};

@@ -7,7 +7,10 @@ use tercet_client::{
     send,
     view::{CheckoutView, money},
 };
-use tercet_contracts::order::v1 as pb;
+use tercet_contracts::{
+    current::order::v1::{self as pb, order::State},
+    message,
+};
 
 use super::{Form, Plan};
 use crate::command::Command;
@@ -19,16 +22,18 @@ pub(super) async fn cancel<'a>(form: &'a Form<'a>) -> Result<Plan<'a>, Failure> 
         .is_with_warehouse()
         .then_some("The warehouse has the order. Take a return instead.");
     let order = whole.order;
+    let cancelled = matches!(order.order_state(), State::Cancelling | State::Cancelled)
+        .then_some("The order is cancelled already, or being cancelled.");
     let call = async move {
         let request = remote.keyed(
-            pb::CancelOrderRequest {
+            message!(pb::CancelOrderRequest {
                 order_id: form.id.to_owned(),
-            },
+            }),
             &form.request_id,
         )?;
         send!(
             remote,
-            orders.cancel_order,
+            order_service.cancel_order,
             with_operator(request, &form.actor, &form.reason)
         )
         .await
@@ -45,21 +50,21 @@ pub(super) async fn cancel<'a>(form: &'a Form<'a>) -> Result<Plan<'a>, Failure> 
             ("Basket", order.basket()),
             ("Total", money(order.total_minor, &order.currency)),
         ],
-        refusal: matches!(order.state(), pb::order::State::Cancelling | pb::order::State::Cancelled).then_some("The order is cancelled already, or being cancelled.").or(claimed),
+        refusal: cancelled.or(claimed),
         seen: order.state,
         ..Plan::new("Cancel the order", command, back, call)
     })
 }
 
 pub(super) fn rebuild_history<'a>(form: &'a Form<'a>) -> Plan<'a> {
-    let request = pb::RebuildOrderHistoryRequest {
+    let request = message!(pb::RebuildOrderHistoryRequest {
         actor: form.actor.clone(),
         reason: form.reason.clone(),
-    };
+    });
     let call = async move {
         call!(
             form.visit.remotes.order,
-            history.rebuild_order_history,
+            order_history_service.rebuild_order_history,
             request
         )
         .await

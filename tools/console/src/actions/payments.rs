@@ -5,7 +5,10 @@ use tercet_client::{
     failure::Failure,
     view::{PaymentView, money},
 };
-use tercet_contracts::payment::v1::{self as pb, payment::State};
+use tercet_contracts::{
+    current::payment::v1::{self as pb, payment::State},
+    message,
+};
 use tercet_money::{Currency, Money};
 
 use super::{Form, Plan};
@@ -16,16 +19,22 @@ pub(super) async fn refund<'a>(form: &'a Form<'a>) -> Result<Plan<'a>, Failure> 
     let currency =
         Currency::parse(&payment.currency).map_err(|it| Failure::usage(it.to_string()))?;
     let amount = Money::parse(form.value, currency).map_err(|it| Failure::usage(it.to_string()))?;
-    let request = pb::RefundPartRequest {
+    let request = message!(pb::RefundPartRequest {
         refund_id: form.request_id.clone(),
         payment_id: payment.payment_id.clone(),
         amount_minor: amount.minor,
         currency: payment.currency.clone(),
         actor: form.actor.clone(),
         reason: form.reason.clone(),
+    });
+    let call = async move {
+        call!(
+            form.visit.remotes.payment,
+            payment_service.refund_part,
+            request
+        )
+        .await
     };
-    let call =
-        async move { call!(form.visit.remotes.payment, payments.refund_part, request).await };
     let command = Command::new("payment refund")
         .argument(form.id)
         .argument(form.value);
@@ -38,7 +47,7 @@ pub(super) async fn refund<'a>(form: &'a Form<'a>) -> Result<Plan<'a>, Failure> 
     plan.effect = format!(
         "Refunds {amount} to the card. The order and its stock stay as they are. This cannot be undone."
     );
-    plan.refusal = if payment.state() != State::Charged {
+    plan.refusal = if payment.payment_state() != State::Charged {
         Some("Only a CHARGED payment can be refunded.")
     } else if amount.minor <= 0 || amount.minor > kept_minor(&payment) {
         Some("The amount must be more than zero, and at most what is left of the charge.")
@@ -50,17 +59,17 @@ pub(super) async fn refund<'a>(form: &'a Form<'a>) -> Result<Plan<'a>, Failure> 
 
 pub(super) async fn record_repayment<'a>(form: &'a Form<'a>) -> Result<Plan<'a>, Failure> {
     let payment = payments::fetch(form.visit, form.id).await?.payment;
-    let request = pb::RecordRepaymentRequest {
+    let request = message!(pb::RecordRepaymentRequest {
         payment_id: payment.payment_id.clone(),
         amount_minor: payment.owed_minor,
         currency: payment.currency.clone(),
         actor: form.actor.clone(),
         reason: form.reason.clone(),
-    };
+    });
     let call = async move {
         call!(
             form.visit.remotes.payment,
-            payments.record_repayment,
+            payment_service.record_repayment,
             request
         )
         .await
@@ -81,15 +90,21 @@ pub(super) async fn record_repayment<'a>(form: &'a Form<'a>) -> Result<Plan<'a>,
 
 pub(super) async fn reopen<'a>(form: &'a Form<'a>) -> Result<Plan<'a>, Failure> {
     let payment = payments::fetch(form.visit, form.id).await?.payment;
-    let request = pb::DoubtPaymentRequest {
+    let request = message!(pb::DoubtPaymentRequest {
         payment_id: payment.payment_id.clone(),
         actor: form.actor.clone(),
         reason: form.reason.clone(),
+    });
+    let call = async move {
+        call!(
+            form.visit.remotes.payment,
+            payment_service.doubt_payment,
+            request
+        )
+        .await
     };
-    let call =
-        async move { call!(form.visit.remotes.payment, payments.doubt_payment, request).await };
     let command = Command::new("payment reopen").argument(form.id);
-    let is_closed = matches!(payment.state(), State::Declined | State::Voided);
+    let is_closed = matches!(payment.payment_state(), State::Declined | State::Voided);
     Ok(Plan {
         effect: "Queries the card processor again. If it has captured money, that is refunded."
             .into(),

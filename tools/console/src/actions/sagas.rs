@@ -7,8 +7,11 @@ use tercet_client::{
     view::{PaymentView, SagaView, WholeSagaView, money},
 };
 use tercet_contracts::{
-    inventory::v1::reservation::State as Reservation, payment::v1::payment::State as Payment,
-    saga::v1 as pb,
+    current::{
+        inventory::v1::reservation::State as Reservation, payment::v1::payment::State as Payment,
+        saga::v1 as pb,
+    },
+    message,
 };
 
 use super::{Form, Plan, payments::kept_minor};
@@ -22,11 +25,18 @@ use crate::{
 
 pub(super) async fn retry<'a>(form: &'a Form<'a>) -> Result<Plan<'a>, Failure> {
     let (whole, saga_id, wish) = fetch(form).await?;
-    let request = pb::RetrySagaRequest {
+    let request = message!(pb::RetrySagaRequest {
         saga_id,
         wish: Some(wish),
+    });
+    let call = async move {
+        call!(
+            form.visit.remotes.order,
+            saga_admin_service.retry_saga,
+            request
+        )
+        .await
     };
-    let call = async move { call!(form.visit.remotes.order, sagas.retry_saga, request).await };
     Ok(Plan {
         effect: "Sends the saga's outstanding command again now. It takes effect at most once."
             .into(),
@@ -51,11 +61,18 @@ pub(super) async fn skip<'a>(form: &'a Form<'a>) -> Result<Plan<'a>, Failure> {
 
 pub(super) async fn compensate<'a>(form: &'a Form<'a>) -> Result<Plan<'a>, Failure> {
     let (whole, saga_id, wish) = fetch(form).await?;
-    let request = pb::TurnBackSagaRequest {
+    let request = message!(pb::TurnBackSagaRequest {
         saga_id,
         wish: Some(wish),
+    });
+    let call = async move {
+        call!(
+            form.visit.remotes.order,
+            saga_admin_service.turn_back_saga,
+            request
+        )
+        .await
     };
-    let call = async move { call!(form.visit.remotes.order, sagas.turn_back_saga, request).await };
     let effect = if form.visit.is_order(&whole.saga) {
         "Compensates the saga: any charge is refunded, the stock is released, and the order is cancelled."
     } else {
@@ -114,7 +131,8 @@ async fn close_order<'a>(
     let payment = optional(payments::fetch(form.visit, &order.payment_id).await)?;
     let payment = payment.map(|it| it.payment);
     let stock = orders::reservation_state(form.visit, &order).await?;
-    let is_settled = is_settled(end, payment.as_ref().map(PaymentView::state), stock);
+    let paid = payment.as_ref().map(PaymentView::payment_state);
+    let is_settled = is_settled(end, paid, stock);
     let kept = payment.as_ref().map_or(0, kept_minor);
     let or_none = |state: Option<String>| state.unwrap_or_else(|| "none".to_owned());
     plan.facts.extend([

@@ -9,7 +9,8 @@ use tercet_client::{
     view::{DeadLetterView, DeliveryView, WholeDeadLetterView, timestamp},
 };
 use tercet_contracts::{
-    admin::v1 as admin, current::order::v1::ListFailedDeliveriesRequest, inbox::v1 as pb, message,
+    current::{admin::v1 as admin, inbox::v1 as pb, order::v1::ListFailedDeliveriesRequest},
+    message,
 };
 
 use super::views;

@@ -13,9 +13,11 @@ use tercet_client::{
     view::{WholeSagaView, timestamp},
 };
 use tercet_contracts::{
-    admin::v1::{AuditEntry, EventHeaders, ListEventHeadersRequest},
-    order::v1::HistoryEvent,
-    payment::v1::GatewayCall,
+    current::{
+        admin::v1::{AuditEntry, EventHeaders, ListEventHeadersRequest},
+        order::v1::HistoryEvent,
+        payment::v1::GatewayCall,
+    },
     wkt::Timestamp,
 };
 use tercet_saga::Direction;

@@ -14,10 +14,13 @@ use tercet_client::{
     view::{CancelView, CheckoutView, OrderView, PaymentDetails, ReturnView, SagaView, state},
 };
 use tercet_contracts::{
-    admin::v1::{AuditEntry, ListAuditEntriesRequest},
-    inventory::v1::{GetReservationRequest, reservation},
-    order::v1 as pb,
-    payment::v1::{GetPaymentRequest, GetPaymentResponse},
+    current::{
+        admin::v1::{AuditEntry, ListAuditEntriesRequest},
+        inventory::v1::{GetReservationRequest, reservation},
+        order::v1 as pb,
+        payment::v1::{GetPaymentRequest, GetPaymentResponse},
+    },
+    message,
 };
 use tercet_payment_model::SHOWN_CALLS_MAX;
 use tercet_saga::Direction;
@@ -42,7 +45,7 @@ pub(crate) async fn list(visit: Visit) -> Answer {
     let mut command = Command::new("order list");
     let filter = visit.options::<OrderFilter>(&mut command)?;
     let (orders, next) = filter
-        .page(&visit.remotes.order, 0, visit.get("page").to_owned())
+        .list(&visit.remotes.order, 0, visit.get("page").to_owned())
         .await?;
     let data = json!({
         "states": OrderFilter::STATES,
@@ -70,8 +73,13 @@ pub(crate) async fn show(visit: Visit, Path(id): Path<String>) -> Answer {
     let get_saga = |id: String| async move { optional(remotes.order.saga(&id).await) };
     let (payment_id, mut failures) = (order.payment_id.clone(), Vec::new());
     let history = async {
-        let request = pb::GetOrderHistoryRequest { order_id: id };
-        let history = call!(remotes.order, history.get_order_history, request).await;
+        let request = message!(pb::GetOrderHistoryRequest { order_id: id });
+        let history = call!(
+            remotes.order,
+            order_history_service.get_order_history,
+            request
+        )
+        .await;
         let events = keep(history, &mut failures).unwrap_or_default().events;
         (fetch_headers(&visit, &events, &mut failures).await, events)
     };
@@ -80,8 +88,8 @@ pub(crate) async fn show(visit: Visit, Path(id): Path<String>) -> Answer {
         history,
         call!(
             remotes.payment,
-            payments.get_payment,
-            GetPaymentRequest { payment_id }
+            payment_service.get_payment,
+            message!(GetPaymentRequest { payment_id })
         ),
         reservation_state(&visit, order),
         audit_entries(&remotes.order, &order.order_id),

@@ -11,8 +11,11 @@ use tercet_client::{
     service::Service,
 };
 use tercet_contracts::{
-    admin::v1::{FindIdRequest, ListAuditEntriesRequest},
-    order::v1::{GetLastHourRequest, ListOrdersRequest},
+    current::{
+        admin::v1::{FindIdRequest, ListAuditEntriesRequest},
+        order::v1::{GetLastHourRequest, ListOrdersRequest},
+    },
+    message,
 };
 
 use super::keep;
@@ -26,8 +29,8 @@ use crate::{
 pub(crate) async fn show(visit: Visit) -> Page {
     let last_hour = call!(
         visit.remotes.order,
-        reports.get_last_hour,
-        GetLastHourRequest {}
+        order_report_service.get_last_hour,
+        GetLastHourRequest::default()
     );
     let ((overviews, mut failures), last_hour) = tokio::join!(visit.remotes.overview(), last_hour);
     let last_hour = keep(last_hour, &mut failures);
@@ -74,13 +77,12 @@ pub(crate) async fn search(visit: Visit) -> Answer<Response> {
         return Ok(Redirect::to(&format!("{prefix}{}", encode(&found.id))).into_response());
     }
     let customer_id = visit.get("q").trim();
-    let of_customer = ListOrdersRequest {
+    let of_customer = message!(ListOrdersRequest {
         page_size: 1,
-        page_token: String::new(),
         customer_id: customer_id.to_owned(),
-    };
+    });
     // Not every text is a customer's id, so a refusal says nothing.
-    let orders = call!(visit.remotes.order, orders.list_orders, of_customer).await;
+    let orders = call!(visit.remotes.order, order_service.list_orders, of_customer).await;
     if failures.is_empty() && orders.is_ok_and(|it| !it.orders.is_empty()) {
         return Ok(
             Redirect::to(&format!("/orders?customer={}", encode(customer_id))).into_response(),

@@ -8,7 +8,7 @@ use tercet_client::{
     failure::Failure,
     view::{DisputeDetailsView, PaymentDetails, PaymentView, ProcessorView},
 };
-use tercet_contracts::payment::v1 as pb;
+use tercet_contracts::{current::payment::v1 as pb, message};
 
 use super::{keep, views};
 use crate::{
@@ -23,16 +23,16 @@ pub(crate) async fn list(visit: Visit) -> Answer {
     let (payments, next) = if visit.get("failed-refunds").is_empty() {
         let request = visit
             .options::<PaymentFilter>(&mut command)?
-            .page(0, page_token);
-        let page = call!(remote, payments.list_payments, request).await?;
+            .request(0, page_token);
+        let page = call!(remote, payment_service.list_payments, request).await?;
         (page.payments, page.next_page_token)
     } else {
         command = Command::new("payment failed-refunds");
-        let request = pb::ListFailedRefundsRequest {
+        let request = message!(pb::ListFailedRefundsRequest {
             page_size: 0,
             page_token,
-        };
-        let page = call!(remote, payments.list_failed_refunds, request).await?;
+        });
+        let page = call!(remote, payment_service.list_failed_refunds, request).await?;
         (page.payments, page.next_page_token)
     };
     let data = json!({
@@ -46,8 +46,13 @@ pub(crate) async fn list(visit: Visit) -> Answer {
 pub(crate) async fn disputes(visit: Visit) -> Answer {
     let mut command = Command::new("payment disputes");
     let filter = visit.options::<DisputeFilter>(&mut command)?;
-    let request = filter.page(0, visit.get("page").to_owned());
-    let page = call!(visit.remotes.payment, payment_admin.list_disputes, request).await?;
+    let request = filter.request(0, visit.get("page").to_owned());
+    let page = call!(
+        visit.remotes.payment,
+        payment_admin_service.list_disputes,
+        request
+    )
+    .await?;
     let data = json!({
         "states": DisputeFilter::STATES,
         "disputes": views::<DisputeDetailsView, _>(page.disputes),
@@ -58,12 +63,12 @@ pub(crate) async fn disputes(visit: Visit) -> Answer {
 
 pub(crate) async fn show(visit: Visit, Path(id): Path<String>) -> Answer {
     let payment = fetch(&visit, &id).await?;
-    let request = pb::GetProcessorDetailsRequest {
+    let request = message!(pb::GetProcessorDetailsRequest {
         payment_id: id.clone(),
-    };
+    });
     let processor = call!(
         visit.remotes.payment,
-        payment_admin.get_processor_details,
+        payment_admin_service.get_processor_details,
         request
     );
     let mut failures = Vec::new();
@@ -76,10 +81,12 @@ pub(crate) async fn show(visit: Visit, Path(id): Path<String>) -> Answer {
 }
 
 pub(crate) async fn fetch(visit: &Visit, id: &str) -> Result<PaymentDetails, Failure> {
-    let request = pb::GetPaymentRequest {
+    let request = message!(pb::GetPaymentRequest {
         payment_id: id.to_owned(),
-    };
-    Ok(call!(visit.remotes.payment, payments.get_payment, request)
-        .await?
-        .into())
+    });
+    Ok(
+        call!(visit.remotes.payment, payment_service.get_payment, request)
+            .await?
+            .into(),
+    )
 }

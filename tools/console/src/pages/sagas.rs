@@ -9,7 +9,7 @@ use tercet_client::{
     id_forms::{self, Id},
     view::StuckGroupView,
 };
-use tercet_contracts::saga::v1 as pb;
+use tercet_contracts::current::saga::v1 as pb;
 
 use super::{saga_card, views};
 use crate::{
@@ -36,11 +36,12 @@ async fn selection(visit: &Visit) -> Result<(Value, Command), Failure> {
     if oldest_first {
         command = command.flag("oldest-first");
     }
-    let has_finished_only = filter.status() > pb::saga::Status::Compensating;
+    let status = pb::saga::Status::try_from(filter.status).unwrap_or_default();
+    let has_finished_only = status > pb::saga::Status::Compensating;
     let can_retry =
         filter != pb::SagaFilter::default() && !has_finished_only && search.fits_a_bulk_job();
-    let is_backward = filter.status() == pb::saga::Status::Compensating
-        || filter.direction() == pb::Direction::Backward;
+    let is_backward =
+        status == pb::saga::Status::Compensating || filter.direction() == pb::Direction::Backward;
     let remote = &visit.remotes.order;
     let versions = async {
         match remote.live_versions().await {
@@ -53,8 +54,8 @@ async fn selection(visit: &Visit) -> Result<(Value, Command), Failure> {
         remote.search_sagas(&search, oldest_first, 0, visit.get("page").to_owned()),
         call!(
             remote,
-            sagas.list_stuck_groups,
-            pb::ListStuckGroupsRequest {}
+            saga_admin_service.list_stuck_groups,
+            pb::ListStuckGroupsRequest::default()
         ),
         versions,
     )?;

@@ -2,7 +2,7 @@
 
 use axum::response::{IntoResponse as _, Redirect, Response};
 use tercet_client::{call, failure::Failure, remote::Remote};
-use tercet_contracts::{admin::v1::GetOverviewRequest, saga::v1::ListStuckGroupsRequest};
+use tercet_contracts::current::{admin::v1::GetOverviewRequest, saga::v1::ListStuckGroupsRequest};
 
 use crate::{
     page::Page,
@@ -21,8 +21,8 @@ pub(crate) async fn sign_in(visit: Visit) -> Response {
         // This API does not say who calls. It records the token's own name with each action.
         match call!(
             remotes.order,
-            sagas.list_stuck_groups,
-            ListStuckGroupsRequest {}
+            saga_admin_service.list_stuck_groups,
+            ListStuckGroupsRequest::default()
         )
         .await
         {

@@ -6,7 +6,7 @@ use tercet_client::{
     timeline::resend_count,
     view::{SagaLogView, SagaView, figure, timestamp},
 };
-use tercet_contracts::payment::v1::GatewayCall;
+use tercet_contracts::current::payment::v1::GatewayCall;
 use tercet_payment_model::{CallFailure, SHOWN_CALLS_MAX};
 use tercet_saga::{Entry, STEP_SKIPPED};
 use time::{OffsetDateTime, format_description::well_known::Rfc3339};
@@ -211,7 +211,10 @@ fn duration(seconds: f64) -> String {
 
 #[cfg(test)]
 mod tests {
-    use tercet_contracts::saga::v1::{Saga, SagaLogEntry, saga::Status};
+    use tercet_contracts::{
+        message,
+        saga::v1::{Saga, SagaLogEntry, saga::Status},
+    };
 
     use super::*;
 
@@ -270,11 +273,12 @@ mod tests {
             })
         });
         // The last one belongs to another saga.
-        let calls = [1_000, 1_600, 9_000].map(|ms| GatewayCall {
-            operation: "CONFIRM".to_owned(),
-            result: "TIMED_OUT".to_owned(),
-            record_time: Some(at(ms).into()),
-            ..GatewayCall::default()
+        let calls = [1_000, 1_600, 9_000].map(|ms| {
+            message!(GatewayCall {
+                operation: "CONFIRM".to_owned(),
+                result: "TIMED_OUT".to_owned(),
+                record_time: Some(at(ms).into()),
+            })
         });
         let bar = |label, x: f64, width: f64, retries: &[f64], tone| json!([{ "label": label, "x": x, "width": width, "retries": retries, "tone": tone }]);
         assert_eq!(

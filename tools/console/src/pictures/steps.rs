@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 use tercet_client::view::{SagaLogView, SagaView};
-use tercet_contracts::saga::v1::saga::Status;
+use tercet_contracts::current::saga::v1::saga::Status;
 use tercet_saga::{Class, Direction, Entry, STEP_SKIPPED};
 
 use super::{
@@ -91,11 +91,11 @@ fn progress<'a>(
         .is_some_and(|step| step.class != Some(Class::Retriable));
     let steps = outline.steps.iter().map(|step| {
         let known = |direction| known(saga, log, step.name, direction);
-        let forward = known(Direction::Forward).unwrap_or(match saga.status() {
+        let forward = known(Direction::Forward).unwrap_or(match saga.saga_status() {
             Status::Running => Progress::ToCome,
             _ => Progress::NotRun,
         });
-        let undo = known(Direction::Backward).unwrap_or(match (saga.status(), forward) {
+        let undo = known(Direction::Backward).unwrap_or(match (saga.saga_status(), forward) {
             (Status::Running, _) if can_compensate => Progress::IfNeeded,
             (Status::Compensating, Progress::Done | Progress::Unknown) => Progress::ToCome,
             _ => Progress::NotRun,
@@ -135,7 +135,7 @@ fn known(
             // The saga's row does not say so: closing runs the remaining local steps, and moves on to them.
             (Entry::StepStarted, Direction::Forward)
             | (Entry::UndoStarted, Direction::Backward) => {
-                (saga.status() == Status::Failed).then_some(Progress::Closed)
+                (saga.saga_status() == Status::Failed).then_some(Progress::Closed)
             }
             _ => None,
         }

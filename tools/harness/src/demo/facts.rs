@@ -2,7 +2,10 @@
 
 use anyhow::Context as _;
 use sqlx::{Connection as _, PgConnection};
-use tercet_contracts::{inventory::v1 as inventory, payment::v1 as payment};
+use tercet_contracts::{
+    current::{inventory::v1 as inventory, payment::v1 as payment},
+    message,
+};
 use tonic::{Code, Status};
 use uuid::Uuid;
 
@@ -81,13 +84,13 @@ async fn read<T: Stored>(database: &str, id: &str) -> anyhow::Result<Vec<T>> {
 
 /// The payment as payment-service returns it; `None` if it is not found.
 pub(super) async fn paid(clients: &Clients<'_>, payment_id: &str) -> anyhow::Result<Option<Paid>> {
-    let message = payment::GetPaymentRequest {
+    let message = message!(payment::GetPaymentRequest {
         payment_id: payment_id.to_owned(),
-    };
+    });
     let remote = clients.payments();
     let answer = retry(async || {
         let request = remote.request(message.clone());
-        found(remote.payments().get_payment(request).await)
+        found(remote.payment_service().get_payment(request).await)
     });
     let answer = answer.await.context("GetPayment")?;
     Ok(answer.and_then(|answer| answer.payment).map(Paid::from))

@@ -6,7 +6,7 @@ use anyhow::{Context as _, bail};
 use futures::StreamExt as _;
 use tercet_client::{call, ids};
 use tercet_console::{Play, Playground, Reply};
-use tercet_contracts::saga::v1::GetSagaRequest;
+use tercet_contracts::{current::saga::v1::GetSagaRequest, message};
 use tercet_gateway_sim::cards::CARDS;
 use tercet_inventory_model::State;
 use tercet_testbed::until;
@@ -120,9 +120,13 @@ impl<'a> Player<'a> {
                 self.clients.orders(OrderService::ShortReservation),
                 order.saga_id.clone(),
             );
-            let saga = call!(remote, sagas.get_saga, GetSagaRequest { saga_id })
-                .await
-                .ok();
+            let saga = call!(
+                remote,
+                saga_admin_service.get_saga,
+                message!(GetSagaRequest { saga_id })
+            )
+            .await
+            .ok();
             Ok(saga
                 .and_then(|it| it.saga)
                 .filter(|it| !it.stuck_reason.is_empty()))

@@ -13,7 +13,7 @@ use tercet_client::{
     signals,
     timeline::Timeline,
 };
-use tercet_contracts::order::v1::order::State;
+use tercet_contracts::current::order::v1::order::State;
 
 use super::{
     clients::{self, Clients},
@@ -126,7 +126,7 @@ async fn run_all(
     let mut has_confirmed = false;
     while let Some(report) = running.next().await {
         let order = report.order.as_ref();
-        let confirmed = order.filter(|order| order.state() == State::Confirmed);
+        let confirmed = order.filter(|order| order.order_state() == State::Confirmed);
         if let Some(order) = confirmed.filter(|_| !has_confirmed) {
             has_confirmed = true;
             let after = seconds(started.elapsed());

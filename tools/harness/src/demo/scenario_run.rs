@@ -12,12 +12,10 @@ use tercet_client::{
 };
 use tercet_contracts::{
     current::{
-        self,
-        order::v1::{OrderLine, PlaceOrderRequest},
+        inventory::v1 as inventory,
+        order::v1::{self as orders, OrderLine, PlaceOrderRequest},
     },
-    inventory::v1 as inventory,
     message,
-    order::v1 as orders,
 };
 use tercet_inventory_model::State;
 use tercet_payment_model::Status as PaymentStatus;
@@ -127,27 +125,31 @@ impl<'a> ScenarioRun<'a> {
         let answer = retry(async || {
             let request = keyed(remote, message.clone(), key)?;
             Ok(remote
-                .current_orders()
+                .order_service()
                 .place_order(request)
                 .await?
                 .into_inner())
         });
         let order = answer.await.context("PlaceOrder")?.order;
         let order = order.context("PlaceOrder returned no order")?;
-        let order = OrderView::from(current::convert::<orders::Order>(&order)?);
+        let order = OrderView::from(order);
         self.record_order(&order);
         Ok(order)
     }
 
     /// The order's current state.
     pub(super) async fn order(&self, order_id: &str) -> anyhow::Result<OrderView> {
-        let message = orders::GetOrderRequest {
+        let message = message!(orders::GetOrderRequest {
             order_id: order_id.to_owned(),
-        };
+        });
         let remote = self.clients.orders(OrderService::LongReservation);
         let answer = retry(async || {
             let request = remote.request(message.clone());
-            Ok(remote.orders().get_order(request).await?.into_inner())
+            Ok(remote
+                .order_service()
+                .get_order(request)
+                .await?
+                .into_inner())
         });
         let order = answer.await.context("GetOrder")?.order;
         Ok(order.context("GetOrder returned no order")?.into())
@@ -165,14 +167,18 @@ impl<'a> ScenarioRun<'a> {
 
     pub(super) async fn cancel(&self, order_id: &str) -> anyhow::Result<OrderView> {
         self.record_action("cancels the order").await?;
-        let message = orders::CancelOrderRequest {
+        let message = message!(orders::CancelOrderRequest {
             order_id: order_id.to_owned(),
-        };
+        });
         let remote = self.clients.orders(OrderService::LongReservation);
         let key = ids::fresh_key();
         let answer = retry(async || {
             let request = keyed(remote, message.clone(), &key)?;
-            Ok(remote.orders().cancel_order(request).await?.into_inner())
+            Ok(remote
+                .order_service()
+                .cancel_order(request)
+                .await?
+                .into_inner())
         });
         let order = answer.await.context("CancelOrder")?.order;
         Ok(order.context("CancelOrder returned no order")?.into())
@@ -180,14 +186,17 @@ impl<'a> ScenarioRun<'a> {
 
     /// All orders of this scenario's customer.
     pub(super) async fn orders_of_customer(&self) -> anyhow::Result<Vec<OrderView>> {
-        let message = orders::ListOrdersRequest {
+        let message = message!(orders::ListOrdersRequest {
             customer_id: self.customer.clone(),
-            ..orders::ListOrdersRequest::default()
-        };
+        });
         let remote = self.clients.orders(OrderService::LongReservation);
         let answer = retry(async || {
             let request = remote.request(message.clone());
-            Ok(remote.orders().list_orders(request).await?.into_inner())
+            Ok(remote
+                .order_service()
+                .list_orders(request)
+                .await?
+                .into_inner())
         });
         let orders = answer.await.context("ListOrders")?.orders;
         Ok(orders.into_iter().map(OrderView::from).collect())

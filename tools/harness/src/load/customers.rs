@@ -12,7 +12,9 @@ use serde_json::{Value, json};
 use sqlx::{Connection as _, PgConnection};
 use tercet_client::{ids, remote::Remote, screen::Progress, service::Service};
 use tercet_contracts::{
-    IDEMPOTENCY_KEY, current::order::v1 as orders, inventory::v1 as inventory, message,
+    IDEMPOTENCY_KEY,
+    current::{inventory::v1 as inventory, order::v1 as orders},
+    message,
 };
 use tercet_grpc_status::{Code, code_name, decode};
 
@@ -145,7 +147,7 @@ impl Shop {
         }
         let request = service.keyed(message, &ids::fresh_key());
         let request = request.map_err(|failure| NotPlaced::Failed(failure.what))?;
-        let placed = service.current_orders().place_order(request).await;
+        let placed = service.order_service().place_order(request).await;
         let order = placed
             .map_err(|status| not_placed(&status))?
             .into_inner()

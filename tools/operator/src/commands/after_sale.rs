@@ -114,7 +114,7 @@ impl AfterSale {
                 let order_id = it.order_id.clone();
                 let request =
                     it.signed(remote.request(message!(pb::ClaimOrderRequest { order_id })));
-                send!(remote, current_orders.claim_order, request)
+                send!(remote, order_service.claim_order, request)
                     .await?
                     .order
             }
@@ -122,7 +122,7 @@ impl AfterSale {
                 let order_id = it.order_id.clone();
                 let request =
                     it.signed(remote.request(message!(pb::ReleaseClaimRequest { order_id })));
-                send!(remote, current_orders.release_claim, request)
+                send!(remote, order_service.release_claim, request)
                     .await?
                     .order
             }
@@ -133,7 +133,7 @@ impl AfterSale {
             } => {
                 let request =
                     target.signed(remote.request(parcel.request(target.order_id.clone(), lines)));
-                let answer = remote.current_orders().report_shipment(request).await;
+                let answer = remote.order_service().report_shipment(request).await;
                 let answer = answer.map_err(|it| remote.failure("ReportShipment", &it))?;
                 if answer.metadata().contains_key("idempotent-replayed") {
                     screen.message(
@@ -155,7 +155,7 @@ impl Return {
             .request(self.target.order_id.clone(), self.lines);
         if self.dry_run {
             message.validate_only = true;
-            let answer = call!(remote, current_orders.return_lines, message).await?;
+            let answer = call!(remote, order_service.return_lines, message).await?;
             let planned = ReturnView::from(required(answer.order_return, "return")?);
             let amount = money(
                 planned.amount_minor,
@@ -194,7 +194,7 @@ async fn take_back(
 ) -> Result<(CheckoutView, ReturnView), Failure> {
     let began = Instant::now();
     loop {
-        let send = || async { remote.current_orders().return_lines(copy(request)).await };
+        let send = || async { remote.order_service().return_lines(copy(request)).await };
         let (answer, may_wait) = (reconnecting(send).await, began.elapsed() < WAIT_MAX);
         match answer.map_err(|it| remote.failure("ReturnLines", &it)) {
             Err(failure) if may_wait && failure.has_reason("RETURN_IN_PROGRESS") => {}

@@ -13,7 +13,7 @@ use tercet_client::{
     settings::Global,
     view::{BulkItemView, BulkJobView, WholeBulkJobView},
 };
-use tercet_contracts::bulk::v1::{self as pb, bulk_job::Action};
+use tercet_contracts::current::bulk::v1::{self as pb, bulk_job::Action};
 use tokio::time::{Instant, sleep};
 use uuid::Uuid;
 
@@ -171,7 +171,7 @@ impl Bulk {
 }
 
 type Filters = (
-    Option<tercet_contracts::saga::v1::SagaFilter>,
+    Option<tercet_contracts::current::saga::v1::SagaFilter>,
     Option<pb::DeadLetterFilter>,
 );
 

@@ -10,7 +10,7 @@ use tercet_client::{
     timeline::history_cut,
     view::{clock, timestamp},
 };
-use tercet_contracts::order::v1 as pb;
+use tercet_contracts::{current::order::v1 as pb, message};
 
 use crate::commands::payment::OperatorAction;
 
@@ -19,11 +19,16 @@ pub(super) async fn show(
     screen: &Screen,
     order_id: String,
 ) -> Result<(), Failure> {
-    let get = async |request| remote.history().get_order_history(request).await;
+    let get = async |request| {
+        remote
+            .order_history_service()
+            .get_order_history(request)
+            .await
+    };
     let history = remote
         .call(
             "GetOrderHistory",
-            pb::GetOrderHistoryRequest { order_id },
+            message!(pb::GetOrderHistoryRequest { order_id }),
             get,
         )
         .await?;
@@ -63,11 +68,16 @@ impl Rebuild {
             return Err(Failure::usage(what).advise("add --yes to do it"));
         }
         let OperatorAction { reason, actor } = self.action;
-        let rebuild = async |request| remote.history().rebuild_order_history(request).await;
+        let rebuild = async |request| {
+            remote
+                .order_history_service()
+                .rebuild_order_history(request)
+                .await
+        };
         remote
             .call(
                 "RebuildOrderHistory",
-                pb::RebuildOrderHistoryRequest { actor, reason },
+                message!(pb::RebuildOrderHistoryRequest { actor, reason }),
                 rebuild,
             )
             .await?;

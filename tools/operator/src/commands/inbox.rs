@@ -8,7 +8,7 @@ use tercet_client::{
     settings::Global,
     view::{DeadLetterView, WholeDeadLetterView},
 };
-use tercet_contracts::inbox::v1 as pb;
+use tercet_contracts::current::inbox::v1 as pb;
 
 use super::payment::OperatorAction;
 use crate::commands::pages::{self, Limit};

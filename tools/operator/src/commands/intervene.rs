@@ -112,7 +112,7 @@ impl Intervention {
                 saga_id,
                 wish: Some(wish)
             });
-            let answer = call!(remote, current_sagas.retry_saga, request).await?;
+            let answer = call!(remote, saga_admin_service.retry_saga, request).await?;
             Ok(required(answer.saga, "saga")?.into())
         };
         self.run(remote, screen, retry).await
@@ -124,7 +124,7 @@ impl Intervention {
                 saga_id,
                 wish: Some(wish)
             });
-            let answer = call!(remote, current_sagas.turn_back_saga, request).await?;
+            let answer = call!(remote, saga_admin_service.turn_back_saga, request).await?;
             Ok(required(answer.saga, "saga")?.into())
         };
         self.run(remote, screen, compensate).await

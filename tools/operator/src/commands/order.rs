@@ -13,9 +13,8 @@ use tercet_client::{
     view::{CancelView, CheckoutView, OrderView, money},
 };
 use tercet_contracts::{
-    current::order::v1::{OrderLine, PlaceOrderRequest, Units},
+    current::order::v1::{self as pb, OrderLine, PlaceOrderRequest, Units},
     message,
-    order::v1 as pb,
 };
 use tercet_money::{Currency, Money};
 use tokio::time::{Instant, sleep};
@@ -160,7 +159,7 @@ impl Place {
             reference: self.reference.unwrap_or_default()
         });
         if self.dry_run {
-            let place = async |request| remote.current_orders().place_order(request).await;
+            let place = async |request| remote.order_service().place_order(request).await;
             let answer = remote.call("PlaceOrder", message, place).await?;
             let order = CheckoutView::of(answer.order)?.order;
             screen.one(&order, |order, _| {
@@ -171,7 +170,7 @@ impl Place {
         }
         let key = key(self.key, screen);
         let request = remote.keyed(message, &key)?;
-        let place = || async { remote.current_orders().place_order(copy(&request)).await };
+        let place = || async { remote.order_service().place_order(copy(&request)).await };
         let answer = reconnecting(place).await;
         let answer = answer.map_err(|it| with_key(remote.failure("PlaceOrder", &it), &key))?;
         let placed = CheckoutView::of(answer.into_inner().order)?;
@@ -198,11 +197,11 @@ impl Cancel {
     async fn run(self, remote: &Remote, screen: &Screen) -> Result<(), Failure> {
         let key = key(self.key, screen);
         let order_id = self.order_id.clone();
-        let mut request = remote.keyed(pb::CancelOrderRequest { order_id }, &key)?;
+        let mut request = remote.keyed(message!(pb::CancelOrderRequest { order_id }), &key)?;
         if let Some(reason) = &self.reason {
             request = with_operator(request, &self.actor, reason);
         }
-        let cancel = || async { remote.orders().cancel_order(copy(&request)).await };
+        let cancel = || async { remote.order_service().cancel_order(copy(&request)).await };
         let answer = reconnecting(cancel).await;
         let answer = answer.map_err(|it| with_key(remote.failure("CancelOrder", &it), &key))?;
         let order = OrderView::from(required(answer.into_inner().order, "order")?);
@@ -220,7 +219,7 @@ impl Cancel {
 impl List {
     async fn run(self, remote: &Remote, screen: &Screen) -> Result<(), Failure> {
         let orders = pages::collect::<_, OrderView>(self.limit, async |page_size, page_token| {
-            self.filter.page(remote, page_size, page_token).await
+            self.filter.list(remote, page_size, page_token).await
         })
         .await?;
         orders.print(screen);
@@ -271,8 +270,8 @@ async fn follow(
 ) -> Result<(), Failure> {
     let order_id = order_id.to_owned();
     // Without a deadline: an order may wait minutes for a bank, and the server limits the stream.
-    let request = remote.stream_request(pb::WatchOrderRequest { order_id });
-    let open = || async { remote.orders().watch_order(copy(&request)).await };
+    let request = remote.stream_request(message!(pb::WatchOrderRequest { order_id }));
+    let open = || async { remote.order_service().watch_order(copy(&request)).await };
     let answer = reconnecting(open).await;
     let failure = |status| remote.failure("WatchOrder", &status);
     let mut changes = answer.map_err(failure)?.into_inner();

@@ -13,7 +13,7 @@ use tercet_client::{
     screen::Screen,
     service::Service,
 };
-use tercet_contracts::events::v1::EventDiscarded;
+use tercet_contracts::current::events::v1::EventDiscarded;
 use tercet_error_chain::chain;
 use tercet_inspect::{endpoints::Databases, health::bounded};
 use tercet_outbox::quarantine::{self, Justification};

@@ -16,7 +16,7 @@ use tercet_client::{
         RefundView, WholePaymentView,
     },
 };
-use tercet_contracts::payment::v1 as pb;
+use tercet_contracts::{current::payment::v1 as pb, message};
 use tercet_money::{Currency, Money};
 use uuid::Uuid;
 
@@ -135,15 +135,15 @@ impl Refund {
         let amount = parse_amount(remote, self.payment_id, &self.amount).await?;
         let id = self.id.unwrap_or_else(ids::fresh);
         screen.note(&format!("refund: {id}"));
-        let message = pb::RefundPartRequest {
+        let message = message!(pb::RefundPartRequest {
             refund_id: id.to_string(),
             payment_id: self.payment_id.to_string(),
             amount_minor: amount.minor,
             currency: amount.currency.to_string(),
             actor: self.action.actor,
             reason: self.action.reason,
-        };
-        let refund = async |request| remote.payments().refund_part(request).await;
+        });
+        let refund = async |request| remote.payment_service().refund_part(request).await;
         let answer = remote.call("RefundPart", message, refund).await;
         let answer = answer.map_err(|failure| failure.advise_retry(&format!("--id {id}")))?;
         screen.list(&[RefundView::from(answer.refund.unwrap_or_default())]);
@@ -153,10 +153,10 @@ impl Refund {
 }
 
 async fn get(remote: &Remote, payment_id: Uuid) -> Result<PaymentDetails, Failure> {
-    let message = pb::GetPaymentRequest {
+    let message = message!(pb::GetPaymentRequest {
         payment_id: payment_id.to_string(),
-    };
-    let get = async |request| remote.payments().get_payment(request).await;
+    });
+    let get = async |request| remote.payment_service().get_payment(request).await;
     Ok(remote.call("GetPayment", message, get).await?.into())
 }
 
@@ -188,19 +188,19 @@ async fn show(remote: &Remote, screen: &Screen, payment_id: Uuid) -> Result<(), 
 }
 
 async fn processor_details(remote: &Remote, payment_id: Uuid) -> Result<ProcessorView, Failure> {
-    let message = pb::GetProcessorDetailsRequest {
+    let message = message!(pb::GetProcessorDetailsRequest {
         payment_id: payment_id.to_string(),
-    };
-    let details = call!(remote, payment_admin.get_processor_details, message);
+    });
+    let details = call!(remote, payment_admin_service.get_processor_details, message);
     Ok(details.await?.into())
 }
 
 /// Waits for the check, and shows the payment after it.
 async fn check(remote: &Remote, screen: &Screen, payment_id: Uuid) -> Result<(), Failure> {
-    let message = pb::CheckPaymentRequest {
+    let message = message!(pb::CheckPaymentRequest {
         payment_id: payment_id.to_string(),
-    };
-    let answer = call!(remote, payment_admin.check_payment, message).await?;
+    });
+    let answer = call!(remote, payment_admin_service.check_payment, message).await?;
     if !answer.is_queued {
         screen.message("nothing was captured, so there are no refunds or disputes to check");
     }
@@ -226,8 +226,8 @@ async fn disputes(
     let disputes = pages::collect::<_, DisputeDetailsView>(limit, async |size, token| {
         let page = call!(
             remote,
-            payment_admin.list_disputes,
-            filter.page(size, token)
+            payment_admin_service.list_disputes,
+            filter.request(size, token)
         )
         .await?;
         Ok((page.disputes, page.next_page_token))
@@ -243,7 +243,12 @@ async fn list(
     limit: Limit,
 ) -> Result<(), Failure> {
     let payments = pages::collect::<_, PaymentView>(limit, async |size, token| {
-        let page = call!(remote, payments.list_payments, filter.page(size, token)).await?;
+        let page = call!(
+            remote,
+            payment_service.list_payments,
+            filter.request(size, token)
+        )
+        .await?;
         Ok((page.payments, page.next_page_token))
     });
     payments.await?.print(screen);
@@ -252,11 +257,11 @@ async fn list(
 
 async fn failed_refunds(remote: &Remote, screen: &Screen, limit: Limit) -> Result<(), Failure> {
     let failed = pages::collect::<_, FailedRefundView>(limit, async |page_size, page_token| {
-        let message = pb::ListFailedRefundsRequest {
+        let message = message!(pb::ListFailedRefundsRequest {
             page_size,
             page_token,
-        };
-        let list = async |request| remote.payments().list_failed_refunds(request).await;
+        });
+        let list = async |request| remote.payment_service().list_failed_refunds(request).await;
         let page = remote.call("ListFailedRefunds", message, list).await?;
         Ok((page.payments, page.next_page_token))
     })
@@ -272,14 +277,14 @@ async fn repaid(
     OperatorAction { reason, actor }: OperatorAction,
 ) -> Result<PaymentView, Failure> {
     let amount = parse_amount(remote, payment_id, amount).await?;
-    let message = pb::RecordRepaymentRequest {
+    let message = message!(pb::RecordRepaymentRequest {
         payment_id: payment_id.to_string(),
         amount_minor: amount.minor,
         currency: amount.currency.to_string(),
         actor,
         reason,
-    };
-    let record = async |request| remote.payments().record_repayment(request).await;
+    });
+    let record = async |request| remote.payment_service().record_repayment(request).await;
     let answer = remote.call("RecordRepayment", message, record).await?;
     Ok(answer.payment.unwrap_or_default().into())
 }
@@ -290,12 +295,12 @@ pub(super) async fn reopen(
     payment_id: Uuid,
     OperatorAction { reason, actor }: OperatorAction,
 ) -> Result<PaymentView, Failure> {
-    let message = pb::DoubtPaymentRequest {
+    let message = message!(pb::DoubtPaymentRequest {
         payment_id: payment_id.to_string(),
         actor,
         reason,
-    };
-    let call = async |request| remote.payments().doubt_payment(request).await;
+    });
+    let call = async |request| remote.payment_service().doubt_payment(request).await;
     let answer = remote.call("DoubtPayment", message, call).await?;
     Ok(answer.payment.unwrap_or_default().into())
 }

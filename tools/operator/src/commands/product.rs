@@ -10,7 +10,10 @@ use tercet_client::{
     settings::Global,
     view::{CatalogueView, ProductView},
 };
-use tercet_contracts::{catalogue::v1 as pb, order::v1::ListProductsRequest};
+use tercet_contracts::{
+    current::{catalogue::v1 as pb, order::v1::ListProductsRequest},
+    message,
+};
 
 use super::{
     pages::{self, Limit},
@@ -220,11 +223,11 @@ async fn with_suggestion(remote: &Remote, sku: &str, mut failure: Failure) -> Fa
 
 async fn list(remote: &Remote, screen: &Screen, limit: Limit) -> Result<(), Failure> {
     let products = pages::collect::<_, ProductView>(limit, async |page_size, page_token| {
-        let message = ListProductsRequest {
+        let message = message!(ListProductsRequest {
             page_size,
             page_token,
-        };
-        let page = call!(remote, orders.list_products, message).await?;
+        });
+        let page = call!(remote, order_service.list_products, message).await?;
         Ok((page.products, page.next_page_token))
     })
     .await?;

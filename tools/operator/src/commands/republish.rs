@@ -12,7 +12,7 @@ use tercet_client::{
     service::Service,
     settings::parse_time,
 };
-use tercet_contracts::events::v1::EventDiscarded;
+use tercet_contracts::current::events::v1::EventDiscarded;
 use tercet_inspect::{connect, endpoints::Databases, health::bounded, schema};
 use tercet_outbox::{
     debezium::{self, Status},

@@ -63,7 +63,7 @@ impl Saga {
             Self::Groups => {
                 let answer = call!(
                     remote,
-                    current_sagas.list_stuck_groups,
+                    saga_admin_service.list_stuck_groups,
                     pb::ListStuckGroupsRequest::default()
                 );
                 let groups = answer.await?.groups.into_iter().map(StuckGroupView::from);

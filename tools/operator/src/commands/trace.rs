@@ -10,7 +10,7 @@ use tercet_client::{
     screen::Screen,
     settings::Global,
 };
-use tercet_contracts::saga::v1 as pb;
+use tercet_contracts::{current::saga::v1 as pb, message};
 use tercet_inspect::{
     endpoints::{Endpoints, http_address},
     health,
@@ -106,10 +106,14 @@ impl Trace {
 
 /// By the saga's id or its order's; nothing if it is neither.
 async fn saga(remote: &Remote, id: Uuid) -> Result<Option<pb::Saga>, Failure> {
-    let message = pb::GetSagaRequest {
+    let message = message!(pb::GetSagaRequest {
         saga_id: id.to_string(),
-    };
-    match remote.sagas().get_saga(remote.request(message)).await {
+    });
+    match remote
+        .saga_admin_service()
+        .get_saga(remote.request(message))
+        .await
+    {
         Ok(answer) => Ok(answer.into_inner().saga),
         Err(status) if status.code() == Code::NotFound => Ok(None),
         Err(status) => Err(remote.failure("GetSaga", &status)),

@@ -6,7 +6,7 @@ use tercet_client::{
     stuck,
     view::{WholeSagaView, clock, one_line},
 };
-use tercet_contracts::saga::v1::saga::Status;
+use tercet_contracts::current::saga::v1::saga::Status;
 use tercet_inspect::why::{Evidence, draw_body};
 
 /// The answer, with the same field names as a [`Diagnosis`](tercet_inspect::why::Diagnosis) where they mean the same.
@@ -42,7 +42,7 @@ impl SagaReport {
             };
             (time.map(timer), saga.status.as_str())
         };
-        let tone = match saga.status() {
+        let tone = match saga.saga_status() {
             _ if !saga.stuck_reason.is_empty() => Tone::Bad,
             Status::Failed => Tone::Bad,
             Status::Compensating => Tone::Warn,

@@ -12,7 +12,7 @@ mod tests;
 use std::collections::BTreeMap;
 
 use tercet_client::service::Service;
-use tercet_contracts::events::v1::{OrderCancelled, OrderCancelling};
+use tercet_contracts::current::events::v1::{OrderCancelled, OrderCancelling};
 use tercet_inventory_model::State;
 use tercet_order_model::{OrderState, recovery::Order};
 use tercet_payment_model::HoldStage;

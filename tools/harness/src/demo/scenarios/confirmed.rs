@@ -1,7 +1,7 @@
 use anyhow::{Context as _, ensure};
 use futures::FutureExt as _;
 use tercet_client::view::OrderView;
-use tercet_contracts::order::v1 as pb;
+use tercet_contracts::{current::order::v1 as pb, message};
 use tokio_stream::StreamExt as _;
 
 use super::{GREEN_TEA, MUG, Outcome, Scenario};
@@ -36,10 +36,13 @@ async fn watch(run: &ScenarioRun<'_>, order_id: &str) -> anyhow::Result<OrderVie
 }
 
 async fn watch_once(run: &ScenarioRun<'_>, order_id: &str) -> anyhow::Result<OrderView> {
-    let message = pb::WatchOrderRequest {
+    let message = message!(pb::WatchOrderRequest {
         order_id: order_id.to_owned(),
-    };
-    let mut orders = run.clients().orders(OrderService::LongReservation).orders();
+    });
+    let mut orders = run
+        .clients()
+        .orders(OrderService::LongReservation)
+        .order_service();
     let mut changes = orders.watch_order(message).await?.into_inner();
     let mut last = None;
     while let Some(change) = changes.next().await {

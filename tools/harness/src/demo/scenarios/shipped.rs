@@ -27,7 +27,7 @@ async fn scenario(run: &ScenarioRun<'_>) -> anyhow::Result<Outcome> {
     let id = run.place(&[(MUG, 2)], "pm_card_visa").await?.order_id;
     run.finished(&id).await?;
     let remote = run.clients().orders(OrderService::LongReservation);
-    let orders = || remote.current_orders();
+    let orders = || remote.order_service();
 
     let claim = message!(pb::ClaimOrderRequest {
         order_id: id.clone()

@@ -4,7 +4,7 @@ use tercet_client::{
     service::Service,
     view::{money, shortage, span},
 };
-use tercet_order_model::{domain::OrderState, saga::cancel_order::MARK_CANCELLING};
+use tercet_order_model::{domain::OrderState, saga::steps::MARK_CANCELLING};
 use tercet_saga::Status;
 
 use super::{Cause, Facts, Finding, Live, order_name, overload, services::is_parked};
