@@ -44,7 +44,7 @@ impl OperatorAction {
         });
         violations.into_result().map_err(invalid)?;
         let is_named = actor.is_some() || reason.is_some();
-        let is_operator = Caller::current().map_or(is_named, |it| it.has_any(&[OPERATOR]));
+        let is_operator = Caller::current().map_or(is_named, |caller| caller.has_any(&[OPERATOR]));
         Ok(is_operator.then(|| Self {
             actor: access::actor(&actor.unwrap_or_default()),
             reason: reason.unwrap_or_default(),

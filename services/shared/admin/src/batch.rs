@@ -17,7 +17,8 @@ pub fn parse_batch<M, T>(
     sku: impl Fn(&M) -> &str,
     parse: impl Fn(&mut FieldViolations, &str, &M) -> Option<T>,
 ) -> Vec<T> {
-    let (mut parsed, mut seen) = (Vec::new(), HashSet::new());
+    let mut parsed = Vec::new();
+    let mut seen = HashSet::new();
     if !(1..=BATCH_MAX).contains(&items.len()) {
         violations.add(field, format!("must have 1 to {BATCH_MAX} items"));
         return parsed;

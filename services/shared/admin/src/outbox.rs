@@ -45,7 +45,8 @@ impl OutboxService for Outbox {
         &self,
         request: Request<pb::ListEventHeadersRequest>,
     ) -> Result<Response<pb::ListEventHeadersResponse>, Status> {
-        let (outbox, mut violations) = (self.clone(), FieldViolations::default());
+        let outbox = self.clone();
+        let mut violations = FieldViolations::default();
         let id = Uuid::try_parse(&request.get_ref().aggregate_id).map_err(|_| "must be a UUID");
         let id = violations
             .take("aggregate_id", id)
@@ -53,10 +54,8 @@ impl OutboxService for Outbox {
             .to_string();
         violations.into_result().map_err(invalid)?;
         let records = run(async move {
-            let (mut conn, mut options) = (
-                outbox.pool.acquire().await?,
-                RelayOptions::new("", outbox.source),
-            );
+            let mut conn = outbox.pool.acquire().await?;
+            let mut options = RelayOptions::new("", outbox.source);
             let installation = Installation::read(&mut conn).await?;
             (options.headers).insert(HEADER.to_owned(), installation.id.to_string());
             stored_records(
@@ -67,9 +66,9 @@ impl OutboxService for Outbox {
             )
             .await
         });
-        let events = records.await?.into_iter().map(|it| pb::EventHeaders {
-            topic: it.topic,
-            headers: it.headers.into_iter().collect(),
+        let events = records.await?.into_iter().map(|record| pb::EventHeaders {
+            topic: record.topic,
+            headers: record.headers.into_iter().collect(),
         });
         let events = events.collect();
         Ok(Response::new(pb::ListEventHeadersResponse { events }))

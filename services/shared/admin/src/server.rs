@@ -113,7 +113,9 @@ impl<E: ExternalIds> AdminService for Admin<E> {
         let mut found = find(id.clone()).await?;
         if found.is_none() {
             let translated = self.external_ids.translate(&id).await;
-            if let Some(id) = translated.map_err(|it| unavailable(ERRORS, &it).into_status())? {
+            if let Some(id) =
+                translated.map_err(|error| unavailable(ERRORS, &error).into_status())?
+            {
                 found = find(id).await?;
             }
         }
@@ -125,12 +127,13 @@ impl<E: ExternalIds> AdminService for Admin<E> {
         &self,
         request: Request<pb::ListAuditEntriesRequest>,
     ) -> Result<Response<pb::ListAuditEntriesResponse>, Status> {
-        let (request, mut violations) = (request.into_inner(), FieldViolations::default());
+        let request = request.into_inner();
+        let mut violations = FieldViolations::default();
         let size = page_token::size(request.page_size, PAGE_DEFAULT, PAGE_MAX);
-        let before = request.before_time.map(|it| {
-            let time = OffsetDateTime::try_from(it)
+        let before = request.before_time.map(|timestamp| {
+            let time = OffsetDateTime::try_from(timestamp)
                 .ok()
-                .filter(|_| it.seconds >= 0);
+                .filter(|_| timestamp.seconds >= 0);
             time.ok_or("must be a time in the years 1970 to 9999")
         });
         let filter = store::AuditFilter {
@@ -159,7 +162,8 @@ impl<E: ExternalIds> AdminService for Admin<E> {
         &self,
         request: Request<pb::RequeueEventRequest>,
     ) -> Result<Response<pb::RequeueEventResponse>, Status> {
-        let (request, pool) = (request.into_inner(), self.pool.clone());
+        let request = request.into_inner();
+        let pool = self.pool.clone();
         let (id, action) = parse_decision(&request.event_id, &request.actor, &request.reason)?;
         let requeued = run(async move {
             let mut conn = pool.acquire().await?;
@@ -174,10 +178,12 @@ impl<E: ExternalIds> AdminService for Admin<E> {
         &self,
         request: Request<pb::DiscardEventRequest>,
     ) -> Result<Response<pb::DiscardEventResponse>, Status> {
-        let (request, pool) = (request.into_inner(), self.pool.clone());
+        let request = request.into_inner();
+        let pool = self.pool.clone();
         let (id, action) = parse_decision(&request.event_id, &request.actor, &request.reason)?;
         let discarded = run(async move {
-            let (mut conn, stand_in) = (pool.acquire().await?, EventDiscarded::full_name());
+            let mut conn = pool.acquire().await?;
+            let stand_in = EventDiscarded::full_name();
             let discard = quarantine::discard(&mut conn, id, &stand_in, decision(&action));
             durable("admin.discard", discard).await
         });
@@ -205,7 +211,9 @@ pub(crate) async fn run<T: Send + 'static>(
 /// Of this instance's partitions, from its metric. Empty in a service without a consumer.
 fn consumer_lag() -> HashMap<String, f64> {
     let families = tercet_telemetry::metrics::registry().gather();
-    let lags = families.iter().filter(|it| it.name() == "tercet_inbox_lag");
+    let lags = families
+        .iter()
+        .filter(|family| family.name() == "tercet_inbox_lag");
     lags.filter_map(|family| family.get_metric().first())
         .map(|lag| ("consumer_lag".to_owned(), lag.get_gauge().get_value()))
         .collect()

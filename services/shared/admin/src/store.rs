@@ -57,7 +57,8 @@ pub(crate) async fn find_id(
     queries: Queries,
     id: String,
 ) -> Result<Option<(String, String)>, Error> {
-    let (mut conn, uuid) = (pool.acquire().await?, Uuid::try_parse(&id).ok());
+    let mut conn = pool.acquire().await?;
+    let uuid = Uuid::try_parse(&id).ok();
     let sql = format!(
         "SELECT 'QUARANTINED_EVENT', event_id::text FROM outbox_pending JOIN outbox_events USING (id)
           WHERE quarantined_at IS NOT NULL AND event_id = $2
@@ -73,7 +74,7 @@ pub(crate) async fn find_id(
         return Ok(found);
     };
     let event = tercet_outbox::find_event(&mut conn, uuid).await?;
-    let order = event.and_then(|it| Some(it.payload.get("orderId")?.as_str()?.to_owned()));
+    let order = event.and_then(|event| Some(event.payload.get("orderId")?.as_str()?.to_owned()));
     Ok(order.map(|order| ("ORDER".to_owned(), order)))
 }
 

@@ -137,7 +137,7 @@ impl Log {
         age: Duration,
         size: i64,
     ) -> sqlx::Result<Vec<i64>> {
-        let (table, time) = (self.table, self.time);
+        let Self { table, time, .. } = self;
         let select = format!(
             "SELECT id FROM {table} it WHERE id > $1 AND {time} <= now() - make_interval(secs => $2)
               ORDER BY id LIMIT $3 FOR UPDATE"

@@ -167,9 +167,9 @@ pub async fn mark_unconfirmed(
     );
     let ids = ids
         .bind(confirmed_id)
-        .bind(events.iter().map(|it| it.id).collect::<Vec<_>>());
+        .bind(events.iter().map(|event| event.id).collect::<Vec<_>>());
     let ids: HashSet<Uuid> = ids.fetch_all(connection).await?.into_iter().collect();
-    for event in events.iter_mut().filter(|it| ids.contains(&it.id)) {
+    for event in events.iter_mut().filter(|event| ids.contains(&event.id)) {
         event.pending.get_or_insert_with(|| Pending {
             attempts: 0,
             last_error: Some("Debezium has not confirmed it".to_owned()),
