@@ -34,7 +34,8 @@ pub(crate) enum AttemptResult {
     /// The bank waits for the customer, who has this much time left.
     Challenged(Duration),
     Held,
-    /// The charge or the hold has failed. The reason is saved before the cancel, after which the intent no longer shows it.
+    /// The charge or the hold has failed. The reason is saved before the cancel, after which the intent no longer
+    /// shows it.
     MustCancel(Reason),
     /// With the processor's ID of the refund.
     Refunded(Refund, Option<String>),

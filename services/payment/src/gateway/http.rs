@@ -67,7 +67,7 @@ impl HttpProcessor {
         }
     }
 
-    /// Sends any other call. An error about another intent than `intent` decides nothing.
+    /// Sends a call that returns no intent. An error about another intent than `intent` decides nothing.
     async fn send_for<T: DeserializeOwned>(
         &self,
         call: &'static str,

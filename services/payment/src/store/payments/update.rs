@@ -14,6 +14,36 @@ use crate::{
     store::{StoreError, column},
 };
 
+/// The part of a statement that [`update_in`] adds. Each array has one element for each change.
+const UPDATE: &str = concat!(
+    "wanted AS (SELECT cardinality($1::uuid[]) AS changes), saved AS (
+     UPDATE payments
+        SET status = becomes, captured_minor = captured, refunded_minor = refunded,
+            decline_reason = declined, gateway_intent_id = intent, version = event,
+            told_reason = reported, refund_saga_id = undo_saga, refund_step = undo_step,
+            refund_command_id = undo_command,
+            next_attempt_at = CASE WHEN is_open THEN now() + make_interval(secs => wait) END,
+            attempts = CASE WHEN was <> becomes AND becomes = 'REFUNDING' THEN 1
+                            WHEN keeps_lease THEN attempts + 1 ELSE attempts END,
+            lease_owner = CASE WHEN keeps_lease THEN $18 END,
+            lease_until = CASE WHEN keeps_lease THEN now() + make_interval(secs => $19)
+                               ELSE '-infinity' END,
+            trace_context = coalesce(trace, trace_context), is_doubted = is_reopened,
+            owed_minor = owed, gateway_charge_id = coalesce(charge, gateway_charge_id),
+            hold = coalesce(stage, hold), updated_at = now()
+       FROM unnest($1::uuid[], $2::text[], $3::text[], $4::bigint[], $5::bigint[], $6::text[],
+                   $7::text[], $8::bigint[], $9::text[], $10::uuid[], $11::text[], $12::text[],
+                   $13::bool[], $14::float8[], $15::bool[], $16::jsonb[], $17::bool[],
+                   $20::bigint[], $21::text[], $22::text[])
+            AS change (id, was, becomes, captured, refunded, declined, intent, event, reported,
+                       undo_saga, undo_step, undo_command, is_open, wait, keeps_lease, trace,
+                       is_reopened, owed, charge, stage)
+      WHERE payment_id = id AND status = was
+     RETURNING ",
+    columns!(),
+    ")"
+);
+
 /// A decided change of a payment.
 #[derive(Debug, Clone, Copy)]
 pub struct Change<'a> {
@@ -88,34 +118,7 @@ pub fn update_in(
         return Ok(());
     }
     changes.iter().try_for_each(Change::check)?;
-    let part = statement.with(concat!(
-        "wanted AS (SELECT cardinality($1::uuid[]) AS changes), saved AS (
-         UPDATE payments
-            SET status = becomes, captured_minor = captured, refunded_minor = refunded,
-                decline_reason = declined, gateway_intent_id = intent, version = event,
-                told_reason = reported, refund_saga_id = undo_saga, refund_step = undo_step,
-                refund_command_id = undo_command,
-                next_attempt_at = CASE WHEN is_open THEN now() + make_interval(secs => wait) END,
-                attempts = CASE WHEN was <> becomes AND becomes = 'REFUNDING' THEN 1
-                                WHEN keeps_lease THEN attempts + 1 ELSE attempts END,
-                lease_owner = CASE WHEN keeps_lease THEN $18 END,
-                lease_until = CASE WHEN keeps_lease THEN now() + make_interval(secs => $19)
-                                   ELSE '-infinity' END,
-                trace_context = coalesce(trace, trace_context), is_doubted = is_reopened,
-                owed_minor = owed, gateway_charge_id = coalesce(charge, gateway_charge_id),
-                hold = coalesce(stage, hold), updated_at = now()
-           FROM unnest($1::uuid[], $2::text[], $3::text[], $4::bigint[], $5::bigint[], $6::text[],
-                       $7::text[], $8::bigint[], $9::text[], $10::uuid[], $11::text[], $12::text[],
-                       $13::bool[], $14::float8[], $15::bool[], $16::jsonb[], $17::bool[],
-                       $20::bigint[], $21::text[], $22::text[])
-                AS change (id, was, becomes, captured, refunded, declined, intent, event, reported,
-                           undo_saga, undo_step, undo_command, is_open, wait, keeps_lease, trace,
-                           is_reopened, owed, charge, stage)
-          WHERE payment_id = id AND status = was
-         RETURNING ",
-        columns!(),
-        ")"
-    ));
+    let part = statement.with(UPDATE);
     part.bind(column(changes, |change| change.after.id.uuid()))
         .bind(column(changes, |change| change.from.as_str()))
         .bind(column(changes, |change| change.after.status.as_str()))
