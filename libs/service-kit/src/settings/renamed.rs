@@ -227,6 +227,9 @@ mod tests {
         };
         let help = help.to_string();
         assert!(help.contains("SHOP_NEW_LIMIT") && help.contains("SHOP_FOLDERS"));
-        assert!(!help.contains("OLD") && !help.contains("--old"), "{help}");
+        assert!(
+            !help.contains("SHOP_OLD") && !help.contains("--old"),
+            "{help}"
+        );
     }
 }
