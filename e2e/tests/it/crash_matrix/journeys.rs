@@ -240,7 +240,7 @@ async fn ended(system: &System, order: &Order) -> Vec<String> {
     let mut lines = vec![
         format!("order {}, saga {}", story.order.state, story.saga.status),
         format!(
-            "hold {}, money {:?}",
+            "reservation {}, money {:?}",
             story.reservation_state(),
             story.money()
         ),
