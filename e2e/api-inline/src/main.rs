@@ -2,8 +2,16 @@
 //!
 //! cargo-semver-checks sees one crate at a time, and reports an item as removed once it has moved to another
 //! crate. With that crate added, it finds the item under its old path, and compares its fields and methods too.
+//!
+//! It also reports an item as removed once it is `#[doc(hidden)]`. Released names are hidden so that new code does
+//! not use them, but they must keep working. So this program removes that attribute from them, in the JSON of the
+//! release and in today's.
 
-use std::{collections::BTreeMap, fs, path::Path};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    fs,
+    path::Path,
+};
 
 use anyhow::Context as _;
 use serde_json::{Map, Value, json};
@@ -21,17 +29,53 @@ fn main() -> anyhow::Result<()> {
     for entry in fs::read_dir(&folder)? {
         let file = entry?.path();
         let json = serde_json::from_slice(&fs::read(&file)?);
-        let json = json.with_context(|| file.display().to_string())?;
+        let mut json = json.with_context(|| file.display().to_string())?;
+        reveal_released_names(&mut json);
         let name = file.file_stem().unwrap_or_default().to_string_lossy();
         crates.insert(name.into_owned(), json);
     }
     for (name, json) in &crates {
-        if let Some(inlined) = inline(json, &crates) {
-            let file = Path::new(&folder).join(name).with_extension("json");
-            fs::write(file, inlined.to_string())?;
-        }
+        let inlined = inline(json, &crates);
+        let file = Path::new(&folder).join(name).with_extension("json");
+        fs::write(file, inlined.as_ref().unwrap_or(json).to_string())?;
     }
     Ok(())
+}
+
+/// Removes `#[doc(hidden)]` from re-exports, from the items in `compat`, and from the modules re-exported from there.
+fn reveal_released_names(json: &mut Value) {
+    let Some(index) = json.get_mut("index").and_then(Value::as_object_mut) else {
+        return;
+    };
+    let from_compat: BTreeSet<_> = index.values().filter_map(compat_target).collect();
+    for (id, item) in index {
+        let is_released = item.pointer("/inner/use").is_some()
+            || is_in_compat(item)
+            || (item.pointer("/inner/module").is_some() && from_compat.contains(id));
+        if is_released && let Some(Value::Array(attributes)) = item.get_mut("attrs") {
+            attributes.retain(|attribute| !is_doc_hidden(attribute));
+        }
+    }
+}
+
+/// The id of what `item` re-exports, if it is a `use` in `compat` or of a path through `compat`.
+fn compat_target(item: &Value) -> Option<String> {
+    let source = item.pointer("/inner/use/source")?.as_str()?;
+    let target = item.pointer("/inner/use/id")?;
+    let is_through_compat = source.split("::").any(|segment| segment == "compat");
+    (is_through_compat || is_in_compat(item)).then(|| target.to_string())
+}
+
+fn is_in_compat(item: &Value) -> bool {
+    let file = item.pointer("/span/filename").and_then(Value::as_str);
+    let mut parts = Path::new(file.unwrap_or_default()).iter();
+    parts.any(|part| part == "compat" || part == "compat.rs")
+}
+
+/// rustdoc writes `{"other": "#[doc(hidden)]"}`, also for a `hidden` among other arguments of `doc`. Earlier
+/// versions wrote only the text.
+fn is_doc_hidden(attribute: &Value) -> bool {
+    attribute.get("other").unwrap_or(attribute) == "#[doc(hidden)]"
 }
 
 /// `None` if `json` re-exports nothing from `crates`.
@@ -111,7 +155,7 @@ fn shift_ids(value: &mut Value, field: &str, offset: u64) {
 mod tests {
     use serde_json::{Value, json};
 
-    use super::{Crates, inline};
+    use super::{Crates, inline, reveal_released_names};
 
     /// A crate whose item 1 re-exports the item at `path`.
     fn re_exporting(name: &str, path: &[&str], kind: &str) -> Value {
@@ -151,6 +195,38 @@ mod tests {
         assert_eq!(state["name"], "State");
         assert_eq!(state["crate_id"], 0);
         assert_eq!(follow(state, "/inner/enum/variants/0")["name"], "Open");
+    }
+
+    #[test]
+    fn only_released_names_lose_the_hidden_attribute() {
+        let hidden = json!({ "other": "#[doc(hidden)]" });
+        let function = json!({ "function": {} });
+        let module = json!({ "module": {} });
+        let re_export = json!({ "use": { "source": "compat::old", "id": 3 } });
+        let item = |file: &str, inner: &Value| {
+            let attributes = json!([hidden, "non_exhaustive"]);
+            json!({ "span": { "filename": file }, "inner": inner, "attrs": attributes })
+        };
+        let mut json = json!({
+            "index": {
+                "0": item("src/lib.rs", &re_export),
+                "1": item("src/compat.rs", &function),
+                "2": item("src/compat/views.rs", &function),
+                "3": item("src/old.rs", &module),
+                "4": item("src/macro_support.rs", &module),
+                "5": item("src/compatibility.rs", &function),
+            },
+        });
+
+        reveal_released_names(&mut json);
+
+        let attributes = |id| json.pointer(&format!("/index/{id}/attrs")).unwrap();
+        for id in 0..4 {
+            assert_eq!(attributes(id), &json!(["non_exhaustive"]), "{id}");
+        }
+        for id in 4..6 {
+            assert_eq!(attributes(id), &json!([hidden, "non_exhaustive"]), "{id}");
+        }
     }
 
     #[test]
