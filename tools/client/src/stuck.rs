@@ -5,6 +5,7 @@ use std::fmt::Display;
 use tercet_order_model::saga::StepInfo;
 use tercet_saga::{COMMAND_REJECTED, NO_ACK, RESTORED, TIME_IS_UP};
 
+#[doc(hidden)]
 pub use crate::compat::stuck::*;
 use crate::view::WholeSagaView;
 

@@ -21,6 +21,7 @@ use tokio::{
 
 use crate::connect;
 
+#[doc(hidden)]
 pub use crate::compat::topics::*;
 
 /// Partitions of a new topic. librdkafka sends one request for each partition, so more of them cost CPU time.

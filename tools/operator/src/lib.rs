@@ -10,6 +10,7 @@ mod compat;
 mod outbox_views;
 
 pub use commands::webhook::Webhook;
+#[doc(hidden)]
 pub use compat::*;
 pub use tercet_participant_check::Participant;
 

@@ -24,6 +24,7 @@ mod unchecked;
 mod uncompared;
 mod zone;
 
+#[doc(hidden)]
 pub use compat::*;
 pub use finding::{Difference, Kind};
 pub use in_memory::{Movement, RecordedMovement, Report, compare, load};

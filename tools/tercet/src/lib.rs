@@ -24,6 +24,7 @@ use tercet_client::{
 use tercet_connect::{Variables, arguments::read_secret_files};
 
 use crate::any_command::AnyCommand;
+#[doc(hidden)]
 pub use crate::compat::*;
 
 /// Parses the command line, runs the command, and returns its exit code.

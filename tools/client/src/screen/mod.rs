@@ -11,4 +11,5 @@ pub use progress::{Progress, seconds};
 pub use style::{TextStyle, Tone, fields, hanging, wrap};
 pub use table::{Record, table};
 
+#[doc(hidden)]
 pub use crate::compat::screen::*;

@@ -27,4 +27,5 @@ pub use tercet_inspect::ending::Check;
 
 use tercet_inspect::ending;
 
+#[doc(hidden)]
 pub use crate::compat::demo::*;

@@ -34,4 +34,5 @@ pub(crate) use run::{run_rate, run_with};
 pub(crate) use setup::Setup;
 pub use sql_baseline::SqlBaseline;
 
+#[doc(hidden)]
 pub use crate::compat::load::*;

@@ -12,4 +12,5 @@ pub(crate) use run::{Plan, System, run};
 pub use servers::{BrokerKind, ServerOptions};
 pub(crate) use servers::{Relay, Servers};
 
+#[doc(hidden)]
 pub use crate::compat::system::*;

@@ -25,6 +25,7 @@ use tercet_client::service::PerService;
 
 use crate::endpoints::{Endpoints, Part};
 
+#[doc(hidden)]
 pub use crate::compat::doctor::*;
 
 /// The setup to check.

@@ -6,6 +6,7 @@ use tokio::{process::Command, time::timeout};
 
 use super::{Check, Purpose, versions};
 
+#[doc(hidden)]
 pub use crate::compat::programs::*;
 
 /// Most print their version in milliseconds; Java takes a moment, and a dead Docker socket longer.

@@ -15,4 +15,5 @@ pub use tercet_order_model::rows::{CancelReason, DeadLetter, MissingLine, Order,
 pub use tercet_payment_model::rows::{GatewayCall, LedgerEntry, Payment, PendingRefund, Refund};
 pub use tercet_processor::{Account, Charge, Dispute, GatewayRefund, ProcessorRecords};
 
+#[doc(hidden)]
 pub use crate::compat::records::*;

@@ -32,6 +32,7 @@ use clap::Subcommand;
 
 pub use tercet_client::admin::AuditLog;
 
+#[doc(hidden)]
 pub use crate::compat::commands::*;
 
 use tercet_client::{failure::Failure, screen::Screen, settings::Global};
