@@ -4,7 +4,7 @@ use axum::extract::{Path, State};
 
 use super::{
     app::{self, App},
-    intents::{announce, has_card, new_charge},
+    intents::{announce, new_charge},
     request::PostRequest,
     response::{ApiResponse, HandlerResult},
 };
@@ -31,8 +31,7 @@ pub(crate) async fn capture(
             announce(tables, before, &intent, key)?;
             tables.put_intent(&intent)?;
             let response = request.store_response(tables, response, now)?;
-            let times_out =
-                has_card(&intent, cards::CAPTURE_TIMES_OUT) && intent.capture_calls == 1;
+            let times_out = intent.has_card(cards::CAPTURE_TIMES_OUT) && intent.capture_calls == 1;
             Ok((!times_out).then_some(response))
         });
         let response = captured.await?;
@@ -46,7 +45,7 @@ pub(crate) async fn capture(
 }
 
 fn process(intent: &mut Intent, key: Option<&str>, now: i64) -> ApiResponse {
-    let is_held_on = |intent: &Intent, card| intent.held() > 0 && has_card(intent, card);
+    let is_held_on = |intent: &Intent, card| intent.held() > 0 && intent.has_card(card);
     if is_held_on(intent, cards::HOLD_EXPIRES) && intent.cancel(now).is_ok() {
         return ApiResponse::invalid("charge_expired_for_capture", "", "The hold has expired.");
     }

@@ -10,7 +10,7 @@ use serde_json::json;
 
 use super::{
     app::App,
-    intents::{announce, has_card, new_charge},
+    intents::{announce, new_charge},
     response::{ApiResponse, HandlerResult},
 };
 use crate::{
@@ -120,7 +120,7 @@ fn finish(
             Decline::AUTHENTICATION_FAILURE,
             "The authentication failed.",
         )),
-        Authentication::Succeeded if has_card(intent, cards::DECLINED_AFTER_CHALLENGE) => {
+        Authentication::Succeeded if intent.has_card(cards::DECLINED_AFTER_CHALLENGE) => {
             intent.decline(decline("generic_decline", "Your card was declined."))
         }
         Authentication::Succeeded => intent.approve(new_charge(None)),

@@ -14,7 +14,7 @@ use axum::{
 use super::{
     app::{self, App},
     idempotency::{IdempotentRequest, KeyLock},
-    intents::{announce, check_card, has_card, new_charge},
+    intents::{announce, check_card, new_charge},
     request::PostRequest,
     response::{ApiResponse, HandlerResult},
 };
@@ -200,10 +200,10 @@ fn begin(
 /// The response of the cards whose confirm is not processed. It is not stored under the key.
 fn rejection(intent: &Intent) -> Option<ApiResponse> {
     intent.check_confirmable().ok()?;
-    if has_card(intent, cards::CONFIRM_REFUSED) {
+    if intent.has_card(cards::CONFIRM_REFUSED) {
         return Some(ApiResponse::missing("return_url").with_intent(intent));
     }
-    let is_locked = has_card(intent, cards::CONFIRM_LOCKED_ONCE) && intent.confirm_calls == 1;
+    let is_locked = intent.has_card(cards::CONFIRM_LOCKED_ONCE) && intent.confirm_calls == 1;
     is_locked.then(ApiResponse::lock_timeout)
 }
 

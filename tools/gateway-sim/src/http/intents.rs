@@ -152,12 +152,6 @@ pub(super) fn check_card(token: &str, customer: Option<&str>) -> Result<(), ApiR
     Err(ApiResponse::refused("payment_method", &message))
 }
 
-/// Whether the intent has the card with this token, saved or not.
-pub(super) fn has_card(intent: &Intent, token: &str) -> bool {
-    let card = intent.card.as_deref().and_then(cards::find);
-    card.is_some_and(|card| card.token == token)
-}
-
 pub(crate) async fn retrieve(
     State(app): State<App>,
     Path(id): Path<String>,

@@ -10,7 +10,6 @@ use tercet_money::card;
 use super::{
     app::{self, App},
     idempotency::IdempotentRequest,
-    intents::has_card,
     request::{Params, PostRequest, QueryParams, check_amount},
     response::{ApiResponse, HandlerResult},
 };
@@ -102,7 +101,7 @@ fn refund(
         OnRefund::PendThenFailFirst if is_first => RefundStatus::Pending,
         _ => RefundStatus::Succeeded,
     };
-    let lacked_funds = has_card(&intent, cards::REFUND_HELD);
+    let lacked_funds = intent.has_card(cards::REFUND_HELD);
     let refund = Refund {
         status,
         metadata: params.metadata.clone(),

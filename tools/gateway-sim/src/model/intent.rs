@@ -5,6 +5,8 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
+use crate::cards;
+
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub(crate) enum IntentStatus {
@@ -114,6 +116,12 @@ pub(crate) struct Redirect {
 pub(crate) struct UnexpectedState(pub(crate) IntentStatus);
 
 impl Intent {
+    /// Whether it has the card with this token, saved or not.
+    pub(crate) fn has_card(&self, token: &str) -> bool {
+        let card = self.card.as_deref().and_then(cards::find);
+        card.is_some_and(|card| card.token == token)
+    }
+
     pub(crate) fn check_confirmable(&self) -> Result<(), UnexpectedState> {
         match self.status {
             IntentStatus::RequiresConfirmation => Ok(()),
