@@ -8,7 +8,7 @@ use serde::Serialize;
 use tercet_client::screen::Screen;
 use tercet_testbed::until;
 
-use super::scenarios::{FEW_CUSTOMERS, ORDERS_ALONE_MAX};
+use super::sizes::{FEW_CUSTOMERS, ORDERS_ALONE_MAX};
 use crate::{
     challenge,
     load::{

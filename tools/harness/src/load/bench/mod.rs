@@ -8,6 +8,7 @@ mod disturbances;
 mod plot;
 mod results;
 mod scenarios;
+mod sizes;
 mod targets;
 
 use std::{

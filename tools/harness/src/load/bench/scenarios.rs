@@ -17,6 +17,7 @@ use super::{
     cost::{Cost, STRIPE_RATE},
     disturbances::{self, Away},
     results::{Disturbance, Failed, Latency, Results, Sides},
+    sizes::{FEW_CUSTOMERS, MANY_CUSTOMERS, ORDERS_ALONE_MAX},
 };
 use crate::{
     load::{
@@ -30,13 +31,10 @@ use crate::{
     system::System,
 };
 
-pub(super) const FEW_CUSTOMERS: usize = 32;
-pub(super) const MANY_CUSTOMERS: usize = 128;
 /// Whether a round is the base's. In this order, a machine that gets slower or faster favours neither side.
 const BASE_ROUNDS: [bool; 8] = [true, false, false, true, false, true, true, false];
 /// So many of them for the latency, whose rounds are longer.
 const LATENCY_ROUNDS: usize = 4;
-pub(super) const ORDERS_ALONE_MAX: usize = 200;
 const STEADY_RATE: u32 = 100;
 const OUTAGE_RATE: u32 = 50;
 

@@ -10,7 +10,7 @@ use self::Target::{AtLeast, AtMost};
 use super::{
     checkout::Rounds,
     results::{Disturbance, Latency, Results, Sides},
-    scenarios::{FEW_CUSTOMERS, MANY_CUSTOMERS},
+    sizes::{FEW_CUSTOMERS, MANY_CUSTOMERS},
 };
 use crate::load::{Report, round::float, usage::Usage};
 
