@@ -8,7 +8,7 @@ use tercet_contracts::current::events::v1 as pb;
 
 use super::{
     commands::{is_refusal, short_name},
-    events::Reply,
+    reply::Reply,
     request::{AMOUNT_MINOR, CURRENCY, QUANTITY},
     role::Aggregate,
 };

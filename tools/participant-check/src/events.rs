@@ -13,21 +13,13 @@ use uuid::Uuid;
 use super::{
     body,
     commands::short_name,
-    role::{Aggregate, Role},
+    reply::Reply,
+    role::Aggregate,
     topic::{Event, partition_of},
     trial::Sent,
 };
 
 const VERSION: &str = "ce_aggregateversion";
-
-/// An event, and the command that it replies to.
-pub(super) struct Reply<'a> {
-    pub(super) role: &'a Role,
-    pub(super) sent: &'a Sent,
-    pub(super) event: &'a Event,
-    /// Of the topic.
-    pub(super) partitions: usize,
-}
 
 /// `Err` says what was seen instead.
 type Check = fn(&Reply<'_>) -> Result<(), String>;

@@ -3,6 +3,7 @@
 mod body;
 mod commands;
 mod events;
+mod reply;
 mod report;
 mod request;
 mod role;

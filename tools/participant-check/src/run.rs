@@ -8,7 +8,8 @@ use uuid::Uuid;
 
 use super::{
     commands::{Command, Position, Rpc, is_refusal, short_name},
-    events::{self, PARTITION, PUBLISHED, Reply},
+    events::{self, PARTITION, PUBLISHED},
+    reply::Reply,
     report::Report,
     role::{Aggregate, Role},
     rules::Rule,
