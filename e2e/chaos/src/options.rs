@@ -5,7 +5,10 @@ use std::path::PathBuf;
 use anyhow::{Context as _, ensure};
 use clap::{Parser, ValueEnum, builder::PossibleValuesParser, value_parser};
 
-use crate::schedule::{KINDS, Kind};
+use crate::{
+    cluster::Setup,
+    schedule::{KINDS, Kind},
+};
 
 /// Injects faults into a cluster under load, and checks it against the clients' record
 #[derive(Debug, Parser)]
@@ -84,6 +87,15 @@ impl Options {
             Ok(kind)
         });
         checked.collect()
+    }
+
+    pub(crate) fn cluster(&self) -> anyhow::Result<Setup> {
+        Ok(Setup {
+            tercet: self.tercet()?,
+            base: self.base.clone(),
+            has_debezium: self.debezium,
+            is_synchronous: self.bug != Some(Bug::AsynchronousStandby),
+        })
     }
 
     /// The program that runs the services and the operator's commands.

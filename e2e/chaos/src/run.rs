@@ -58,7 +58,7 @@ struct Run<'a> {
 impl Run<'_> {
     async fn execute(&self) -> anyhow::Result<()> {
         let base = self.options.base.as_deref();
-        let cluster = Cluster::start(self.options).await?;
+        let cluster = Cluster::start(&self.options.cluster()?).await?;
         import_products(&cluster).await?;
         let mut clients = Clients::new(self.record.clone())?;
         let mut recoveries = Vec::new();

@@ -8,6 +8,7 @@ mod kafka;
 mod network;
 mod postgres;
 mod services;
+mod setup;
 
 use std::{
     fs,
@@ -23,9 +24,9 @@ pub(crate) use kafka::Kafka;
 pub(crate) use network::{Cut, Network, Way, toxiproxy_program};
 pub(crate) use postgres::Postgres;
 pub(crate) use services::{Services, Tercet};
+pub(crate) use setup::Setup;
 
 use self::debezium::Debezium;
-use crate::options::{Bug, Options};
 
 /// For all data and logs. It is in memory, and exists only inside the namespaces.
 pub(crate) const FOLDER: &str = "/dev/shm/tercet-chaos";
@@ -42,19 +43,18 @@ pub(crate) struct Cluster {
 }
 
 impl Cluster {
-    pub(crate) async fn start(options: &Options) -> anyhow::Result<Self> {
+    pub(crate) async fn start(setup: &Setup) -> anyhow::Result<Self> {
         fs::create_dir_all(logs())?;
-        let tercet = Tercet::new(options.tercet()?);
+        let tercet = Tercet::new(setup.tercet.clone());
         let network = Network::start().await?;
         let database = async {
-            let is_synchronous = options.bug != Some(Bug::AsynchronousStandby);
-            let postgres = Postgres::start(is_synchronous, options.debezium).await?;
+            let postgres = Postgres::start(setup.is_synchronous, setup.has_debezium).await?;
             let urls = tercet.create_databases(&postgres).await?;
             anyhow::Ok((postgres, urls))
         };
         let (kafka, (postgres, urls)) = tokio::try_join!(Kafka::start(), database)?;
         tercet.run(&postgres, &["topic", "create"]).await?;
-        let debezium = if options.debezium {
+        let debezium = if setup.has_debezium {
             Some(Mutex::new(Debezium::start(&postgres).await?))
         } else {
             None
@@ -64,7 +64,7 @@ impl Cluster {
             kafka: Mutex::new(kafka),
             postgres: Mutex::new(postgres),
             debezium,
-            services: Services::start(&tercet, options, &urls)?,
+            services: Services::start(&tercet, setup, &urls)?,
             tercet,
         };
         cluster.restore().await?;

@@ -14,11 +14,11 @@ use tokio::{
 };
 
 use super::{
-    Clock, Postgres,
+    Clock, Postgres, Setup,
     addresses::{self, Instance, Listener, PROCESSOR},
     path, start_process,
 };
-use crate::{command, options::Options, wait::WAIT_MAX};
+use crate::{command, wait::WAIT_MAX};
 
 const WEBHOOK_SECRET: &str = "whsec_chaos";
 
@@ -106,7 +106,7 @@ pub(crate) struct Services {
 impl Services {
     pub(super) fn start(
         tercet: &Tercet,
-        options: &Options,
+        setup: &Setup,
         urls: &DatabaseUrls,
     ) -> anyhow::Result<Self> {
         let mut instances = BTreeMap::new();
@@ -116,11 +116,11 @@ impl Services {
                 let mut variables = variables(instance, database_url);
                 variables.extend(Clock::Instance(instance).variables()?);
                 variables.extend(
-                    options
-                        .debezium
+                    setup
+                        .has_debezium
                         .then(|| set("OUTBOX_PUBLISHER", "debezium")),
                 );
-                let base = options.base.as_ref();
+                let base = setup.base.as_ref();
                 let process = match base.filter(|_| instance != Instance::first(*service)) {
                     Some(folder) => {
                         let program = folder.join(service.facts().program);
