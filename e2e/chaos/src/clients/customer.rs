@@ -50,7 +50,7 @@ pub(super) struct Customer {
 }
 
 #[derive(Debug, Clone, Copy)]
-enum Call<'a> {
+enum Operation<'a> {
     Place,
     Get(&'a str),
     Cancel(&'a str),
@@ -90,7 +90,7 @@ impl Customer {
             || calls == Calls::CancelAfterConfirmation
                 && self.follow(&id, calls).await? == CONFIRMED
         {
-            self.repeat(Call::Cancel(&id), self.number).await?;
+            self.repeat(Operation::Cancel(&id), self.number).await?;
         }
         let ending = entry.ending.insert(self.follow(&id, calls).await?);
         if calls == Calls::ShipAndReturn && ending == CONFIRMED {
@@ -101,7 +101,7 @@ impl Customer {
 
     async fn ship_and_return(&self, id: &str) -> Result<(), Status> {
         let (shipped, began) = (
-            self.repeat(Call::Ship(id), self.number).await?,
+            self.repeat(Operation::Ship(id), self.number).await?,
             Instant::now(),
         );
         let line = shipped
@@ -109,7 +109,7 @@ impl Customer {
             .first()
             .ok_or_else(|| Status::data_loss("the order has no line"))?;
         let mut order = self
-            .repeat(Call::Return(id, &line.sku), self.number)
+            .repeat(Operation::Return(id, &line.sku), self.number)
             .await?;
         while order
             .returns
@@ -117,7 +117,7 @@ impl Customer {
             .any(|it| it.state() == pb::order_return::State::Pending)
         {
             pause(began).await;
-            order = self.repeat(Call::Get(id), self.number).await?;
+            order = self.repeat(Operation::Get(id), self.number).await?;
         }
         match (
             order.shipments.len(),
@@ -133,12 +133,15 @@ impl Customer {
 
     async fn place(&self, calls: Calls) -> Result<Order, Status> {
         match calls {
-            Calls::PlaceOnce => self.send(Call::Place, self.number, self.patience).await,
+            Calls::PlaceOnce => {
+                self.send(Operation::Place, self.number, self.patience)
+                    .await
+            }
             Calls::PlaceEverywhere => self.place_everywhere().await,
             // Only a refusal of the first call proves that nothing is stored. Then the client leaves.
-            _ => match self.send(Call::Place, self.number, CALL_TIMEOUT).await {
+            _ => match self.send(Operation::Place, self.number, CALL_TIMEOUT).await {
                 Err(status) if may_succeed_later(&status) && !is_overloaded(&status) => {
-                    self.repeat(Call::Place, self.number + 1).await
+                    self.repeat(Operation::Place, self.number + 1).await
                 }
                 answer => answer,
             },
@@ -146,7 +149,7 @@ impl Customer {
     }
 
     async fn place_everywhere(&self) -> Result<Order, Status> {
-        let all = (0..self.shop.instances.len()).map(|it| self.repeat(Call::Place, it));
+        let all = (0..self.shop.instances.len()).map(|it| self.repeat(Operation::Place, it));
         let mut orders = future::try_join_all(all).await?;
         orders.dedup_by(|a, b| a.order_id == b.order_id);
         match <[Order; 1]>::try_from(orders) {
@@ -160,7 +163,7 @@ impl Customer {
         let began = Instant::now();
         loop {
             pause(began).await;
-            let order = self.repeat(Call::Get(id), self.number).await?;
+            let order = self.repeat(Operation::Get(id), self.number).await?;
             if let Some(ending) = ending(&order) {
                 return Ok(ending.to_owned());
             }
@@ -175,7 +178,7 @@ impl Customer {
     }
 
     /// Sends a call to the instances in turn, until one answers it.
-    async fn repeat(&self, call: Call<'_>, mut instance: usize) -> Result<Order, Status> {
+    async fn repeat(&self, call: Operation<'_>, mut instance: usize) -> Result<Order, Status> {
         let began = Instant::now();
         loop {
             match self.send(call, instance, CALL_TIMEOUT).await {
@@ -188,7 +191,7 @@ impl Customer {
 
     async fn send(
         &self,
-        call: Call<'_>,
+        call: Operation<'_>,
         instance: usize,
         within: Duration,
     ) -> Result<Order, Status> {
@@ -196,7 +199,7 @@ impl Customer {
         let instance = instances.get(instance % instances.len());
         let (remote, polls) = instance.ok_or_else(|| Status::failed_precondition("no instance"))?;
         let _permit = match call {
-            Call::Get(_) => polls.acquire().await.ok(),
+            Operation::Get(_) => polls.acquire().await.ok(),
             _ => None,
         };
         let answer = timeout(within, self.call(remote, call)).await;
@@ -204,21 +207,21 @@ impl Customer {
         answer.inspect_err(|status| self.shop.record.count_failure(status.code()))
     }
 
-    async fn call(&self, remote: &Remote, call: Call<'_>) -> Result<Order, Status> {
+    async fn call(&self, remote: &Remote, call: Operation<'_>) -> Result<Order, Status> {
         let (mut orders, key) = (remote.order_service(), &self.request.customer_id);
         let bad_key = |_| Status::failed_precondition("the idempotency key is not ASCII");
         let order = match call {
-            Call::Place => {
+            Operation::Place => {
                 let request = remote.keyed(self.request.clone(), key).map_err(bad_key)?;
                 orders.place_order(request).await?.into_inner().order
             }
-            Call::Get(id) => {
+            Operation::Get(id) => {
                 let request = remote.request(message!(pb::GetOrderRequest {
                     order_id: id.to_owned()
                 }));
                 orders.get_order(request).await?.into_inner().order
             }
-            Call::Cancel(id) => {
+            Operation::Cancel(id) => {
                 let request = message!(pb::CancelOrderRequest {
                     order_id: id.to_owned()
                 });
@@ -227,14 +230,14 @@ impl Customer {
                     .map_err(bad_key)?;
                 orders.cancel_order(request).await?.into_inner().order
             }
-            Call::Ship(id) => {
+            Operation::Ship(id) => {
                 let request = remote.request(message!(pb::ReportShipmentRequest {
                     order_id: id.to_owned(),
                     tracking_number: key.clone(),
                 }));
                 orders.report_shipment(request).await?.into_inner().order
             }
-            Call::Return(id, sku) => {
+            Operation::Return(id, sku) => {
                 let unit = message!(pb::Units {
                     sku: sku.to_owned(),
                     quantity: 1

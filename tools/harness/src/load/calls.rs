@@ -5,9 +5,9 @@ use std::time::Duration;
 /// Latency is normal while every order is confirmed within this time.
 pub(super) const NORMAL_LATENCY: Duration = Duration::from_secs(1);
 
-/// One arrival.
+/// The order of one arrival.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) struct Call {
+pub(super) struct OfferedOrder {
     /// When it was to be sent. Its latency counts from here.
     pub(super) planned: Duration,
     /// How much later the generator sent it.
@@ -25,7 +25,7 @@ pub(super) enum State {
     Cancelled(Duration),
 }
 
-impl Call {
+impl OfferedOrder {
     pub(super) fn is_open(&self) -> bool {
         matches!(self.state, State::Sent | State::Accepted)
     }
@@ -42,8 +42,8 @@ impl Call {
 
 /// The last moment at which a call was refused or failed, or an order was cancelled or had waited for longer than
 /// [`NORMAL_LATENCY`]. Zero if there is none.
-pub(super) fn normal_since(calls: &[Call], now: Duration) -> Duration {
-    let abnormal_until = |call: &Call| {
+pub(super) fn normal_since(calls: &[OfferedOrder], now: Duration) -> Duration {
+    let abnormal_until = |call: &OfferedOrder| {
         let if_late = |at: Duration| (at > call.planned + NORMAL_LATENCY).then_some(at);
         match call.state {
             State::Refused | State::Failed(_) => Some(call.planned),
@@ -67,8 +67,8 @@ pub(super) mod tests {
         Duration::from_millis(count)
     }
 
-    pub(in crate::load) fn call(planned_ms: u64, state: State) -> Call {
-        Call {
+    pub(in crate::load) fn call(planned_ms: u64, state: State) -> OfferedOrder {
+        OfferedOrder {
             planned: ms(planned_ms),
             late: ms(1),
             state,
@@ -77,7 +77,7 @@ pub(super) mod tests {
 
     #[test]
     fn latency_is_normal_after_the_last_abnormal_order() {
-        let since = |abnormal: Call| {
+        let since = |abnormal: OfferedOrder| {
             let quick = call(8_000, State::Confirmed(ms(8_900)));
             let young = call(9_500, State::Accepted);
             normal_since(&[abnormal, quick, young], ms(10_000))

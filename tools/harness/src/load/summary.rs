@@ -8,7 +8,7 @@ use tercet_client::screen::TextStyle;
 
 use super::{
     Percentiles,
-    calls::{Call, State},
+    calls::{OfferedOrder, State},
     report::line,
     round::rate,
     usage::Usage,
@@ -45,7 +45,7 @@ pub(super) struct Summary {
 
 impl Summary {
     /// Without `rate` and `processes`.
-    pub(super) fn of(calls: &[Call], period: &Range<Duration>, now: Duration) -> Self {
+    pub(super) fn of(calls: &[OfferedOrder], period: &Range<Duration>, now: Duration) -> Self {
         let duration = period.end.saturating_sub(period.start);
         let lead_in = LEAD_IN_MAX.min(duration / 5);
         let counted = period.start + lead_in..period.end;

@@ -19,7 +19,7 @@ use tokio::{
 
 use super::{
     arrivals::Arrivals,
-    calls::{self, Call, State},
+    calls::{self, OfferedOrder, State},
     customers::{FINISHED_WITHIN, NotPlaced, Shop},
     summary::Summary,
     usage::{Snapshot, Usage},
@@ -87,7 +87,7 @@ pub(super) struct Period {
 #[derive(Debug)]
 struct Log {
     started: Instant,
-    calls: Mutex<Vec<Call>>,
+    calls: Mutex<Vec<OfferedOrder>>,
 }
 
 impl Traffic {
@@ -157,7 +157,7 @@ impl Traffic {
         let deadline = Instant::now() + within;
         loop {
             sleep(POLL_EVERY).await;
-            if Instant::now() >= deadline || !self.log.calls().iter().any(Call::is_open) {
+            if Instant::now() >= deadline || !self.log.calls().iter().any(OfferedOrder::is_open) {
                 break;
             }
         }
@@ -172,7 +172,7 @@ impl Traffic {
 }
 
 impl Log {
-    fn calls(&self) -> MutexGuard<'_, Vec<Call>> {
+    fn calls(&self) -> MutexGuard<'_, Vec<OfferedOrder>> {
         self.calls.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
@@ -208,7 +208,7 @@ async fn generate(
             break;
         }
         let late = log.started.elapsed().saturating_sub(planned);
-        log.calls().push(Call {
+        log.calls().push(OfferedOrder {
             planned,
             late,
             state: State::Sent,
