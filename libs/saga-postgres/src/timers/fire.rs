@@ -154,8 +154,8 @@ impl Timers {
         if !self.is_orphaned(candidate, now) {
             return false;
         }
-        let is_here = self.registry().definitions().any(|it| it == started_by);
-        if !is_here {
+        let is_here = self.runs_here(started_by);
+        if !is_here && !self.runs_elsewhere(started_by) {
             let error = Error::unknown_definition(saga_id, started_by);
             self.quarantine(saga_id, &error).await;
         }

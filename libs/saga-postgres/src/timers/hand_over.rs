@@ -6,7 +6,8 @@
 //!
 //! 1. It makes the saga due, before the reply's offset is committed. The participant still has the reply in its guard.
 //! 2. An engine that can run the saga fires the timer, sends the command again, and gets the reply with the ack.
-//! 3. If the saga is still due after [`HAND_OVER`], no such engine runs. The saga is marked as stuck, with the cause.
+//! 3. If the saga is still due after [`store::HAND_OVER`], no such engine runs. The saga is marked as stuck, with
+//!    the cause.
 //!
 //! Only step 3 depends on memory. After a crash, the scan for orphaned sagas sets the mark.
 
@@ -51,8 +52,7 @@ impl Timers {
         let corrupt = store::corrupt_rows(&mut conn).await?;
         drop(conn);
         for (definition, count) in live {
-            let mut known = self.registry().definitions().chain(&self.options.beside);
-            if !known.any(|it| *it == definition) {
+            if !self.runs_here(&definition) && !self.runs_elsewhere(&definition) {
                 tracing::warn!(
                     kind = definition.kind,
                     version = definition.version,

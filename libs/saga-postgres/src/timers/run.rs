@@ -65,7 +65,8 @@ impl Timers {
         Ok(ran)
     }
 
-    /// One transaction for these sagas. Those that another transaction has locked are left out.
+    /// One transaction for these sagas. Those that another transaction has locked, or another program runs, are left
+    /// out.
     async fn run(&self, saga_ids: &[Uuid], trigger: Trigger) -> Result<usize, Error> {
         let (input, lease, occasion) = match trigger {
             Trigger::Timer | Trigger::Wake => (Input::Timer, None, "timer"),
@@ -84,6 +85,9 @@ impl Timers {
             }
             let mut inputs = Vec::with_capacity(saga_ids.len());
             for row in store::lock(&mut tx, saga_ids, Rival::Skip).await? {
+                if self.runs_elsewhere(&row.head.definition) {
+                    continue;
+                }
                 let kind = self.registry().kind_of(&row)?;
                 // Checked again under the lock: another engine may have resumed it.
                 if matches!(trigger, Trigger::Resume) && !self.is_orphaned(&row.head, row.now) {
@@ -108,11 +112,6 @@ impl Timers {
     }
 
     pub(super) async fn quarantine(&self, saga_id: Uuid, why: &Error) {
-        if let Error::UnknownDefinition { kind, version, .. } = why
-            && (self.options.beside.iter()).any(|it| it.kind == *kind && it.version == *version)
-        {
-            return;
-        }
         let quarantine = quarantine(&self.pool, self.registry(), saga_id, why);
         self.liveness.watch(quarantine).await;
     }

@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use sqlx::PgPool;
 use tercet_postgres_liveness::Liveness;
+use tercet_saga::DefinitionId;
 
 use super::unapplied::HandedOver;
 use crate::{options::EngineOptions, registry::Registry, sender::Sender, transitions::Transitions};
@@ -22,5 +23,17 @@ pub(crate) struct Timers {
 impl Timers {
     pub(super) fn registry(&self) -> &Registry {
         &self.transitions.registry
+    }
+
+    /// Whether this engine has these steps.
+    pub(super) fn runs_here(&self, definition: &DefinitionId) -> bool {
+        let mut registered = self.registry().definitions();
+        registered.any(|own| own == definition)
+    }
+
+    /// Whether only another program has these steps, according to [`EngineOptions::beside`]. The hash counts too,
+    /// because that program cannot run a saga that has its kind and version but other steps.
+    pub(super) fn runs_elsewhere(&self, definition: &DefinitionId) -> bool {
+        self.options.beside.contains(definition) && !self.runs_here(definition)
     }
 }

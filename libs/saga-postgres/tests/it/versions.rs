@@ -128,3 +128,17 @@ async fn saga_with_unknown_steps_is_quarantined_until_a_program_has_them() {
     assert!(fixture.log(lost).await.contains(&"UNSTUCK".to_owned()));
     running.stop().await;
 }
+
+/// The program beside has the saga's kind and version, but other steps, so no program can run it.
+#[tokio::test]
+async fn saga_is_quarantined_if_the_program_beside_has_other_steps() {
+    let fixture = Fixture::new().await;
+    let (lost, _) = fixture.saved(&fixture.engine("gone")).await;
+    let mut beside = options("new");
+    beside.beside = vec![definition::<ChangedTrip>().id()];
+    let new: Engine<SecondTrip, FakeParticipants> = fixture.engine_for(beside);
+    fixture.is_overdue(lost).await;
+    assert_eq!(new.resume_idle().await.unwrap(), 0);
+    let reason = fixture.text(lost, "stuck_reason").await;
+    assert_eq!(reason.as_deref(), Some(UNKNOWN_DEFINITION));
+}
