@@ -12,7 +12,6 @@
 //! Only step 3 depends on memory. After a crash, the scan for orphaned sagas sets the mark.
 
 use tercet_crash_point::durable;
-use tokio::time::Instant;
 use uuid::Uuid;
 
 use super::{run::Trigger, state::Timers, unapplied::Unapplied};
@@ -24,22 +23,29 @@ use crate::{
 impl Timers {
     /// Step 1, for a reply to this command.
     pub(crate) async fn hand_over(&self, saga_id: Uuid, command_id: String) -> Result<(), Error> {
-        (self.ask_now(saga_id, &command_id, Asking::UntilAnswered)).await?;
-        self.handed_over.lock().push_back(Unapplied {
-            since: Instant::now(),
-            saga_id,
-            command_id,
-        });
+        let ask = self.ask_now(saga_id, &command_id, Asking::UntilAnswered);
+        ask.await?;
+        self.handed_over.push(saga_id, command_id);
         Ok(())
     }
 
-    /// Step 3. It repeats step 1, because an ack from before the reply may have put the saga to sleep again.
+    /// Step 3, for each reply that has waited long enough.
     pub(super) async fn check_handed_over(&self) -> Result<(), Error> {
         while let Some(reply) = self.handed_over.pop_expired() {
-            let ask = self.ask_now(reply.saga_id, &reply.command_id, Asking::UntilAnswered);
-            if self.liveness.watch(ask).await? {
-                self.run_page(&[reply.saga_id], Trigger::Timer).await?;
+            if let Err(error) = self.run_if_still_due(&reply).await {
+                // It waits again instead of staying first, so that one row that keeps failing stops no other timer.
+                self.handed_over.push(reply.saga_id, reply.command_id);
+                return Err(error);
             }
+        }
+        Ok(())
+    }
+
+    /// It repeats step 1, because an ack from before the reply may have put the saga to sleep again.
+    async fn run_if_still_due(&self, reply: &Unapplied) -> Result<(), Error> {
+        let ask = self.ask_now(reply.saga_id, &reply.command_id, Asking::UntilAnswered);
+        if self.liveness.watch(ask).await? {
+            self.run_page(&[reply.saga_id], Trigger::Timer).await?;
         }
         Ok(())
     }

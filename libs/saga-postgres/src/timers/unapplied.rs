@@ -15,17 +15,27 @@ use crate::store::HAND_OVER;
 pub(crate) struct HandedOver(Mutex<VecDeque<Unapplied>>);
 
 pub(super) struct Unapplied {
-    pub(super) since: Instant,
+    since: Instant,
     pub(super) saga_id: Uuid,
     pub(super) command_id: String,
 }
 
 impl HandedOver {
-    pub(super) fn lock(&self) -> MutexGuard<'_, VecDeque<Unapplied>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    /// Adds a reply, which expires after [`HAND_OVER`].
+    pub(super) fn push(&self, saga_id: Uuid, command_id: String) {
+        self.lock().push_back(Unapplied {
+            since: Instant::now(),
+            saga_id,
+            command_id,
+        });
     }
 
     pub(super) fn pop_expired(&self) -> Option<Unapplied> {
-        (self.lock()).pop_front_if(|reply| reply.since.elapsed() >= HAND_OVER)
+        let mut replies = self.lock();
+        replies.pop_front_if(|reply| reply.since.elapsed() >= HAND_OVER)
+    }
+
+    fn lock(&self) -> MutexGuard<'_, VecDeque<Unapplied>> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

@@ -1,10 +1,13 @@
 //! A saga finishes by the steps that it started with, also if another program runs it.
 
+use std::time::Duration;
+
 use tercet_saga::{Saga, Step};
 use tercet_saga_postgres::{Delivery, Engine, Error, OtherVersion, UNKNOWN_DEFINITION};
+use tercet_testbed::eventually;
 
 use crate::{
-    support::{Fixture, definition, options, run, trip},
+    support::{Fixture, TIMEOUT, definition, options, run, trip},
     trip::{Command, Data, FakeParticipants, Local, Reply, Trip, outcome},
 };
 
@@ -141,4 +144,28 @@ async fn saga_is_quarantined_if_the_program_beside_has_other_steps() {
     assert_eq!(new.resume_idle().await.unwrap(), 0);
     let reason = fixture.text(lost, "stuck_reason").await;
     assert_eq!(reason.as_deref(), Some(UNKNOWN_DEFINITION));
+}
+
+#[tokio::test]
+#[ignore = "slow: make test-all"]
+async fn handed_over_saga_is_quarantined_despite_a_database_error() {
+    let fixture = Fixture::new().await;
+    let (lost, _) = fixture.saved(&fixture.engine("gone")).await;
+    let new: Engine<SecondTrip, FakeParticipants> = fixture.engine_for(options("new"));
+    let done = outcome(lost, &format!("{lost}:book-hotel:forward"), "DONE");
+    assert_eq!(new.outcome(done).await.unwrap(), Delivery::OtherSteps);
+    // The time that another engine has to take the saga. It is measured in memory, so the test cannot move it.
+    tokio::time::sleep(Duration::from_secs(3)).await;
+
+    let hide = sqlx::query("ALTER TABLE sagas RENAME TO hidden_sagas");
+    hide.execute(fixture.pool()).await.unwrap();
+    new.fire_due_timers().await.unwrap_err();
+    let restore = sqlx::query("ALTER TABLE hidden_sagas RENAME TO sagas");
+    restore.execute(fixture.pool()).await.unwrap();
+
+    let reason = eventually("the saga is quarantined", TIMEOUT, async || {
+        new.fire_due_timers().await.unwrap();
+        fixture.text(lost, "stuck_reason").await
+    });
+    assert_eq!(reason.await, UNKNOWN_DEFINITION);
 }
