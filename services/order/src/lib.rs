@@ -17,21 +17,28 @@ use include_dir::include_dir;
 use sqlx::migrate::Migrator;
 use tercet_service_kit::database::embedded_migrations;
 
-pub mod app;
 mod compat;
-pub mod domain;
-pub mod grpc;
-pub mod messaging;
-mod operations;
 mod run;
-pub mod saga;
-pub mod settings;
 mod startup;
-pub mod store;
+
+/// Private, so that each can change. Their folders are beside this file: `crate::layers::app` is `src/app`.
+#[path = ""]
+mod layers {
+    pub(crate) mod app;
+    pub(crate) mod domain;
+    pub(crate) mod error;
+    pub(crate) mod grpc;
+    pub(crate) mod messaging;
+    pub(crate) mod operations;
+    pub(crate) mod saga;
+    pub(crate) mod settings;
+    pub(crate) mod store;
+}
 
 pub use run::run;
-pub use settings::Settings;
-pub use startup::{StartError, build};
+
+#[doc(hidden)]
+pub use compat::root::*;
 
 /// The schema of this service's database.
 pub static MIGRATOR: LazyLock<Migrator> =

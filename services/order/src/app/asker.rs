@@ -6,7 +6,7 @@ use tercet_model::installation::Installation;
 use tercet_service_kit::clock::{Clock as _, SystemClock};
 
 use super::{App, Error};
-use crate::{
+use crate::layers::{
     domain::{Order, OrderId, Party, Refusal, Sale},
     store::orders,
 };

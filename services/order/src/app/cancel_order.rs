@@ -10,7 +10,7 @@ use tercet_saga_postgres::{FollowUp, SagaRef};
 use tercet_telemetry::propagation;
 
 use super::{App, Asker, Error, Response, asker::lock_sale, idempotent};
-use crate::{
+use crate::layers::{
     domain::{CancelReason, Order, OrderId, OrderState, SagaId},
     saga::{
         cancel_order::{CancelOrder as Saga, ConfirmedOrder},

@@ -12,7 +12,7 @@ use tercet_contracts::{
 use tercet_saga::{Direction, command_id};
 
 use super::{App, Error, Snapshot};
-use crate::saga::place_with_hold::HOLD_PAYMENT;
+use crate::layers::saga::place_with_hold::HOLD_PAYMENT;
 
 const METHOD: &str = "tercet.payment.v1.PaymentService/GetPaymentChallenge";
 const DEADLINE: Duration = Duration::from_secs(8);

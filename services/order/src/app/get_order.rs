@@ -5,7 +5,7 @@ use std::collections::HashMap;
 use tercet_order_model::archive::{self, Tombstone};
 
 use super::{App, Error, Snapshot};
-use crate::{
+use crate::layers::{
     domain::{Details, OrderId},
     store,
 };

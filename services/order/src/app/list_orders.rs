@@ -3,7 +3,7 @@
 use tercet_service_kit::page_token::TimePosition;
 
 use super::{App, Error, Snapshot};
-use crate::{domain::CustomerId, store::orders};
+use crate::layers::{domain::CustomerId, store::orders};
 
 #[derive(Clone, Debug)]
 pub struct ListOrders {

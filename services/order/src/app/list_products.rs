@@ -1,7 +1,7 @@
 //! List products by SKU.
 
 use super::{App, Error, list_orders::split_page};
-use crate::{
+use crate::layers::{
     domain::{Product, Sku},
     store,
 };

@@ -9,7 +9,7 @@ use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;
 
 use super::{App, Error, OrderPage};
-use crate::store::{orders, shipping};
+use crate::layers::store::{orders, shipping};
 
 const MEASURE_EVERY: Duration = Duration::from_secs(30);
 

@@ -46,7 +46,7 @@ pub(crate) use ship_order::Shipping;
 pub use stage::Snapshot;
 pub use watch_order::{Watch, WatchOptions, Watchers};
 
-use crate::{
+use crate::layers::{
     saga::{FailedRefunds, Outcomes},
     store::BATCH_CONNECTIONS,
 };
@@ -54,8 +54,8 @@ use admission::Repeats;
 use consumers::OrderEvents;
 use place_order::Placing;
 
-pub use crate::compat::app::*;
-pub use crate::operations::{
+pub use crate::layers::compat::app::*;
+pub use crate::layers::operations::{
     dead_letters::app::{DeadLetterPage, ListDeadLetters, REDRIVE_AGE_MAX, RedriveDeadLetter},
     sagas::app::{Intervene, ListSagas, Operation, OrderEnd, SagaPage, SagaTimeline},
 };

@@ -6,7 +6,7 @@ use tercet_saga_postgres::{Engine, Error, FollowUp, NewSaga, SagaRef};
 use tercet_telemetry::propagation;
 use tracing::Span;
 
-use crate::{
+use crate::layers::{
     domain::{Order, PricedLine, Terms},
     saga::{
         place_order::OrderInProgress,

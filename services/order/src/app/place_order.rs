@@ -17,7 +17,7 @@ use super::{
     App, Error, Inner, Response, Snapshot, idempotent,
     new_sagas::{NewSagas, Ttls},
 };
-use crate::{
+use crate::layers::{
     domain::{Details, Draft, NewOrder, Order, OrderIds, Product, Sku, Terms},
     messaging::events,
     saga::place_order::{PlaceOrder as Saga, RESERVE_STOCK},

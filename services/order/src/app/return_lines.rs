@@ -7,7 +7,7 @@ use tercet_saga_postgres::{FollowUp, SagaRef};
 use tercet_telemetry::propagation;
 
 use super::{App, Asker, Error, asker::lock_sale};
-use crate::{
+use crate::layers::{
     domain::{Change, Order, OrderId, Return, ReturnRequest},
     saga::{
         local_steps::change_sale,

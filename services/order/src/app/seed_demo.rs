@@ -4,7 +4,7 @@ use sqlx::PgPool;
 use tercet_crash_point::durable;
 
 use super::Error;
-use crate::{
+use crate::layers::{
     domain::{Currency, Money, Product, Sku},
     store::{self, BoxError},
 };

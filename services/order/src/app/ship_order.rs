@@ -3,7 +3,7 @@
 use tercet_crash_point::durable;
 
 use super::{App, Asker, Error, asker::lock_sale};
-use crate::{
+use crate::layers::{
     domain::{OrderId, Report},
     saga::local_steps::change_sale,
 };

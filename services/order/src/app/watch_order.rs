@@ -17,7 +17,7 @@ use tokio::{
 use tokio_util::sync::CancellationToken;
 
 use super::{App, Error, Snapshot};
-use crate::{
+use crate::layers::{
     domain::OrderId,
     store::{self, Revision, TrackedOrder},
 };

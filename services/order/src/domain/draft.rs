@@ -11,7 +11,7 @@ use super::{
     terms::Terms,
     violation::{Violation, Violations},
 };
-use crate::domain::{
+use crate::layers::domain::{
     Currency, CustomerId, LINES_MAX, Money, NewOrder, PaymentMethod, PricedLine, Product,
     QUANTITY_MAX, Sku,
 };

@@ -19,4 +19,4 @@ pub use tercet_order_model::domain::{
 pub(crate) use terms::{Adjustment, Details, Terms, TotalMismatch};
 pub use violation::Violation;
 
-pub use crate::compat::domain::*;
+pub use crate::layers::compat::domain::*;

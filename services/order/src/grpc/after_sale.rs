@@ -8,7 +8,7 @@ use super::{
     convert::{idempotency_key, page_of},
     status::complete,
 };
-use crate::{
+use crate::layers::{
     app::ListWaiting,
     domain::{
         AfterSale, LINES_MAX, OrderId, QUANTITY_MAX, Report, Return, ReturnRequest, Shipment,

@@ -8,7 +8,7 @@ use tercet_service_kit::page_token;
 use tonic::{Request, Status, metadata::MetadataMap};
 
 use super::status;
-use crate::{
+use crate::layers::{
     app::{CancelOrder, ListOrders, ListProducts, PlaceOrder},
     domain::{Adjustment, CustomerId, Details, Draft, OrderId, Terms, Violation},
 };

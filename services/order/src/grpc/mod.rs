@@ -9,5 +9,5 @@ pub(crate) mod view;
 
 pub use server::Orders;
 
-pub use crate::compat::grpc::*;
-pub use crate::operations::{bulk_jobs::grpc::BulkJobs, dead_letters::grpc::InboxAdmin};
+pub use crate::layers::compat::grpc::*;
+pub use crate::layers::operations::{bulk_jobs::grpc::BulkJobs, dead_letters::grpc::InboxAdmin};

@@ -12,7 +12,7 @@ use tercet_grpc_status::{Code, Problem};
 use tercet_service_kit::{access::Caller, server::PERMISSION_DENIED};
 use tonic::{Status, metadata::MetadataMap};
 
-use crate::{
+use crate::layers::{
     app::{App, Asker, Error},
     domain::OrderId,
 };

@@ -12,7 +12,7 @@ use super::{
     status::{no_challenge, or_archived},
     view,
 };
-use crate::{
+use crate::layers::{
     app::{App, Shipping, Snapshot},
     domain::{Details, OrderId},
 };

@@ -10,7 +10,7 @@ use tercet_sdk::admin::{self, Why};
 use tercet_service_kit::server::{OVERLOADED, internal, unavailable};
 use tonic::Status;
 
-use crate::{
+use crate::layers::{
     app::{App, BulkJobError, DeadLetterError, Error, SagaError},
     domain::{OrderId, Refusal, TotalMismatch},
 };
@@ -180,7 +180,7 @@ fn saga_problem(error: SagaError) -> Problem {
 }
 
 /// `InvalidArgument` with all field violations.
-pub fn invalid(violations: Vec<crate::domain::Violation>) -> Status {
+pub fn invalid(violations: Vec<crate::layers::domain::Violation>) -> Status {
     let mut fields = FieldViolations::default();
     for violation in violations {
         fields.add(violation.field, violation.description);

@@ -7,7 +7,7 @@ use tercet_contracts::{current::order::v1 as pb, message};
 use tercet_service_kit::{page_token::TimePosition, server::MESSAGE_BYTES_MAX};
 
 use super::convert::{PRODUCTS_FILTER, next_page_token};
-use crate::{
+use crate::layers::{
     app::{OrderPage, Placed, ProductPage, Snapshot},
     domain::{
         Adjustment, CancelReason, Details, NO_CARD, NewOrder, OrderId, OrderState, PricedLine,

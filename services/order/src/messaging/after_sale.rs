@@ -5,7 +5,7 @@ use tercet_contracts::{current::events::v1 as pb, message};
 use tercet_outbox::NewEvent;
 
 use super::events::new_event;
-use crate::domain::{Change, Sale, ShipmentState, Units};
+use crate::layers::domain::{Change, Sale, ShipmentState, Units};
 
 pub(crate) fn event(sale: &Sale, change: &Change, topic: &str) -> serde_json::Result<NewEvent> {
     let (order_id, reference) = (sale.order.id.to_string(), sale.details.reference.clone());

@@ -15,7 +15,7 @@ use tercet_contracts::{
 use tercet_outbox::NewEvent;
 use tercet_telemetry::spans;
 
-use crate::domain::{Adjustment, CancelReason, Details, EventId, Order};
+use crate::layers::domain::{Adjustment, CancelReason, Details, EventId, Order};
 
 pub fn placed(order: &Order, topic: &str) -> Result<NewEvent, serde_json::Error> {
     let event = OrderPlaced {

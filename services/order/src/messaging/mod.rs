@@ -3,4 +3,4 @@
 pub(crate) mod after_sale;
 pub mod events;
 
-pub use crate::compat::messaging::*;
+pub use crate::layers::compat::messaging::*;

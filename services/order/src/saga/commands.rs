@@ -18,7 +18,7 @@ use tercet_service_kit::{client::Peer, server::MESSAGE_BYTES_MAX};
 use tonic::{Status, transport::Channel};
 
 use super::{cancel_order, place_order, place_with_hold::Command, return_lines};
-use crate::domain::Sku;
+use crate::layers::domain::Sku;
 
 type Response<'a> = BoxFuture<'a, Result<Option<pb::CommandAck>, Status>>;
 

@@ -13,7 +13,7 @@ use super::{
     return_lines::ReturnLines,
     variants::{CancelFree, PlaceFree, PlaceWithReference, ReturnFree},
 };
-use crate::store::BATCH_CONNECTIONS;
+use crate::layers::store::BATCH_CONNECTIONS;
 
 /// `timing` has the step budgets of [`PlaceOrder`]. A hold gets that of the charge.
 pub fn engine(

@@ -12,7 +12,7 @@ use super::{
     local_steps::publish,
     replies::{decode, is},
 };
-use crate::{
+use crate::layers::{
     domain::{OrderId, PaymentId},
     messaging::events,
     store::orders::{self, RefundFailure},

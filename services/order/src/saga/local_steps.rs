@@ -9,7 +9,7 @@ use tercet_saga_postgres::{BoxError, LocalStep, Stuck};
 use tracing::info_span;
 
 use super::{cancel_order, place_order, return_lines};
-use crate::{
+use crate::layers::{
     domain::{Change, OrderId, OrderState, SagaId, Sale},
     messaging::{after_sale, events},
     store::orders,

@@ -4,7 +4,7 @@ use serde::Deserialize;
 use tercet_saga_postgres::{OutcomeEvent, ReadError};
 use uuid::Uuid;
 
-use crate::domain::{OrderId, PaymentId, ReservationId};
+use crate::layers::domain::{OrderId, PaymentId, ReservationId};
 
 const REFUNDS: &[&str] = &[
     "PaymentRefunded",

@@ -9,9 +9,9 @@ use sqlx::{
 };
 
 use super::StoreError;
-use crate::domain::{Currency, Money, Product, Sku};
+use crate::layers::domain::{Currency, Money, Product, Sku};
 
-pub use crate::compat::products::*;
+pub use crate::layers::compat::products::*;
 
 /// The products among `skus` that can be ordered.
 pub async fn find(

@@ -13,7 +13,7 @@ use std::time::Duration;
 pub(crate) use returns::ReturnRequest;
 pub(crate) use shipping::Report;
 
-use crate::domain::{AfterSale, Details, Order, OrderState, Units};
+use crate::layers::domain::{AfterSale, Details, Order, OrderState, Units};
 
 /// Of parcels, and of returns. An order with so many of 50 lines still fits into one message.
 const ENTRIES_MAX: usize = 100;

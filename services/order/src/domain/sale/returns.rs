@@ -3,7 +3,7 @@
 use uuid::Uuid;
 
 use super::{ENTRIES_MAX, Party, Refusal, Sale, check_within, shares::Shares};
-use crate::domain::{Return, Units};
+use crate::layers::domain::{Return, Units};
 
 #[derive(Clone, Debug, Default)]
 pub(crate) struct ReturnRequest {

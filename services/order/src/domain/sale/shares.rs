@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 
 use tercet_money::card;
 
-use crate::domain::{Adjustment, Order, PricedLine};
+use crate::layers::domain::{Adjustment, Order, PricedLine};
 
 pub(super) struct Shares<'a> {
     pub(super) shipping_minor: i64,

@@ -1,7 +1,7 @@
 //! The warehouse's calls. A repeated or late one has no changes.
 
 use super::{ENTRIES_MAX, Refusal, Sale, check_within};
-use crate::domain::{Change, Shipment, ShipmentState, Units};
+use crate::layers::domain::{Change, Shipment, ShipmentState, Units};
 
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Report {

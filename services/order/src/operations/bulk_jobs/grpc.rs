@@ -20,7 +20,7 @@ use super::{
         bulk_jobs::Job,
     },
 };
-use crate::{
+use crate::layers::{
     app::App,
     grpc::{convert, status},
 };

@@ -10,7 +10,7 @@ use tercet_money::card;
 use tonic::{Request, Response, Status};
 
 use super::domain::{Edit, Edited, Entry, Refusal};
-use crate::{
+use crate::layers::{
     app::{App, ListProducts},
     domain::{Currency, Money, Product, Sku},
     grpc::{

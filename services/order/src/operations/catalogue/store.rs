@@ -5,7 +5,7 @@ use std::collections::HashMap;
 use sqlx::{PgConnection, Row, postgres::PgRow};
 
 use super::domain::Entry;
-use crate::{
+use crate::layers::{
     domain::Sku,
     store::{
         StoreError,

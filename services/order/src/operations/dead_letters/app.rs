@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use tercet_inbox::dead_letters::{self, DeadLetter, Entry, OperatorAction, Redriven};
 
-use crate::{
+use crate::layers::{
     app::{App, Consumers, DeadLetterError, Error, split_page},
     domain::Remark,
 };

@@ -6,7 +6,7 @@ use tercet_service_kit::access;
 use tonic::{Request, Response, Status};
 
 use super::app::{ListDeadLetters, RedriveDeadLetter};
-use crate::{
+use crate::layers::{
     app::App,
     domain::Remark,
     grpc::{convert, status},

@@ -6,7 +6,7 @@ use time::OffsetDateTime;
 use tonic::{Request, Response, Status};
 
 use super::{domain::Entry, store::activity::Activity};
-use crate::{
+use crate::layers::{
     app::App,
     domain::{OrderId, Remark},
     grpc::{

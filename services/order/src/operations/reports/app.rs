@@ -3,7 +3,7 @@
 use tokio::{sync::Mutex, time::Instant};
 
 use super::store::{self, Minute};
-use crate::{
+use crate::layers::{
     app::{App, Error, ListOrders, OrderPage},
     domain::OrderState,
     store::orders,

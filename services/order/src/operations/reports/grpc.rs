@@ -10,7 +10,7 @@ use super::{
     app::Reports,
     store::{Minute, ORDERS_MAX},
 };
-use crate::{
+use crate::layers::{
     app::{App, ListOrders},
     domain::{CustomerId, OrderState},
     grpc::{

@@ -8,7 +8,7 @@ use tonic::Status;
 use uuid::Uuid;
 
 use super::app::{Intervene, Operation, OrderEnd};
-use crate::{
+use crate::layers::{
     app::{App, Error},
     domain::Remark,
 };

@@ -9,7 +9,7 @@ use tercet_grpc_status::FieldViolations;
 use tonic::{Request, Response, Status};
 
 use super::{app::Webhooks, store::Delivery};
-use crate::{
+use crate::layers::{
     domain::OrderId,
     grpc::{
         convert::{next_page_token, page_of},

@@ -7,7 +7,7 @@ use tercet_saga::{
 use uuid::Uuid;
 
 use super::*;
-use crate::saga::place_order::PlaceOrder;
+use crate::layers::saga::place_order::PlaceOrder;
 
 fn an_order() -> ConfirmedOrder {
     ConfirmedOrder {
@@ -25,7 +25,7 @@ fn cancel() -> Conversation<CancelOrder> {
 
 #[test]
 fn each_version_keeps_its_steps() {
-    crate::saga::steps::tests::assert_hashes::<CancelOrder>(&[(
+    crate::layers::saga::steps::tests::assert_hashes::<CancelOrder>(&[(
         1,
         "43d870c2a183be88cb0659760009b739",
     )]);
@@ -82,7 +82,7 @@ fn delayed_refund_keeps_the_saga_waiting() {
 
 #[test]
 fn refund_that_is_pending_for_days_is_not_stuck() {
-    let reason = crate::saga::REFUND_PENDING.to_owned();
+    let reason = crate::layers::saga::REFUND_PENDING.to_owned();
     let mut saga = cancel();
     saga.asks_step(REFUND_PAYMENT)
         .answer(Reply::RefundDelayed { reason });

@@ -1,7 +1,7 @@
 use tercet_saga::testing::{Conversation, Dialogue, Ending};
 
 use super::*;
-use crate::saga::place_order::{Reply as Common, tests::an_order};
+use crate::layers::saga::place_order::{Reply as Common, tests::an_order};
 
 #[test]
 fn refused_capture_undoes_all_three_steps() {
@@ -28,7 +28,7 @@ fn refused_capture_undoes_all_three_steps() {
         .answer(Reply::Common(Common::ReservationReleased {
             changed: false,
         }));
-    saga.runs(Local::CancelOrder(crate::domain::CancelReason {
+    saga.runs(Local::CancelOrder(crate::layers::domain::CancelReason {
         reason: because.to_owned(),
         message: "the hold on the card could not be captured".to_owned(),
         missing_lines: Vec::new(),

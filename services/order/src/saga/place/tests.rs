@@ -7,7 +7,7 @@ use tercet_saga::{
 use uuid::Uuid;
 
 use super::*;
-use crate::domain::LINES_MAX;
+use crate::layers::domain::LINES_MAX;
 
 pub(crate) fn an_order() -> OrderInProgress {
     OrderInProgress {
@@ -53,7 +53,7 @@ fn cancelled_by_customer() -> Local {
 
 #[test]
 fn each_version_keeps_its_steps() {
-    crate::saga::steps::tests::assert_hashes::<PlaceOrder>(&[(
+    crate::layers::saga::steps::tests::assert_hashes::<PlaceOrder>(&[(
         1,
         "dc39822ceafced96a0ea34a08f38d3ae",
     )]);
@@ -262,7 +262,7 @@ fn delayed_refund_keeps_the_saga_waiting() {
 
 #[test]
 fn refund_that_is_pending_for_days_is_not_stuck() {
-    let reason = crate::saga::REFUND_PENDING.to_owned();
+    let reason = crate::layers::saga::REFUND_PENDING.to_owned();
     let mut saga = place();
     saga.asks_step(RESERVE_STOCK).answer(stock_reserved());
     saga.asks_step(CHARGE_PAYMENT)
@@ -375,13 +375,13 @@ fn definition_is_valid_and_has_these_steps() {
 fn largest_order_fits_into_the_saga_row() {
     let sku = Sku::parse(&"X".repeat(Sku::LENGTH_MAX)).unwrap();
     let order = OrderInProgress {
-        lines: vec![(sku, crate::domain::QUANTITY_MAX); LINES_MAX],
+        lines: vec![(sku, crate::layers::domain::QUANTITY_MAX); LINES_MAX],
         payment_method: PaymentMethod::parse(&"p".repeat(PaymentMethod::LENGTH_MAX)).unwrap(),
         total_minor: i64::MAX,
         hold_ttl_seconds: u32::MAX,
         ..an_order()
     };
-    let order = crate::saga::place_with_hold::Checkout {
+    let order = crate::layers::saga::place_with_hold::Checkout {
         order,
         reference: "𝄞".repeat(64),
         return_url: "u".repeat(500),

@@ -13,7 +13,7 @@ use tercet_saga::Direction;
 use tercet_service_kit::page_token::TimePosition;
 use uuid::Uuid;
 
-use crate::{
+use crate::layers::{
     domain::{
         CancelReason, Currency, CustomerId, Details, Order, OrderId, OrderState, PaymentMethod,
         PricedLine, SagaId, Sale,

@@ -14,7 +14,7 @@ use super::store::{
     bulk_items::{self, DeadLetterFilter, Item, Target},
     bulk_jobs::{self, Job, NewJob},
 };
-use crate::app::{App, BulkJobError, Error, split_page};
+use crate::layers::app::{App, BulkJobError, Error, split_page};
 
 const SAMPLE_SIZE: i64 = 10;
 

@@ -15,7 +15,7 @@ use tokio_util::sync::CancellationToken;
 use uuid::Uuid;
 
 use super::summary;
-use crate::{
+use crate::layers::{
     app::{App, Error},
     operations::{
         bulk_jobs::store::{

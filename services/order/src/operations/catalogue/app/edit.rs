@@ -7,7 +7,7 @@ use sqlx::PgConnection;
 use tercet_admin::OperatorAction;
 use tercet_crash_point::commit;
 
-use crate::{
+use crate::layers::{
     app::{App, Error},
     operations::catalogue::{
         domain::{Edit, Edited, Refusal},

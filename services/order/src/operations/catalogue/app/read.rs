@@ -1,6 +1,6 @@
 //! Read products, including retired ones.
 
-use crate::{
+use crate::layers::{
     app::{App, Error, ListProducts, split_page},
     domain::Sku,
     operations::catalogue::{domain::Entry, store},

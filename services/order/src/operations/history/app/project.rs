@@ -12,7 +12,7 @@ use tercet_telemetry::metrics::definitions::{ORDER_HISTORY_EVENTS, ORDER_HISTORY
 use tokio::time::{sleep, timeout};
 use tokio_util::sync::CancellationToken;
 
-use crate::{
+use crate::layers::{
     operations::history::{
         domain::admit,
         messaging::{Batch, Offsets, TopicReader},

@@ -3,7 +3,7 @@
 use tercet_crash_point::durable;
 use time::OffsetDateTime;
 
-use crate::{
+use crate::layers::{
     app::{App, Error},
     domain::{OrderId, Remark},
     operations::history::{

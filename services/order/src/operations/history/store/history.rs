@@ -7,7 +7,7 @@ use tercet_crash_point::durable;
 use tercet_order_model::HISTORY_EVENTS_MAX;
 use uuid::Uuid;
 
-use crate::operations::history::{
+use crate::layers::operations::history::{
     domain::{Arrival, Entry, Event, GAP_WAIT, Position},
     messaging::Offsets,
 };

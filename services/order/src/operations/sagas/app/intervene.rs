@@ -8,7 +8,7 @@ use tercet_saga_postgres::{
 };
 use uuid::Uuid;
 
-use crate::{
+use crate::layers::{
     app::{App, Error, SagaError},
     domain::Remark,
 };
@@ -92,6 +92,6 @@ impl App {
 }
 
 pub(crate) fn failure() -> Failure {
-    let it = crate::domain::CancelReason::by_operator();
+    let it = crate::layers::domain::CancelReason::by_operator();
     Failure::new(it.reason, it.message)
 }

@@ -7,7 +7,7 @@ use tercet_inbox::{BoxError, Envelope, HandleError, Handled, Handler, Seen};
 use time::{OffsetDateTime, format_description::well_known::Rfc3339};
 
 use super::Webhooks;
-use crate::operations::webhooks::store::{self, Event};
+use crate::layers::operations::webhooks::store::{self, Event};
 
 /// Its name in the inbox.
 const CONSUMER: &str = "webhooks";

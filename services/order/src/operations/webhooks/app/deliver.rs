@@ -14,7 +14,7 @@ use tokio::{
 use tokio_util::sync::CancellationToken;
 
 use super::Webhooks;
-use crate::operations::webhooks::{
+use crate::layers::operations::webhooks::{
     gateway::{Endpoint, TIMEOUT},
     store::{self, Delivery},
 };

@@ -18,7 +18,7 @@ use super::{
     gateway::Endpoint,
     store::{self, Delivery},
 };
-use crate::app::{Error, split_page};
+use crate::layers::app::{Error, split_page};
 
 const MEASURE_EVERY: Duration = Duration::from_secs(15);
 /// Once an hour.

@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 use tercet_order_model::saga::{self, cancel_order::MARK_CANCELLING};
 
-use crate::{
+use crate::layers::{
     domain::{Order, OrderState},
     store::{Progress, TrackedOrder},
 };

@@ -4,7 +4,7 @@ use tercet_saga_postgres::Refusal;
 use tercet_service_kit::{Aborted, database};
 use uuid::Uuid;
 
-use crate::{
+use crate::layers::{
     domain::{OrderId, Violation},
     store::{BoxError, StoreError},
 };
@@ -155,8 +155,8 @@ impl From<serde_json::Error> for Error {
     }
 }
 
-impl From<crate::domain::Refusal> for Error {
-    fn from(refusal: crate::domain::Refusal) -> Self {
+impl From<crate::layers::domain::Refusal> for Error {
+    fn from(refusal: crate::layers::domain::Refusal) -> Self {
         Self::Internal(refusal.into())
     }
 }

@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 use tercet_money::card;
 
 use super::violation::Violations;
-use crate::domain::{AfterSale, Money, NewOrder, PricedLine};
+use crate::layers::domain::{AfterSale, Money, NewOrder, PricedLine};
 
 /// Three for each line.
 const ADJUSTMENTS_MAX: usize = 150;
@@ -145,7 +145,7 @@ impl Terms {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::domain::{Currency, Draft, Product, Sku};
+    use crate::layers::domain::{Currency, Draft, Product, Sku};
 
     /// Of two mugs at 10.00: the total, or the invalid fields.
     fn price(card: &str, adjustments: &[(&str, i64, &str)], expected: Option<i64>) -> String {

@@ -10,7 +10,7 @@ use time::OffsetDateTime;
 use uuid::Uuid;
 
 use super::StoreError;
-use crate::domain::{
+use crate::layers::domain::{
     CancelReason, Details, NewOrder, Order, OrderId, OrderIds, OrderState, PaymentId, SagaId,
 };
 use read::{corrupt, order};
@@ -20,7 +20,7 @@ pub(crate) use read::{
 
 pub use read::{Progress, Revision, TrackedOrder, find_saga, list, load, load_many, lock};
 
-pub use crate::compat::orders::*;
+pub use crate::layers::compat::orders::*;
 
 /// The state of a payment's failed refunds, from one of its events.
 #[derive(Clone, Debug)]
