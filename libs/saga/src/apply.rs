@@ -1,5 +1,18 @@
 //! Applies an input to a saga at its outstanding step: one method for each input, in the order of
 //! [`Input`](crate::Input).
+//!
+//! After a crash or a timeout, the saga cannot know whether its command was executed. The rules depend on what is
+//! known:
+//!
+//! - The step succeeded: the saga goes on to the next step, or to the next undo.
+//! - The step was refused, so it left no effect: the saga undoes the steps before it. If an undo or a step after the
+//!   pivot is refused, there is no way back, and the saga is marked as stuck for an operator.
+//! - Nothing is known: the timer sends the command again under the same id, which the participant executes once. When
+//!   its time or its attempts are spent, a step before the pivot is given up. It is undone too, because it may have
+//!   taken effect. The pivot, later steps and undos are never given up: the saga is marked as stuck, and keeps sending.
+//!
+//! An answer can be older than the saga's state. So each method for an answer first checks that its command is still
+//! the outstanding one.
 
 use crate::{
     builder::TransitionBuilder,

@@ -1,4 +1,11 @@
-//! The moves that a transition is made of: to the next step, back to the one before, or waiting longer.
+//! The moves that a transition is made of: to the next step, back to the one before, or the same command again.
+//!
+//! The builder changes a copy of the saga, and collects the effects and the timeline's new lines. It executes nothing,
+//! so the engine can save all of it in one transaction.
+//!
+//! A move passes over local steps, because they run in that transaction. It ends at the next command or at the end of
+//! the saga. A command becomes outstanding together with a timer, so a saga whose process crashes before the send
+//! still continues.
 
 use time::OffsetDateTime;
 

@@ -1,4 +1,13 @@
 //! How long a saga waits at its outstanding step, and whether it may give the step up then.
+//!
+//! A saga has one timer for two purposes: to send its command again, and to notice that the step's time is up. So the
+//! timer is the earlier of the next send and the deadline.
+//!
+//! Usually the deadline follows from the step's own budget, and from the common budget of the steps before the pivot.
+//! A saga that *sleeps* at a step that [may wait](Step::may_wait) has that step's limit instead. One that is in one of
+//! the [`Saga::LONG_WAITS`] has no deadline.
+
+use std::time::Duration;
 
 use time::OffsetDateTime;
 
@@ -14,7 +23,7 @@ impl<S: Saga> TransitionBuilder<'_, S> {
     /// Whether the outstanding command is in one of the [`Saga::LONG_WAITS`].
     pub(crate) fn is_long_wait(&self, step: &Step<S>) -> bool {
         let reason = self.instance.waiting_reason.as_deref();
-        reason.is_some_and(|it| S::LONG_WAITS.contains(&it)) && !self.is_before_pivot(step)
+        reason.is_some_and(|reason| S::LONG_WAITS.contains(&reason)) && !self.is_before_pivot(step)
     }
 
     pub(crate) fn is_asleep(&self) -> bool {
@@ -28,10 +37,10 @@ impl<S: Saga> TransitionBuilder<'_, S> {
     }
 
     /// The wait before the next send that asks for the outcome.
-    pub(crate) fn ask_delay(&self, step: &Step<S>) -> std::time::Duration {
+    pub(crate) fn ask_delay(&self, step: &Step<S>) -> Duration {
         let timing = self.definition.timing();
         if self.is_asleep() && self.may_give_up(step) {
-            std::time::Duration::MAX // until its deadline
+            Duration::MAX // until its deadline
         } else if self.is_long_wait(step) {
             timing.long_ask_delay(self.instance.asks)
         } else {
@@ -40,7 +49,7 @@ impl<S: Saga> TransitionBuilder<'_, S> {
     }
 
     /// Sets the timer, but not beyond the step's deadline, which must be noticed.
-    pub(crate) fn set_timer(&mut self, wait: std::time::Duration, step: &Step<S>) {
+    pub(crate) fn set_timer(&mut self, wait: Duration, step: &Step<S>) {
         let at = later(self.now, wait);
         // For a saga that is stuck already, the deadline changes nothing unless it makes the saga compensate.
         let deadline_matters = self.instance.stuck_reason.is_none() || self.may_give_up(step);
@@ -66,7 +75,7 @@ impl<S: Saga> TransitionBuilder<'_, S> {
     /// When the outstanding command's budget is spent.
     pub(crate) fn deadline(&self, step: &Step<S>) -> OffsetDateTime {
         if self.is_long_wait(step) {
-            return later(self.now, std::time::Duration::MAX);
+            return later(self.now, Duration::MAX);
         }
         if let Some(limit) = step
             .wait_limit(&self.instance.data)

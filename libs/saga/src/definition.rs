@@ -141,15 +141,18 @@ impl<S: Saga> Definition<S> {
     /// Whether the saga sleeps at a step that [may wait](Step::may_wait). It then needs no work and no attention.
     pub fn is_asleep<D>(&self, saga: &Instance<D>) -> bool {
         let reason = saga.waiting_reason.as_deref();
-        reason.is_some_and(|it| it != OUTCOME_PENDING)
+        reason.is_some_and(|reason| reason != OUTCOME_PENDING)
             && saga.direction == Direction::Forward
             && (self.find(&saga.step)).is_some_and(|(_, step)| step.wait_max.is_some())
     }
 
     /// How long the steps before this one may sleep together.
     pub(crate) fn waits_before(&self, step: &Step<S>, data: &S::Data) -> Duration {
-        let earlier = self.steps.iter().take_while(|it| it.name != step.name);
-        let limits = earlier.filter_map(|it| it.wait_limit(data));
+        let before = self
+            .steps
+            .iter()
+            .take_while(|earlier| earlier.name != step.name);
+        let limits = before.filter_map(|earlier| earlier.wait_limit(data));
         limits.fold(Duration::ZERO, Duration::saturating_add)
     }
 

@@ -1,7 +1,21 @@
-//! The transition of one saga by one input. Pure, so that every rule is tested in microseconds.
+//! Decides what a saga does next. [`advance`] takes the saved saga and one input, and returns the saga to save.
 //!
-//! An outcome moves a saga only if it is the outcome of the outstanding command, and the same input given
-//! twice changes nothing the second time.
+//! A saga runs for seconds or for weeks, and its process can crash at any moment. Its inputs are unreliable too: an
+//! outcome may arrive twice, late, or never. So the saga is only a row, an [`Instance`], and each input is one
+//! [`Transition`] of that row. This crate computes the transition without IO and without a clock. An engine carries it
+//! out:
+//!
+//! 1. It locks the row and calls [`advance`]. Nothing has changed yet, so after a crash the input is given again: an
+//!    outcome is redelivered, and a timer is still due.
+//! 2. It saves the new instance and runs the local steps, in one transaction. A crash leaves all of that or nothing.
+//! 3. After the commit, it sends the command, if the transition has one. A crash loses only that send, because the
+//!    saved instance names the command and has a timer. [`Input::Timer`] sends it again, under the same id.
+//!
+//! A live saga has exactly one *outstanding* command: the one whose outcome it waits for. Only that outcome moves it.
+//! For example, a saga that waits for `reserve-stock` moves on to `charge-payment` when the stock is reserved. If the
+//! same outcome arrives again, `reserve-stock` is no longer outstanding, and the saga only notes it in its timeline.
+//!
+//! `apply` has the rule for each input, `builder` the moves between steps, and `deadlines` the waits.
 
 use time::OffsetDateTime;
 use uuid::Uuid;
@@ -92,6 +106,8 @@ pub fn skip<S: Saga>(
     })
 }
 
+/// Applies one rule to a copy of the saga. The version rises only if the saga has changed, so an ignored input
+/// does not invalidate the version that an operator has read.
 fn change<S: Saga>(
     definition: &Definition<S>,
     instance: &Instance<S::Data>,
