@@ -50,7 +50,8 @@ impl Parts {
         options: EngineOptions,
         batch_connections: u32,
     ) -> Self {
-        let (tasks, metrics) = (Tasks::new(&pool, options.answer_timeout), Metrics::new());
+        let tasks = Tasks::new(&pool, options.answer_timeout);
+        let metrics = Metrics::new();
         let gate = Arc::new(Gate::new(metrics.clone()));
         let transitions = Arc::new(Transitions {
             registry,
@@ -91,12 +92,14 @@ impl Parts {
         let options = &self.timers.options;
         // Scans run in tasks of their own: a shutdown ends them between two transactions, never in one.
         let timers = repeat(shutdown, options.timer_interval, || {
-            let (parts, until) = (Arc::clone(self), shutdown.clone());
+            let parts = Arc::clone(self);
+            let until = shutdown.clone();
             let fire = async move { parts.timers.fire_timers(Some(&until)).await.map(drop) };
             self.tasks.run(fire)
         });
         let resume = repeat(shutdown, options.resume_interval, || {
-            let (parts, until) = (Arc::clone(self), shutdown.clone());
+            let parts = Arc::clone(self);
+            let until = shutdown.clone();
             self.tasks.run(async move {
                 let resumed = parts.timers.resume_orphaned(Some(&until)).await?;
                 if resumed > 0 {
@@ -106,8 +109,13 @@ impl Parts {
             })
         });
         let count = repeat(shutdown, Some(COUNT_INTERVAL), || {
-            let it = Arc::clone(self);
-            let count = async move { it.gate.count(&it.pool, &it.transitions.registry).await };
+            let parts = Arc::clone(self);
+            let count = async move {
+                parts
+                    .gate
+                    .count(&parts.pool, &parts.transitions.registry)
+                    .await
+            };
             self.tasks.transaction(count)
         });
         let survey = repeat(shutdown, Some(SURVEY_INTERVAL), || {

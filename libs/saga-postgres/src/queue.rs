@@ -1,5 +1,10 @@
-//! The commands that wait to be sent. Those of sagas that have begun go first: they hold stock or money, and finishing
-//! them makes room.
+//! The commands that wait to be sent.
+//!
+//! Under load, commands are saved faster than they can be sent. Those of sagas that have begun go first, because these
+//! sagas have reserved stock or money, and finishing them makes room. The first commands of new sagas wait.
+//!
+//! The queue is in memory and has a limit. Each command in it was saved with a timer before, so one that does not fit,
+//! or that a crash loses, is sent when that timer fires.
 
 use std::{
     collections::VecDeque,
@@ -23,7 +28,8 @@ struct Lanes<T> {
 
 impl<T> Queue<T> {
     pub(crate) fn new(max: usize) -> Self {
-        let (begun, new) = (VecDeque::new(), VecDeque::new());
+        let begun = VecDeque::new();
+        let new = VecDeque::new();
         Self {
             max: max.max(1),
             lanes: Mutex::new(Lanes { begun, new }),
@@ -34,7 +40,11 @@ impl<T> Queue<T> {
     /// If the queue is full, returns the command that would have been sent last.
     pub(crate) fn push(&self, command: T, is_new: bool) -> Option<T> {
         let Lanes { begun, new } = &mut *self.lanes();
-        if is_new { &mut *new } else { &mut *begun }.push_back(command);
+        if is_new {
+            new.push_back(command);
+        } else {
+            begun.push_back(command);
+        }
         self.pushed.notify_one();
         if begun.len() + new.len() <= self.max {
             return None;

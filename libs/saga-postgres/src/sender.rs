@@ -1,4 +1,13 @@
 //! Sends the queued commands, and passes the participants' answers on to the sagas.
+//!
+//! A call can fail before or after the participant has executed it, and the caller cannot tell which. So the sender
+//! never retries. It reports what it saw, and the saga decides:
+//!
+//! 1. Take a command from the queue. It was committed with its saga's timer, so after a crash at any point below, that
+//!    timer sends it again. The participant's guard recognises the repeat by its saga and step.
+//! 2. Call the participant, with a time limit and outside any transaction.
+//! 3. Pass the answer on. An ack with an outcome is delivered like an outcome from Kafka. An error is saved, and the saga
+//!    sets its next wait. The plain ack of a first send is not saved, which spares most steps a commit.
 
 use std::{
     sync::{Arc, Mutex, MutexGuard, PoisonError},
@@ -69,7 +78,9 @@ impl Sender {
 
     /// The steps whose participants could not be connected to.
     pub(crate) fn unreachable(&self) -> MutexGuard<'_, Unreachable> {
-        (self.unreachable.lock()).unwrap_or_else(PoisonError::into_inner)
+        self.unreachable
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Sends commands as they are queued, until `shutdown`.
@@ -140,7 +151,9 @@ impl Sender {
             saga,
             command,
         } = queued;
-        let (step, direction, again) = (command.step, command.direction, command.again);
+        let step = command.step;
+        let direction = command.direction;
+        let again = command.again;
         let command_id = command.id.clone();
         // A participant that never answers must not keep its place, nor delay a shutdown.
         let limit = self.send_timeout;
@@ -151,7 +164,8 @@ impl Sender {
             .unwrap_or_else(|_| Err(SendError::NoAck(format!("no answer within {limit:?}"))));
         self.metrics.sent(step, direction, result_label(&answer));
         let was_connected = !matches!(answer, Err(SendError::CannotConnect(_)));
-        (self.unreachable()).record(Instant::now(), step, was_connected);
+        self.unreachable()
+            .record(Instant::now(), step, was_connected);
         if !was_connected {
             self.gate.window().leave(saga.saga_id);
         } else if again && matches!(answer, Ok(Ack::Decided(_))) {

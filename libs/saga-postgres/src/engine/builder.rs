@@ -75,9 +75,14 @@ impl<S: Saga, P: Participants<S>> Engine<S, P> {
 }
 
 impl<S, P> Engine<S, P> {
-    fn over(it: EngineBuilder) -> Self {
-        let registry = Registry::new(it.kinds);
-        let parts = Parts::new(it.pool, registry, it.options, it.batch_connections);
+    fn over(builder: EngineBuilder) -> Self {
+        let registry = Registry::new(builder.kinds);
+        let parts = Parts::new(
+            builder.pool,
+            registry,
+            builder.options,
+            builder.batch_connections,
+        );
         Self {
             parts: Arc::new(parts),
             kind: PhantomData,

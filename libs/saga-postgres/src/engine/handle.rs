@@ -165,7 +165,8 @@ impl<S, P> Engine<S, P> {
     /// # Errors
     /// The database is unavailable.
     pub async fn ask_now(&self, saga_id: Uuid, command_id: &str) -> Result<(), Error> {
-        let (parts, command_id) = (Arc::clone(&self.parts), command_id.to_owned());
+        let parts = Arc::clone(&self.parts);
+        let command_id = command_id.to_owned();
         let ask = async move {
             parts
                 .timers

@@ -1,4 +1,10 @@
-//! Locks sagas and reads their rows. Lock order: inbox rows by message, sagas by id, then their subjects.
+//! Locks sagas and reads their rows.
+//!
+//! Two inputs for one saga must not both start from the same state. So a transition locks the saga's row first, and the
+//! second input waits for the commit of the first. If a process crashes, PostgreSQL releases its locks with its
+//! connection.
+//!
+//! To avoid deadlocks, every transaction locks in one order: inbox rows by message, sagas by id, then their subjects.
 
 use sqlx::{AssertSqlSafe, PgConnection, Row as _, postgres::PgRow};
 use tercet_inbox::RECORD_ALL;

@@ -1,4 +1,8 @@
 //! Inserts and updates sagas with their timelines: any number of them with one statement.
+//!
+//! A round trip for each saga would keep the rows of a batch locked for long. So each column is bound as an array, and
+//! `unnest` turns the arrays into rows again. The timelines' new lines are a part of the same statement, so no crash can
+//! separate a saga's state from the lines that explain it.
 
 use serde_json::Value;
 use sqlx::{PgConnection, postgres::PgDatabaseError, types::Json};
@@ -71,7 +75,10 @@ pub(crate) async fn insert(conn: &mut PgConnection, sagas: &[New<'_>]) -> Result
     if let Some(subject_id) = busy_subject(&error, sagas) {
         return Err(Error::SubjectBusy { subject_id });
     }
-    if error.as_database_error().and_then(|it| it.constraint()) == Some(DATA_IS_SMALL) {
+    let constraint = error
+        .as_database_error()
+        .and_then(|refusal| refusal.constraint());
+    if constraint == Some(DATA_IS_SMALL) {
         let sizes = sagas.iter().map(|saga| stored_len(saga.data));
         let bytes = sizes.max().unwrap_or_default();
         return Err(Error::DataTooLarge { bytes });
@@ -92,46 +99,47 @@ fn stored_len(json: &Value) -> usize {
     }
 }
 
+const INSERT: &str = "saga_inserted AS (
+         INSERT INTO sagas (id, kind, subject_id, definition_version, definition_hash, status,
+             step, direction, command_id, wait, attempt, asks, epoch, version, data, learned,
+             traceparent, started_at, step_since, next_action_at, updated_at)
+         SELECT id, kind, subject_id, definition_version, hash, status, step, direction, command_id, wait,
+             0, 0, epoch, version, data, learned, traceparent, now(), now(),
+             now() + make_interval(secs => first_try), now()
+           FROM unnest($1::text[], $2::int[], $3::text[], $4::uuid[], $5::uuid[], $6::text[], $7::text[],
+                       $8::text[], $9::text[], $10::text[], $11::bigint[], $12::bigint[], $13::jsonb[],
+                       $14::jsonb[], $15::text[], $16::float8[])
+                AS new (kind, definition_version, hash, id, subject_id, status, step, direction, command_id,
+                        wait, epoch, version, data, learned, traceparent, first_try)
+          ORDER BY subject_id
+     )";
+
 /// Inserts sagas that were started at the Unix epoch: their times are added to the database's *now*, which
 /// saves a query for the clock.
 pub(crate) fn insert_in(statement: &mut Statement, sagas: &[New<'_>]) {
-    let first_try = |it: &New<'_>| {
-        let at = it.save.instance.next_action_at?;
+    let first_try = |new: &New<'_>| {
+        let at = new.save.instance.next_action_at?;
         Some((at - OffsetDateTime::UNIX_EPOCH).as_seconds_f64())
     };
-    statement.with(
-        "saga_inserted AS (
-             INSERT INTO sagas (id, kind, subject_id, definition_version, definition_hash, status,
-                 step, direction, command_id, wait, attempt, asks, epoch, version, data, learned,
-                 traceparent, started_at, step_since, next_action_at, updated_at)
-             SELECT id, kind, subject_id, definition_version, hash, status, step, direction, command_id, wait,
-                 0, 0, epoch, version, data, learned, traceparent, now(), now(),
-                 now() + make_interval(secs => first_try), now()
-               FROM unnest($1::text[], $2::int[], $3::text[], $4::uuid[], $5::uuid[], $6::text[], $7::text[],
-                           $8::text[], $9::text[], $10::text[], $11::bigint[], $12::bigint[], $13::jsonb[],
-                           $14::jsonb[], $15::text[], $16::float8[])
-                    AS new (kind, definition_version, hash, id, subject_id, status, step, direction, command_id,
-                            wait, epoch, version, data, learned, traceparent, first_try)
-              ORDER BY subject_id
-         )",
-    )
-    .bind(column(sagas, |new| new.definition.kind.as_str()))
-    .bind(column(sagas, |new| as_i32(new.definition.version)))
-    .bind(column(sagas, |new| new.definition.hash.as_str()))
-    .bind(column(sagas, |it| it.saga.saga_id))
-    .bind(column(sagas, |it| it.saga.subject_id))
-    .bind(column(sagas, |it| it.save.instance.status.as_str()))
-    .bind(column(sagas, |it| it.save.instance.step.as_str()))
-    .bind(column(sagas, |it| it.save.instance.direction.as_str()))
-    .bind(column(sagas, |it| it.save.instance.command_id.as_deref()))
-    .bind(column(sagas, |it| it.save.instance.wait.as_str()))
-    .bind(column(sagas, |it| it.save.instance.epoch))
-    .bind(column(sagas, |it| it.save.instance.version))
-    .bind(column(sagas, |it| Json(it.data)))
-    .bind(column(sagas, |it| it.save.learned.as_ref().map(Json)))
-    .bind(column(sagas, |it| it.saga.traceparent.as_deref()))
-    .bind(column(sagas, first_try));
-    log_in(statement, sagas.iter().map(|it| it.save));
+    statement
+        .with(INSERT)
+        .bind(column(sagas, |new| new.definition.kind.as_str()))
+        .bind(column(sagas, |new| as_i32(new.definition.version)))
+        .bind(column(sagas, |new| new.definition.hash.as_str()))
+        .bind(column(sagas, |new| new.saga.saga_id))
+        .bind(column(sagas, |new| new.saga.subject_id))
+        .bind(column(sagas, |new| new.save.instance.status.as_str()))
+        .bind(column(sagas, |new| new.save.instance.step.as_str()))
+        .bind(column(sagas, |new| new.save.instance.direction.as_str()))
+        .bind(column(sagas, |new| new.save.instance.command_id.as_deref()))
+        .bind(column(sagas, |new| new.save.instance.wait.as_str()))
+        .bind(column(sagas, |new| new.save.instance.epoch))
+        .bind(column(sagas, |new| new.save.instance.version))
+        .bind(column(sagas, |new| Json(new.data)))
+        .bind(column(sagas, |new| new.save.learned.as_ref().map(Json)))
+        .bind(column(sagas, |new| new.saga.traceparent.as_deref()))
+        .bind(column(sagas, first_try));
+    log_in(statement, sagas.iter().map(|new| new.save));
 }
 
 /// The subject that has a live saga already, if that is the error.
@@ -140,7 +148,7 @@ fn busy_subject(error: &sqlx::Error, sagas: &[New<'_>]) -> Option<Uuid> {
     if error.constraint() != Some(ONE_LIVE_SAGA) {
         return None;
     }
-    let mut subjects = sagas.iter().map(|it| it.saga.subject_id);
+    let mut subjects = sagas.iter().map(|new| new.saga.subject_id);
     if sagas.len() == 1 {
         return subjects.next();
     }
@@ -198,35 +206,47 @@ pub(crate) async fn save(
     let saved: Vec<Uuid> = statement.execute(conn).await?.get(saved)?;
     let conflict = saves
         .iter()
-        .find(|it| !saved.contains(&it.instance.saga_id));
-    conflict.map_or(Ok(()), |it| Err(it.conflict()))
+        .find(|save| !saved.contains(&save.instance.saga_id));
+    conflict.map_or(Ok(()), |save| Err(save.conflict()))
 }
 
 /// The CTE `saga_saved` has the ids of those that were at their version. The timelines grow in any case.
 fn save_in(statement: &mut Statement, saves: &[&Save], lease: Option<Lease<'_>>) {
     statement
         .with(SAVE)
-        .bind(column(saves, |it| it.instance.saga_id))
-        .bind(column(saves, |it| it.version))
-        .bind(column(saves, |it| it.instance.status.as_str()))
-        .bind(column(saves, |it| it.instance.stuck_reason.as_deref()))
-        .bind(column(saves, |it| it.instance.step.as_str()))
-        .bind(column(saves, |it| it.instance.direction.as_str()))
-        .bind(column(saves, |it| it.instance.command_id.as_deref()))
-        .bind(column(saves, |it| it.wait()))
-        .bind(column(saves, |it| it.instance.waiting_reason.as_deref()))
-        .bind(column(saves, |it| as_i32(it.instance.attempt)))
-        .bind(column(saves, |it| as_i32(it.instance.asks)))
-        .bind(column(saves, |it| it.instance.epoch))
-        .bind(column(saves, |it| it.instance.version))
-        .bind(column(saves, |it| it.learned.as_ref().map(Json)))
-        .bind(column(saves, |it| it.instance.failure.as_ref().map(Json)))
-        .bind(column(saves, |it| it.instance.step_since))
-        .bind(column(saves, |it| it.instance.next_action_at))
+        .bind(column(saves, |save| save.instance.saga_id))
+        .bind(column(saves, |save| save.version))
+        .bind(column(saves, |save| save.instance.status.as_str()))
+        .bind(column(saves, |save| save.instance.stuck_reason.as_deref()))
+        .bind(column(saves, |save| save.instance.step.as_str()))
+        .bind(column(saves, |save| save.instance.direction.as_str()))
+        .bind(column(saves, |save| save.instance.command_id.as_deref()))
+        .bind(column(saves, |save| save.wait()))
+        .bind(column(saves, |save| {
+            save.instance.waiting_reason.as_deref()
+        }))
+        .bind(column(saves, |save| as_i32(save.instance.attempt)))
+        .bind(column(saves, |save| as_i32(save.instance.asks)))
+        .bind(column(saves, |save| save.instance.epoch))
+        .bind(column(saves, |save| save.instance.version))
+        .bind(column(saves, |save| save.learned.as_ref().map(Json)))
+        .bind(column(saves, |save| {
+            save.instance.failure.as_ref().map(Json)
+        }))
+        .bind(column(saves, |save| save.instance.step_since))
+        .bind(column(saves, |save| save.instance.next_action_at))
         .bind(lease.as_ref().map(|lease| lease.owner))
         .bind(lease.as_ref().map(|lease| lease.seconds));
     log_in(statement, saves.iter().copied());
 }
+
+const LOG: &str = "saga_logged AS (
+         INSERT INTO saga_log (saga_id, entry, step, direction, command_id, detail)
+         SELECT saga_id, entry, step, direction, command_id, detail
+           FROM unnest($1::uuid[], $2::text[], $3::text[], $4::text[], $5::text[], $6::text[])
+                WITH ORDINALITY AS line (saga_id, entry, step, direction, command_id, detail, place)
+          ORDER BY place
+     )";
 
 /// Appends the new lines of their timelines.
 fn log_in<'a>(statement: &mut Statement, saves: impl Iterator<Item = &'a Save>) {
@@ -237,21 +257,13 @@ fn log_in<'a>(statement: &mut Statement, saves: impl Iterator<Item = &'a Save>) 
         lines.extend(all.map(|line| (save.instance.saga_id, line)));
     }
     statement
-        .with(
-            "saga_logged AS (
-                 INSERT INTO saga_log (saga_id, entry, step, direction, command_id, detail)
-                 SELECT saga_id, entry, step, direction, command_id, detail
-                   FROM unnest($1::uuid[], $2::text[], $3::text[], $4::text[], $5::text[], $6::text[])
-                        WITH ORDINALITY AS line (saga_id, entry, step, direction, command_id, detail, place)
-                  ORDER BY place
-             )",
-        )
+        .with(LOG)
         .bind(column(&lines, |(saga_id, _)| *saga_id))
-        .bind(column(&lines, |(_, it)| it.entry))
-        .bind(column(&lines, |(_, it)| it.step))
-        .bind(column(&lines, |(_, it)| it.direction.as_str()))
-        .bind(column(&lines, |(_, it)| it.command_id))
-        .bind(column(&lines, |(_, it)| it.detail));
+        .bind(column(&lines, |(_, line)| line.entry))
+        .bind(column(&lines, |(_, line)| line.step))
+        .bind(column(&lines, |(_, line)| line.direction.as_str()))
+        .bind(column(&lines, |(_, line)| line.command_id))
+        .bind(column(&lines, |(_, line)| line.detail));
 }
 
 fn column<'a, I, T>(items: &'a [I], value: impl Fn(&'a I) -> T) -> Vec<T> {

@@ -1,5 +1,14 @@
-//! Timers that are due, and orphaned sagas. A page of them shares a transaction. If that fails, each runs alone, so
-//! that one that cannot be run never delays others.
+//! Finds the sagas whose timers are due, and orphaned sagas.
+//!
+//! A command or its outcome can be lost, for example in a crash between a commit and the send. Then no message would
+//! ever move the saga again. So each live saga has a timer in its row, and every engine polls for those that are due:
+//!
+//! 1. Read a page of ids, without locks. The page is limited to the room that the engine has for more sagas.
+//! 2. Run the page in one transaction, which moves each timer forward. After a crash before the commit, the timers are
+//!    still due. After a later one, they fire again at their new time.
+//!
+//! An *orphaned* saga is one whose timer is missing or long overdue. A slower scan finds these, and resumes them under a
+//! higher epoch. A participant that has seen that epoch rejects the commands of an engine that was only suspended.
 
 use std::time::Duration;
 
@@ -23,7 +32,8 @@ impl Timers {
     /// Fires the timers that are due, and those of parked sagas whose participants are back. Returns how many it read.
     pub(crate) async fn fire_timers(&self, running: Running<'_>) -> Result<usize, Error> {
         self.check_handed_over().await?;
-        let (mut seen, mut woken) = (0, 0);
+        let mut seen = 0;
+        let mut woken = 0;
         loop {
             seen += self.fire_due(running).await?;
             woken = self.wake_parked(running, woken > 0).await?;
@@ -35,7 +45,8 @@ impl Timers {
     }
 
     async fn fire_due(&self, running: Running<'_>) -> Result<usize, Error> {
-        let (mut scan, mut seen) = (None, 0);
+        let mut scan = None;
+        let mut seen = 0;
         while let Some(page) = self.next_page(running, scan.is_some()).await {
             let due = async {
                 let mut tx = store::begin_scan(&self.pool).await?;
@@ -65,7 +76,7 @@ impl Timers {
         let retry = self
             .registry()
             .kinds()
-            .map(|it| it.timing().cap_cannot_connect);
+            .map(|kind| kind.timing().cap_cannot_connect);
         let retry = retry.max().unwrap_or_default().as_secs_f64();
         let parked = async {
             let mut tx = store::begin_scan(&self.pool).await?;
@@ -110,11 +121,10 @@ impl Timers {
 
     /// Resumes orphaned sagas, and returns how many.
     pub(crate) async fn resume_orphaned(&self, running: Running<'_>) -> Result<usize, Error> {
-        let (kinds, overdue) = (
-            self.registry().names(),
-            self.options.overdue_after.as_secs_f64(),
-        );
-        let (mut after, mut resumed) = (Uuid::nil(), 0);
+        let kinds = self.registry().names();
+        let overdue = self.options.overdue_after.as_secs_f64();
+        let mut after = Uuid::nil();
+        let mut resumed = 0;
         while let Some(page) = self.next_page(running, resumed > 0).await {
             let idle = async {
                 let mut conn = self.pool.acquire().await?;
@@ -150,7 +160,8 @@ impl Timers {
     /// Whether the saga of a row that was read without a lock is orphaned, and its steps are here. If they are
     /// nowhere, it is quarantined.
     async fn may_resume(&self, candidate: &Candidate, now: OffsetDateTime) -> bool {
-        let (saga_id, started_by) = (candidate.saga_id, &candidate.definition);
+        let saga_id = candidate.saga_id;
+        let started_by = &candidate.definition;
         if !self.is_orphaned(candidate, now) {
             return false;
         }

@@ -34,7 +34,9 @@ pub(super) async fn quarantine(pool: &PgPool, registry: &Registry, saga_id: Uuid
                 return Ok(None);
             };
             // Any version of its kind can report it.
-            let kind = (registry.kinds()).find(|it| it.definition().kind == stuck.kind);
+            let kind = registry
+                .kinds()
+                .find(|kind| kind.definition().kind == stuck.kind);
             let Some(kind) = kind else {
                 return Ok(Some(OnCommit::default()));
             };
@@ -46,12 +48,20 @@ pub(super) async fn quarantine(pool: &PgPool, registry: &Registry, saga_id: Uuid
     };
     match marked.await {
         Ok(Some(on_commit)) => {
-            tracing::error!(tercet.saga.id = %saga_id, error = detail, "saga quarantined: {reason}");
+            tracing::error!(
+                tercet.saga.id = %saga_id,
+                error = detail,
+                "saga quarantined: {reason}"
+            );
             on_commit.run();
         }
         Ok(None) => {}
         Err(error) => {
-            tracing::warn!(tercet.saga.id = %saga_id, error = %chain(&error), "cannot quarantine saga");
+            tracing::warn!(
+                tercet.saga.id = %saga_id,
+                error = %chain(&error),
+                "cannot quarantine saga"
+            );
         }
     }
 }

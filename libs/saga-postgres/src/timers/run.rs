@@ -1,4 +1,10 @@
 //! Runs the sagas that a scan has found.
+//!
+//! The scan took no locks, and several engines may have found the same sagas. So each saga is locked and checked again
+//! here. One that another engine has locked is skipped, and one whose timer has moved ignores the input.
+//!
+//! A page shares one transaction. If that fails, each saga runs alone, so that one that cannot be run never delays the
+//! others. That one is quarantined if its row is the cause, and postponed otherwise.
 
 use std::{panic::AssertUnwindSafe, time::Duration};
 
@@ -57,7 +63,11 @@ impl Timers {
                 Err(error) if error.is_about_the_database() => return Err(error),
                 Err(error) if error.is_about_the_row() => self.quarantine(saga_id, &error).await,
                 Err(error) => {
-                    tracing::error!(tercet.saga.id = %saga_id, error = %chain(&error), "saga step failed");
+                    tracing::error!(
+                        tercet.saga.id = %saga_id,
+                        error = %chain(&error),
+                        "saga step failed"
+                    );
                     self.liveness.watch(self.postpone(saga_id)).await;
                 }
             }
@@ -123,7 +133,11 @@ impl Timers {
             durable("saga.put_off", postpone).await
         };
         if let Err(error) = postpone.await {
-            tracing::warn!(tercet.saga.id = %saga_id, error = %chain(&error), "cannot move saga timer");
+            tracing::warn!(
+                tercet.saga.id = %saga_id,
+                error = %chain(&error),
+                "cannot move saga timer"
+            );
         }
     }
 }

@@ -1,4 +1,15 @@
 //! Advances any number of sagas in one transaction, and does what must follow its commit.
+//!
+//! Outcomes, timers and operators can reach the same saga concurrently, also in different processes. They all take
+//! this path:
+//!
+//! 1. The caller locks the sagas' rows, so each input sees what the one before it has committed.
+//! 2. [`Transitions::advance_all`] computes the transitions, saves them, and runs their local steps.
+//! 3. The caller commits. A crash before that leaves the sagas as they were, and nothing was sent.
+//! 4. [`Transitions::follow_up`] queues the commands. After a crash, the sagas' timers send them.
+//!
+//! A command is never sent before the commit. Otherwise a participant could execute a step of which the saga, after a
+//! rollback, has no record.
 
 use std::{mem, ptr, sync::Arc, time::Duration};
 
@@ -108,7 +119,7 @@ pub(super) async fn save_all(
 ) -> Result<Vec<(Judgement, AfterCommit)>, Error> {
     let saves: Vec<&Save> = changes
         .iter()
-        .filter_map(|(it, _)| it.save.as_ref())
+        .filter_map(|(change, _)| change.save.as_ref())
         .collect();
     store::save(conn, &saves, lease).await?;
     run_own_code(conn, changes).await
@@ -127,15 +138,16 @@ pub(super) async fn run_own_code(
     changes: Vec<(Change, Span)>,
 ) -> Result<Vec<(Judgement, AfterCommit)>, Error> {
     let mut done = Vec::with_capacity(changes.len());
-    let (mut waiting, mut stuck) = (Vec::new(), Vec::new());
+    let mut waiting = Vec::new();
+    let mut stuck = Vec::new();
     for (change, span) in changes {
         let after_commit = change.after_commit;
         let saga = &after_commit.saga;
         if let Some(save) = change.save {
             span.in_scope(|| log_timeline(saga.saga_id, &save.log));
         }
-        if let Some(it) = change.stuck {
-            stuck.push((done.len(), it, span.clone()));
+        if let Some(report) = change.stuck {
+            stuck.push((done.len(), report, span.clone()));
         }
         if let Some(steps) = change.local_steps {
             let saga = saga.clone();
@@ -146,7 +158,8 @@ pub(super) async fn run_own_code(
     }
     while let Some((kind, first)) = waiting.first() {
         // Of several, any may have failed. Each is run again alone, and then this is its id.
-        let (kind, saga_id) = (Arc::clone(kind), first.saga.saga_id);
+        let kind = Arc::clone(kind);
+        let saga_id = first.saga.saga_id;
         let (same, others): (Vec<_>, Vec<_>) = waiting
             .into_iter()
             .partition(|(other, _)| ptr::eq(other.definition(), kind.definition()));
@@ -154,18 +167,19 @@ pub(super) async fn run_own_code(
         let steps = same.into_iter().map(|(_, steps)| steps).collect();
         let run = kind.run_local_steps(conn, steps).await;
         let on_commit = run.map_err(|source| Error::Local { saga_id, source })?;
-        if let Some((_, first)) = done.iter_mut().find(|(_, it)| it.saga.saga_id == saga_id) {
+        let mut follow_ups = done.iter_mut().map(|(_, after_commit)| after_commit);
+        if let Some(first) = follow_ups.find(|follow_up| follow_up.saga.saga_id == saga_id) {
             first.on_commit = on_commit;
         }
     }
     for (index, stuck, span) in stuck {
-        let Some((_, it)) = done.get_mut(index) else {
+        let Some((_, after_commit)) = done.get_mut(index) else {
             continue;
         };
         let saga_id = stuck.saga.saga_id;
-        let report = it.kind.stuck(conn, &stuck).instrument(span).await;
+        let report = after_commit.kind.stuck(conn, &stuck).instrument(span).await;
         let on_commit = report.map_err(|source| Error::Local { saga_id, source })?;
-        it.on_commit = mem::take(&mut it.on_commit).then(on_commit);
+        after_commit.on_commit = mem::take(&mut after_commit.on_commit).then(on_commit);
     }
     Ok(done)
 }

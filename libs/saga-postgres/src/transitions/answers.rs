@@ -1,4 +1,7 @@
-//! Acks and failed sends. Those that arrive together are saved in one transaction.
+//! Saves the answers that carry no outcome: acks and failed sends. Those that arrive together share one transaction.
+//!
+//! An answer tells the saga when to send again, and whether to count a failed attempt. It needs no inbox row, because
+//! each send has one answer, and nothing redelivers it. If a crash loses it, the saga's timer sends the command again.
 
 use std::{collections::HashMap, sync::Arc};
 
@@ -17,8 +20,13 @@ use crate::{
     tasks::Tasks,
 };
 
-/// A saga's id, an input that is no outcome, and the error that caused it.
-type Answer = (Uuid, Input<&'static OutcomeEvent>, Option<SendFault>);
+struct Answer {
+    saga_id: Uuid,
+    /// Never an outcome.
+    input: Input<&'static OutcomeEvent>,
+    /// The error of a failed send, for the timeline.
+    fault: Option<SendFault>,
+}
 
 /// Takes the answers to commands that have no outcome.
 pub(crate) struct Answers(Batcher<SaveAnswers>);
@@ -42,7 +50,12 @@ impl Answers {
         input: Input<&'static OutcomeEvent>,
         fault: Option<SendFault>,
     ) -> Result<(), Error> {
-        let saved = self.0.submit((saga_id, input, fault)).await;
+        let answer = Answer {
+            saga_id,
+            input,
+            fault,
+        };
+        let saved = self.0.submit(answer).await;
         saved.map_err(|error| match error {
             tercet_batching::Error::Failed(error) => error,
             tercet_batching::Error::Aborted => Error::Panicked { saga_id },
@@ -61,8 +74,8 @@ impl Batch for SaveAnswers {
     type Output = ();
     type Error = Error;
 
-    fn key(&self, (saga_id, ..): &Answer) -> Uuid {
-        *saga_id
+    fn key(&self, answer: &Answer) -> Uuid {
+        answer.saga_id
     }
 
     async fn run(&self, answers: &[Job<Answer>]) -> Result<Vec<()>, Error> {
@@ -84,16 +97,19 @@ impl SaveAnswers {
         conn: &mut PgConnection,
         answers: &[Job<Answer>],
     ) -> Result<Vec<(Judgement, AfterCommit)>, Error> {
-        let ids: Vec<Uuid> = answers.iter().map(|it| it.item.0).collect();
+        let ids: Vec<Uuid> = answers.iter().map(|answer| answer.item.saga_id).collect();
         let rows = store::lock(conn, &ids, Rival::Wait).await?.into_iter();
         let mut rows: HashMap<Uuid, _> = rows.map(|row| (row.saga.saga_id, row)).collect();
-        let faults: Vec<_> = answers.iter().filter_map(|it| it.item.2.as_ref()).collect();
+        let faults: Vec<_> = answers
+            .iter()
+            .filter_map(|answer| answer.item.fault.as_ref())
+            .collect();
         store::record_errors(conn, &faults).await?;
         let mut inputs = Vec::with_capacity(answers.len());
         for answer in answers {
-            let (saga_id, input, _) = answer.item.clone();
+            let saga_id = answer.item.saga_id;
             let row = rows.remove(&saga_id).ok_or(Error::Unknown { saga_id })?;
-            inputs.push((row, input, answer.span.clone()));
+            inputs.push((row, answer.item.input.clone(), answer.span.clone()));
         }
         self.transitions.advance_all(conn, inputs, None).await
     }

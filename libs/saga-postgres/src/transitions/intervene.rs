@@ -1,4 +1,8 @@
 //! Applies an operator's intervention and records it, in the caller's transaction.
+//!
+//! The operator has decided on a saga as it was shown, and it may have moved since. So the request names the version
+//! that was shown, and is refused for any other. That also makes it safe to repeat a request whose response a crash has
+//! lost: if the first one changed the saga, the second is refused.
 
 use sqlx::PgConnection;
 use tercet_saga::{Closing, Input, Judgement};
@@ -41,7 +45,8 @@ pub(crate) async fn intervene(
     let row = Transitions::lock(conn, saga_id).await?;
     // Before the version is compared: without its steps, the saga cannot be run at all.
     let kind = transitions.registry.kind_of(&row)?;
-    let (version, status) = (row.version, row.head.status);
+    let version = row.version;
+    let status = row.head.status;
     if version != request.expected_version {
         return Err(refused(Refusal::Changed { version }));
     }

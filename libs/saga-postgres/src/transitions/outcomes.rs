@@ -1,4 +1,15 @@
-//! Outcomes of commands. Those that arrive together are delivered in one transaction.
+//! Delivers the outcomes of commands to their sagas.
+//!
+//! An outcome can arrive several times: Kafka delivers at least once, and the ack of a repeated command carries a copy.
+//! It must move its saga once. Outcomes that arrive together share one transaction:
+//!
+//! 1. Insert each event's id into the inbox, and lock its saga. An id that is there already is a duplicate.
+//! 2. Advance the sagas and save them.
+//! 3. Commit. A crash before that also removes the inbox rows, so the outcomes are applied when they arrive again. After
+//!    a later crash, they arrive again as duplicates.
+//! 4. Queue the next commands. After a crash, the sagas' timers send them.
+//!
+//! If the transaction fails, each outcome is delivered again alone, so one that cannot be applied fails no other.
 
 use std::{
     collections::{HashMap, HashSet},
@@ -52,12 +63,18 @@ impl Outcomes {
         match delivered {
             Err(Error::Unknown { .. }) => Ok(Delivery::UnknownSaga),
             Err(error @ Error::Early { .. }) => {
-                tracing::warn!(%error, "saga is older than its participants: database may have been restored");
+                tracing::warn!(
+                    %error,
+                    "saga is older than its participants: database may have been restored"
+                );
                 Ok(Delivery::Early)
             }
             Err(Error::UnknownDefinition { .. }) => Ok(Delivery::OtherSteps),
             Err(error) if error.is_about_the_row() => {
-                tracing::error!(error = %chain(&error), "outcome not applied: the saga's row must be repaired");
+                tracing::error!(
+                    error = %chain(&error),
+                    "outcome not applied: the saga's row must be repaired"
+                );
                 Ok(Delivery::Unrunnable)
             }
             delivered => delivered,
@@ -66,7 +83,8 @@ impl Outcomes {
 
     /// Delivers it again in a task of the engine, whose error has the panic.
     async fn repeat_panic(&self, item: Arc<OutcomeEvent>) -> Result<Delivery, Error> {
-        let (deliver, span) = (self.deliver.clone(), Span::current());
+        let deliver = self.deliver.clone();
+        let span = Span::current();
         let alone = async move { deliver.run(&[Job { item, span }]).await };
         let deliveries = self.deliver.tasks.run(alone).await?;
         Ok(deliveries.first().copied().unwrap_or(Delivery::Duplicate))
@@ -124,16 +142,23 @@ impl Deliver {
         outcomes: &[Arrival],
     ) -> Result<Vec<(Delivery, AfterCommit)>, Error> {
         // An event that names two sagas counts for the first.
-        let mut events = HashSet::new();
-        let outcomes = outcomes.iter().filter(|it| events.insert(it.item.event_id));
-        let outcomes: HashMap<Uuid, _> = outcomes.map(|it| (it.item.saga_id, it)).collect();
-        let ids = outcomes.iter().map(|(id, it)| (it.item.event_id, *id));
+        let mut seen = HashSet::new();
+        let outcomes: HashMap<Uuid, &Arrival> = outcomes
+            .iter()
+            .filter(|outcome| seen.insert(outcome.item.event_id))
+            .map(|outcome| (outcome.item.saga_id, outcome))
+            .collect();
+        let ids = outcomes
+            .iter()
+            .map(|(saga_id, outcome)| (outcome.item.event_id, *saga_id));
         let (events, sagas): (Vec<Uuid>, Vec<Uuid>) = ids.unzip();
-        let (mut inputs, mut commands) = (Vec::new(), Vec::new());
+        let mut inputs = Vec::new();
+        let mut commands = Vec::new();
         for row in store::record_and_lock(conn, &events, &sagas).await? {
             let saga_id = row.saga.saga_id;
             let Job { item, span } = outcomes.get(&saga_id).ok_or(Error::Unknown { saga_id })?;
-            let (command_id, reply) = (item.command_id.clone(), &**item);
+            let command_id = item.command_id.clone();
+            let reply = &**item;
             commands.push(&item.command_id);
             inputs.push((row, Input::Outcome { command_id, reply }, span.clone()));
         }
