@@ -1,4 +1,13 @@
 //! Admission of a forward command.
+//!
+//! A saga repeats a command until it has the outcome, and two sends can arrive concurrently. Reading first whether the
+//! command is known would admit both. So the insert of a row, the *guard*, decides:
+//!
+//! 1. Insert the guard, whose key is the saga, the step and the direction. Of concurrent inserts, one succeeds and the
+//!    others wait for its transaction.
+//! 2. If the row was inserted, the caller executes the command in the same transaction. A crash before the commit removes
+//!    the guard with the effect, so the next send is admitted.
+//! 3. If not, a second statement reads why: the command is open, decided or undone, or its epoch is stale.
 
 use sqlx::PgConnection;
 

@@ -1,4 +1,8 @@
 //! A command's outcome, stored in its guard.
+//!
+//! The event with an outcome may never reach its saga, which then sends the command again. Executing it again could give
+//! another result. So the transaction that decides a command also stores the outcome in its guard, and every repeat gets
+//! that copy. Only a guard without an outcome is updated, so of two workers that decide one command, the second fails.
 
 use std::collections::BTreeMap;
 
@@ -74,10 +78,16 @@ pub fn keep_outcomes_in(
     decisions: &[DecidedCommand<'_>],
     added_fields: Option<&'static str>,
 ) -> Kept {
-    let sagas: Vec<Uuid> = decisions.iter().map(|it| it.saga_id).collect();
-    let steps: Vec<&str> = decisions.iter().map(|it| it.step).collect();
-    let directions: Vec<&str> = decisions.iter().map(|it| it.direction.as_str()).collect();
-    let outcomes: Vec<_> = decisions.iter().map(|it| Json(it.outcome)).collect();
+    let sagas: Vec<Uuid> = decisions.iter().map(|decided| decided.saga_id).collect();
+    let steps: Vec<&str> = decisions.iter().map(|decided| decided.step).collect();
+    let directions: Vec<&str> = decisions
+        .iter()
+        .map(|decided| decided.direction.as_str())
+        .collect();
+    let outcomes: Vec<_> = decisions
+        .iter()
+        .map(|decided| Json(decided.outcome))
+        .collect();
     let outcome = match added_fields {
         Some(fields) => {
             &format!("jsonb_set(event, '{{payload}}', (event -> 'payload') || {fields})")
@@ -98,7 +108,9 @@ pub fn keep_outcomes_in(
     );
     let part = statement.with(&part);
     part.bind(sagas).bind(steps).bind(directions).bind(outcomes);
-    let command = |it: &DecidedCommand<'_>| (it.saga_id, it.step.to_owned(), it.direction);
+    let command = |decided: &DecidedCommand<'_>| {
+        (decided.saga_id, decided.step.to_owned(), decided.direction)
+    };
     Kept {
         commands: decisions.iter().map(command).collect(),
         places: statement.select("ARRAY(SELECT place FROM guards_decided)"),
@@ -107,7 +119,7 @@ pub fn keep_outcomes_in(
 
 /// Outcomes that are a part of a statement.
 #[derive(Debug)]
-#[must_use = "check it before the commit"]
+#[must_use = "check decided before the commit"]
 pub struct Kept {
     commands: Vec<(Uuid, String, Direction)>,
     /// Of the commands that were open, from 1.

@@ -42,10 +42,10 @@ pub(crate) async fn insert_guards(
          RETURNING saga_id, step, xmax = 0" // only an inserted row has no xmax
     );
     let written: Vec<(Uuid, String, bool)> = sqlx::query_as(AssertSqlSafe(sql))
-        .bind(column(commands, |it| it.saga_id))
-        .bind(column(commands, |it| it.step.as_str()))
-        .bind(column(commands, |it| it.command_id.as_str()))
-        .bind(column(commands, |it| it.epoch))
+        .bind(column(commands, |command| command.saga_id))
+        .bind(column(commands, |command| command.step.as_str()))
+        .bind(column(commands, |command| command.command_id.as_str()))
+        .bind(column(commands, |command| command.epoch))
         .bind(direction.as_str())
         .bind(undone)
         .fetch_all(conn)
@@ -54,12 +54,13 @@ pub(crate) async fn insert_guards(
         .into_iter()
         .filter_map(|(saga_id, step, is_new)| is_new.then_some((saga_id, step)))
         .collect();
-    let is_inserted = |it: &&CommandKey| inserted.remove(&(it.saga_id, it.step.clone()));
+    let is_inserted =
+        |command: &&CommandKey| inserted.remove(&(command.saga_id, command.step.clone()));
     Ok(commands.iter().map(is_inserted).collect())
 }
 
 fn column<'a, T>(commands: &[&'a CommandKey], value: impl Fn(&'a CommandKey) -> T) -> Vec<T> {
-    commands.iter().map(|it| value(it)).collect()
+    commands.iter().map(|command| value(command)).collect()
 }
 
 /// Second statement: what prevented the insert. Its snapshot is taken after any wait, so it sees what the

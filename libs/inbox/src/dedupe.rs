@@ -1,4 +1,11 @@
-//! Deduplication: a message's id is inserted in the transaction of its effect.
+//! Deduplication: a message has its effect once, although Kafka delivers it at least once.
+//!
+//! A consumer cannot commit its database transaction and its Kafka offset together. So it works in this order:
+//!
+//! 1. It inserts the message's id into the inbox. If the id is there already, the message is a duplicate.
+//! 2. It writes the effect in the same transaction, and commits. A crash before that removes the id with the effect, so
+//!    the redelivered message counts as the first.
+//! 3. It commits the offset. After a crash before that, the message is delivered again, and step 1 recognises it.
 
 use std::collections::HashSet;
 

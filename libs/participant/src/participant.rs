@@ -1,8 +1,18 @@
-//! The way of a command, from top to bottom: [`Endpoint::submit`], `run_transaction`, `execute`,
-//! [`Transaction::commit`].
+//! Executes a saga's command once, however often it arrives. Read from top to bottom: [`Endpoint::submit`],
+//! `run_transaction`, `execute`, [`Transaction::commit`].
 //!
-//! One transaction admits the command through the guard, calls the handler, and stores the outcome in the outbox and
-//! in the guard. Commands that arrive together share that transaction; a single command is a batch of one.
+//! A saga sends a command again whenever it has no outcome, and it may send the undo while the command is still on its
+//! way. So one transaction does all of this:
+//!
+//! 1. The guard admits the command. A repeat gets the stored outcome, if there is one yet, and is not executed. A command
+//!    whose undo came first is rejected.
+//! 2. The service's handler makes its changes.
+//! 3. The outcome is stored in the outbox, for Kafka, and in the guard, for repeats.
+//!
+//! A crash before the commit leaves nothing, so the saga's next send is executed as the first. A crash after the commit
+//! loses at most the ack: the relay still publishes the outcome, and the next send finds it in the guard.
+//!
+//! Commands that arrive together share that transaction; a single command is a batch of one.
 
 use std::{fmt, mem, sync::Arc, time::Duration};
 
@@ -13,13 +23,12 @@ use tercet_command_guard::{
     admit_backward_all, admit_forward_all, keep_outcomes_in,
 };
 use tercet_outbox::{Appended, Enqueued, NewEvent, Wake, enqueue_in};
-
 use tercet_statements::{BatchPool, Statement};
 use uuid::Uuid;
 
 use crate::{AdmittedCommand, Error, Event, FINAL, Handler, INFO, OpenCommand, Outcome};
 
-/// They bound the time for which a batch holds its locks.
+/// They bound the time for which a batch keeps its locks.
 const LIMITS: Limits = Limits {
     items_max: 128,
     bytes_max: 64 * 1024,
@@ -164,7 +173,8 @@ async fn execute<H: Handler>(
     let keys: Vec<&CommandKey> = jobs.iter().map(|job| &job.item.0).collect();
     let admissions = admit(tx.conn(), direction, &keys).await?;
 
-    let (mut fresh, mut acks) = (Vec::new(), Vec::with_capacity(jobs.len()));
+    let mut fresh = Vec::new();
+    let mut acks = Vec::with_capacity(jobs.len());
     for (job, (admission, nothing_to_undo)) in jobs.iter().zip(admissions) {
         let (key, command) = &job.item;
         let call = AdmittedCommand {
@@ -212,7 +222,8 @@ async fn admit(
 ) -> Result<Vec<(Admission, bool)>, Error> {
     if direction == Direction::Forward {
         let admissions = admit_forward_all(conn, keys).await?;
-        return Ok(admissions.into_iter().map(|it| (it, false)).collect());
+        let admissions = admissions.into_iter().map(|admission| (admission, false));
+        return Ok(admissions.collect());
     }
     // This marks the forward commands as undone. For one that has not arrived, the mark is its tombstone.
     let admissions = admit_backward_all(conn, keys).await?;
@@ -282,7 +293,12 @@ impl Transaction {
     where
         E: From<Error> + From<sqlx::Error>,
     {
-        let stored = async { Ok::<_, E>((result?, self.send_last_statement().await?)) }.await;
+        let store = async {
+            let value = result?;
+            let events = self.send_last_statement().await?;
+            Ok::<_, E>((value, events))
+        };
+        let stored = store.await;
         let (value, events) = tercet_crash_point::commit(name, self.tx, stored).await?;
         // After a crash here, the relay reads the events from the outbox.
         if !events.is_empty() {
@@ -302,7 +318,8 @@ impl Transaction {
             statement.execute(self.conn()).await?;
             return Ok(Vec::new());
         }
-        let (mut events, mut outcomes) = (Vec::new(), Vec::new());
+        let mut events = Vec::new();
+        let mut outcomes = Vec::new();
         for (event, command) in mem::take(&mut self.events) {
             outcomes.extend(command.map(|command| (command, copy_of(&event))));
             events.push(event);

@@ -1,4 +1,15 @@
 //! The task of one partition: processes its messages until each is done or moved to the dead letters.
+//!
+//! A committed offset says that all earlier messages are done. So the offset passes a message only after its handler has
+//! returned, or after it was stored as a dead letter. After a crash, the next owner gets the unfinished messages again.
+//!
+//! A message that crashes the process would then crash every next owner too. To find it, the task works in these steps:
+//!
+//! 1. It claims the partition in the database, and learns whether the last owner released it.
+//! 2. If not, it processes the next `batch_max` messages one by one, and stores each attempt before it starts. A message
+//!    that has crashed the process `attempts_max` times is moved to the dead letters.
+//! 3. It processes the other messages concurrently, without that write. Those with the same ordering key stay in order.
+//! 4. When it stops, it releases the partition.
 
 use std::sync::{
     Arc,
@@ -73,7 +84,8 @@ impl<H: Handler> Worker<H> {
 
     pub(crate) async fn run(mut self, mut messages: mpsc::Receiver<Envelope>) {
         let shared = Arc::clone(&self.shared);
-        let (pool, group) = (&shared.attempts_pool, &shared.options.group);
+        let pool = &shared.attempts_pool;
+        let group = &shared.options.group;
         let claim = || attempts::claim_partition(pool, group, &self.partition);
         let is_stopped = match self.until_stored(claim).await {
             Ok(LastOwner::Released) => false,
@@ -121,7 +133,8 @@ impl<H: Handler> Worker<H> {
     /// failed one.
     async fn process_all(&self, mut messages: mpsc::Receiver<Envelope>) {
         let mut window = Window::new(self.shared.options.batch_max, H::ordering_key);
-        let (mut received, mut in_progress) = (Vec::new(), FuturesUnordered::new());
+        let mut received = Vec::new();
+        let mut in_progress = FuturesUnordered::new();
         let mut is_stopped = false;
         while !is_stopped || !in_progress.is_empty() {
             let room = window.room();
@@ -130,7 +143,7 @@ impl<H: Handler> Worker<H> {
                 () = self.stop.cancelled(), if !is_stopped => is_stopped = true,
                 count = messages.recv_many(&mut received, room), if !is_stopped && room > 0 => {
                     is_stopped = count == 0;
-                    let start = received.drain(..).filter_map(|it| window.add(it));
+                    let start = received.drain(..).filter_map(|envelope| window.add(envelope));
                     in_progress.extend(start.map(|message| self.process_one(message)));
                 }
                 Some(processed) = in_progress.next() => match processed {
@@ -192,7 +205,8 @@ impl<H: Handler> Worker<H> {
     /// Stores an attempt before it starts, and deletes it if it fails while the process survives. So only
     /// attempts that crashed the process are left, and an outage never adds to them.
     async fn counted_attempt(&self, envelope: &Envelope) -> Result<Result<(), Failure>, Stopped> {
-        let (shared, group) = (&self.shared, &self.shared.options.group);
+        let shared = &self.shared;
+        let group = &self.shared.options.group;
         let _isolation = if self.crashed_at == Some(envelope.offset) {
             // Another one may never finish. Then this one starts anyway.
             let turn = timeout(
@@ -220,7 +234,8 @@ impl<H: Handler> Worker<H> {
     }
 
     async fn finish_attempt(&self, envelope: &Envelope) -> Result<(), Stopped> {
-        let (pool, group) = (&self.shared.attempts_pool, &self.shared.options.group);
+        let pool = &self.shared.attempts_pool;
+        let group = &self.shared.options.group;
         self.until_stored(|| attempts::finish(pool, group, envelope))
             .await
     }
@@ -235,7 +250,8 @@ impl<H: Handler> Worker<H> {
 
     async fn attempt(&self, envelope: &Envelope) -> Result<(), Failure> {
         let started = Instant::now();
-        let (shared, message) = (Arc::clone(&self.shared), envelope.clone());
+        let shared = Arc::clone(&self.shared);
+        let message = envelope.clone();
         // A task of its own, which is never cancelled. A transaction that is dropped while it begins stays
         // open on a connection that returns to its pool (transact-rs/sqlx#4385), and the next writes there
         // are lost.
@@ -283,7 +299,8 @@ impl<H: Handler> Worker<H> {
     }
 
     async fn move_to_dead_letters(&self, envelope: &Envelope, reason: &str) -> Result<(), Stopped> {
-        let (shared, group) = (&self.shared, &self.shared.options.group);
+        let shared = &self.shared;
+        let group = &self.shared.options.group;
         self.until_stored(|| dead_letters::store(&shared.pool, group, envelope, reason))
             .await?;
         tracing::error!(

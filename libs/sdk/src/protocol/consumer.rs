@@ -1,6 +1,14 @@
-//! Kafka records → outcomes → the saga engine.
+//! Passes the outcomes on a participant's topic to the saga engine.
 //!
-//! Kafka delivers at least once. An inbox row, written in the transition's transaction, removes duplicates.
+//! Kafka delivers at least once, and the topic also has events that are not meant for a saga. For each record:
+//!
+//! 1. Skip it unless it replies to a command.
+//! 2. Give it to the engine, which saves an inbox row and the saga's transition in one transaction.
+//! 3. Return, so that the offset can be committed. After a crash before that, the record arrives again, and the inbox row
+//!    makes it a duplicate.
+//!
+//! An error is *transient* if a retry can help, as when the database is unavailable. It is *poison* if the record can
+//! never be applied. Such a record is moved to the dead letters, so that it does not block its partition.
 
 use std::panic::resume_unwind;
 
@@ -51,7 +59,8 @@ pub async fn consume(
         let resent = engine.ask_now(saga_id, command_id).await;
         return resent.map(|()| Handled::Done).map_err(transient);
     }
-    let is_progress = (envelope.headers.get(OUTCOME_HEADER)).is_some_and(|it| it == INFO);
+    let outcome_header = envelope.headers.get(OUTCOME_HEADER);
+    let is_progress = outcome_header.is_some_and(|value| value == INFO);
     if is_progress && !replies.is_known(event_type) {
         return Ok(Handled::Skipped);
     }
