@@ -1,4 +1,11 @@
 //! Stores events, with one statement in the caller's transaction.
+//!
+//! A service cannot change its database and publish to Kafka atomically. If it commits first, a crash loses the event. If
+//! it publishes first, the event may describe a change that is then rolled back. So the event is stored with the change,
+//! and a relay publishes it after the commit.
+//!
+//! An event gets two rows. The one in `outbox_events` has its content. The small one in `outbox_pending` says that it is
+//! not published yet, and the relay deletes it once the broker has acknowledged the event.
 
 use serde_json::{Map, Value};
 use sqlx::{PgConnection, types::Json};
@@ -82,14 +89,14 @@ pub fn enqueue_in(statement: &mut Statement, events: Vec<NewEvent>) -> Result<En
     }
     statement
         .with(ENQUEUE)
-        .bind(column(&events, |it| it.event_id))
-        .bind(column(&events, |it| it.aggregate_type.as_str()))
-        .bind(column(&events, |it| it.aggregate_id.as_str()))
-        .bind(column(&events, |it| it.aggregate_version))
-        .bind(column(&events, |it| it.topic.as_str()))
-        .bind(column(&events, |it| it.event_type.as_str()))
-        .bind(column(&events, |it| &it.payload))
-        .bind(column(&events, |it| Json(&it.headers)));
+        .bind(column(&events, |event| event.event_id))
+        .bind(column(&events, |event| event.aggregate_type.as_str()))
+        .bind(column(&events, |event| event.aggregate_id.as_str()))
+        .bind(column(&events, |event| event.aggregate_version))
+        .bind(column(&events, |event| event.topic.as_str()))
+        .bind(column(&events, |event| event.event_type.as_str()))
+        .bind(column(&events, |event| &event.payload))
+        .bind(column(&events, |event| Json(&event.headers)));
     Ok(Enqueued {
         events,
         ids: statement.select("ARRAY(SELECT id FROM outbox_stored)"),

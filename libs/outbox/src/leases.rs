@@ -1,5 +1,17 @@
-//! Partition leases: which relay publishes which events. They only avoid duplicates. The order of
-//! publication is guaranteed by `publish_order`.
+//! Partition leases: which relay publishes which events.
+//!
+//! Each instance of a service runs a relay. If all of them read the whole outbox, each would publish every event. So the
+//! aggregates are divided into [`PARTITIONS`] partitions, and a relay publishes only those that it has leased. Several
+//! times within the length of a lease, it runs one transaction:
+//!
+//! 1. It records that it is alive, and counts the relays to find its fair share.
+//! 2. It renews its leases.
+//! 3. It releases the partitions above its share, once none of their records is in flight.
+//! 4. It claims free partitions up to its share, each under a new epoch.
+//!
+//! The leases of a relay that has crashed expire, and the others claim them in step 4. A relay that was only suspended may
+//! still send an event after that. So leases only avoid duplicates. The order of publication is guaranteed by
+//! `publish_order`.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -131,11 +143,15 @@ impl Leases {
             .owned
             .keys()
             .copied()
-            .filter(|p| !owned.contains_key(p))
+            .filter(|partition| !owned.contains_key(partition))
             .collect();
 
         let mut releasing: BTreeSet<i16> = owned.keys().copied().skip(share).collect();
-        let idle: Vec<i16> = releasing.iter().copied().filter(|p| !busy(*p)).collect();
+        let idle: Vec<i16> = releasing
+            .iter()
+            .copied()
+            .filter(|partition| !busy(*partition))
+            .collect();
         self.release(&mut tx, &idle).await?;
         for partition in &idle {
             owned.remove(partition);
@@ -148,7 +164,9 @@ impl Leases {
             owned.insert(partition, Lease { epoch, until });
         }
         durable("outbox.lease", tx.commit()).await?;
-        (self.owned, self.releasing, self.relays) = (owned, releasing, relays);
+        self.owned = owned;
+        self.releasing = releasing;
+        self.relays = relays;
         self.cannot_publish_since = cannot_publish_since;
         Ok(lost)
     }
@@ -233,7 +251,7 @@ impl Leases {
         }
         let epochs: Vec<i64> = partitions
             .iter()
-            .map(|p| self.epoch(*p).unwrap_or_default())
+            .map(|partition| self.epoch(*partition).unwrap_or_default())
             .collect();
         sqlx::query(
             "UPDATE outbox_partitions AS o SET owner = NULL, lease_until = '-infinity'

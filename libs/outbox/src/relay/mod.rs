@@ -1,9 +1,15 @@
-//! The relay: reads pending events from the table (`read`), publishes them, and deletes the pending rows of those
-//! that the broker has acknowledged (`reports`). `handover` only saves the read, for events of this process.
+//! The relay: publishes the committed events of the outbox, each at least once, and those of an aggregate in order.
 //!
-//! At least once: after a crash between the acknowledgement and the deletion, an event is published again
-//! with the same id. In order: [`AggregateQueues`](crate::publish_order::AggregateQueues) alone decides
-//! what may be sent. No row lock and no transaction is held while a record is in flight.
+//! 1. It leases partitions of the outbox (`leases`). If it crashes, the leases expire, and another relay continues.
+//! 2. It reads their pending events from the table (`read`). Events of this process usually come from memory instead
+//!    (`handover`), which only saves the read.
+//! 3. It sends those that [`AggregateQueues`](crate::publish_order::AggregateQueues) allows. A crash loses nothing,
+//!    because their pending rows are still there.
+//! 4. It deletes the pending rows of those that the broker has acknowledged (`reports`). After a crash before that, an
+//!    event is published again with the same id, by which consumers recognise it.
+//!
+//! No row is locked and no transaction is open while a record is in flight, so a slow broker blocks nothing in the
+//! database.
 
 mod activation;
 mod handover;

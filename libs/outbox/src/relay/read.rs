@@ -1,4 +1,13 @@
-//! Reads pending events from the table and sends them. Every committed event can be found this way.
+//! Reads pending events from the table and sends them. Every committed event can be found this way, also one whose process
+//! crashed directly after the commit.
+//!
+//! 1. Read the pending rows of the leased partitions, as many as there is room for. Rows that this relay has queued or
+//!    published already are left out.
+//! 2. Add each row to its aggregate's queue, and send it if no other event precedes it.
+//! 3. Mark the rows that are blocked by an earlier event, so that later reads do not return them again and again.
+//!
+//! A read removes no row. That happens only after the broker's acknowledgement, so after a crash the next relay reads the
+//! same events.
 
 use tokio::time::Instant;
 
@@ -8,7 +17,8 @@ use crate::{Error, Publisher, pending, publish_order::Placement};
 impl<P: Publisher> Relay<P> {
     /// Reads pending events, and sends those that no other event precedes. Returns the number of rows.
     pub(super) async fn read(&mut self) -> Result<usize, Error> {
-        let (partitions, room) = (self.leases.usable(), self.room());
+        let partitions = self.leases.usable();
+        let room = self.room();
         if partitions.is_empty() || room == 0 || self.producer_failed {
             return Ok(0);
         }
@@ -30,7 +40,8 @@ impl<P: Publisher> Relay<P> {
             after,
         )
         .await?;
-        let (found, ends) = (rows.len(), rows.first().zip(rows.last()));
+        let found = rows.len();
+        let ends = rows.first().zip(rows.last());
         let ends = ends.map(|(first, last)| (first.id, last.id));
         self.scan_start
             .finished(started, Instant::now(), ends, is_all);

@@ -24,7 +24,9 @@ impl<P: Publisher> Relay<P> {
             self.queues.remove(&row.aggregate());
             return;
         }
-        let (id, partition, attempts) = (row.id, row.partition, row.attempts);
+        let id = row.id;
+        let partition = row.partition;
+        let attempts = row.attempts;
         let is_retry = row.is_retry;
         if is_retry {
             self.retries.sent();
@@ -157,7 +159,8 @@ impl<P: Publisher> Relay<P> {
             self.broker_error = None;
         }
         if !self.failures.is_empty() {
-            let (owner, attempts_max) = (&self.options.owner, self.options.attempts_max);
+            let owner = &self.options.owner;
+            let attempts_max = self.options.attempts_max;
             let quarantined =
                 pending::mark_failed(&mut session, owner, attempts_max, &self.failures).await?;
             for (id, event_id) in quarantined {

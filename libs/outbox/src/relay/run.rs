@@ -69,7 +69,8 @@ impl<P: Publisher> Relay<P> {
     async fn step(&mut self, pace: &mut Pace) -> Result<(), Error> {
         let now = Instant::now();
         self.process_ready_reports();
-        let (leases, reads) = (pace.leases_at <= now, pace.read_at <= now);
+        let leases = pace.leases_at <= now;
+        let reads = pace.read_at <= now;
         // Before partitions change their owner, and before a read could return published events again.
         let stores = leases || reads || pace.store_at.is_some_and(|at| at <= now);
         let stored = if stores {
