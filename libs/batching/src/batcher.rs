@@ -1,4 +1,15 @@
-//! Runs the batches.
+//! Runs the items of concurrent callers together, usually in one transaction.
+//!
+//! A transaction costs round trips and a write to the disk, almost regardless of how many rows it changes. So under load,
+//! callers share one:
+//!
+//! 1. [`Batcher::submit`] queues the item, and starts the task that runs batches if there is none.
+//! 2. That task takes the waiting items, at most one for each key, and runs them. Items that arrive meanwhile form the
+//!    next batch. Without load, a batch has one item and starts immediately.
+//! 3. If a batch fails, it has had no effect, and each item runs again alone. So a caller gets only its own error.
+//!
+//! A caller is answered only after its batch has run. The items that a crash loses from the queue were therefore never
+//! acknowledged, and their senders repeat them.
 
 use std::{
     fmt,
@@ -206,7 +217,9 @@ impl<B: Batch> Shared<B> {
                 self.run_one_by_one(&jobs, answers);
             }
             let now = Instant::now();
-            (self.state().gathering).finished(now, jobs.len(), now - started);
+            self.state()
+                .gathering
+                .finished(now, jobs.len(), now - started);
         }
     }
 
@@ -217,7 +230,8 @@ impl<B: Batch> Shared<B> {
         answers: Vec<Answer<B>>,
     ) -> Vec<JoinHandle<()>> {
         let run_alone = |(index, answer): (usize, Answer<B>)| {
-            let (shared, jobs) = (Arc::clone(self), Arc::clone(jobs));
+            let shared = Arc::clone(self);
+            let jobs = Arc::clone(jobs);
             let alone = async move {
                 let done = shared
                     .run(jobs.get(index..=index).unwrap_or_default())

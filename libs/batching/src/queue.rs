@@ -49,7 +49,7 @@ impl<K: Eq + Hash + Clone, T> Queue<K, T> {
     /// Whether items are waiting, and their batch could take another one.
     pub(crate) fn has_room(&self, limits: Limits) -> bool {
         (1..limits.items_max).contains(&self.len())
-            && self.waiting.iter().map(|it| it.bytes).sum::<usize>() < limits.bytes_max
+            && self.waiting.iter().map(|entry| entry.bytes).sum::<usize>() < limits.bytes_max
     }
 
     /// Adds one. If this returns `true`, the caller must start a task that calls [`next`](Self::next) until
@@ -62,8 +62,10 @@ impl<K: Eq + Hash + Clone, T> Queue<K, T> {
     /// The next batch, in order of arrival. Of the items with one key it contains the first; the others keep
     /// their order for later batches.
     pub(crate) fn next(&mut self, limits: Limits) -> Vec<T> {
-        let (mut keys, mut bytes) = (HashSet::new(), 0);
-        let (mut batch, mut later) = (Vec::new(), VecDeque::new());
+        let mut keys = HashSet::new();
+        let mut bytes = 0;
+        let mut batch = Vec::new();
+        let mut later = VecDeque::new();
         while let Some(entry) = self.waiting.pop_front() {
             let is_full = batch.len() >= limits.items_max.max(1)
                 || !batch.is_empty() && bytes + entry.bytes > limits.bytes_max;

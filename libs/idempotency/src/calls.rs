@@ -1,4 +1,15 @@
 //! Calls that share a transaction, each with its own key and its own result.
+//!
+//! In a batch, one call may be new, another a repeat, and a third invalid. [`Calls`] keeps their results apart, so that
+//! the use case is written for the new ones only:
+//!
+//! 1. [`Calls::begin`] claims the keys. A repeated call gets its stored response here.
+//! 2. [`Calls::validate`] gives each invalid call its error, and releases its key.
+//! 3. [`Calls::complete`] sends the work and the responses of the remaining calls in one statement.
+//! 4. The caller commits, and returns [`Calls::into_results`].
+//!
+//! A crash before the commit leaves none of the keys and none of the work. After the commit, a client that repeats its
+//! call gets the stored response in step 1.
 
 use std::{fmt, time::Duration};
 
@@ -87,7 +98,8 @@ impl<'a, C: AsRef<Claim>, R: StoredResponse> Calls<'a, C, R> {
         conn: &mut PgConnection,
         mut check: impl FnMut(&C) -> Result<T, R::Error>,
     ) -> Result<Vec<T>, Error> {
-        let (mut valid, mut invalid) = (Vec::new(), Vec::new());
+        let mut valid = Vec::new();
+        let mut invalid = Vec::new();
         for (index, call) in std::mem::take(&mut self.fresh) {
             match check(call) {
                 Ok(value) => {
@@ -123,7 +135,9 @@ impl<'a, C: AsRef<Claim>, R: StoredResponse> Calls<'a, C, R> {
         }
         let bodies = responses.iter().map(R::to_stored);
         let bodies: Vec<Vec<u8>> = bodies.collect::<Result<_, _>>()?;
-        let stored: Vec<(&Claim, &[u8])> = (self.fresh().zip(&bodies))
+        let stored: Vec<(&Claim, &[u8])> = self
+            .fresh()
+            .zip(&bodies)
             .map(|(call, body)| (call.as_ref(), body.as_slice()))
             .collect();
         let written = complete_with(conn, work, &stored).await?;

@@ -1,4 +1,14 @@
-//! Claiming keys and storing their responses, both in the transaction of the work.
+//! Claims idempotency keys and stores their responses, both in the transaction of the work.
+//!
+//! A client whose call timed out cannot know whether the work was done, so it repeats the call with the same key. The
+//! work must not be done twice:
+//!
+//! 1. [`begin`] inserts the key. A concurrent call with the same key waits for this transaction.
+//! 2. The service does the work.
+//! 3. [`complete`] stores the response with the key, and the service commits.
+//!
+//! A crash before the commit removes the key with the work, so the repeated call does the work. After the commit, the
+//! repeated call gets the stored response. No key is ever left claimed by a process that has crashed.
 
 use std::{collections::HashSet, time::Duration};
 
@@ -155,6 +165,17 @@ pub async fn complete_all(
     Ok(())
 }
 
+/// The LIMIT is only for the planner. It then expects one row instead of ten, and looks up each key by the
+/// index also in a plan that was made while the table was small.
+const COMPLETE: &str = "idempotency_completed AS (
+         UPDATE idempotency_keys AS k SET response = claim.response
+           FROM (SELECT * FROM unnest($1::text[], $2::text[], $3::text[], $4::bytea[], $5::bytea[])
+                  LIMIT cardinality($1)) AS claim (tenant, method, key, request_hash, response)
+          WHERE k.tenant = claim.tenant AND k.method = claim.method AND k.key = claim.key
+            AND k.request_hash = claim.request_hash AND k.response IS NULL
+         RETURNING 1
+     )";
+
 /// Adds the responses to `statement`, and sends it.
 pub(crate) async fn complete_with(
     conn: &mut PgConnection,
@@ -164,19 +185,8 @@ pub(crate) async fn complete_with(
     let claims: Vec<&Claim> = responses.iter().map(|(claim, _)| *claim).collect();
     let columns = Columns::of(&claims);
     let bodies: Vec<&[u8]> = responses.iter().map(|(_, response)| *response).collect();
-    // The LIMIT is only for the planner. It then expects one row instead of ten, and looks up each key by the
-    // index also in a plan that was made while the table was small.
     statement
-        .with(
-            "idempotency_completed AS (
-                 UPDATE idempotency_keys AS k SET response = claim.response
-                   FROM (SELECT * FROM unnest($1::text[], $2::text[], $3::text[], $4::bytea[], $5::bytea[])
-                          LIMIT cardinality($1)) AS claim (tenant, method, key, request_hash, response)
-                  WHERE k.tenant = claim.tenant AND k.method = claim.method AND k.key = claim.key
-                    AND k.request_hash = claim.request_hash AND k.response IS NULL
-                 RETURNING 1
-             )",
-        )
+        .with(COMPLETE)
         .bind(columns.tenant)
         .bind(columns.method)
         .bind(columns.key)
@@ -222,10 +232,13 @@ struct Columns<'a> {
 impl<'a> Columns<'a> {
     fn of(claims: &[&'a Claim]) -> Self {
         Self {
-            tenant: claims.iter().map(|it| it.tenant.as_str()).collect(),
-            method: claims.iter().map(|it| it.method.as_str()).collect(),
-            key: claims.iter().map(|it| it.key.as_str()).collect(),
-            request_hash: claims.iter().map(|it| it.fingerprint.as_bytes()).collect(),
+            tenant: claims.iter().map(|claim| claim.tenant.as_str()).collect(),
+            method: claims.iter().map(|claim| claim.method.as_str()).collect(),
+            key: claims.iter().map(|claim| claim.key.as_str()).collect(),
+            request_hash: claims
+                .iter()
+                .map(|claim| claim.fingerprint.as_bytes())
+                .collect(),
         }
     }
 }

@@ -1,7 +1,12 @@
-//! Duplicate calls in one process: one does the work, the others wait for its response without a database
-//! connection.
+//! Duplicate calls in one process: one does the work, the others wait for its response without a database connection.
 //!
-//! Not the crate `async_singleflight`: there, the waiting calls fail with the one that does the work.
+//! If a client sends one key a hundred times concurrently, each call would take a connection only to wait for the key's
+//! row, and other clients would get none. So calls with the same key wait for a lock in memory instead. The first one does
+//! the work and leaves its response for the others. If it fails, the next one tries.
+//!
+//! A crash loses only the waiting calls. Whether the work was done is recorded in the key's row.
+//!
+//! The crate `async_singleflight` does not fit, because there the waiting calls fail with the one that does the work.
 
 use std::{
     collections::HashMap,
@@ -48,7 +53,7 @@ struct Entry<T> {
 
 struct SharedCall<T> {
     fingerprint: RequestHash,
-    /// The call that holds the lock does the work. After a success this is the response.
+    /// The call that has the lock does the work. After a success this is the response.
     response: tokio::sync::Mutex<Option<T>>,
 }
 

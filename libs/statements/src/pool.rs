@@ -116,7 +116,8 @@ impl BatchPool {
         let turn = Arc::clone(&own.acquiring);
         let callers = Arc::strong_count(&turn) - 1;
         let max = own.pool.options().get_max_connections();
-        let (unopened, idle) = (max.saturating_sub(own.pool.size()), own.pool.num_idle());
+        let unopened = max.saturating_sub(own.pool.size());
+        let idle = own.pool.num_idle();
         own.follow(&self.shared);
         (callers <= idle + unopened as usize).then_some((own, turn))
     }
