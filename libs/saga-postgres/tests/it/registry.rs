@@ -1,9 +1,12 @@
 //! One engine runs several kinds of sagas, and several versions of one.
 
 use futures::future::join_all;
-use tercet_saga::{Failure, Saga, Step};
-use tercet_saga_postgres::{Action, Delivery, Engine, Error, FollowUp, Intervention, SagaRef};
+use tercet_saga::{Definition, Failure, Saga, Step, Timing};
+use tercet_saga_postgres::{
+    Action, Delivery, Engine, Error, FollowUp, Intervention, NewSaga, SagaRef,
+};
 use tokio_util::sync::CancellationToken;
+use tracing::Span;
 use uuid::Uuid;
 
 use crate::{
@@ -182,4 +185,98 @@ async fn kind_that_is_not_registered_cannot_start_and_is_left_to_other_engines()
     let delivery = engine.outcome(done.clone()).await.unwrap();
     assert_eq!(delivery, Delivery::OtherSteps);
     assert_eq!(other.outcome(done).await.unwrap(), Delivery::Applied);
+}
+
+/// One type with three kinds: the destination chooses the steps.
+struct Outing;
+
+impl Saga for Outing {
+    const NAME: &'static str = "overnight-trip";
+    type Data = Data;
+    type Command = Command;
+    type Local = Local;
+    type Reply = Reply;
+
+    fn steps() -> Vec<Step<Self>> {
+        vec![
+            Step::compensatable("book-hotel", |_| Command::BookHotel)
+                .undo(|_| Command::CancelHotel),
+            Step::pivot("buy-ticket", |_| Command::BuyTicket),
+        ]
+    }
+
+    fn kind_of(data: &Data) -> &'static str {
+        match data.to.as_str() {
+            "Pisa" => "day-trip",
+            "Malta" => "cruise",
+            _ => Self::NAME,
+        }
+    }
+
+    fn steps_of(kind: &str, _version: u32) -> Vec<Step<Self>> {
+        match kind {
+            "day-trip" => vec![Step::pivot("buy-ticket", |_| Command::BuyTicket)],
+            _ => Self::steps(),
+        }
+    }
+}
+
+/// It has no definition for a cruise.
+fn engine_for_outings(fixture: &Fixture) -> Engine {
+    let of_kind = |kind| Definition::<Outing>::of_kind(kind, 1, Timing::default()).unwrap();
+    Engine::builder(fixture.pool().clone(), options("a"))
+        .saga(of_kind("overnight-trip"), fixture.participants.clone())
+        .saga(of_kind("day-trip"), fixture.participants.clone())
+        .build()
+}
+
+fn outing(to: &str) -> NewSaga<Data> {
+    NewSaga {
+        saga: trip(),
+        data: Data { to: to.to_owned() },
+        span: Span::none(),
+    }
+}
+
+#[tokio::test]
+async fn sagas_of_two_kinds_start_together_and_run_their_own_steps() {
+    let mut fixture = Fixture::new().await;
+    let engine = engine_for_outings(&fixture);
+    engine.register().await.unwrap();
+    let outings = vec![outing("Pisa"), outing("Genoa")];
+    let day = outings[0].saga.saga_id;
+    let overnight = outings[1].saga.saga_id;
+    let mut tx = fixture.pool().begin().await.unwrap();
+    let follow_ups = engine.start_all::<Outing>(&mut tx, outings).await.unwrap();
+    tx.commit().await.unwrap();
+    for follow_up in follow_ups {
+        engine.follow_up(follow_up);
+    }
+    engine.drain().await;
+
+    for (saga_id, kind, first_command, status_after_it) in [
+        (day, "day-trip", Command::BuyTicket, "COMPLETED"),
+        (overnight, "overnight-trip", Command::BookHotel, "RUNNING"),
+    ] {
+        assert_eq!(fixture.text(saga_id, "kind").await.unwrap(), kind);
+        let sent = fixture.next_sent().await.command;
+        assert_eq!((sent.saga_id, sent.command), (saga_id, first_command));
+        let done = fixture.done(saga_id).await;
+        assert_eq!(engine.outcome(done).await.unwrap(), Delivery::Applied);
+        assert_eq!(fixture.status(saga_id).await, status_after_it);
+    }
+    assert_eq!(fixture.text(overnight, "step").await.unwrap(), "buy-ticket");
+}
+
+#[tokio::test]
+async fn unregistered_kind_of_a_registered_type_is_refused_by_name() {
+    let fixture = Fixture::new().await;
+    let engine = engine_for_outings(&fixture);
+    let mut conn = fixture.pool().acquire().await.unwrap();
+    let outings = vec![outing("Pisa"), outing("Malta")];
+    let refused = engine.start_all::<Outing>(&mut conn, outings).await;
+    assert!(matches!(
+        refused,
+        Err(Error::NotRegistered { kind: "cruise" })
+    ));
 }

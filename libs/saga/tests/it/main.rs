@@ -12,6 +12,7 @@ mod cancel;
 mod definition;
 mod endings;
 mod epochs;
+mod learning;
 mod long_waits;
 mod operator;
 mod random_runs;

@@ -3,9 +3,12 @@
 use std::{convert::Infallible, time::Duration};
 
 use tercet_saga::{
-    Definition, DefinitionError, Notice, Saga, Step, TIME_IS_UP, Timing, Verdict,
+    Definition, DefinitionError, Input, Jitter, Notice, Saga, Step, TIME_IS_UP, Timing, Verdict,
+    advance, start,
     testing::{Conversation, Dialogue},
 };
+use time::OffsetDateTime;
+use uuid::Uuid;
 
 const DAY: Duration = Duration::from_hours(24);
 const SECOND: Duration = Duration::from_secs(1);
@@ -112,4 +115,30 @@ fn ack_alone_is_no_reason_to_sleep() {
 fn pivot_cannot_wait() {
     let error = Definition::<Expense<2>>::build(Timing::default()).unwrap_err();
     assert_eq!(error, DefinitionError::CannotWait { step: "pay" });
+}
+
+#[test]
+fn copy_with_other_timing_keeps_the_wait_limit() {
+    let limit = DAY / 2;
+    let original = Definition::<Expense>::build(Timing::default()).unwrap();
+    let original = original.with_wait_limit(limit).unwrap();
+    let timing = Timing {
+        attempts_max: Timing::default().attempts_max + 1,
+        ..Timing::default()
+    };
+    let copy = original.with_timing(timing).unwrap();
+    assert_eq!(copy.id(), original.id());
+    assert_eq!(
+        copy.timing().attempts_max,
+        original.timing().attempts_max + 1
+    );
+
+    let now = OffsetDateTime::UNIX_EPOCH;
+    let started = start(&copy, Uuid::nil(), (), now).instance;
+    let notice = Input::Outcome {
+        command_id: started.command_id.clone().unwrap(),
+        reply: waiting(),
+    };
+    let sleeping = advance(&copy, &started, notice, now, Jitter::NONE).unwrap();
+    assert_eq!(sleeping.instance.next_action_at, Some(now + limit));
 }
