@@ -1,7 +1,7 @@
 //! Runs the items of concurrent callers together, usually in one transaction.
 //!
-//! A transaction costs round trips and a write to the disk, almost regardless of how many rows it changes. So under load,
-//! callers share one:
+//! A transaction costs round trips and a write to the disk, almost regardless of how many rows it changes. So under
+//! load, callers share one:
 //!
 //! 1. [`Batcher::submit`] queues the item, and starts the task that runs batches if there is none.
 //! 2. That task takes the waiting items, at most one for each key, and runs them. Items that arrive meanwhile form the

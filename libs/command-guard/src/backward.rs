@@ -1,11 +1,11 @@
 //! Admission of an undo.
 //!
 //! A saga that gives up a step sends its undo without knowing whether the command was executed. The command may even
-//! arrive after the undo. If it were executed then, nothing would undo it. So an undo always leaves the forward command's
-//! guard marked as undone. If there was no guard, that row is a *tombstone*, and it rejects the late command.
+//! arrive after the undo. If it were executed then, nothing would undo it. So an undo always leaves the forward
+//! command's guard marked as undone. If there was no guard, that row is a *tombstone*, and it rejects the late command.
 //!
-//! The mark, the undo's own guard and its effect are one transaction. After a crash before the commit, the saga sends the
-//! undo again.
+//! The mark, the undo's own guard and its effect are one transaction. After a crash before the commit, the saga sends
+//! the undo again.
 
 use sqlx::PgConnection;
 

@@ -5,8 +5,8 @@
 //!
 //! 1. Insert the guard, whose key is the saga, the step and the direction. Of concurrent inserts, one succeeds and the
 //!    others wait for its transaction.
-//! 2. If the row was inserted, the caller executes the command in the same transaction. A crash before the commit removes
-//!    the guard with the effect, so the next send is admitted.
+//! 2. If the row was inserted, the caller executes the command in the same transaction. A crash before the commit
+//!    removes the guard with the effect, so the next send is admitted.
 //! 3. If not, a second statement reads why: the command is open, decided or undone, or its epoch is stale.
 
 use sqlx::PgConnection;

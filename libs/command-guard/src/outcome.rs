@@ -1,8 +1,9 @@
 //! A command's outcome, stored in its guard.
 //!
-//! The event with an outcome may never reach its saga, which then sends the command again. Executing it again could give
-//! another result. So the transaction that decides a command also stores the outcome in its guard, and every repeat gets
-//! that copy. Only a guard without an outcome is updated, so of two workers that decide one command, the second fails.
+//! The event with an outcome may never reach its saga, which then sends the command again. Executing it again could
+//! give another result. So the transaction that decides a command also stores the outcome in its guard, and every
+//! repeat gets that copy. Only a guard without an outcome is updated, so of two workers that decide one command, the
+//! second fails.
 
 use std::collections::BTreeMap;
 
@@ -119,7 +120,7 @@ pub fn keep_outcomes_in(
 
 /// Outcomes that are a part of a statement.
 #[derive(Debug)]
-#[must_use = "check decided before the commit"]
+#[must_use = "check it before the commit"]
 pub struct Kept {
     commands: Vec<(Uuid, String, Direction)>,
     /// Of the commands that were open, from 1.

@@ -1,8 +1,8 @@
 //! Duplicate calls in one process: one does the work, the others wait for its response without a database connection.
 //!
 //! If a client sends one key a hundred times concurrently, each call would take a connection only to wait for the key's
-//! row, and other clients would get none. So calls with the same key wait for a lock in memory instead. The first one does
-//! the work and leaves its response for the others. If it fails, the next one tries.
+//! row, and other clients would get none. So calls with the same key wait for a lock in memory instead. The first one
+//! does the work and leaves its response for the others. If it fails, the next one tries.
 //!
 //! A crash loses only the waiting calls. Whether the work was done is recorded in the key's row.
 //!

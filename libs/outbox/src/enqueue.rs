@@ -1,11 +1,11 @@
 //! Stores events, with one statement in the caller's transaction.
 //!
-//! A service cannot change its database and publish to Kafka atomically. If it commits first, a crash loses the event. If
-//! it publishes first, the event may describe a change that is then rolled back. So the event is stored with the change,
-//! and a relay publishes it after the commit.
+//! A service cannot change its database and publish to Kafka atomically. If it commits first, a crash loses the event.
+//! If it publishes first, the event may describe a change that is then rolled back. So the event is stored with the
+//! change, and a relay publishes it after the commit.
 //!
-//! An event gets two rows. The one in `outbox_events` has its content. The small one in `outbox_pending` says that it is
-//! not published yet, and the relay deletes it once the broker has acknowledged the event.
+//! An event gets two rows. The one in `outbox_events` has its content. The small one in `outbox_pending` says that it
+//! is not published yet, and the relay deletes it once the broker has acknowledged the event.
 
 use serde_json::{Map, Value};
 use sqlx::{PgConnection, types::Json};

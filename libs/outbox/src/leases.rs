@@ -1,16 +1,16 @@
 //! Partition leases: which relay publishes which events.
 //!
-//! Each instance of a service runs a relay. If all of them read the whole outbox, each would publish every event. So the
-//! aggregates are divided into [`PARTITIONS`] partitions, and a relay publishes only those that it has leased. Several
-//! times within the length of a lease, it runs one transaction:
+//! Each instance of a service runs a relay. If all of them read the whole outbox, each would publish every event. So
+//! the aggregates are divided into [`PARTITIONS`] partitions, and a relay publishes only those that it has leased.
+//! Several times within the length of a lease, it runs one transaction:
 //!
 //! 1. It records that it is alive, and counts the relays to find its fair share.
 //! 2. It renews its leases.
 //! 3. It releases the partitions above its share, once none of their records is in flight.
 //! 4. It claims free partitions up to its share, each under a new epoch.
 //!
-//! The leases of a relay that has crashed expire, and the others claim them in step 4. A relay that was only suspended may
-//! still send an event after that. So leases only avoid duplicates. The order of publication is guaranteed by
+//! The leases of a relay that has crashed expire, and the others claim them in step 4. A relay that was only suspended
+//! may still send an event after that. So leases only avoid duplicates. The order of publication is guaranteed by
 //! `publish_order`.
 
 use std::{

@@ -1,12 +1,12 @@
 //! Decides which event may be sent next, without IO.
 //!
-//! Consumers need the events of an aggregate in the order of their versions. If versions 1 and 2 were in flight together
-//! and only 1 failed, its retry would arrive after 2. So each aggregate has a queue. Its first event is in flight, and the
-//! others wait for its delivery report. Queues do not wait for each other.
+//! Consumers need the events of an aggregate in the order of their versions. If versions 1 and 2 were in flight
+//! together and only 1 failed, its retry would arrive after 2. So each aggregate has a queue. Its first event is in
+//! flight, and the others wait for its delivery report. Queues do not wait for each other.
 //!
-//! The queues are only in memory. After a failed send or a crash, the events are read from the table again, where each row
-//! shows whether a lower version is still pending. A consumer may then get an event twice, but it never gets version 2
-//! for the first time before version 1.
+//! The queues are only in memory. After a failed send or a crash, the events are read from the table again, where each
+//! row shows whether a lower version is still pending. A consumer may then get an event twice, but it never gets
+//! version 2 for the first time before version 1.
 
 use std::{
     cmp::Ordering,

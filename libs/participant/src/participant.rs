@@ -4,8 +4,8 @@
 //! A saga sends a command again whenever it has no outcome, and it may send the undo while the command is still on its
 //! way. So one transaction does all of this:
 //!
-//! 1. The guard admits the command. A repeat gets the stored outcome, if there is one yet, and is not executed. A command
-//!    whose undo came first is rejected.
+//! 1. The guard admits the command. A repeat gets the stored outcome, if there is one yet, and is not executed. A
+//!    command whose undo came first is rejected.
 //! 2. The service's handler makes its changes.
 //! 3. The outcome is stored in the outbox, for Kafka, and in the guard, for repeats.
 //!

@@ -6,8 +6,8 @@
 //! 1. Take a command from the queue. It was committed with its saga's timer, so after a crash at any point below, that
 //!    timer sends it again. The participant's guard recognises the repeat by its saga and step.
 //! 2. Call the participant, with a time limit and outside any transaction.
-//! 3. Pass the answer on. An ack with an outcome is delivered like an outcome from Kafka. An error is saved, and the saga
-//!    sets its next wait. The plain ack of a first send is not saved, which spares most steps a commit.
+//! 3. Pass the answer on. An ack with an outcome is delivered like an outcome from Kafka. An error is saved, and the
+//!    saga sets its next wait. The plain ack of a first send is not saved, which spares most steps a commit.
 
 use std::{
     sync::{Arc, Mutex, MutexGuard, PoisonError},

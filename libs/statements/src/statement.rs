@@ -1,11 +1,11 @@
 //! One statement that is made of several parts.
 //!
-//! Placing an order writes to the tables of the service, the saga engine, the outbox and the idempotency keys. A statement
-//! for each would cost a round trip each, while the transaction keeps its locks. So each library adds its write as a common
-//! table expression (CTE), and the caller sends them together.
+//! Placing an order writes to the tables of the service, the saga engine, the outbox and the idempotency keys. A
+//! statement for each would cost a round trip each, while the transaction keeps its locks. So each library adds its
+//! write as a common table expression (CTE), and the caller sends them together.
 //!
-//! A library does not know the other parts. It numbers its placeholders from `$1`, and they are renumbered here. It reads
-//! its own result by the [`Column`] that it got when it added the part.
+//! A library does not know the other parts. It numbers its placeholders from `$1`, and they are renumbered here. It
+//! reads its own result by the [`Column`] that it got when it added the part.
 
 use std::{fmt::Write as _, marker::PhantomData, mem};
 

@@ -1,13 +1,14 @@
 //! The task of one partition: processes its messages until each is done or moved to the dead letters.
 //!
-//! A committed offset says that all earlier messages are done. So the offset passes a message only after its handler has
-//! returned, or after it was stored as a dead letter. After a crash, the next owner gets the unfinished messages again.
+//! A committed offset says that all earlier messages are done. So the offset passes a message only after its handler
+//! has returned, or after it was stored as a dead letter. After a crash, the next owner gets the unfinished messages
+//! again.
 //!
 //! A message that crashes the process would then crash every next owner too. To find it, the task works in these steps:
 //!
 //! 1. It claims the partition in the database, and learns whether the last owner released it.
-//! 2. If not, it processes the next `batch_max` messages one by one, and stores each attempt before it starts. A message
-//!    that has crashed the process `attempts_max` times is moved to the dead letters.
+//! 2. If not, it processes the next `batch_max` messages one by one, and stores each attempt before it starts. A
+//!    message that has crashed the process `attempts_max` times is moved to the dead letters.
 //! 3. It processes the other messages concurrently, without that write. Those with the same ordering key stay in order.
 //! 4. When it stops, it releases the partition.
 

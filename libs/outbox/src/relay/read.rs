@@ -1,13 +1,13 @@
-//! Reads pending events from the table and sends them. Every committed event can be found this way, also one whose process
-//! crashed directly after the commit.
+//! Reads pending events from the table and sends them. Every committed event can be found this way, also one whose
+//! process crashed directly after the commit.
 //!
 //! 1. Read the pending rows of the leased partitions, as many as there is room for. Rows that this relay has queued or
 //!    published already are left out.
 //! 2. Add each row to its aggregate's queue, and send it if no other event precedes it.
 //! 3. Mark the rows that are blocked by an earlier event, so that later reads do not return them again and again.
 //!
-//! A read removes no row. That happens only after the broker's acknowledgement, so after a crash the next relay reads the
-//! same events.
+//! A read removes no row. That happens only after the broker's acknowledgement, so after a crash the next relay reads
+//! the same events.
 
 use tokio::time::Instant;
 

@@ -1,8 +1,8 @@
 //! Inserts and updates sagas with their timelines: any number of them with one statement.
 //!
 //! A round trip for each saga would keep the rows of a batch locked for long. So each column is bound as an array, and
-//! `unnest` turns the arrays into rows again. The timelines' new lines are a part of the same statement, so no crash can
-//! separate a saga's state from the lines that explain it.
+//! `unnest` turns the arrays into rows again. The timelines' new lines are a part of the same statement, so no crash
+//! can separate a saga's state from the lines that explain it.
 
 use serde_json::Value;
 use sqlx::{PgConnection, postgres::PgDatabaseError, types::Json};

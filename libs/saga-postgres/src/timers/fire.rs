@@ -7,8 +7,8 @@
 //! 2. Run the page in one transaction, which moves each timer forward. After a crash before the commit, the timers are
 //!    still due. After a later one, they fire again at their new time.
 //!
-//! An *orphaned* saga is one whose timer is missing or long overdue. A slower scan finds these, and resumes them under a
-//! higher epoch. A participant that has seen that epoch rejects the commands of an engine that was only suspended.
+//! An *orphaned* saga is one whose timer is missing or long overdue. A slower scan finds these, and resumes them under
+//! a higher epoch. A participant that has seen that epoch rejects the commands of an engine that was only suspended.
 
 use std::time::Duration;
 

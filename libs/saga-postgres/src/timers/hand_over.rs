@@ -23,8 +23,8 @@ use crate::{
 impl Timers {
     /// Step 1, for a reply to this command.
     pub(crate) async fn hand_over(&self, saga_id: Uuid, command_id: String) -> Result<(), Error> {
-        let ask = self.ask_now(saga_id, &command_id, Asking::UntilAnswered);
-        ask.await?;
+        self.ask_now(saga_id, &command_id, Asking::UntilAnswered)
+            .await?;
         self.handed_over.push(saga_id, command_id);
         Ok(())
     }

@@ -1,6 +1,6 @@
 //! Saves the answers that carry no outcome: acks and failed sends. Those that arrive together share one transaction.
 //!
-//! An answer tells the saga when to send again, and whether to count a failed attempt. It needs no inbox row, because
+//! An answer decides when the command is sent again, and whether an attempt has failed. It needs no inbox row, because
 //! each send has one answer, and nothing redelivers it. If a crash loses it, the saga's timer sends the command again.
 
 use std::{collections::HashMap, sync::Arc};

@@ -5,8 +5,8 @@
 //!
 //! 1. Insert each event's id into the inbox, and lock its saga. An id that is there already is a duplicate.
 //! 2. Advance the sagas and save them.
-//! 3. Commit. A crash before that also removes the inbox rows, so the outcomes are applied when they arrive again. After
-//!    a later crash, they arrive again as duplicates.
+//! 3. Commit. A crash before that also removes the inbox rows, so the outcomes are applied when they arrive again.
+//!    After a later crash, they arrive again as duplicates.
 //! 4. Queue the next commands. After a crash, the sagas' timers send them.
 //!
 //! If the transaction fails, each outcome is delivered again alone, so one that cannot be applied fails no other.

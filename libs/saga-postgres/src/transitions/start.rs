@@ -4,7 +4,8 @@
 //! completes. So a saga starts in the caller's transaction:
 //!
 //! 1. [`Started::new`] computes the first transition of each saga, in memory.
-//! 2. [`Started::insert_in`] adds the rows to the caller's statement. Each row names its first command, and has a timer.
+//! 2. [`Started::insert_in`] adds the rows to the caller's statement. Each row names its first command, and has a
+//!    timer.
 //! 3. [`Started::finish`] runs the local steps that come before that command.
 //! 4. The caller commits. A crash before that leaves neither the order nor the saga.
 //! 5. The caller passes the follow-ups to the engine, which queues the commands. After a crash, the timers send them.

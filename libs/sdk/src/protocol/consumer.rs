@@ -4,8 +4,8 @@
 //!
 //! 1. Skip it unless it replies to a command.
 //! 2. Give it to the engine, which saves an inbox row and the saga's transition in one transaction.
-//! 3. Return, so that the offset can be committed. After a crash before that, the record arrives again, and the inbox row
-//!    makes it a duplicate.
+//! 3. Return, so that the offset can be committed. After a crash before that, the record arrives again, and the inbox
+//!    row makes it a duplicate.
 //!
 //! An error is *transient* if a retry can help, as when the database is unavailable. It is *poison* if the record can
 //! never be applied. Such a record is moved to the dead letters, so that it does not block its partition.
