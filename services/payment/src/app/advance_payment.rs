@@ -28,7 +28,7 @@ use super::{
 };
 use crate::{
     domain::{ChargeOutcome, NextStep, Origin, Payment, Refund, Status},
-    gateway::Gateway,
+    gateway::CardProcessor,
     store::{
         StoreError, gateway_attempts,
         payments::{self, Record},
