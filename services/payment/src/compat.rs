@@ -46,12 +46,25 @@ pub(crate) mod root {
 }
 
 pub(crate) mod domain {
+    pub use tercet_payment_model::Operation;
+
     pub use crate::domain::{
         ChargeOutcome as ChargeAnswer, EventKind as Fact, NextStep as NextTry,
-        PaymentDecision as Decision, ProcessorCall as Call, RefundRejected as NoRefund,
-        ReplyTo as Answers,
+        PaymentDecision as Decision, RefundRejected as NoRefund, ReplyTo as Answers,
     };
     use crate::domain::{InvalidTransition, ListedRefund, OperatorAction, RefundState};
+
+    /// A call to the card processor: the operation and its result.
+    #[derive(Debug, Clone, PartialEq, Eq)]
+    pub struct Call {
+        pub operation: Operation,
+        /// `UPPER_SNAKE`.
+        pub result: &'static str,
+        /// The processor's own text, where it says more.
+        pub detail: Option<String>,
+        /// By which the processor's support finds the call. `None` without an answer.
+        pub request_id: Option<String>,
+    }
 
     /// Renamed to [`OperatorAction`].
     #[deprecated(since = "0.1.1", note = "renamed to `OperatorAction`")]

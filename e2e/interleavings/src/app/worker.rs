@@ -7,7 +7,7 @@ use futures::FutureExt as _;
 
 use super::{Payments, attempt::Attempt, replay::Replay};
 use crate::{
-    domain::{AttemptResult, ChargeOutcome, HoldStage, Operation, Origin, Refund, Status},
+    domain::{ApiOperation, AttemptResult, ChargeOutcome, HoldStage, Origin, Refund, Status},
     network::Message,
     processor::{Request, Response},
     store::payments::Record,
@@ -50,7 +50,7 @@ pub(crate) fn steps(steps: &mut Steps<'_>) {
                         .calls
                         .0
                         .iter()
-                        .any(|it| it.operation != Operation::CreateIntent);
+                        .any(|it| it.operation != ApiOperation::CreateIntent);
                     world.save_result(&worker.claim, &result, attempt.intent_id)
                 });
             }

@@ -1,9 +1,6 @@
 //! A hold: the amount is reserved on the card first, and captured by a second command. Until then its payment is
 //! CHARGING, and the ledger has no entry.
 
-/// The operation of a capture in the log of calls. [`Operation`](crate::Operation) is released, and cannot have it.
-pub const CAPTURE: &str = "CAPTURE";
-
 /// How far a hold has come. It only goes forward, and stays when its payment is closed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 #[non_exhaustive]

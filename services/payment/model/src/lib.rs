@@ -15,9 +15,11 @@ mod status;
 mod stripe;
 mod trials;
 
-pub use hold::{CAPTURE, HoldStage};
+#[doc(hidden)]
+pub use compat::{CAPTURE, Operation};
+pub use hold::HoldStage;
 pub use model::MODEL;
-pub use names::{CallFailure, DisputeState, LedgerAccount, Operation, PartialRefundState};
+pub use names::{ApiOperation, CallFailure, DisputeState, LedgerAccount, PartialRefundState};
 pub use permission::{GATEWAY_CHECK, Permission};
 pub use status::{InvalidTransition, Status, UnknownStatus};
 pub use stripe::{

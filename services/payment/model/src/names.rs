@@ -56,9 +56,13 @@ impl DisputeState {
 
 /// The operations of the processor's API.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Operation {
+#[non_exhaustive]
+pub enum ApiOperation {
     CreateIntent,
+    /// Charges the card, or holds the amount on it.
     Confirm,
+    /// Takes the amount that a confirm has held.
+    Capture,
     Cancel,
     RetrieveIntent,
     FindIntents,
@@ -67,10 +71,11 @@ pub enum Operation {
     ListDisputes,
 }
 
-impl Operation {
-    pub const ALL: [Self; 8] = [
+impl ApiOperation {
+    const ALL: [Self; 9] = [
         Self::CreateIntent,
         Self::Confirm,
+        Self::Capture,
         Self::Cancel,
         Self::RetrieveIntent,
         Self::FindIntents,
@@ -83,6 +88,7 @@ impl Operation {
         match self {
             Self::CreateIntent => "CREATE_INTENT",
             Self::Confirm => "CONFIRM",
+            Self::Capture => "CAPTURE",
             Self::Cancel => "CANCEL",
             Self::RetrieveIntent => "RETRIEVE_INTENT",
             Self::FindIntents => "FIND_INTENTS",
@@ -92,8 +98,8 @@ impl Operation {
         }
     }
 
-    pub fn parse(text: &str) -> Option<Self> {
-        Self::ALL.into_iter().find(|it| it.as_str() == text)
+    pub(crate) fn parse(text: &str) -> Option<Self> {
+        Self::ALL.into_iter().find(|known| known.as_str() == text)
     }
 }
 

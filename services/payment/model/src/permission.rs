@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use crate::Operation;
+use crate::ApiOperation;
 
 /// The name of payment-service's readiness check of the card processor and its key.
 pub const GATEWAY_CHECK: &str = "gateway";
@@ -25,15 +25,16 @@ impl Permission {
     ];
 
     /// The one that allows `operation`.
-    pub const fn of(operation: Operation) -> Self {
+    pub const fn for_operation(operation: ApiOperation) -> Self {
         match operation {
-            Operation::CreateIntent
-            | Operation::Confirm
-            | Operation::Cancel
-            | Operation::RetrieveIntent
-            | Operation::FindIntents => Self::WriteIntents,
-            Operation::Refund | Operation::ListRefunds => Self::WriteRefunds,
-            Operation::ListDisputes => Self::ReadDisputes,
+            ApiOperation::CreateIntent
+            | ApiOperation::Confirm
+            | ApiOperation::Capture
+            | ApiOperation::Cancel
+            | ApiOperation::RetrieveIntent
+            | ApiOperation::FindIntents => Self::WriteIntents,
+            ApiOperation::Refund | ApiOperation::ListRefunds => Self::WriteRefunds,
+            ApiOperation::ListDisputes => Self::ReadDisputes,
         }
     }
 

@@ -3,7 +3,7 @@
 use tercet_model::{Stored, When, row};
 use uuid::Uuid;
 
-use crate::{CallFailure, Operation, PartialRefundState, Status};
+use crate::{ApiOperation, CallFailure, PartialRefundState, Status};
 
 row! {
     /// A payment; read by its id.
@@ -140,12 +140,9 @@ impl Stored for GatewayCall {
 }
 
 impl GatewayCall {
-    /// `None` if this version does not know the stored name. The capture of a hold counts as a confirm.
-    pub fn operation(&self) -> Option<Operation> {
-        match self.operation.as_str() {
-            crate::CAPTURE => Some(Operation::Confirm),
-            name => Operation::parse(name),
-        }
+    /// `None` if this version does not know the stored name.
+    pub fn api_operation(&self) -> Option<ApiOperation> {
+        ApiOperation::parse(&self.operation)
     }
 
     /// Its result, if that is a failure.

@@ -155,7 +155,6 @@ impl App {
             }
             save_amounts(tx, &payment, &found.decisions).await?;
             let calls = calls.iter().map(|call| LoggedCall {
-                is_capturing: false,
                 payment_id: payment.id,
                 attempt: 1,
                 call,

@@ -146,7 +146,6 @@ fn calls(job: &Job<FinishedAttempt>) -> impl Iterator<Item = LoggedCall<'_>> {
         payment_id: claim.payment.id,
         attempt: claim.attempts,
         call,
-        is_capturing: claim.capture().is_some(),
     })
 }
 

@@ -1,15 +1,15 @@
 //! A call to the card processor, as it is recorded.
 
-use crate::domain::Operation;
+use crate::domain::ApiOperation;
 
 /// The operation and its result.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct ProcessorCall {
-    pub operation: Operation,
+pub(crate) struct ProcessorCall {
+    pub(crate) operation: ApiOperation,
     /// `UPPER_SNAKE`.
-    pub result: &'static str,
+    pub(crate) result: &'static str,
     /// The processor's own text, where it says more.
-    pub detail: Option<String>,
+    pub(crate) detail: Option<String>,
     /// By which the processor's support finds the call. `None` without an answer.
-    pub request_id: Option<String>,
+    pub(crate) request_id: Option<String>,
 }

@@ -17,7 +17,7 @@ mod returns;
 mod text;
 mod verdict;
 
-pub use call::ProcessorCall;
+pub(crate) use call::ProcessorCall;
 pub use check::{Differences, Listed, Recorded, RepaymentRejected};
 pub use command::CommandRef;
 pub use dispute::{Dispute, DisputeDetails};
@@ -30,8 +30,8 @@ pub use payment::{ChargeOutcome, Payment, PaymentDecision, RefundRejected, Undo}
 pub use processor_event::ProcessorEvent;
 pub use refund::{ListedRefund, NextStep, Origin, Refund, RefundList, RefundState};
 pub use tercet_money::{Currency, UnknownCurrency};
-pub(crate) use tercet_payment_model::HoldStage;
-pub use tercet_payment_model::{DisputeState, InvalidTransition, Operation, Status, UnknownStatus};
+pub(crate) use tercet_payment_model::{ApiOperation, HoldStage};
+pub use tercet_payment_model::{DisputeState, InvalidTransition, Status, UnknownStatus};
 pub use tercet_typed_id::InvalidId;
 pub use text::{InvalidText, PaymentMethod, Reason, Remark};
 pub(crate) use verdict::{AttemptResult, REFUND_PENDING, RefundChange, Snapshot, Work, decide};

@@ -5,7 +5,7 @@ use tercet_statements::Statement;
 use time::OffsetDateTime;
 
 use crate::{
-    domain::{Operation, PaymentId, ProcessorCall},
+    domain::{ApiOperation, PaymentId, ProcessorCall},
     store::{StoreError, column},
 };
 
@@ -15,8 +15,6 @@ pub struct LoggedCall<'a> {
     pub payment_id: PaymentId,
     pub attempt: i32,
     pub call: &'a ProcessorCall,
-    /// The attempt captures a hold. Its `Operation::Confirm` is that capture.
-    pub is_capturing: bool,
 }
 
 /// Inserts `calls`, in the transaction of their results.
@@ -32,10 +30,7 @@ pub fn record(statement: &mut Statement, calls: &[LoggedCall<'_>]) {
     );
     part.bind(column(calls, |logged| logged.payment_id.uuid()))
         .bind(column(calls, |logged| logged.attempt.max(1)))
-        .bind(column(calls, |logged| match logged.call.operation {
-            Operation::Confirm if logged.is_capturing => tercet_payment_model::CAPTURE,
-            operation => operation.as_str(),
-        }))
+        .bind(column(calls, |logged| logged.call.operation.as_str()))
         .bind(column(calls, |logged| logged.call.result))
         .bind(column(calls, |logged| logged.call.detail.as_deref()))
         .bind(column(calls, |logged| logged.call.request_id.as_deref()));
@@ -56,7 +51,7 @@ pub async fn all_ended_at_create(
            FROM gateway_attempts WHERE payment_id = $1",
     );
     let ended = ended.bind(id.uuid()).bind(attempt);
-    let ended = ended.bind(Operation::CreateIntent.as_str());
+    let ended = ended.bind(ApiOperation::CreateIntent.as_str());
     Ok(ended.fetch_one(conn).await?)
 }
 

@@ -24,7 +24,7 @@ use time::Duration;
 
 use super::{Attempt, AttemptResult, STORED_ERROR, UNAVAILABLE, unavailable, undecided};
 use crate::{
-    domain::{ChargeOutcome, Operation, Reason},
+    domain::{ApiOperation, ChargeOutcome, Reason},
     gateway::{CardKind, CardProcessor, Failure, Intent, IntentId, IntentRequest, IntentState},
     store::payments::Record,
 };
@@ -91,7 +91,7 @@ impl<G: CardProcessor> Attempt<G> {
         for key_number in 0..KEYS_MAX {
             let confirm = gateway.confirm_intent(intent, record.payment.id, key_number, card);
             let confirm = around("gateway.confirm", confirm);
-            match self.log_intent(Operation::Confirm, confirm).await {
+            match self.log_intent(ApiOperation::Confirm, confirm).await {
                 Err(failure) if failure.is_stored_error() => {}
                 Err(Failure::Refused { reason, .. }) => {
                     return self.state_after_refusal(intent, reason).await;
@@ -137,7 +137,7 @@ impl<G: CardProcessor> Attempt<G> {
     async fn cancel(&mut self, intent: &IntentId) -> Step<IntentState> {
         let gateway = Arc::clone(&self.gateway);
         let cancel = around("gateway.cancel", gateway.cancel_intent(intent));
-        let answer = self.log_intent(Operation::Cancel, cancel).await;
+        let answer = self.log_intent(ApiOperation::Cancel, cancel).await;
         self.state_after(intent, answer).await
     }
 
@@ -159,14 +159,16 @@ impl<G: CardProcessor> Attempt<G> {
     async fn retrieve(&mut self, intent: &IntentId) -> Step<IntentState> {
         let gateway = Arc::clone(&self.gateway);
         let retrieve = around("gateway.retrieve", gateway.retrieve_intent(intent));
-        let found = self.log_intent(Operation::RetrieveIntent, retrieve).await;
+        let found = self
+            .log_intent(ApiOperation::RetrieveIntent, retrieve)
+            .await;
         Ok(found.map_err(|failure| unavailable(&failure))?.state)
     }
 
     /// Logs a call whose answer may show the capture.
     fn log_intent(
         &mut self,
-        operation: Operation,
+        operation: ApiOperation,
         call: impl Future<Output = Result<Intent, Failure>>,
     ) -> impl Future<Output = Result<Intent, Failure>> {
         let logged = self.calls.log_charge(operation, call, describe);
@@ -202,7 +204,7 @@ impl<G: CardProcessor> Attempt<G> {
                 reference: record.reference.as_deref(),
             };
             let create = around("gateway.create", self.gateway.create_intent(&request));
-            let created = self.calls.log(Operation::CreateIntent, create, describe);
+            let created = self.calls.log(ApiOperation::CreateIntent, create, describe);
             match created.await {
                 Ok(intent) => return Ok(self.set_intent(intent.id)),
                 // The failed create may have left an intent. No worker has its ID, so none confirms it.
@@ -231,7 +233,10 @@ impl<G: CardProcessor> Attempt<G> {
             let find = self.gateway.find_intents(id, at + from..at + until);
             let find = around("gateway.find", find);
             let describe = |found: &Vec<_>| if found.is_empty() { "NONE" } else { "FOUND" };
-            let found = self.calls.log(Operation::FindIntents, find, describe).await;
+            let found = self
+                .calls
+                .log(ApiOperation::FindIntents, find, describe)
+                .await;
             intents.extend(found.map_err(|failure| unavailable(&failure))?);
             // An intent that has not succeeded may be left from a create that failed, so the search continues.
             if (intents.iter()).any(|intent: &Intent| intent.state == IntentState::Succeeded) {

@@ -10,7 +10,7 @@ use super::{
     unavailable, undecided,
 };
 use crate::{
-    domain::{ChargeOutcome, HOLD_CANCELED, Hold, HoldStage, Operation, PaymentId, Reason},
+    domain::{ApiOperation, ChargeOutcome, HOLD_CANCELED, Hold, HoldStage, PaymentId, Reason},
     gateway::{CardProcessor, Failure, HoldCall, HoldState, IntentId},
     store::payments::Record,
 };
@@ -113,8 +113,9 @@ impl<G: CardProcessor> Attempt<G> {
             }
         };
         let operation = match call {
-            HoldCall::Retrieve => Operation::RetrieveIntent,
-            _ => Operation::Confirm,
+            HoldCall::Confirm { .. } => ApiOperation::Confirm,
+            HoldCall::Capture { .. } => ApiOperation::Capture,
+            HoldCall::Retrieve => ApiOperation::RetrieveIntent,
         };
         let answer;
         (answer, self.charge_id) = self.calls.log_charge(operation, sent, describe).await;

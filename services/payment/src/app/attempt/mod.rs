@@ -22,7 +22,7 @@ use tercet_payment_model::CallFailure;
 pub(super) use self::refund::{pending, refunded};
 pub(super) use crate::domain::AttemptResult;
 use crate::{
-    domain::{Operation, ProcessorCall, Reason},
+    domain::{ApiOperation, ProcessorCall, Reason},
     gateway::{Failure, UnknownCause, with_notes},
 };
 
@@ -61,7 +61,7 @@ impl Calls {
     /// Awaits `call`, and adds it. `describe` names an answer that is no failure.
     fn log<T>(
         &mut self,
-        operation: Operation,
+        operation: ApiOperation,
         call: impl Future<Output = Result<T, Failure>>,
         describe: impl FnOnce(&T) -> &'static str,
     ) -> impl Future<Output = Result<T, Failure>> {
@@ -72,7 +72,7 @@ impl Calls {
     /// The same, with the ID of the charge if the answer is an intent that has succeeded.
     fn log_charge<T>(
         &mut self,
-        operation: Operation,
+        operation: ApiOperation,
         call: impl Future<Output = Result<T, Failure>>,
         describe: impl FnOnce(&T) -> &'static str,
     ) -> impl Future<Output = (Result<T, Failure>, Option<String>)> {
@@ -88,7 +88,7 @@ impl Calls {
 
     fn push(
         &mut self,
-        operation: Operation,
+        operation: ApiOperation,
         answer: Result<(&'static str, Option<String>), &Failure>,
         request_id: Option<String>,
     ) {

@@ -18,7 +18,7 @@ use tercet_crash_point::around;
 use super::{Attempt, AttemptResult, STORED_ERROR, unavailable, undecided};
 use crate::{
     domain::{
-        DisputeDetails, NextStep, Operation, Origin, Payment, REFUND_PENDING, Reason, Refund,
+        ApiOperation, DisputeDetails, NextStep, Origin, Payment, REFUND_PENDING, Reason, Refund,
         RefundList, RefundState,
     },
     gateway::{CardProcessor, CreatedRefund, Failure, IntentId, NewRefund},
@@ -116,7 +116,7 @@ impl<G: CardProcessor> Attempt<G> {
         };
         let create = around("gateway.refund", self.gateway.create_refund(&request));
         let describe = |created: &_| state_of(created).as_str();
-        let answer = self.calls.log(Operation::Refund, create, describe).await;
+        let answer = self.calls.log(ApiOperation::Refund, create, describe).await;
         let id = answer.as_ref().ok().map(|created| created.id.clone());
         match answer.map(|created| state_of(&created)) {
             Ok(RefundState::Succeeded) => AttemptResult::Refunded(refund, id),
@@ -160,13 +160,17 @@ impl<G: CardProcessor> Attempt<G> {
     ) -> Result<(RefundList, Vec<DisputeDetails>), Failure> {
         let refunds = self.list_refunds(intent).await?;
         let list = around("gateway.list_disputes", self.gateway.list_disputes(intent));
-        let disputes = self.calls.log(Operation::ListDisputes, list, |_| "LISTED");
+        let disputes = self
+            .calls
+            .log(ApiOperation::ListDisputes, list, |_| "LISTED");
         Ok((refunds, disputes.await?))
     }
 
     async fn list_refunds(&mut self, intent: &IntentId) -> Result<RefundList, Failure> {
         let list = around("gateway.list_refunds", self.gateway.list_refunds(intent));
-        let listed = self.calls.log(Operation::ListRefunds, list, |_| "LISTED");
+        let listed = self
+            .calls
+            .log(ApiOperation::ListRefunds, list, |_| "LISTED");
         listed.await
     }
 }

@@ -7,7 +7,7 @@ use tercet_client::{
     view::{money, span},
 };
 use tercet_payment_model::{
-    CallFailure, GATEWAY_CHECK, Operation, PartialRefundState, Permission, Status,
+    ApiOperation, CallFailure, GATEWAY_CHECK, PartialRefundState, Permission, Status,
 };
 
 use super::{Cause, Facts, Finding, Live, order_name};
@@ -24,17 +24,18 @@ const SLOW: Duration = Duration::from_secs(5);
 
 const PACED: &str = "it waits for its turn under the card processor's rate limit";
 
-const CHARGE: [Operation; 5] = [
-    Operation::CreateIntent,
-    Operation::Confirm,
-    Operation::Cancel,
-    Operation::RetrieveIntent,
-    Operation::FindIntents,
+const CHARGE: [ApiOperation; 6] = [
+    ApiOperation::CreateIntent,
+    ApiOperation::Confirm,
+    ApiOperation::Capture,
+    ApiOperation::Cancel,
+    ApiOperation::RetrieveIntent,
+    ApiOperation::FindIntents,
 ];
-const REFUND: [Operation; 3] = [
-    Operation::Refund,
-    Operation::ListRefunds,
-    Operation::ListDisputes,
+const REFUND: [ApiOperation; 3] = [
+    ApiOperation::Refund,
+    ApiOperation::ListRefunds,
+    ApiOperation::ListDisputes,
 ];
 
 /// A charge or a refund that is open, and that the latest call did not settle.
@@ -60,7 +61,7 @@ pub(super) fn open(facts: &Facts) -> Option<Finding> {
         return None;
     }
     let payment = facts.payment()?;
-    let operations: &[Operation] = match payment.state() {
+    let operations: &[ApiOperation] = match payment.state() {
         Some(Status::Charging | Status::OutcomeUnknown) => &CHARGE,
         Some(Status::Refunding) => &REFUND,
         _ if refund.is_some() => &REFUND,
@@ -132,11 +133,13 @@ fn explain(mut finding: Finding, payment: &Payment, failed: Option<&GatewayCall>
     finding.advise(key_advice.unwrap_or_else(|| advice(cause).to_owned()))
 }
 
-fn latest_failure<'a>(facts: &'a Facts, operations: &[Operation]) -> Option<&'a GatewayCall> {
+fn latest_failure<'a>(facts: &'a Facts, operations: &[ApiOperation]) -> Option<&'a GatewayCall> {
     let rows = facts.rows(Service::Payment)?;
     let calls = rows.calls.iter().rev();
-    let mut calls =
-        calls.filter(|call| call.operation().is_some_and(|it| operations.contains(&it)));
+    let mut calls = calls.filter(|call| {
+        call.api_operation()
+            .is_some_and(|operation| operations.contains(&operation))
+    });
     let failed = calls.find(|call| call.failure().is_some())?;
     let mut refunds = rows.refunds.iter();
     let is_of_earlier_refund = failed.failure() == Some(CallFailure::Refused)
@@ -155,7 +158,7 @@ fn key_advice(call: &GatewayCall) -> Option<String> {
         403 => format!(
             "in the card processor's Dashboard, grant the key of PAYMENT_GATEWAY_KEY \"{}\", \
              and any permission that the answer names; then it continues",
-            Permission::of(call.operation()?)
+            Permission::for_operation(call.api_operation()?)
         ),
         404 => {
             "check PAYMENT_GATEWAY_URL, and that PAYMENT_GATEWAY_KEY is of the account and mode \
@@ -264,7 +267,7 @@ fn cause_of(call: &GatewayCall) -> (Cause, String) {
         Some(CallFailure::Unknown) if http_status(call) == Some(404) => {
             (Cause::GatewayError, "did not find the object of the last")
         }
-        Some(CallFailure::Refused) if call.operation() == Some(Operation::Refund) => {
+        Some(CallFailure::Refused) if call.api_operation() == Some(ApiOperation::Refund) => {
             (Cause::RefundRefused, "refuses the")
         }
         Some(CallFailure::Refused) => (Cause::GatewayError, "refuses the"),
