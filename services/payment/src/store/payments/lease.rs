@@ -20,7 +20,7 @@ use uuid::Uuid;
 use super::row::{Record, columns, record};
 use crate::{
     domain::{PaymentId, Status},
-    store::StoreError,
+    store::{StoreError, column},
 };
 
 /// The process that works on a payment, and for how long no other may.
@@ -111,7 +111,6 @@ pub(crate) async fn release_first_claims(
     claims: &[Record],
     lease: &Lease,
 ) -> Result<(), StoreError> {
-    let payments = || claims.iter().map(|claim| &claim.payment);
     let sql = "WITH claimed AS MATERIALIZED (
              SELECT payment_id AS id FROM payments
                JOIN unnest($1::uuid[], $2::text[], $3::bigint[]) AS claim (payment_id, status, version)
@@ -122,21 +121,9 @@ pub(crate) async fn release_first_claims(
          UPDATE payments SET attempts = 0, lease_owner = NULL, lease_until = '-infinity'
            FROM claimed WHERE payment_id = claimed.id";
     sqlx::query(sql)
-        .bind(
-            payments()
-                .map(|payment| payment.id.uuid())
-                .collect::<Vec<_>>(),
-        )
-        .bind(
-            payments()
-                .map(|payment| payment.status.as_str())
-                .collect::<Vec<_>>(),
-        )
-        .bind(
-            payments()
-                .map(|payment| payment.version)
-                .collect::<Vec<_>>(),
-        )
+        .bind(column(claims, |claim| claim.payment.id.uuid()))
+        .bind(column(claims, |claim| claim.payment.status.as_str()))
+        .bind(column(claims, |claim| claim.payment.version))
         .bind(&lease.owner)
         .execute(conn)
         .await?;
