@@ -169,6 +169,13 @@ mod tests {
     }
 
     #[test]
+    fn reused_key_is_distinguished_from_a_key_in_use() {
+        let body = json!({"error": {"type": "idempotency_error", "message": "Keys for requests"}});
+        assert!(failure_of(400, &body).is_key_reused());
+        assert!(!failure_of(409, &body).is_key_reused());
+    }
+
+    #[test]
     fn refusal_keeps_message_and_parameter_out_of_its_reason() {
         let body = json!({"error": {
             "type": "invalid_request_error", "param": "payment_method",
