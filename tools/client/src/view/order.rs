@@ -192,35 +192,34 @@ impl Record for ProductView {
 
 #[cfg(test)]
 mod tests {
-    use tercet_contracts::order::v1::{self as pb, order::State};
+    use tercet_contracts::message;
 
     use super::*;
 
     fn cancelled() -> OrderView {
-        let line = pb::OrderLine {
+        let line = message!(pb::OrderLine {
             sku: "CUP".into(),
             quantity: 5,
             unit_price_minor: 490,
-        };
-        let missing = pb::MissingLine {
+        });
+        let missing = message!(pb::MissingLine {
             sku: "CUP".into(),
             requested: 5,
             available: 2,
-        };
-        OrderView::from(pb::Order {
+        });
+        OrderView::from(message!(pb::Order {
             order_id: "0192".into(),
             customer_id: "ada".into(),
             state: State::Cancelled.into(),
             currency: "EUR".into(),
             total_minor: 2450,
             lines: vec![line],
-            cancel_reason: Some(pb::CancelReason {
+            cancel_reason: Some(message!(pb::CancelReason {
                 reason: "OUT_OF_STOCK".into(),
                 message: "the basket could not be reserved".into(),
                 missing_lines: vec![missing],
-            }),
-            ..pb::Order::default()
-        })
+            })),
+        }))
     }
 
     #[test]
