@@ -1,44 +1,70 @@
-//! Errors of the use cases; `grpc/status.rs` turns them into responses.
+//! Why a call has no result: each refusal is a variant. `grpc/status.rs` turns them into responses.
 
-use tercet_saga_postgres::Refusal;
+use tercet_saga_postgres::{Overloaded, Refusal};
 use tercet_service_kit::{Aborted, database};
 use uuid::Uuid;
 
-use crate::layers::{
-    domain::{OrderId, Violation},
-    store::{BoxError, StoreError},
-};
+use crate::layers::domain::{self, NotPriced, OrderId, OrderState, TotalMismatch, Violation};
+
+pub(crate) type BoxError = Box<dyn std::error::Error + Send + Sync>;
 
 #[derive(Debug, thiserror::Error)]
-pub enum Error {
+pub(crate) enum Error {
     #[error("the request has invalid fields")]
     Invalid(Vec<Violation>),
+    #[error(transparent)]
+    TotalMismatch(TotalMismatch),
     #[error("order {0} does not exist")]
     OrderNotFound(OrderId),
+    /// The stock is being committed; until that is decided, the order cannot be cancelled.
+    #[error("order {0} is being confirmed")]
+    Confirming(OrderId),
+    #[error("order {0} has no open challenge")]
+    NoChallenge(OrderId),
+    /// The order's claim, parcels or returns do not allow it.
+    #[error(transparent)]
+    AfterSale(#[from] domain::Refusal),
+    #[error("the idempotency key was used for another request")]
+    KeyReused,
+    #[error("another call with this idempotency key is in progress")]
+    KeyInFlight,
+    #[error(transparent)]
+    Overloaded(Overloaded),
+    #[error("too many open streams")]
+    TooManyWatchers,
+    /// The stream reached its maximum lifetime, or the service shuts down.
+    #[error("the stream was closed before the order was finished")]
+    WatchInterrupted,
     #[error(transparent)]
     Saga(#[from] SagaError),
     #[error(transparent)]
     DeadLetter(#[from] DeadLetterError),
     #[error(transparent)]
     BulkJob(#[from] BulkJobError),
-    #[error("the idempotency key was used for another request")]
-    KeyReused,
-    #[error("another call with this idempotency key is in progress")]
-    KeyInFlight,
-    /// The stock is being committed; until that is decided, the order cannot be cancelled.
-    #[error("order {0} is being confirmed")]
-    Confirming(OrderId),
-    #[error("too many open streams")]
-    TooManyWatchers,
-    /// The stream reached its maximum lifetime, or the service shuts down.
-    #[error("the stream was closed before the order was finished")]
-    WatchInterrupted,
-    /// The same call may succeed later. Under overload, its source is
-    /// [`Overloaded`](tercet_saga_postgres::Overloaded).
+
+    /// The same call may succeed later.
     #[error("a dependency is unavailable")]
     Unavailable(#[source] BoxError),
-    /// It also carries the refusals for which this released enum has no variant: a total that was not expected, and
-    /// those after the sale.
+    /// A column has a value that is unknown to this program.
+    #[error("the row of {table} {id} is invalid")]
+    Corrupt {
+        table: &'static str,
+        id: String,
+        #[source]
+        source: BoxError,
+    },
+    /// The order is not in the state that a saga's step requires.
+    #[error(
+        "order {id} cannot become {}: {}",
+        .wanted.as_str(),
+        .state.map_or("it does not exist", OrderState::as_str)
+    )]
+    WrongState {
+        id: OrderId,
+        /// `None` if the order does not exist.
+        state: Option<OrderState>,
+        wanted: OrderState,
+    },
     #[error("internal error")]
     Internal(#[source] BoxError),
 }
@@ -87,11 +113,12 @@ impl Error {
     }
 
     /// The same call may succeed later.
-    pub fn is_transient(&self) -> bool {
+    pub(crate) fn is_transient(&self) -> bool {
         matches!(
             self,
             Self::KeyInFlight
                 | Self::Confirming(_)
+                | Self::Overloaded(_)
                 | Self::TooManyWatchers
                 | Self::WatchInterrupted
                 | Self::Unavailable(_)
@@ -119,7 +146,6 @@ macro_rules! from {
 }
 
 from!(
-    StoreError,
     Aborted,
     tercet_idempotency::Error,
     tercet_outbox::Error,
@@ -155,8 +181,11 @@ impl From<serde_json::Error> for Error {
     }
 }
 
-impl From<crate::layers::domain::Refusal> for Error {
-    fn from(refusal: crate::layers::domain::Refusal) -> Self {
-        Self::Internal(refusal.into())
+impl From<NotPriced> for Error {
+    fn from(refusal: NotPriced) -> Self {
+        match refusal {
+            NotPriced::Invalid(violations) => Self::Invalid(violations),
+            NotPriced::TotalMismatch(mismatch) => Self::TotalMismatch(mismatch),
+        }
     }
 }

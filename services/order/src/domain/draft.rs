@@ -5,34 +5,71 @@
 
 use std::collections::{BTreeSet, HashMap};
 
+use serde::Serialize;
 use tercet_money::card;
 
 use super::{
-    terms::Terms,
+    adjustments,
+    order::{Adjustment, Line, Order},
     violation::{Violation, Violations},
 };
 use crate::layers::domain::{
-    Currency, CustomerId, LINES_MAX, Money, NewOrder, PaymentMethod, PricedLine, Product,
-    QUANTITY_MAX, Sku,
+    Currency, CustomerId, LINES_MAX, Money, PaymentMethod, Product, QUANTITY_MAX, Sku,
 };
 
 /// The payment method of a quote or a free order that has no card.
 pub(crate) const NO_CARD: &str = "no-card";
 
-#[derive(Clone, Debug, Default)]
-pub struct Draft {
-    pub customer_id: String,
-    pub currency: String,
-    pub payment_method: String,
+/// Its JSON is a part of the hash by which a repeated request is recognised, and stored keys have that hash. So a new
+/// field must be left out of the JSON while it is empty.
+#[derive(Clone, Debug, Default, Serialize)]
+pub(crate) struct Draft {
+    #[serde(skip)]
+    pub(crate) customer_id: String,
+    #[serde(skip)]
+    pub(crate) currency: String,
+    #[serde(skip)]
+    pub(crate) payment_method: String,
     /// SKU and quantity, as sent.
-    pub lines: Vec<(String, i64)>,
+    #[serde(skip)]
+    pub(crate) lines: Vec<(String, i64)>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub(crate) adjustments: Vec<Adjustment>,
+    #[serde(skip_serializing_if = "String::is_empty")]
+    pub(crate) reference: String,
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) customer_present: bool,
+    /// Where the bank sends the customer after a challenge.
+    pub(crate) return_url: String,
+    /// The total that the customer has seen.
+    pub(crate) expected_total_minor: Option<i64>,
+    /// A quote needs no card.
+    #[serde(skip)]
+    pub(crate) is_quote: bool,
     /// Violations outside of the order itself, for example a missing idempotency key.
-    pub rejected: Vec<Violation>,
+    #[serde(skip)]
+    pub(crate) rejected: Vec<Violation>,
+}
+
+/// Why a draft does not become an order.
+#[derive(Debug)]
+pub(crate) enum NotPriced {
+    Invalid(Vec<Violation>),
+    TotalMismatch(TotalMismatch),
+}
+
+/// The order is valid, and costs something else than the customer has seen.
+#[derive(Debug, thiserror::Error)]
+#[error("the total is {total}, not {expected}; nothing was ordered")]
+pub(crate) struct TotalMismatch {
+    pub(crate) lines: Vec<Line>,
+    pub(crate) total: Money,
+    pub(crate) expected: Money,
 }
 
 impl Draft {
     /// The products that [`price`](Self::price) needs; at most [`LINES_MAX`].
-    pub fn skus(&self) -> BTreeSet<Sku> {
+    pub(crate) fn skus(&self) -> BTreeSet<Sku> {
         self.lines
             .iter()
             .take(LINES_MAX)
@@ -41,23 +78,12 @@ impl Draft {
     }
 
     /// Validates and prices the order. Lines of the same SKU are merged.
-    pub fn price(&self, products: &HashMap<Sku, Product>) -> Result<NewOrder, Vec<Violation>> {
-        self.price_with(&Terms::default(), products)
-    }
-
-    pub(crate) fn price_with(
-        &self,
-        terms: &Terms,
-        products: &HashMap<Sku, Product>,
-    ) -> Result<NewOrder, Vec<Violation>> {
+    pub(crate) fn price(&self, products: &HashMap<Sku, Product>) -> Result<Order, NotPriced> {
         let mut violations = Violations(self.rejected.clone());
         let customer_id = violations.take("customer_id", CustomerId::parse(&self.customer_id));
         let currency = violations.take("currency", Currency::parse(&self.currency));
-        let card = match self.payment_method.as_str() {
-            "" if terms.is_quote || terms.has_discount() => NO_CARD,
-            card => card,
-        };
-        let payment_method = violations.take("payment_method", PaymentMethod::parse_new(card));
+        let payment_method = PaymentMethod::parse_new(self.card());
+        let payment_method = violations.take("payment_method", payment_method);
         // Here, and not by payment-service: by then the stock is reserved.
         let currency = currency.filter(|currency| {
             let checked = violations.take("currency", card::check_currency(*currency));
@@ -65,36 +91,67 @@ impl Draft {
         });
         let before = violations.0.len();
         let lines = self.price_lines(currency, products, &mut violations);
-        terms.check(&self.lines, &mut violations);
-        let total = currency.and_then(|currency| {
-            let total = total(&lines, currency).map_err(|error| error.to_string());
-            let total = violations.take("lines", total)?;
-            // Without the invalid lines, it is not the order's total.
-            if violations.0.len() > before {
-                return None;
-            }
-            let total = violations.take("adjustments", terms.adjust(&lines, total))?;
-            if total.minor > 0 {
-                if card == NO_CARD && !terms.is_quote {
-                    violations.add("payment_method", "must not be empty");
-                }
-                violations.take("lines", card::check_charge(total))?;
-            }
-            Some(total)
-        });
-        match (customer_id, payment_method, total, violations.0) {
-            (Some(customer_id), Some(payment_method), Some(total), violations)
-                if violations.is_empty() =>
-            {
-                Ok(NewOrder {
-                    customer_id,
-                    payment_method,
-                    lines,
-                    total,
-                })
-            }
-            (_, _, _, violations) => Err(violations),
+        self.check_terms(&mut violations);
+        let sum = currency.and_then(|currency| violations.take("lines", sum(&lines, currency)));
+        // Without the invalid lines, it is not the order's sum.
+        let sum = sum.filter(|_| violations.0.len() == before);
+        let total = sum.and_then(|sum| self.total(&lines, sum, &mut violations));
+        let (Some(customer_id), Some(payment_method), Some(total), []) =
+            (customer_id, payment_method, total, violations.0.as_slice())
+        else {
+            return Err(NotPriced::Invalid(violations.0));
+        };
+        if let Some(minor) = self.expected_total_minor
+            && minor != total.minor
+        {
+            let expected = Money { minor, ..total };
+            return Err(NotPriced::TotalMismatch(TotalMismatch {
+                lines,
+                total,
+                expected,
+            }));
         }
+        Ok(Order {
+            adjustments: self.adjustments.clone(),
+            reference: self.reference.clone(),
+            customer_present: self.customer_present,
+            ..Order::new(customer_id, payment_method, lines, total)
+        })
+    }
+
+    /// With a discount, only the total shows whether a card is needed.
+    fn card(&self) -> &str {
+        let mut adjustments = self.adjustments.iter();
+        let has_discount = adjustments.any(|adjustment| adjustment.amount_minor < 0);
+        match self.payment_method.as_str() {
+            "" if self.is_quote || has_discount => NO_CARD,
+            card => card,
+        }
+    }
+
+    /// What the shop says about the order beside its lines and its card.
+    fn check_terms(&self, violations: &mut Violations) {
+        violations.take("reference", card::check_reference(&self.reference));
+        if !self.return_url.is_empty() {
+            violations.take("return_url", card::check_return_url(&self.return_url));
+            if !self.customer_present {
+                violations.add("return_url", "needs customer_present");
+            }
+        }
+        adjustments::check(&self.adjustments, &self.lines, violations);
+    }
+
+    /// The sum with the adjustments, if that can be charged.
+    fn total(&self, lines: &[Line], sum: Money, violations: &mut Violations) -> Option<Money> {
+        let total = adjustments::apply(&self.adjustments, lines, sum);
+        let total = violations.take("adjustments", total)?;
+        if total.minor > 0 {
+            if self.card() == NO_CARD && !self.is_quote {
+                violations.add("payment_method", "must not be empty");
+            }
+            violations.take("lines", card::check_charge(total))?;
+        }
+        Some(total)
     }
 
     fn price_lines(
@@ -102,7 +159,7 @@ impl Draft {
         currency: Option<Currency>,
         products: &HashMap<Sku, Product>,
         violations: &mut Violations,
-    ) -> Vec<PricedLine> {
+    ) -> Vec<Line> {
         match self.lines.len() {
             0 => violations.add("lines", "must have at least one line"),
             1..=LINES_MAX => {}
@@ -152,20 +209,21 @@ fn quantity_too_large() -> String {
 }
 
 /// Adds to the line of the same SKU if there is one.
-fn add_line(lines: &mut Vec<PricedLine>, product: &Product, quantity: i64) -> Result<(), String> {
+fn add_line(lines: &mut Vec<Line>, product: &Product, quantity: i64) -> Result<(), String> {
     if let Some(line) = lines.iter_mut().find(|line| line.sku == product.sku) {
         line.quantity = check_quantity(line.quantity.saturating_add(quantity))?;
         return Ok(());
     }
-    lines.push(PricedLine {
+    lines.push(Line {
         sku: product.sku.clone(),
         quantity,
         unit_price_minor: product.unit_price.minor,
+        name: product.name.clone(),
     });
     Ok(())
 }
 
-fn total(lines: &[PricedLine], currency: Currency) -> Result<Money, tercet_money::Error> {
+fn sum(lines: &[Line], currency: Currency) -> Result<Money, tercet_money::Error> {
     lines.iter().try_fold(Money::zero(currency), |sum, line| {
         let price = Money {
             minor: line.unit_price_minor,
@@ -176,119 +234,4 @@ fn total(lines: &[PricedLine], currency: Currency) -> Result<Money, tercet_money
 }
 
 #[cfg(test)]
-mod tests {
-    use super::*;
-
-    fn products() -> HashMap<Sku, Product> {
-        [
-            ("TEA", 890, "EUR"),
-            ("MUG", 1900, "EUR"),
-            ("HAT", 5, "USD"),
-            ("SUN", i64::MAX, "EUR"),
-        ]
-        .map(|(sku, minor, currency)| {
-            let sku = Sku::parse(sku).unwrap();
-            let unit_price = Money {
-                minor,
-                currency: Currency::parse(currency).unwrap(),
-            };
-            (
-                sku.clone(),
-                Product {
-                    sku,
-                    name: "…".to_owned(),
-                    unit_price,
-                },
-            )
-        })
-        .into()
-    }
-
-    fn priced(lines: &[(&str, i64)]) -> Result<NewOrder, Vec<Violation>> {
-        draft(lines).price(&products())
-    }
-
-    fn draft(lines: &[(&str, i64)]) -> Draft {
-        Draft {
-            customer_id: "ann".to_owned(),
-            currency: "EUR".to_owned(),
-            payment_method: "pm_card_visa".to_owned(),
-            lines: lines
-                .iter()
-                .map(|(sku, quantity)| ((*sku).to_owned(), *quantity))
-                .collect(),
-            rejected: Vec::new(),
-        }
-    }
-
-    fn fields(violations: &[Violation]) -> Vec<&str> {
-        violations
-            .iter()
-            .map(|violation| violation.field.as_str())
-            .collect()
-    }
-
-    #[test]
-    fn lines_of_one_sku_are_merged_and_priced() {
-        let order = priced(&[("TEA", 1), ("MUG", 2), ("TEA", 2)]).unwrap();
-        assert_eq!(order.total.minor, 3 * 890 + 2 * 1900);
-        let lines: Vec<_> = order
-            .lines
-            .iter()
-            .map(|line| (line.sku.as_str(), line.quantity))
-            .collect();
-        assert_eq!(lines, [("TEA", 3), ("MUG", 2)]);
-    }
-
-    #[test]
-    fn all_invalid_fields_are_reported_together() {
-        let draft = Draft {
-            customer_id: String::new(),
-            payment_method: "4242 4242".to_owned(),
-            rejected: vec![Violation {
-                field: "idempotency-key".to_owned(),
-                description: "must be set".to_owned(),
-            }],
-            ..draft(&[("TEA", 0), ("", 1), ("NONE", 1), ("HAT", QUANTITY_MAX + 1)])
-        };
-        let violations = draft.price(&products()).unwrap_err();
-        assert_eq!(
-            fields(&violations),
-            [
-                "idempotency-key",
-                "customer_id",
-                "payment_method",
-                "lines[0].quantity",
-                "lines[1].sku",
-                "lines[2].sku",
-                "lines[3].sku",
-                "lines[3].quantity",
-            ]
-        );
-    }
-
-    #[test]
-    fn number_of_lines_is_limited() {
-        assert_eq!(fields(&priced(&[]).unwrap_err()), ["lines"]);
-        assert!(priced(&[("TEA", 1); LINES_MAX]).is_ok());
-        assert_eq!(
-            fields(&priced(&[("TEA", 1); LINES_MAX + 1]).unwrap_err()),
-            ["lines"]
-        );
-    }
-
-    #[test]
-    fn quantity_limit_applies_to_merged_lines() {
-        let violations = priced(&[("TEA", QUANTITY_MAX), ("TEA", 1)]).unwrap_err();
-        assert_eq!(fields(&violations), ["lines[1].quantity"]);
-    }
-
-    #[test]
-    fn overflowing_total_is_rejected() {
-        assert_eq!(fields(&priced(&[("SUN", 2)]).unwrap_err()), ["lines"]);
-        assert_eq!(
-            fields(&priced(&[("SUN", 1), ("TEA", 1)]).unwrap_err()),
-            ["lines"]
-        );
-    }
-}
+mod tests;

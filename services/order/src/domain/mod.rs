@@ -1,22 +1,19 @@
-//! Orders, products and pricing: types and rules without IO or clock. The tools share most of them.
+//! Orders, products and pricing: types and rules without IO or clock. The tools share the simple ones.
 
+mod adjustments;
 mod draft;
+mod order;
+mod progress;
 mod sale;
-mod terms;
 mod violation;
 
-pub use draft::Draft;
-pub(crate) use draft::NO_CARD;
-pub(crate) use sale::{Party, Refusal, Report, ReturnRequest, Sale};
+pub(crate) use draft::{Draft, NO_CARD, NotPriced, TotalMismatch};
+pub(crate) use order::{Adjustment, Line, Order};
+pub(crate) use progress::{Progress, stage};
+pub(crate) use sale::{Party, Refusal, Report, ReturnRequest};
 pub(crate) use tercet_order_model::domain::{
-    AfterSale, Change, Return, Shipment, ShipmentState, Units,
+    AfterSale, CancelReason, Change, Currency, CustomerId, EventId, LINES_MAX, MissingLine, Money,
+    OrderId, OrderState, PaymentId, PaymentMethod, Product, QUANTITY_MAX, Remark, ReservationId,
+    Return, SagaId, Shipment, ShipmentState, Sku, Units,
 };
-pub use tercet_order_model::domain::{
-    CancelReason, Currency, CustomerId, EventId, InvalidText, LINES_MAX, MissingLine, Money,
-    NewOrder, Order, OrderId, OrderIds, OrderState, PaymentId, PaymentMethod, PricedLine, Product,
-    QUANTITY_MAX, Remark, ReservationId, SagaId, Sku, UnknownCurrency, UnknownState,
-};
-pub(crate) use terms::{Adjustment, Details, Terms, TotalMismatch};
 pub use violation::Violation;
-
-pub use crate::layers::compat::domain::*;

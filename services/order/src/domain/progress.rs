@@ -1,49 +1,52 @@
-//! An order as clients see it, with a sentence that says what is happening to it.
+//! How far an order's saga has come, and the sentence that says so to a client.
 
-use serde::{Deserialize, Serialize};
-use tercet_order_model::saga::{self, cancel_order::MARK_CANCELLING};
-
-use crate::layers::{
-    domain::{Order, OrderState},
-    store::{Progress, TrackedOrder},
+use tercet_order_model::{
+    domain::OrderState,
+    saga::{
+        self,
+        steps::{CHALLENGE_OPEN, MARK_CANCELLING},
+    },
 };
+use tercet_saga::Direction;
 
-const CHALLENGE: &str = "waiting for the customer to authenticate (3-D Secure)";
+pub(super) const CHALLENGE_STAGE: &str = "waiting for the customer to authenticate (3-D Secure)";
 
-/// See the module. Stored as the response of an idempotency key, so that a repeated request gets the
-/// same one.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Snapshot {
-    pub order: Order,
-    /// Readable text, for example "payment is being confirmed".
-    pub stage: String,
+/// The current step of a saga. Its reasons are `UPPER_SNAKE`.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Progress {
+    pub(crate) step: String,
+    pub(crate) direction: Direction,
+    /// Set while the participant reports a wait.
+    pub(crate) waiting_reason: Option<String>,
+    /// Set while the saga is stuck.
+    pub(crate) stuck_reason: Option<String>,
+    /// Set once the saga compensates.
+    pub(crate) failure_reason: Option<String>,
+    /// The saga's.
+    pub(crate) version: i64,
 }
 
-impl Snapshot {
-    pub(crate) fn waits_for_customer(&self) -> bool {
-        self.stage == CHALLENGE
-    }
-
-    pub fn new(order: Order, progress: Option<&Progress>) -> Self {
-        let stage = stage(order.state, progress);
-        Self { order, stage }
+impl Progress {
+    fn waits_for_customer(&self) -> bool {
+        self.waiting_reason.as_deref() == Some(CHALLENGE_OPEN) && self.stuck_reason.is_none()
     }
 }
 
-impl From<TrackedOrder> for Snapshot {
-    fn from(tracked: TrackedOrder) -> Self {
-        let Self { order, stage } = Self::new(tracked.order, tracked.progress.as_ref());
-        let stage = match tracked.refund_failure {
-            Some(reason) => format!("{stage}; a refund failed, an operator must act ({reason})"),
-            None if tracked.revision.waits_for_customer => CHALLENGE.to_owned(),
-            None => stage,
-        };
-        Self { order, stage }
+pub(crate) fn stage(
+    state: OrderState,
+    progress: Option<&Progress>,
+    refund_failure: Option<&str>,
+) -> String {
+    let stage = stage_of_saga(state, progress);
+    match refund_failure {
+        Some(reason) => format!("{stage}; a refund failed, an operator must act ({reason})"),
+        None if progress.is_some_and(Progress::waits_for_customer) => CHALLENGE_STAGE.to_owned(),
+        None => stage,
     }
 }
 
 /// The state says enough about a finished order, except where a cancellation was refused.
-fn stage(state: OrderState, progress: Option<&Progress>) -> String {
+fn stage_of_saga(state: OrderState, progress: Option<&Progress>) -> String {
     match (state, progress) {
         (OrderState::Confirmed, Some(progress)) if progress.step == MARK_CANCELLING => {
             let reason = progress.failure_reason.as_deref().unwrap_or("unknown");
@@ -67,10 +70,9 @@ fn current_step(progress: &Progress) -> String {
 
 #[cfg(test)]
 mod tests {
-    use tercet_order_model::saga::place_order::{
+    use tercet_order_model::saga::steps::{
         CHARGE_PAYMENT, COMMIT_STOCK, CONFIRM_ORDER, RESERVE_STOCK,
     };
-    use tercet_saga::Direction;
 
     use super::*;
 
@@ -79,12 +81,14 @@ mod tests {
             step: step.to_owned(),
             direction,
             stuck_reason: stuck.map(str::to_owned),
+            waiting_reason: None,
             failure_reason: None,
+            version: 1,
         }
     }
 
     fn pending(progress: &Progress) -> String {
-        stage(OrderState::Pending, Some(progress))
+        stage_of_saga(OrderState::Pending, Some(progress))
     }
 
     #[test]
@@ -118,7 +122,7 @@ mod tests {
             ..at(MARK_CANCELLING, Direction::Backward, None)
         };
         assert_eq!(
-            stage(OrderState::Confirmed, Some(&refused)),
+            stage_of_saga(OrderState::Confirmed, Some(&refused)),
             "confirmed; it could not be cancelled (CHARGE_DISPUTED)"
         );
     }
@@ -126,7 +130,10 @@ mod tests {
     #[test]
     fn finished_order_shows_its_state_only() {
         let last = at(CONFIRM_ORDER, Direction::Forward, None);
-        assert_eq!(stage(OrderState::Confirmed, Some(&last)), "confirmed");
-        assert_eq!(stage(OrderState::Cancelled, None), "cancelled");
+        assert_eq!(
+            stage_of_saga(OrderState::Confirmed, Some(&last)),
+            "confirmed"
+        );
+        assert_eq!(stage_of_saga(OrderState::Cancelled, None), "cancelled");
     }
 }

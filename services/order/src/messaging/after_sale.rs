@@ -5,43 +5,44 @@ use tercet_contracts::{current::events::v1 as pb, message};
 use tercet_outbox::NewEvent;
 
 use super::events::new_event;
-use crate::layers::domain::{Change, Sale, ShipmentState, Units};
+use crate::layers::domain::{Change, Order, ShipmentState, Units};
 
-pub(crate) fn event(sale: &Sale, change: &Change, topic: &str) -> serde_json::Result<NewEvent> {
-    let (order_id, reference) = (sale.order.id.to_string(), sale.details.reference.clone());
+pub(crate) fn event(order: &Order, change: &Change, topic: &str) -> serde_json::Result<NewEvent> {
+    let order_id = order.id.to_string();
+    let reference = order.reference.clone();
     macro_rules! event {
         ($name:ident $(, $field:ident)?) => {
-            new_event(&sale.order, topic, &message!(pb::$name { order_id, reference $(, $field)? }))
+            new_event(order, topic, &message!(pb::$name { order_id, reference $(, $field)? }))
         };
     }
     match change {
         Change::Claimed => event!(OrderClaimed),
         Change::Released => event!(OrderClaimReleased),
-        Change::Shipment(it) => {
+        Change::Shipment(parcel) => {
             let shipment = Some(message!(pb::Shipment {
-                number: it.number,
-                tracking_number: it.tracking_number.clone(),
-                lines: lines(&it.lines)
+                number: parcel.number,
+                tracking_number: parcel.tracking_number.clone(),
+                lines: lines(&parcel.lines)
             }));
-            match it.state {
+            match parcel.state {
                 ShipmentState::Delivered => event!(OrderDelivered, shipment),
                 ShipmentState::Undeliverable => event!(OrderUndeliverable, shipment),
                 _ => event!(OrderShipped, shipment),
             }
         }
-        Change::Return(it) => {
+        Change::Return(taken) => {
             let order_return = Some(message!(pb::OrderReturn {
-                return_id: it.id.to_string(),
-                key: it.key.clone(),
-                lines: lines(&it.lines),
-                dropped_lines: lines(&it.dropped),
-                unsellable: it.is_unsellable,
-                refund_shipping: it.refunds_shipping,
-                amount_minor: it.amount_minor,
-                refunded_minor: it.refunded_minor.unwrap_or_default(),
-                reason: it.refusal.clone().unwrap_or_default()
+                return_id: taken.id.to_string(),
+                key: taken.key.clone(),
+                lines: lines(&taken.lines),
+                dropped_lines: lines(&taken.dropped),
+                unsellable: taken.is_unsellable,
+                refund_shipping: taken.refunds_shipping,
+                amount_minor: taken.amount_minor,
+                refunded_minor: taken.refunded_minor.unwrap_or_default(),
+                reason: taken.refusal.clone().unwrap_or_default()
             }));
-            match (it.refunded_minor, &it.refusal) {
+            match (taken.refunded_minor, &taken.refusal) {
                 (None, None) => event!(OrderReturning, order_return),
                 (Some(_), _) => event!(OrderReturned, order_return),
                 (None, Some(_)) => event!(OrderReturnRefused, order_return),

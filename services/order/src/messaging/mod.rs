@@ -1,6 +1,4 @@
 //! The events that this service publishes.
 
 pub(crate) mod after_sale;
-pub mod events;
-
-pub use crate::layers::compat::messaging::*;
+pub(crate) mod events;

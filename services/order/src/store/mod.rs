@@ -1,13 +1,9 @@
 //! SQL, one file per table. Functions take a connection, because the caller owns the transaction.
 
 pub(crate) mod admin;
-mod error;
-pub mod orders;
-pub mod products;
+pub(crate) mod orders;
+pub(crate) mod products;
 pub(crate) mod shipping;
-
-pub use error::{BoxError, StoreError};
-pub use orders::{Progress, Revision, TrackedOrder};
 
 /// The connections beside the pool, for placing orders and for the sagas each. One batch runs at a time, but the
 /// next one starts while the connection of the last is still being returned.

@@ -8,16 +8,16 @@ use sqlx::{
     query::Query,
 };
 
-use super::StoreError;
-use crate::layers::domain::{Currency, Money, Product, Sku};
-
-pub use crate::layers::compat::products::*;
+use crate::layers::{
+    domain::{Currency, Money, Product, Sku},
+    error::Error,
+};
 
 /// The products among `skus` that can be ordered.
-pub async fn find(
+pub(crate) async fn find(
     conn: &mut PgConnection,
     skus: &BTreeSet<Sku>,
-) -> Result<HashMap<Sku, Product>, StoreError> {
+) -> Result<HashMap<Sku, Product>, Error> {
     let mut for_sale = HashMap::new();
     for row in rows_of(conn, skus.iter().collect()).await? {
         if !row.try_get::<bool, _>("is_retired")? {
@@ -47,11 +47,11 @@ pub(crate) async fn rows_of(conn: &mut PgConnection, skus: Vec<&Sku>) -> sqlx::R
 }
 
 /// At most `limit` products after `after` that can be ordered, by SKU.
-pub async fn list(
+pub(crate) async fn list(
     conn: &mut PgConnection,
     after: Option<&Sku>,
     limit: i64,
-) -> Result<Vec<Product>, StoreError> {
+) -> Result<Vec<Product>, Error> {
     page(conn, after, limit, false)
         .await?
         .iter()
@@ -77,10 +77,10 @@ pub(crate) async fn page(
 }
 
 /// Inserts missing products. Existing ones keep their price.
-pub async fn insert_missing(
+pub(crate) async fn insert_missing(
     conn: &mut PgConnection,
     products: &[Product],
-) -> Result<u64, StoreError> {
+) -> Result<u64, Error> {
     let insert = sqlx::query(
         "INSERT INTO products (sku, name, currency, unit_price_minor)
          SELECT * FROM unnest($1::text[], $2::text[], $3::text[], $4::bigint[])
@@ -95,18 +95,23 @@ pub(crate) fn bind_columns<'q, 'p>(
     query: Query<'q, Postgres, PgArguments>,
     products: impl Iterator<Item = &'p Product>,
 ) -> Query<'q, Postgres, PgArguments> {
-    let columns = products.map(|it| {
-        let Money { minor, currency } = it.unit_price;
-        (it.sku.as_str(), it.name.as_str(), currency.code(), minor)
+    let columns = products.map(|product| {
+        let Money { minor, currency } = product.unit_price;
+        (
+            product.sku.as_str(),
+            product.name.as_str(),
+            currency.code(),
+            minor,
+        )
     });
     let (skus, names, currencies, prices): (Vec<_>, Vec<_>, Vec<_>, Vec<_>) = columns.collect();
     query.bind(skus).bind(names).bind(currencies).bind(prices)
 }
 
-pub(crate) fn product(row: &PgRow) -> Result<Product, StoreError> {
+pub(crate) fn product(row: &PgRow) -> Result<Product, Error> {
     let sku: String = row.try_get("sku")?;
     let currency: String = row.try_get("currency")?;
-    let corrupt = |source| StoreError::Corrupt {
+    let corrupt = |source| Error::Corrupt {
         table: "product",
         id: sku.clone(),
         source,

@@ -13,16 +13,10 @@ use std::time::Duration;
 pub(crate) use returns::ReturnRequest;
 pub(crate) use shipping::Report;
 
-use crate::layers::domain::{AfterSale, Details, Order, OrderState, Units};
+use crate::layers::domain::{Order, OrderState, Units};
 
 /// Of parcels, and of returns. An order with so many of 50 lines still fits into one message.
 const ENTRIES_MAX: usize = 100;
-
-#[derive(Clone, Debug)]
-pub(crate) struct Sale {
-    pub(crate) order: Order,
-    pub(crate) details: Details,
-}
 
 /// Who asks.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -68,13 +62,9 @@ pub(crate) enum Refusal {
     Restored,
 }
 
-impl Sale {
-    pub(crate) fn after(&self) -> &AfterSale {
-        &self.details.after_sale
-    }
-
+impl Order {
     pub(crate) fn check_cancel(&self, party: Party) -> Result<(), Refusal> {
-        if self.after().is_with_warehouse() {
+        if self.after_sale.is_with_warehouse() {
             return Err(Refusal::Claimed);
         }
         self.check_refund(party)
@@ -86,20 +76,20 @@ impl Sale {
                 age,
                 hours_max: Some(hours),
             } if age >= Duration::from_hours(hours.into()) => Err(Refusal::TooLate(hours)),
-            _ if self.after().is_returning() => Err(Refusal::Returning),
+            _ if self.after_sale.is_returning() => Err(Refusal::Returning),
             _ => self.check_confirmed(),
         }
     }
 
     fn check_confirmed(&self) -> Result<(), Refusal> {
-        match self.order.state {
+        match self.state {
             OrderState::Confirmed => Ok(()),
             other => Err(Refusal::NotConfirmed(other)),
         }
     }
 
     fn open(&self) -> Units {
-        self.after().open(&self.order.units())
+        self.after_sale.open(&self.units())
     }
 }
 

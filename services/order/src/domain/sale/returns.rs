@@ -2,8 +2,8 @@
 
 use uuid::Uuid;
 
-use super::{ENTRIES_MAX, Party, Refusal, Sale, check_within, shares::Shares};
-use crate::layers::domain::{Return, Units};
+use super::{ENTRIES_MAX, Party, Refusal, check_within, shares::Shares};
+use crate::layers::domain::{Order, Return, Units};
 
 #[derive(Clone, Debug, Default)]
 pub(crate) struct ReturnRequest {
@@ -24,13 +24,13 @@ impl ReturnRequest {
     }
 }
 
-impl Sale {
+impl Order {
     /// The return that has the request's key.
     pub(crate) fn known_return(&self, request: &ReturnRequest) -> Option<&Return> {
-        self.after()
+        self.after_sale
             .returns
             .iter()
-            .find(|it| Some(&it.key) == request.key.as_ref())
+            .find(|known| Some(&known.key) == request.key.as_ref())
     }
 
     pub(crate) fn plan_return(
@@ -38,11 +38,11 @@ impl Sale {
         request: &ReturnRequest,
         party: Party,
     ) -> Result<Return, Refusal> {
-        if party != Party::Shop && self.after().is_claimed {
+        if party != Party::Shop && self.after_sale.is_claimed {
             return Err(Refusal::Claimed);
         }
         self.check_refund(party)?;
-        if self.after().returns.len() >= ENTRIES_MAX {
+        if self.after_sale.returns.len() >= ENTRIES_MAX {
             return Err(Refusal::Limit("returns"));
         }
         let mut planned = Return::default();
@@ -56,7 +56,7 @@ impl Sale {
         }
         planned.key = request.key.clone().unwrap_or_default();
         planned.id = Uuid::new_v5(
-            &self.order.id.uuid(),
+            &self.id.uuid(),
             format!("return:{}", planned.key).as_bytes(),
         );
         planned.lines.clone_from(&request.lines);
@@ -67,12 +67,14 @@ impl Sale {
 
     /// Checks that `lines` are left, and returns those of them that were never shipped.
     fn dropped(&self, lines: &Units, only_unshipped: bool) -> Result<Units, Refusal> {
-        let (open, mut kept, mut dropped) = (self.open(), self.order.units(), lines.clone());
+        let open = self.open();
+        let mut kept = self.units();
+        let mut dropped = lines.clone();
         if only_unshipped {
             return check_within(lines, &open).map(|()| dropped);
         }
         for (sku, quantity) in &mut kept {
-            *quantity -= self.after().returned(sku);
+            *quantity -= self.after_sale.returned(sku);
         }
         check_within(lines, &kept)?;
         dropped.retain(|sku, quantity| {
@@ -84,16 +86,16 @@ impl Sale {
     }
 
     fn amount_minor(&self, request: &ReturnRequest) -> i64 {
-        let shares = Shares::new(&self.order, &self.details.adjustments);
+        let shares = Shares::new(self);
         let goods = request.lines.iter().map(|(sku, quantity)| {
-            let before = self.after().returned(sku);
+            let before = self.after_sale.returned(sku);
             shares.of_first(sku, before + quantity) - shares.of_first(sku, before)
         });
         let has_shipping = request.refunds_shipping
             && !self
-                .after()
+                .after_sale
                 .accepted_returns()
-                .any(|it| it.refunds_shipping);
+                .any(|earlier| earlier.refunds_shipping);
         goods.sum::<i64>()
             + if has_shipping {
                 shares.shipping_minor

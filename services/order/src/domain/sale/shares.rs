@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 
 use tercet_money::card;
 
-use crate::layers::domain::{Adjustment, Order, PricedLine};
+use crate::layers::domain::{Line, Order};
 
 pub(super) struct Shares<'a> {
     pub(super) shipping_minor: i64,
@@ -17,22 +17,29 @@ pub(super) struct Shares<'a> {
 
 impl<'a> Shares<'a> {
     /// A line has its own tax and discount. Those of the whole order are spread in proportion to that.
-    pub(super) fn new(order: &'a Order, adjustments: &[Adjustment]) -> Self {
-        let (shipping, others): (Vec<_>, Vec<_>) =
-            adjustments.iter().partition(|it| it.kind == "SHIPPING");
+    pub(super) fn new(order: &'a Order) -> Self {
+        let (shipping, others): (Vec<_>, Vec<_>) = order
+            .adjustments
+            .iter()
+            .partition(|adjustment| adjustment.kind == "SHIPPING");
         let shipping = shipping
             .iter()
-            .map(|it| it.amount_minor)
+            .map(|costs| costs.amount_minor)
             .fold(0, i64::saturating_add);
         let step = card::step_minor(order.currency);
         let shipping_minor = shipping.min(order.total_minor) / step * step;
-        let price =
-            |line: &PricedLine| i128::from(line.unit_price_minor) * i128::from(line.quantity);
-        let adjusted = |line: &PricedLine| {
-            let own = others.iter().filter(|it| it.sku == line.sku.as_str());
-            (price(line) + own.map(|it| i128::from(it.amount_minor)).sum::<i128>()).max(0)
+        let price = |line: &Line| i128::from(line.unit_price_minor) * i128::from(line.quantity);
+        let adjusted = |line: &Line| {
+            let own = others
+                .iter()
+                .filter(|adjustment| adjustment.sku == line.sku.as_str());
+            (price(line)
+                + own
+                    .map(|adjustment| i128::from(adjustment.amount_minor))
+                    .sum::<i128>())
+            .max(0)
         };
-        let are_all_free = order.lines.iter().all(|it| adjusted(it) == 0);
+        let are_all_free = order.lines.iter().all(|line| adjusted(line) == 0);
         let weight = |line| {
             if are_all_free {
                 price(line)
@@ -40,7 +47,8 @@ impl<'a> Shares<'a> {
                 adjusted(line)
             }
         };
-        let (all, mut so_far) = (order.lines.iter().map(weight).sum(), 0);
+        let all = order.lines.iter().map(weight).sum();
+        let mut so_far = 0;
         let up_to = |weight| part(order.total_minor - shipping_minor, weight, all, step);
         let lines = order.lines.iter().map(|line| {
             let before = up_to(so_far);

@@ -1,7 +1,7 @@
 //! The warehouse's calls. A repeated or late one has no changes.
 
-use super::{ENTRIES_MAX, Refusal, Sale, check_within};
-use crate::layers::domain::{Change, Shipment, ShipmentState, Units};
+use super::{ENTRIES_MAX, Refusal, check_within};
+use crate::layers::domain::{Change, Order, Shipment, ShipmentState, Units};
 
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Report {
@@ -10,10 +10,10 @@ pub(crate) struct Report {
     pub(crate) state: ShipmentState,
 }
 
-impl Sale {
+impl Order {
     pub(crate) fn claim(&self) -> Result<Vec<Change>, Refusal> {
         self.check_confirmed()?;
-        if self.after().is_claimed {
+        if self.after_sale.is_claimed {
             return Ok(Vec::new());
         }
         if self.open().is_empty() {
@@ -23,12 +23,13 @@ impl Sale {
     }
 
     pub(crate) fn release(&self) -> Vec<Change> {
-        let holds_units = self.after().is_claimed && !self.open().is_empty();
+        let holds_units = self.after_sale.is_claimed && !self.open().is_empty();
         Vec::from_iter(holds_units.then_some(Change::Released))
     }
 
     pub(crate) fn report(&self, report: &Report) -> Result<Vec<Change>, Refusal> {
-        let (mut parcels, mut changes) = (self.parcels_of(report), Vec::new());
+        let mut parcels = self.parcels_of(report);
+        let mut changes = Vec::new();
         if parcels.is_empty() {
             changes = self.claim()?;
             parcels.push(self.new_parcel(report)?);
@@ -56,12 +57,12 @@ impl Sale {
     /// The known parcels that the report is about.
     fn parcels_of(&self, report: &Report) -> Vec<Shipment> {
         let is_about_all = report.state != ShipmentState::InTransit || self.open().is_empty();
-        let is_meant = |it: &&Shipment| match report.tracking_number.as_str() {
-            "" if report.lines.is_empty() => is_about_all && !it.lines.is_empty(),
-            "" => it.tracking_number.is_empty() && it.lines == report.lines,
-            number => it.tracking_number == number,
+        let is_meant = |parcel: &&Shipment| match report.tracking_number.as_str() {
+            "" if report.lines.is_empty() => is_about_all && !parcel.lines.is_empty(),
+            "" => parcel.tracking_number.is_empty() && parcel.lines == report.lines,
+            number => parcel.tracking_number == number,
         };
-        self.after()
+        self.after_sale
             .shipments
             .iter()
             .filter(is_meant)
@@ -70,7 +71,7 @@ impl Sale {
     }
 
     fn new_parcel(&self, report: &Report) -> Result<Shipment, Refusal> {
-        let known = &self.after().shipments;
+        let known = &self.after_sale.shipments;
         if known.len() >= ENTRIES_MAX {
             return Err(Refusal::Limit("parcels"));
         }
@@ -79,7 +80,7 @@ impl Sale {
         }
         self.take_open(&report.lines)?;
         let mut parcel = Shipment::default();
-        parcel.number = known.last().map_or(1, |it| it.number + 1);
+        parcel.number = known.last().map_or(1, |last| last.number + 1);
         parcel.tracking_number.clone_from(&report.tracking_number);
         Ok(parcel)
     }

@@ -13,7 +13,7 @@ const CUSTOMER: Party = Party::Customer {
 };
 
 /// Lines are SKU, quantity and price. Adjustments are kind, amount and SKU.
-fn sale(currency: &str, lines: &[(&str, i64, i64)], adjustments: &[(&str, i64, &str)]) -> Sale {
+fn sale(currency: &str, lines: &[(&str, i64, i64)], adjustments: &[(&str, i64, &str)]) -> Order {
     let total: i64 = lines
         .iter()
         .map(|it| it.1 * it.2)
@@ -35,16 +35,13 @@ fn sale(currency: &str, lines: &[(&str, i64, i64)], adjustments: &[(&str, i64, &
         amount_minor: it.1,
         sku: it.2.into(),
     });
-    Sale {
-        order: serde_json::from_value(order).unwrap(),
-        details: Details {
-            adjustments: adjustments.collect(),
-            ..Details::default()
-        },
+    Order {
+        adjustments: adjustments.collect(),
+        ..serde_json::from_value(order).unwrap()
     }
 }
 
-fn three_mugs() -> Sale {
+fn three_mugs() -> Order {
     sale("EUR", &[("MUG", 3, 1_000)], &[])
 }
 
@@ -62,23 +59,23 @@ fn back(sku: &str, quantity: i64) -> ReturnRequest {
     }
 }
 
-impl Sale {
+impl Order {
     fn ships(&mut self, tracking: &str, lines: Units, state: ShipmentState) -> Result<(), Refusal> {
         for change in self.report(&Report {
             tracking_number: tracking.into(),
             lines,
             state,
         })? {
-            self.details.after_sale.apply(change);
+            self.after_sale.apply(change);
         }
         Ok(())
     }
 
     /// Returns the amount.
     fn takes(&mut self, mut request: ReturnRequest, is_refunded: bool) -> Result<i64, Refusal> {
-        request.key = Some(self.after().returns.len().to_string());
+        request.key = Some(self.after_sale.returns.len().to_string());
         let mut taken = self.plan_return(&request, Party::Shop)?;
-        self.details.after_sale.apply(Change::Return(taken.clone()));
+        self.after_sale.apply(Change::Return(taken.clone()));
         assert_eq!(
             self.plan_return(&request, Party::Shop),
             Err(Refusal::Returning)
@@ -86,7 +83,7 @@ impl Sale {
         assert!(self.check_cancel(Party::Shop).is_err());
         taken.refunded_minor = is_refunded.then_some(taken.amount_minor);
         taken.refusal = (!is_refunded).then(|| "CHARGE_DISPUTED".to_owned());
-        self.details.after_sale.apply(Change::Return(taken.clone()));
+        self.after_sale.apply(Change::Return(taken.clone()));
         Ok(taken.amount_minor)
     }
 }
@@ -234,7 +231,7 @@ fn reports_lead_to_the_same_parcels_in_any_order_and_twice() {
             sale.ships(tracking, units("MUG", quantity), state).unwrap();
         }
         let mut found: Vec<_> = sale
-            .after()
+            .after_sale
             .shipments
             .iter()
             .map(|it| (it.lines["MUG"], it.state))
@@ -261,7 +258,7 @@ fn report_without_tracking_number_and_lines_means_the_rest_and_then_all() {
         sale.ships("", units("MUG", quantity), state).unwrap();
     }
     let found: Vec<_> = sale
-        .after()
+        .after_sale
         .shipments
         .iter()
         .map(|it| (it.lines["MUG"], it.state))
@@ -288,7 +285,7 @@ fn customer_gets_no_money_for_what_is_claimed_or_shipped_or_after_the_limit() {
         sale.plan_return(&back("MUG", 1), CUSTOMER),
         Err(Refusal::Claimed)
     );
-    sale.details.after_sale.apply(Change::Released);
+    sale.after_sale.apply(Change::Released);
     assert_eq!(sale.check_cancel(Party::Shop), Err(Refusal::Claimed));
     assert_eq!(
         sale.plan_return(&back("MUG", 1), CUSTOMER).unwrap().dropped,
@@ -308,7 +305,7 @@ fn only_a_confirmed_order_is_claimed_shipped_or_returned() {
         OrderState::Cancelled,
     ] {
         let mut sale = three_mugs();
-        sale.order.state = state;
+        sale.state = state;
         let refusals = [
             sale.claim().err(),
             sale.report(&Report::default()).err(),
