@@ -1,279 +1,234 @@
-//! Commands: domain → the RPC that sends them.
+//! The commands of all sagas. Each has the steps that send it, its RPC, and the events that reply to it.
+//!
+//! docs/protocol.md has the same table for people who write a participant.
 
 use std::time::Duration;
 
-use futures::future::BoxFuture;
 use tercet_contracts::{
-    current::payment::v1::{self as payment, payment_service_client::PaymentServiceClient},
-    inventory::v1::{
-        self as inventory, inventory_service_client::InventoryServiceClient,
-        restock_service_client::RestockServiceClient,
+    current::{
+        events::v1 as events,
+        inventory::v1::{
+            self as inventory, inventory_service_client::InventoryServiceClient,
+            restock_service_client::RestockServiceClient,
+        },
+        payment::v1::{self as payment, payment_service_client::PaymentServiceClient},
+        saga::v1::CommandContext,
     },
     message,
-    saga::v1 as pb,
 };
-use tercet_saga_postgres::{Outgoing, SendError};
-use tercet_sdk::protocol::client::{DEADLINE, context};
-use tercet_service_kit::{client::Peer, server::MESSAGE_BYTES_MAX};
-use tonic::{Status, transport::Channel};
+use tercet_order_model::saga::steps::{
+    CAPTURE_PAYMENT, CHALLENGE_OPEN, CHARGE_PAYMENT, COMMIT_STOCK, HOLD_PAYMENT, REFUND_PAYMENT,
+    REFUND_RETURN, RESERVE_STOCK, RESTOCK_LINES, RETURN_STOCK, SELL_STOCK,
+};
+use tercet_saga::Direction::{Backward, Forward};
+use tonic::{Request, transport::Channel};
 
-use super::{cancel_order, place_order, place_with_hold::Command, return_lines};
-use crate::layers::domain::Sku;
+use super::{
+    data::{Placing, Purchase, Returning},
+    reply::Reply,
+    table::{Acking, Reader, Row, Rpc, commands, is},
+};
 
-type Response<'a> = BoxFuture<'a, Result<Option<pb::CommandAck>, Status>>;
+const NOT_RESERVED: &str = "the stock could not be reserved";
+const NOT_COMMITTED: &str = "the reservation had expired and the stock was no longer available";
+const NOT_REFUNDED: &str = "the card processor refused the refund";
 
-/// A call that can be made on the channel of any instance.
-pub(super) struct Rpc<'a> {
-    /// For its span and metrics.
-    pub(super) name: &'static str,
-    pub(super) send: Box<dyn Fn(Channel) -> Response<'a> + Send + Sync + 'a>,
-}
-
-/// Defines the function that makes the [`Rpc`] of a request.
-macro_rules! rpcs {
-    ($($client:ident { $($method:ident($request:ty) = $name:literal;)* })*) => {$($(
-        fn $method<'a>(peer: &'a Peer, request: $request) -> Rpc<'a> {
-            let send = move |channel: Channel| -> Response<'a> {
-                let mut client = $client::new(channel)
-                    .max_decoding_message_size(MESSAGE_BYTES_MAX)
-                    .max_encoding_message_size(MESSAGE_BYTES_MAX);
-                let request = request.clone();
-                // `Peer::request` adds the trace context of the current span, so it must run inside the future.
-                Box::pin(async move {
-                    let response = client.$method(peer.request(request, DEADLINE)).await?;
-                    Ok(response.into_inner().ack)
-                })
-            };
-            Rpc { name: $name, send: Box::new(send) }
-        }
-    )*)*};
-}
-
-rpcs! {
-    InventoryServiceClient {
-        reserve_stock(inventory::ReserveStockRequest) = "tercet.inventory.v1.InventoryService/ReserveStock";
-        commit_reservation(inventory::CommitReservationRequest) = "tercet.inventory.v1.InventoryService/CommitReservation";
-        release_reservation(inventory::ReleaseReservationRequest) = "tercet.inventory.v1.InventoryService/ReleaseReservation";
-        return_stock(inventory::ReturnStockRequest) = "tercet.inventory.v1.InventoryService/ReturnStock";
+commands! {
+    /// Reserves all lines or none.
+    ReserveStock(placing: Placing) {
+        steps: [(RESERVE_STOCK, Forward)],
+        rpc: InventoryServiceClient::reserve_stock
+            as "tercet.inventory.v1.InventoryService/ReserveStock",
+        request: inventory::ReserveStockRequest {
+            reservation_id: placing.order.reservation_id.to_string(),
+            order_id: placing.order.order_id.to_string(),
+            lines: placing.lines.iter().map(|(sku, quantity)| line(sku, *quantity)).collect(),
+            hold_ttl: Some(seconds(placing.reservation_ttl_seconds).into()),
+        },
+        replies: {
+            StockReserved {} => Reply::Done,
+            ReservationRefused { reason, missing_lines } =>
+                Reply::lacks_stock(reason, missing_lines, NOT_RESERVED)?,
+        },
     }
-    PaymentServiceClient {
-        charge_payment(payment::ChargePaymentRequest) = "tercet.payment.v1.PaymentService/ChargePayment";
-        hold_payment(payment::HoldPaymentRequest) = "tercet.payment.v1.PaymentService/HoldPayment";
-        capture_payment(payment::CapturePaymentRequest) = "tercet.payment.v1.PaymentService/CapturePayment";
-        refund_payment(payment::RefundPaymentRequest) = "tercet.payment.v1.PaymentService/RefundPayment";
-        refund_return(payment::RefundReturnRequest) = "tercet.payment.v1.PaymentService/RefundReturn";
+
+    /// It may arrive before the reservation, and then prevents it.
+    ReleaseReservation(order: Purchase) {
+        steps: [(RESERVE_STOCK, Backward)],
+        rpc: InventoryServiceClient::release_reservation
+            as "tercet.inventory.v1.InventoryService/ReleaseReservation",
+        request: inventory::ReleaseReservationRequest {
+            reservation_id: order.reservation_id.to_string(),
+            order_id: order.order_id.to_string(),
+        },
+        replies: {
+            ReservationReleased {} => Reply::Done,
+        },
     }
-    RestockServiceClient {
-        restock_lines(inventory::RestockLinesRequest) = "tercet.inventory.v1.RestockService/RestockLines";
+
+    /// Sells the reserved stock.
+    CommitReservation(order: Purchase) {
+        steps: [(COMMIT_STOCK, Forward), (SELL_STOCK, Forward)],
+        rpc: InventoryServiceClient::commit_reservation
+            as "tercet.inventory.v1.InventoryService/CommitReservation",
+        request: inventory::CommitReservationRequest {
+            reservation_id: order.reservation_id.to_string(),
+        },
+        replies: {
+            ReservationCommitted {} => Reply::Done,
+            CommitRefused { reason, missing_lines } =>
+                Reply::lacks_stock(reason, missing_lines, NOT_COMMITTED)?,
+        },
     }
-}
 
-pub(super) fn cancel_order_rpc<'a>(
-    peer: &'a Peer,
-    outgoing: &Outgoing<cancel_order::Command>,
-) -> Rpc<'a> {
-    let context = Some(context(outgoing));
-    match &outgoing.command {
-        cancel_order::Command::RefundPayment {
-            payment_id,
-            order_id,
-            total_minor,
-            currency,
-        } => refund_payment(
-            peer,
-            message!(payment::RefundPaymentRequest {
-                context,
-                payment_id: payment_id.to_string(),
-                order_id: order_id.to_string(),
-                amount_minor: *total_minor,
-                currency: currency.to_string(),
-            }),
-        ),
-        cancel_order::Command::ReturnStock {
-            reservation_id,
-            order_id,
-        } => return_stock(
-            peer,
-            inventory::ReturnStockRequest {
-                context,
-                reservation_id: reservation_id.to_string(),
-                order_id: order_id.to_string(),
-            },
-        ),
+    /// Takes back all that is still sold.
+    ReturnStock(order: Purchase) {
+        steps: [(SELL_STOCK, Backward), (RETURN_STOCK, Forward)],
+        rpc: InventoryServiceClient::return_stock
+            as "tercet.inventory.v1.InventoryService/ReturnStock",
+        request: inventory::ReturnStockRequest {
+            reservation_id: order.reservation_id.to_string(),
+            order_id: order.order_id.to_string(),
+        },
+        replies: {
+            StockReturned {} => Reply::Done,
+        },
     }
-}
 
-pub(super) fn place_order_rpc<'a>(
-    peer: &'a Peer,
-    outgoing: &Outgoing<place_order::Command>,
-) -> Rpc<'a> {
-    common_rpc(peer, Some(context(outgoing)), &outgoing.command)
-}
+    /// Takes back the units of one return.
+    RestockLines(returning: Returning) {
+        steps: [(RESTOCK_LINES, Forward)],
+        rpc: RestockServiceClient::restock_lines
+            as "tercet.inventory.v1.RestockService/RestockLines",
+        request: inventory::RestockLinesRequest {
+            reservation_id: returning.order.reservation_id.to_string(),
+            order_id: returning.order.order_id.to_string(),
+            lines: returning.lines.iter().map(|(sku, quantity)| line(sku, *quantity)).collect(),
+            unsellable: returning.is_unsellable,
+        },
+        replies: {
+            LinesRestocked {} => Reply::Done,
+        },
+    }
 
-pub(super) fn checkout_rpc<'a>(
-    peer: &'a Peer,
-    outgoing: &Outgoing<Command>,
-) -> Result<Rpc<'a>, SendError> {
-    let context = Some(context(outgoing));
-    Ok(match &outgoing.command {
-        Command::Common(command) => common_rpc(peer, context, command),
-        Command::ChargePayment(it) => charge_payment(
-            peer,
-            message!(payment::ChargePaymentRequest {
-                context,
-                payment_id: it.order.payment_id.to_string(),
-                order_id: it.order.order_id.to_string(),
-                amount_minor: it.order.total_minor,
-                currency: it.order.currency.to_string(),
-                payment_method: it.order.payment_method.as_str().to_owned(),
-                reference: it.reference.clone()
-            }),
-        ),
-        Command::HoldPayment(it) => hold_payment(
-            peer,
-            message!(payment::HoldPaymentRequest {
-                context,
-                payment_id: it.order.payment_id.to_string(),
-                order_id: it.order.order_id.to_string(),
-                amount_minor: it.order.total_minor,
-                currency: it.order.currency.to_string(),
-                payment_method: it.order.payment_method.as_str().to_owned(),
-                reference: it.reference.clone(),
-                return_url: it.return_url.clone(),
-                challenge_ttl: Some(Duration::from_secs(it.challenge_seconds.into()).into())
-            }),
-        ),
-        Command::CapturePayment(id) => capture_payment(
-            peer,
-            message!(payment::CapturePaymentRequest {
-                context,
-                payment_id: id.to_string()
-            }),
-        ),
-        Command::ReturnStock(reservation_id, order_id) => return_stock(
-            peer,
-            inventory::ReturnStockRequest {
-                context,
-                reservation_id: reservation_id.to_string(),
-                order_id: order_id.to_string(),
-            },
-        ),
-        _ => return Err(SendError::Rejected("the command has no RPC".to_owned())),
-    })
-}
+    /// Takes the money at once.
+    ChargePayment(placing: Placing) {
+        steps: [(CHARGE_PAYMENT, Forward)],
+        rpc: PaymentServiceClient::charge_payment
+            as "tercet.payment.v1.PaymentService/ChargePayment",
+        request: payment::ChargePaymentRequest {
+            payment_id: placing.order.payment_id.to_string(),
+            order_id: placing.order.order_id.to_string(),
+            amount_minor: placing.order.total_minor,
+            currency: placing.order.currency.to_string(),
+            payment_method: placing.payment_method.as_str().to_owned(),
+            reference: placing.reference.clone(),
+        },
+        replies: {
+            PaymentCharged {} => Reply::Done,
+            PaymentDeclined { reason } => Reply::declined(reason),
+        },
+    }
 
-pub(super) fn return_rpc<'a>(
-    peer: &'a Peer,
-    outgoing: &Outgoing<return_lines::Command>,
-) -> Result<Rpc<'a>, SendError> {
-    let context = Some(context(outgoing));
-    Ok(match outgoing.command.clone() {
-        return_lines::Command::RefundReturn(it) => refund_return(
-            peer,
-            message!(payment::RefundReturnRequest {
-                context,
-                payment_id: it.order.payment_id.to_string(),
-                order_id: it.order.order_id.to_string(),
-                amount_minor: it.amount_minor,
-                currency: it.order.currency.to_string()
-            }),
-        ),
-        return_lines::Command::RestockLines(it) => restock_lines(
-            peer,
-            inventory::RestockLinesRequest {
-                context,
-                reservation_id: it.order.reservation_id.to_string(),
-                order_id: it.order.order_id.to_string(),
-                lines: (it.lines.into_iter())
-                    .map(|(sku, quantity)| inventory::StockLine { sku, quantity })
-                    .collect(),
-                unsellable: it.is_unsellable,
-            },
-        ),
-        _ => return Err(SendError::Rejected("the command has no RPC".to_owned())),
-    })
-}
+    /// Puts a hold on the card. The bank may challenge the customer first.
+    HoldPayment(placing: Placing) {
+        steps: [(HOLD_PAYMENT, Forward)],
+        rpc: PaymentServiceClient::hold_payment
+            as "tercet.payment.v1.PaymentService/HoldPayment",
+        request: payment::HoldPaymentRequest {
+            payment_id: placing.order.payment_id.to_string(),
+            order_id: placing.order.order_id.to_string(),
+            amount_minor: placing.order.total_minor,
+            currency: placing.order.currency.to_string(),
+            payment_method: placing.payment_method.as_str().to_owned(),
+            reference: placing.reference.clone(),
+            return_url: placing.return_url.clone(),
+            challenge_ttl: Some(seconds(placing.challenge_seconds).into()),
+        },
+        replies: {
+            PaymentChallenged {} => Reply::Waiting { reason: CHALLENGE_OPEN.to_owned() },
+            PaymentHeld {} => Reply::Done,
+            PaymentDeclined { reason } => Reply::declined(reason),
+        },
+    }
 
-fn common_rpc<'a>(
-    peer: &'a Peer,
-    context: Option<pb::CommandContext>,
-    command: &place_order::Command,
-) -> Rpc<'a> {
-    match command {
-        place_order::Command::ReserveStock {
-            reservation_id,
-            order_id,
-            lines,
-            hold_ttl,
-        } => reserve_stock(
-            peer,
-            inventory::ReserveStockRequest {
-                context,
-                reservation_id: reservation_id.to_string(),
-                order_id: order_id.to_string(),
-                lines: stock_lines(lines),
-                hold_ttl: Some((*hold_ttl).into()),
-            },
-        ),
-        place_order::Command::CommitReservation { reservation_id } => commit_reservation(
-            peer,
-            inventory::CommitReservationRequest {
-                context,
-                reservation_id: reservation_id.to_string(),
-            },
-        ),
-        place_order::Command::ReleaseReservation {
-            reservation_id,
-            order_id,
-        } => release_reservation(
-            peer,
-            inventory::ReleaseReservationRequest {
-                context,
-                reservation_id: reservation_id.to_string(),
-                order_id: order_id.to_string(),
-            },
-        ),
-        place_order::Command::ChargePayment {
-            payment_id,
-            order_id,
-            total_minor,
-            currency,
-            payment_method,
-        } => charge_payment(
-            peer,
-            message!(payment::ChargePaymentRequest {
-                context,
-                payment_id: payment_id.to_string(),
-                order_id: order_id.to_string(),
-                amount_minor: *total_minor,
-                currency: currency.to_string(),
-                payment_method: payment_method.as_str().to_owned(),
-            }),
-        ),
-        place_order::Command::RefundPayment {
-            payment_id,
-            order_id,
-            total_minor,
-            currency,
-        } => refund_payment(
-            peer,
-            message!(payment::RefundPaymentRequest {
-                context,
-                payment_id: payment_id.to_string(),
-                order_id: order_id.to_string(),
-                amount_minor: *total_minor,
-                currency: currency.to_string(),
-            }),
-        ),
+    /// Takes the money of a hold.
+    CapturePayment(order: Purchase) {
+        steps: [(CAPTURE_PAYMENT, Forward)],
+        rpc: PaymentServiceClient::capture_payment
+            as "tercet.payment.v1.PaymentService/CapturePayment",
+        request: payment::CapturePaymentRequest {
+            payment_id: order.payment_id.to_string(),
+        },
+        replies: {
+            PaymentCharged {} => Reply::Done,
+            PaymentDeclined { reason } => Reply::declined(reason),
+        },
+    }
+
+    /// Refunds a charge, releases a hold, or prevents either. The order has failed, so the
+    /// money must go back: a refusal is for an operator, and the command is repeated.
+    UndoPayment(order: Purchase) {
+        steps: [(CHARGE_PAYMENT, Backward), (HOLD_PAYMENT, Backward)],
+        rpc: PaymentServiceClient::refund_payment
+            as "tercet.payment.v1.PaymentService/RefundPayment",
+        request: payment::RefundPaymentRequest {
+            payment_id: order.payment_id.to_string(),
+            order_id: order.order_id.to_string(),
+            amount_minor: order.total_minor,
+            currency: order.currency.to_string(),
+        },
+        replies: {
+            PaymentRefunded {} => Reply::Done,
+            PaymentVoided {} => Reply::Done,
+            RefundDelayed { reason } => Reply::Waiting { reason },
+            RefundRefused { reason } => Reply::Stuck { reason },
+        },
+    }
+
+    /// Refunds what is left of a confirmed order. A refusal is final: the order stays as it is.
+    RefundPayment(order: Purchase) {
+        steps: [(REFUND_PAYMENT, Forward)],
+        rpc: PaymentServiceClient::refund_payment
+            as "tercet.payment.v1.PaymentService/RefundPayment",
+        request: payment::RefundPaymentRequest {
+            payment_id: order.payment_id.to_string(),
+            order_id: order.order_id.to_string(),
+            amount_minor: order.total_minor,
+            currency: order.currency.to_string(),
+        },
+        replies: {
+            PaymentRefunded {} => Reply::Done,
+            PaymentVoided {} => Reply::Done,
+            RefundDelayed { reason } => Reply::Waiting { reason },
+            RefundRefused { reason } => Reply::refused(reason, NOT_REFUNDED),
+        },
+    }
+
+    /// Refunds the share of one return.
+    RefundReturn(returning: Returning) {
+        steps: [(REFUND_RETURN, Forward)],
+        rpc: PaymentServiceClient::refund_return
+            as "tercet.payment.v1.PaymentService/RefundReturn",
+        request: payment::RefundReturnRequest {
+            payment_id: returning.order.payment_id.to_string(),
+            order_id: returning.order.order_id.to_string(),
+            amount_minor: returning.amount_minor,
+            currency: returning.order.currency.to_string(),
+        },
+        replies: {
+            PaymentRefunded { amount_minor } => Reply::Refunded { amount_minor },
+            RefundDelayed { reason } => Reply::Waiting { reason },
+            RefundRefused { reason } => Reply::refused(reason, NOT_REFUNDED),
+        },
     }
 }
 
-fn stock_lines(lines: &[(Sku, i64)]) -> Vec<inventory::StockLine> {
-    lines
-        .iter()
-        .map(|(sku, quantity)| inventory::StockLine {
-            sku: sku.to_string(),
-            quantity: *quantity,
-        })
-        .collect()
+fn line(sku: &impl ToString, quantity: i64) -> inventory::StockLine {
+    let sku = sku.to_string();
+    inventory::StockLine { sku, quantity }
+}
+
+fn seconds(seconds: u32) -> Duration {
+    Duration::from_secs(seconds.into())
 }

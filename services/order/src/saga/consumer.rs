@@ -4,7 +4,7 @@ use tercet_inbox::{Envelope, HandleError, Handled, Handler};
 use tercet_saga_postgres::Engine;
 use tercet_sdk::protocol::consumer::{Replies, consume};
 
-use super::{failed_refunds::FailedRefunds, replies};
+use super::{failed_refunds::FailedRefunds, reply_check};
 
 /// Applies each outcome to its saga, and each failed refund to its order.
 #[derive(Clone, Debug)]
@@ -33,12 +33,12 @@ impl Handler for Outcomes {
 
 impl Replies for Outcomes {
     fn is_known(&self, event_type: &str) -> bool {
-        replies::is_known(event_type)
+        reply_check::is_known(event_type)
     }
 
     /// Whether `tercet recover` has the aggregate on record. It sends commands for sagas that are lost.
     async fn needs_no_saga(&self, key: Option<&str>) -> sqlx::Result<bool> {
-        let Some(id) = key.and_then(|it| it.parse().ok()) else {
+        let Some(id) = key.and_then(|key| key.parse().ok()) else {
             return Ok(false);
         };
         let mut conn = self.failed_refunds.pool.acquire().await?;

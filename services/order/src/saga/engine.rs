@@ -1,71 +1,68 @@
 //! The saga engine with this service's kinds of sagas.
 
 use sqlx::PgPool;
-use tercet_order_model::saga::{OrderSaga, Previous};
-use tercet_saga::{Definition, DefinitionError, Saga, Timing};
-use tercet_saga_postgres::{Engine, EngineBuilder, EngineOptions, OtherVersion, Participants};
-
-use super::{
-    cancel_order::CancelOrder,
-    participants::Services,
-    place_order::{CHARGE_PAYMENT, PlaceOrder},
-    place_with_hold::{HOLD_PAYMENT, PlaceWithHold},
-    return_lines::ReturnLines,
-    variants::{CancelFree, PlaceFree, PlaceWithReference, ReturnFree},
+use tercet_order_model::saga::{
+    StepInfo, is_placing, is_returning, kinds,
+    steps::{CHARGE_PAYMENT, HOLD_PAYMENT},
 };
-use crate::layers::store::BATCH_CONNECTIONS;
+use tercet_saga::{Definition, DefinitionError, Saga, Timing};
+use tercet_saga_postgres::{Engine, EngineBuilder, EngineOptions, Participants, SagaRef};
+use tercet_telemetry::propagation;
+use uuid::Uuid;
 
-/// `timing` has the step budgets of [`PlaceOrder`]. A hold gets that of the charge.
-pub fn engine(
+use super::{cancel::CancelOrder, participants::Services, place::PlaceOrder, returns::ReturnLines};
+use crate::layers::{domain::OrderId, store::BATCH_CONNECTIONS};
+
+/// `timing` has the budgets of the steps of an order that is charged at once. A hold gets that of the charge.
+pub(crate) fn engine_builder(
     pool: PgPool,
     mut timing: Timing,
-    services: Services,
+    services: &Services,
     options: EngineOptions,
-) -> Result<Engine, DefinitionError> {
+) -> Result<EngineBuilder, DefinitionError> {
     // It fails if a budget is for no step.
     Definition::<PlaceOrder>::build(timing.clone())?;
     if let Some(&budget) = timing.budgets.get(CHARGE_PAYMENT) {
         timing = timing.budget(HOLD_PAYMENT, budget);
     }
-    let kinds = Kinds { timing, services };
-    let builder = Engine::builder(pool, options).batch_connections(BATCH_CONNECTIONS);
-    let builder = kinds.register::<PlaceOrder, PlaceOrder>(builder)?;
-    let builder = kinds.register::<PlaceWithHold, PlaceWithHold>(builder)?;
-    let builder = kinds.register::<PlaceWithReference, PlaceWithHold>(builder)?;
-    let builder = kinds.register::<PlaceFree, PlaceWithHold>(builder)?;
-    let builder = kinds.register::<CancelOrder, CancelOrder>(builder)?;
-    let builder = kinds.register::<CancelFree, CancelOrder>(builder)?;
-    let builder = kinds.register::<ReturnLines, ReturnLines>(builder)?;
-    let builder = kinds.register::<ReturnFree, ReturnLines>(builder)?;
-    Ok(builder.build())
-}
-
-struct Kinds {
-    timing: Timing,
-    services: Services,
-}
-
-impl Kinds {
-    /// Registers `S` with the participants of `Like`, and its previous version, whose sagas may still be running.
-    fn register<S: OrderSaga, Like>(
-        &self,
-        builder: EngineBuilder,
-    ) -> Result<EngineBuilder, DefinitionError>
-    where
-        Like: Saga<Data = S::Data, Command = S::Command, Local = S::Local, Reply = S::Reply>,
-        Services: Participants<Like>,
-    {
-        let services = || OtherVersion::<Like, _>::new(self.services.clone());
-        let builder = builder.saga(self.definition::<S>()?, services());
-        if !Previous::<S>::EXISTS {
-            return Ok(builder);
-        }
-        Ok(builder.saga(self.definition::<Previous<S>>()?, services()))
+    let mut builder = Engine::builder(pool, options).batch_connections(BATCH_CONNECTIONS);
+    for kind in kinds() {
+        builder = if is_placing(kind) {
+            register::<PlaceOrder>(builder, kind, &timing, services)?
+        } else if is_returning(kind) {
+            register::<ReturnLines>(builder, kind, &timing, services)?
+        } else {
+            register::<CancelOrder>(builder, kind, &timing, services)?
+        };
     }
+    Ok(builder)
+}
 
-    fn definition<S: Saga>(&self) -> Result<Definition<S>, DefinitionError> {
-        let (steps, mut timing) = (S::steps(), self.timing.clone());
-        (timing.budgets).retain(|name, _| steps.iter().any(|step| step.name() == name));
-        Definition::build(timing)
+/// Registers the newest version, which starts new sagas, and the one before, whose sagas may still be running.
+fn register<S: Saga>(
+    mut builder: EngineBuilder,
+    kind: &'static str,
+    timing: &Timing,
+    services: &Services,
+) -> Result<EngineBuilder, DefinitionError>
+where
+    Services: Participants<S>,
+{
+    for version in (1..=S::VERSION).rev().take(2) {
+        let mut timing = timing.clone();
+        let has_step = |name: &str| StepInfo::of_saga(kind, version).any(|step| step.name == name);
+        timing.budgets.retain(|name, _| has_step(name));
+        let definition = Definition::<S>::of_kind(kind, version, timing)?;
+        builder = builder.saga(definition, services.clone());
+    }
+    Ok(builder)
+}
+
+/// A new saga about this order. Its commands continue the current trace.
+pub(crate) fn in_current_trace(saga_id: Uuid, order_id: OrderId) -> SagaRef {
+    SagaRef {
+        saga_id,
+        subject_id: order_id.uuid(),
+        traceparent: propagation::current_headers().remove("traceparent"),
     }
 }

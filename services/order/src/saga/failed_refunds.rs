@@ -2,16 +2,13 @@
 //! mark when the customer has the money. The payment's version orders them, so no inbox row is needed.
 
 use sqlx::PgPool;
-use tercet_contracts::events::v1 as pb;
+use tercet_contracts::current::events::v1 as pb;
 use tercet_crash_point::commit;
 use tercet_inbox::{BoxError, Envelope, HandleError, Handled};
-use tercet_outbox::Wake;
+use tercet_outbox::{Wake, enqueue};
 use tercet_service_kit::owned;
 
-use super::{
-    local_steps::publish,
-    replies::{decode, is},
-};
+use super::table::is;
 use crate::layers::{
     domain::{OrderId, PaymentId},
     messaging::events,
@@ -44,8 +41,8 @@ impl FailedRefunds {
             let Some(order) = orders::set_refund_failure(&mut tx, failure).await? else {
                 return Ok(None);
             };
-            let event = events::refund_failure(&order, failure.reason.clone(), &self.order_topic)?;
-            Ok::<_, BoxError>(Some(publish(&mut tx, order.id, event).await?))
+            let event = events::refund_failure(&order, &self.order_topic)?;
+            Ok::<_, BoxError>(Some(enqueue(&mut tx, event).await?))
         };
         let saved = saved.await;
         let event = commit("order.refund_failure", tx, saved).await?;
@@ -58,7 +55,7 @@ impl FailedRefunds {
 fn read(envelope: &Envelope) -> Result<Option<RefundFailure>, BoxError> {
     let (order_id, payment_id, reason) = match envelope.ce_type().unwrap_or_default() {
         name if is::<pb::RefundFailed>(name) => {
-            let event: pb::RefundFailed = decode(&envelope.payload)?;
+            let event: pb::RefundFailed = serde_json::from_slice(&envelope.payload)?;
             if !is_reason(&event.reason) {
                 return Err("the reason is not an UPPER_SNAKE code".into());
             }
@@ -68,7 +65,7 @@ fn read(envelope: &Envelope) -> Result<Option<RefundFailure>, BoxError> {
             (event.order_id, event.payment_id, Some(event.reason))
         }
         name if is::<pb::FailedRefundResolved>(name) => {
-            let event: pb::FailedRefundResolved = decode(&envelope.payload)?;
+            let event: pb::FailedRefundResolved = serde_json::from_slice(&envelope.payload)?;
             (event.order_id, event.payment_id, None)
         }
         _ => return Ok(None),
@@ -83,6 +80,6 @@ fn read(envelope: &Envelope) -> Result<Option<RefundFailure>, BoxError> {
 }
 
 fn is_reason(text: &str) -> bool {
-    let is_allowed = |it: u8| it.is_ascii_uppercase() || it.is_ascii_digit() || it == b'_';
+    let is_allowed = |byte: u8| byte.is_ascii_uppercase() || byte.is_ascii_digit() || byte == b'_';
     (1..=63).contains(&text.len()) && text.bytes().all(is_allowed)
 }

@@ -1,122 +1,185 @@
-//! The steps of sagas that change this service's own database. They run inside the transition's
-//! transaction, so the order, its event and the saga change in one commit.
+//! The steps of sagas that change this service's own database.
+//!
+//! They run inside the transaction that advances the saga, so the order, its event and the saga change in one commit.
+//! After a crash none of them has changed, and the outcome that caused the step is delivered again.
 
 use sqlx::PgConnection;
 use tercet_order_model::shipping;
 use tercet_outbox::{Appended, NewEvent, enqueue, enqueue_all};
 use tercet_saga::Saga;
-use tercet_saga_postgres::{BoxError, LocalStep, Stuck};
-use tracing::info_span;
+use tercet_saga_postgres::{LocalStep, Stuck};
+use tracing::{Instrument as _, Span, info_span};
 
-use super::{cancel_order, place_order, return_lines};
+use super::data::Local;
 use crate::layers::{
-    domain::{Change, OrderId, OrderState, SagaId, Sale},
+    domain::{CancelReason, Change, Order, OrderId, OrderState, Return, SagaId},
+    error::Error,
     messaging::{after_sale, events},
     store::orders,
 };
 
-/// Confirms or cancels PENDING orders. All orders share one statement, and so do all events.
-pub(super) async fn place_order<S: Saga<Local = place_order::Local>>(
+/// The end of a PENDING order: cancelled if it has a reason, and otherwise confirmed.
+struct Ending {
+    id: OrderId,
+    reason: Option<CancelReason>,
+    span: Span,
+}
+
+/// Runs the steps of all sagas that advance in one transaction, and returns their events.
+pub(super) async fn run_all<S: Saga<Local = Local>>(
     conn: &mut PgConnection,
     steps: Vec<LocalStep<'_, S>>,
-    id_and_reference: fn(&S::Data) -> (OrderId, &str),
     topic: &str,
-) -> Result<Vec<Appended>, BoxError> {
-    let (mut endings, mut spans) = (Vec::new(), Vec::new());
-    for step in &steps {
-        let (id, reference) = id_and_reference(step.data);
-        let (reason, span) = match &step.local {
-            place_order::Local::ConfirmOrder => (
-                None,
-                info_span!(parent: step.span, "confirm_order", tercet.order.id = %id),
-            ),
-            place_order::Local::CancelOrder(reason) => (
-                Some(reason),
-                info_span!(parent: step.span, "cancel_order", tercet.order.id = %id),
-            ),
+) -> Result<Vec<Appended>, Error> {
+    let mut endings = Vec::new();
+    let mut appended = Vec::new();
+    for LocalStep {
+        saga, local, span, ..
+    } in steps
+    {
+        let id = OrderId::from(saga.subject_id);
+        let saga_id = SagaId::from(saga.saga_id);
+        let cancelling = || info_span!(parent: span, "cancel_confirmed", tercet.order.id = %id);
+        let event = match local {
+            Local::ConfirmOrder => {
+                let span = info_span!(parent: span, "confirm_order", tercet.order.id = %id);
+                endings.push(Ending {
+                    id,
+                    reason: None,
+                    span,
+                });
+                continue;
+            }
+            Local::CancelOrder(reason) => {
+                let span = info_span!(parent: span, "cancel_order", tercet.order.id = %id);
+                endings.push(Ending {
+                    id,
+                    reason: Some(reason),
+                    span,
+                });
+                continue;
+            }
+            // `PublishRefusal` follows in the same transaction, and has the event.
+            Local::MarkConfirmed => {
+                orders::revert_cancel(conn, id).await?;
+                continue;
+            }
+            Local::MarkCancelling => {
+                mark_cancelling(conn, id, saga_id, topic)
+                    .instrument(cancelling())
+                    .await
+            }
+            Local::PublishRefusal { reason } => {
+                publish_refusal(conn, id, reason, topic)
+                    .instrument(cancelling())
+                    .await
+            }
+            Local::MarkCancelled => {
+                mark_cancelled(conn, id, topic)
+                    .instrument(cancelling())
+                    .await
+            }
+            Local::CompleteReturn { refunded_minor } => {
+                let complete = |taken: &mut Return| taken.refunded_minor = Some(refunded_minor);
+                end_return(conn, id, saga_id, complete, topic)
+                    .instrument(span.clone())
+                    .await
+            }
+            Local::RefuseReturn { reason } => {
+                let refuse = |taken: &mut Return| taken.refusal = Some(reason);
+                end_return(conn, id, saga_id, refuse, topic)
+                    .instrument(span.clone())
+                    .await
+            }
         };
-        endings.push((id, reason));
-        spans.push((span, reference));
+        appended.push(event?);
     }
-    let orders = orders::finish(conn, OrderState::Pending, &endings).await?;
-    let mut new_events = Vec::with_capacity(orders.len());
-    for (order, (span, reference)) in orders.iter().zip(&spans) {
-        let event = span.in_scope(|| match &order.cancel_reason {
+    if !endings.is_empty() {
+        appended.extend(finish_orders(conn, &endings, topic).await?);
+    }
+    Ok(appended)
+}
+
+/// Every order comes here, so all share one statement, and so do their events.
+async fn finish_orders(
+    conn: &mut PgConnection,
+    endings: &[Ending],
+    topic: &str,
+) -> Result<Vec<Appended>, Error> {
+    let wanted: Vec<_> = endings
+        .iter()
+        .map(|ending| (ending.id, ending.reason.as_ref()))
+        .collect();
+    let orders = orders::finish(conn, OrderState::Pending, &wanted).await?;
+    let mut new_events: Vec<NewEvent> = Vec::with_capacity(orders.len());
+    for (order, ending) in orders.iter().zip(endings) {
+        let event = ending.span.in_scope(|| match &order.cancel_reason {
             None => events::confirmed(order, topic),
             Some(reason) => events::cancelled(order, reason, topic),
-        })?;
-        new_events.push(events::with_reference(event, reference));
+        });
+        new_events.push(event?);
     }
     Ok(enqueue_all(conn, new_events).await?)
 }
 
-/// Cancels a CONFIRMED order, in several steps.
-pub(crate) async fn cancel_order(
+pub(crate) async fn mark_cancelling(
     conn: &mut PgConnection,
-    (id, saga_id): (OrderId, SagaId),
-    local: cancel_order::Local,
+    id: OrderId,
+    saga_id: SagaId,
     topic: &str,
-) -> Result<(), BoxError> {
-    let event = match local {
-        cancel_order::Local::MarkCancelling => {
-            let order = orders::begin_cancel(conn, id, saga_id).await?;
-            events::cancelling(&order, topic)?
-        }
-        // `PublishRefusal` follows in the same transaction and publishes the event.
-        cancel_order::Local::MarkConfirmed => return Ok(orders::revert_cancel(conn, id).await?),
-        cancel_order::Local::PublishRefusal(reason) => {
-            let order = orders::raise_version(conn, id).await?;
-            events::cancel_refused(&order, reason, topic)?
-        }
-        cancel_order::Local::MarkCancelled => {
-            let reason = orders::cancel_reason(conn, id).await?;
-            let order = orders::cancel(conn, id, OrderState::Cancelling, &reason).await?;
-            events::cancelled(&order, &reason, topic)?
-        }
-    };
-    publish(conn, id, event).await?;
-    Ok(())
+) -> Result<Appended, Error> {
+    let order = orders::begin_cancel(conn, id, saga_id).await?;
+    Ok(enqueue(conn, events::cancelling(&order, topic)?).await?)
 }
 
-/// Completes or refuses the return that has the saga's id.
-pub(super) async fn end_return(
+pub(crate) async fn publish_refusal(
     conn: &mut PgConnection,
-    (id, saga_id): (OrderId, SagaId),
-    result: return_lines::Local,
+    id: OrderId,
+    reason: String,
     topic: &str,
-) -> Result<(), BoxError> {
-    let mut sale = orders::lock_sale(conn, id)
-        .await?
-        .ok_or("the order does not exist")?;
-    let mut ended = sale
-        .after()
-        .find_return(saga_id.uuid())
-        .ok_or("the order lacks this return")?
-        .clone();
-    match result {
-        Ok(minor) => ended.refunded_minor = Some(minor),
-        Err(reason) => ended.refusal = Some(reason),
-    }
-    change_sale(conn, &mut sale, Change::Return(ended), topic).await
+) -> Result<Appended, Error> {
+    let order = orders::raise_version(conn, id).await?;
+    Ok(enqueue(conn, events::cancel_refused(&order, reason, topic)?).await?)
+}
+
+pub(crate) async fn mark_cancelled(
+    conn: &mut PgConnection,
+    id: OrderId,
+    topic: &str,
+) -> Result<Appended, Error> {
+    let reason = orders::cancel_reason(conn, id).await?;
+    let order = orders::cancel(conn, id, OrderState::Cancelling, &reason).await?;
+    Ok(enqueue(conn, events::cancelled(&order, &reason, topic)?).await?)
+}
+
+/// Ends the return that has the saga's id.
+async fn end_return(
+    conn: &mut PgConnection,
+    id: OrderId,
+    saga_id: SagaId,
+    end: impl FnOnce(&mut Return),
+    topic: &str,
+) -> Result<Appended, Error> {
+    let mut order = orders::lock(conn, id).await?;
+    let taken = order.after_sale.find_return(saga_id.uuid()).cloned();
+    let mut taken = taken.ok_or_else(|| Error::Internal("the order lacks this return".into()))?;
+    end(&mut taken);
+    change_sale(conn, &mut order, Change::Return(taken), topic).await
 }
 
 /// Saves a change of a locked order, with its event.
-pub(crate) async fn change_sale<E>(
+pub(crate) async fn change_sale(
     conn: &mut PgConnection,
-    sale: &mut Sale,
+    order: &mut Order,
     change: Change,
     topic: &str,
-) -> Result<(), E>
-where
-    E: From<sqlx::Error> + From<serde_json::Error> + From<tercet_outbox::Error>,
-{
-    let row = (sale.order.id.uuid(), sale.order.version);
-    sale.order.version += 1;
-    let event = after_sale::event(sale, &change, topic)?;
-    sale.details.after_sale.apply(change);
-    shipping::save(conn, row, &sale.order.units(), sale.after(), 1).await?;
-    enqueue(conn, event).await?;
-    Ok(())
+) -> Result<Appended, Error> {
+    let row = (order.id.uuid(), order.version);
+    order.version += 1;
+    let event = after_sale::event(order, &change, topic)?;
+    order.after_sale.apply(change);
+    shipping::save(conn, row, &order.units(), &order.after_sale, 1).await?;
+    Ok(enqueue(conn, event).await?)
 }
 
 /// Publishes that the order's saga is stuck. An order that is missing or corrupt may be the reason, and must not keep
@@ -125,25 +188,15 @@ pub(super) async fn publish_stuck(
     conn: &mut PgConnection,
     stuck: &Stuck,
     topic: &str,
-) -> Result<(), BoxError> {
+) -> Result<(), Error> {
     let id = stuck.saga.subject_id.into();
     match orders::load(conn, id).await {
         Ok(Some(_)) => {}
-        Err(error) if error.is_transient() => return Err(error.into()),
+        Err(error) if error.is_transient() => return Err(error),
         Ok(None) | Err(_) => return Ok(()),
     }
     let order = orders::raise_version(conn, id).await?;
     let event = events::stuck(&order, &stuck.step, &stuck.reason, topic)?;
-    publish(conn, id, event).await?;
+    enqueue(conn, event).await?;
     Ok(())
-}
-
-/// Enqueues an event with the order's reference.
-pub(super) async fn publish(
-    conn: &mut PgConnection,
-    id: OrderId,
-    event: NewEvent,
-) -> Result<Appended, BoxError> {
-    let reference = orders::reference(conn, id).await?;
-    Ok(enqueue(conn, events::with_reference(event, &reference)).await?)
 }

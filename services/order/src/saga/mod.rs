@@ -1,20 +1,25 @@
 //! The sagas of an order: their definitions, their engine, and the participants that they command.
 //!
-//! `place_order`, `place_with_hold`, `cancel_order` and `return_lines` are the definitions, from `tercet-order-model`.
-//! They do no IO.
+//! [`place`], [`cancel`] and [`returns`] list the steps, and [`commands`] says what each step sends. These do no IO.
 
-mod commands;
+pub(crate) mod cancel;
+pub(crate) mod commands;
 mod consumer;
+mod data;
 mod engine;
 mod failed_refunds;
 pub(crate) mod local_steps;
 mod participants;
-pub mod replies;
-mod reply_check;
+pub(crate) mod place;
+pub(crate) mod reply;
+pub(crate) mod reply_check;
+pub(crate) mod returns;
+pub(crate) mod table;
+#[cfg(test)]
+pub(crate) mod tests;
 
 pub use consumer::Outcomes;
-pub use engine::engine;
+pub(crate) use data::{Lifetimes, Local, Placing, Purchase, Returning};
+pub(crate) use engine::{engine_builder, in_current_trace};
 pub use failed_refunds::FailedRefunds;
-pub use participants::Services;
-pub use tercet_order_model::saga::{cancel_order, place_order};
-pub(crate) use tercet_order_model::saga::{place_with_hold, return_lines, variants};
+pub(crate) use participants::Services;

@@ -1,56 +1,64 @@
-//! A readable reply may still be wrong: about another order, or no answer to its command. It must not move a saga.
+//! Reads an outcome as the reply to its command.
+//!
+//! A readable event may still be wrong: about another order, or no answer to its command. It must not move a saga, so
+//! it counts as unreadable, and goes to the dead letters.
+
+use std::time::Duration;
 
 use serde::Deserialize;
+use tercet_contracts::current::events::v1 as pb;
+use tercet_saga::Direction;
 use tercet_saga_postgres::{OutcomeEvent, ReadError};
+use time::OffsetDateTime;
 use uuid::Uuid;
 
-use crate::layers::domain::{OrderId, PaymentId, ReservationId};
+use super::{
+    commands::TABLE,
+    data::Purchase,
+    reply::Reply,
+    table::{Reader, Row, is},
+};
 
-const REFUNDS: &[&str] = &[
-    "PaymentRefunded",
-    "PaymentVoided",
-    "RefundDelayed",
-    "RefundRefused",
-];
+/// Whether a command can have an outcome of this type.
+pub(crate) fn is_known(event_type: &str) -> bool {
+    TABLE.iter().any(|row| reader(row, event_type).is_some())
+}
 
-/// The end of a command's id, and its replies, as in docs/protocol.md.
-const REPLIES: &[(&str, &[&str])] = &[
-    (
-        ":reserve-stock:forward",
-        &["StockReserved", "ReservationRefused"],
-    ),
-    (":reserve-stock:backward", &["ReservationReleased"]),
-    (
-        ":commit-stock:forward",
-        &["ReservationCommitted", "CommitRefused"],
-    ),
-    (":return-stock:forward", &["StockReturned"]),
-    (
-        ":charge-payment:forward",
-        &["PaymentCharged", "PaymentDeclined"],
-    ),
-    (":charge-payment:backward", REFUNDS),
-    (":refund-payment:forward", REFUNDS),
-    (
-        ":refund-return:forward",
-        &["PaymentRefunded", "RefundDelayed", "RefundRefused"],
-    ),
-    (":restock-lines:forward", &["LinesRestocked"]),
-    (
-        ":hold-payment:forward",
-        &["PaymentChallenged", "PaymentHeld", "PaymentDeclined"],
-    ),
-    (":hold-payment:backward", REFUNDS),
-    (
-        ":sell-stock:forward",
-        &["ReservationCommitted", "CommitRefused"],
-    ),
-    (":sell-stock:backward", &["StockReturned"]),
-    (
-        ":capture-payment:forward",
-        &["PaymentCharged", "PaymentDeclined"],
-    ),
-];
+pub(crate) fn read(outcome: &OutcomeEvent) -> Result<Reply, ReadError> {
+    let event_type = &outcome.event_type;
+    let invalid = |source| ReadError {
+        what: format!("invalid {event_type}"),
+        source,
+    };
+    let reader = match sent_by(&outcome.command_id) {
+        Some((row, step)) => reader(row, event_type)
+            .ok_or_else(|| wrong(outcome, &format!("is no reply to {step}")))?,
+        // The engine logs an outcome of a command that its saga does not have, and ignores it.
+        None => TABLE
+            .iter()
+            .find_map(|row| reader(row, event_type))
+            .ok_or_else(|| invalid(None))?,
+    };
+    (reader.read)(&outcome.payload).map_err(|error| invalid(Some(error)))
+}
+
+/// The row of a command, and the end of its id: `{step}:{direction}`.
+fn sent_by(command_id: &str) -> Option<(&'static Row, &str)> {
+    let (_, end) = command_id.split_once(':')?;
+    let step = match end.split_once(':')? {
+        (step, "forward") => (step, Direction::Forward),
+        (step, "backward") => (step, Direction::Backward),
+        _ => return None,
+    };
+    let row = TABLE.iter().find(|row| row.steps.contains(&step))?;
+    Some((row, end))
+}
+
+fn reader(row: &Row, event_type: &str) -> Option<&'static Reader> {
+    row.replies
+        .iter()
+        .find(|reader| (reader.is_for)(event_type))
+}
 
 /// Proto3 leaves an empty field out, so only those that are set can be compared.
 #[derive(Default, Deserialize)]
@@ -64,69 +72,40 @@ struct Ids {
     reservation: Option<String>,
 }
 
-pub(super) fn check(
-    outcome: &OutcomeEvent,
-    (order, payment, reservation): (OrderId, PaymentId, ReservationId),
-) -> Result<(), ReadError> {
-    let name = outcome.event_type.rsplit('.').next().unwrap_or_default();
-    let wrong = |why: String| ReadError {
-        what: format!("{name} {why}"),
-        source: None,
-    };
-    let command = REPLIES
-        .iter()
-        .find(|(command, _)| outcome.command_id.ends_with(command));
-    if let Some((command, replies)) = command
-        && !replies.contains(&name)
-    {
-        return Err(wrong(format!(
-            "is no reply to {}",
-            command.trim_start_matches(':')
-        )));
-    }
+/// Checks that the outcome is about this order.
+pub(crate) fn check_ids(outcome: &OutcomeEvent, order: Purchase) -> Result<(), ReadError> {
     let ids: Ids = serde_json::from_slice(&outcome.payload)
-        .map_err(|error| wrong(format!("is invalid: {error}")))?;
+        .map_err(|error| wrong(outcome, &format!("is invalid: {error}")))?;
     for (what, named, own) in [
-        ("order", ids.order, order.uuid()),
-        ("payment", ids.payment, payment.uuid()),
-        ("reservation", ids.reservation, reservation.uuid()),
+        ("order", ids.order, order.order_id.uuid()),
+        ("payment", ids.payment, order.payment_id.uuid()),
+        ("reservation", ids.reservation, order.reservation_id.uuid()),
     ] {
-        if named.is_some_and(|it| !it.is_empty() && Uuid::try_parse(&it) != Ok(own)) {
-            return Err(wrong(format!("is about another {what} than {own}")));
+        if named.is_some_and(|id| !id.is_empty() && Uuid::try_parse(&id) != Ok(own)) {
+            return Err(wrong(
+                outcome,
+                &format!("is about another {what} than {own}"),
+            ));
         }
     }
     Ok(())
 }
 
-#[cfg(test)]
-mod tests {
-    use std::collections::BTreeMap;
-
-    use tercet_order_model::{
-        Service,
-        saga::{Direction, StepInfo},
-    };
-
-    use super::*;
-
-    #[test]
-    fn no_command_of_any_saga_takes_a_reply_to_none() {
-        let id = Uuid::from_u128(1);
-        let remote = StepInfo::all().iter();
-        for step in remote.filter(|it| it.service != Service::Order) {
-            let undo = step.has_undo().then_some(Direction::Backward);
-            for direction in [Direction::Forward].into_iter().chain(undo) {
-                let outcome = OutcomeEvent {
-                    event_id: id,
-                    event_type: "tercet.events.v1.ReservationExpired".to_owned(),
-                    saga_id: id,
-                    command_id: tercet_saga::command_id(id, step.name, direction),
-                    payload: b"{}".to_vec(),
-                    headers: BTreeMap::new(),
-                };
-                let checked = check(&outcome, (id.into(), id.into(), id.into()));
-                assert!(checked.is_err(), "REPLIES lacks {}", outcome.command_id);
-            }
-        }
+fn wrong(outcome: &OutcomeEvent, why: &str) -> ReadError {
+    let name = outcome.event_type.rsplit('.').next().unwrap_or_default();
+    ReadError {
+        what: format!("{name} {why}"),
+        source: None,
     }
+}
+
+/// For how long stock was reserved, if it was. Both times come from the participant's clock.
+pub(crate) fn granted_ttl(outcome: &OutcomeEvent) -> Option<Duration> {
+    if !is::<pb::StockReserved>(&outcome.event_type) {
+        return None;
+    }
+    let event: pb::StockReserved = serde_json::from_slice(&outcome.payload).ok()?;
+    let from = OffsetDateTime::try_from(event.occurred_at?).ok()?;
+    let until = OffsetDateTime::try_from(event.expire_time?).ok()?;
+    Duration::try_from(until - from).ok()
 }
