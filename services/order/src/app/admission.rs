@@ -8,7 +8,8 @@ use tercet_idempotency::{Claim, Key, are_known};
 use tercet_saga_postgres::Admission;
 use tokio::sync::Semaphore;
 
-use super::{App, Error};
+use super::App;
+use crate::layers::error::Error;
 
 /// Fewer than the server's default limit of calls in progress, which leaves room for reads, cancels and operators.
 const LOOKUPS_MAX: usize = 192;
@@ -19,7 +20,7 @@ impl App {
         match self.engine.admit() {
             Ok(admission) => Ok(Some(admission)),
             Err(_) if self.repeats.contains(claim).await? => Ok(None),
-            Err(overloaded) => Err(Error::Unavailable(overloaded.into())),
+            Err(overloaded) => Err(Error::Overloaded(overloaded)),
         }
     }
 }

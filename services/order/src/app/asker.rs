@@ -5,10 +5,10 @@ use tercet_admin::OperatorAction;
 use tercet_model::installation::Installation;
 use tercet_service_kit::clock::{Clock as _, SystemClock};
 
-use super::{App, Error};
+use super::App;
 use crate::layers::{
-    domain::{Order, OrderId, Party, Refusal, Sale},
-    store::orders,
+    domain::{Order, OrderId, Party, Refusal},
+    error::Error,
 };
 
 #[derive(Clone, Debug)]
@@ -33,7 +33,9 @@ impl Asker {
         detail: &str,
     ) -> sqlx::Result<()> {
         match self {
-            Self::Operator(it) => it.record(conn, action, &id.to_string(), detail).await,
+            Self::Operator(operator) => {
+                operator.record(conn, action, &id.to_string(), detail).await
+            }
             Self::Customer | Self::Program => Ok(()),
         }
     }
@@ -59,10 +61,4 @@ impl App {
             Asker::Program | Asker::Operator(_) => Party::Shop,
         }
     }
-}
-
-pub(super) async fn lock_sale(conn: &mut PgConnection, id: OrderId) -> Result<Sale, Error> {
-    orders::lock_sale(conn, id)
-        .await?
-        .ok_or(Error::OrderNotFound(id))
 }

@@ -1,22 +1,28 @@
-//! Cancel an order. Before its pivot, the saga that places it compensates. Once it is
-//! confirmed, a second saga refunds the payment and returns the stock, unless the warehouse has it.
+//! Cancel an order, once for its idempotency key.
+//!
+//! A cancel races with the saga that places the order, and with the warehouse. One transaction locks that saga, then
+//! the order, so neither can change in between. Its state then decides:
+//!
+//! - A PENDING order has its saga compensate, unless that is at its pivot.
+//! - A CONFIRMED order gets a second saga, which refunds the payment and returns the stock, unless the warehouse has
+//!   the goods.
+//! - Any other order is cancelled or being cancelled already, and stays as it is.
+//!
+//! The next command is sent after the commit. If the process crashes before that, the saga's timer sends it.
 
 use sqlx::PgConnection;
 use tercet_crash_point::durable;
 use tercet_idempotency::{Claim, Fingerprint, Key};
 use tercet_order_model::shipping;
 use tercet_saga::{Failure, Judgement};
-use tercet_saga_postgres::{FollowUp, SagaRef};
-use tercet_telemetry::propagation;
+use tercet_saga_postgres::FollowUp;
 
-use super::{App, Asker, Error, Response, asker::lock_sale, idempotent};
+use super::{App, Asker, Response, idempotent};
 use crate::layers::{
     domain::{CancelReason, Order, OrderId, OrderState, SagaId},
-    saga::{
-        cancel_order::{CancelOrder as Saga, ConfirmedOrder},
-        variants::CancelFree,
-    },
-    store::{TrackedOrder, orders},
+    error::Error,
+    saga::{self, cancel},
+    store::orders,
 };
 
 const METHOD: &str = "CancelOrder";
@@ -28,11 +34,7 @@ pub struct CancelOrder {
 }
 
 impl App {
-    pub async fn cancel_order(&self, request: CancelOrder) -> Result<Response, Error> {
-        self.cancel_order_by(request, Asker::Program).await
-    }
-
-    pub(crate) async fn cancel_order_by(
+    pub(crate) async fn cancel_order(
         &self,
         request: CancelOrder,
         asker: Asker,
@@ -40,40 +42,29 @@ impl App {
         let CancelOrder { order_id, key } = request;
         let fingerprint = Fingerprint::new().field("order_id", order_id.to_string());
         let claim = idempotent::new_claim(METHOD, key, fingerprint.finish());
-        let work = || {
-            let (claim, asker) = (claim.clone(), asker.clone());
-            self.run_to_completion(
-                move |app| async move { app.cancel(&claim, order_id, asker).await },
-            )
-        };
-        idempotent::run_once(&self.cancel_flights, &claim, work).await
+        let own_claim = claim.clone();
+        let work = |app: Self| async move { app.cancel(&own_claim, order_id, &asker).await };
+        self.once(&claim, work).await
     }
 
     /// An error rolls everything back, including the key, so that the same call can be repeated.
-    async fn cancel(&self, claim: &Claim, id: OrderId, asker: Asker) -> Result<Response, Error> {
+    async fn cancel(&self, claim: &Claim, id: OrderId, asker: &Asker) -> Result<Response, Error> {
         let mut tx = self.pool.begin().await?;
         if let Some(earlier) = idempotent::claim_or_replay(&mut tx, claim, self.key_ttl).await? {
             return Ok(earlier);
         }
-        let is_operator = asker.is_operator();
-        let compensating = self.compensate(&mut tx, id, is_operator).await?;
+        let compensating = self.compensate(&mut tx, id, asker).await?;
         // The state may have changed since it was read; from here on the row is locked.
-        let mut order = lock(&mut tx, id).await?;
-        let detail = format!("the order was {}", order.order.state.as_str());
+        let mut order = orders::lock(&mut tx, id).await?;
+        let detail = format!("the order was {}", order.state.as_str());
         asker.record(&mut tx, "CANCEL_ORDER", id, &detail).await?;
-        let started = if order.order.state == OrderState::Confirmed {
-            self.check_cancel(&mut tx, id, &asker).await?;
-            let started = self.start_cancel(&mut tx, &order.order).await?;
-            if is_operator {
-                orders::mark_operator_cancel(&mut tx, id).await?;
-            }
-            order = lock(&mut tx, id).await?;
-            Some(started)
-        } else {
-            // It compensates, is being cancelled, or was cancelled before.
-            None
-        };
-        let response = idempotent::store_response(&mut tx, claim, order.into()).await?;
+        let mut started = None;
+        if order.state == OrderState::Confirmed {
+            started = Some(self.start_cancel(&mut tx, &order, asker).await?);
+            // The saga's first step has changed it.
+            order = orders::lock(&mut tx, id).await?;
+        }
+        let response = idempotent::store_response(&mut tx, claim, order).await?;
         durable("order.cancel", tx.commit()).await?;
 
         for follow_up in [compensating, started].into_iter().flatten() {
@@ -87,39 +78,24 @@ impl App {
         &self,
         conn: &mut PgConnection,
         id: OrderId,
-        is_operator: bool,
+        asker: &Asker,
     ) -> Result<Option<FollowUp>, Error> {
         let found = orders::find_saga(conn, id).await?;
         let (saga_id, state) = found.ok_or(Error::OrderNotFound(id))?;
         if state != OrderState::Pending {
             return Ok(None);
         }
-        let CancelReason {
-            reason, message, ..
-        } = if is_operator {
+        let why = if asker.is_operator() {
             CancelReason::by_operator()
         } else {
             CancelReason::by_customer()
         };
         // This locks the saga. Every transaction locks the saga before its order.
-        let failure = Failure::new(reason, message);
+        let failure = Failure::new(why.reason, why.message);
         match self.engine.cancel(conn, saga_id.uuid(), failure).await? {
             (Judgement::TooLate, _) => Err(Error::Confirming(id)),
             (_, follow_up) => Ok(Some(follow_up)),
         }
-    }
-
-    async fn check_cancel(
-        &self,
-        conn: &mut PgConnection,
-        id: OrderId,
-        asker: &Asker,
-    ) -> Result<(), Error> {
-        if shipping::is_in_use(conn).await? {
-            asker.check_recovered(conn).await?;
-        }
-        let sale = lock_sale(conn, id).await?;
-        Ok(sale.check_cancel(self.party(asker, &sale.order))?)
     }
 
     /// The caller has locked the order: a concurrent cancel waits and then finds it CANCELLING.
@@ -127,21 +103,20 @@ impl App {
         &self,
         conn: &mut PgConnection,
         order: &Order,
+        asker: &Asker,
     ) -> Result<FollowUp, Error> {
-        let saga = SagaRef {
-            saga_id: SagaId::new().uuid(),
-            subject_id: order.id.uuid(),
-            traceparent: propagation::current_headers().remove("traceparent"),
-        };
-        let data = ConfirmedOrder::from(order);
-        if order.total_minor == 0 {
-            return Ok(self.engine.start::<CancelFree>(conn, saga, data).await?);
+        if shipping::is_in_use(conn).await? {
+            asker.check_recovered(conn).await?;
         }
-        Ok(self.engine.start::<Saga>(conn, saga, data).await?)
+        order.check_cancel(self.party(asker, order))?;
+        let saga = saga::in_current_trace(SagaId::new().uuid(), order.id);
+        let start = self
+            .engine
+            .start::<cancel::CancelOrder>(conn, saga, order.into());
+        let started = start.await?;
+        if asker.is_operator() {
+            orders::mark_operator_cancel(conn, order.id).await?;
+        }
+        Ok(started)
     }
-}
-
-async fn lock(conn: &mut PgConnection, id: OrderId) -> Result<TrackedOrder, Error> {
-    let order = orders::lock(conn, id).await?;
-    order.ok_or(Error::OrderNotFound(id))
 }

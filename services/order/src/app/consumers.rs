@@ -1,43 +1,51 @@
-//! Passes a redriven dead letter to the consumer of its topic. The other one would skip it, and so close it.
+//! The handler of each topic. A redriven dead letter must reach the one of its topic: another would skip it, and so
+//! close it.
 
-use std::{fmt, sync::Arc};
+use std::{collections::BTreeMap, fmt, sync::Arc};
 
 use futures::future::BoxFuture;
 use tercet_inbox::{Envelope, HandleError, Handled, Handler};
 
-use super::App;
+use crate::layers::saga::Outcomes;
 
+/// A [`Handler`] without its type.
 type Handle = dyn Fn(Envelope) -> BoxFuture<'static, Result<Handled, HandleError>> + Send + Sync;
 
-/// The handler of the order topic, without its type: that is in `operations`, which imports `app`.
 #[derive(Clone)]
-pub(super) struct OrderEvents(Arc<Handle>);
-
-impl fmt::Debug for OrderEvents {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("OrderEvents")
-    }
+pub(crate) struct Consumers {
+    by_topic: BTreeMap<String, Arc<Handle>>,
+    /// For a dead letter from before a change of the topics' prefix.
+    other_topics: Outcomes,
 }
 
-impl App {
-    pub(crate) fn with_order_events(mut self, handler: impl Handler + Clone) -> Self {
-        self.order_events = Some(OrderEvents(Arc::new(move |envelope| {
+impl Consumers {
+    pub(crate) fn new(other_topics: Outcomes) -> Self {
+        Self {
+            by_topic: BTreeMap::new(),
+            other_topics,
+        }
+    }
+
+    pub(crate) fn insert(&mut self, topic: String, handler: impl Handler + Clone) {
+        let handle: Arc<Handle> = Arc::new(move |envelope| {
             let handler = handler.clone();
             Box::pin(async move { handler.handle(envelope).await })
-        })));
-        self
+        });
+        self.by_topic.insert(topic, handle);
     }
 }
-
-pub(crate) struct Consumers(pub(crate) App);
 
 impl Handler for Consumers {
     async fn handle(&self, envelope: Envelope) -> Result<Handled, HandleError> {
-        match &self.0.order_events {
-            Some(OrderEvents(handle)) if envelope.topic == self.0.order_topic => {
-                handle(envelope).await
-            }
-            _ => self.0.outcomes().handle(envelope).await,
+        match self.by_topic.get(&envelope.topic) {
+            Some(handle) => handle(envelope).await,
+            None => self.other_topics.handle(envelope).await,
         }
+    }
+}
+
+impl fmt::Debug for Consumers {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_list().entries(self.by_topic.keys()).finish()
     }
 }

@@ -2,35 +2,53 @@
 
 use std::time::Duration;
 
+use serde::{Deserialize, Serialize};
 use sqlx::PgConnection;
-use tercet_idempotency::{
-    Claim, Flight, Key, RequestHash, SingleFlight, StoredResponse, begin, complete,
-};
+use tercet_idempotency::{Claim, Flight, Key, RequestHash, StoredResponse, begin, complete};
 use tercet_service_kit::access::Caller;
 
-use super::{Error, Snapshot};
+use super::App;
+use crate::layers::{domain::Order, error::Error};
 
 /// The scope of all keys if authentication is off. Otherwise each caller has its own.
 const TENANT: &str = "default";
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Response {
-    pub snapshot: Snapshot,
+pub(crate) struct Response {
+    pub(crate) order: Order,
     /// An earlier call with this key did the work.
-    pub replayed: bool,
+    pub(crate) is_replayed: bool,
+}
+
+#[derive(Serialize, Deserialize)]
+struct Stored<O> {
+    order: O,
+    stage: String,
+}
+
+impl Response {
+    pub(super) fn new(order: Order) -> Self {
+        Self {
+            order,
+            is_replayed: false,
+        }
+    }
 }
 
 impl StoredResponse for Response {
     type Error = Error;
 
     fn to_stored(&self) -> Result<Vec<u8>, Error> {
-        Ok(serde_json::to_vec(&self.snapshot)?)
+        let order = &self.order;
+        let stage = order.stage.clone();
+        Ok(serde_json::to_vec(&Stored { order, stage })?)
     }
 
     fn from_stored(stored: &[u8]) -> Result<Self, Error> {
+        let Stored::<Order> { order, stage } = serde_json::from_slice(stored)?;
         Ok(Self {
-            snapshot: serde_json::from_slice(stored)?,
-            replayed: true,
+            order: Order { stage, ..order },
+            is_replayed: true,
         })
     }
 
@@ -45,8 +63,10 @@ impl StoredResponse for Response {
 
 pub(super) fn new_claim(method: &str, key: Key, fingerprint: RequestHash) -> Claim {
     Claim {
-        tenant: Caller::current()
-            .map_or_else(|| TENANT.to_owned(), |it| format!("caller:{}", it.name())),
+        tenant: Caller::current().map_or_else(
+            || TENANT.to_owned(),
+            |caller| format!("caller:{}", caller.name()),
+        ),
         method: method.to_owned(),
         key,
         fingerprint,
@@ -66,40 +86,60 @@ pub(super) async fn claim_or_replay(
 pub(super) async fn store_response(
     conn: &mut PgConnection,
     claim: &Claim,
-    snapshot: Snapshot,
+    order: Order,
 ) -> Result<Response, Error> {
-    let response = Response {
-        snapshot,
-        replayed: false,
-    };
+    let response = Response::new(order);
     complete(conn, claim, &response.to_stored()?).await?;
     Ok(response)
 }
 
-/// Runs `work` for one of the concurrent calls with this key in this process; the others get its
-/// response. They also share `KeyInFlight`: otherwise each would wait in turn for the other instance
-/// that has the key.
-pub(super) async fn run_once<F>(
-    flights: &SingleFlight<Option<Response>>,
-    claim: &Claim,
-    work: impl FnOnce() -> F,
-) -> Result<Response, Error>
-where
-    F: Future<Output = Result<Response, Error>>,
-{
-    let flight = flights.run(claim, || async {
-        match work().await {
-            Err(Error::KeyInFlight) => Ok(None),
-            done => done.map(Some),
+impl App {
+    /// Runs `work` to its end for one of the concurrent calls with this key in this process; the others get its
+    /// response. They also share `KeyInFlight`: otherwise each would wait in turn for the other instance
+    /// that has the key.
+    pub(super) async fn once<F>(
+        &self,
+        claim: &Claim,
+        work: impl FnOnce(Self) -> F,
+    ) -> Result<Response, Error>
+    where
+        F: Future<Output = Result<Response, Error>> + Send + 'static,
+    {
+        let flight = self.flights.run(claim, || async {
+            match self.run_to_completion(work).await {
+                Err(Error::KeyInFlight) => Ok(None),
+                Ok(response) if response.is_replayed => self.with_row(response).await.map(Some),
+                done => done.map(Some),
+            }
+        });
+        match flight.await {
+            Flight::Led(done) => done?.ok_or(Error::KeyInFlight),
+            Flight::Followed(Some(response)) => Ok(Response {
+                is_replayed: true,
+                ..response
+            }),
+            Flight::Followed(None) => Err(Error::KeyInFlight),
+            Flight::Mismatch => Err(Error::KeyReused),
         }
-    });
-    match flight.await {
-        Flight::Led(done) => done?.ok_or(Error::KeyInFlight),
-        Flight::Followed(Some(response)) => Ok(Response {
-            replayed: true,
-            ..response
-        }),
-        Flight::Followed(None) => Err(Error::KeyInFlight),
-        Flight::Mismatch => Err(Error::KeyReused),
+    }
+
+    /// Adds what a stored response leaves out. Its state stays the one that the first call has returned.
+    async fn with_row(&self, mut response: Response) -> Result<Response, Error> {
+        let row = match self.get_order(response.order.id).await {
+            // The order is archived, and its key has not expired yet.
+            Err(Error::OrderNotFound(_)) => return Ok(response),
+            row => row?,
+        };
+        let stored = response.order;
+        response.order = Order {
+            state: stored.state,
+            stage: stored.stage,
+            cancel_reason: stored.cancel_reason,
+            cancel_saga_id: stored.cancel_saga_id,
+            version: stored.version,
+            updated_at: stored.updated_at,
+            ..row
+        };
+        Ok(response)
     }
 }

@@ -2,60 +2,57 @@
 
 use tercet_service_kit::page_token::TimePosition;
 
-use super::{App, Error, Snapshot};
-use crate::layers::{domain::CustomerId, store::orders};
+use super::App;
+use crate::layers::{
+    domain::{CustomerId, Order},
+    error::Error,
+    store::orders::{self, Filter},
+};
 
 #[derive(Clone, Debug)]
-pub struct ListOrders {
+pub(crate) struct ListOrders {
+    pub(crate) filter: Filter,
     /// `None` lists the orders of all customers.
-    pub customer_id: Option<CustomerId>,
-    pub after: Option<TimePosition>,
-    pub page_size: u32,
+    pub(crate) customer_id: Option<CustomerId>,
+    pub(crate) after: Option<TimePosition>,
+    pub(crate) page_size: u32,
 }
 
 #[derive(Clone, Debug)]
-pub struct OrderPage {
-    pub orders: Vec<Snapshot>,
+pub(crate) struct OrderPage {
+    pub(crate) orders: Vec<Order>,
     /// Where the next page starts; `None` on the last page.
-    pub next: Option<TimePosition>,
+    pub(crate) next: Option<TimePosition>,
 }
 
 impl OrderPage {
     /// `orders` has one more than `size` if there is a next page.
-    pub(crate) fn of(orders: Vec<orders::TrackedOrder>, size: u32) -> Self {
+    pub(super) fn of(orders: Vec<Order>, size: u32) -> Self {
         let (orders, has_more) = split_page(orders, size);
         let last = orders.last().filter(|_| has_more);
-        Self {
-            next: last.map(|last| TimePosition {
-                at: last.order.created_at,
-                id: last.order.id.uuid(),
-            }),
-            orders: orders.into_iter().map(Snapshot::from).collect(),
-        }
+        let next = last.map(|last| TimePosition {
+            at: last.created_at,
+            id: last.id.uuid(),
+        });
+        Self { orders, next }
     }
 }
 
 impl App {
-    pub async fn list_orders(&self, request: ListOrders) -> Result<OrderPage, Error> {
-        self.list_with_reference(request, String::new()).await
-    }
-
-    /// An empty `reference` means any.
-    pub(crate) async fn list_with_reference(
-        &self,
-        request: ListOrders,
-        reference: String,
-    ) -> Result<OrderPage, Error> {
+    pub(crate) async fn list_orders(&self, request: ListOrders) -> Result<OrderPage, Error> {
         self.run_to_completion(|app| async move {
             let mut conn = app.pool.acquire().await?;
-            let (customer_id, after) = (request.customer_id.as_ref(), request.after);
+            let customer_id = request.customer_id.as_ref();
             // One more than requested shows whether there is a next page.
             let limit = i64::from(request.page_size) + 1;
-            let orders = match reference.as_str() {
-                "" => orders::list(&mut conn, customer_id, after, limit).await?,
-                it => orders::list_by_reference(&mut conn, it, customer_id, after, limit).await?,
-            };
-            Ok(OrderPage::of(orders, request.page_size))
+            let orders = orders::list(
+                &mut conn,
+                &request.filter,
+                customer_id,
+                request.after,
+                limit,
+            );
+            Ok(OrderPage::of(orders.await?, request.page_size))
         })
         .await
     }

@@ -1,8 +1,9 @@
 //! List products by SKU.
 
-use super::{App, Error, list_orders::split_page};
+use super::{App, list_orders::split_page};
 use crate::layers::{
     domain::{Product, Sku},
+    error::Error,
     store,
 };
 
@@ -21,7 +22,7 @@ pub struct ProductPage {
 }
 
 impl App {
-    pub async fn list_products(&self, request: ListProducts) -> Result<ProductPage, Error> {
+    pub(crate) async fn list_products(&self, request: ListProducts) -> Result<ProductPage, Error> {
         self.run_to_completion(|app| async move {
             let mut conn = app.pool.acquire().await?;
             let limit = i64::from(request.page_size) + 1;

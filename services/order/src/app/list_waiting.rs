@@ -2,21 +2,27 @@
 
 use std::time::Duration;
 
+use tercet_error_chain::chain;
 use tercet_service_kit::clock::{Clock as _, SystemClock};
-use tercet_service_kit::{chain, page_token::TimePosition};
+use tercet_service_kit::page_token::TimePosition;
 use tercet_telemetry::metrics::definitions::ORDER_UNCLAIMED_OLDEST;
 use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;
 
-use super::{App, Error, OrderPage};
-use crate::layers::store::{orders, shipping};
+use super::{App, OrderPage};
+use crate::layers::{
+    error::Error,
+    store::{
+        orders::{self, Waiting},
+        shipping,
+    },
+};
 
 const MEASURE_EVERY: Duration = Duration::from_secs(30);
 
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct ListWaiting {
-    pub(crate) is_claimed: bool,
-    pub(crate) includes_old: bool,
+    pub(crate) waiting: Waiting,
     pub(crate) after: Option<TimePosition>,
     pub(crate) page_size: u32,
 }
@@ -24,9 +30,10 @@ pub(crate) struct ListWaiting {
 impl App {
     pub(crate) async fn list_waiting(&self, request: ListWaiting) -> Result<OrderPage, Error> {
         self.run_to_completion(|app| async move {
-            let (mut conn, limit) = (app.pool.acquire().await?, i64::from(request.page_size) + 1);
-            let filter = (request.is_claimed, request.includes_old);
-            let found = orders::list_waiting(&mut conn, filter, request.after, limit).await?;
+            let mut conn = app.pool.acquire().await?;
+            let limit = i64::from(request.page_size) + 1;
+            let found =
+                orders::list_waiting(&mut conn, request.waiting, request.after, limit).await?;
             Ok(OrderPage::of(found, request.page_size))
         })
         .await
@@ -60,7 +67,7 @@ impl App {
         let age = page
             .orders
             .first()
-            .map(|it| SystemClock.now() - it.order.created_at);
+            .map(|oldest| SystemClock.now() - oldest.created_at);
         Ok(age.unwrap_or_default().as_seconds_f64())
     }
 }

@@ -3,10 +3,10 @@
 use sqlx::PgPool;
 use tercet_crash_point::durable;
 
-use super::Error;
 use crate::layers::{
     domain::{Currency, Money, Product, Sku},
-    store::{self, BoxError},
+    error::{BoxError, Error},
+    store,
 };
 
 /// SKU, name, price in cents.
@@ -20,11 +20,11 @@ const PRODUCTS: [(&str, &str, i64); 6] = [
 ];
 
 /// Inserts missing products and returns their number; existing ones are not changed.
-pub async fn seed_demo(pool: &PgPool) -> Result<u64, Error> {
+pub(crate) async fn seed_demo(pool: &PgPool) -> Result<u64, Error> {
     let products = products().map_err(Error::Internal)?;
     let mut conn = pool.acquire().await?;
     let insert = store::products::insert_missing(&mut conn, &products);
-    Ok(durable("order.seed", insert).await?)
+    durable("order.seed", insert).await
 }
 
 fn products() -> Result<Vec<Product>, BoxError> {

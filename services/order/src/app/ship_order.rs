@@ -2,10 +2,12 @@
 
 use tercet_crash_point::durable;
 
-use super::{App, Asker, Error, asker::lock_sale};
+use super::{App, Asker};
 use crate::layers::{
     domain::{OrderId, Report},
+    error::Error,
     saga::local_steps::change_sale,
+    store::orders,
 };
 
 #[derive(Clone, Debug)]
@@ -30,19 +32,19 @@ impl App {
     async fn ship(&self, id: OrderId, request: &Shipping, asker: &Asker) -> Result<bool, Error> {
         let mut tx = self.pool.begin().await?;
         asker.check_recovered(&mut tx).await?;
-        let mut sale = lock_sale(&mut tx, id).await?;
+        let mut order = orders::lock(&mut tx, id).await?;
         let (action, changes) = match request {
-            Shipping::Claim => ("CLAIM_ORDER", sale.claim()?),
-            Shipping::Release => ("RELEASE_CLAIM", sale.release()),
-            Shipping::Report(report) => ("REPORT_SHIPMENT", sale.report(report)?),
+            Shipping::Claim => ("CLAIM_ORDER", order.claim()?),
+            Shipping::Release => ("RELEASE_CLAIM", order.release()),
+            Shipping::Report(report) => ("REPORT_SHIPMENT", order.report(report)?),
         };
         if changes.is_empty() {
             return Ok(false);
         }
         for change in changes {
-            change_sale::<Error>(&mut tx, &mut sale, change, &self.order_topic).await?;
+            change_sale(&mut tx, &mut order, change, &self.order_topic).await?;
         }
-        let detail = sale.after().phrases(&sale.order.units()).join("; ");
+        let detail = order.after_sale.phrases(&order.units()).join("; ");
         asker.record(&mut tx, action, id, &detail).await?;
         durable("order.ship", tx.commit()).await?;
         self.wake.notify();

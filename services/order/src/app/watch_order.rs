@@ -9,17 +9,18 @@ use std::{
 
 use futures::{Stream, stream};
 use sqlx::PgPool;
-use tercet_service_kit::chain;
+use tercet_error_chain::chain;
 use tokio::{
     sync::{Notify, OwnedSemaphorePermit, Semaphore, watch},
     time::{Instant, sleep, sleep_until},
 };
 use tokio_util::sync::CancellationToken;
 
-use super::{App, Error, Snapshot};
+use super::App;
 use crate::layers::{
-    domain::OrderId,
-    store::{self, Revision, TrackedOrder},
+    domain::{Order, OrderId},
+    error::Error,
+    store,
 };
 
 /// Limits of watching.
@@ -53,7 +54,7 @@ struct Inner {
     options: WatchOptions,
     streams: Arc<Semaphore>,
     /// The watched orders. Each channel keeps only the latest state.
-    orders: Mutex<HashMap<OrderId, watch::Sender<Option<TrackedOrder>>>>,
+    orders: Mutex<HashMap<OrderId, watch::Sender<Option<Order>>>>,
     stream_opened: Notify,
     /// Closes all streams.
     shutdown: CancellationToken,
@@ -61,11 +62,11 @@ struct Inner {
 
 /// One stream.
 #[derive(Debug)]
-pub struct Watch {
+pub(crate) struct Watch {
     subscription: Subscription,
     /// The state when the stream was opened, until it is sent.
-    first: Option<TrackedOrder>,
-    last_sent: Option<(Revision, Snapshot)>,
+    first: Option<Order>,
+    last_sent: Option<Order>,
     expires_at: Instant,
     is_finished: bool,
 }
@@ -74,23 +75,17 @@ pub struct Watch {
 #[derive(Debug)]
 struct Subscription {
     id: OrderId,
-    updates: watch::Receiver<Option<TrackedOrder>>,
+    updates: watch::Receiver<Option<Order>>,
     watchers: Watchers,
     _permit: OwnedSemaphorePermit,
 }
 
 impl App {
     /// The current order, then each change, until the order is finished.
-    pub async fn watch_order(&self, id: OrderId) -> Result<Watch, Error> {
+    pub(crate) async fn watch_order(&self, id: OrderId) -> Result<Watch, Error> {
         // Subscribe before the first read, so that no change after it is missed.
         let subscription = self.watchers.subscribe(id)?;
-        let found = self
-            .run_to_completion(move |app| async move {
-                let mut conn = app.pool.acquire().await?;
-                Ok(store::orders::load(&mut conn, id).await?)
-            })
-            .await?;
-        let first = found.ok_or(Error::OrderNotFound(id))?;
+        let first = self.get_order(id).await?;
         Ok(Watch {
             expires_at: Instant::now() + self.watchers.inner.options.stream_lifetime_max,
             subscription,
@@ -103,7 +98,7 @@ impl App {
 
 impl Watch {
     /// Dropping the stream frees its permit.
-    pub fn into_stream(self) -> impl Stream<Item = Result<Snapshot, Error>> + Send {
+    pub(crate) fn into_stream(self) -> impl Stream<Item = Result<Order, Error>> + Send {
         stream::unfold(self, |mut watch| async move {
             let next = watch.next().await?;
             Some((next, watch))
@@ -111,13 +106,12 @@ impl Watch {
     }
 
     /// The next state; `None` once the order or the stream is finished.
-    pub async fn next(&mut self) -> Option<Result<Snapshot, Error>> {
+    pub(crate) async fn next(&mut self) -> Option<Result<Order, Error>> {
         if self.is_finished {
             return None;
         }
         if let Some(first) = self.first.take() {
-            let revision = first.revision;
-            return Some(Ok(self.send(revision, first.into())));
+            return Some(Ok(self.send(first)));
         }
         let shutdown = self.subscription.watchers.inner.shutdown.clone();
         loop {
@@ -131,21 +125,20 @@ impl Watch {
             }
             let latest = self.subscription.updates.borrow_and_update().clone();
             let Some(latest) = latest else { continue };
-            let (revision, snapshot) = (latest.revision, Snapshot::from(latest));
-            // A resent command changes the saga's revision, but nothing that a client can see.
-            let is_new = self
-                .last_sent
-                .as_ref()
-                .is_none_or(|(sent, last)| revision > *sent && snapshot != *last);
+            // A resent command changes the saga's version, but nothing that a client can see.
+            let is_new = self.last_sent.as_ref().is_none_or(|sent| {
+                let looks_different = latest.version != sent.version || latest.stage != sent.stage;
+                latest.revision() > sent.revision() && looks_different
+            });
             if is_new {
-                return Some(Ok(self.send(revision, snapshot)));
+                return Some(Ok(self.send(latest)));
             }
         }
     }
 
-    fn send(&mut self, revision: Revision, snapshot: Snapshot) -> Snapshot {
-        self.is_finished = snapshot.order.state.is_finished();
-        self.last_sent.insert((revision, snapshot)).1.clone()
+    fn send(&mut self, order: Order) -> Order {
+        self.is_finished = order.state.is_finished();
+        self.last_sent.insert(order).clone()
     }
 
     fn interrupt(&mut self) -> Error {
@@ -216,13 +209,12 @@ impl Watchers {
         shutdown.run_until_cancelled(polling).await;
     }
 
-    fn publish(&self, orders: Vec<TrackedOrder>) {
+    fn publish(&self, orders: Vec<Order>) {
         let watched = self.orders();
         for order in orders {
-            if let Some(updates) = watched.get(&order.order.id) {
+            if let Some(updates) = watched.get(&order.id) {
                 updates.send_if_modified(|latest| {
-                    let is_newer =
-                        latest.as_ref().map(|latest| latest.revision) < Some(order.revision);
+                    let is_newer = latest.as_ref().map(Order::revision) < Some(order.revision());
                     if is_newer {
                         *latest = Some(order);
                     }
@@ -232,7 +224,7 @@ impl Watchers {
         }
     }
 
-    fn orders(&self) -> MutexGuard<'_, HashMap<OrderId, watch::Sender<Option<TrackedOrder>>>> {
+    fn orders(&self) -> MutexGuard<'_, HashMap<OrderId, watch::Sender<Option<Order>>>> {
         let orders = &self.inner.orders;
         orders.lock().unwrap_or_else(PoisonError::into_inner)
     }

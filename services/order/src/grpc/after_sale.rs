@@ -14,6 +14,7 @@ use crate::layers::{
         AfterSale, LINES_MAX, OrderId, QUANTITY_MAX, Report, Return, ReturnRequest, Shipment,
         ShipmentState, Sku, Units,
     },
+    store::orders::Waiting,
 };
 
 pub(super) fn list_waiting(
@@ -29,8 +30,10 @@ pub(super) fn list_waiting(
     );
     let (page_size, after) = complete(page, violations)?;
     Ok(ListWaiting {
-        is_claimed: request.claimed,
-        includes_old: request.include_old,
+        waiting: Waiting {
+            is_claimed: request.claimed,
+            includes_old: request.include_old,
+        },
         after,
         page_size,
     })
@@ -64,11 +67,12 @@ pub(super) fn report(request: &pb::ReportShipmentRequest) -> Result<(OrderId, Re
 pub(super) fn return_lines(
     call: &Request<pb::ReturnLinesRequest>,
 ) -> Result<(OrderId, ReturnRequest), Status> {
-    let (request, mut violations) = (call.get_ref(), FieldViolations::default());
+    let request = call.get_ref();
+    let mut violations = FieldViolations::default();
     let id = violations.take("order_id", OrderId::parse(&request.order_id));
     let key = (!request.validate_only).then(|| idempotency_key(call.metadata()));
     let key = key.and_then(|key| {
-        key.map_err(|it| violations.add(it.field, it.description))
+        key.map_err(|invalid| violations.add(invalid.field, invalid.description))
             .ok()
     });
     violations.check(
@@ -77,7 +81,7 @@ pub(super) fn return_lines(
         "must not be empty without refund_shipping",
     );
     let request = ReturnRequest {
-        key: key.map(|it| it.as_str().to_owned()),
+        key: key.map(|key| key.as_str().to_owned()),
         lines: units(&request.lines, &mut violations),
         is_unsellable: request.unsellable,
         refunds_shipping: request.refund_shipping,
@@ -112,7 +116,7 @@ pub(super) fn add_to(order: &mut pb::Order, after: &AfterSale) {
     let ordered: Units = order
         .lines
         .iter()
-        .map(|it| (it.sku.clone(), it.quantity))
+        .map(|line| (line.sku.clone(), line.quantity))
         .collect();
     let mut open = Units::new();
     order.refunded_minor = match order.state() {
@@ -138,33 +142,33 @@ pub(super) fn add_to(order: &mut pb::Order, after: &AfterSale) {
     order.returns = after.returns.iter().map(order_return).collect();
 }
 
-fn shipment(it: &Shipment) -> pb::Shipment {
-    let state = pb::shipment::State::from_str_name(&format!("STATE_{}", it.state.as_str()));
+fn shipment(parcel: &Shipment) -> pb::Shipment {
+    let state = pb::shipment::State::from_str_name(&format!("STATE_{}", parcel.state.as_str()));
     message!(pb::Shipment {
-        tracking_number: it.tracking_number.clone(),
-        lines: lines(&it.lines),
+        tracking_number: parcel.tracking_number.clone(),
+        lines: lines(&parcel.lines),
         state: state.unwrap_or_default().into()
     })
 }
 
 /// One that was only validated has neither id nor state.
-pub(super) fn order_return(it: &Return) -> pb::OrderReturn {
+pub(super) fn order_return(taken: &Return) -> pb::OrderReturn {
     use pb::order_return::State;
-    let (return_id, state) = match (it.refunded_minor, &it.refusal) {
-        _ if it.key.is_empty() => (String::new(), State::Unspecified),
-        (None, None) => (it.id.to_string(), State::Pending),
-        (Some(_), _) => (it.id.to_string(), State::Completed),
-        (None, Some(_)) => (it.id.to_string(), State::Refused),
+    let (return_id, state) = match (taken.refunded_minor, &taken.refusal) {
+        _ if taken.key.is_empty() => (String::new(), State::Unspecified),
+        (None, None) => (taken.id.to_string(), State::Pending),
+        (Some(_), _) => (taken.id.to_string(), State::Completed),
+        (None, Some(_)) => (taken.id.to_string(), State::Refused),
     };
     message!(pb::OrderReturn {
         return_id,
-        lines: lines(&it.lines),
+        lines: lines(&taken.lines),
         state: state.into(),
-        unsellable: it.is_unsellable,
-        refund_shipping: it.refunds_shipping,
-        amount_minor: it.amount_minor,
-        refunded_minor: it.refunded_minor.unwrap_or_default(),
-        reason: it.refusal.clone().unwrap_or_default()
+        unsellable: taken.is_unsellable,
+        refund_shipping: taken.refunds_shipping,
+        amount_minor: taken.amount_minor,
+        refunded_minor: taken.refunded_minor.unwrap_or_default(),
+        reason: taken.refusal.clone().unwrap_or_default()
     })
 }
 

@@ -9,54 +9,47 @@ use tonic::{Request, Status, metadata::MetadataMap};
 
 use super::status;
 use crate::layers::{
-    app::{CancelOrder, ListOrders, ListProducts, PlaceOrder},
-    domain::{Adjustment, CustomerId, Details, Draft, OrderId, Terms, Violation},
+    app::{CancelOrder, ListOrders, ListProducts},
+    domain::{Adjustment, CustomerId, Draft, OrderId, Violation},
+    store::orders::Filter,
 };
 
 const PAGE_DEFAULT: u32 = 50;
 const PAGE_MAX: u32 = 200;
 pub(super) const PRODUCTS_FILTER: &str = "ListProducts";
 
-pub(crate) fn place_order(request: Request<pb::PlaceOrderRequest>) -> (PlaceOrder, Terms) {
+/// Without a key, the draft is only validated. A request that cannot be placed has none either: its draft carries the
+/// violation, so that it is reported together with all others.
+pub(crate) fn place_order(request: Request<pb::PlaceOrderRequest>) -> (Draft, Option<Key>) {
     let key = idempotency_key(request.metadata());
     let request = request.into_inner();
+    let lines = request.lines.into_iter();
     let mut draft = Draft {
         customer_id: request.customer_id,
         currency: request.currency,
         payment_method: request.payment_method,
-        lines: request
-            .lines
-            .into_iter()
-            .map(|line| (line.sku, line.quantity))
-            .collect(),
-        rejected: Vec::new(),
-    };
-    add_payment_customer(&mut draft, &request.payment_customer);
-    let terms = Terms {
-        details: Details {
-            adjustments: request.adjustments.into_iter().map(adjustment).collect(),
-            reference: request.reference,
-            customer_present: request.customer_present,
-            ..Details::default()
-        },
+        lines: lines.map(|line| (line.sku, line.quantity)).collect(),
+        adjustments: request.adjustments.into_iter().map(adjustment).collect(),
+        reference: request.reference,
+        customer_present: request.customer_present,
         return_url: request.return_url,
         expected_total_minor: request.expected_total_minor,
         is_quote: request.validate_only,
+        rejected: Vec::new(),
     };
-    let request = match key {
-        Ok(_) if !draft.rejected.is_empty() => PlaceOrder::Check(draft),
-        _ if request.validate_only => PlaceOrder::Check(draft),
+    add_payment_customer(&mut draft, &request.payment_customer);
+    let key = match key {
+        _ if draft.is_quote => None,
+        Ok(_) if !draft.rejected.is_empty() => None,
         // The key's row would have a hash of it, from which a card number is soon found.
-        Ok(_) if tercet_money::card::check_no_secret(&draft.payment_method).is_err() => {
-            PlaceOrder::Check(draft)
-        }
-        Ok(key) => PlaceOrder::Once(draft, key),
+        Ok(_) if tercet_money::card::check_no_secret(&draft.payment_method).is_err() => None,
+        Ok(key) => Some(key),
         Err(violation) => {
             draft.rejected.push(violation);
-            PlaceOrder::Check(draft)
+            None
         }
     };
-    (request, terms)
+    (draft, key)
 }
 
 /// As `cus_…:pm_…`, so that both spellings are the same request.
@@ -71,12 +64,12 @@ fn add_payment_customer(draft: &mut Draft, customer: &str) {
     (draft.rejected).push(violation("payment_customer", rule.to_owned()));
 }
 
-fn adjustment(it: pb::Adjustment) -> Adjustment {
+fn adjustment(adjustment: pb::Adjustment) -> Adjustment {
     Adjustment {
-        kind: it.kind().as_str_name().replace("KIND_", ""),
-        name: it.name,
-        amount_minor: it.amount_minor,
-        sku: it.sku,
+        kind: adjustment.kind().as_str_name().replace("KIND_", ""),
+        name: adjustment.name,
+        amount_minor: adjustment.amount_minor,
+        sku: adjustment.sku,
     }
 }
 
@@ -114,6 +107,10 @@ pub(crate) fn list_orders(request: &pb::ListOrdersRequest) -> Result<ListOrders,
     );
     match page {
         Some((page_size, after)) if violations.is_empty() => Ok(ListOrders {
+            filter: match request.reference.as_str() {
+                "" => Filter::None,
+                reference => Filter::Reference(reference.to_owned()),
+            },
             customer_id,
             after,
             page_size,
@@ -124,8 +121,12 @@ pub(crate) fn list_orders(request: &pb::ListOrdersRequest) -> Result<ListOrders,
 
 pub(crate) fn list_products(request: &pb::ListProductsRequest) -> Result<ListProducts, Status> {
     let mut violations = Vec::new();
-    let (size, token) = (request.page_size, &request.page_token);
-    let page = page(&mut violations, PRODUCTS_FILTER, size, token);
+    let page = page(
+        &mut violations,
+        PRODUCTS_FILTER,
+        request.page_size,
+        &request.page_token,
+    );
     let (page_size, after) = page.ok_or_else(|| status::invalid(violations))?;
     Ok(ListProducts { after, page_size })
 }

@@ -8,6 +8,3 @@ pub(crate) mod status;
 pub(crate) mod view;
 
 pub use server::Orders;
-
-pub use crate::layers::compat::grpc::*;
-pub use crate::layers::operations::{bulk_jobs::grpc::BulkJobs, dead_letters::grpc::InboxAdmin};

@@ -13,8 +13,9 @@ use tercet_service_kit::{access::Caller, server::PERMISSION_DENIED};
 use tonic::{Status, metadata::MetadataMap};
 
 use crate::layers::{
-    app::{App, Asker, Error},
+    app::{App, Asker},
     domain::OrderId,
+    error::Error,
 };
 
 /// Sets an empty `customer_id` of a customer's request to their own, and rejects another's.
@@ -58,7 +59,7 @@ pub(super) fn asker(metadata: &MetadataMap) -> Result<Asker, Status> {
 
 /// It reads every order, but no card.
 pub(super) fn is_warehouse() -> bool {
-    Caller::current().is_some_and(|it| it.has_any(&[WAREHOUSE]))
+    Caller::current().is_some_and(|caller| caller.has_any(&[WAREHOUSE]))
 }
 
 fn denied(message: &str) -> Status {
@@ -68,7 +69,7 @@ fn denied(message: &str) -> Status {
 /// Another customer's order is not found, like one that does not exist.
 pub(super) async fn check(app: &App, id: OrderId) -> Result<(), Error> {
     if let Some(customer) = customer()
-        && app.get_order(id).await?.order.customer_id.as_str() != customer.name()
+        && app.get_order(id).await?.customer_id.as_str() != customer.name()
     {
         return Err(Error::OrderNotFound(id));
     }

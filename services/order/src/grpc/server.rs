@@ -7,14 +7,10 @@ use tercet_contracts::{
 };
 use tonic::{Request, Response, Status, codegen::BoxStream, metadata::MetadataValue};
 
-use super::{
-    after_sale, convert, ownership,
-    status::{no_challenge, or_archived},
-    view,
-};
+use super::{after_sale, convert, ownership, status::or_archived, view};
 use crate::layers::{
-    app::{App, Shipping, Snapshot},
-    domain::{Details, OrderId},
+    app::{App, Shipping},
+    domain::{Order, OrderId},
 };
 
 /// Response metadata: an earlier call with this idempotency key did the work.
@@ -22,24 +18,20 @@ const IDEMPOTENT_REPLAYED: &str = "idempotent-replayed";
 
 #[derive(Clone, Debug)]
 pub struct Orders {
-    app: App,
+    pub(crate) app: App,
 }
 
 impl Orders {
-    pub fn new(app: App) -> Self {
-        Self { app }
-    }
-
     /// An order that the caller may see.
-    async fn find(&self, id: &str) -> Result<(Snapshot, Details), Status> {
+    async fn find(&self, id: &str) -> Result<Order, Status> {
         let id = convert::order_id(id)?;
         ownership::check(&self.app, id).await?;
-        or_archived(&self.app, self.app.get_with_details(id).await).await
+        or_archived(&self.app, self.app.get_order(id).await).await
     }
 
     async fn current(&self, id: OrderId) -> Result<Option<pb::Order>, Status> {
-        let (order, details) = or_archived(&self.app, self.app.get_with_details(id).await).await?;
-        Ok(Some(redacted(view::order(order, details))))
+        let order = or_archived(&self.app, self.app.get_order(id).await).await?;
+        Ok(Some(redacted(view::order(order))))
     }
 
     async fn ship<T>(
@@ -63,10 +55,14 @@ impl OrderService for Orders {
     ) -> Result<Response<pb::PlaceOrderResponse>, Status> {
         ownership::restrict(&mut request.get_mut().customer_id)?;
         ownership::check_adjustments(request.get_ref())?;
-        let (request, terms) = convert::place_order(request);
-        let (placed, details) = self.app.place_with(request, terms).await?;
-        let replayed = placed.is_replayed();
-        let order = Some(redacted(view::placed(placed, details)));
+        let (order, replayed) = match convert::place_order(request) {
+            (draft, None) => (view::quote(&self.app.quote(draft).await?), false),
+            (draft, Some(key)) => {
+                let placed = self.app.place_order(draft, key).await?;
+                (view::order(placed.order), placed.is_replayed)
+            }
+        };
+        let order = Some(redacted(order));
         let response = message!(pb::PlaceOrderResponse { order });
         Ok(with_replayed(response, replayed))
     }
@@ -91,12 +87,8 @@ impl OrderService for Orders {
         ownership::restrict(&mut request.customer_id)?;
         let list = convert::list_orders(&request)?;
         let filter = convert::orders_filter(&request);
-        let page = self
-            .app
-            .list_with_reference(list, request.reference)
-            .await?;
-        let details = self.app.details_of(&page.orders).await?;
-        let (mut orders, next_page_token) = view::page(page, details, &filter);
+        let page = self.app.list_orders(list).await?;
+        let (mut orders, next_page_token) = view::page(page, &filter);
         orders.iter_mut().for_each(ownership::redaction());
         Ok(Response::new(message!(pb::ListOrdersResponse {
             orders,
@@ -111,23 +103,23 @@ impl OrderService for Orders {
         let asker = ownership::asker(request.metadata())?;
         let request = convert::cancel_order(request)?;
         ownership::check(&self.app, request.order_id).await?;
-        let cancelled = self.app.cancel_order_by(request, asker).await;
+        let cancelled = self.app.cancel_order(request, asker).await;
         let cancelled = or_archived(&self.app, cancelled).await?;
-        let details = self.app.details(&cancelled.snapshot).await?;
-        let order = Some(redacted(view::order(cancelled.snapshot, details)));
+        let order = Some(redacted(view::order(cancelled.order)));
         let response = message!(pb::CancelOrderResponse { order });
-        Ok(with_replayed(response, cancelled.replayed))
+        Ok(with_replayed(response, cancelled.is_replayed))
     }
 
     async fn watch_order(
         &self,
         request: Request<pb::WatchOrderRequest>,
     ) -> Result<Response<BoxStream<pb::WatchOrderResponse>>, Status> {
-        let (Snapshot { order, .. }, details) = self.find(&request.get_ref().order_id).await?;
-        let watch = or_archived(&self.app, self.app.watch_order(order.id).await).await?;
+        let id = convert::order_id(&request.get_ref().order_id)?;
+        ownership::check(&self.app, id).await?;
+        let watch = or_archived(&self.app, self.app.watch_order(id).await).await?;
         let redact = ownership::redaction();
         let states = watch.into_stream().map(move |state| {
-            let mut order = Some(view::order(state?, details.clone()));
+            let mut order = Some(view::order(state?));
             order.iter_mut().for_each(&redact);
             Ok(message!(pb::WatchOrderResponse { order }))
         });
@@ -147,9 +139,8 @@ impl OrderService for Orders {
         &self,
         request: Request<pb::GetChallengeRequest>,
     ) -> Result<Response<pb::GetChallengeResponse>, Status> {
-        let (order, _) = self.find(&request.get_ref().order_id).await?;
+        let order = self.find(&request.get_ref().order_id).await?;
         let open = self.app.get_challenge(&order).await?;
-        let open = open.ok_or_else(|| no_challenge(order.order.id))?;
         Ok(Response::new(message!(pb::GetChallengeResponse {
             client_secret: open.client_secret,
             redirect_url: open.redirect_url,
@@ -161,9 +152,9 @@ impl OrderService for Orders {
         &self,
         request: Request<pb::CheckChallengeRequest>,
     ) -> Result<Response<pb::CheckChallengeResponse>, Status> {
-        let (order, details) = self.find(&request.get_ref().order_id).await?;
+        let order = self.find(&request.get_ref().order_id).await?;
         self.app.check_challenge(&order).await?;
-        let order = Some(redacted(view::order(order, details)));
+        let order = Some(redacted(view::order(order)));
         Ok(Response::new(message!(pb::CheckChallengeResponse {
             order
         })))
@@ -180,8 +171,7 @@ impl OrderService for Orders {
         );
         let list = after_sale::list_waiting(&request, &filter)?;
         let page = self.app.list_waiting(list).await?;
-        let details = self.app.details_of(&page.orders).await?;
-        let (mut orders, next_page_token) = view::page(page, details, &filter);
+        let (mut orders, next_page_token) = view::page(page, &filter);
         orders.iter_mut().for_each(ownership::redaction());
         Ok(Response::new(message!(pb::ListWaitingOrdersResponse {
             orders,

@@ -5,14 +5,14 @@ use std::time::Duration;
 use tercet_contracts::ERRORS;
 use tercet_grpc_status::{Code, FieldViolations, Problem, Reason};
 use tercet_order_model::archive::Tombstone;
-use tercet_saga_postgres::Overloaded;
 use tercet_sdk::admin::{self, Why};
 use tercet_service_kit::server::{OVERLOADED, internal, unavailable};
 use tonic::Status;
 
 use crate::layers::{
-    app::{App, BulkJobError, DeadLetterError, Error, SagaError},
-    domain::{OrderId, Refusal, TotalMismatch},
+    app::App,
+    domain::{OrderId, Refusal, TotalMismatch, Violation},
+    error::{BulkJobError, DeadLetterError, Error, SagaError},
 };
 
 const INVALID_REQUEST: Reason = Reason::new("INVALID_REQUEST");
@@ -54,6 +54,9 @@ impl From<Error> for Status {
         let problem = match error {
             Error::Invalid(violations) => return invalid(violations),
             Error::OrderNotFound(id) => order_not_found(id, "does not exist"),
+            Error::TotalMismatch(mismatch) => total_mismatch(&mismatch),
+            Error::NoChallenge(id) => no_challenge(id),
+            Error::AfterSale(refusal) => after_sale(&refusal),
             Error::Saga(error) => saga_problem(error),
             Error::DeadLetter(error) => dead_letter_problem(&error),
             Error::BulkJob(error) => bulk_job_problem(error),
@@ -88,18 +91,15 @@ impl From<Error> for Status {
                 "the stream was closed before the order was finished; open another one",
             )
             .retry_after(RETRY_WATCH),
-            Error::Unavailable(source) => match source.downcast_ref::<Overloaded>() {
-                Some(overloaded) => problem(
-                    Code::ResourceExhausted,
-                    OVERLOADED,
-                    "too many orders are unfinished; retry later with the same idempotency-key",
-                )
-                .retry_after(overloaded.retry_after()),
-                None => unavailable(ERRORS, &*source),
-            },
-            Error::Internal(source) => (source.downcast_ref().map(total_mismatch))
-                .or_else(|| source.downcast_ref().map(after_sale))
-                .unwrap_or_else(|| internal(ERRORS, &*source)),
+            Error::Overloaded(overloaded) => problem(
+                Code::ResourceExhausted,
+                OVERLOADED,
+                "too many orders are unfinished; retry later with the same idempotency-key",
+            )
+            .retry_after(overloaded.retry_after()),
+            Error::Unavailable(source) => unavailable(ERRORS, &*source),
+            Error::Internal(source) => internal(ERRORS, &*source),
+            error @ (Error::Corrupt { .. } | Error::WrongState { .. }) => internal(ERRORS, &error),
         };
         problem.into_status()
     }
@@ -118,16 +118,21 @@ pub(crate) async fn or_archived<T>(app: &App, result: Result<T, Error>) -> Resul
 }
 
 /// With the current prices, so that a shop can show them.
-fn total_mismatch(it: &TotalMismatch) -> Problem {
-    let prices = it.order.lines.iter();
-    let prices: Vec<_> = prices
-        .map(|it| format!("{}={}", it.sku, it.unit_price_minor))
+fn total_mismatch(mismatch: &TotalMismatch) -> Problem {
+    let prices: Vec<_> = mismatch
+        .lines
+        .iter()
+        .map(|line| format!("{}={}", line.sku, line.unit_price_minor))
         .collect();
-    problem(Code::FailedPrecondition, TOTAL_MISMATCH, it.to_string())
-        .with("total_minor", it.order.total.minor.to_string())
-        .with("expected_total_minor", it.expected.minor.to_string())
-        .with("unit_prices_minor", prices.join(","))
-        .precondition("AMOUNT", "order", "the total must be the expected one")
+    problem(
+        Code::FailedPrecondition,
+        TOTAL_MISMATCH,
+        mismatch.to_string(),
+    )
+    .with("total_minor", mismatch.total.minor.to_string())
+    .with("expected_total_minor", mismatch.expected.minor.to_string())
+    .with("unit_prices_minor", prices.join(","))
+    .precondition("AMOUNT", "order", "the total must be the expected one")
 }
 
 fn after_sale(refusal: &Refusal) -> Problem {
@@ -156,7 +161,7 @@ fn after_sale(refusal: &Refusal) -> Problem {
     }
 }
 
-pub(super) fn no_challenge(id: OrderId) -> Problem {
+fn no_challenge(id: OrderId) -> Problem {
     let message = format!("order {id} has no open challenge");
     problem(Code::FailedPrecondition, NO_CHALLENGE, message)
         .with("order_id", id.to_string())
@@ -180,7 +185,7 @@ fn saga_problem(error: SagaError) -> Problem {
 }
 
 /// `InvalidArgument` with all field violations.
-pub fn invalid(violations: Vec<crate::layers::domain::Violation>) -> Status {
+pub(crate) fn invalid(violations: Vec<Violation>) -> Status {
     let mut fields = FieldViolations::default();
     for violation in violations {
         fields.add(violation.field, violation.description);

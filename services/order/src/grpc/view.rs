@@ -1,75 +1,92 @@
 //! Orders and products: app response → protobuf.
 
-use std::collections::HashMap;
-
 use prost::Message as _;
 use tercet_contracts::{current::order::v1 as pb, message};
 use tercet_service_kit::{page_token::TimePosition, server::MESSAGE_BYTES_MAX};
 
 use super::convert::{PRODUCTS_FILTER, next_page_token};
 use crate::layers::{
-    app::{OrderPage, Placed, ProductPage, Snapshot},
-    domain::{
-        Adjustment, CancelReason, Details, NO_CARD, NewOrder, OrderId, OrderState, PricedLine,
-        Product,
-    },
+    app::{OrderPage, ProductPage},
+    domain::{Adjustment, CancelReason, Line, NO_CARD, Order, OrderState, Product},
 };
 
 /// The rest of a message is for its framing and its token.
 const PAGE_BYTES_MAX: usize = MESSAGE_BYTES_MAX - 4096;
 
-pub(crate) fn placed(placed: Placed, details: Details) -> pb::Order {
-    match placed {
-        Placed::Checked(new) => with_details(checked(&new), details),
-        Placed::Saved(response) => order(response.snapshot, details),
-    }
+pub(crate) fn order(order: Order) -> pb::Order {
+    let mut view = requested(&order);
+    view.order_id = order.id.to_string();
+    view.state = state(order.state).into();
+    view.challenge_required = order.waits_for_customer();
+    view.stage = order.stage;
+    view.cancel_reason = order.cancel_reason.map(cancel_reason);
+    view.saga_id = order.saga_id.to_string();
+    view.cancel_saga_id = order
+        .cancel_saga_id
+        .map(|id| id.to_string())
+        .unwrap_or_default();
+    view.payment_id = order.payment_id.to_string();
+    view.reservation_id = order.reservation_id.to_string();
+    view.create_time = Some(order.created_at.into());
+    view.update_time = Some(order.updated_at.into());
+    view.version = order.version;
+    super::after_sale::add_to(&mut view, &order.after_sale);
+    view
 }
 
-pub(crate) fn order(order: Snapshot, details: Details) -> pb::Order {
-    with_details(snapshot(order), details)
+/// An order that was only validated has no ids, times or state.
+pub(crate) fn quote(order: &Order) -> pb::Order {
+    let mut view = requested(order);
+    "validated only, not placed".clone_into(&mut view.stage);
+    view
 }
 
 /// The orders and the next page's token. A page of large orders ends where a message is full.
-pub(crate) fn page(
-    page: OrderPage,
-    mut details: HashMap<OrderId, Details>,
-    filter: &str,
-) -> (Vec<pb::Order>, String) {
-    let (mut orders, mut bytes, mut last) = (Vec::new(), 0, None);
+pub(crate) fn page(page: OrderPage, filter: &str) -> (Vec<pb::Order>, String) {
+    let mut orders = Vec::new();
+    let mut bytes = 0;
+    let mut last = None;
     for next in page.orders {
-        let (id, at) = (next.order.id, next.order.created_at);
-        let next = order(next, details.remove(&id).unwrap_or_default());
+        let position = TimePosition {
+            at: next.created_at,
+            id: next.id.uuid(),
+        };
+        let next = order(next);
         bytes += next.encoded_len();
         if bytes > PAGE_BYTES_MAX {
             return (orders, next_page_token(filter, last.as_ref()));
         }
         orders.push(next);
-        last = Some(TimePosition { at, id: id.uuid() });
+        last = Some(position);
     }
     (orders, next_page_token(filter, page.next.as_ref()))
 }
 
-fn with_details(mut order: pb::Order, details: Details) -> pb::Order {
-    for (line, name) in order.lines.iter_mut().zip(details.names) {
-        line.name = name;
-    }
-    if order.payment_method == NO_CARD {
-        order.payment_method.clear();
-    }
-    order.adjustments = details.adjustments.into_iter().map(adjustment).collect();
-    order.reference = details.reference;
-    order.customer_present = details.customer_present;
-    super::after_sale::add_to(&mut order, &details.after_sale);
-    order
+/// What the client has sent, with the prices.
+fn requested(order: &Order) -> pb::Order {
+    let payment_method = match order.payment_method.as_str() {
+        NO_CARD => "",
+        card => card,
+    };
+    message!(pb::Order {
+        customer_id: order.customer_id.as_str().to_owned(),
+        currency: order.currency.to_string(),
+        total_minor: order.total_minor,
+        payment_method: payment_method.to_owned(),
+        lines: order.lines.iter().map(line).collect(),
+        adjustments: order.adjustments.iter().map(adjustment).collect(),
+        reference: order.reference.clone(),
+        customer_present: order.customer_present,
+    })
 }
 
-fn adjustment(it: Adjustment) -> pb::Adjustment {
-    let kind = pb::adjustment::Kind::from_str_name(&format!("KIND_{}", it.kind));
+fn adjustment(adjustment: &Adjustment) -> pb::Adjustment {
+    let kind = pb::adjustment::Kind::from_str_name(&format!("KIND_{}", adjustment.kind));
     message!(pb::Adjustment {
         kind: kind.unwrap_or_default().into(),
-        name: it.name,
-        amount_minor: it.amount_minor,
-        sku: it.sku
+        name: adjustment.name.clone(),
+        amount_minor: adjustment.amount_minor,
+        sku: adjustment.sku.clone(),
     })
 }
 
@@ -77,45 +94,6 @@ pub(crate) fn product_page(page: ProductPage) -> pb::ListProductsResponse {
     message!(pb::ListProductsResponse {
         next_page_token: next_page_token(PRODUCTS_FILTER, page.next.as_ref()),
         products: page.products.into_iter().map(product).collect(),
-    })
-}
-
-fn snapshot(snapshot: Snapshot) -> pb::Order {
-    let challenge_required = snapshot.waits_for_customer();
-    let Snapshot { order, stage } = snapshot;
-    message!(pb::Order {
-        challenge_required,
-        order_id: order.id.to_string(),
-        customer_id: order.customer_id.as_str().to_owned(),
-        state: state(order.state).into(),
-        stage,
-        currency: order.currency.to_string(),
-        total_minor: order.total_minor,
-        payment_method: order.payment_method.as_str().to_owned(),
-        lines: order.lines.iter().map(line).collect(),
-        cancel_reason: order.cancel_reason.map(cancel_reason),
-        saga_id: order.saga_id.to_string(),
-        cancel_saga_id: order
-            .cancel_saga_id
-            .map(|id| id.to_string())
-            .unwrap_or_default(),
-        payment_id: order.payment_id.to_string(),
-        reservation_id: order.reservation_id.to_string(),
-        create_time: Some(order.created_at.into()),
-        update_time: Some(order.updated_at.into()),
-        version: order.version,
-    })
-}
-
-/// A validated order has no ids, times or state.
-fn checked(order: &NewOrder) -> pb::Order {
-    message!(pb::Order {
-        customer_id: order.customer_id.as_str().to_owned(),
-        stage: "validated only, not placed".to_owned(),
-        currency: order.total.currency.to_string(),
-        total_minor: order.total.minor,
-        payment_method: order.payment_method.as_str().to_owned(),
-        lines: order.lines.iter().map(line).collect(),
     })
 }
 
@@ -128,11 +106,12 @@ fn state(state: OrderState) -> pb::order::State {
     }
 }
 
-fn line(line: &PricedLine) -> pb::OrderLine {
+fn line(line: &Line) -> pb::OrderLine {
     message!(pb::OrderLine {
         sku: line.sku.to_string(),
         quantity: line.quantity,
         unit_price_minor: line.unit_price_minor,
+        name: line.name.clone(),
     })
 }
 

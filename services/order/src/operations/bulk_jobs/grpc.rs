@@ -1,7 +1,7 @@
 //! `BulkJobService`: operators apply one action to many sagas or dead letters.
 
 use tercet_admin::OperatorAction;
-use tercet_contracts::bulk::v1::{
+use tercet_contracts::current::bulk::v1::{
     self as pb, bulk_item,
     bulk_job::{Action, State},
     bulk_job_service_server::BulkJobService,
@@ -31,7 +31,7 @@ const RATE_DEFAULT: i32 = 50;
 const RATE_MAX: i32 = 1_000;
 
 #[derive(Clone, Debug)]
-pub struct BulkJobs(pub App);
+pub(crate) struct BulkJobs(pub(crate) App);
 
 #[tonic::async_trait]
 impl BulkJobService for BulkJobs {

@@ -1,9 +1,9 @@
 //! `CatalogueService`.
 
 use tercet_admin::{OperatorAction, parse_batch};
-use tercet_contracts::catalogue::{
-    parse_name,
-    v1::{self as pb, catalogue_service_server::CatalogueService},
+use tercet_contracts::{
+    catalogue::parse_name,
+    current::catalogue::v1::{self as pb, catalogue_service_server::CatalogueService},
 };
 use tercet_grpc_status::{Code, FieldViolations, Reason};
 use tercet_money::card;

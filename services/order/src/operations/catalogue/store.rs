@@ -7,17 +7,15 @@ use sqlx::{PgConnection, Row, postgres::PgRow};
 use super::domain::Entry;
 use crate::layers::{
     domain::Sku,
-    store::{
-        StoreError,
-        products::{bind_columns, page, product, rows_of},
-    },
+    error::Error,
+    store::products::{bind_columns, page, product, rows_of},
 };
 
 /// The products among `skus` that exist.
 pub(crate) async fn find_entries(
     conn: &mut PgConnection,
     skus: Vec<&Sku>,
-) -> Result<HashMap<Sku, Entry>, StoreError> {
+) -> Result<HashMap<Sku, Entry>, Error> {
     let rows = rows_of(conn, skus).await?;
     let entries = rows.iter().map(entry).map(|entry| {
         let entry = entry?;
@@ -31,7 +29,7 @@ pub(crate) async fn list_entries(
     conn: &mut PgConnection,
     after: Option<&Sku>,
     limit: i64,
-) -> Result<Vec<Entry>, StoreError> {
+) -> Result<Vec<Entry>, Error> {
     page(conn, after, limit, true)
         .await?
         .iter()
@@ -40,7 +38,7 @@ pub(crate) async fn list_entries(
 }
 
 /// Waits for other edits, until the transaction ends. Row locks would not cover products that do not exist yet.
-pub(crate) async fn lock_catalogue(conn: &mut PgConnection) -> Result<(), StoreError> {
+pub(crate) async fn lock_catalogue(conn: &mut PgConnection) -> Result<(), Error> {
     sqlx::query("SELECT pg_advisory_xact_lock(hashtext('tercet.catalogue'))")
         .execute(conn)
         .await?;
@@ -48,7 +46,7 @@ pub(crate) async fn lock_catalogue(conn: &mut PgConnection) -> Result<(), StoreE
 }
 
 /// Inserts or overwrites these products.
-pub(crate) async fn save(conn: &mut PgConnection, entries: Vec<&Entry>) -> Result<(), StoreError> {
+pub(crate) async fn save(conn: &mut PgConnection, entries: Vec<&Entry>) -> Result<(), Error> {
     let states: Vec<bool> = entries.iter().map(|it| it.is_retired).collect();
     let insert = sqlx::query(
         "INSERT INTO products (sku, name, currency, unit_price_minor, is_retired)
@@ -62,7 +60,7 @@ pub(crate) async fn save(conn: &mut PgConnection, entries: Vec<&Entry>) -> Resul
     Ok(())
 }
 
-fn entry(row: &PgRow) -> Result<Entry, StoreError> {
+fn entry(row: &PgRow) -> Result<Entry, Error> {
     Ok(Entry {
         product: product(row)?,
         is_retired: row.try_get("is_retired")?,

@@ -5,8 +5,9 @@ use std::time::Duration;
 use tercet_inbox::dead_letters::{self, DeadLetter, Entry, OperatorAction, Redriven};
 
 use crate::layers::{
-    app::{App, Consumers, DeadLetterError, Error, split_page},
+    app::{App, split_page},
     domain::Remark,
+    error::{DeadLetterError, Error},
 };
 
 /// Older ones cannot be redriven: the inbox rows that detect duplicates may have been purged.
@@ -35,7 +36,7 @@ pub struct RedriveDeadLetter {
 }
 
 impl App {
-    pub async fn list_dead_letters(
+    pub(crate) async fn list_dead_letters(
         &self,
         request: ListDeadLetters,
     ) -> Result<DeadLetterPage, Error> {
@@ -55,7 +56,7 @@ impl App {
     }
 
     /// With the log of its redrives, oldest first.
-    pub async fn get_dead_letter(&self, id: i64) -> Result<(DeadLetter, Vec<Entry>), Error> {
+    pub(crate) async fn get_dead_letter(&self, id: i64) -> Result<(DeadLetter, Vec<Entry>), Error> {
         self.run_to_completion(move |app| async move {
             let mut conn = app.pool.acquire().await?;
             let found = dead_letters::find(&mut conn, id).await?;
@@ -67,7 +68,7 @@ impl App {
     }
 
     /// The message keeps its id. If it was processed in the meantime, this does nothing and succeeds.
-    pub async fn redrive_dead_letter(
+    pub(crate) async fn redrive_dead_letter(
         &self,
         request: RedriveDeadLetter,
     ) -> Result<DeadLetter, Error> {
@@ -81,9 +82,10 @@ impl App {
     }
 
     pub(crate) async fn redrive(&self, id: i64, actor: &str, reason: &str) -> Result<(), Error> {
-        let handler = Consumers(self.clone());
         let action = OperatorAction { actor, reason };
-        match dead_letters::redrive(&self.pool, &handler, id, REDRIVE_AGE_MAX, action).await? {
+        match dead_letters::redrive(&self.pool, &self.consumers, id, REDRIVE_AGE_MAX, action)
+            .await?
+        {
             Redriven::Poison(why) => Err(DeadLetterError::StillPoison { id, why }.into()),
             _ => Ok(()),
         }

@@ -1,6 +1,8 @@
 //! `InboxAdminService`: operators list, inspect and redrive dead letters.
 
-use tercet_contracts::inbox::v1::{self as pb, inbox_admin_service_server::InboxAdminService};
+use tercet_contracts::current::inbox::v1::{
+    self as pb, inbox_admin_service_server::InboxAdminService,
+};
 use tercet_inbox::dead_letters::{DeadLetter, Entry};
 use tercet_service_kit::access;
 use tonic::{Request, Response, Status};
@@ -14,13 +16,7 @@ use crate::layers::{
 
 #[derive(Clone, Debug)]
 pub struct InboxAdmin {
-    app: App,
-}
-
-impl InboxAdmin {
-    pub fn new(app: App) -> Self {
-        Self { app }
-    }
+    pub(crate) app: App,
 }
 
 #[tonic::async_trait]

@@ -1,6 +1,9 @@
 //! `OrderHistoryService`.
 
-use tercet_contracts::order::v1::{self as pb, order_history_service_server::OrderHistoryService};
+use tercet_contracts::{
+    current::order::v1::{self as pb, order_history_service_server::OrderHistoryService},
+    message,
+};
 use tercet_service_kit::access;
 use time::OffsetDateTime;
 use tonic::{Request, Response, Status};
@@ -26,10 +29,10 @@ impl OrderHistoryService for OrderHistory {
     ) -> Result<Response<pb::GetOrderHistoryResponse>, Status> {
         let id = convert::order_id(&request.get_ref().order_id)?;
         let history = status::or_archived(&self.0, self.0.get_order_history(id).await).await?;
-        Ok(Response::new(pb::GetOrderHistoryResponse {
+        Ok(Response::new(message!(pb::GetOrderHistoryResponse {
             events: history.entries.into_iter().map(event).collect(),
             waiting_count: history.waiting.try_into().unwrap_or(i32::MAX),
-        }))
+        })))
     }
 
     async fn rebuild_order_history(
@@ -47,7 +50,7 @@ impl OrderHistoryService for OrderHistory {
             .zip(reason)
             .ok_or_else(|| status::invalid(violations))?;
         self.0.rebuild_order_history(actor, reason).await?;
-        Ok(Response::new(pb::RebuildOrderHistoryResponse {}))
+        Ok(Response::new(pb::RebuildOrderHistoryResponse::default()))
     }
 
     async fn list_activity(
@@ -68,16 +71,16 @@ impl OrderHistoryService for OrderHistory {
             .zip(order)
             .ok_or_else(|| status::invalid(violations))?;
         let page = self.0.list_activity(cursor, order).await?;
-        Ok(Response::new(pb::ListActivityResponse {
+        Ok(Response::new(message!(pb::ListActivityResponse {
             activities: page.activities.into_iter().map(activity).collect(),
             cursor_time: Some(page.cursor.into()),
             more: page.has_more,
-        }))
+        })))
     }
 }
 
 fn event((Entry { event, is_late, .. }, missing_before): (Entry, i64)) -> pb::HistoryEvent {
-    pb::HistoryEvent {
+    message!(pb::HistoryEvent {
         event_time: Some(event.position.occurred_at.into()),
         service: event.position.service,
         aggregate_id: event.position.aggregate_id.to_string(),
@@ -87,11 +90,11 @@ fn event((Entry { event, is_late, .. }, missing_before): (Entry, i64)) -> pb::Hi
         payload: event.payload,
         missing_before,
         late: is_late,
-    }
+    })
 }
 
 fn activity(activity: Activity) -> pb::Activity {
-    pb::Activity {
+    message!(pb::Activity {
         event_time: Some(activity.occurred_at.into()),
         order_id: activity
             .order_id
@@ -100,5 +103,5 @@ fn activity(activity: Activity) -> pb::Activity {
         source: activity.source,
         name: activity.name,
         detail: activity.detail,
-    }
+    })
 }

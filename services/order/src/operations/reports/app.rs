@@ -3,11 +3,7 @@
 use tokio::{sync::Mutex, time::Instant};
 
 use super::store::{self, Minute};
-use crate::layers::{
-    app::{App, Error, ListOrders, OrderPage},
-    domain::OrderState,
-    store::orders,
-};
+use crate::layers::{app::App, error::Error};
 
 /// A result is reused for so many times its query's duration. So any number of open overviews take at most a
 /// twentieth of one database session.
@@ -26,25 +22,6 @@ impl Reports {
             app,
             last_hour: Mutex::default(),
         }
-    }
-
-    pub(super) async fn search(
-        &self,
-        state: OrderState,
-        list: ListOrders,
-    ) -> Result<OrderPage, Error> {
-        let search = self.app.run_to_completion(|app| async move {
-            let (mut conn, limit) = (app.pool.acquire().await?, i64::from(list.page_size) + 1);
-            let found = orders::list_in_state(
-                &mut conn,
-                state,
-                list.customer_id.as_ref(),
-                list.after,
-                limit,
-            );
-            Ok(OrderPage::of(found.await?, list.page_size))
-        });
-        search.await
     }
 
     pub(super) async fn last_hour(&self) -> Result<Vec<Minute>, Error> {

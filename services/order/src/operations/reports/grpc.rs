@@ -17,6 +17,7 @@ use crate::layers::{
         convert::{self, take},
         status, view,
     },
+    store::orders::Filter,
 };
 
 #[derive(Debug)]
@@ -51,13 +52,13 @@ impl OrderReportService for OrderReports {
             return Err(status::invalid(violations));
         };
         let list = ListOrders {
+            filter: Filter::State(state),
             customer_id,
             after,
             page_size,
         };
-        let page = self.0.search(state, list).await?;
-        let details = self.0.app.details_of(&page.orders).await?;
-        let (orders, next_page_token) = view::page(page, details, &filter);
+        let page = self.0.app.list_orders(list).await?;
+        let (orders, next_page_token) = view::page(page, &filter);
         Ok(Response::new(message!(pb::SearchOrdersResponse {
             orders,
             next_page_token

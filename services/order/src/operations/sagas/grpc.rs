@@ -8,10 +8,7 @@ use tonic::Status;
 use uuid::Uuid;
 
 use super::app::{Intervene, Operation, OrderEnd};
-use crate::layers::{
-    app::{App, Error},
-    domain::Remark,
-};
+use crate::layers::{app::App, domain::Remark, error::Error};
 
 const NEVER_SKIPPED: &str = "no step of an order can be skipped, because its money and stock must add up: retry the saga, or settle them and close it";
 

@@ -1,4 +1,4 @@
-//! Saga administration: list, inspect, retry, compensate and close sagas.
+//! Saga administration: retry, compensate and close sagas. `tercet-sdk` lists and shows them.
 
 pub(crate) mod app;
 pub(crate) mod grpc;

@@ -10,7 +10,7 @@ use tercet_connect::{
     Invalid, Reloading, Variables, http,
     tls::{ClientTls, Names},
 };
-use tercet_service_kit::chain;
+use tercet_error_chain::chain;
 use tercet_service_kit::clock::{Clock as _, SystemClock};
 
 pub(super) const TIMEOUT: Duration = Duration::from_secs(15);

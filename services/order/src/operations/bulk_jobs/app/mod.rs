@@ -14,7 +14,10 @@ use super::store::{
     bulk_items::{self, DeadLetterFilter, Item, Target},
     bulk_jobs::{self, Job, NewJob},
 };
-use crate::layers::app::{App, BulkJobError, Error, split_page};
+use crate::layers::{
+    app::{App, split_page},
+    error::{BulkJobError, Error},
+};
 
 const SAMPLE_SIZE: i64 = 10;
 

@@ -7,16 +7,17 @@ use std::time::Duration;
 
 use sqlx::{Connection as _, PgConnection};
 use tercet_crash_point::commit;
+use tercet_error_chain::chain;
 use tercet_inbox::dead_letters;
 use tercet_saga_postgres::{Action, Error as EngineError, FollowUp, Intervention, admin};
-use tercet_service_kit::chain;
 use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;
 use uuid::Uuid;
 
 use super::summary;
 use crate::layers::{
-    app::{App, Error},
+    app::App,
+    error::Error,
     operations::{
         bulk_jobs::store::{
             bulk_items::{self, Target},
@@ -41,7 +42,7 @@ enum ItemResult {
 
 impl App {
     /// Also deletes the jobs that are older than `keep`.
-    pub async fn run_bulk_jobs(self, keep: Duration, shutdown: CancellationToken) {
+    pub(crate) async fn run_bulk_jobs(self, keep: Duration, shutdown: CancellationToken) {
         let process = async {
             // An outage of the database is logged once.
             let mut is_failing = false;

@@ -8,7 +8,8 @@ use tercet_admin::OperatorAction;
 use tercet_crash_point::commit;
 
 use crate::layers::{
-    app::{App, Error},
+    app::App,
+    error::Error,
     operations::catalogue::{
         domain::{Edit, Edited, Refusal},
         store,

@@ -1,8 +1,9 @@
 //! Read products, including retired ones.
 
 use crate::layers::{
-    app::{App, Error, ListProducts, split_page},
+    app::{App, ListProducts, split_page},
     domain::Sku,
+    error::Error,
     operations::catalogue::{domain::Entry, store},
 };
 

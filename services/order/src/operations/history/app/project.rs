@@ -7,18 +7,18 @@ use std::time::Duration;
 
 use sqlx::PgPool;
 use tercet_crash_point::durable;
-use tercet_service_kit::chain;
+use tercet_error_chain::chain;
 use tercet_telemetry::metrics::definitions::{ORDER_HISTORY_EVENTS, ORDER_HISTORY_GAPS};
 use tokio::time::{sleep, timeout};
 use tokio_util::sync::CancellationToken;
 
 use crate::layers::{
+    error::BoxError,
     operations::history::{
         domain::admit,
         messaging::{Batch, Offsets, TopicReader},
         store::history,
     },
-    store::BoxError,
 };
 
 const RETRY_PAUSE: Duration = Duration::from_secs(2);

@@ -4,8 +4,9 @@ use tercet_crash_point::durable;
 use time::OffsetDateTime;
 
 use crate::layers::{
-    app::{App, Error},
+    app::App,
     domain::{OrderId, Remark},
+    error::Error,
     operations::history::{
         domain::History,
         store::{

@@ -9,8 +9,9 @@ use tercet_saga_postgres::{
 use uuid::Uuid;
 
 use crate::layers::{
-    app::{App, Error, SagaError},
+    app::App,
     domain::Remark,
+    error::{Error, SagaError},
 };
 
 #[derive(Clone, Debug)]
@@ -39,7 +40,7 @@ pub enum OrderEnd {
 
 impl App {
     /// Returns the changed saga.
-    pub async fn intervene(&self, request: Intervene) -> Result<SagaView, Error> {
+    pub(crate) async fn intervene(&self, request: Intervene) -> Result<SagaView, Error> {
         let saga_id = request.saga_id;
         let saga = self.find_saga(saga_id).await?;
         let is_cancel = !tercet_order_model::saga::is_placing(&saga.kind);

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use futures::future::join_all;
 use tercet_crash_point::around;
-use tercet_service_kit::chain;
+use tercet_error_chain::chain;
 use tercet_telemetry::metrics::definitions::WEBHOOK_ATTEMPTS;
 use tokio::{
     sync::Notify,

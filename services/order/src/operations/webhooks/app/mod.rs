@@ -8,7 +8,8 @@ use std::{sync::Arc, time::Duration};
 use sqlx::PgPool;
 use tercet_admin::OperatorAction;
 use tercet_crash_point::durable;
-use tercet_service_kit::{chain, owned};
+use tercet_error_chain::chain;
+use tercet_service_kit::owned;
 use tercet_telemetry::metrics::definitions::WEBHOOK_UNDELIVERED_OLDEST;
 use tokio::{sync::Notify, time::sleep};
 use tokio_util::sync::CancellationToken;
@@ -18,7 +19,7 @@ use super::{
     gateway::Endpoint,
     store::{self, Delivery},
 };
-use crate::layers::app::{Error, split_page};
+use crate::layers::{app::split_page, error::Error};
 
 const MEASURE_EVERY: Duration = Duration::from_secs(15);
 /// Once an hour.

@@ -1,0 +1,30 @@
+//! What the use cases work with.
+
+use std::time::Duration;
+
+use sqlx::PgPool;
+use tercet_outbox::Wake;
+use tercet_saga_postgres::Engine;
+use tercet_service_kit::client::Peer;
+
+use super::{Consumers, Watchers};
+use crate::layers::saga::Lifetimes;
+
+#[derive(Debug)]
+pub(crate) struct Context {
+    /// Connected as the restricted role.
+    pub(crate) pool: PgPool,
+    pub(crate) engine: Engine,
+    /// Wakes the outbox relay after a commit.
+    pub(crate) wake: Wake,
+    pub(crate) order_topic: String,
+    pub(crate) consumers: Consumers,
+    pub(crate) watchers: Watchers,
+    /// Without it, no challenge can be read.
+    pub(crate) payment: Option<Peer>,
+    pub(crate) lifetimes: Lifetimes,
+    /// How long an idempotency key is kept.
+    pub(crate) key_ttl: Duration,
+    /// For how long a customer may cancel a confirmed order. `None`: until it is claimed.
+    pub(crate) cancel_hours: Option<u32>,
+}
