@@ -35,6 +35,15 @@ impl Variables {
             .collect()
     }
 
+    /// With this value in place of the variable's, if there is one: for a setting that is also a flag.
+    #[must_use]
+    pub fn with(mut self, name: &str, value: Option<&str>) -> Self {
+        if let Some(value) = value {
+            self.0.insert(name.to_owned(), value.to_owned());
+        }
+        self
+    }
+
     /// The value, without white space and quotes around it.
     pub fn get(&self, name: &str) -> Option<&str> {
         let value = unquote(self.0.get(name)?);

@@ -51,7 +51,7 @@ const REPEATED_FOR: Duration = Duration::from_mins(1);
 const SEEN_MAX: usize = 400;
 /// Commands that no saga sent: the order service rightly reports their outcomes.
 const ALARMS: [&str; 2] = [
-    "stock is held for less time than asked",
+    "stock is reserved for less time than asked",
     "an outcome of a saga that does not exist",
 ];
 /// Accepted orders and charges take a while to finish.

@@ -1,0 +1,127 @@
+//! Which handler gets the events of which topic.
+
+use std::time::Duration;
+
+use sqlx::PgPool;
+use tercet_inbox::{Consumer, ConsumerOptions, Handler, Health, check_retention_of};
+use tercet_order_model::Service;
+use tercet_service_kit::startup::Startup;
+use tokio_util::sync::CancellationToken;
+
+use crate::layers::{
+    app::Consumers,
+    operations::{dead_letters::app::REDRIVE_AGE_MAX, webhooks::app::Webhooks},
+    saga::Outcomes,
+    settings::Settings,
+};
+
+/// A consumer group and its topics.
+struct Subscription<H> {
+    /// The services whose topics it reads.
+    topics: Vec<Service>,
+    handler: H,
+    /// Its entry in `/readyz`, and its task.
+    check: &'static str,
+    task: &'static str,
+    group: String,
+    concurrency_max: usize,
+    /// Otherwise it only gets the dead letters that are redriven.
+    is_read: bool,
+}
+
+/// Starts the consumers, and returns their handlers by topic.
+pub(super) fn start(
+    settings: &Settings,
+    pool: &PgPool,
+    outcomes: Outcomes,
+    webhooks: &Webhooks,
+    startup: &mut Startup,
+) -> Consumers {
+    let mut consumers = Consumers::new(outcomes.clone());
+    let replies = Subscription {
+        topics: Service::participants().collect(),
+        handler: outcomes,
+        check: "inbox",
+        task: "inbox",
+        group: settings.consumer_group(),
+        // More than there are connections, because outcomes that arrive together share a transaction: enough for the
+        // batch that is being saved and the next one.
+        concurrency_max: 256,
+        is_read: true,
+    };
+    let order_events = Subscription {
+        topics: vec![Service::Order],
+        handler: webhooks.clone(),
+        check: "webhooks",
+        task: "webhook-inbox",
+        group: format!("{}.webhooks", settings.consumer_group()),
+        // The other connections are for orders.
+        concurrency_max: 2,
+        is_read: !webhooks.names().is_empty(),
+    };
+
+    let fallback = Duration::from_hours(settings.topic_retention_hours.into());
+    let options = replies.options(settings, startup);
+    let check = check_retention(options, fallback, startup.shutdown.intake());
+    startup.tasks.intake("retention-check", check);
+    replies.start(settings, pool, &mut consumers, startup);
+    order_events.start(settings, pool, &mut consumers, startup);
+    consumers
+}
+
+impl<H: Handler + Clone> Subscription<H> {
+    fn start(
+        self,
+        settings: &Settings,
+        pool: &PgPool,
+        consumers: &mut Consumers,
+        startup: &mut Startup,
+    ) {
+        let options = self.options(settings, startup);
+        for topic in &options.topics {
+            consumers.insert(topic.clone(), self.handler.clone());
+        }
+        if self.is_read {
+            let consumer =
+                Consumer::new(options, pool.clone(), self.handler).leave_group_on_shutdown();
+            startup.follow_optional(self.check, consumer.health(), Health::as_result);
+            let run = consumer.run(startup.shutdown.intake());
+            startup.tasks.intake(self.task, run);
+        }
+    }
+
+    fn options(&self, settings: &Settings, startup: &Startup) -> ConsumerOptions {
+        let topics = self
+            .topics
+            .iter()
+            .map(|service| service.topic(&settings.topic_prefix));
+        let mut options = ConsumerOptions::new(
+            &settings.kafka_brokers,
+            self.group.clone(),
+            topics.collect::<Vec<_>>(),
+            &settings.instance_id,
+        );
+        options.concurrency_max = self.concurrency_max;
+        options.keep = startup.retention.inbox;
+        options.kafka = startup.security.kafka.clone();
+        if let Some(timeout) = options.kafka.session_timeout() {
+            options.session_timeout = timeout;
+        }
+        options
+    }
+}
+
+/// Logs if a message can be delivered again after its inbox row was purged. That does no harm here: a saga applies
+/// only the outcome of its outstanding command. Runs in the background, because a broker may respond late.
+async fn check_retention(options: ConsumerOptions, fallback: Duration, intake: CancellationToken) {
+    let check = check_retention_of(&options, REDRIVE_AGE_MAX, Some(fallback));
+    if let Some(Err(tercet_inbox::Error::RetentionTooShort { topic, .. })) =
+        intake.run_until_cancelled(check).await
+    {
+        tracing::info!(
+            topic,
+            "topic retention exceeds inbox retention: replayed outcomes are logged as late"
+        );
+    }
+    intake.cancelled().await;
+}

@@ -1,0 +1,168 @@
+//! Starts the tasks that run beside the calls.
+
+use std::{collections::BTreeMap, time::Duration};
+
+use sqlx::PgPool;
+use tercet_connect::{Variables, grpc::Credentials};
+use tercet_error_chain::chain;
+use tercet_order_model::{ADMISSION_CHECK, Service};
+use tercet_saga_postgres::{Engine, EngineOptions, Overloaded};
+use tercet_service_kit::{client::Peer, startup::Startup};
+use tokio_util::sync::CancellationToken;
+
+use super::error::StartError;
+use crate::layers::{
+    app::{App, WatchOptions, Watchers},
+    error::Error,
+    operations::{
+        history::{app::HistoryProjector, messaging::TopicReader},
+        webhooks::app::Webhooks,
+    },
+    saga::{self, Services},
+    settings::Settings,
+};
+
+const PURGE_EVERY: Duration = Duration::from_mins(10);
+
+/// Each participant has its own channels, circuit breaker and entry in `/readyz`.
+pub(super) fn peers(
+    settings: &Settings,
+    startup: &mut Startup,
+) -> Result<BTreeMap<Service, Peer>, StartError> {
+    let mut peers = BTreeMap::new();
+    for service in Service::ALL {
+        let Some(url) = settings.participant_url(service) else {
+            continue;
+        };
+        let name = service.facts().program;
+        let setting = service.facts().participant_url_variable;
+        let credentials = Credentials::read(&Variables::from_env(), setting)?;
+        let peer = Peer::with_credentials(name, url, credentials)
+            .map_err(|source| StartError::Url { setting, source })?;
+        startup.follow_peer(name, &peer);
+        peers.insert(service, peer);
+    }
+    Ok(peers)
+}
+
+pub(super) async fn start_engine(
+    settings: &Settings,
+    pool: &PgPool,
+    services: &Services,
+    startup: &mut Startup,
+) -> Result<Option<Engine>, StartError> {
+    let options = EngineOptions::new(&settings.instance_id);
+    let engine = saga::engine_builder(pool.clone(), settings.timing(), services, options)?.build();
+    let register = startup.retry(
+        || engine.register(),
+        tercet_saga_postgres::Error::is_transient,
+    );
+    if register.await?.is_none() {
+        return Ok(None);
+    }
+    engine.set_admission_limits(settings.admission_limits());
+    startup.follow_optional(ADMISSION_CHECK, engine.overload(), |refusal| {
+        takes_orders(*refusal)
+    });
+    let running = engine.clone();
+    let shutdown = startup.shutdown.workers();
+    startup
+        .tasks
+        .spawn("sagas", async move { running.run(shutdown).await });
+    Ok(Some(engine))
+}
+
+/// For `/readyz`. The texts have no numbers, because each change is logged.
+fn takes_orders(refusal: Option<Overloaded>) -> Result<(), String> {
+    let reason = match refusal {
+        None => return Ok(()),
+        Some(Overloaded::Backlog { .. }) => "ORDER_BACKLOG_MAX orders are unfinished",
+        Some(_) => "those in progress need longer than ORDER_WAIT_MAX_MS",
+    };
+    Err(format!("new orders are refused, because {reason}"))
+}
+
+pub(super) fn start_watchers(
+    settings: &Settings,
+    pool: &PgPool,
+    startup: &mut Startup,
+) -> Watchers {
+    let options = WatchOptions {
+        streams_max: settings.watchers_max.into(),
+        ..WatchOptions::default()
+    };
+    let watchers = Watchers::new(options, startup.shutdown.intake());
+    let polling = watchers
+        .clone()
+        .run(pool.clone(), startup.shutdown.workers());
+    startup.tasks.spawn("watchers", polling);
+    watchers
+}
+
+/// The endpoints are registered before the first order is taken, so that none misses an event.
+pub(super) async fn start_webhooks(
+    settings: &Settings,
+    pool: &PgPool,
+    startup: &mut Startup,
+) -> Result<Option<Webhooks>, StartError> {
+    let webhooks = Webhooks::new(pool.clone(), settings.webhook_endpoints()?);
+    let intake = startup.shutdown.intake();
+    let upkeep = webhooks
+        .clone()
+        .run_upkeep(startup.retention.webhooks, intake.clone());
+    startup.tasks.intake("webhook-upkeep", upkeep);
+    if webhooks.names().is_empty() {
+        return Ok(Some(webhooks));
+    }
+    let register = startup.retry(|| webhooks.register(), Error::is_transient);
+    if register.await.map_err(StartError::Webhooks)?.is_none() {
+        return Ok(None);
+    }
+    startup
+        .tasks
+        .intake("webhooks", webhooks.clone().deliver(intake));
+    Ok(Some(webhooks))
+}
+
+/// The tasks that no order waits for.
+pub(super) fn start_upkeep(settings: &Settings, app: &App, startup: &mut Startup) {
+    let intake = startup.shutdown.intake();
+    let topics = Service::ALL.map(|service| (service, service.topic(&settings.topic_prefix)));
+    let history = HistoryProjector {
+        pool: app.pool.clone(),
+        reader: TopicReader {
+            kafka: startup.security.kafka.clone(),
+            brokers: settings.kafka_brokers.clone(),
+            group: settings.consumer_group(),
+            topics: topics.into(),
+        },
+        owner: settings.instance_id.clone(),
+        keep: startup.retention.history,
+    };
+    let bulk_jobs = app
+        .clone()
+        .run_bulk_jobs(startup.retention.bulk_jobs, intake.clone());
+    let keys = purge_keys(app.pool.clone(), startup.shutdown.workers());
+    startup.tasks.intake("history", history.run(intake.clone()));
+    startup.tasks.intake("bulk-jobs", bulk_jobs);
+    startup
+        .tasks
+        .intake("waiting-orders", app.clone().watch_waiting(intake));
+    startup.tasks.spawn("keys", keys);
+}
+
+/// Saves disk space only: an expired key can be used again before it is purged.
+async fn purge_keys(pool: PgPool, shutdown: CancellationToken) {
+    loop {
+        if let Err(error) = tercet_idempotency::purge(&pool).await {
+            tracing::warn!(
+                error = chain(&error),
+                "purging expired idempotency keys failed, retrying"
+            );
+        }
+        let pause = tokio::time::sleep(PURGE_EVERY);
+        if shutdown.run_until_cancelled(pause).await.is_none() {
+            return;
+        }
+    }
+}
