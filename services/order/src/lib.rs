@@ -1,12 +1,12 @@
 //! order-service: products, orders, and the sagas that place and cancel orders.
 //!
 //! An order passes through these files: `grpc/server.rs` → `grpc/convert.rs` → `app/place_order.rs` (one
-//! transaction for idempotency key, order, saga and event) → the steps, defined in `tercet-order-model` →
+//! transaction for idempotency key, order, saga and event) → `saga/place.rs` (the steps) → `saga/commands.rs` and
 //! `saga/participants.rs` (commands to inventory-service and payment-service) → `saga/consumer.rs` (their
 //! outcomes) → the next step … → `saga/local_steps.rs`.
 //!
-//! A module uses only those before it: `domain`, `messaging`, `store`, `saga`, `app`, `grpc`. The functions for
-//! operators are in `operations`, which none of these uses.
+//! A layer uses only those before it: `domain`, `error`, `messaging`, `store`, `saga`, `app`, `grpc`. The functions
+//! for operators are in `operations`, which none of these uses. A copy of this service needs nothing of `compat`.
 //!
 //! Rules: the client never sends a price. The ids of everything that a step creates are saved before its
 //! command is sent. Each call commits its changes together with its idempotency key.

@@ -5,7 +5,8 @@ use tercet_saga_postgres::admin::{self, InterventionView, LogLine, SagaView, Sel
 use tercet_service_kit::page_token::TimePosition;
 use uuid::Uuid;
 
-use crate::app::{App, Error, SagaError, split_page};
+use super::app::{App, Error, SagaError};
+use crate::layers::app::split_page;
 
 #[derive(Clone, Debug)]
 pub struct ListSagas {
@@ -39,7 +40,7 @@ impl App {
         (selection.status, selection.step) = (request.status, request.step);
         (selection.stuck_only, selection.stuck_reason) = (request.stuck_only, request.stuck_reason);
         let (sort, page_size, after) = (Sort::NewestFirst, request.page_size, request.after);
-        self.run_to_completion(|app| async move {
+        let list = self.live.run_to_completion(|app| async move {
             let mut conn = app.pool.acquire().await?;
             let (after, limit) = (after.map(|it| (it.at, it.id)), i64::from(page_size) + 1);
             let sagas = admin::search(&mut conn, &selection, sort, after, limit).await?;
@@ -53,13 +54,13 @@ impl App {
                 next: last.map(position),
                 sagas,
             })
-        })
-        .await
+        });
+        Ok(list.await?)
     }
 
     /// `id` is a saga's or an order's.
     pub async fn get_saga(&self, id: Uuid) -> Result<SagaTimeline, Error> {
-        self.run_to_completion(move |app| async move {
+        let get = self.live.run_to_completion(move |app| async move {
             let mut conn = app.pool.acquire().await?;
             let found = admin::find(&mut conn, id).await?;
             let saga = found.ok_or(SagaError::NotFound(id))?;
@@ -70,7 +71,7 @@ impl App {
                 log,
                 interventions,
             })
-        })
-        .await
+        });
+        Ok(get.await?)
     }
 }

@@ -1,31 +1,30 @@
-//! The settings: flags and environment variables.
+//! The released settings. Those that were added later are read from their variables.
 
-use std::time::Duration;
+use std::{process::ExitCode, time::Duration};
 
-use clap::builder::BoolishValueParser;
-use tercet_connect::{Invalid, Variables};
-use tercet_order_model::Service;
-use tercet_order_model::saga::budgets;
+use clap::{CommandFactory as _, FromArgMatches as _, builder::BoolishValueParser};
+use tercet_order_model::{
+    Service,
+    saga::{
+        budgets,
+        steps::{CHARGE_PAYMENT, RESERVE_STOCK},
+    },
+};
 use tercet_saga::Timing;
-use tercet_saga_postgres::AdmissionLimits;
-use tercet_service_kit::{server::JsonApi, settings};
-
 pub use tercet_service_kit::program::Command;
+use tercet_service_kit::settings;
 
-use crate::operations::webhooks::gateway::Endpoint;
-use crate::saga::place_order::{CHARGE_PAYMENT, RESERVE_STOCK};
+use crate::layers::settings::Settings as Live;
+
+/// The live name and the released one, for messages.
+const RENAMED: [(&str, &str); 3] = [
+    ("ORDER_RESERVATION_TTL_SECONDS", "ORDER_HOLD_TTL_SECONDS"),
+    ("--reservation-ttl-seconds", "--hold-ttl-seconds"),
+    ("ORDER_ALLOW_SHORT_RESERVATION", "ORDER_ALLOW_SHORT_HOLD"),
+];
 
 tercet_service_kit::service_settings! {
     /// Takes orders. A saga reserves the stock and charges the payment of each.
-    ///
-    /// It refuses new orders while those in progress need longer than ORDER_WAIT_MAX_MS (default: 1000), or
-    /// ORDER_BACKLOG_MAX are unfinished (default: 100000). These two are variables only; see docs/overload.md.
-    ///
-    /// More variables: ORDER_HTTP_ADDR serves the orders as JSON, for the web pages of ORDER_HTTP_CORS_ORIGINS too.
-    /// A customer has ORDER_CHALLENGE_SECONDS for 3-D Secure (default: 900). They may cancel a confirmed order for
-    /// ORDER_CUSTOMER_CANCEL_HOURS (default: until it is claimed). ORDER_WEBHOOKS names the endpoints that get the
-    /// events of orders; see docs/webhooks.md. Each has ORDER_WEBHOOK_{NAME}_URL, _SECRET and _EVENTS, and all share
-    /// ORDER_WEBHOOKS_CA_FILE, ORDER_WEBHOOKS_CLIENT_CERT_FILE and ORDER_WEBHOOKS_CLIENT_KEY_FILE.
     #[allow(clippy::doc_markdown, reason = "the text of --help")]
     pub struct Settings for "order-service" {
         prefix: "ORDER",
@@ -111,34 +110,15 @@ tercet_service_kit::service_settings! {
 impl Settings {
     /// Settings that contradict each other, and invalid ones that are variables only.
     pub fn problems(&self) -> Vec<String> {
-        let variables = Variables::from_env();
-        let mut problems = admission_limits(&variables).err().unwrap_or_default();
-        let invalid = [
-            challenge_seconds(&variables).err(),
-            json_api(&variables).err(),
-            cancel_hours(&variables).err(),
-            Endpoint::read_all(&variables).err(),
-        ];
-        problems.extend(invalid.iter().flatten().map(Invalid::to_string));
-        if self.hold_is_short() && !self.allow_short_hold {
-            problems.push(format!(
-                "ORDER_HOLD_TTL_SECONDS (--hold-ttl-seconds): {} is not more than \
-                 ORDER_RESERVE_BUDGET_SECONDS {} + ORDER_CHARGE_BUDGET_SECONDS {}: a reservation \
-                 could expire before its order is paid; ORDER_ALLOW_SHORT_HOLD turns this off",
-                self.hold_ttl_seconds, self.reserve_budget_seconds, self.charge_budget_seconds
-            ));
-        }
-        let charge_ms = u64::from(self.charge_budget_seconds) * 1_000;
-        let resolved_ms = u64::from(self.gateway_timeout_ms) + u64::from(self.resolve_after_ms);
-        if charge_ms <= resolved_ms {
-            problems.push(format!(
-                "ORDER_CHARGE_BUDGET_SECONDS (--charge-budget-seconds): {} is not more than \
-                 PAYMENT_GATEWAY_TIMEOUT_MS {} + PAYMENT_RESOLVE_AFTER_MS {}: an order could be \
-                 cancelled before the outcome of its charge is known",
-                self.charge_budget_seconds, self.gateway_timeout_ms, self.resolve_after_ms
-            ));
-        }
-        problems
+        let problems = self
+            .to_live()
+            .map_or_else(|error| vec![error], |live| live.problems());
+        let reword = |problem: String| {
+            RENAMED.iter().fold(problem, |problem, (live, released)| {
+                problem.replace(live, released)
+            })
+        };
+        problems.into_iter().map(reword).collect()
     }
 
     /// A reservation may expire before its order is paid. Then its stock is committed only if it is still
@@ -162,64 +142,58 @@ impl Settings {
             .budget(CHARGE_PAYMENT, seconds(self.charge_budget_seconds))
     }
 
-    /// The URL of a participant; `None` for this service.
-    pub(crate) fn participant_url(&self, service: Service) -> Option<&str> {
-        match service {
-            Service::Order => None,
-            Service::Payment => Some(&self.payment_url),
-            Service::Inventory => Some(&self.inventory_url),
-        }
-    }
-
     /// Has the prefix, so that several installations can share a Kafka cluster.
     pub fn consumer_group(&self) -> String {
         format!("{}.order-service", self.topic_prefix)
     }
-}
 
-/// When new orders are refused. Returns all problems together.
-pub(crate) fn admission_limits(variables: &Variables) -> Result<AdmissionLimits, Vec<String>> {
-    let mut problems = Vec::new();
-    let mut number = |name: &str| {
-        let text = variables.get(name)?;
-        let number = text.parse::<u32>().ok().filter(|it| *it > 0);
-        if number.is_none() {
-            problems.push(format!(
-                "{name}: \"{text}\" is not valid: must be a whole number from 1, in digits only"
-            ));
-        }
-        number
-    };
-    let mut limits = AdmissionLimits::default();
-    if let Some(milliseconds) = number("ORDER_WAIT_MAX_MS") {
-        limits.wait_max = Duration::from_millis(milliseconds.into());
+    /// Asks the running service whether it is ready.
+    #[deprecated(
+        since = "0.1.1",
+        note = "use `tercet_service_kit::admin_http::healthcheck`"
+    )]
+    pub async fn healthcheck(&self) -> ExitCode {
+        tercet_service_kit::admin_http::healthcheck(self.admin_addr).await
     }
-    if let Some(orders) = number("ORDER_BACKLOG_MAX") {
-        limits.backlog_max = orders as usize;
-    }
-    if problems.is_empty() {
-        Ok(limits)
-    } else {
-        Err(problems)
-    }
-}
 
-pub(crate) fn challenge_seconds(variables: &Variables) -> Result<u32, Invalid> {
-    let name = budgets::CHALLENGE.variable;
-    match variables.get(name).map(str::parse) {
-        None => Ok(budgets::CHALLENGE.default_seconds),
-        Some(Ok(seconds @ 1..=86_400)) => Ok(seconds),
-        Some(_) => Err(Invalid::new(name, "must be a whole number from 1 to 86400")),
+    pub(super) fn to_live(&self) -> Result<Live, String> {
+        // The variables of this struct's own fields are not read again: its program may have overridden them.
+        let own = Self::command();
+        let is_own = |arg: &clap::Arg| {
+            arg.get_aliases().is_some()
+                || own.get_arguments().any(|own| own.get_id() == arg.get_id())
+        };
+        let later = Live::command().mut_args(|arg| if is_own(&arg) { arg.env(None) } else { arg });
+        let matches = later.try_get_matches_from(["order-service"]);
+        let later = matches.and_then(|matches| Live::from_arg_matches(&matches));
+        let this = self.clone();
+        Ok(Live {
+            command: this.command,
+            grpc_addr: this.grpc_addr,
+            admin_addr: this.admin_addr,
+            database_url: this.database_url,
+            migrate_url: this.migrate_url,
+            migrate: this.migrate,
+            database_connections: this.database_connections,
+            kafka_brokers: this.kafka_brokers,
+            topic_prefix: this.topic_prefix,
+            instance_id: this.instance_id,
+            log_format: this.log_format,
+            shutdown_grace_seconds: this.shutdown_grace_seconds,
+            payment_url: this.payment_url,
+            inventory_url: this.inventory_url,
+            topic_retention_hours: this.topic_retention_hours,
+            reserve_budget_seconds: this.reserve_budget_seconds,
+            charge_budget_seconds: this.charge_budget_seconds,
+            saga_budget_seconds: this.saga_budget_seconds,
+            no_ack_first_ms: this.no_ack_first_ms,
+            gateway_timeout_ms: this.gateway_timeout_ms,
+            resolve_after_ms: this.resolve_after_ms,
+            watchers_max: this.watchers_max,
+            seed_demo: this.seed_demo,
+            reservation_ttl_seconds: this.hold_ttl_seconds,
+            allow_short_reservation: this.allow_short_hold,
+            ..later.map_err(|error| error.to_string())?
+        })
     }
-}
-
-pub(crate) fn cancel_hours(variables: &Variables) -> Result<Option<u32>, Invalid> {
-    let name = tercet_order_model::CANCEL_HOURS_VARIABLE;
-    variables
-        .parse(name)
-        .map_err(|_| Invalid::new(name, "must be a whole number of hours, in digits only"))
-}
-
-pub(crate) fn json_api(variables: &Variables) -> Result<Option<JsonApi>, Invalid> {
-    JsonApi::read(variables, "ORDER_HTTP")
 }

@@ -4,7 +4,8 @@ use std::error::Error;
 
 use tercet_service_kit::database;
 
-use crate::domain::{OrderId, OrderState};
+use super::domain::{OrderId, OrderState};
+use crate::layers::error::Error as Live;
 
 pub type BoxError = Box<dyn Error + Send + Sync>;
 
@@ -42,4 +43,20 @@ impl StoreError {
             Self::Corrupt { .. } | Self::WrongState { .. } => false,
         }
     }
+}
+
+pub(super) fn released(error: Live) -> StoreError {
+    let source = match error {
+        Live::Corrupt { table, id, source } => return StoreError::Corrupt { table, id, source },
+        Live::WrongState { id, state, wanted } => {
+            return StoreError::WrongState { id, state, wanted };
+        }
+        Live::Unavailable(source) | Live::Internal(source) => source,
+        other => other.into(),
+    };
+    StoreError::Database(
+        source
+            .downcast()
+            .map_or_else(sqlx::Error::Decode, |error| *error),
+    )
 }

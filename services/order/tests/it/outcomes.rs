@@ -20,14 +20,13 @@ const TRANSITIONS: &str = "SELECT sum(version)::bigint FROM sagas";
 const INBOX_ROWS: &str = "SELECT count(*) FROM inbox_messages";
 
 fn assert_successes_are_read<S: Saga<Reply: Readable>>() {
-    for step in RemoteStep::of_saga(S::NAME) {
+    let released = S::steps();
+    let mut steps = RemoteStep::of_saga(S::NAME);
+    steps.retain(|step| released.iter().any(|known| known.name() == step.name));
+    for step in steps {
         let event_type = &step.success.event_type;
-        let reader = S::Reply::reader(event_type).unwrap_or_else(|| {
-            panic!(
-                "add {event_type} to the readers of {} in src/saga/replies.rs",
-                S::NAME
-            )
-        });
+        let reader = S::Reply::reader(event_type)
+            .unwrap_or_else(|| panic!("{} has no reader for {event_type}", S::NAME));
         let verdict = reader(step.success.payload.as_bytes()).unwrap().verdict();
         assert!(
             matches!(verdict, Verdict::Succeeded),
