@@ -8,7 +8,7 @@ use sqlx::{PgConnection, PgPool, types::Json};
 use tercet_grpc_status::decode;
 use tercet_inbox::{Envelope, HandleError, Handled};
 use tercet_outbox::{NewEvent, Wake};
-use tercet_protocol::v1 as pb;
+use tercet_protocol::current::v1 as pb;
 use tercet_saga::{Class, Definition, DefinitionError, Saga, Timing};
 use tercet_saga_postgres::{
     Ack, BoxError, Engine, OnCommit, OutcomeEvent, Outgoing, Participants, ReadError, SagaRef,

@@ -3,7 +3,9 @@
 use std::collections::HashMap;
 
 use futures::future::BoxFuture;
-use tercet_protocol::v1::{self as pb, participant_service_client::ParticipantServiceClient};
+use tercet_protocol::current::v1::{
+    self as pb, participant_service_client::ParticipantServiceClient,
+};
 use tercet_saga_postgres::Outgoing;
 use tercet_service_kit::{client::Peer, server::MESSAGE_BYTES_MAX};
 use tonic::Status;

@@ -158,7 +158,7 @@ impl Page {
             Ok(html) => (self.status, Html(html)).into_response(),
             Err(error) => {
                 tracing::error!(
-                    error = tercet_service_kit::chain(&error),
+                    error = tercet_error_chain::chain(&error),
                     "cannot render page"
                 );
                 (

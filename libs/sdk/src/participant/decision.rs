@@ -4,7 +4,7 @@ use std::fmt;
 
 use sqlx::PgConnection;
 use tercet_participant::{Direction, OpenCommand, Participant, Transaction, lock_step};
-use tercet_protocol::{command::command_id, v1 as pb};
+use tercet_protocol::{command::command_id, current::v1 as pb};
 use tercet_service_kit::owned;
 
 use super::{execute::event, rules::Forward, store};

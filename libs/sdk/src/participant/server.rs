@@ -8,7 +8,7 @@ use tercet_grpc_status::{Code, FieldViolations, Problem, Reason};
 use tercet_participant::{Ack, CommandKey, Direction, Endpoint, OpenCommand, Participant};
 use tercet_protocol::{
     ERRORS,
-    v1::{self as pb, participant_service_server::ParticipantService},
+    current::v1::{self as pb, participant_service_server::ParticipantService},
 };
 use tercet_service_kit::{
     database::is_transient,

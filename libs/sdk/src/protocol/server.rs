@@ -7,7 +7,7 @@ use tercet_participant::{Ack, CommandKey, Error};
 use tercet_protocol::{
     ERRORS,
     command::{Context, stale_epoch, step_already_undone},
-    v1::{CommandAck, CommandContext, DecidedOutcome, Direction},
+    current::v1::{CommandAck, CommandContext, DecidedOutcome, Direction},
 };
 use tercet_service_kit::server::{deadline, internal, unavailable};
 use tonic::{Request, Status};

@@ -13,7 +13,9 @@ use sqlx::{
 use tercet_crash_point::{commit, durable, halt_this_thread_after};
 use tercet_outbox::Wake;
 use tercet_participant::Participant;
-use tercet_protocol::v1::{self as pb, participant_service_server::ParticipantService as _};
+use tercet_protocol::current::v1::{
+    self as pb, participant_service_server::ParticipantService as _,
+};
 use tercet_saga::{Failure, OUTCOME_PENDING, Saga, Timing};
 use tercet_saga_postgres::{
     Action, Engine, Intervention, Outgoing, SagaRef,
