@@ -39,8 +39,10 @@ impl Hash for Live {
     fn hash<H: Hasher>(&self, to: &mut H) {
         discriminant(self).hash(to);
         match self {
-            Self::Place(it) => saga(it, to),
-            Self::Hold(it) => saga(it, to),
+            Self::Place(it) => {
+                it.data.customer_present.hash(to);
+                saga(it, to);
+            }
             Self::Cancel(it) => saga(it, to),
             Self::Return(it) => saga(it, to),
         }

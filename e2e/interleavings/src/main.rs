@@ -25,7 +25,7 @@ use clap::{Parser, ValueEnum as _};
 // The services' files import these from the root of their crates.
 use network::Reply as KeptOutcome;
 use outside::Setup;
-use sources::{compat, domain, gateway, store};
+use sources::{compat, domain, gateway, layers, store};
 
 /// Checks two orders for the last unit, and a saga with outside calls, in every interleaving. Prints the shortest one
 /// that breaks a rule.

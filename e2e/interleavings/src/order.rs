@@ -3,23 +3,24 @@
 use std::sync::Arc;
 
 use anyhow::ensure;
-use tercet_order_model::{
-    domain::{Currency, CustomerId, PaymentMethod, Sku},
-    saga::{
-        cancel_order::{CancelOrder, ConfirmedOrder},
-        place_order::{OrderInProgress, PlaceOrder},
-        place_with_hold::PlaceWithHold,
-        return_lines::{ReturnLines, Returning},
-    },
-};
 use tercet_saga::{Failure, Input};
 use uuid::Uuid;
 
 use crate::{
-    domain::{AfterSale, Change, Details, Order, OrderState, PricedLine},
+    layers::{
+        domain::{
+            AfterSale, Change, Currency, CustomerId, Line, Money, Order, OrderState, Party,
+            PaymentMethod, Report, ReturnRequest, Sku,
+        },
+        saga::{
+            cancel::CancelOrder,
+            data::{Lifetimes, Placing, Returning},
+            place::PlaceOrder,
+            returns::ReturnLines,
+        },
+    },
     sagas::Live,
-    sources::sale::{Party, Report, ReturnRequest, Sale},
-    world::{Kind, NOW, PRICE, SKU, Steps, World},
+    world::{Kind, PRICE, SKU, Steps, World},
 };
 
 const PLACING: Uuid = Uuid::from_u128(1);
@@ -53,18 +54,18 @@ pub(crate) fn steps(steps: &mut Steps<'_>) {
         steps.add(Kind::Fault, text, |it| it.advance(Input::Resume, false));
     }
     // A request that is refused is no step.
-    let sale = shop.sale();
-    cancel(steps, &sale);
-    take_back(steps, &sale, "the customer", CUSTOMER);
-    take_back(steps, &sale, "the shop", Party::Shop);
+    let order = shop.order();
+    cancel(steps, &order);
+    take_back(steps, &order, "the customer", CUSTOMER);
+    take_back(steps, &order, "the shop", Party::Shop);
     let parcel = Report {
         tracking_number: "1".to_owned(),
         ..Report::default()
     };
     for (text, changes) in [
-        ("the warehouse claims the order", sale.claim()),
-        ("the warehouse gives its claim up", Ok(sale.release())),
-        ("the warehouse ships the unit", sale.report(&parcel)),
+        ("the warehouse claims the order", order.claim()),
+        ("the warehouse gives its claim up", Ok(order.release())),
+        ("the warehouse ships the unit", order.report(&parcel)),
     ] {
         if let Some(changes) = changes.ok().filter(|it| !it.is_empty()) {
             steps.add(Kind::Optional, text, |world| {
@@ -77,38 +78,35 @@ pub(crate) fn steps(steps: &mut Steps<'_>) {
     }
 }
 
-fn cancel(steps: &mut Steps<'_>, sale: &Sale) {
+fn cancel(steps: &mut Steps<'_>, order: &Order) {
     let text = "the customer cancels";
-    if sale.order.state == OrderState::Pending {
+    if order.state == OrderState::Pending {
         let input = Input::Cancel(Failure::new("CANCELLED_BY_CUSTOMER", ""));
         steps.add(Kind::Optional, text, |world| world.advance(input, false));
-    } else if !steps.from.shop.has_cancelled && sale.check_cancel(CUSTOMER).is_ok() {
+    } else if !steps.from.shop.has_cancelled && order.check_cancel(CUSTOMER).is_ok() {
         steps.add(Kind::Optional, text, |world| {
             world.shop.has_cancelled = true;
-            world.start::<CancelOrder>(CANCELLING, ConfirmedOrder::from(&sale.order))
+            world.start::<CancelOrder>(CANCELLING, order.into())
         });
     }
 }
 
 /// Each party has one idempotency key: its name.
-fn take_back(steps: &mut Steps<'_>, sale: &Sale, who: &str, party: Party) {
+fn take_back(steps: &mut Steps<'_>, order: &Order, who: &str, party: Party) {
     let request = ReturnRequest {
         key: Some(who.to_owned()),
-        lines: sale.order.units(),
+        lines: order.units(),
         ..ReturnRequest::default()
     };
-    if sale.known_return(&request).is_none()
-        && let Ok(planned) = sale.plan_return(&request, party)
+    if order.known_return(&request).is_none()
+        && let Ok(planned) = order.plan_return(&request, party)
     {
         steps.add(
             Kind::Optional,
             format!("{who} asks for a return"),
             |world| {
                 world.shop.after_sale.apply(Change::Return(planned.clone()));
-                world.start::<ReturnLines>(
-                    planned.id,
-                    Returning::new((&sale.order).into(), &planned),
-                )
+                world.start::<ReturnLines>(planned.id, Returning::new(order, &planned))
             },
         );
     }
@@ -116,22 +114,15 @@ fn take_back(steps: &mut Steps<'_>, sale: &Sale, who: &str, party: Party) {
 
 impl World {
     pub(crate) fn place(&mut self, with_hold: bool) -> anyhow::Result<()> {
-        let order = self.shop.sale().order;
-        let data = OrderInProgress {
-            order_id: order.id,
-            reservation_id: order.reservation_id,
-            payment_id: order.payment_id,
-            lines: vec![(Sku::parse(SKU)?, 1)],
-            hold_ttl_seconds: 900,
-            total_minor: order.total_minor,
-            currency: order.currency,
-            payment_method: order.payment_method,
+        let order = Order {
+            customer_present: with_hold,
+            ..self.shop.order()
         };
-        if with_hold {
-            self.start::<PlaceWithHold>(PLACING, data.into())
-        } else {
-            self.start::<PlaceOrder>(PLACING, data)
-        }
+        let lifetimes = Lifetimes {
+            reservation_seconds: 900,
+            challenge_seconds: 900,
+        };
+        self.start::<PlaceOrder>(PLACING, Placing::new(&order, "", lifetimes))
     }
 }
 
@@ -158,40 +149,37 @@ impl Shop {
         Ok(())
     }
 
-    fn sale(&self) -> Sale {
-        let order = Order {
+    fn order(&self) -> Order {
+        Order {
             state: self.state,
-            ..Order::clone(&self.placed)
-        };
-        let details = Details {
-            adjustments: Vec::new(),
             after_sale: self.after_sale.clone(),
-        };
-        Sale { order, details }
+            ..Order::clone(&self.placed)
+        }
     }
 }
 
 fn placed() -> anyhow::Result<Order> {
-    let line = PricedLine {
+    let line = Line {
         sku: Sku::parse(SKU)?,
         quantity: 1,
         unit_price_minor: PRICE,
+        name: String::new(),
     };
+    let total = Money {
+        minor: PRICE,
+        currency: Currency::parse("EUR")?,
+    };
+    let customer_id = CustomerId::parse("ada")?;
     Ok(Order {
         id: Uuid::nil().into(),
-        customer_id: CustomerId::parse("ada")?,
-        state: OrderState::Pending,
-        currency: Currency::parse("EUR")?,
-        total_minor: PRICE,
-        payment_method: PaymentMethod::parse("pm_card")?,
-        lines: vec![line],
-        cancel_reason: None,
         saga_id: PLACING.into(),
-        cancel_saga_id: None,
         payment_id: Uuid::nil().into(),
         reservation_id: Uuid::nil().into(),
-        version: 1,
-        created_at: NOW,
-        updated_at: NOW,
+        ..Order::new(
+            customer_id,
+            PaymentMethod::parse("pm_card")?,
+            vec![line],
+            total,
+        )
     })
 }

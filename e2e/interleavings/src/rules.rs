@@ -1,7 +1,8 @@
 //! What must hold. Money is judged by the processor's records, and stock by the journal.
 
 use crate::{
-    domain::{OrderState, RefundState},
+    domain::RefundState,
+    layers::domain::OrderState,
     processor::Intent::{Captured, ChallengeFailed, Challenged, Held},
     world::{Flow, PRICE, SKU, World},
 };

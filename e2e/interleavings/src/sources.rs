@@ -1,8 +1,9 @@
-//! The production code that is checked, beside `tercet-saga` and the sagas of `tercet-order-model`.
+//! The production code that is checked, beside `tercet-saga`.
 //!
 //! Most of these decisions are private to their crates, so their files are compiled here a second time. They import
-//! from `crate::domain`, `crate::gateway` and `crate::store`, and the modules below have what they need there. The
-//! calls of payment's worker are in `app::attempt`, because they are visible only inside of `crate::app`.
+//! from `crate::domain`, `crate::gateway`, `crate::layers` and `crate::store`, and the modules below have what they
+//! need there. The calls of payment's worker are in `app::attempt`, because they are visible only inside of
+//! `crate::app`.
 
 #![allow(
     dead_code,
@@ -27,28 +28,28 @@ mod payment;
 mod port;
 #[path = "../../../services/payment/src/store/payments/row.rs"]
 mod row;
-#[path = "../../../services/order/src/domain/sale/mod.rs"]
-pub(crate) mod sale;
 
-/// Payment's domain, and what the rules after the sale need of the order's.
 pub(crate) mod domain {
-    pub(crate) use tercet_order_model::domain::{
-        AfterSale, Change, Order, OrderState, PricedLine, Return, Shipment, ShipmentState, Units,
-    };
-
     pub(crate) use super::payment::*;
+}
 
-    #[derive(Clone, Debug, Default)]
-    pub(crate) struct Details {
-        pub(crate) adjustments: Vec<Adjustment>,
-        pub(crate) after_sale: AfterSale,
+/// The order service's domain, and its sagas with their table of commands.
+#[path = "../../../services/order/src"]
+pub(crate) mod layers {
+    pub(crate) mod domain;
+
+    pub(crate) mod error {
+        pub(crate) type BoxError = Box<dyn std::error::Error + Send + Sync>;
     }
 
-    #[derive(Clone, Debug)]
-    pub(crate) struct Adjustment {
-        pub(crate) kind: String,
-        pub(crate) amount_minor: i64,
-        pub(crate) sku: String,
+    pub(crate) mod saga {
+        pub(crate) mod cancel;
+        pub(crate) mod commands;
+        pub(crate) mod data;
+        pub(crate) mod place;
+        pub(crate) mod reply;
+        pub(crate) mod returns;
+        mod table;
     }
 }
 
