@@ -46,7 +46,7 @@ pub(super) const LAB: Lab = Lab {
                 A choreography has fewer parts, and suits steps that need no undo and no deadline. Tercet's order \
                 history works so: it only listens.",
     files: &[
-        "services/order/model/src/saga/place_order.rs",
+        "services/order/src/saga/place.rs",
         "services/order/src/operations/history/app/project.rs",
     ],
 };

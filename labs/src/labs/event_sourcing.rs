@@ -27,7 +27,7 @@ pub(super) const LAB: Lab = Lab {
                 event sourcing, every list needs a projection, and every old event must stay readable. Tercet's \
                 order history is such a projection.",
     files: &[
-        "services/order/src/store/orders.rs",
+        "services/order/src/store/orders/mod.rs",
         "services/order/src/operations/history/app/project.rs",
     ],
 };

@@ -31,7 +31,7 @@ pub(super) const LAB: Lab = Lab {
     in_tercet: "If the customer is present, Tercet holds the money, sells the stock, and only then captures. The \
                 undo cancels the hold, which is free.",
     files: &[
-        "services/order/model/src/saga/place_with_hold.rs",
+        "services/order/src/saga/place.rs",
         "services/payment/src/app/attempt/hold.rs",
     ],
 };

@@ -30,7 +30,7 @@ pub(super) const LAB: Lab = Lab {
     in_tercet: "Tercet saves the saga's next command in a row before it sends it. The row has a timer, which any \
                 instance fires. So a command may be sent twice, and each service does it once.",
     files: &[
-        "services/order/model/src/saga/place_order.rs",
+        "services/order/src/saga/place.rs",
         "libs/saga-postgres/src/transitions/advance.rs",
         "labs/src/kit/shop.rs",
     ],

@@ -30,7 +30,7 @@ pub(super) const LAB: Lab = Lab {
                 others see an unfinished order, and that each step before the pivot needs an undo. A card \
                 processor could not take part in a two-phase commit anyway.",
     files: &[
-        "services/order/model/src/saga/place_order.rs",
+        "services/order/src/saga/place.rs",
         "libs/saga/README.md",
     ],
 };

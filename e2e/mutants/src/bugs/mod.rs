@@ -6,7 +6,6 @@ mod inbox;
 mod inventory;
 mod money;
 mod order;
-mod order_model;
 mod outbox;
 mod outside_calls;
 mod participant;
@@ -29,7 +28,6 @@ pub(crate) const ALL: &[&[Bug]] = &[
     sdk::BUGS,
     inventory::BUGS,
     payment::BUGS,
-    order_model::BUGS,
     order::BUGS,
     outside_calls::BUGS,
 ];

@@ -9,7 +9,7 @@ pub(super) const BUGS: &[Bug] = &[
         before: "is_with_warehouse()",
         after: "is_claimed",
         test: Unit(
-            "domain::sale::tests::customer_gets_no_money_for_what_is_claimed_or_shipped_or_after_the_limit",
+            "layers::domain::sale::tests::customer_gets_no_money_for_what_is_claimed_or_shipped_or_after_the_limit",
         ),
     },
     Bug {
@@ -18,7 +18,7 @@ pub(super) const BUGS: &[Bug] = &[
         before: "request.only_unshipped || party != Party::Shop",
         after: "request.only_unshipped",
         test: Unit(
-            "domain::sale::tests::customer_gets_no_money_for_what_is_claimed_or_shipped_or_after_the_limit",
+            "layers::domain::sale::tests::customer_gets_no_money_for_what_is_claimed_or_shipped_or_after_the_limit",
         ),
     },
     Bug {
@@ -26,44 +26,54 @@ pub(super) const BUGS: &[Bug] = &[
         file: "services/order/src/domain/sale/shipping.rs",
         before: "self.check_confirmed()?;",
         after: "",
-        test: Unit("domain::sale::tests::only_a_confirmed_order_is_claimed_shipped_or_returned"),
+        test: Unit(
+            "layers::domain::sale::tests::only_a_confirmed_order_is_claimed_shipped_or_returned",
+        ),
     },
     Bug {
         name: "a carrier's early report takes all lines",
         file: "services/order/src/domain/sale/shipping.rs",
         before: " && !is_from_carrier",
         after: "",
-        test: Unit("domain::sale::tests::reports_lead_to_the_same_parcels_in_any_order_and_twice"),
+        test: Unit(
+            "layers::domain::sale::tests::reports_lead_to_the_same_parcels_in_any_order_and_twice",
+        ),
     },
     Bug {
         name: "each return is rounded alone, and a cent is lost",
         file: "services/order/src/domain/sale/returns.rs",
-        before: "let before = self.after().returned(sku);",
+        before: "let before = self.after_sale.returned(sku);",
         after: "let before = 0;",
-        test: Unit("domain::sale::tests::returns_agree_with_a_plain_model_of_money_and_units"),
+        test: Unit(
+            "layers::domain::sale::tests::returns_agree_with_a_plain_model_of_money_and_units",
+        ),
     },
     Bug {
         name: "a unit is returned twice",
         file: "services/order/src/domain/sale/returns.rs",
         before: "check_within(lines, &kept)?;",
         after: "",
-        test: Unit("domain::sale::tests::returns_agree_with_a_plain_model_of_money_and_units"),
+        test: Unit(
+            "layers::domain::sale::tests::returns_agree_with_a_plain_model_of_money_and_units",
+        ),
     },
     Bug {
         name: "shipping costs are refunded twice",
         file: "services/order/src/domain/sale/returns.rs",
-        before: "any(|it| it.refunds_shipping)",
+        before: "any(|earlier| earlier.refunds_shipping)",
         after: "any(|_| false)",
         test: Unit(
-            "domain::sale::tests::share_has_the_tax_and_discount_of_its_line_and_a_part_of_the_order_s",
+            "layers::domain::sale::tests::share_has_the_tax_and_discount_of_its_line_and_a_part_of_the_order_s",
         ),
     },
     Bug {
         name: "a higher total than the expected one is charged",
-        file: "services/order/src/domain/terms.rs",
-        before: "minor != order.total.minor",
-        after: "minor > order.total.minor",
-        test: Unit("domain::terms::tests::any_other_total_than_the_expected_one_is_refused"),
+        file: "services/order/src/domain/draft.rs",
+        before: "minor != total.minor",
+        after: "minor > total.minor",
+        test: Unit(
+            "layers::domain::draft::tests::any_other_total_than_the_expected_one_is_refused",
+        ),
     },
     Bug {
         name: "an outcome for an unknown saga is skipped",
@@ -75,8 +85,38 @@ pub(super) const BUGS: &[Bug] = &[
     Bug {
         name: "a reply about another order moves the saga",
         file: "services/order/src/saga/reply_check.rs",
-        before: "Uuid::try_parse(&it) != Ok(own)",
-        after: "Uuid::try_parse(&it).is_err()",
+        before: "Uuid::try_parse(&id) != Ok(own)",
+        after: "Uuid::try_parse(&id).is_err()",
         test: It("outcomes::invalid_outcomes_move_to_dead_letters"),
+    },
+    Bug {
+        name: "a refused capture leaves the stock sold",
+        file: "services/order/src/saga/place.rs",
+        before: ".undo(return_stock)",
+        after: ".nothing_to_undo()",
+        test: Unit("layers::saga::place::tests::refused_capture_undoes_all_three_steps"),
+    },
+    Bug {
+        name: "an open challenge counts as a hold",
+        file: "services/order/src/saga/commands.rs",
+        before: "Reply::Waiting { reason: CHALLENGE_OPEN.to_owned() }",
+        after: "Reply::Done",
+        test: Unit("layers::saga::place::tests::refused_capture_undoes_all_three_steps"),
+    },
+    Bug {
+        name: "a charge with an unknown outcome is not undone",
+        file: "services/order/src/saga/place.rs",
+        before: "charge_payment).undo(undo_payment)",
+        after: "charge_payment).nothing_to_undo()",
+        test: Unit(
+            "layers::saga::place::tests::cancel_during_an_unknown_charge_voids_or_refunds_it",
+        ),
+    },
+    Bug {
+        name: "a delayed refund counts as done",
+        file: "services/order/src/saga/reply.rs",
+        before: "Self::Waiting { reason } => Verdict::Info(Notice::Waiting(reason.clone())),",
+        after: "Self::Waiting { .. } => Verdict::Succeeded,",
+        test: Unit("layers::saga::place::tests::delayed_refund_keeps_the_saga_waiting"),
     },
 ];

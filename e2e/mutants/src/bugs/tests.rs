@@ -50,7 +50,8 @@ fn every_bug_for_the_interleavings_exists() {
 /// Whether a module's file contains the test. A module `tests` may be inside its parent's file.
 fn test_exists(package: &Path, test: Test) -> bool {
     let (sources, path) = match test {
-        Test::Unit(path) => (package.join("src"), path),
+        // The order service mounts its folders below this module.
+        Test::Unit(path) => (package.join("src"), path.trim_start_matches("layers::")),
         Test::It(path) => (package.join("tests/it"), path),
         Test::Interleavings => {
             let source = fs::read_to_string(package.join("tests/it/main.rs"));
