@@ -5,9 +5,8 @@ use std::iter;
 
 use tercet_order_model::{
     Service,
-    saga::{StepInfo, place_order::PlaceOrder},
+    saga::{StepInfo, kind},
 };
-use tercet_saga::Saga as _;
 
 /// A step that a participant does.
 pub(crate) struct Command {
@@ -74,7 +73,7 @@ pub(crate) fn log() -> Vec<String> {
 #[test]
 fn commands_are_the_remote_steps_of_the_saga() {
     let steps = StepInfo::all().iter();
-    let remote = steps.filter(|it| it.saga == PlaceOrder::NAME && it.service.is_participant());
+    let remote = steps.filter(|it| it.saga == kind::PLACE_ORDER && it.service.is_participant());
     let remote: Vec<_> = remote.map(|it| (it.name, it.service)).collect();
     let listed: Vec<_> = COMMANDS.iter().map(|it| (it.step, it.service)).collect();
     assert_eq!(listed, remote, "list each step in {}", file!());

@@ -5,6 +5,7 @@
 //! uses, and a dependency's name before `::` is a use of that dependency.
 
 mod operations;
+mod released;
 mod schemas;
 mod tools;
 
@@ -33,8 +34,9 @@ const PURE: [&str; 8] = [
 
 /// A service's modules. Each may use only those before it, so there are no cycles. Modules that are not
 /// listed are the composition root (`main`, `lib`, `run`, `settings`, `startup`) and may use all.
-const LAYERS: [&str; 7] = [
+const LAYERS: [&str; 8] = [
     "domain",
+    "error",
     "messaging",
     "store",
     "gateway",
@@ -91,7 +93,7 @@ fn domain_and_saga_definitions_are_pure() {
 fn only_store_app_and_saga_run_sql() {
     let mut wrong = Vec::new();
     for file in services().flat_map(sources_of) {
-        let may = ["store", "app", "saga", "startup.rs", "lib.rs"];
+        let may = ["store", "app", "saga", "compat", "startup.rs", "lib.rs"];
         if !may
             .iter()
             .any(|it| file.is_in(it) || file.is_in_operation(it))
@@ -176,7 +178,12 @@ impl Source {
     }
 
     fn is_definition(&self) -> bool {
-        self.service == "order/model" && self.is_in("saga")
+        let definitions = ["saga/place", "saga/cancel", "saga/returns", "saga/data"];
+        match self.service.as_str() {
+            "order/model" => self.is_in("saga"),
+            "order" => definitions.iter().any(|file| self.is_in(file)),
+            _ => false,
+        }
     }
 
     fn shown(&self) -> String {
@@ -185,9 +192,7 @@ impl Source {
 
     /// The first names after each `crate::`, also within braces.
     fn modules_used(&self) -> BTreeSet<String> {
-        // A layer re-exports the released names of the features; it does not use them.
-        let text = self.text.replace("pub use crate::operations::", "");
-        let paths = text.split("crate::").skip(1);
+        let paths = self.text.split("crate::").skip(1);
         paths
             .flat_map(first_words)
             .filter(|it| !it.is_empty())
@@ -238,7 +243,7 @@ fn sources_of(service: &str) -> Vec<Source> {
         .map(|(file, text)| Source {
             service: service.to_owned(),
             path: file.strip_prefix(&src).unwrap().to_owned(),
-            text,
+            text: text.replace("crate::layers::", "crate::"),
         })
         .collect();
     assert!(found.len() > 5, "no sources in {}", src.display());

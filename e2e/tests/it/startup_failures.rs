@@ -8,8 +8,7 @@ use std::{
 
 use serde_json::Value;
 use tercet_harness::stack::{Broker, Part};
-use tercet_order_model::{Service, saga::place_order::PlaceOrder};
-use tercet_saga::Saga as _;
+use tercet_order_model::{Service, saga::kind};
 use tercet_testbed::{eventually, local::LocalKafka, network_proxy::NetworkProxy, postgres};
 use tokio::process::Command;
 
@@ -272,7 +271,7 @@ fn changed_steps_under_the_same_version_are_refused() {
             ("KAFKA_BROKERS", fixture.stack.brokers()),
             ("TOPIC_PREFIX", fixture.stack.topic_prefix()),
         ];
-        let version = PlaceOrder::VERSION;
+        let version = kind::PLACE_VERSION;
         let other = "UPDATE saga_definitions SET hash = 'of other steps' WHERE kind = 'place-order' AND version = $1";
         let changed = sqlx::query(other).bind(i64::from(version));
         let changed = changed.execute(&fixture.pools.order).await;
