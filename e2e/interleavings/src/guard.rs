@@ -6,9 +6,8 @@ use anyhow::{Context as _, ensure};
 use uuid::Uuid;
 
 use crate::{
-    network::{Answer, Command, Key, Message, Reply},
+    network::{Answer, Key, Message, Reply},
     sources::admission::{Admission, BackwardAdmission, Existing},
-    world::World,
 };
 
 #[derive(Clone, Debug, Default, PartialEq, Hash)]
@@ -19,40 +18,6 @@ pub(crate) struct Guard {
     epoch: i64,
     pub(crate) undone: bool,
     pub(crate) outcome: Option<Reply>,
-}
-
-impl World {
-    /// A participant's transaction for one command.
-    pub(crate) fn receive_command(
-        &mut self,
-        key: &Key,
-        epoch: i64,
-        command: Command,
-    ) -> anyhow::Result<()> {
-        let guards = match command {
-            Command::Inventory(_) => &mut self.inventory.guards,
-            Command::Payment(_) => &mut self.payment.guards,
-        };
-        let (admission, nothing_to_undo) = guards.admit(key, epoch)?;
-        let answer = match (admission, command) {
-            (Admission::Fresh, Command::Inventory(it)) => {
-                return self.change_stock(key, it, nothing_to_undo);
-            }
-            (Admission::Fresh, Command::Payment(it)) => {
-                return self.change_payment(key, it, nothing_to_undo);
-            }
-            (Admission::Open, Command::Payment(it)) => {
-                self.resume_payment(key, it)?;
-                Answer::InProgress
-            }
-            (Admission::Open, Command::Inventory(_)) => Answer::InProgress,
-            (Admission::Decided(outcome), _) => Answer::Event(outcome),
-            (Admission::Undone, _) => Answer::AlreadyUndone,
-            (Admission::StaleEpoch { highest }, _) => Answer::StaleEpoch(highest),
-        };
-        self.network.insert(Message::Answer(key.clone(), answer));
-        Ok(())
-    }
 }
 
 impl Guards {

@@ -10,9 +10,7 @@ use tercet_saga::Instance;
 
 use crate::{
     domain::{Hold, Payment, Reason, Refund, RefundState},
-    inventory::Inventory,
-    order::Shop,
-    sagas::Live,
+    rows::{Inventory, Live, Shop},
     store::payments::Record,
 };
 

@@ -4,27 +4,14 @@ use anyhow::{Context as _, ensure};
 use uuid::Uuid;
 
 use crate::{
-    guard::Guards,
     network::{Key, Reply, StockCommand},
+    rows::{Inventory, NOW, SKU},
     sources::inventory::{
         Basket, CommitAction, Line, Movement, Quantity, ReleaseAction, Reservation, ReturnAction,
         Sku, State, last_units,
     },
-    world::{Kind, NOW, SKU, Steps, World},
+    world::{Kind, Steps, World},
 };
-
-#[derive(Clone, Debug, Default, PartialEq)]
-pub(crate) struct Inventory {
-    pub(crate) guards: Guards,
-    pub(crate) reservation: Option<State>,
-    /// The sums of this order's rows in the journal.
-    pub(crate) sold: i64,
-    pub(crate) reserved: i64,
-    /// A return has taken the reservation's unit back.
-    pub(crate) is_restocked: bool,
-    /// The units that the other order has reserved or bought. The search sets it for each step.
-    pub(crate) of_rival: i64,
-}
 
 pub(crate) fn steps(steps: &mut Steps<'_>) {
     if steps.from.inventory.reservation == Some(State::Pending) {

@@ -13,10 +13,12 @@ mod order;
 mod outside;
 mod packed;
 mod processor;
+mod rows;
 mod rules;
 mod sagas;
 mod search;
 mod sources;
+mod steps;
 mod world;
 
 use std::{process::ExitCode, slice, time::Instant};

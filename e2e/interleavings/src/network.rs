@@ -5,10 +5,7 @@ use std::fmt;
 use tercet_saga::{Direction, Input, command_id};
 use uuid::Uuid;
 
-use crate::{
-    processor::Request,
-    world::{Kind, Steps, World},
-};
+use crate::processor::Request;
 
 /// One direction of one step of a saga.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -81,41 +78,6 @@ pub(crate) enum Message {
     Webhook,
     /// Its worker no longer waits for it. It may never arrive.
     LateCall(Request),
-}
-
-pub(crate) fn steps(steps: &mut Steps<'_>) {
-    for message in &steps.from.network {
-        let arrive = |world: &mut World| {
-            world.network.remove(message);
-            deliver(world, message)
-        };
-        if let Message::LateCall(_) = message {
-            steps.add(Kind::Optional, format!("{message} arrives"), arrive);
-            continue;
-        }
-        steps.add(Kind::Due, format!("{message} arrives"), arrive);
-        let text = format!("{message} arrives, and a copy is still on its way");
-        steps.add(Kind::Fault, text, |world| deliver(world, message));
-        steps.add(Kind::Fault, format!("{message} is lost"), |world| {
-            world.network.remove(message);
-            Ok(())
-        });
-    }
-}
-
-fn deliver(world: &mut World, message: &Message) -> anyhow::Result<()> {
-    match message {
-        Message::Command(key, epoch, command) => world.receive_command(key, *epoch, *command),
-        Message::Answer(key, answer) => world.receive_answer(key, answer),
-        Message::Webhook => {
-            world.payment.make_due();
-            Ok(())
-        }
-        Message::LateCall(request) => {
-            let _unread = world.processor.execute(request, None);
-            Ok(())
-        }
-    }
 }
 
 impl Answer {

@@ -19,8 +19,8 @@ use crate::{
             returns::ReturnLines,
         },
     },
-    sagas::Live,
-    world::{Kind, PRICE, SKU, Steps, World},
+    rows::{PRICE, SKU, Shop},
+    world::{Kind, Steps, World},
 };
 
 const PLACING: Uuid = Uuid::from_u128(1);
@@ -29,18 +29,6 @@ const CUSTOMER: Party = Party::Customer {
     age: std::time::Duration::ZERO,
     hours_max: None,
 };
-
-/// The rows of order-service.
-#[derive(Clone, Debug)]
-pub(crate) struct Shop {
-    /// The order as it was placed.
-    pub(crate) placed: Arc<Order>,
-    pub(crate) state: OrderState,
-    pub(crate) after_sale: AfterSale,
-    pub(crate) saga: Option<Live>,
-    /// A confirmed order is cancelled once at most, also if its refund is refused.
-    pub(crate) has_cancelled: bool,
-}
 
 pub(crate) fn steps(steps: &mut Steps<'_>) {
     let shop = &steps.from.shop;

@@ -7,11 +7,9 @@ use std::{
 };
 
 use crate::{
-    app::Payments,
-    inventory::Inventory,
     network::Message,
-    order::Shop,
     processor::Processor,
+    rows::{Inventory, Payments, Shop},
     world::{Flow, World},
 };
 

@@ -3,11 +3,7 @@
 
 use std::{collections::BTreeMap, fmt};
 
-use crate::{
-    domain::{RefundId, RefundState},
-    network::Message,
-    world::{Kind, Steps},
-};
+use crate::domain::{RefundId, RefundState};
 
 #[derive(Clone, Debug, Default, Hash)]
 pub(crate) struct Processor {
@@ -15,7 +11,7 @@ pub(crate) struct Processor {
     pub(crate) intents: Vec<Intent>,
     pub(crate) refunds: Vec<Refund>,
     /// The first response under each idempotency key.
-    stored: BTreeMap<String, Response>,
+    pub(crate) stored: BTreeMap<String, Response>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -80,78 +76,7 @@ pub(crate) enum Twist {
     FailAfter,
 }
 
-pub(crate) fn steps(steps: &mut Steps<'_>) {
-    use Intent::{Canceled, ChallengeFailed, Challenged, Held};
-    for (id, intent) in steps.from.processor.intents.iter().enumerate() {
-        let changes: &[(Kind, &str, Intent)] = match intent {
-            Challenged => &[
-                (Kind::Optional, "the customer passes the challenge", Held),
-                (
-                    Kind::Optional,
-                    "the customer fails the challenge",
-                    ChallengeFailed,
-                ),
-            ],
-            ChallengeFailed => &[(Kind::Optional, "the customer tries again, and passes", Held)],
-            Held => &[(Kind::Fault, "the hold expires at the processor", Canceled)],
-            _ => &[],
-        };
-        for &(kind, text, next) in changes {
-            steps.add(kind, text, |world| {
-                world.processor.set(id, next);
-                world.network.insert(Message::Webhook);
-                Ok(())
-            });
-        }
-    }
-    if steps
-        .from
-        .processor
-        .refunds
-        .iter()
-        .any(|it| it.state == RefundState::Pending)
-    {
-        steps.add(Kind::Due, "the pending refund succeeds", |world| {
-            for refund in &mut world.processor.refunds {
-                refund.state = RefundState::Succeeded;
-            }
-            Ok(())
-        });
-    }
-}
-
 impl Processor {
-    /// The other ways in which this request may end now.
-    pub(crate) fn twists(&self, request: &Request) -> Vec<(Kind, Twist, &'static str)> {
-        if request
-            .key
-            .as_ref()
-            .is_none_or(|it| self.stored.contains_key(it))
-        {
-            return Vec::new();
-        }
-        let mut twists = vec![
-            (
-                Kind::Fault,
-                Twist::FailBefore,
-                "does nothing, and stores a 500",
-            ),
-            (Kind::Fault, Twist::FailAfter, "does it, but stores a 500"),
-        ];
-        match request.call {
-            Call::Charge(_) | Call::Hold(_) => twists.extend([
-                (Kind::Optional, Twist::Decline, "declines the card"),
-                (Kind::Optional, Twist::Challenge, "asks for a challenge"),
-            ]),
-            Call::Refund(..) => twists.extend([
-                (Kind::Fault, Twist::LeavePending, "leaves it pending"),
-                (Kind::Fault, Twist::Refuse, "refuses"),
-            ]),
-            _ => {}
-        }
-        twists
-    }
-
     pub(crate) fn execute(&mut self, request: &Request, twist: Option<Twist>) -> Response {
         let Some(key) = &request.key else {
             return self.act(request.call, None);
@@ -216,7 +141,7 @@ impl Processor {
         }
     }
 
-    fn set(&mut self, id: usize, state: Intent) -> Response {
+    pub(crate) fn set(&mut self, id: usize, state: Intent) -> Response {
         if let Some(intent) = self.intents.get_mut(id) {
             *intent = state;
         }

@@ -4,7 +4,8 @@ use crate::{
     domain::RefundState,
     layers::domain::OrderState,
     processor::Intent::{Captured, ChallengeFailed, Challenged, Held},
-    world::{Flow, PRICE, SKU, World},
+    rows::{PRICE, SKU},
+    world::{Flow, World},
 };
 
 /// Each of a few faults can cost one round of the timers.

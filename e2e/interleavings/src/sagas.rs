@@ -26,22 +26,14 @@ use crate::{
         },
     },
     network::{Answer, Command, Key, Message, PaymentCommand, Reply, StockCommand},
-    order::Shop,
-    world::{NOW, World},
+    rows::{Live, NOW, Shop},
+    world::World,
 };
 
 /// After the first try's wait, and within every budget.
 pub(crate) const EARLY: Duration = Duration::seconds(3);
 /// After every budget and every limit of a sleep.
 pub(crate) const LATE: Duration = Duration::DAY;
-
-/// The order's live saga. It has one at most.
-#[derive(Clone, Debug)]
-pub(crate) enum Live {
-    Place(Instance<Placing>),
-    Cancel(Instance<Purchase>),
-    Return(Instance<Returning>),
-}
 
 /// One of the order's sagas.
 pub(crate) trait OrderSaga:
@@ -51,16 +43,6 @@ pub(crate) trait OrderSaga:
 
     /// Each is built once: that takes longer than a transition.
     fn built(kind: &str) -> &'static OnceLock<Definition<Self>>;
-}
-
-impl Live {
-    pub(crate) fn id(&self) -> Uuid {
-        match self {
-            Self::Place(it) => it.saga_id,
-            Self::Cancel(it) => it.saga_id,
-            Self::Return(it) => it.saga_id,
-        }
-    }
 }
 
 impl World {

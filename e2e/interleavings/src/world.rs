@@ -1,22 +1,12 @@
-//! Everything that belongs to one order, and the steps that can happen to it next.
+//! Everything that belongs to one order, and what a step from one such world to the next consists of.
 
 use std::collections::BTreeSet;
 
-use time::OffsetDateTime;
-
 use crate::{
-    app::{self, Payments},
-    inventory::{self, Inventory},
-    network::{self, Message},
-    order::{self, Shop},
-    processor::{self, Processor},
-    sagas::Live,
+    network::Message,
+    processor::Processor,
+    rows::{Inventory, Live, Payments, Shop},
 };
-
-/// No clock runs: a step says which time is up.
-pub(crate) const NOW: OffsetDateTime = OffsetDateTime::UNIX_EPOCH;
-pub(crate) const SKU: &str = "LAST";
-pub(crate) const PRICE: i64 = 1_000;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(crate) enum Flow {
@@ -60,60 +50,11 @@ pub(crate) struct Step {
 #[derive(Debug)]
 pub(crate) struct Steps<'a> {
     pub(crate) from: &'a World,
-    with_faults: bool,
-    found: Vec<Step>,
+    pub(crate) with_faults: bool,
+    pub(crate) found: Vec<Step>,
 }
 
 impl World {
-    /// The order was just placed.
-    pub(crate) fn new(flow: Flow) -> anyhow::Result<Self> {
-        let mut world = Self {
-            flow,
-            shop: Shop::new()?,
-            inventory: Inventory::default(),
-            payment: Payments::default(),
-            processor: Processor::default(),
-            network: BTreeSet::new(),
-            waits: 0,
-            error: None,
-        };
-        if flow != Flow::Rival {
-            world.place(flow == Flow::Hold)?;
-        }
-        Ok(world)
-    }
-
-    pub(crate) fn steps(&self, with_faults: bool) -> Vec<Step> {
-        let mut steps = Steps {
-            from: self,
-            with_faults,
-            found: Vec::new(),
-        };
-        if self.flow == Flow::Rival {
-            inventory::steps_of_a_rival(&mut steps);
-            return steps.found;
-        }
-        for add in [
-            network::steps,
-            order::steps,
-            inventory::steps,
-            app::steps,
-            processor::steps,
-        ] {
-            add(&mut steps);
-        }
-        // An earlier timer is a fault. These only keep the order from waiting for ever.
-        let has_timer = self.shop.saga.is_some() || self.payment.is_open();
-        if has_timer && steps.found.iter().all(|it| it.kind != Kind::Due) {
-            steps.add(Kind::Due, "time passes, and the timers fire", |world| {
-                world.waits += 1;
-                world.payment.make_due();
-                world.fire_timer(false)
-            });
-        }
-        steps.found
-    }
-
     /// Drops what no later step reads, so that worlds which differ only in their past are one.
     fn forget(&mut self) {
         let live = self.shop.saga.as_ref().map(Live::id);

@@ -12,62 +12,19 @@ use std::{collections::BTreeMap, time::Duration};
 use anyhow::{Context as _, bail, ensure};
 use uuid::Uuid;
 
-use self::worker::Worker;
 pub(crate) use self::worker::steps;
 use crate::{
     domain::{
         Capture, CommandRef, Currency, Hold, HoldStage, Money, Origin, Payment, PaymentDecision,
         PaymentMethod, Refund, RefundId, Status, Undo, Work,
     },
-    guard::Guards,
     network::{Key, PaymentCommand, Reply},
+    rows::{NOW, PRICE, Payments},
     store::payments::Record,
-    world::{NOW, PRICE, World},
+    world::World,
 };
 
-/// The rows of payment-service, and its workers.
-#[derive(Clone, Debug, Default, Hash)]
-pub(crate) struct Payments {
-    pub(crate) guards: Guards,
-    row: Option<Record>,
-    open_refund: Option<Refund>,
-    /// Those that sagas have opened, with the keys that they have used.
-    refunds: u8,
-    keys_used: i32,
-    is_due: bool,
-    is_leased: bool,
-    workers: Vec<Worker>,
-    /// What `gateway_attempts` shows: an earlier claim has no saved result, or its calls went beyond the create.
-    claims_unsaved: u8,
-    may_have_intent: bool,
-}
-
 impl Payments {
-    pub(crate) fn is_open(&self) -> bool {
-        self.row
-            .as_ref()
-            .is_some_and(|it| it.payment.status.is_open())
-    }
-
-    pub(crate) fn make_due(&mut self) {
-        self.is_due = self.is_open();
-    }
-
-    pub(crate) fn is_at_rest(&self) -> bool {
-        !self.is_open() && self.workers.is_empty()
-    }
-
-    /// Only the workers of an open payment read these.
-    pub(crate) fn forget(&mut self) {
-        (self.claims_unsaved, self.may_have_intent) = (0, false);
-        if let Some(row) = &mut self.row {
-            row.attempts = 0;
-            if let Some(hold) = &mut row.hold {
-                hold.challenge_left = Duration::ZERO;
-            }
-        }
-    }
-
     fn row(&mut self) -> anyhow::Result<&mut Record> {
         self.row.as_mut().context("the payment does not exist")
     }

@@ -16,7 +16,7 @@ use crate::{
         IntentRequest, IntentState, Intervals, NewRefund, UnknownCause,
     },
     processor::{self, Call, Request, Response},
-    world::NOW,
+    rows::NOW,
 };
 
 #[derive(Debug)]

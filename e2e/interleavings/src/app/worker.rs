@@ -5,26 +5,17 @@ use std::{sync::Arc, time::Duration};
 use anyhow::{Context as _, ensure};
 use futures::FutureExt as _;
 
-use super::{Payments, attempt::Attempt, replay::Replay};
+use super::{attempt::Attempt, replay::Replay};
 use crate::{
-    domain::{ApiOperation, AttemptResult, ChargeOutcome, HoldStage, Origin, Refund, Status},
+    domain::{ApiOperation, AttemptResult, ChargeOutcome, HoldStage, Origin, Status},
     network::Message,
     processor::{Request, Response},
-    store::payments::Record,
+    rows::{Payments, Worker},
     world::{Kind, Steps, World},
 };
 
 /// More attempts than any few faults can cause.
 const ATTEMPTS_MAX: i32 = 20;
-
-#[derive(Clone, Debug, Hash)]
-pub(super) struct Worker {
-    claim: Record,
-    refund: Option<Refund>,
-    has_no_intent: bool,
-    /// Of its calls so far.
-    responses: Vec<Response>,
-}
 
 enum Progress {
     Calls(Request),

@@ -17,8 +17,9 @@ use super::{Message, Steps, World, participant::Failed};
 use crate::{
     identity,
     network::{Answer, Key, Reply},
+    rows::NOW,
     sagas::{EARLY, LATE},
-    world::{Kind, NOW},
+    world::Kind,
 };
 
 pub(super) const COMPENSATABLE: &str = "create-contact";
