@@ -63,4 +63,16 @@ impl Evidence {
         let there = self.books.of(payment_id).unchanged_for;
         there.is_some_and(|there| there < settle || here.is_some_and(|here| here < settle))
     }
+
+    /// Removes the orders whose ids are among the archived ones, with their sagas and events.
+    pub(super) fn exclude_archived(&mut self, ids: Vec<Uuid>) {
+        self.archived.ids = ids.into_iter().collect();
+        let ids = &self.archived.ids;
+        self.orders.retain(|id, _| !ids.contains(id));
+        self.sagas.retain(|_, saga| !ids.contains(&saga.order_id));
+        for outbox in &mut self.outboxes {
+            let events = &mut outbox.events;
+            events.retain(|event| !self.archived.has(&event.aggregate_id));
+        }
+    }
 }
