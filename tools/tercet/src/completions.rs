@@ -2,8 +2,7 @@
 
 use clap_complete::Shell;
 use serde_json::json;
-
-use crate::{screen::Screen, settings::Global};
+use tercet_client::{screen::Screen, settings::Global};
 
 pub(crate) fn print(shell: Shell, mut command: clap::Command, global: &Global, screen: &Screen) {
     let mut script = Vec::new();

@@ -7,9 +7,10 @@ use clap::{
     builder::StyledStr,
     error::{ContextKind, ContextValue, ErrorKind},
 };
+use tercet_client::{failure::Failure, settings::Arguments};
 use tercet_connect::Variables;
 
-use crate::{any_command::AnyCommand, failure::Failure, settings::Arguments};
+use crate::any_command::AnyCommand;
 
 /// Prints the error, or the help that was asked for, and exits.
 pub(crate) fn exit(mut error: clap::Error, arguments: &[OsString]) -> ! {
