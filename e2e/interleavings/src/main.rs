@@ -27,7 +27,12 @@ use clap::{Parser, ValueEnum as _};
 // The services' files import these from the root of their crates.
 use network::Reply as KeptOutcome;
 use outside::Setup;
-use sources::{compat, domain, gateway, layers, store};
+use sources::{domain, gateway, layers, store};
+
+/// The services' domains re-export their former names from here. The check needs none of them.
+mod compat {
+    pub(crate) mod domain {}
+}
 
 /// Checks two orders for the last unit, and a saga with outside calls, in every interleaving. Prints the shortest one
 /// that breaks a rule.

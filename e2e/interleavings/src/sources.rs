@@ -69,7 +69,3 @@ pub(crate) mod store {
         Corrupt { table: &'static str, reason: String },
     }
 }
-
-pub(crate) mod compat {
-    pub mod domain {}
-}
