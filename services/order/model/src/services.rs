@@ -139,12 +139,16 @@ impl Service {
     }
 
     pub fn participants() -> impl Iterator<Item = Self> {
-        Self::ALL.into_iter().filter(|it| it.is_participant())
+        Self::ALL
+            .into_iter()
+            .filter(|service| service.is_participant())
     }
 
     /// The service with this [name](ServiceFacts::name).
     pub fn named(name: &str) -> Option<Self> {
-        Self::ALL.into_iter().find(|it| it.facts().name == name)
+        Self::ALL
+            .into_iter()
+            .find(|service| service.facts().name == name)
     }
 
     /// The name of one of its own variables: `PAYMENT_DATABASE_URL` for `DATABASE_URL`.

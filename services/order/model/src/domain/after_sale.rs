@@ -105,9 +105,9 @@ impl AfterSale {
             Change::Claimed => self.is_claimed = true,
             Change::Released => self.is_claimed = false,
             Change::Shipment(new) => {
-                let is_same = |it: &&mut Shipment| {
-                    it.tracking_number == new.tracking_number
-                        && (!it.tracking_number.is_empty() || it.number == new.number)
+                let is_same = |known: &&mut Shipment| {
+                    known.tracking_number == new.tracking_number
+                        && (!known.tracking_number.is_empty() || known.number == new.number)
                 };
                 let Some(known) = self.shipments.iter_mut().find(is_same) else {
                     return self.shipments.push(new);
@@ -119,7 +119,7 @@ impl AfterSale {
                     known.lines = new.lines;
                 }
             }
-            Change::Return(new) => match self.returns.iter_mut().find(|it| it.id == new.id) {
+            Change::Return(new) => match self.returns.iter_mut().find(|known| known.id == new.id) {
                 None => self.returns.push(new),
                 Some(known) if known.is_pending() => *known = new,
                 Some(_) => {}
@@ -133,7 +133,7 @@ impl AfterSale {
     }
 
     pub fn find_return(&self, id: Uuid) -> Option<&Return> {
-        self.returns.iter().find(|it| it.id == id)
+        self.returns.iter().find(|taken| taken.id == id)
     }
 
     pub fn is_returning(&self) -> bool {
@@ -142,19 +142,19 @@ impl AfterSale {
 
     /// Those that are completed or pending.
     pub fn accepted_returns(&self) -> impl Iterator<Item = &Return> {
-        self.returns.iter().filter(|it| it.refusal.is_none())
+        self.returns.iter().filter(|taken| taken.refusal.is_none())
     }
 
     pub fn shipped(&self, sku: &str) -> i64 {
         self.shipments
             .iter()
-            .filter_map(|it| it.lines.get(sku))
+            .filter_map(|parcel| parcel.lines.get(sku))
             .sum()
     }
 
     pub fn returned(&self, sku: &str) -> i64 {
         self.accepted_returns()
-            .filter_map(|it| it.lines.get(sku))
+            .filter_map(|taken| taken.lines.get(sku))
             .sum()
     }
 
@@ -162,7 +162,9 @@ impl AfterSale {
     pub fn open(&self, ordered: &Units) -> Units {
         let mut open = ordered.clone();
         open.retain(|sku, quantity| {
-            let dropped = self.accepted_returns().filter_map(|it| it.dropped.get(sku));
+            let dropped = self
+                .accepted_returns()
+                .filter_map(|taken| taken.dropped.get(sku));
             *quantity -= self.shipped(sku) + dropped.sum::<i64>();
             *quantity != 0
         });
@@ -170,12 +172,15 @@ impl AfterSale {
     }
 
     pub fn refunded_minor(&self) -> i64 {
-        self.returns.iter().filter_map(|it| it.refunded_minor).sum()
+        self.returns
+            .iter()
+            .filter_map(|taken| taken.refunded_minor)
+            .sum()
     }
 
     /// For example "delivered" and "partly returned".
     pub fn phrases(&self, ordered: &Units) -> Vec<String> {
-        let has = |state| self.shipments.iter().any(|it| it.state == state);
+        let has = |state| self.shipments.iter().any(|parcel| parcel.state == state);
         let shipping = if self.shipments.is_empty() {
             self.is_claimed.then_some("claimed by the warehouse")
         } else if has(ShipmentState::Undeliverable) {
@@ -187,14 +192,14 @@ impl AfterSale {
         } else {
             Some("delivered")
         };
-        let returned: i64 = ordered.keys().map(|it| self.returned(it)).sum();
+        let returned: i64 = ordered.keys().map(|sku| self.returned(sku)).sum();
         let returns = match returned {
             _ if self.is_returning() => Some("a return is in progress"),
             0 => None,
             _ if returned < ordered.values().sum() => Some("partly returned"),
             _ => Some("returned"),
         };
-        let refusal = self.returns.last().and_then(|it| it.refusal.as_ref());
+        let refusal = self.returns.last().and_then(|last| last.refusal.as_ref());
         let refusal = refusal.map(|reason| format!("a return was refused ({reason})"));
         shipping
             .into_iter()

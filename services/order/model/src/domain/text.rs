@@ -71,7 +71,7 @@ impl PaymentMethod {
         match text.split_once(':') {
             None => code(&text, Self::LENGTH_MAX).map(Self),
             Some((customer, card))
-                if is_id(customer, CUSTOMER) && CARDS.iter().any(|it| is_id(card, it)) =>
+                if is_id(customer, CUSTOMER) && CARDS.iter().any(|prefix| is_id(card, prefix)) =>
             {
                 Ok(Self(text))
             }

@@ -10,7 +10,7 @@ use uuid::Uuid;
 
 use crate::layers::{
     app::App,
-    domain::Remark,
+    domain::{CancelReason, Remark},
     error::{Error, SagaError},
 };
 
@@ -93,6 +93,6 @@ impl App {
 }
 
 pub(crate) fn failure() -> Failure {
-    let it = crate::layers::domain::CancelReason::by_operator();
-    Failure::new(it.reason, it.message)
+    let why = CancelReason::by_operator();
+    Failure::new(why.reason, why.message)
 }
