@@ -10,8 +10,8 @@ use tercet_outbox::Wake;
 use tercet_participant::{Direction, Participant};
 use tercet_protocol::{
     ERRORS, FILE_DESCRIPTOR_SET, OPERATOR, ORCHESTRATOR,
+    current::v1::participant_service_server::ParticipantServiceServer,
     current::v1::saga_admin_service_server::SagaAdminServiceServer,
-    v1::participant_service_server::ParticipantServiceServer,
 };
 use tercet_saga::{Saga, Timing};
 use tercet_saga_postgres::{Engine, EngineBuilder};

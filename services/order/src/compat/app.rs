@@ -16,13 +16,13 @@ use tokio_util::sync::CancellationToken;
 use tonic::Status;
 use uuid::Uuid;
 
-use super::{
-    domain::{CustomerId, Draft, NewOrder, Order, OrderId, new_order, released},
-    store::{Progress, TrackedOrder},
-};
 pub use super::{
     error::Error,
     list_sagas::{ListSagas, SagaPage, SagaTimeline},
+};
+use super::{
+    order::{CustomerId, Draft, NewOrder, Order, OrderId, new_order, released},
+    store::{Progress, TrackedOrder},
 };
 use crate::layers::{
     app as live, domain,
@@ -348,8 +348,8 @@ pub mod end_order {
 
     use crate::compat::{
         app::Error,
-        domain::{CancelReason, OrderId, OrderState},
         messaging::events,
+        order::{CancelReason, OrderId, OrderState},
         store::orders,
     };
 
@@ -383,7 +383,7 @@ pub mod cancel_confirmed {
     use crate::{
         compat::{
             app::Error,
-            domain::{OrderId, SagaId},
+            order::{OrderId, SagaId},
             saga::cancel_order::Local,
         },
         layers::{saga::local_steps, store::orders},

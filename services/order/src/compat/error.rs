@@ -4,7 +4,7 @@ use tercet_service_kit::Aborted;
 use tonic::Status;
 
 use super::{
-    domain::{OrderId, Violation},
+    order::{OrderId, Violation},
     store_error::{self, BoxError, StoreError},
 };
 use crate::layers::error::{BulkJobError, DeadLetterError, Error as Live, SagaError};

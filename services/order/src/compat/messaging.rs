@@ -37,7 +37,7 @@ pub mod events {
     use tercet_outbox::NewEvent;
 
     use crate::{
-        compat::domain::{CancelReason, Order, saved},
+        compat::order::{CancelReason, Order, saved},
         layers::messaging::events as live,
     };
 

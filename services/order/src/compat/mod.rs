@@ -9,6 +9,7 @@ mod error;
 pub mod grpc;
 mod list_sagas;
 pub mod messaging;
+mod order;
 pub mod saga;
 pub mod settings;
 mod startup;

@@ -12,7 +12,7 @@ pub mod orders {
     pub use crate::layers::store::orders::RefundFailure;
     use crate::{
         compat::{
-            domain::{
+            order::{
                 CancelReason, CustomerId, NewOrder, Order, OrderId, OrderIds, OrderState, SagaId,
                 released, unsaved,
             },
@@ -201,7 +201,7 @@ pub mod products {
 
     use crate::{
         compat::{
-            domain::{Product, Sku},
+            order::{Product, Sku},
             store_error::{StoreError, released as error},
         },
         layers::store::products as live,

@@ -4,7 +4,7 @@ use std::error::Error;
 
 use tercet_service_kit::database;
 
-use super::domain::{OrderId, OrderState};
+use super::order::{OrderId, OrderState};
 use crate::layers::error::Error as Live;
 
 pub type BoxError = Box<dyn Error + Send + Sync>;

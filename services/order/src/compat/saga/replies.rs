@@ -8,7 +8,7 @@ use tercet_order_model::saga::{cancel_order, place_order::Reply, place_with_hold
 use tercet_saga_postgres::{BoxError, OutcomeEvent, ReadError};
 use time::OffsetDateTime;
 
-use crate::compat::domain::{MissingLine, Sku};
+use crate::compat::order::{MissingLine, Sku};
 use crate::layers::saga::{reply_check, table::is};
 
 /// Whether an event has the type that a reader reads.
