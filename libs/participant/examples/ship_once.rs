@@ -6,17 +6,14 @@ use tercet_participant::{Participant, Transaction};
 use tercet_testbed::postgres::TestDatabase;
 
 struct Ship;
+type Shipment<'a> = AdmittedCommand<'a, u32>;
 
 impl Handler for Ship {
     type Command = u32; // the order's number
     type Error = Error;
     const CRASH_POINT: &str = "shipping.ship";
 
-    async fn execute(
-        &self,
-        _: &mut Transaction,
-        call: &AdmittedCommand<'_, u32>,
-    ) -> Result<Outcome, Error> {
+    async fn execute(&self, _: &mut Transaction, call: &Shipment<'_>) -> Result<Outcome, Error> {
         println!("order {} is shipped", call.command); // the work, in the transaction
         let body = serde_json::json!({ "carrier": "post" });
         let shipped = Event::new("shipment", call.command, 1, "Shipped", body);
