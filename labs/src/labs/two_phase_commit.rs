@@ -29,10 +29,7 @@ pub(super) const LAB: Lab = Lab {
     in_tercet: "Tercet uses a saga: each step commits at once, and holds no lock afterwards. The price is that \
                 others see an unfinished order, and that each step before the pivot needs an undo. A card \
                 processor could not take part in a two-phase commit anyway.",
-    files: &[
-        "services/order/src/saga/place.rs",
-        "libs/saga/README.md",
-    ],
+    files: &["services/order/src/saga/place.rs", "libs/saga/README.md"],
 };
 
 // Naive: the two transactions stand for two databases.
