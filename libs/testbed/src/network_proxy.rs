@@ -10,7 +10,10 @@ use tokio::sync::{mpsc, watch};
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep_until};
 
+use crate::eventually;
 use crate::local::free_port;
+
+const PORT_FREED_WITHIN: Duration = Duration::from_secs(30);
 
 /// An address that forwards to a server, until a fault is injected. Closed when dropped.
 #[derive(Debug)]
@@ -103,7 +106,7 @@ async fn serve(listener: TcpListener, mut state: watch::Receiver<State>) {
     loop {
         let open = match listener.take() {
             Some(listener) => listener,
-            None => TcpListener::bind(address).await.unwrap(),
+            None => listen_again(address).await,
         };
         tokio::select! {
             () = accept(open, state.clone()) => {}
@@ -111,6 +114,13 @@ async fn serve(listener: TcpListener, mut state: watch::Receiver<State>) {
         }
         traffic(&mut state, |it| it != Traffic::Refused).await;
     }
+}
+
+/// The closed listener may live on for a moment: a process that another thread is just starting has a copy of every
+/// socket, until it executes its program.
+async fn listen_again(address: SocketAddr) -> TcpListener {
+    let listen = async move || TcpListener::bind(address).await.ok();
+    eventually("the proxy's port is free again", PORT_FREED_WITHIN, listen).await
 }
 
 async fn accept(listener: TcpListener, state: watch::Receiver<State>) {
@@ -179,4 +189,24 @@ async fn traffic(state: &mut watch::Receiver<State>, is: fn(Traffic) -> bool) ->
         return state.traffic;
     }
     std::future::pending().await // the proxy was dropped, and this task will be
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test]
+    async fn restored_proxy_waits_for_its_port() {
+        let proxy = NetworkProxy::to(format!("127.0.0.1:{}", free_port())).await;
+        let address = proxy.address();
+        proxy.cut();
+        let copy_in_a_child = listen_again(address).await;
+        proxy.restore();
+        tokio::task::yield_now().await; // the proxy finds its port in use
+        drop(copy_in_a_child);
+        eventually("the proxy listens", PORT_FREED_WITHIN, async || {
+            TcpStream::connect(address).await.ok()
+        })
+        .await;
+    }
 }

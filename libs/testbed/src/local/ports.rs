@@ -1,7 +1,9 @@
 use std::hash::{BuildHasher, Hasher, RandomState};
-use std::net::{Ipv4Addr, TcpListener, UdpSocket};
+use std::net::{Ipv4Addr, UdpSocket};
 use std::ops::Range;
 use std::sync::Mutex;
+
+use tokio::net::TcpSocket;
 
 /// Below the range from which kernels choose ports for outgoing connections, so that no connection takes a port
 /// between the check and its use.
@@ -29,15 +31,22 @@ pub fn free_port() -> u16 {
     let mut taken = TAKEN.lock().unwrap();
     loop {
         // Another server may use a port inside the block.
-        let is_free = |port: &u16| TcpListener::bind((Ipv4Addr::LOCALHOST, *port)).is_ok();
         let port = taken
             .last_mut()
-            .and_then(|block| block.unused.find(is_free));
+            .and_then(|block| block.unused.find(|port| is_free(*port)));
         match port {
             Some(port) => return port,
             None => taken.push(Block::take()),
         }
     }
+}
+
+/// Binds the port as a server would, but does not listen. A process that another thread is just starting has a copy of
+/// the socket until it executes its program, and a copy that listens would take the port from its server.
+fn is_free(port: u16) -> bool {
+    let socket = TcpSocket::new_v4().expect("cannot open a socket");
+    let address = (Ipv4Addr::LOCALHOST, port).into();
+    socket.set_reuseaddr(true).is_ok() && socket.bind(address).is_ok()
 }
 
 impl Block {
@@ -59,7 +68,31 @@ impl Block {
 
 #[cfg(test)]
 mod tests {
+    use std::net::TcpListener;
+    use std::process::Command;
+
     use super::*;
+
+    #[test]
+    fn port_of_a_server_is_not_free() {
+        let server = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).unwrap();
+        assert!(!is_free(server.local_addr().unwrap().port()));
+    }
+
+    #[test]
+    #[cfg(target_os = "linux")]
+    fn checked_port_can_be_bound_while_processes_start() {
+        let port = free_port();
+        let starting = std::thread::spawn(|| {
+            for _ in 0..100 {
+                Command::new("true").status().unwrap();
+            }
+        });
+        while !starting.is_finished() {
+            assert!(is_free(port));
+        }
+        starting.join().unwrap();
+    }
 
     #[test]
     fn a_port_is_reserved_for_one_process() {
