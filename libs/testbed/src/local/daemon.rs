@@ -7,14 +7,13 @@ use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 use std::os::unix::process::CommandExt;
 
-use crate::process::{OrphanGuard, log};
+use crate::process::{EXIT_TIMEOUT, OrphanGuard, log};
 
 const PROBE_EVERY: Duration = Duration::from_millis(20);
 /// While a server that was asked to stop is waited for.
 const EXIT_POLL: Duration = Duration::from_millis(5);
 /// While a server is waited for that is expected to run.
 const CRASH_POLL: Duration = Duration::from_millis(100);
-const EXIT_TIMEOUT: Duration = Duration::from_secs(10);
 const LOG_LINES_SHOWN: usize = 20;
 
 /// A server in its own process group. It is stopped when this is dropped, and when this process dies.

@@ -5,6 +5,7 @@ mod orphan_guard;
 mod readiness;
 mod running;
 
+pub(crate) use orphan_guard::EXIT_TIMEOUT;
 pub use orphan_guard::OrphanGuard;
 pub use readiness::Ready;
 pub use running::{Process, ProcessOptions};

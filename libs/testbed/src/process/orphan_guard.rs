@@ -2,17 +2,26 @@ use std::io::Write as _;
 use std::os::unix::process::CommandExt;
 use std::path::Path;
 use std::process::{Child, Command, Stdio};
+use std::time::Duration;
 
 use anyhow::Context;
 use nix::sys::signal::Signal;
 
-/// Arguments: signal, process group, folder. Its standard input is a pipe from this process: a line means that the
-/// guard was dropped, the end of input without one that this process is dead.
+/// How long a server may take to clean up after its signal, before it is killed. A PostgreSQL that is killed leaves its
+/// shared memory behind, and on a busy machine it needs seconds to exit.
+pub(crate) const EXIT_TIMEOUT: Duration = Duration::from_secs(30);
+
+/// Arguments: signal, process group, folder, seconds to wait. Its standard input is a pipe from this process: a line
+/// means that the guard was dropped, the end of input without one that this process is dead.
+///
+/// A zombie has exited. In a container without an init process, no one reaps it.
 const WATCHER: &str = r#"
 trap '' HUP INT TERM
 read -r dropped && exit
-kill -s "$1" -- "-$2" 2>/dev/null && sleep 1
-kill -s KILL -- "-$2" 2>/dev/null
+kill -s "$1" -- "-$2"
+tenths=$(($4 * 10))
+while [ $((tenths -= 1)) -gt 0 ] && kill -0 "$2" && ! grep -q '^State:.Z' "/proc/$2/status"; do sleep 0.1; done
+kill -s KILL -- "-$2"
 [ -z "$3" ] || rm -rf -- "$3"
 "#;
 
@@ -35,7 +44,7 @@ impl OrphanGuard {
         Self::start(leader, Signal::SIGKILL, None)
     }
 
-    /// Sends `signal`, then SIGKILL after a second, and removes `folder`.
+    /// Sends `signal`, waits for the leader to exit, kills the rest of its group, and removes `folder`.
     pub(crate) fn start(
         leader: u32,
         signal: Signal,
@@ -45,6 +54,7 @@ impl OrphanGuard {
         let watcher = Command::new("/bin/sh")
             .args(["-c", WATCHER, "orphan-guard", signal, &leader.to_string()])
             .arg(folder.unwrap_or(Path::new("")))
+            .arg(EXIT_TIMEOUT.as_secs().to_string())
             .current_dir("/")
             .stdin(Stdio::piped())
             .stdout(Stdio::null())
@@ -62,5 +72,28 @@ impl Drop for OrphanGuard {
             let _ = pipe.write_all(b"dropped\n"); // fails if the watcher was killed
         }
         let _ = self.watcher.wait();
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::io::Read as _;
+
+    use super::*;
+
+    #[test]
+    fn slow_server_may_finish_its_cleanup() {
+        let server = "trap 'sleep 2; exit 7' TERM; echo; while :; do sleep 0.1; done";
+        let mut server = Command::new("/bin/sh")
+            .args(["-c", server])
+            .stdout(Stdio::piped())
+            .process_group(0)
+            .spawn()
+            .unwrap();
+        let mut started = server.stdout.take().unwrap();
+        started.read_exact(&mut [0]).unwrap();
+        let mut guard = OrphanGuard::start(server.id(), Signal::SIGTERM, None).unwrap();
+        drop(guard.watcher.stdin.take()); // as when this process dies
+        assert_eq!(server.wait().unwrap().code(), Some(7));
     }
 }

@@ -6,8 +6,8 @@ use tercet_testbed::eventually;
 
 use crate::demo::{Demo, existing, running, shared_memory, was_killed};
 
-/// The guards wait a second between SIGTERM and SIGKILL.
-const CLEANED_WITHIN: Duration = Duration::from_secs(30);
+/// Longer than a guard waits for its server to exit.
+const CLEANED_WITHIN: Duration = Duration::from_mins(1);
 const PAUSE: Duration = Duration::from_secs(1);
 
 #[tokio::test]
