@@ -183,7 +183,8 @@ mod tests {
 
     #[tokio::test]
     async fn fifty_concurrent_calls_do_the_work_once() {
-        let (single, works) = (SingleFlight::<u32>::new(), AtomicUsize::new(0));
+        let single = SingleFlight::<u32>::new();
+        let works = AtomicUsize::new(0);
         let claim = claim("k", "a");
         let calls = (0..50).map(|_| {
             single.run(&claim, async || {
@@ -204,8 +205,10 @@ mod tests {
     #[ignore = "slow: make test-all"]
     fn concurrent_drops_of_the_last_callers_remove_the_entry() {
         const ROUNDS: usize = 50_000;
-        let (single, claim) = (SingleFlight::<u32>::new(), claim("k", "a"));
-        let (steps, left) = (AtomicUsize::new(0), AtomicUsize::new(0));
+        let single = SingleFlight::<u32>::new();
+        let claim = claim("k", "a");
+        let steps = AtomicUsize::new(0);
+        let left = AtomicUsize::new(0);
         // Spins first: a thread that sleeps would miss the moment.
         let together = |step: usize| {
             steps.fetch_add(1, Ordering::SeqCst);
@@ -236,7 +239,8 @@ mod tests {
 
     #[tokio::test]
     async fn other_request_with_the_same_key_is_a_mismatch() {
-        let (single, gate) = (SingleFlight::<u32>::new(), Notify::new());
+        let single = SingleFlight::<u32>::new();
+        let gate = Notify::new();
         let first = claim("k", "a");
         let mut leader = Box::pin(single.run(&first, async || {
             gate.notified().await;
@@ -256,7 +260,8 @@ mod tests {
 
     #[tokio::test]
     async fn one_waiting_call_does_the_work_if_the_first_fails() {
-        let (single, gate) = (SingleFlight::<u32>::new(), Notify::new());
+        let single = SingleFlight::<u32>::new();
+        let gate = Notify::new();
         let claim = claim("k", "a");
         let leader = single.run(&claim, async || {
             gate.notified().await;
