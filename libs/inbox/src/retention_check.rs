@@ -68,7 +68,8 @@ async fn topic_retention_from_broker(
     consumer: &ConsumerOptions,
     topic: &str,
 ) -> Result<Retention, String> {
-    let (kafka, brokers) = (&consumer.kafka, &consumer.brokers);
+    let kafka = &consumer.kafka;
+    let brokers = &consumer.brokers;
     let value = kafka.topic_setting(brokers, topic, "retention.ms", REQUEST_TIMEOUT);
     let value = value.await.map_err(|error| error.to_string())?;
     match value.parse::<i64>() {

@@ -100,10 +100,8 @@ impl Context {
 
     fn start(&self, partition: TopicPartition) {
         let (queue, messages) = mpsc::channel(self.queue_max);
-        let (handled, stop) = (
-            Arc::new(AtomicI64::new(NO_OFFSET)),
-            CancellationToken::new(),
-        );
+        let handled = Arc::new(AtomicI64::new(NO_OFFSET));
+        let stop = CancellationToken::new();
         let task = (self.start_worker)(
             partition.clone(),
             messages,

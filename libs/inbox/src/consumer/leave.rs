@@ -22,8 +22,11 @@ const POLLS_AFTER_REVOKE: u32 = 5;
 /// Call it after the last offsets were committed. Messages that still arrive are left to the next owner.
 pub(super) fn leave_group(consumer: &BaseConsumer<Context>) {
     consumer.unsubscribe();
-    let is_empty = |list: KafkaResult<TopicPartitionList>| list.is_ok_and(|it| it.count() == 0);
-    let (deadline, mut polls_left) = (Instant::now() + LEAVE_TIMEOUT, POLLS_AFTER_REVOKE);
+    let is_empty = |list: KafkaResult<TopicPartitionList>| {
+        list.is_ok_and(|partitions| partitions.count() == 0)
+    };
+    let deadline = Instant::now() + LEAVE_TIMEOUT;
+    let mut polls_left = POLLS_AFTER_REVOKE;
     while polls_left > 0 {
         if Instant::now() >= deadline {
             tracing::warn!("consumer group not left: partitions move after the session timeout");

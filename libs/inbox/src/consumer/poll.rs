@@ -210,7 +210,9 @@ impl Poller {
         watermarks: &Watermarks,
         stall_detector: &mut StallDetector,
     ) -> Option<Stop> {
-        let unread = watermarks.values().map(|it| (it.end - it.read_to).max(0));
+        let unread = watermarks
+            .values()
+            .map(|progress| (progress.end - progress.read_to).max(0));
         self.metrics.lag(unread.sum());
         if !watermarks.is_empty() {
             self.health.send_if_modified(|health| {
@@ -233,10 +235,12 @@ fn positions(consumer: &BaseConsumer<Context>) -> Positions {
         .map(|list| offsets(&list))
         .unwrap_or_default();
     let assigned = consumer.context().assigned();
-    let reading = assigned.iter().filter(|(_, it)| it.overflow.is_empty());
+    let reading = assigned
+        .iter()
+        .filter(|(_, state)| state.overflow.is_empty());
     reading
-        .map(|(partition, it)| {
-            let read_to = fetched.get(partition).copied().unwrap_or(it.polled);
+        .map(|(partition, state)| {
+            let read_to = fetched.get(partition).copied().unwrap_or(state.polled);
             (partition.clone(), read_to)
         })
         .collect()

@@ -123,16 +123,19 @@ impl<H: Handler> Consumer<H> {
 
     /// Creates the context of each Kafka client. There is a new client when one fails.
     fn context(&self) -> Box<dyn Fn() -> Context + Send> {
-        let (shared, health) = (Arc::clone(&self.shared), self.health.clone());
+        let shared = Arc::clone(&self.shared);
+        let health = self.health.clone();
         let runtime = Handle::current();
         Box::new(move || {
-            let (shared, spawner) = (Arc::clone(&shared), runtime.clone());
+            let shared = Arc::clone(&shared);
+            let spawner = runtime.clone();
             let options = shared.options.clone();
             let start_worker: StartWorker = Box::new(move |partition, messages, handled, stop| {
                 let worker = Worker::new(Arc::clone(&shared), partition, handled, stop);
                 spawner.spawn(worker.run(messages))
             });
-            let (revoke_timeout, queue_max) = (options.revoke_timeout, options.queue_max);
+            let revoke_timeout = options.revoke_timeout;
+            let queue_max = options.queue_max;
             Context::new(
                 start_worker,
                 runtime.clone(),

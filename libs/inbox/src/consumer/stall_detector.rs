@@ -39,7 +39,9 @@ impl StallDetector {
                 .get(partition)
                 .is_some_and(|progress| progress.read_to == *read_to && progress.end > *read_to)
         });
-        let unread = observed.iter().filter(|(_, it)| it.end > it.read_to);
+        let unread = observed
+            .iter()
+            .filter(|(_, progress)| progress.end > progress.read_to);
         for (partition, progress) in unread {
             if self.reported.get(partition) == Some(&progress.end) {
                 continue;
@@ -70,7 +72,8 @@ mod tests {
 
     #[test]
     fn no_progress_for_a_minute_is_a_stall() {
-        let (mut detector, start) = (StallDetector::default(), Instant::now());
+        let mut detector = StallDetector::default();
+        let start = Instant::now();
         assert_eq!(detector.stalled(start, MINUTE, &progress(5, 9)), None);
         assert_eq!(
             detector.stalled(start + MINUTE / 2, MINUTE, &progress(5, 20)),
@@ -84,10 +87,13 @@ mod tests {
 
     #[test]
     fn offsets_without_messages_are_a_stall_only_once() {
-        let (mut detector, start) = (StallDetector::default(), Instant::now());
+        let mut detector = StallDetector::default();
+        let start = Instant::now();
         let mut stalls = |minutes: std::ops::Range<u32>, end| {
             minutes
-                .filter_map(|it| detector.stalled(start + MINUTE * it, MINUTE, &progress(5, end)))
+                .filter_map(|minute| {
+                    detector.stalled(start + MINUTE * minute, MINUTE, &progress(5, end))
+                })
                 .count()
         };
         assert_eq!(stalls(0..10, 9), 1);
@@ -96,7 +102,8 @@ mod tests {
 
     #[test]
     fn progress_and_pauses_restart_the_minute() {
-        let (mut detector, start) = (StallDetector::default(), Instant::now());
+        let mut detector = StallDetector::default();
+        let start = Instant::now();
         for between in [progress(6, 9), progress(5, 5), HashMap::new()] {
             detector.stalled(start, MINUTE, &progress(5, 9));
             detector.stalled(start + MINUTE / 2, MINUTE, &between);

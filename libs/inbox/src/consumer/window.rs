@@ -77,7 +77,7 @@ impl Window {
             position.is_finished = true;
         }
         let mut offset = None;
-        while let Some(finished) = self.messages.pop_front_if(|it| it.is_finished) {
+        while let Some(finished) = self.messages.pop_front_if(|message| message.is_finished) {
             self.first += 1;
             let open = self.messages.front();
             offset = Some(open.map_or(finished.offset + 1, |open| open.offset));
