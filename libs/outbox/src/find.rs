@@ -23,7 +23,7 @@ pub struct StoredEvent {
 /// No index leads from an event's id to its row. But the id contains its time, and rows are sorted by time: so the
 /// first row of that time is found by bisection, and a few seconds of events are read.
 pub async fn find_event(conn: &mut PgConnection, id: Uuid) -> Result<Option<StoredEvent>, Error> {
-    let Some((seconds, _)) = id.get_timestamp().map(|it| it.to_unix()) else {
+    let Some((seconds, _)) = id.get_timestamp().map(|timestamp| timestamp.to_unix()) else {
         return Ok(None);
     };
     let row = sqlx::query_as(

@@ -324,7 +324,8 @@ mod tests {
         let relay = |name: &str| Leases::new(name.to_owned(), LEASE, LEASE / 10);
         let mut relays = ["a", "b", "c", "d"].map(relay);
         let mut session = database.pool().acquire().await.unwrap();
-        let (mut lost, mut complete) = (0, 0);
+        let mut lost = 0;
+        let mut complete = 0;
         let started = Instant::now();
         let is_over = |all_seen| started.elapsed() > LEASE * if all_seen { 20 } else { 200 };
         while !is_over(lost > 0 && complete > 0) {
@@ -352,7 +353,8 @@ mod tests {
     async fn broker_outage_moves_no_partition() {
         let database = TestDatabase::from_sql("outbox", &[SCHEMA]).await;
         let relay = |name: &str| Leases::new(name.to_owned(), LEASE * 1_000, LEASE / 10);
-        let (mut a, mut b) = (relay("a"), relay("b"));
+        let mut a = relay("a");
+        let mut b = relay("b");
         let mut session = database.pool().acquire().await.unwrap();
         for (round, can_publish) in [true, true, true, false, false, true, true]
             .iter()

@@ -99,7 +99,7 @@ impl RelayOptions {
 fn default_schema_base(source: &str) -> String {
     // RFC 3986, 4.2: a relative reference has no colon in its first segment.
     let first_segment = source.split(['/', '?', '#']).next();
-    if first_segment.is_some_and(|it| it.contains(':')) {
+    if first_segment.is_some_and(|segment| segment.contains(':')) {
         format!("{source}/schemas/")
     } else {
         "urn:tercet:schema:".to_owned()

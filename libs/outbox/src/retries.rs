@@ -84,7 +84,8 @@ mod tests {
 
     #[test]
     fn a_quarter_is_retried_at_a_time_and_each_event_in_turn() {
-        let (mut retries, failed) = (Retries::new(8), [3, 5, 6, 9, 12]);
+        let mut retries = Retries::new(8);
+        let failed = [3, 5, 6, 9, 12];
         for turn in [vec![3, 5], vec![6, 9], vec![12], vec![3, 5]] {
             assert_eq!(taken(&mut retries, &failed), turn);
             if turn.len() == 2 {

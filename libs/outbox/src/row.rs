@@ -118,7 +118,8 @@ impl Row {
     /// The record in CloudEvents' binary mode for Kafka. The attributes set here replace headers of the event
     /// with the same names.
     pub(crate) fn into_record(self, options: &crate::RelayOptions) -> Record {
-        let (source, schema_base) = (&options.source, &options.schema_base);
+        let source = &options.source;
+        let schema_base = &options.schema_base;
         let mut headers = options.headers.clone();
         headers.extend(self.headers.0);
         let attributes = [

@@ -121,7 +121,8 @@ mod tests {
 
     /// Has read rows up to 100 long ago, and up to 200 now.
     fn after_two_reads(start: Instant) -> (ScanStart, Instant) {
-        let (mut scan, later) = (ScanStart::new(start), start + COMMITS_WITHIN);
+        let mut scan = ScanStart::new(start);
+        let later = start + COMMITS_WITHIN;
         scan.start(start, &[1, 2]);
         scan.finished(start, start, Some((1, 100)), true);
         scan.start(later, &[1, 2]);

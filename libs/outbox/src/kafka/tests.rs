@@ -42,7 +42,8 @@ impl Wake for Hang {
 
 #[tokio::test]
 async fn last_record_of_a_replaced_producer_does_not_wait_for_its_thread() {
-    let (publisher, (meet, messages)) = (without_broker(), mpsc::sync_channel(0));
+    let publisher = without_broker();
+    let (meet, messages) = mpsc::sync_channel(0);
     let waker = Waker::from(Arc::new(Hang(Mutex::new(Some(messages)))));
     let mut publishing = Box::pin(publisher.publish(record()));
     let polled = publishing.as_mut().poll(&mut Context::from_waker(&waker));

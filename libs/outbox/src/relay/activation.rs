@@ -68,9 +68,10 @@ impl<P: Publisher> Relay<P> {
 
     /// Afterwards the relay can start again.
     async fn publish_while_needed(&mut self, shutdown: &CancellationToken) {
-        let (stop, mut activation) = (shutdown.child_token(), self.activation.clone());
+        let stop = shutdown.child_token();
+        let mut activation = self.activation.clone();
         let relieved = async {
-            stop.run_until_cancelled(activation.wait_for(|it| it.is_idle))
+            stop.run_until_cancelled(activation.wait_for(|state| state.is_idle))
                 .await;
             stop.cancel();
         };

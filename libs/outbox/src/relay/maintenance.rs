@@ -33,7 +33,10 @@ impl<P: Publisher> Relay<P> {
             .await?;
         self.session = Some(session);
         self.wake.set_alone(self.leases.is_alone());
-        if lost.iter().any(|it| self.queues.has_events_of(*it)) {
+        if lost
+            .iter()
+            .any(|partition| self.queues.has_events_of(*partition))
+        {
             tracing::warn!(?lost, "outbox partitions lost with records in flight");
             self.producer_failed = true;
         }
@@ -75,7 +78,8 @@ impl<P: Publisher> Relay<P> {
     pub(super) fn start_background_tasks(&self) -> JoinSet<()> {
         let mut tasks = JoinSet::new();
         let owner = self.options.owner.clone();
-        let (wake, pool) = (self.wake.clone(), self.pool.clone());
+        let wake = self.wake.clone();
+        let pool = self.pool.clone();
         tasks.spawn(wake.clone().send(pool.clone(), owner.clone()));
         tasks.spawn(wake.listen(pool.clone(), owner));
         tasks.spawn(purge_regularly(pool, self.options.keep));
