@@ -68,7 +68,8 @@ mod tests {
 
     #[test]
     fn a_hundred_sagas_retry_in_each_second() {
-        let (mut retries, start) = (Retries::default(), Instant::now());
+        let mut retries = Retries::default();
+        let start = Instant::now();
         for now in [start, start + Duration::from_secs(1)] {
             let retrying = (0..500).filter(|_| !retries.must_park(now));
             assert_eq!(retrying.count(), 100);
@@ -77,7 +78,8 @@ mod tests {
 
     #[test]
     fn parked_sagas_are_woken_as_soon_as_their_step_answers() {
-        let (mut unreachable, now) = (Unreachable::default(), Instant::now());
+        let mut unreachable = Unreachable::default();
+        let now = Instant::now();
         unreachable.record(now, "charge", false);
         assert_eq!(unreachable.wake_except(now), Some(vec!["charge"]));
         unreachable.none_parked(now);
@@ -89,7 +91,8 @@ mod tests {
 
     #[test]
     fn step_that_no_saga_tries_is_tried_by_the_parked_ones() {
-        let (mut unreachable, now) = (Unreachable::default(), Instant::now());
+        let mut unreachable = Unreachable::default();
+        let now = Instant::now();
         unreachable.record(now, "charge", false);
         unreachable.none_parked(now);
         assert_eq!(unreachable.wake_except(now + LOOK_EVERY), Some(vec![]));

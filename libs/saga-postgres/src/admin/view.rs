@@ -121,9 +121,10 @@ pub async fn find(conn: &mut PgConnection, id: Uuid) -> sqlx::Result<Option<Saga
 /// # Errors
 /// The database is unavailable.
 pub async fn timeline(conn: &mut PgConnection, saga: &SagaView) -> sqlx::Result<Vec<LogLine>> {
-    let (id, is_live) = (saga.saga_id, saga.command_id.is_some());
+    let id = saga.saga_id;
+    let is_live = saga.command_id.is_some();
     let mut lines = log(conn, id, LOG_START).await?;
-    let after = lines.last().map_or(0, |it| it.seq);
+    let after = lines.last().map_or(0, |line| line.seq);
     let mut end = log_end(conn, id, after, i64::from(LOG_END) + 1).await?;
     if end.len() > LOG_END.into()
         && let Some(line) = end.first_mut()

@@ -89,7 +89,8 @@ impl Gate {
 
     /// This engine has committed a transition.
     pub(crate) fn moved(&self, moved: &AfterCommit) {
-        let (now, saga_id) = (Instant::now(), moved.saga.saga_id);
+        let now = Instant::now();
+        let saga_id = moved.saga.saga_id;
         let mut window = self.window();
         if moved.was_asleep && !moved.is_asleep {
             window.woke();
@@ -125,7 +126,8 @@ impl Gate {
         }
         let ids: Vec<Uuid> = unmoved.iter().map(|(id, _)| *id).collect();
         let steps = store::steps_of_awake(&mut *pool.acquire().await?, &ids).await?;
-        let (now, mut window) = (Instant::now(), self.window());
+        let now = Instant::now();
+        let mut window = self.window();
         for (id, from) in &unmoved {
             window.found(now, *id, from, steps.get(id).map(String::as_str));
         }
@@ -141,7 +143,7 @@ impl Gate {
         let kinds = store::live(&mut conn, &registry.names(), &long_waits).await?;
         let awake = kinds
             .iter()
-            .map(|it| it.running + it.compensating + it.stuck);
+            .map(|live| live.running + live.compensating + live.stuck);
         (self.window()).count_live(usize::try_from(awake.sum::<i64>()).unwrap_or(usize::MAX));
         for live in kinds {
             self.metrics.live(live);

@@ -87,7 +87,8 @@ impl Window {
         if self.live + self.starting >= self.limits.backlog_max {
             return Err(Overloaded::Backlog { waiting: self.live });
         }
-        let (size, in_progress) = (self.size(now), self.in_progress(now));
+        let size = self.size(now);
+        let in_progress = self.in_progress(now);
         let fits = if is_older(self.last_full_page, BEHIND_FOR, now) == Some(false) {
             // Sagas that have begun wait for a place: they get three quarters of them.
             in_progress < size / 2 || self.count(now, |step| step.new_sagas) < size / 4
@@ -126,7 +127,10 @@ impl Window {
     /// The saga's command for this step is about to be sent. `is_new`: it has just started.
     pub(crate) fn enter(&mut self, now: Instant, saga_id: Uuid, step: &str, is_new: bool) {
         self.live += usize::from(is_new);
-        let is_there = self.sagas.get(&saga_id).is_some_and(|it| it.step == step);
+        let is_there = self
+            .sagas
+            .get(&saga_id)
+            .is_some_and(|saga| saga.step == step);
         if is_there {
             return;
         }
@@ -210,14 +214,20 @@ impl Window {
 
     /// The sagas that have been at their step for this time, with that step. Another engine may have moved them.
     pub(crate) fn unmoved_for(&self, now: Instant, time: Duration) -> Vec<(Uuid, String)> {
-        let unmoved = self.sagas.iter().filter(|(_, it)| now - it.since >= time);
-        unmoved.map(|(id, it)| (*id, it.step.clone())).collect()
+        let unmoved = self
+            .sagas
+            .iter()
+            .filter(|(_, saga)| now - saga.since >= time);
+        unmoved.map(|(id, saga)| (*id, saga.step.clone())).collect()
     }
 
     /// The saga was at the step `from`, and its row is now at `to`, or finished. No effect if this engine has moved it
     /// meanwhile.
     pub(crate) fn found(&mut self, now: Instant, saga_id: Uuid, from: &str, to: Option<&str>) {
-        let is_unmoved = self.sagas.get(&saga_id).is_some_and(|it| it.step == from);
+        let is_unmoved = self
+            .sagas
+            .get(&saga_id)
+            .is_some_and(|saga| saga.step == from);
         if !is_unmoved || to == Some(from) {
             return;
         }

@@ -41,7 +41,8 @@ where
     A: Future<Output = Result<S::Reply, SendError>> + Send,
 {
     async fn send(&self, command: Outgoing<S::Command>) -> Result<Ack, SendError> {
-        let (saga_id, command_id) = (command.saga_id, command.command_id.clone());
+        let saga_id = command.saga_id;
+        let command_id = command.command_id.clone();
         let reply = (self.0)(command).await?;
         let payload = serde_json::to_vec(&reply).map_err(|error| {
             SendError::Rejected(format!("the reply cannot be written as JSON: {error}"))

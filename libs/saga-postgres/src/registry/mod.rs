@@ -31,7 +31,10 @@ impl Registry {
 
     /// Each once, however many versions it has.
     pub(crate) fn names(&self) -> Vec<&str> {
-        let mut names: Vec<&str> = self.definitions().map(|it| it.kind.as_str()).collect();
+        let mut names: Vec<&str> = self
+            .definitions()
+            .map(|definition| definition.kind.as_str())
+            .collect();
         names.sort_unstable();
         names.dedup();
         names

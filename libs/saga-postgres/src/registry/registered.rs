@@ -114,7 +114,9 @@ impl<S: Saga, P: Participants<S>> Registered<S, P> {
             note: None,
             instance,
         };
-        let (mut locals, mut command, mut finished) = (Vec::new(), None, None);
+        let mut locals = Vec::new();
+        let mut command = None;
+        let mut finished = None;
         for effect in effects {
             match effect {
                 Effect::RunLocal(local) => locals.push(local),
@@ -270,7 +272,9 @@ impl<S: Saga, P: Participants<S>> Kind for Registered<S, P> {
             }
             let mut steps = Vec::with_capacity(transitions.len());
             for (saga, span, data, locals) in &mut transitions {
-                let (saga, span, data) = (&*saga, &*span, &*data);
+                let saga = &*saga;
+                let span = &*span;
+                let data = &*data;
                 steps.extend(locals.drain(..).map(|local| LocalStep {
                     saga,
                     data,

@@ -215,7 +215,8 @@ async fn timers_read_no_sleeping_saga(schema: &[&str], limit_in: &str) {
             'ASLEEP', 0, 0, 1, 1, '{}', now(), now(), now() + $1::interval + n * interval '10 ms', now()
           FROM generate_series(1, 100000) AS n";
     // In the transaction of the scan, so that its bound counts from the same `now()` as their limits.
-    let (mut tx, trip) = (begin_scan(database.pool()).await.unwrap(), trip());
+    let mut tx = begin_scan(database.pool()).await.unwrap();
+    let trip = trip();
     let asleep = sqlx::query(asleep).bind(limit_in);
     asleep.execute(&mut *tx).await.unwrap();
     sqlx::query("ANALYZE sagas")

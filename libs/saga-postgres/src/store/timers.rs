@@ -177,6 +177,6 @@ pub(crate) async fn wake(conn: &mut PgConnection, saga_ids: &[Uuid]) -> Result<(
 
 /// One text for each, so that it is a plain filter: a join could cost the order of the index.
 fn texts<'a>(definitions: impl Iterator<Item = &'a DefinitionId>) -> Vec<String> {
-    let text = |it: &DefinitionId| format!("{} {} {}", it.kind, it.version, it.hash);
+    let text = |id: &DefinitionId| format!("{} {} {}", id.kind, id.version, id.hash);
     definitions.map(text).collect()
 }

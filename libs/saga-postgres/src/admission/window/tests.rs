@@ -24,7 +24,8 @@ fn overload(engines: usize, per_second: u32) -> (u32, Duration) {
     let begin = Instant::now();
     let mut windows: Vec<Window> = (0..engines).map(|_| Window::new(begin)).collect();
     let mut waiting = VecDeque::new();
-    let (mut finished, mut longest) = (0, Duration::ZERO);
+    let mut finished = 0;
+    let mut longest = Duration::ZERO;
     for ms in 0..20_000 {
         let now = begin + ms * MS;
         for (engine, window) in windows.iter_mut().enumerate() {
