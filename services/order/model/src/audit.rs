@@ -39,12 +39,12 @@ pub async fn archived(
     .bind(
         times()
             .min()
-            .map(|it| Uuid::from_u128(it.saturating_sub(TEN_SECONDS))),
+            .map(|earliest| Uuid::from_u128(earliest.saturating_sub(TEN_SECONDS))),
     )
     .bind(
         times()
             .max()
-            .map(|it| Uuid::from_u128(it.saturating_add(TEN_SECONDS))),
+            .map(|latest| Uuid::from_u128(latest.saturating_add(TEN_SECONDS))),
     );
     archived.fetch_all(connection).await
 }

@@ -274,7 +274,7 @@ pub async fn set_refund_failure(
     let update = update.bind(order.id).bind(order.version);
     let version = update.bind(failure).bind(payment_version);
     let version: Option<i64> = version.fetch_optional(connection).await?;
-    Ok(version.filter(|it| *it > order.version))
+    Ok(version.filter(|version| *version > order.version))
 }
 
 /// Adds an order's id and a detail to the audit log for each step that is not there yet.
