@@ -53,7 +53,8 @@ impl BulkJobService for BulkJobs {
         &self,
         request: Request<pb::StartBulkJobRequest>,
     ) -> Result<Response<pb::StartBulkJobResponse>, Status> {
-        let (request, mut violations) = (request.into_inner(), FieldViolations::default());
+        let request = request.into_inner();
+        let mut violations = FieldViolations::default();
         let id = job_id(&mut violations, &request.job_id);
         let by = OperatorAction::parse(&mut violations, &request.actor, &request.reason);
         let rate = bounded(request.items_per_second, RATE_DEFAULT, RATE_MAX);
@@ -67,7 +68,8 @@ impl BulkJobService for BulkJobs {
         &self,
         request: Request<pb::CancelBulkJobRequest>,
     ) -> Result<Response<pb::CancelBulkJobResponse>, Status> {
-        let (request, mut violations) = (request.into_inner(), FieldViolations::default());
+        let request = request.into_inner();
+        let mut violations = FieldViolations::default();
         let id = job_id(&mut violations, &request.job_id);
         let by = OperatorAction::parse(&mut violations, &request.actor, &request.reason);
         let id = status::complete(id, violations)?;
@@ -79,7 +81,8 @@ impl BulkJobService for BulkJobs {
         &self,
         request: Request<pb::GetBulkJobRequest>,
     ) -> Result<Response<pb::GetBulkJobResponse>, Status> {
-        let (request, mut violations) = (request.into_inner(), FieldViolations::default());
+        let request = request.into_inner();
+        let mut violations = FieldViolations::default();
         let filter = format!("GetBulkJob/{}/{}", request.job_id, request.result);
         let id = job_id(&mut violations, &request.job_id);
         let page = convert::page_of(
@@ -89,8 +92,8 @@ impl BulkJobService for BulkJobs {
             &request.page_token,
         );
         let wanted = violations.take("result", bulk_item::Result::try_from(request.result));
-        let wanted = wanted.filter(|it| *it != bulk_item::Result::Unspecified);
-        let wanted = wanted.and_then(|it| it.as_str_name().strip_prefix("RESULT_"));
+        let wanted = wanted.filter(|result| *result != bulk_item::Result::Unspecified);
+        let wanted = wanted.and_then(|result| result.as_str_name().strip_prefix("RESULT_"));
         let (id, page) = status::complete(id.zip(page), violations)?;
         let page = self.0.get_bulk_job(id, wanted, page).await?;
         let total = |(name, outcome, count): (String, _, _)| pb::BulkTotal {
@@ -110,7 +113,8 @@ impl BulkJobService for BulkJobs {
         &self,
         request: Request<pb::ListBulkJobsRequest>,
     ) -> Result<Response<pb::ListBulkJobsResponse>, Status> {
-        let (request, mut violations) = (request.into_inner(), FieldViolations::default());
+        let request = request.into_inner();
+        let mut violations = FieldViolations::default();
         let filter = "ListBulkJobs";
         let page = convert::page_of(
             &mut violations,

@@ -54,9 +54,14 @@ impl Edit {
 
     pub(crate) fn apply(self, before: Option<Entry>) -> Result<Edited, Refusal> {
         let existing = |sku| before.clone().ok_or(Refusal::NotFound(sku));
-        let with_state = |sku, is_retired| existing(sku).map(|it| Entry { is_retired, ..it });
+        let with_state = |sku, is_retired| {
+            existing(sku).map(|entry| Entry {
+                is_retired,
+                ..entry
+            })
+        };
         let (action, after) = match self {
-            Self::Create(new) if before.as_ref().is_some_and(|it| *it != new) => {
+            Self::Create(new) if before.as_ref().is_some_and(|old| *old != new) => {
                 return Err(Refusal::Exists(new.product.sku));
             }
             Self::Create(new) => ("CREATE_PRODUCT", new),
@@ -76,7 +81,7 @@ impl Edit {
                 product,
                 is_retired,
             } => {
-                let was_retired = before.as_ref().is_some_and(|it| it.is_retired);
+                let was_retired = before.as_ref().is_some_and(|old| old.is_retired);
                 let is_retired = is_retired.unwrap_or(was_retired);
                 (
                     "IMPORT_PRODUCT",
@@ -102,12 +107,14 @@ impl Edited {
 
     /// The changes, such as `price: 8.90 EUR → 9.50 EUR`. Empty if there is none.
     pub(crate) fn describe(&self) -> String {
-        let (new, is_retired) = (&self.after.product, self.after.is_retired);
+        let new = &self.after.product;
+        let is_retired = self.after.is_retired;
         let Some(before) = &self.before else {
             let state = if is_retired { ", retired" } else { "" };
             return format!("created: {}, {}{state}", new.name, new.unit_price);
         };
-        let (old, mut parts) = (&before.product, Vec::new());
+        let old = &before.product;
+        let mut parts = Vec::new();
         if before.is_retired != is_retired {
             parts.push(if is_retired { "retired" } else { "restored" }.to_owned());
         }

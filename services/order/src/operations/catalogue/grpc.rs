@@ -47,14 +47,20 @@ impl CatalogueService for Catalogue {
         &self,
         request: Request<pb::ListCatalogueRequest>,
     ) -> Result<Response<pb::ListCatalogueResponse>, Status> {
-        let (it, mut violations) = (request.get_ref(), FieldViolations::default());
-        let page = page_of(&mut violations, PAGE_FILTER, it.page_size, &it.page_token);
+        let request = request.get_ref();
+        let mut violations = FieldViolations::default();
+        let page = page_of(
+            &mut violations,
+            PAGE_FILTER,
+            request.page_size,
+            &request.page_token,
+        );
         let (page_size, after) = complete(page, violations)?;
         let list = ListProducts { after, page_size };
         let (entries, has_more) = self.0.list_catalogue(list).await?;
         let last = entries.last().filter(|_| has_more);
         Ok(Response::new(pb::ListCatalogueResponse {
-            next_page_token: next_page_token(PAGE_FILTER, last.map(|it| &it.product.sku)),
+            next_page_token: next_page_token(PAGE_FILTER, last.map(|entry| &entry.product.sku)),
             products: entries.into_iter().map(message).collect(),
         }))
     }
@@ -63,15 +69,18 @@ impl CatalogueService for Catalogue {
         &self,
         request: Request<pb::CreateProductRequest>,
     ) -> Result<Response<pb::CreateProductResponse>, Status> {
-        let (it, mut violations) = (request.into_inner(), FieldViolations::default());
-        let new = it.product.unwrap_or_default();
+        let request = request.into_inner();
+        let mut violations = FieldViolations::default();
+        let new = request.product.unwrap_or_default();
         let edit = product(&mut violations, "product", &new).map(|product| {
             Edit::Create(Entry {
                 product,
                 is_retired: new.retired(),
             })
         });
-        let product = self.edit(edit, violations, &it.actor, &it.reason).await?;
+        let product = self
+            .edit(edit, violations, &request.actor, &request.reason)
+            .await?;
         Ok(Response::new(pb::CreateProductResponse { product }))
     }
 
@@ -79,9 +88,12 @@ impl CatalogueService for Catalogue {
         &self,
         request: Request<pb::UpdateProductRequest>,
     ) -> Result<Response<pb::UpdateProductResponse>, Status> {
-        let (it, mut violations) = (request.get_ref(), FieldViolations::default());
-        let edit = update(&mut violations, it);
-        let product = self.edit(edit, violations, &it.actor, &it.reason).await?;
+        let request = request.get_ref();
+        let mut violations = FieldViolations::default();
+        let edit = update(&mut violations, request);
+        let product = self
+            .edit(edit, violations, &request.actor, &request.reason)
+            .await?;
         Ok(Response::new(pb::UpdateProductResponse { product }))
     }
 
@@ -89,9 +101,12 @@ impl CatalogueService for Catalogue {
         &self,
         request: Request<pb::RetireProductRequest>,
     ) -> Result<Response<pb::RetireProductResponse>, Status> {
-        let (it, mut violations) = (request.get_ref(), FieldViolations::default());
-        let edit = violations.take("sku", Sku::parse(&it.sku).map(Edit::Retire));
-        let product = self.edit(edit, violations, &it.actor, &it.reason).await?;
+        let request = request.get_ref();
+        let mut violations = FieldViolations::default();
+        let edit = violations.take("sku", Sku::parse(&request.sku).map(Edit::Retire));
+        let product = self
+            .edit(edit, violations, &request.actor, &request.reason)
+            .await?;
         Ok(Response::new(pb::RetireProductResponse { product }))
     }
 
@@ -99,9 +114,12 @@ impl CatalogueService for Catalogue {
         &self,
         request: Request<pb::RestoreProductRequest>,
     ) -> Result<Response<pb::RestoreProductResponse>, Status> {
-        let (it, mut violations) = (request.get_ref(), FieldViolations::default());
-        let edit = violations.take("sku", Sku::parse(&it.sku).map(Edit::Restore));
-        let product = self.edit(edit, violations, &it.actor, &it.reason).await?;
+        let request = request.get_ref();
+        let mut violations = FieldViolations::default();
+        let edit = violations.take("sku", Sku::parse(&request.sku).map(Edit::Restore));
+        let product = self
+            .edit(edit, violations, &request.actor, &request.reason)
+            .await?;
         Ok(Response::new(pb::RestoreProductResponse { product }))
     }
 
@@ -109,17 +127,18 @@ impl CatalogueService for Catalogue {
         &self,
         request: Request<pb::ImportProductsRequest>,
     ) -> Result<Response<pb::ImportProductsResponse>, Status> {
-        let (it, mut violations) = (request.get_ref(), FieldViolations::default());
+        let request = request.get_ref();
+        let mut violations = FieldViolations::default();
         let edits = parse_batch(
             &mut violations,
             "products",
-            &it.products,
-            |it| &it.sku,
+            &request.products,
+            |product| &product.sku,
             import,
         );
-        let by = OperatorAction::parse(&mut violations, &it.actor, &it.reason);
+        let by = OperatorAction::parse(&mut violations, &request.actor, &request.reason);
         let edits = complete(Some(edits), violations)?;
-        let results = if it.validate_only {
+        let results = if request.validate_only {
             self.0.preview_edits(edits).await??
         } else {
             self.0.edit_catalogue(edits, by).await??
@@ -141,15 +160,15 @@ impl Catalogue {
         let by = OperatorAction::parse(&mut violations, actor, reason);
         let edit = complete(edit, violations)?;
         let mut results = self.0.edit_catalogue(vec![edit], by).await??;
-        Ok(results.pop().map(|it| message(it.after)))
+        Ok(results.pop().map(|edited| message(edited.after)))
     }
 }
 
-fn product(violations: &mut FieldViolations, path: &str, it: &pb::Product) -> Option<Product> {
-    let sku = violations.take(format!("{path}.sku"), Sku::parse(&it.sku));
-    let name = violations.take(format!("{path}.name"), parse_name(&it.name));
+fn product(violations: &mut FieldViolations, path: &str, given: &pb::Product) -> Option<Product> {
+    let sku = violations.take(format!("{path}.sku"), Sku::parse(&given.sku));
+    let name = violations.take(format!("{path}.name"), parse_name(&given.name));
     let prefix = format!("{path}.");
-    let unit_price = price(violations, &prefix, &it.currency, it.unit_price_minor);
+    let unit_price = price(violations, &prefix, &given.currency, given.unit_price_minor);
     Some(Product {
         sku: sku?,
         name: name?.to_owned(),
@@ -157,25 +176,29 @@ fn product(violations: &mut FieldViolations, path: &str, it: &pb::Product) -> Op
     })
 }
 
-fn import(violations: &mut FieldViolations, path: &str, it: &pb::Product) -> Option<Edit> {
+fn import(violations: &mut FieldViolations, path: &str, given: &pb::Product) -> Option<Edit> {
     Some(Edit::Import {
-        product: product(violations, path, it)?,
-        is_retired: it.retired,
+        product: product(violations, path, given)?,
+        is_retired: given.retired,
     })
 }
 
-fn update(violations: &mut FieldViolations, it: &pb::UpdateProductRequest) -> Option<Edit> {
-    let sku = violations.take("sku", Sku::parse(&it.sku));
-    let name = it.name.as_deref().map(parse_name);
+fn update(violations: &mut FieldViolations, request: &pb::UpdateProductRequest) -> Option<Edit> {
+    let sku = violations.take("sku", Sku::parse(&request.sku));
+    let name = request.name.as_deref().map(parse_name);
     let name = name.and_then(|name| violations.take("name", name));
-    if it.unit_price_minor.is_none() {
+    if request.unit_price_minor.is_none() {
         let needed = "must be set, unless unit_price_minor is";
-        violations.check(it.name.is_some(), "name", needed);
-        violations.check(it.currency.is_empty(), "currency", "needs unit_price_minor");
+        violations.check(request.name.is_some(), "name", needed);
+        violations.check(
+            request.currency.is_empty(),
+            "currency",
+            "needs unit_price_minor",
+        );
     }
-    let unit_price = it
+    let unit_price = request
         .unit_price_minor
-        .and_then(|minor| price(violations, "", &it.currency, minor));
+        .and_then(|minor| price(violations, "", &request.currency, minor));
     Some(Edit::Update {
         sku: sku?,
         name: name.map(str::to_owned),
@@ -187,8 +210,11 @@ fn price(violations: &mut FieldViolations, prefix: &str, code: &str, minor: i64)
     let field = format!("{prefix}currency");
     let currency = violations.take(&field, Currency::parse(code));
     // No order of such a product could be paid.
-    let currency =
-        currency.filter(|it| violations.take(field, card::check_currency(*it)).is_some());
+    let currency = currency.filter(|currency| {
+        violations
+            .take(field, card::check_currency(*currency))
+            .is_some()
+    });
     let field = format!("{prefix}unit_price_minor");
     let is_positive = violations.check(minor > 0, field, "must be more than 0");
     let currency = currency.filter(|_| is_positive)?;

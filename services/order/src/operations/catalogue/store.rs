@@ -47,7 +47,7 @@ pub(crate) async fn lock_catalogue(conn: &mut PgConnection) -> Result<(), Error>
 
 /// Inserts or overwrites these products.
 pub(crate) async fn save(conn: &mut PgConnection, entries: Vec<&Entry>) -> Result<(), Error> {
-    let states: Vec<bool> = entries.iter().map(|it| it.is_retired).collect();
+    let states: Vec<bool> = entries.iter().map(|entry| entry.is_retired).collect();
     let insert = sqlx::query(
         "INSERT INTO products (sku, name, currency, unit_price_minor, is_retired)
          SELECT * FROM unnest($1::text[], $2::text[], $3::text[], $4::bigint[], $5::boolean[])
@@ -55,7 +55,7 @@ pub(crate) async fn save(conn: &mut PgConnection, entries: Vec<&Entry>) -> Resul
             SET (name, currency, unit_price_minor, is_retired)
               = (excluded.name, excluded.currency, excluded.unit_price_minor, excluded.is_retired)",
     );
-    let insert = bind_columns(insert, entries.iter().map(|it| &it.product));
+    let insert = bind_columns(insert, entries.iter().map(|entry| &entry.product));
     insert.bind(states).execute(conn).await?;
     Ok(())
 }

@@ -43,7 +43,8 @@ impl App {
         self.run_to_completion(move |app| async move {
             let mut conn = app.pool.acquire().await?;
             let limit = i64::from(request.page_size) + 1;
-            let (all, after) = (request.include_redriven, request.after);
+            let all = request.include_redriven;
+            let after = request.after;
             let found = dead_letters::list(&mut conn, all, after, limit).await?;
             let (dead_letters, has_more) = split_page(found, request.page_size);
             let last = dead_letters.last().filter(|_| has_more);

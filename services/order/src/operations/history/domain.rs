@@ -73,7 +73,7 @@ pub fn admit<'a>(stored: &[Position], batch: &'a [Event]) -> Vec<(&'a Event, Arr
             follows_gap: known
                 .range(..version)
                 .next_back()
-                .is_some_and(|it| it + 1 < version),
+                .is_some_and(|previous| previous + 1 < version),
         };
         known.insert(version).then_some((event, arrival))
     });
@@ -117,7 +117,8 @@ impl History {
         }
         let mut shown = Vec::new();
         for entries in aggregates.into_values() {
-            let (mut previous, mut at) = (0, None);
+            let mut previous = 0;
+            let mut at = None;
             for (version, entry) in entries {
                 let missing = version - previous - 1;
                 if missing > 0 && previous > 0 && entry.age < GAP_WAIT {
@@ -166,7 +167,7 @@ mod tests {
         let names = history
             .entries
             .iter()
-            .map(|(it, missing)| format!("{}-{missing}", it.event.name));
+            .map(|(entry, missing)| format!("{}-{missing}", entry.event.name));
         (names.collect::<Vec<_>>().join(" "), history.waiting)
     }
 
@@ -183,7 +184,7 @@ mod tests {
         let admitted = admit(&[event("a", 1, 10).position], &batch);
         let found: Vec<_> = admitted
             .iter()
-            .map(|(event, it)| (&*event.name, it.is_late, it.follows_gap))
+            .map(|(event, arrival)| (&*event.name, arrival.is_late, arrival.follows_gap))
             .collect();
         assert_eq!(
             found,

@@ -39,7 +39,8 @@ impl OrderHistoryService for OrderHistory {
         &self,
         request: Request<pb::RebuildOrderHistoryRequest>,
     ) -> Result<Response<pb::RebuildOrderHistoryResponse>, Status> {
-        let (request, mut violations) = (request.into_inner(), Vec::new());
+        let request = request.into_inner();
+        let mut violations = Vec::new();
         let actor = take(
             &mut violations,
             "actor",
@@ -57,11 +58,12 @@ impl OrderHistoryService for OrderHistory {
         &self,
         request: Request<pb::ListActivityRequest>,
     ) -> Result<Response<pb::ListActivityResponse>, Status> {
-        let (request, mut violations) = (request.into_inner(), Vec::new());
-        let cursor = request.cursor_time.map(|it| {
-            let time = OffsetDateTime::try_from(it)
+        let request = request.into_inner();
+        let mut violations = Vec::new();
+        let cursor = request.cursor_time.map(|timestamp| {
+            let time = OffsetDateTime::try_from(timestamp)
                 .ok()
-                .filter(|_| it.seconds >= 0);
+                .filter(|_| timestamp.seconds >= 0);
             time.ok_or("must be a time in the years 1970 to 9999")
         });
         let cursor = take(&mut violations, "cursor_time", cursor.transpose());

@@ -79,13 +79,14 @@ impl TopicReader {
             // A backlog fills that queue. By default, fetching then pauses for longer than saving all of it takes.
             .set("fetch.queue.backoff.ms", "50");
         let consumer = self.kafka.consumer(&config)?;
-        let (partitions, mut assignment) = (self.partitions(&consumer)?, TopicPartitionList::new());
+        let partitions = self.partitions(&consumer)?;
+        let mut assignment = TopicPartitionList::new();
         for (topic, partition) in &partitions {
             let offset = offsets.get(&format!("{topic}/{partition}"));
             assignment.add_partition_offset(
                 topic,
                 *partition,
-                offset.map_or(Offset::Beginning, |it| Offset::Offset(*it)),
+                offset.map_or(Offset::Beginning, |offset| Offset::Offset(*offset)),
             )?;
         }
         consumer.assign(&assignment)?;
@@ -115,7 +116,7 @@ impl TopicReader {
                     found
                         .partitions()
                         .iter()
-                        .map(|it| (topic.as_str(), it.id())),
+                        .map(|partition| (topic.as_str(), partition.id())),
                 );
             }
         }
@@ -123,7 +124,8 @@ impl TopicReader {
     }
 
     fn poll(&self, consumer: &KafkaConsumer, offsets: &mut Offsets) -> KafkaResult<Batch> {
-        let (mut batch, until) = (Batch::default(), Instant::now() + BATCH_TIME);
+        let mut batch = Batch::default();
+        let until = Instant::now() + BATCH_TIME;
         while batch.records < BATCH_RECORDS_MAX
             && let Some(left) = until.checked_duration_since(Instant::now())
         {
@@ -150,7 +152,7 @@ impl TopicReader {
         let headers: BTreeMap<&str, &[u8]> = message
             .headers()?
             .iter()
-            .filter_map(|it| Some((it.key, it.value?)))
+            .filter_map(|header| Some((header.key, header.value?)))
             .collect();
         let header = |name| text(headers.get(name)?);
         let payload = text(message.payload()?)?;
@@ -166,15 +168,15 @@ impl TopicReader {
                 version: header("ce_aggregateversion")?
                     .parse()
                     .ok()
-                    .filter(|it| *it > 0)?,
+                    .filter(|version| *version > 0)?,
                 order_id: serde_json::from_str::<Body>(payload).ok()?.order_id,
-                occurred_at: occurred_at.filter(|it| (1970..9999).contains(&it.year()))?,
+                occurred_at: occurred_at.filter(|time| (1970..9999).contains(&time.year()))?,
             },
             id: header("ce_id")?.parse().ok()?,
             name: header("ce_type")?
                 .rsplit('.')
                 .next()
-                .filter(|it| it.len() <= 100)?
+                .filter(|name| name.len() <= 100)?
                 .to_owned(),
             payload: payload.to_owned(),
         })
@@ -183,5 +185,5 @@ impl TopicReader {
 
 fn text(bytes: &[u8]) -> Option<&str> {
     let text = str::from_utf8(bytes).ok();
-    text.filter(|it| it.len() <= PAYLOAD_BYTES_MAX && !it.contains('\0'))
+    text.filter(|text| text.len() <= PAYLOAD_BYTES_MAX && !text.contains('\0'))
 }

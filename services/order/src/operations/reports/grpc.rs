@@ -35,10 +35,11 @@ impl OrderReportService for OrderReports {
         &self,
         request: Request<pb::SearchOrdersRequest>,
     ) -> Result<Response<pb::SearchOrdersResponse>, Status> {
-        let (request, mut violations) = (request.into_inner(), Vec::new());
+        let request = request.into_inner();
+        let mut violations = Vec::new();
         let state = take(&mut violations, "state", state(request.state()));
-        let customer = Some(&request.customer_id).filter(|it| !it.is_empty());
-        let customer = customer.map(|it| CustomerId::parse(it)).transpose();
+        let customer = Some(&request.customer_id).filter(|id| !id.is_empty());
+        let customer = customer.map(|id| CustomerId::parse(id)).transpose();
         let customer = take(&mut violations, "customer_id", customer);
         let filter = format!("SearchOrders/{}/{}", request.state, request.customer_id);
         let page = convert::page(
@@ -71,7 +72,7 @@ impl OrderReportService for OrderReports {
     ) -> Result<Response<pb::GetLastHourResponse>, Status> {
         let minutes = self.0.last_hour().await?;
         Ok(Response::new(message!(pb::GetLastHourResponse {
-            is_cut: minutes.iter().map(|it| it.placed).sum::<i32>() >= ORDERS_MAX,
+            is_cut: minutes.iter().map(|minute| minute.placed).sum::<i32>() >= ORDERS_MAX,
             minutes: minutes.iter().map(minute).collect(),
         })))
     }
@@ -87,14 +88,14 @@ fn state(state: State) -> Result<OrderState, &'static str> {
     }
 }
 
-fn minute(it: &Minute) -> pb::Minute {
+fn minute(minute: &Minute) -> pb::Minute {
     message!(pb::Minute {
-        start_time: Some(it.start.into()),
-        confirmed_count: it.confirmed,
-        cancelled_count: it.placed - it.confirmed - it.unfinished,
-        unfinished_count: it.unfinished,
-        latency_p50_seconds: it.latency_p50,
-        latency_p99_seconds: it.latency_p99,
-        backlog_count: it.backlog,
+        start_time: Some(minute.start.into()),
+        confirmed_count: minute.confirmed,
+        cancelled_count: minute.placed - minute.confirmed - minute.unfinished,
+        unfinished_count: minute.unfinished,
+        latency_p50_seconds: minute.latency_p50,
+        latency_p99_seconds: minute.latency_p99,
+        backlog_count: minute.backlog,
     })
 }

@@ -45,14 +45,14 @@ impl Endpoint {
         names.dedup();
         names
             .into_iter()
-            .map(|it| Self::read(variables, it))
+            .map(|name| Self::read(variables, name))
             .collect()
     }
 
     fn read(variables: &Variables, name: String) -> Result<Self, Invalid> {
         if !name
             .chars()
-            .all(|it| it.is_ascii_alphanumeric() || "-_".contains(it))
+            .all(|character| character.is_ascii_alphanumeric() || "-_".contains(character))
         {
             return Err(Invalid::new(
                 NAMES,
@@ -67,17 +67,20 @@ impl Endpoint {
         };
         let url = variables
             .get(&variable("URL"))
-            .and_then(|it| Url::parse(it).ok());
-        let url = url.filter(|it| matches!(it.scheme(), "http" | "https"));
+            .and_then(|url| Url::parse(url).ok());
+        let url = url.filter(|url| matches!(url.scheme(), "http" | "https"));
         let url = url
             .ok_or_else(|| Invalid::new(&variable("URL"), "must be an http:// or https:// URL"))?;
-        let (tls, target) = (ClientTls::read(variables, TLS)?, url.clone());
-        let configure = |it: ClientBuilder| {
-            it.timeout(TIMEOUT)
+        let tls = ClientTls::read(variables, TLS)?;
+        let target = url.clone();
+        let configure = |builder: ClientBuilder| {
+            builder
+                .timeout(TIMEOUT)
                 .redirect(Policy::none())
                 .user_agent("tercet")
         };
-        let (secret, all) = (variable("SECRET"), variables.clone());
+        let secret = variable("SECRET");
+        let all = variables.clone();
         Ok(Self {
             event_types: event_types(variables, &variable("EVENTS"))?,
             secrets: Reloading::new(variables.secret_file(&secret), move || {
@@ -92,13 +95,17 @@ impl Endpoint {
     pub(super) fn wants(&self, event_type: &str) -> bool {
         event_type
             .strip_prefix(PACKAGE)
-            .is_some_and(|it| self.event_types.contains(&it))
+            .is_some_and(|name| self.event_types.contains(&name))
     }
 
     /// The error is shown to operators. It has neither the URL, which may have a token, nor the response's body.
     pub(super) async fn send(&self, id: &str, body: String) -> Result<(), String> {
         let now = SystemClock.now().unix_timestamp();
-        let sign = |it: &Webhook| it.sign(id, now, body.as_bytes()).map_err(|it| chain(&it));
+        let sign = |secret: &Webhook| {
+            secret
+                .sign(id, now, body.as_bytes())
+                .map_err(|error| chain(&error))
+        };
         let signatures: Vec<_> = self
             .secrets
             .get()
@@ -114,7 +121,8 @@ impl Endpoint {
             .header(HEADER_WEBHOOK_TIMESTAMP, now)
             .header(HEADER_WEBHOOK_SIGNATURE, signatures.join(" "));
         let response = request.body(body).send().await;
-        match response.map_err(|it| chain(&it.without_url()))?.status() {
+        let response = response.map_err(|error| chain(&error.without_url()))?;
+        match response.status() {
             status if status.is_success() => Ok(()),
             status if status.is_redirection() => {
                 Err(format!("HTTP {status}; redirects are not followed"))
@@ -136,7 +144,7 @@ fn event_types(variables: &Variables, name: &str) -> Result<Vec<&'static str>, I
     let find = |given: &str| {
         let found = known
             .iter()
-            .find(|it| it.eq_ignore_ascii_case(given.trim_start_matches(PACKAGE)));
+            .find(|name| name.eq_ignore_ascii_case(given.trim_start_matches(PACKAGE)));
         found
             .copied()
             .ok_or_else(|| Invalid::new(name, format!("{given} is none of {}", known.join(", "))))
@@ -156,7 +164,7 @@ fn secrets(variables: &Variables, name: &str) -> Result<Vec<Webhook>, Invalid> {
     let rule =
         "must be whsec_ and at least 24 bytes in base64, such as whsec_$(openssl rand -base64 32)";
     secrets
-        .filter(|it| !it.is_empty())
+        .filter(|secrets| !secrets.is_empty())
         .ok_or_else(|| Invalid::new(name, rule))
 }
 

@@ -25,7 +25,8 @@ impl WebhookService for Webhooks {
         &self,
         request: Request<pb::ListFailedDeliveriesRequest>,
     ) -> Result<Response<pb::ListFailedDeliveriesResponse>, Status> {
-        let (request, mut violations) = (request.into_inner(), FieldViolations::default());
+        let request = request.into_inner();
+        let mut violations = FieldViolations::default();
         let page = page_of(
             &mut violations,
             FILTER,
@@ -34,7 +35,10 @@ impl WebhookService for Webhooks {
         );
         let (size, after) = complete(page, violations)?;
         let (found, has_more) = self.list_failed(after, size).await?;
-        let last = found.last().filter(|_| has_more).map(|it| it.id);
+        let last = found
+            .last()
+            .filter(|_| has_more)
+            .map(|delivery| delivery.id);
         Ok(Response::new(message!(pb::ListFailedDeliveriesResponse {
             deliveries: found.into_iter().map(view).collect(),
             next_page_token: next_page_token(FILTER, last.as_ref())
@@ -45,12 +49,14 @@ impl WebhookService for Webhooks {
         &self,
         request: Request<pb::ResendDeliveriesRequest>,
     ) -> Result<Response<pb::ResendDeliveriesResponse>, Status> {
-        let (request, mut violations) = (request.into_inner(), FieldViolations::default());
-        let (endpoint, names) = (request.endpoint.to_lowercase(), self.names());
+        let request = request.into_inner();
+        let mut violations = FieldViolations::default();
+        let endpoint = request.endpoint.to_lowercase();
+        let names = self.names();
         let rule = format!("must be one of ORDER_WEBHOOKS: [{}]", names.join(", "));
         violations.check(names.contains(&endpoint.as_str()), "endpoint", rule);
-        let order_id = Some(request.order_id).filter(|it| !it.is_empty());
-        let order_id = order_id.and_then(|it| violations.take("order_id", OrderId::parse(&it)));
+        let order_id = Some(request.order_id).filter(|id| !id.is_empty());
+        let order_id = order_id.and_then(|id| violations.take("order_id", OrderId::parse(&id)));
         let operator = OperatorAction::parse(&mut violations, &request.actor, &request.reason);
         let operator = complete(Some(operator), violations)?;
         let count = self
@@ -62,14 +68,14 @@ impl WebhookService for Webhooks {
     }
 }
 
-fn view(it: Delivery) -> pb::Delivery {
+fn view(delivery: Delivery) -> pb::Delivery {
     message!(pb::Delivery {
-        endpoint: it.endpoint,
-        event_id: it.event_id.to_string(),
-        event_type: it.event_type,
-        order_id: it.order_id.to_string(),
-        attempts: it.attempts,
-        error: it.error.unwrap_or_default(),
-        next_attempt_time: it.next_attempt_at.map(Into::into)
+        endpoint: delivery.endpoint,
+        event_id: delivery.event_id.to_string(),
+        event_type: delivery.event_type,
+        order_id: delivery.order_id.to_string(),
+        attempts: delivery.attempts,
+        error: delivery.error.unwrap_or_default(),
+        next_attempt_time: delivery.next_attempt_at.map(Into::into)
     })
 }

@@ -101,13 +101,14 @@ impl App {
             let snapshot = "BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY";
             let mut tx = app.pool.begin_with(snapshot).await?;
             let job = find(&mut tx, id).await?;
-            let (after, limit) = (after.unwrap_or_default(), i64::from(page_size) + 1);
+            let after = after.unwrap_or_default();
+            let limit = i64::from(page_size) + 1;
             let items = bulk_items::list_items(&mut tx, &job, result, after, limit).await?;
             let totals = bulk_items::totals(&mut tx, &job).await?;
             tx.rollback().await?;
             let (items, has_more) = split_page(items, page_size);
             Ok(BulkJobPage {
-                next: items.last().filter(|_| has_more).map(|it| it.position),
+                next: items.last().filter(|_| has_more).map(|item| item.position),
                 job,
                 totals,
                 items,
@@ -179,7 +180,8 @@ async fn select_sagas(
         matched = admin::count(conn, selection).await?.max(limit);
     }
     let item = |saga: &SagaView| {
-        let (id, order_id) = (saga.saga_id, saga.subject_id);
+        let id = saga.saga_id;
+        let order_id = saga.subject_id;
         (Target::Saga { id, order_id }, summary(saga))
     };
     Ok((sagas.iter().map(item).collect(), matched))
@@ -193,8 +195,10 @@ fn summary(saga: &SagaView) -> String {
     let stuck = saga
         .stuck_reason
         .as_ref()
-        .map(|it| format!(", stuck: {it}"));
-    let (status, step, epoch) = (&saga.status, &saga.step, saga.epoch);
+        .map(|reason| format!(", stuck: {reason}"));
+    let status = &saga.status;
+    let step = &saga.step;
+    let epoch = saga.epoch;
     format!(
         "{status} at {undo}{step}, epoch {epoch}{}",
         stuck.unwrap_or_default()

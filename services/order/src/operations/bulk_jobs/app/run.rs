@@ -166,7 +166,7 @@ impl App {
         reason: &str,
     ) -> Result<ItemResult, Error> {
         let letter = dead_letters::find(conn, id).await?;
-        if letter.is_none_or(|it| it.redriven_at.is_some()) {
+        if letter.is_none_or(|letter| letter.redriven_at.is_some()) {
             // By this job, if a crash came between the redrive and the saving of its result.
             let log = dead_letters::log(conn, id, i64::MAX).await?;
             return Ok(if log.iter().any(|entry| entry.detail == reason) {

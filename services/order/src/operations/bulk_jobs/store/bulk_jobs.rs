@@ -77,8 +77,8 @@ pub(crate) async fn list_jobs(
         "SELECT {JOB} FROM bulk_jobs WHERE $1::timestamptz IS NULL OR (created_at, id) < ($1, $2::uuid)
           ORDER BY created_at DESC, id DESC LIMIT $3"
     )))
-    .bind(after.map(|it| it.at))
-    .bind(after.map(|it| it.id))
+    .bind(after.map(|cursor| cursor.at))
+    .bind(after.map(|cursor| cursor.id))
     .bind(limit)
     .try_map(job)
     .fetch_all(conn)
@@ -167,7 +167,7 @@ pub(crate) async fn next_due(pool: &PgPool) -> sqlx::Result<Option<Duration>> {
     )
     .fetch_one(pool)
     .await?;
-    Ok(seconds.map(|it| Duration::try_from_secs_f64(it).unwrap_or_default()))
+    Ok(seconds.map(|seconds| Duration::try_from_secs_f64(seconds).unwrap_or_default()))
 }
 
 /// Deletes the jobs that ended, or were prepared and not started, longer than `keep` ago. One job at a time,

@@ -50,9 +50,12 @@ async fn edit(
 ) -> Result<Results, Error> {
     store::lock_catalogue(conn).await?;
     let results = decide(conn, edits).await?;
-    let changes = || results.iter().flatten().filter(|it| it.is_change());
-    store::save(conn, changes().map(|it| &it.after).collect()).await?;
-    let entries = changes().map(|it| (it.action, it.after.product.sku.as_str(), it.describe()));
+    let changes = || results.iter().flatten().filter(|edited| edited.is_change());
+    store::save(conn, changes().map(|edited| &edited.after).collect()).await?;
+    let entries = changes().map(|edited| {
+        let sku = edited.after.product.sku.as_str();
+        (edited.action, sku, edited.describe())
+    });
     by.record_all(conn, entries.collect()).await?;
     Ok(results)
 }

@@ -115,8 +115,9 @@ impl HistoryProjector {
         history::save(&mut tx, &new, &batch.offsets).await?;
         durable("history.save", tx.commit()).await?;
 
-        let late = new.iter().filter(|(_, it)| it.is_late).count() as u64;
-        let (new, valid) = (new.len() as u64, batch.events.len() as u64);
+        let late = new.iter().filter(|(_, arrival)| arrival.is_late).count() as u64;
+        let new = new.len() as u64;
+        let valid = batch.events.len() as u64;
         for (result, count) in [
             ("applied", new - late),
             ("late", late),

@@ -60,7 +60,7 @@ impl App {
             let cursor = activities
                 .last()
                 .filter(|_| has_more)
-                .map_or(to.max(from), |it| it.stored_at);
+                .map_or(to.max(from), |activity| activity.stored_at);
             Ok(ActivityPage {
                 activities,
                 cursor,

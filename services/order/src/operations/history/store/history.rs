@@ -28,7 +28,7 @@ pub(crate) async fn lease(conn: &mut PgConnection, owner: &str) -> sqlx::Result<
     );
     // Not `fetch_optional`: outside a transaction, a failed commit is reported after the row.
     let mut offsets = offsets.bind(owner).fetch_all(conn).await?;
-    Ok(offsets.pop().map(|Json(it)| it))
+    Ok(offsets.pop().map(|Json(offsets)| offsets))
 }
 
 /// Ends the lease of `owner`, if it has one.
@@ -48,8 +48,8 @@ pub(crate) async fn positions(
         "SELECT aggregate_id, service, version, order_id, occurred_at FROM order_history
           WHERE aggregate_id = ANY($1) OR order_id = ANY($2)",
     )
-    .bind(column(events, |it| it.position.aggregate_id))
-    .bind(column(events, |it| it.position.order_id))
+    .bind(column(events, |event| event.position.aggregate_id))
+    .bind(column(events, |event| event.position.order_id))
     .try_map(|row| position(&row))
     .fetch_all(conn)
     .await
@@ -67,16 +67,16 @@ pub(crate) async fn save(
                                     event_id, event_type, payload, is_late, follows_gap)
          SELECT * FROM unnest($1, $2, $3, $4, $5, $6, $7, $8, $9, $10) ORDER BY 5",
     )
-    .bind(column(new, |(it, _)| it.position.aggregate_id))
-    .bind(column(new, |(it, _)| it.position.service.as_str()))
-    .bind(column(new, |(it, _)| it.position.version))
-    .bind(column(new, |(it, _)| it.position.order_id))
-    .bind(column(new, |(it, _)| it.position.occurred_at))
-    .bind(column(new, |(it, _)| it.id))
-    .bind(column(new, |(it, _)| it.name.as_str()))
-    .bind(column(new, |(it, _)| it.payload.as_str()))
-    .bind(column(new, |(_, it)| it.is_late))
-    .bind(column(new, |(_, it)| it.follows_gap))
+    .bind(column(new, |(event, _)| event.position.aggregate_id))
+    .bind(column(new, |(event, _)| event.position.service.as_str()))
+    .bind(column(new, |(event, _)| event.position.version))
+    .bind(column(new, |(event, _)| event.position.order_id))
+    .bind(column(new, |(event, _)| event.position.occurred_at))
+    .bind(column(new, |(event, _)| event.id))
+    .bind(column(new, |(event, _)| event.name.as_str()))
+    .bind(column(new, |(event, _)| event.payload.as_str()))
+    .bind(column(new, |(_, arrival)| arrival.is_late))
+    .bind(column(new, |(_, arrival)| arrival.follows_gap))
     .bind(Json(offsets))
     .execute(conn)
     .await?;

@@ -15,9 +15,12 @@ const CONSUMER: &str = "webhooks";
 impl Handler for Webhooks {
     async fn handle(&self, envelope: Envelope) -> Result<Handled, HandleError> {
         let kind = envelope.ce_type().unwrap_or_default();
-        let wanting = self.endpoints.iter().filter(|(it, _)| it.wants(kind));
+        let wanting = self
+            .endpoints
+            .iter()
+            .filter(|(endpoint, _)| endpoint.wants(kind));
         let (names, signals): (Vec<_>, Vec<_>) = wanting
-            .map(|(it, signal)| (it.name.as_str(), signal))
+            .map(|(endpoint, signal)| (endpoint.name.as_str(), signal))
             .unzip();
         if names.is_empty() {
             return Ok(Handled::Skipped);
@@ -50,7 +53,8 @@ impl Webhooks {
 }
 
 fn read(envelope: &Envelope) -> Option<Event<'_>> {
-    let (kind, time) = (envelope.ce_type()?, envelope.header("ce_time")?);
+    let kind = envelope.ce_type()?;
+    let time = envelope.header("ce_time")?;
     let data: Value = serde_json::from_slice(&envelope.payload).ok()?;
     let version = envelope.aggregate_version()?;
     let body = json!({ "type": kind, "timestamp": time, "version": version, "data": data });

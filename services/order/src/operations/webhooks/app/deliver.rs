@@ -37,7 +37,7 @@ impl Webhooks {
         join_all(
             self.endpoints
                 .iter()
-                .map(|(it, queued)| self.serve(it, queued, &shutdown)),
+                .map(|(endpoint, queued)| self.serve(endpoint, queued, &shutdown)),
         )
         .await;
     }
@@ -47,7 +47,10 @@ impl Webhooks {
         while !shutdown.is_cancelled() {
             let room = REQUESTS_MAX - attempts.len();
             match store::lease(&self.pool, &endpoint.name, room, LEASE).await {
-                Ok(due) => attempts.extend(due.into_iter().map(|it| attempt(endpoint.clone(), it))),
+                Ok(due) => attempts.extend(
+                    due.into_iter()
+                        .map(|delivery| attempt(endpoint.clone(), delivery)),
+                ),
                 Err(error) => tracing::debug!(error = chain(&error), "cannot read the webhooks"),
             }
             let has_room = attempts.len() < REQUESTS_MAX;
@@ -70,7 +73,8 @@ impl Webhooks {
     }
 
     async fn save(&self, (delivery, result): Attempt) {
-        let (pool, wait) = (&self.pool, wait(delivery.attempts));
+        let pool = &self.pool;
+        let wait = wait(delivery.attempts);
         let saved = match &result {
             Ok(()) => store::delete(pool, delivery.id).await,
             Err(error) => store::postpone(pool, &delivery, error, wait, RETRY_FOR).await,
@@ -87,11 +91,9 @@ impl Webhooks {
 }
 
 async fn attempt(endpoint: Endpoint, mut delivery: Delivery) -> Attempt {
-    let (began, id, body) = (
-        Instant::now(),
-        delivery.event_id.to_string(),
-        std::mem::take(&mut delivery.body),
-    );
+    let began = Instant::now();
+    let id = delivery.event_id.to_string();
+    let body = std::mem::take(&mut delivery.body);
     let result = around("webhook.send", endpoint.send(&id, body)).await;
     if result.is_err() {
         sleep_until(began + FAILURE_TAKES).await;
@@ -110,7 +112,7 @@ mod tests {
 
     #[test]
     fn wait_doubles_from_a_second_to_an_hour() {
-        let seconds = [1, 2, 3, 12, 13, 100].map(|it| wait(it).as_secs());
+        let seconds = [1, 2, 3, 12, 13, 100].map(|attempts| wait(attempts).as_secs());
         assert_eq!(seconds, [1, 2, 4, 2_048, 3_600, 3_600]);
     }
 }

@@ -37,7 +37,7 @@ impl Webhooks {
     pub(crate) fn new(pool: PgPool, endpoints: Vec<Endpoint>) -> Self {
         let endpoints = endpoints
             .into_iter()
-            .map(|it| (it, Notify::new()))
+            .map(|endpoint| (endpoint, Notify::new()))
             .collect();
         Self { pool, endpoints }
     }
@@ -45,7 +45,7 @@ impl Webhooks {
     pub(crate) fn names(&self) -> Vec<&str> {
         self.endpoints
             .iter()
-            .map(|(it, _)| it.name.as_str())
+            .map(|(endpoint, _)| endpoint.name.as_str())
             .collect()
     }
 
@@ -60,7 +60,8 @@ impl Webhooks {
         after: Option<i64>,
         size: u32,
     ) -> Result<(Vec<Delivery>, bool), Error> {
-        let (pool, limit) = (self.pool.clone(), i64::from(size) + 1);
+        let pool = self.pool.clone();
+        let limit = i64::from(size) + 1;
         let found = owned(async move { store::list_failed(&pool, after, limit).await });
         Ok(split_page(found.await??, size))
     }
@@ -74,7 +75,8 @@ impl Webhooks {
     ) -> Result<i64, Error> {
         let pool = self.pool.clone();
         owned(async move {
-            let (mut all, mut after) = (0, 0);
+            let mut all = 0;
+            let mut after = 0;
             loop {
                 let mut tx = pool.begin().await?;
                 let (count, Some(last)) =
