@@ -10,15 +10,13 @@
 mod charge_payment;
 pub(crate) mod gateway;
 
-use std::time::Duration;
-
 use crate::{
     App, Error,
     domain::{
         ChargeOutcome, EventKind, InvalidTransition, ListedRefund, Money, NextStep, OperatorAction,
         Origin, Payment, PaymentDecision, PaymentId, Reason, Refund, RefundRejected, ReplyTo, Undo,
     },
-    gateway::{Failure, IntentState, UnknownCause},
+    gateway::IntentState,
 };
 
 pub(crate) mod root {
@@ -187,20 +185,6 @@ impl EventKind {
     }
 }
 
-impl Failure {
-    /// Renamed to [`is_finished`](Self::is_finished).
-    #[deprecated(since = "0.1.1", note = "renamed to `is_finished`")]
-    pub fn is_over(&self) -> bool {
-        self.is_finished()
-    }
-
-    /// Renamed to [`retry_after`](Self::retry_after).
-    #[deprecated(since = "0.1.1", note = "renamed to `retry_after`")]
-    pub fn rest(&self) -> Duration {
-        self.retry_after()
-    }
-}
-
 impl IntentState {
     /// Renamed to [`is_final`](Self::is_final).
     #[deprecated(since = "0.1.1", note = "renamed to `is_final`")]
@@ -255,10 +239,4 @@ impl Undo {
     /// Renamed to [`InProgress`](Self::InProgress).
     #[deprecated(since = "0.1.1", note = "renamed to `InProgress`")]
     pub const AnotherIsOpen: Self = Self::InProgress;
-}
-
-impl UnknownCause {
-    /// Renamed to [`Inconclusive`](Self::Inconclusive).
-    #[deprecated(since = "0.1.1", note = "renamed to `Inconclusive`")]
-    pub const Answered: Self = Self::Inconclusive;
 }

@@ -12,8 +12,8 @@ use time::OffsetDateTime;
 use crate::{
     domain::{DisputeDetails, ListedRefund, PaymentId, ProcessorEvent, Reason, RefundList},
     gateway::{
-        CardKind, CardProcessor, CreatedRefund, Failure, HoldCall, HoldState, Intent, IntentId,
-        IntentRequest, IntentState, Intervals, NewRefund, UnknownCause,
+        CardKind, CardProcessor, CreatedRefund, FailureCause, HoldCall, HoldState, Intent,
+        IntentId, IntentRequest, IntentState, Intervals, NewRefund, ProcessorFailure,
     },
     processor::{self, Call, Request, Response},
     rows::NOW,
@@ -45,7 +45,7 @@ impl Replay {
         pending().await
     }
 
-    async fn intent(&self, call: Call, key: Option<String>) -> Result<Intent, Failure> {
+    async fn intent(&self, call: Call, key: Option<String>) -> Result<Intent, ProcessorFailure> {
         use processor::Intent as At;
         let (id, state) = match self.send(call, key).await {
             Response::Intent(id, state) => (IntentId(id.to_string()), state),
@@ -67,7 +67,7 @@ impl CardProcessor for Replay {
         Intervals::default()
     }
 
-    async fn create_intent(&self, new: &IntentRequest<'_>) -> Result<Intent, Failure> {
+    async fn create_intent(&self, new: &IntentRequest<'_>) -> Result<Intent, ProcessorFailure> {
         self.intent(Call::Create, Some(format!("create:{}", new.key_number)))
             .await
     }
@@ -78,7 +78,7 @@ impl CardProcessor for Replay {
         _: PaymentId,
         key_number: u32,
         _: CardKind,
-    ) -> Result<Intent, Failure> {
+    ) -> Result<Intent, ProcessorFailure> {
         self.intent(
             Call::Charge(index(intent)),
             Some(format!("charge:{key_number}")),
@@ -86,11 +86,11 @@ impl CardProcessor for Replay {
         .await
     }
 
-    async fn cancel_intent(&self, intent: &IntentId) -> Result<Intent, Failure> {
+    async fn cancel_intent(&self, intent: &IntentId) -> Result<Intent, ProcessorFailure> {
         self.intent(Call::Cancel(index(intent)), None).await
     }
 
-    async fn retrieve_intent(&self, intent: &IntentId) -> Result<Intent, Failure> {
+    async fn retrieve_intent(&self, intent: &IntentId) -> Result<Intent, ProcessorFailure> {
         self.intent(Call::Read(index(intent)), None).await
     }
 
@@ -99,7 +99,7 @@ impl CardProcessor for Replay {
         intent: &IntentId,
         _: PaymentId,
         call: HoldCall<'_>,
-    ) -> Result<HoldState, Failure> {
+    ) -> Result<HoldState, ProcessorFailure> {
         use processor::Intent as At;
         let id = index(intent);
         let (call, key) = match call {
@@ -127,7 +127,7 @@ impl CardProcessor for Replay {
         })
     }
 
-    async fn create_refund(&self, new: &NewRefund) -> Result<CreatedRefund, Failure> {
+    async fn create_refund(&self, new: &NewRefund) -> Result<CreatedRefund, ProcessorFailure> {
         let call = Call::Refund(new.refund_id, new.amount_minor);
         match self.send(call, Some(new.idempotency_key.clone())).await {
             Response::Refund(id, state) => Ok(CreatedRefund {
@@ -138,7 +138,7 @@ impl CardProcessor for Replay {
         }
     }
 
-    async fn list_refunds(&self, _: &IntentId) -> Result<RefundList, Failure> {
+    async fn list_refunds(&self, _: &IntentId) -> Result<RefundList, ProcessorFailure> {
         let listed = |(id, it): (usize, processor::Refund)| ListedRefund {
             id: id.to_string(),
             refund_id: Some(it.id),
@@ -163,26 +163,29 @@ impl CardProcessor for Replay {
         &self,
         _: PaymentId,
         _: Range<OffsetDateTime>,
-    ) -> Result<Vec<Intent>, Failure> {
+    ) -> Result<Vec<Intent>, ProcessorFailure> {
         pending().await
     }
 
-    async fn find_payment(&self, _: &IntentId) -> Result<Option<PaymentId>, Failure> {
+    async fn find_payment(&self, _: &IntentId) -> Result<Option<PaymentId>, ProcessorFailure> {
         pending().await
     }
 
-    async fn list_disputes(&self, _: &IntentId) -> Result<Vec<DisputeDetails>, Failure> {
+    async fn list_disputes(&self, _: &IntentId) -> Result<Vec<DisputeDetails>, ProcessorFailure> {
         pending().await
     }
 
     async fn list_challenge_events(
         &self,
         _: OffsetDateTime,
-    ) -> Result<Vec<ProcessorEvent>, Failure> {
+    ) -> Result<Vec<ProcessorEvent>, ProcessorFailure> {
         pending().await
     }
 
-    async fn list_events(&self, _: OffsetDateTime) -> Result<Vec<ProcessorEvent>, Failure> {
+    async fn list_events(
+        &self,
+        _: OffsetDateTime,
+    ) -> Result<Vec<ProcessorEvent>, ProcessorFailure> {
         pending().await
     }
 }
@@ -195,18 +198,18 @@ fn declined() -> Reason {
     Reason::from_code("CARD_DECLINED")
 }
 
-fn failure(response: &Response) -> Failure {
+fn failure(response: &Response) -> ProcessorFailure {
     let detail = String::new();
     let cause = match response {
         Response::Refused => {
-            return Failure::Refused {
+            return ProcessorFailure::Refused {
                 reason: Reason::from_code("REFUSED"),
                 detail,
             };
         }
-        Response::StoredError => UnknownCause::StoredError,
-        Response::TimedOut => UnknownCause::TimedOut,
-        _ => UnknownCause::Inconclusive,
+        Response::StoredError => FailureCause::StoredError,
+        Response::TimedOut => FailureCause::TimedOut,
+        _ => FailureCause::Inconclusive,
     };
-    Failure::Unknown { cause, detail }
+    ProcessorFailure::Unknown { cause, detail }
 }

@@ -19,7 +19,7 @@ use crate::{
         Differences, DisputeDetails, EventKind, NextStep, Payment, ProcessorCall, Reason, Refund,
         RefundList, RefundState, Status,
     },
-    gateway::{CardProcessor, Failure, IntentId},
+    gateway::{CardProcessor, IntentId, ProcessorFailure},
     store::{
         checks, disputes,
         gateway_attempts::{self, LoggedCall},
@@ -33,7 +33,7 @@ const CHECK_INCOMPLETE: &str = "CHECK_INCOMPLETE";
 #[derive(Debug, thiserror::Error)]
 pub(super) enum CheckError {
     #[error(transparent)]
-    Gateway(#[from] Failure),
+    Gateway(#[from] ProcessorFailure),
     #[error(transparent)]
     App(#[from] Error),
     /// The processor's lists may be older than the payment.

@@ -1,14 +1,15 @@
 //! The released names of `gateway`.
 
 mod adapter;
+mod failure;
 mod http;
 mod port;
 
 pub use self::{
+    failure::{Failure, UnknownCause, UnknownCause as Silence},
     http::HttpGateway,
     port::{Gateway, IntentOptions, NewIntent},
 };
-pub use crate::gateway::UnknownCause as Silence;
 use crate::gateway::{CreatedRefund, with_notes};
 
 /// Renamed to [`CreatedRefund`].

@@ -28,7 +28,7 @@ use super::{
     notes::note,
     pace::{Pace, Scope},
     permissions::Permissions,
-    port::{Failure, UnknownCause},
+    port::{FailureCause, ProcessorFailure},
 };
 
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
@@ -134,24 +134,24 @@ impl HttpClient {
         })
     }
 
-    pub(super) fn post(&self, path: &[&str]) -> Result<RequestBuilder, Failure> {
+    pub(super) fn post(&self, path: &[&str]) -> Result<RequestBuilder, ProcessorFailure> {
         Ok(self.client.get().post(self.url(path)?))
     }
 
-    pub(super) fn get(&self, path: &[&str]) -> Result<RequestBuilder, Failure> {
+    pub(super) fn get(&self, path: &[&str]) -> Result<RequestBuilder, ProcessorFailure> {
         Ok(self.client.get().get(self.url(path)?))
     }
 
     /// Each element of `path` is escaped, so that an ID stays one segment.
-    fn url(&self, path: &[&str]) -> Result<Url, Failure> {
+    fn url(&self, path: &[&str]) -> Result<Url, ProcessorFailure> {
         let mut url = self.base.clone();
         match url.path_segments_mut() {
             Ok(mut segments) => {
                 segments.pop_if_empty().push("v1").extend(path);
             }
             Err(()) => {
-                return Err(Failure::Unknown {
-                    cause: UnknownCause::NotSent,
+                return Err(ProcessorFailure::Unknown {
+                    cause: FailureCause::NotSent,
                     detail: "the gateway's URL has no path".to_owned(),
                 });
             }
@@ -164,7 +164,7 @@ impl HttpClient {
         &self,
         call: &'static str,
         request: RequestBuilder,
-    ) -> Result<Answer, Failure> {
+    ) -> Result<Answer, ProcessorFailure> {
         let request = request.header("stripe-version", API_VERSION);
         let request = request.bearer_auth(self.key.get().expose_secret()).build();
         let request = request.map_err(|error| CallError::Http(error).into_failure())?;
@@ -251,8 +251,8 @@ impl HttpClient {
     }
 
     /// A call without an effect. The processor checks the permission before it looks for the object.
-    async fn probe_permission(&self, permission: Permission) -> Result<Answer, Failure> {
-        let list = |path| Ok::<_, Failure>(self.get(&[path])?.query(&[("limit", "1")]));
+    async fn probe_permission(&self, permission: Permission) -> Result<Answer, ProcessorFailure> {
+        let list = |path| Ok::<_, ProcessorFailure>(self.get(&[path])?.query(&[("limit", "1")]));
         let (call, request) = match permission {
             Permission::WriteIntents => (
                 "POST /v1/payment_intents/{id}/cancel",
@@ -326,28 +326,28 @@ fn retry_after(headers: &header::HeaderMap) -> Option<Duration> {
 
 impl CallError {
     /// Without the text of the HTTP error, which contains the URL.
-    fn describe(&self) -> (UnknownCause, &'static str) {
+    fn describe(&self) -> (FailureCause, &'static str) {
         match self {
-            Self::Http(error) if error.is_connect() => (UnknownCause::NotSent, "cannot connect"),
+            Self::Http(error) if error.is_connect() => (FailureCause::NotSent, "cannot connect"),
             Self::Http(error) if error.is_timeout() => {
-                (UnknownCause::TimedOut, "no answer in time")
+                (FailureCause::TimedOut, "no answer in time")
             }
-            Self::Http(_) => (UnknownCause::TimedOut, "the connection broke"),
-            Self::BodyTooLong => (UnknownCause::Inconclusive, "the answer is too long"),
+            Self::Http(_) => (FailureCause::TimedOut, "the connection broke"),
+            Self::BodyTooLong => (FailureCause::Inconclusive, "the answer is too long"),
             Self::BreakerOpen(wait) => (
-                UnknownCause::Busy { retry_after: *wait },
+                FailureCause::Busy { retry_after: *wait },
                 "not sent: circuit breaker open",
             ),
         }
     }
 
-    fn into_failure(self) -> Failure {
+    fn into_failure(self) -> ProcessorFailure {
         let (cause, detail) = self.describe();
         let tls = match &self {
             Self::Http(error) => TLS.explain(error),
             _ => None,
         };
-        Failure::Unknown {
+        ProcessorFailure::Unknown {
             cause,
             detail: tls.unwrap_or_else(|| detail.to_owned()),
         }

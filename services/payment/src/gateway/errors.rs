@@ -6,7 +6,7 @@ use reqwest::StatusCode;
 use serde::Deserialize;
 
 use super::{
-    port::{self, Failure, IntentId, IntentState, UnknownCause},
+    port::{self, FailureCause, IntentId, IntentState, ProcessorFailure},
     redact::redact,
     wire::{Intent, declined},
 };
@@ -96,7 +96,7 @@ pub(super) fn failure(
     retry_after: Option<Duration>,
     is_stored_error: bool,
     error: Option<Error>,
-) -> Failure {
+) -> ProcessorFailure {
     let detail = match &error {
         Some(error) => error.describe(status),
         None => format!("HTTP {}", status.as_u16()),
@@ -105,16 +105,16 @@ pub(super) fn failure(
         // Customers see the reason, so it has nothing of the message.
         let code = error.code.filter(|code| !code.is_empty());
         let reason = Reason::from_code(&code.unwrap_or(error.kind));
-        return Failure::Refused { reason, detail };
+        return ProcessorFailure::Refused { reason, detail };
     }
     let cause = match status {
-        _ if is_stored_error => UnknownCause::StoredError,
-        StatusCode::TOO_MANY_REQUESTS => UnknownCause::Busy {
+        _ if is_stored_error => FailureCause::StoredError,
+        StatusCode::TOO_MANY_REQUESTS => FailureCause::Busy {
             retry_after: retry_after.unwrap_or_default(),
         },
-        _ => UnknownCause::Inconclusive,
+        _ => FailureCause::Inconclusive,
     };
-    Failure::Unknown { cause, detail }
+    ProcessorFailure::Unknown { cause, detail }
 }
 
 #[cfg(test)]
@@ -123,7 +123,7 @@ mod tests {
 
     use super::*;
 
-    fn failure_of(status: u16, body: &serde_json::Value) -> Failure {
+    fn failure_of(status: u16, body: &serde_json::Value) -> ProcessorFailure {
         let body = serde_json::to_vec(body).unwrap();
         failure(
             StatusCode::from_u16(status).unwrap(),
@@ -137,7 +137,7 @@ mod tests {
     fn only_listed_errors_are_refusals() {
         let invalid =
             json!({"error": {"type": "invalid_request_error", "code": "charge_disputed"}});
-        let Failure::Refused { reason, .. } = failure_of(400, &invalid) else {
+        let ProcessorFailure::Refused { reason, .. } = failure_of(400, &invalid) else {
             panic!("a 400 of that type is a refusal")
         };
         assert_eq!(reason.as_str(), "CHARGE_DISPUTED");
@@ -158,8 +158,8 @@ mod tests {
             assert!(
                 matches!(
                     failure,
-                    Failure::Unknown {
-                        cause: UnknownCause::Inconclusive,
+                    ProcessorFailure::Unknown {
+                        cause: FailureCause::Inconclusive,
                         ..
                     }
                 ),
@@ -182,7 +182,7 @@ mod tests {
             "message": "pm_1A belongs\nto cus_2B.",
         }});
         for status in [400, 402, 404] {
-            let Failure::Refused { reason, detail } = failure_of(status, &body) else {
+            let ProcessorFailure::Refused { reason, detail } = failure_of(status, &body) else {
                 panic!("{status} is a refusal")
             };
             assert_eq!(reason.as_str(), "INVALID_REQUEST_ERROR");

@@ -16,10 +16,9 @@ pub use client::{API_VERSION, InvalidGateway};
 pub use events::{InvalidWebhook, read_webhook};
 pub(crate) use http::HttpProcessor;
 pub(crate) use notes::with_notes;
-pub(crate) use port::{CardKind, CardProcessor, IntentRequest};
+pub(crate) use port::{CardKind, CardProcessor, FailureCause, IntentRequest, ProcessorFailure};
 pub use port::{
-    CreatedRefund, Failure, HoldCall, HoldState, Intent, IntentId, IntentState, Intervals,
-    NewRefund, UnknownCause,
+    CreatedRefund, HoldCall, HoldState, Intent, IntentId, IntentState, Intervals, NewRefund,
 };
 
 #[doc(hidden)]

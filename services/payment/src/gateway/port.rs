@@ -1,6 +1,6 @@
 //! The calls to a card processor, and the meanings of its answers.
 //!
-//! An answer is definite or [`Failure::Unknown`]. Definite are the state of an intent or a refund, and a
+//! An answer is definite or [`ProcessorFailure::Unknown`]. Definite are the state of an intent or a refund, and a
 //! refusal that says that nothing was done. A timeout, a 5xx, a key in use or a "not found" does not show
 //! what was done, so nothing is concluded from it.
 
@@ -122,18 +122,20 @@ pub struct CreatedRefund {
 
 /// Why a call has no result. `detail` is for operators only: the processor's message may name other customers.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-pub enum Failure {
+#[non_exhaustive]
+pub enum ProcessorFailure {
     /// The call did nothing, and neither will a repetition under the same key.
     #[error("the processor refused: {detail}")]
     Refused { reason: Reason, detail: String },
     /// The call may have had its effect.
     #[error("{detail}")]
-    Unknown { cause: UnknownCause, detail: String },
+    Unknown { cause: FailureCause, detail: String },
 }
 
 /// Why the effect of a call is not known.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum UnknownCause {
+#[non_exhaustive]
+pub enum FailureCause {
     /// No connection: the call was not sent.
     NotSent,
     /// No answer in time, or the connection broke.
@@ -146,22 +148,22 @@ pub enum UnknownCause {
     Busy { retry_after: Duration },
 }
 
-impl Failure {
+impl ProcessorFailure {
     /// The call is not running at the processor any more: querying the object shows its effect.
-    pub fn is_finished(&self) -> bool {
+    pub(crate) fn is_finished(&self) -> bool {
         match self {
             Self::Refused { .. } => true,
             Self::Unknown { cause, .. } => {
                 matches!(
                     cause,
-                    UnknownCause::Inconclusive | UnknownCause::StoredError
+                    FailureCause::Inconclusive | FailureCause::StoredError
                 )
             }
         }
     }
 
-    pub fn is_stored_error(&self) -> bool {
-        matches!(self, Self::Unknown { cause, .. } if *cause == UnknownCause::StoredError)
+    pub(crate) fn is_stored_error(&self) -> bool {
+        matches!(self, Self::Unknown { cause, .. } if *cause == FailureCause::StoredError)
     }
 
     /// The call did nothing, because its key was first used with other fields.
@@ -170,10 +172,10 @@ impl Failure {
     }
 
     /// For how long the processor must not be called.
-    pub fn retry_after(&self) -> Duration {
+    pub(crate) fn retry_after(&self) -> Duration {
         match self {
             Self::Unknown {
-                cause: UnknownCause::Busy { retry_after },
+                cause: FailureCause::Busy { retry_after },
                 ..
             } => *retry_after,
             _ => Duration::ZERO,
@@ -198,7 +200,7 @@ pub trait CardProcessor: Send + Sync + 'static {
     fn create_intent(
         &self,
         intent: &IntentRequest<'_>,
-    ) -> impl Future<Output = Result<Intent, Failure>> + Send;
+    ) -> impl Future<Output = Result<Intent, ProcessorFailure>> + Send;
 
     /// Captures the money. Idempotency key `charge:{payment_id}`, later ones end in `:r{n}`.
     fn confirm_intent(
@@ -207,7 +209,7 @@ pub trait CardProcessor: Send + Sync + 'static {
         payment_id: PaymentId,
         key_number: u32,
         card: CardKind,
-    ) -> impl Future<Output = Result<Intent, Failure>> + Send;
+    ) -> impl Future<Output = Result<Intent, ProcessorFailure>> + Send;
 
     /// Confirms, captures or reads the intent of a hold.
     fn call_hold(
@@ -215,18 +217,18 @@ pub trait CardProcessor: Send + Sync + 'static {
         intent: &IntentId,
         payment_id: PaymentId,
         call: HoldCall<'_>,
-    ) -> impl Future<Output = Result<HoldState, Failure>> + Send;
+    ) -> impl Future<Output = Result<HoldState, ProcessorFailure>> + Send;
 
     /// After the answer [`IntentState::Canceled`], a late confirm captures nothing.
     fn cancel_intent(
         &self,
         intent: &IntentId,
-    ) -> impl Future<Output = Result<Intent, Failure>> + Send;
+    ) -> impl Future<Output = Result<Intent, ProcessorFailure>> + Send;
 
     fn retrieve_intent(
         &self,
         intent: &IntentId,
-    ) -> impl Future<Output = Result<Intent, Failure>> + Send;
+    ) -> impl Future<Output = Result<Intent, ProcessorFailure>> + Send;
 
     /// The intents of a payment among all that were `created` in a period. Unlike the processor's search, its
     /// list is never behind.
@@ -234,42 +236,42 @@ pub trait CardProcessor: Send + Sync + 'static {
         &self,
         payment_id: PaymentId,
         created: Range<OffsetDateTime>,
-    ) -> impl Future<Output = Result<Vec<Intent>, Failure>> + Send;
+    ) -> impl Future<Output = Result<Vec<Intent>, ProcessorFailure>> + Send;
 
     /// The payment that an intent belongs to; `None` if Tercet did not create it.
     fn find_payment(
         &self,
         intent: &IntentId,
-    ) -> impl Future<Output = Result<Option<PaymentId>, Failure>> + Send;
+    ) -> impl Future<Output = Result<Option<PaymentId>, ProcessorFailure>> + Send;
 
     /// A repetition returns the first answer, even if the refund has changed its state since. Only
     /// [`list_refunds`](Self::list_refunds) shows the current state.
     fn create_refund(
         &self,
         refund: &NewRefund,
-    ) -> impl Future<Output = Result<CreatedRefund, Failure>> + Send;
+    ) -> impl Future<Output = Result<CreatedRefund, ProcessorFailure>> + Send;
 
     /// All refunds of a charge, including those that Tercet did not request.
     fn list_refunds(
         &self,
         intent: &IntentId,
-    ) -> impl Future<Output = Result<RefundList, Failure>> + Send;
+    ) -> impl Future<Output = Result<RefundList, ProcessorFailure>> + Send;
 
     /// The disputes of a charge, without inquiries, and the money that each has moved.
     fn list_disputes(
         &self,
         intent: &IntentId,
-    ) -> impl Future<Output = Result<Vec<DisputeDetails>, Failure>> + Send;
+    ) -> impl Future<Output = Result<Vec<DisputeDetails>, ProcessorFailure>> + Send;
 
     /// The events of all refunds and disputes from `since` on. The processor keeps them for 30 days.
     fn list_events(
         &self,
         since: OffsetDateTime,
-    ) -> impl Future<Output = Result<Vec<ProcessorEvent>, Failure>> + Send;
+    ) -> impl Future<Output = Result<Vec<ProcessorEvent>, ProcessorFailure>> + Send;
 
     /// The events that may have ended a challenge, from `since` on.
     fn list_challenge_events(
         &self,
         since: OffsetDateTime,
-    ) -> impl Future<Output = Result<Vec<ProcessorEvent>, Failure>> + Send;
+    ) -> impl Future<Output = Result<Vec<ProcessorEvent>, ProcessorFailure>> + Send;
 }

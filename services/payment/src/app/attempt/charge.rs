@@ -25,7 +25,9 @@ use time::Duration;
 use super::{Attempt, AttemptResult, STORED_ERROR, UNAVAILABLE, unavailable, undecided};
 use crate::{
     domain::{ApiOperation, ChargeOutcome, Reason},
-    gateway::{CardKind, CardProcessor, Failure, Intent, IntentId, IntentRequest, IntentState},
+    gateway::{
+        CardKind, CardProcessor, Intent, IntentId, IntentRequest, IntentState, ProcessorFailure,
+    },
     store::payments::Record,
 };
 
@@ -93,7 +95,7 @@ impl<G: CardProcessor> Attempt<G> {
             let confirm = around("gateway.confirm", confirm);
             match self.log_intent(ApiOperation::Confirm, confirm).await {
                 Err(failure) if failure.is_stored_error() => {}
-                Err(Failure::Refused { reason, .. }) => {
+                Err(ProcessorFailure::Refused { reason, .. }) => {
                     return self.state_after_refusal(intent, reason).await;
                 }
                 answer => return self.state_after(intent, answer).await,
@@ -145,7 +147,7 @@ impl<G: CardProcessor> Attempt<G> {
     async fn state_after(
         &mut self,
         intent: &IntentId,
-        answer: Result<Intent, Failure>,
+        answer: Result<Intent, ProcessorFailure>,
     ) -> Step<IntentState> {
         match answer {
             Ok(intent) => Ok(intent.state),
@@ -169,8 +171,8 @@ impl<G: CardProcessor> Attempt<G> {
     fn log_intent(
         &mut self,
         operation: ApiOperation,
-        call: impl Future<Output = Result<Intent, Failure>>,
-    ) -> impl Future<Output = Result<Intent, Failure>> {
+        call: impl Future<Output = Result<Intent, ProcessorFailure>>,
+    ) -> impl Future<Output = Result<Intent, ProcessorFailure>> {
         let logged = self.calls.log_charge(operation, call, describe);
         let charge_id = &mut self.charge_id;
         async move {
@@ -209,13 +211,15 @@ impl<G: CardProcessor> Attempt<G> {
                 Ok(intent) => return Ok(self.set_intent(intent.id)),
                 // The failed create may have left an intent. No worker has its ID, so none confirms it.
                 Err(failure) if failure.is_stored_error() => {}
-                Err(failure @ Failure::Unknown { .. }) => return Err(unavailable(&failure)),
+                Err(failure @ ProcessorFailure::Unknown { .. }) => {
+                    return Err(unavailable(&failure));
+                }
                 // Nothing was created, so there is nothing to confirm.
-                Err(Failure::Refused { reason, .. }) if record.attempts == 1 => {
+                Err(ProcessorFailure::Refused { reason, .. }) if record.attempts == 1 => {
                     return Err(declined(reason));
                 }
                 // An earlier attempt may have created the intent.
-                Err(Failure::Refused { reason, .. }) => {
+                Err(ProcessorFailure::Refused { reason, .. }) => {
                     return self.find_intent(record).await?.ok_or(declined(reason));
                 }
             }

@@ -11,7 +11,7 @@ use super::{
 };
 use crate::{
     domain::{ApiOperation, ChargeOutcome, HOLD_CANCELED, Hold, HoldStage, PaymentId, Reason},
-    gateway::{CardProcessor, Failure, HoldCall, HoldState, IntentId},
+    gateway::{CardProcessor, HoldCall, HoldState, IntentId, ProcessorFailure},
     store::payments::Record,
 };
 
@@ -80,12 +80,12 @@ impl<G: CardProcessor> Attempt<G> {
             );
             match failure {
                 _ if !is_unchanged => return Ok(state),
-                Failure::Refused { .. } if is_capture => {
+                ProcessorFailure::Refused { .. } if is_capture => {
                     return Ok(HoldState::Declined(Reason::from_code("CAPTURE_REFUSED")));
                 }
-                Failure::Refused { reason, .. } => return Ok(HoldState::Declined(reason)),
+                ProcessorFailure::Refused { reason, .. } => return Ok(HoldState::Declined(reason)),
                 _ if failure.is_stored_error() => {}
-                Failure::Unknown { .. } => return Err(unavailable(&failure)),
+                ProcessorFailure::Unknown { .. } => return Err(unavailable(&failure)),
             }
         }
         // No key is left, and no saga may give up its pivot. The cancel decides.
@@ -102,7 +102,7 @@ impl<G: CardProcessor> Attempt<G> {
         intent: &IntentId,
         id: PaymentId,
         call: HoldCall<'_>,
-    ) -> Result<HoldState, Failure> {
+    ) -> Result<HoldState, ProcessorFailure> {
         let gateway = Arc::clone(&self.gateway);
         let sent = async {
             let sent = gateway.call_hold(intent, id, call);

@@ -23,7 +23,7 @@ pub(super) use self::refund::{pending, refunded};
 pub(super) use crate::domain::AttemptResult;
 use crate::{
     domain::{ApiOperation, ProcessorCall, Reason},
-    gateway::{Failure, UnknownCause, with_notes},
+    gateway::{FailureCause, ProcessorFailure, with_notes},
 };
 
 /// One reason for all kinds of missing answers: each change of the reason is published.
@@ -62,9 +62,9 @@ impl Calls {
     fn log<T>(
         &mut self,
         operation: ApiOperation,
-        call: impl Future<Output = Result<T, Failure>>,
+        call: impl Future<Output = Result<T, ProcessorFailure>>,
         describe: impl FnOnce(&T) -> &'static str,
-    ) -> impl Future<Output = Result<T, Failure>> {
+    ) -> impl Future<Output = Result<T, ProcessorFailure>> {
         let logged = self.log_charge(operation, call, describe);
         async move { logged.await.0 }
     }
@@ -73,9 +73,9 @@ impl Calls {
     fn log_charge<T>(
         &mut self,
         operation: ApiOperation,
-        call: impl Future<Output = Result<T, Failure>>,
+        call: impl Future<Output = Result<T, ProcessorFailure>>,
         describe: impl FnOnce(&T) -> &'static str,
-    ) -> impl Future<Output = (Result<T, Failure>, Option<String>)> {
+    ) -> impl Future<Output = (Result<T, ProcessorFailure>, Option<String>)> {
         // Each future around it would keep a copy of its kilobytes.
         let call = with_notes(Box::pin(call));
         async move {
@@ -89,20 +89,20 @@ impl Calls {
     fn push(
         &mut self,
         operation: ApiOperation,
-        answer: Result<(&'static str, Option<String>), &Failure>,
+        answer: Result<(&'static str, Option<String>), &ProcessorFailure>,
         request_id: Option<String>,
     ) {
         let (result, detail) = match answer {
             Ok(result) => result,
-            Err(Failure::Refused { detail, .. }) => {
+            Err(ProcessorFailure::Refused { detail, .. }) => {
                 (CallFailure::Refused.as_str(), Some(detail.clone()))
             }
-            Err(Failure::Unknown { cause, detail }) => {
+            Err(ProcessorFailure::Unknown { cause, detail }) => {
                 let result = match cause {
-                    UnknownCause::NotSent => CallFailure::NoAnswer,
-                    UnknownCause::TimedOut => CallFailure::TimedOut,
-                    UnknownCause::Inconclusive | UnknownCause::StoredError => CallFailure::Unknown,
-                    UnknownCause::Busy { .. } => CallFailure::Busy,
+                    FailureCause::NotSent => CallFailure::NoAnswer,
+                    FailureCause::TimedOut => CallFailure::TimedOut,
+                    FailureCause::Inconclusive | FailureCause::StoredError => CallFailure::Unknown,
+                    FailureCause::Busy { .. } => CallFailure::Busy,
                 };
                 (result.as_str(), Some(detail.clone()))
             }
@@ -116,7 +116,7 @@ impl Calls {
     }
 }
 
-pub(super) fn unavailable(failure: &Failure) -> AttemptResult {
+pub(super) fn unavailable(failure: &ProcessorFailure) -> AttemptResult {
     AttemptResult::Undecided {
         reason: Reason::from_code(UNAVAILABLE),
         retry_after: failure.retry_after(),

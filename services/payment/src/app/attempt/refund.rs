@@ -21,7 +21,7 @@ use crate::{
         ApiOperation, DisputeDetails, NextStep, Origin, Payment, REFUND_PENDING, Reason, Refund,
         RefundList, RefundState,
     },
-    gateway::{CardProcessor, CreatedRefund, Failure, IntentId, NewRefund},
+    gateway::{CardProcessor, CreatedRefund, IntentId, NewRefund, ProcessorFailure},
     store::payments::Record,
 };
 
@@ -130,7 +130,9 @@ impl<G: CardProcessor> Attempt<G> {
                     AttemptResult::KeySpent { refund, reason }
                 }
             }
-            Err(Failure::Refused { reason, .. }) => AttemptResult::RefundRefused { refund, reason },
+            Err(ProcessorFailure::Refused { reason, .. }) => {
+                AttemptResult::RefundRefused { refund, reason }
+            }
             // The processor may still complete that request. Another key is safe only if the charge has no
             // room for both refunds.
             Err(failure) if failure.is_stored_error() => {
@@ -157,7 +159,7 @@ impl<G: CardProcessor> Attempt<G> {
     pub(in crate::app) async fn list(
         &mut self,
         intent: &IntentId,
-    ) -> Result<(RefundList, Vec<DisputeDetails>), Failure> {
+    ) -> Result<(RefundList, Vec<DisputeDetails>), ProcessorFailure> {
         let refunds = self.list_refunds(intent).await?;
         let list = around("gateway.list_disputes", self.gateway.list_disputes(intent));
         let disputes = self
@@ -166,7 +168,7 @@ impl<G: CardProcessor> Attempt<G> {
         Ok((refunds, disputes.await?))
     }
 
-    async fn list_refunds(&mut self, intent: &IntentId) -> Result<RefundList, Failure> {
+    async fn list_refunds(&mut self, intent: &IntentId) -> Result<RefundList, ProcessorFailure> {
         let list = around("gateway.list_refunds", self.gateway.list_refunds(intent));
         let listed = self
             .calls
@@ -188,7 +190,7 @@ pub(in crate::app) fn pending(refund: Refund, listed: &RefundList) -> AttemptRes
 }
 
 /// A refund that was pending stays so when a read fails. Another reason would start its saga's time budget.
-fn not_listed(payment: &Payment, failure: &Failure) -> AttemptResult {
+fn not_listed(payment: &Payment, failure: &ProcessorFailure) -> AttemptResult {
     match &payment.reported_reason {
         Some(reason) if reason.as_str() == REFUND_PENDING => AttemptResult::Undecided {
             reason: reason.clone(),

@@ -4,12 +4,15 @@ use std::ops::Range;
 
 use time::OffsetDateTime;
 
-use super::port::{Gateway, IntentOptions, NewIntent};
+use super::{
+    failure::Failure,
+    port::{Gateway, IntentOptions, NewIntent},
+};
 use crate::{
     domain::{DisputeDetails, PaymentId, ProcessorEvent, RefundList},
     gateway::{
-        CardKind, CardProcessor, CreatedRefund, Failure, HoldCall, HoldState, Intent, IntentId,
-        IntentRequest, Intervals, NewRefund,
+        CardKind, CardProcessor, CreatedRefund, HoldCall, HoldState, Intent, IntentId,
+        IntentRequest, Intervals, NewRefund, ProcessorFailure,
     },
 };
 
@@ -18,7 +21,7 @@ impl<G: Gateway> CardProcessor for G {
         Gateway::intervals(self)
     }
 
-    async fn create_intent(&self, intent: &IntentRequest<'_>) -> Result<Intent, Failure> {
+    async fn create_intent(&self, intent: &IntentRequest<'_>) -> Result<Intent, ProcessorFailure> {
         let new = NewIntent {
             payment_id: intent.payment_id,
             amount: intent.amount,
@@ -29,7 +32,9 @@ impl<G: Gateway> CardProcessor for G {
             is_hold: intent.is_hold,
             reference: intent.reference,
         };
-        Gateway::create_intent_with(self, &new, options).await
+        Gateway::create_intent_with(self, &new, options)
+            .await
+            .map_err(Failure::into_live)
     }
 
     async fn confirm_intent(
@@ -38,23 +43,30 @@ impl<G: Gateway> CardProcessor for G {
         payment_id: PaymentId,
         key_number: u32,
         card: CardKind,
-    ) -> Result<Intent, Failure> {
+    ) -> Result<Intent, ProcessorFailure> {
         match card {
-            CardKind::OneTime => {
-                Gateway::confirm_intent(self, intent, payment_id, key_number).await
-            }
-            CardKind::Saved => {
-                Gateway::confirm_saved_card(self, intent, payment_id, key_number).await
-            }
+            CardKind::OneTime => Gateway::confirm_intent(self, intent, payment_id, key_number)
+                .await
+                .map_err(Failure::into_live),
+            CardKind::Saved => Gateway::confirm_saved_card(self, intent, payment_id, key_number)
+                .await
+                .map_err(Failure::into_live),
         }
     }
 
-    async fn list_refunds(&self, intent: &IntentId) -> Result<RefundList, Failure> {
-        Gateway::list_refund_details(self, intent).await
+    async fn list_refunds(&self, intent: &IntentId) -> Result<RefundList, ProcessorFailure> {
+        Gateway::list_refund_details(self, intent)
+            .await
+            .map_err(Failure::into_live)
     }
 
-    async fn list_disputes(&self, intent: &IntentId) -> Result<Vec<DisputeDetails>, Failure> {
-        Gateway::list_dispute_details(self, intent).await
+    async fn list_disputes(
+        &self,
+        intent: &IntentId,
+    ) -> Result<Vec<DisputeDetails>, ProcessorFailure> {
+        Gateway::list_dispute_details(self, intent)
+            .await
+            .map_err(Failure::into_live)
     }
 
     async fn call_hold(
@@ -62,42 +74,61 @@ impl<G: Gateway> CardProcessor for G {
         intent: &IntentId,
         payment_id: PaymentId,
         call: HoldCall<'_>,
-    ) -> Result<HoldState, Failure> {
-        Gateway::call_hold(self, intent, payment_id, call).await
+    ) -> Result<HoldState, ProcessorFailure> {
+        Gateway::call_hold(self, intent, payment_id, call)
+            .await
+            .map_err(Failure::into_live)
     }
 
-    async fn cancel_intent(&self, intent: &IntentId) -> Result<Intent, Failure> {
-        Gateway::cancel_intent(self, intent).await
+    async fn cancel_intent(&self, intent: &IntentId) -> Result<Intent, ProcessorFailure> {
+        Gateway::cancel_intent(self, intent)
+            .await
+            .map_err(Failure::into_live)
     }
 
-    async fn retrieve_intent(&self, intent: &IntentId) -> Result<Intent, Failure> {
-        Gateway::retrieve_intent(self, intent).await
+    async fn retrieve_intent(&self, intent: &IntentId) -> Result<Intent, ProcessorFailure> {
+        Gateway::retrieve_intent(self, intent)
+            .await
+            .map_err(Failure::into_live)
     }
 
     async fn find_intents(
         &self,
         payment_id: PaymentId,
         created: Range<OffsetDateTime>,
-    ) -> Result<Vec<Intent>, Failure> {
-        Gateway::find_intents(self, payment_id, created).await
+    ) -> Result<Vec<Intent>, ProcessorFailure> {
+        Gateway::find_intents(self, payment_id, created)
+            .await
+            .map_err(Failure::into_live)
     }
 
-    async fn find_payment(&self, intent: &IntentId) -> Result<Option<PaymentId>, Failure> {
-        Gateway::find_payment(self, intent).await
+    async fn find_payment(&self, intent: &IntentId) -> Result<Option<PaymentId>, ProcessorFailure> {
+        Gateway::find_payment(self, intent)
+            .await
+            .map_err(Failure::into_live)
     }
 
-    async fn create_refund(&self, refund: &NewRefund) -> Result<CreatedRefund, Failure> {
-        Gateway::create_refund(self, refund).await
+    async fn create_refund(&self, refund: &NewRefund) -> Result<CreatedRefund, ProcessorFailure> {
+        Gateway::create_refund(self, refund)
+            .await
+            .map_err(Failure::into_live)
     }
 
-    async fn list_events(&self, since: OffsetDateTime) -> Result<Vec<ProcessorEvent>, Failure> {
-        Gateway::list_events(self, since).await
+    async fn list_events(
+        &self,
+        since: OffsetDateTime,
+    ) -> Result<Vec<ProcessorEvent>, ProcessorFailure> {
+        Gateway::list_events(self, since)
+            .await
+            .map_err(Failure::into_live)
     }
 
     async fn list_challenge_events(
         &self,
         since: OffsetDateTime,
-    ) -> Result<Vec<ProcessorEvent>, Failure> {
-        Gateway::list_challenge_events(self, since).await
+    ) -> Result<Vec<ProcessorEvent>, ProcessorFailure> {
+        Gateway::list_challenge_events(self, since)
+            .await
+            .map_err(Failure::into_live)
     }
 }

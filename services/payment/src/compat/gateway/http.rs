@@ -8,12 +8,15 @@ use tercet_connect::{Invalid, Variables};
 use tercet_service_kit::startup::Dependency;
 use time::OffsetDateTime;
 
-use super::port::{Gateway, IntentOptions, NewIntent};
+use super::{
+    failure::Failure,
+    port::{Gateway, IntentOptions, NewIntent},
+};
 use crate::{
     domain::{Dispute, DisputeDetails, ListedRefund, PaymentId, ProcessorEvent, RefundList},
     gateway::{
-        CardKind, CardProcessor as _, CreatedRefund, Failure, HoldCall, HoldState, HttpProcessor,
-        Intent, IntentId, IntentRequest, Intervals, InvalidGateway, NewRefund,
+        CardKind, CardProcessor as _, CreatedRefund, HoldCall, HoldState, HttpProcessor, Intent,
+        IntentId, IntentRequest, Intervals, InvalidGateway, NewRefund,
     },
 };
 
@@ -63,7 +66,10 @@ impl Gateway for HttpGateway {
             is_hold: options.is_hold,
             reference: options.reference,
         };
-        self.0.create_intent(&request).await
+        self.0
+            .create_intent(&request)
+            .await
+            .map_err(Failure::from_live)
     }
 
     async fn confirm_intent(
@@ -75,6 +81,7 @@ impl Gateway for HttpGateway {
         self.0
             .confirm_intent(intent, payment_id, key_number, CardKind::OneTime)
             .await
+            .map_err(Failure::from_live)
     }
 
     async fn confirm_saved_card(
@@ -86,18 +93,22 @@ impl Gateway for HttpGateway {
         self.0
             .confirm_intent(intent, payment_id, key_number, CardKind::Saved)
             .await
+            .map_err(Failure::from_live)
     }
 
     async fn list_refunds(&self, intent: &IntentId) -> Result<Vec<ListedRefund>, Failure> {
-        Ok(self.0.list_refunds(intent).await?.refunds)
+        Ok(self.list_refund_details(intent).await?.refunds)
     }
 
     async fn list_refund_details(&self, intent: &IntentId) -> Result<RefundList, Failure> {
-        self.0.list_refunds(intent).await
+        self.0
+            .list_refunds(intent)
+            .await
+            .map_err(Failure::from_live)
     }
 
     async fn list_disputes(&self, intent: &IntentId) -> Result<Vec<Dispute>, Failure> {
-        let listed = self.0.list_disputes(intent).await?.into_iter();
+        let listed = self.list_dispute_details(intent).await?.into_iter();
         let moving = listed.filter(|details| !details.movements.is_empty());
         Ok(moving.map(|details| details.dispute).collect())
     }
@@ -106,7 +117,10 @@ impl Gateway for HttpGateway {
         &self,
         intent: &IntentId,
     ) -> Result<Vec<DisputeDetails>, Failure> {
-        self.0.list_disputes(intent).await
+        self.0
+            .list_disputes(intent)
+            .await
+            .map_err(Failure::from_live)
     }
 
     async fn call_hold(
@@ -115,15 +129,24 @@ impl Gateway for HttpGateway {
         payment_id: PaymentId,
         call: HoldCall<'_>,
     ) -> Result<HoldState, Failure> {
-        self.0.call_hold(intent, payment_id, call).await
+        self.0
+            .call_hold(intent, payment_id, call)
+            .await
+            .map_err(Failure::from_live)
     }
 
     async fn cancel_intent(&self, intent: &IntentId) -> Result<Intent, Failure> {
-        self.0.cancel_intent(intent).await
+        self.0
+            .cancel_intent(intent)
+            .await
+            .map_err(Failure::from_live)
     }
 
     async fn retrieve_intent(&self, intent: &IntentId) -> Result<Intent, Failure> {
-        self.0.retrieve_intent(intent).await
+        self.0
+            .retrieve_intent(intent)
+            .await
+            .map_err(Failure::from_live)
     }
 
     async fn find_intents(
@@ -131,26 +154,38 @@ impl Gateway for HttpGateway {
         payment_id: PaymentId,
         created: Range<OffsetDateTime>,
     ) -> Result<Vec<Intent>, Failure> {
-        self.0.find_intents(payment_id, created).await
+        self.0
+            .find_intents(payment_id, created)
+            .await
+            .map_err(Failure::from_live)
     }
 
     async fn find_payment(&self, intent: &IntentId) -> Result<Option<PaymentId>, Failure> {
-        self.0.find_payment(intent).await
+        self.0
+            .find_payment(intent)
+            .await
+            .map_err(Failure::from_live)
     }
 
     async fn create_refund(&self, refund: &NewRefund) -> Result<CreatedRefund, Failure> {
-        self.0.create_refund(refund).await
+        self.0
+            .create_refund(refund)
+            .await
+            .map_err(Failure::from_live)
     }
 
     async fn list_events(&self, since: OffsetDateTime) -> Result<Vec<ProcessorEvent>, Failure> {
-        self.0.list_events(since).await
+        self.0.list_events(since).await.map_err(Failure::from_live)
     }
 
     async fn list_challenge_events(
         &self,
         since: OffsetDateTime,
     ) -> Result<Vec<ProcessorEvent>, Failure> {
-        self.0.list_challenge_events(since).await
+        self.0
+            .list_challenge_events(since)
+            .await
+            .map_err(Failure::from_live)
     }
 }
 
@@ -158,7 +193,7 @@ impl ExternalIds for HttpGateway {
     type Error = Failure;
 
     async fn translate(&self, id: &str) -> Result<Option<String>, Failure> {
-        self.0.translate(id).await
+        self.0.translate(id).await.map_err(Failure::from_live)
     }
 }
 

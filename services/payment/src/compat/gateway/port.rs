@@ -4,14 +4,13 @@ use std::ops::Range;
 
 use time::OffsetDateTime;
 
+use super::failure::Failure;
 use crate::{
     domain::{
         Dispute, DisputeDetails, ListedRefund, Money, PaymentId, PaymentMethod, ProcessorEvent,
         Reason, RefundList,
     },
-    gateway::{
-        CreatedRefund, Failure, HoldCall, HoldState, Intent, IntentId, Intervals, NewRefund,
-    },
+    gateway::{CreatedRefund, HoldCall, HoldState, Intent, IntentId, Intervals, NewRefund},
 };
 
 /// A charge to create. Nothing is captured before it is confirmed.

@@ -5,11 +5,11 @@ use serde::de::DeserializeOwned;
 use crate::gateway::{
     client::Answer,
     errors,
-    port::{Failure, UnknownCause},
+    port::{FailureCause, ProcessorFailure},
     wire,
 };
 
-pub(super) fn failure(answer: &Answer, error: Option<errors::Error>) -> Failure {
+pub(super) fn failure(answer: &Answer, error: Option<errors::Error>) -> ProcessorFailure {
     errors::failure(
         answer.status,
         answer.retry_after,
@@ -18,14 +18,14 @@ pub(super) fn failure(answer: &Answer, error: Option<errors::Error>) -> Failure 
     )
 }
 
-pub(super) fn parse<T: DeserializeOwned>(body: &[u8]) -> Result<T, Failure> {
+pub(super) fn parse<T: DeserializeOwned>(body: &[u8]) -> Result<T, ProcessorFailure> {
     serde_json::from_slice(body).map_err(|_| unreadable("the answer"))
 }
 
 pub(super) fn parse_error(
     answer: &Answer,
     expected: impl Fn(&wire::Intent) -> bool,
-) -> Result<Option<errors::Error>, Failure> {
+) -> Result<Option<errors::Error>, ProcessorFailure> {
     let error = errors::parse_error(&answer.body);
     let intent = error
         .as_ref()
@@ -36,17 +36,17 @@ pub(super) fn parse_error(
     }
 }
 
-pub(super) fn unreadable(what: &str) -> Failure {
-    Failure::Unknown {
-        cause: UnknownCause::Inconclusive,
+pub(super) fn unreadable(what: &str) -> ProcessorFailure {
+    ProcessorFailure::Unknown {
+        cause: FailureCause::Inconclusive,
         detail: format!("cannot read {what}"),
     }
 }
 
 /// The answer belongs to another call: a proxy may have confused its connections.
-pub(super) fn wrong_object() -> Failure {
-    Failure::Unknown {
-        cause: UnknownCause::Inconclusive,
+pub(super) fn wrong_object() -> ProcessorFailure {
+    ProcessorFailure::Unknown {
+        cause: FailureCause::Inconclusive,
         detail: "the answer is about another object".to_owned(),
     }
 }

@@ -6,14 +6,14 @@ use super::{
     HttpProcessor,
     answer::{failure, parse, wrong_object},
 };
-use crate::gateway::{errors, events::is_id, port::Failure, wire};
+use crate::gateway::{errors, events::is_id, port::ProcessorFailure, wire};
 
 /// The processor's ID of a refund is stored only if the refund failed or Tercet did not request it.
 impl ExternalIds for HttpProcessor {
-    type Error = Failure;
+    type Error = ProcessorFailure;
 
     /// Returns the ID of the refund's payment, or else of its intent.
-    async fn translate(&self, id: &str) -> Result<Option<String>, Failure> {
+    async fn translate(&self, id: &str) -> Result<Option<String>, ProcessorFailure> {
         if !is_id(id, "re_") {
             return Ok(None);
         }

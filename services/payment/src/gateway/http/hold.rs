@@ -10,7 +10,7 @@ use crate::{
     gateway::{
         client::{Answer, HttpClient, NO_FIELDS},
         notes::note,
-        port::{Failure, HoldCall, HoldState, IntentId},
+        port::{HoldCall, HoldState, IntentId, ProcessorFailure},
         wire,
     },
 };
@@ -20,7 +20,7 @@ pub(super) async fn call(
     intent: &IntentId,
     payment_id: PaymentId,
     call: HoldCall<'_>,
-) -> Result<HoldState, Failure> {
+) -> Result<HoldState, ProcessorFailure> {
     let mut answer = send(client, intent, payment_id, call).await?;
     // The challenge that it shows may be over, and the hold released.
     if answer.is_replayed && answer.status.is_success() {
@@ -45,7 +45,7 @@ async fn send(
     intent: &IntentId,
     payment_id: PaymentId,
     call: HoldCall<'_>,
-) -> Result<Answer, Failure> {
+) -> Result<Answer, ProcessorFailure> {
     let post = |action| client.post(&["payment_intents", &intent.0, action]);
     let (name, request) = match call {
         HoldCall::Confirm {

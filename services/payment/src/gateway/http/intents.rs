@@ -11,7 +11,7 @@ use crate::{
     domain::PaymentId,
     gateway::{
         notes::note,
-        port::{CardKind, Failure, Intent, IntentId, IntentRequest},
+        port::{CardKind, Intent, IntentId, IntentRequest, ProcessorFailure},
         wire,
     },
 };
@@ -24,7 +24,7 @@ impl HttpProcessor {
         call: &'static str,
         request: RequestBuilder,
         expected: impl Fn(&wire::Intent) -> bool + Send,
-    ) -> Result<Intent, Failure> {
+    ) -> Result<Intent, ProcessorFailure> {
         let answer = self.client.send(call, request).await?;
         if answer.status.is_success() {
             let intent: wire::Intent = parse(&answer.body)?;
@@ -58,7 +58,7 @@ impl HttpProcessor {
         intent: &IntentRequest<'_>,
         reference: Option<&str>,
         installation: Option<&str>,
-    ) -> Result<Intent, Failure> {
+    ) -> Result<Intent, ProcessorFailure> {
         let payment_id = intent.payment_id;
         let key = key("create", payment_id, intent.key_number);
         let request = self
@@ -91,7 +91,7 @@ impl HttpProcessor {
         payment_id: PaymentId,
         key_number: u32,
         card: CardKind,
-    ) -> Result<Intent, Failure> {
+    ) -> Result<Intent, ProcessorFailure> {
         let is_saved_card = matches!(card, CardKind::Saved);
         let request = self
             .client

@@ -6,7 +6,7 @@ use time::OffsetDateTime;
 use super::{HttpProcessor, answer::unreadable};
 use crate::{
     domain::ProcessorEvent,
-    gateway::{events::Event, port::Failure},
+    gateway::{events::Event, port::ProcessorFailure},
 };
 
 /// Stripe's limit.
@@ -19,7 +19,7 @@ impl HttpProcessor {
         &self,
         kinds: &[&str],
         since: OffsetDateTime,
-    ) -> Result<Vec<ProcessorEvent>, Failure> {
+    ) -> Result<Vec<ProcessorEvent>, ProcessorFailure> {
         let names: Vec<_> = (0..kinds.len()).map(|at| format!("types[{at}]")).collect();
         let types = names.iter().zip(kinds);
         let types = types.map(|(name, kind)| (name.as_str(), (*kind).to_owned()));
@@ -33,8 +33,8 @@ impl HttpProcessor {
         &self,
         call: &'static str,
         filter: &[(&str, String)],
-        select: impl Fn(T) -> Result<(String, Option<U>), Failure> + Send,
-    ) -> Result<Vec<U>, Failure> {
+        select: impl Fn(T) -> Result<(String, Option<U>), ProcessorFailure> + Send,
+    ) -> Result<Vec<U>, ProcessorFailure> {
         let path = call.trim_start_matches("GET /v1/");
         let mut selected = Vec::new();
         let mut after = None;
