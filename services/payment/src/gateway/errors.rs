@@ -101,6 +101,9 @@ pub(super) fn failure(
         Some(error) => error.describe(status),
         None => format!("HTTP {}", status.as_u16()),
     };
+    let is_about_key = error
+        .as_ref()
+        .is_some_and(|error| error.kind == "idempotency_error");
     if let Some(error) = error.filter(|error| error.is_refusal(status)) {
         // Customers see the reason, so it has nothing of the message.
         let code = error.code.filter(|code| !code.is_empty());
@@ -109,6 +112,8 @@ pub(super) fn failure(
     }
     let cause = match status {
         _ if is_stored_error => FailureCause::StoredError,
+        // With a 409, the same type means that a call with this key is still running.
+        StatusCode::BAD_REQUEST if is_about_key => FailureCause::KeyReused,
         StatusCode::TOO_MANY_REQUESTS => FailureCause::Busy {
             retry_after: retry_after.unwrap_or_default(),
         },
@@ -145,7 +150,6 @@ mod tests {
         let in_use =
             json!({"error": {"type": "idempotency_error", "code": "idempotency_key_in_use"}});
         for (status, body) in [
-            (400, &json!({"error": {"type": "idempotency_error"}})),
             (409, &in_use),
             (401, &invalid),
             (402, &json!({"error": {"type": "api_error"}})),

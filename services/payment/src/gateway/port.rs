@@ -144,6 +144,9 @@ pub enum FailureCause {
     Inconclusive,
     /// The processor replayed a 500: it is the answer to every call under this key.
     StoredError,
+    /// The idempotency key was first used with other fields. This call did nothing, but the first may have had an
+    /// effect.
+    KeyReused,
     /// Rate limit or open circuit breaker: the call did nothing.
     Busy { retry_after: Duration },
 }
@@ -156,7 +159,9 @@ impl ProcessorFailure {
             Self::Unknown { cause, .. } => {
                 matches!(
                     cause,
-                    FailureCause::Inconclusive | FailureCause::StoredError
+                    FailureCause::Inconclusive
+                        | FailureCause::StoredError
+                        | FailureCause::KeyReused
                 )
             }
         }
@@ -166,9 +171,8 @@ impl ProcessorFailure {
         matches!(self, Self::Unknown { cause, .. } if *cause == FailureCause::StoredError)
     }
 
-    /// The call did nothing, because its key was first used with other fields.
     pub(crate) fn is_key_reused(&self) -> bool {
-        matches!(self, Self::Unknown { detail, .. } if detail.starts_with("HTTP 400 idempotency_error"))
+        matches!(self, Self::Unknown { cause, .. } if *cause == FailureCause::KeyReused)
     }
 
     /// For how long the processor must not be called.

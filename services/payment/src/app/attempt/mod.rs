@@ -101,7 +101,9 @@ impl Calls {
                 let result = match cause {
                     FailureCause::NotSent => CallFailure::NoAnswer,
                     FailureCause::TimedOut => CallFailure::TimedOut,
-                    FailureCause::Inconclusive | FailureCause::StoredError => CallFailure::Unknown,
+                    FailureCause::Inconclusive
+                    | FailureCause::StoredError
+                    | FailureCause::KeyReused => CallFailure::Unknown,
                     FailureCause::Busy { .. } => CallFailure::Busy,
                 };
                 (result.as_str(), Some(detail.clone()))

@@ -7,6 +7,9 @@ use crate::{
     gateway::{FailureCause, ProcessorFailure},
 };
 
+/// [`UnknownCause`] has no case for a reused idempotency key, so only this start of the detail shows one.
+const KEY_REUSED: &str = "HTTP 400 idempotency_error";
+
 /// Why a call has no result. `detail` is for operators only: the processor's message may name other customers.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum Failure {
@@ -67,7 +70,9 @@ impl Failure {
                 let cause = match cause {
                     FailureCause::NotSent => UnknownCause::NotSent,
                     FailureCause::TimedOut => UnknownCause::TimedOut,
-                    FailureCause::Inconclusive => UnknownCause::Inconclusive,
+                    FailureCause::Inconclusive | FailureCause::KeyReused => {
+                        UnknownCause::Inconclusive
+                    }
                     FailureCause::StoredError => UnknownCause::StoredError,
                     FailureCause::Busy { retry_after } => UnknownCause::Busy { retry_after },
                 };
@@ -83,6 +88,9 @@ impl Failure {
                 let cause = match cause {
                     UnknownCause::NotSent => FailureCause::NotSent,
                     UnknownCause::TimedOut => FailureCause::TimedOut,
+                    UnknownCause::Inconclusive if detail.starts_with(KEY_REUSED) => {
+                        FailureCause::KeyReused
+                    }
                     UnknownCause::Inconclusive => FailureCause::Inconclusive,
                     UnknownCause::StoredError => FailureCause::StoredError,
                     UnknownCause::Busy { retry_after } => FailureCause::Busy { retry_after },
@@ -97,4 +105,18 @@ impl UnknownCause {
     /// Renamed to [`Inconclusive`](Self::Inconclusive).
     #[deprecated(since = "0.1.1", note = "renamed to `Inconclusive`")]
     pub const Answered: Self = Self::Inconclusive;
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn reused_key_survives_the_released_failure() {
+        let reused = ProcessorFailure::Unknown {
+            cause: FailureCause::KeyReused,
+            detail: "HTTP 400 idempotency_error: Keys for requests".to_owned(),
+        };
+        assert_eq!(Failure::from_live(reused.clone()).into_live(), reused);
+    }
 }
