@@ -102,7 +102,9 @@ async fn finish(
         call.open_command(),
         events::refunded_before(payment, refunded_minor)?,
     );
-    raise_version(tx, payment).await
+    let mut after = payment.clone();
+    after.version += 1;
+    Ok(payments::update_amounts(tx.conn(), payment.status, &after).await?)
 }
 
 /// The other refund may be pending for days, and the saga must not count that as stuck.
@@ -117,12 +119,9 @@ async fn wait(
     {
         return Ok(());
     }
-    tx.report_progress(&call.open_command(), events::refund_pending(payment)?);
-    raise_version(tx, payment).await
-}
-
-async fn raise_version(tx: &mut Transaction, payment: &Payment) -> Result<(), Error> {
-    let mut after = payment.clone();
-    after.version += 1;
-    Ok(payments::update_amounts(tx.conn(), payment.status, &after).await?)
+    let decision = payment.report_waiting_return();
+    for event in &decision.events {
+        tx.report_progress(&call.open_command(), events::event(event)?);
+    }
+    Ok(payments::update_amounts(tx.conn(), payment.status, &decision.payment).await?)
 }

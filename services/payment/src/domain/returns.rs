@@ -1,6 +1,6 @@
 //! The refund of a return is made like an operator's. But a saga waits for it, and it pays no debt of a failed refund.
 
-use crate::domain::{EventKind, Payment, PaymentDecision, Reason, Refund};
+use crate::domain::{EventKind, Payment, PaymentDecision, REFUND_PENDING, Reason, Refund};
 
 impl Payment {
     /// What a return with this share gets.
@@ -8,6 +8,13 @@ impl Payment {
         share_minor
             .min(self.remaining_minor() - self.owed_minor)
             .max(0)
+    }
+
+    /// Reports that a return waits behind another refund, which is pending.
+    pub(crate) fn report_waiting_return(&self) -> PaymentDecision {
+        let reason = Reason::from_code(REFUND_PENDING);
+        self.clone()
+            .with_events([EventKind::RefundDelayed { reason }])
     }
 
     /// Like the next two, its first event is the reply to the return.

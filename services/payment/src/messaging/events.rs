@@ -7,9 +7,7 @@ use tercet_participant::{Error, Event};
 use tercet_participant_proto::to_json;
 use tercet_payment_model::MODEL;
 
-use crate::domain::{
-    Dispute, DisputeState, EventKind, Money, Payment, PaymentEvent, REFUND_PENDING,
-};
+use crate::domain::{Dispute, DisputeState, EventKind, Money, Payment, PaymentEvent};
 
 const AGGREGATE: &str = MODEL.aggregate_type;
 
@@ -50,15 +48,6 @@ pub fn refunded_before(before: &Payment, amount_minor: i64) -> Result<Event, Err
         amount_minor,
         currency: before.amount.currency().to_string(),
         changed: false,
-    }))?;
-    Ok(event_after(before, body))
-}
-
-pub fn refund_pending(before: &Payment) -> Result<Event, Error> {
-    let body = to_json(&message!(pb::RefundDelayed {
-        payment_id: before.id.to_string(),
-        order_id: before.order_id.to_string(),
-        reason: REFUND_PENDING.to_owned(),
     }))?;
     Ok(event_after(before, body))
 }
