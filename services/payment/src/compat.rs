@@ -8,6 +8,7 @@
 )]
 
 mod charge_payment;
+mod check;
 pub(crate) mod gateway;
 
 use crate::{
@@ -46,6 +47,7 @@ pub(crate) mod root {
 pub(crate) mod domain {
     pub use tercet_payment_model::Operation;
 
+    pub use super::check::Listed;
     pub use crate::domain::{
         ChargeOutcome as ChargeAnswer, EventKind as Fact, NextStep as NextTry,
         PaymentDecision as Decision, RefundRejected as NoRefund, ReplyTo as Answers,

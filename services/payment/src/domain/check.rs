@@ -16,13 +16,6 @@ use crate::domain::{
 const DISPUTE_WON_LATE: &str = "DISPUTE_WON_LATE";
 const COUNTED_TWICE: &str = "REFUND_COUNTED_TWICE";
 
-/// The processor's lists for one charge, newest first.
-#[derive(Debug, Clone, Default)]
-pub struct Listed {
-    pub refunds: Vec<ListedRefund>,
-    pub disputes: Vec<Dispute>,
-}
-
 /// The refunds and disputes that are recorded.
 #[derive(Debug, Clone, Default)]
 pub struct Recorded {
@@ -52,19 +45,6 @@ pub struct Differences {
 }
 
 impl Differences {
-    /// For disputes that move their whole amounts.
-    pub fn find(payment: &Payment, mut recorded: Recorded, listed: &Listed) -> Self {
-        let details = |all: Vec<Dispute>| {
-            all.into_iter()
-                .map(DisputeDetails::from)
-                .collect::<Vec<_>>()
-        };
-        let disputes = details(std::mem::take(&mut recorded.disputes));
-        let mut found = Self::of_refunds(payment, recorded, &listed.refunds, |_| false);
-        found.add_disputes(disputes, &details(listed.disputes.clone()));
-        found
-    }
-
     /// `is_lost`: whether a refund of ours has no row, because the database was restored.
     pub(crate) fn of_refunds(
         payment: &Payment,

@@ -41,17 +41,6 @@ impl Dispute {
     }
 }
 
-/// With the usual movements.
-impl From<Dispute> for DisputeDetails {
-    fn from(dispute: Dispute) -> Self {
-        Self {
-            movements: dispute.usual_movements(),
-            processor_status: None,
-            dispute,
-        }
-    }
-}
-
 impl DisputeDetails {
     pub(crate) fn withdrawn_minor(&self) -> i64 {
         let withdrawals = self.movements.iter().filter(|it| **it < 0);

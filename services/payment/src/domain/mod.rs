@@ -18,7 +18,7 @@ mod text;
 mod verdict;
 
 pub(crate) use call::ProcessorCall;
-pub use check::{Differences, Listed, Recorded, RepaymentRejected};
+pub use check::{Differences, Recorded, RepaymentRejected};
 pub use command::CommandRef;
 pub use dispute::{Dispute, DisputeDetails};
 pub use event::{EventKind, PaymentEvent, ReplyTo};
