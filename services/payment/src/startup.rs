@@ -148,7 +148,7 @@ pub(crate) fn webhook_credentials(
         return Ok(None);
     }
     let secret = settings.webhook_secret.as_ref();
-    let secret = secret.filter(|it| it.expose_secret().contains(char::is_alphanumeric));
+    let secret = secret.filter(|secret| secret.expose_secret().contains(char::is_alphanumeric));
     let missing = || Invalid::new(SECRET, "is missing; PAYMENT_WEBHOOK_ADDR needs it");
     let variables = Variables::from_env();
     let secret = Secret::of_setting(&variables, SECRET, secret.ok_or_else(missing)?);

@@ -84,7 +84,7 @@ async fn receive(
     };
     let signature = head.headers.get("stripe-signature");
     let signature = signature
-        .and_then(|it| it.to_str().ok())
+        .and_then(|header| header.to_str().ok())
         .unwrap_or_default();
     let secrets = secrets.get();
     let now = SystemClock.now();

@@ -30,6 +30,6 @@ impl HoldStage {
             Self::Capturing,
         ]
         .into_iter()
-        .find(|it| it.as_str() == text)
+        .find(|stage| stage.as_str() == text)
     }
 }

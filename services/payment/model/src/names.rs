@@ -23,7 +23,9 @@ impl PartialRefundState {
     }
 
     pub fn parse(text: &str) -> Option<Self> {
-        Self::ALL.into_iter().find(|it| it.as_str() == text)
+        Self::ALL
+            .into_iter()
+            .find(|variant| variant.as_str() == text)
     }
 }
 
@@ -50,7 +52,9 @@ impl DisputeState {
     }
 
     pub fn parse(text: &str) -> Option<Self> {
-        Self::ALL.into_iter().find(|it| it.as_str() == text)
+        Self::ALL
+            .into_iter()
+            .find(|variant| variant.as_str() == text)
     }
 }
 
@@ -143,7 +147,9 @@ impl CallFailure {
     }
 
     pub fn parse(text: &str) -> Option<Self> {
-        Self::ALL.into_iter().find(|it| it.as_str() == text)
+        Self::ALL
+            .into_iter()
+            .find(|variant| variant.as_str() == text)
     }
 }
 
@@ -182,6 +188,8 @@ impl LedgerAccount {
     }
 
     pub fn parse(text: &str) -> Option<Self> {
-        Self::ALL.into_iter().find(|it| it.as_str() == text)
+        Self::ALL
+            .into_iter()
+            .find(|variant| variant.as_str() == text)
     }
 }

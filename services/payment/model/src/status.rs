@@ -138,7 +138,9 @@ mod tests {
         let mut allowed = 0;
         for from in Status::ALL {
             for to in Status::ALL.into_iter().filter(|to| *to != from) {
-                let listed = TRANSITIONS.iter().filter(|it| (it.1, it.2) == (from, to));
+                let listed = TRANSITIONS
+                    .iter()
+                    .filter(|transition| (transition.1, transition.2) == (from, to));
                 let listed = listed.count();
                 match from.check_transition(to) {
                     Ok(()) => assert_eq!(listed, 1, "{from} to {to}"),

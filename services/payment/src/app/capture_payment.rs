@@ -44,7 +44,7 @@ impl Handler for CaptureHold {
         tx: &mut Transaction,
         calls: &[AdmittedCommand<'_, PaymentId>],
     ) -> Result<Vec<Outcome>, Error> {
-        let ids: Vec<PaymentId> = calls.iter().map(|it| *it.command).collect();
+        let ids: Vec<PaymentId> = calls.iter().map(|call| *call.command).collect();
         let mut locked = payments::lock_all(tx.conn(), &ids, &[]).await?;
         let mut captures = Vec::new();
         let mut transitions = Vec::new();
@@ -73,7 +73,9 @@ fn capture<'a>(
     call: &AdmittedCommand<'a, PaymentId>,
     record: Option<Record>,
 ) -> Result<Transition<'a>, Error> {
-    let is_own = |it: &Record| it.charge.as_ref().map(|it| it.saga_id) == Some(call.key.saga_id);
+    let is_own = |record: &Record| {
+        record.charge.as_ref().map(|charge| charge.saga_id) == Some(call.key.saga_id)
+    };
     let mut record = record
         .filter(is_own)
         .ok_or(Error::PaymentNotFound(*call.command))?;

@@ -33,13 +33,13 @@ impl App {
         let is_wanted = record.payment.status.is_open() && !record.payment.must_be_undone();
         let hold = record
             .hold
-            .filter(|it| is_wanted && it.stage == HoldStage::Challenged);
+            .filter(|hold| is_wanted && hold.stage == HoldStage::Challenged);
         let intent = record.payment.gateway_intent_id.map(IntentId);
-        Ok(intent.zip(hold.map(|it| it.challenge_until)))
+        Ok(intent.zip(hold.map(|hold| hold.challenge_until)))
     }
 
     pub(super) async fn check_challenges(&self, events: &[ProcessorEvent]) -> Result<(), Error> {
-        let ids: Vec<PaymentId> = events.iter().filter_map(|it| it.payment_id).collect();
+        let ids: Vec<PaymentId> = events.iter().filter_map(|event| event.payment_id).collect();
         if ids.is_empty() {
             return Ok(());
         }
@@ -80,7 +80,11 @@ impl<G: CardProcessor> Worker<G> {
         let since = newest.unwrap_or(read_at);
         let events = self.gateway.list_challenge_events(since - OVERLAP).await?;
         self.app.check_challenges(&events).await?;
-        *newest = events.iter().map(|it| it.created_at).chain([since]).max();
+        *newest = events
+            .iter()
+            .map(|event| event.created_at)
+            .chain([since])
+            .max();
         Ok(())
     }
 }

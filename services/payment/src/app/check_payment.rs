@@ -143,7 +143,7 @@ impl App {
         let is_lost = |id| !requested.contains(&id);
         let mut found = Differences::of_refunds(&payment, recorded, &listed.refunds, is_lost);
         let recorded = disputes::of_payment(tx.conn(), payment.id).await?;
-        let recorded = recorded.into_iter().map(|it| it.details).collect();
+        let recorded = recorded.into_iter().map(|stored| stored.details).collect();
         let changed = found.add_disputes(recorded, listed_disputes);
         if payment.status == Status::Refunding {
             self.wake_pending_refund(tx, listed, &mut found).await?;
@@ -192,7 +192,7 @@ impl App {
 }
 
 fn log_differences(found: &Differences) {
-    for event in found.decisions.iter().flat_map(|it| &it.events) {
+    for event in found.decisions.iter().flat_map(|decision| &decision.events) {
         let id = event.payment_id;
         match &event.kind {
             EventKind::RefundFailed { reason, .. } => {

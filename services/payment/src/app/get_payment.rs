@@ -30,7 +30,10 @@ impl App {
             let disputes = disputes::of_payment(&mut conn, id).await?;
             Ok(PaymentDetails {
                 payment: found.ok_or(Error::PaymentNotFound(id))?.payment,
-                disputes: disputes.into_iter().map(|it| it.details.dispute).collect(),
+                disputes: disputes
+                    .into_iter()
+                    .map(|stored| stored.details.dispute)
+                    .collect(),
                 calls: gateway_attempts::latest(
                     &mut conn,
                     id,

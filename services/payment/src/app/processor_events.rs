@@ -200,14 +200,22 @@ impl<G: CardProcessor> Worker<G> {
             let mut conn = app.inner.pool.acquire().await?;
             Ok::<_, Error>(payments::find(&mut conn, id).await?)
         });
-        let payment = found.await.map_err(Error::from)??.map(|it| it.payment);
+        let payment = found
+            .await
+            .map_err(Error::from)??
+            .map(|record| record.payment);
         match payment {
-            Some(it) if matches!(it.status, Status::Charging | Status::OutcomeUnknown) => Ok(false),
-            Some(it)
-                if it.captured_minor > 0 && it.gateway_intent_id.as_ref() == Some(&intent.0) =>
+            Some(payment)
+                if matches!(payment.status, Status::Charging | Status::OutcomeUnknown) =>
+            {
+                Ok(false)
+            }
+            Some(payment)
+                if payment.captured_minor > 0
+                    && payment.gateway_intent_id.as_ref() == Some(&intent.0) =>
             {
                 let mut attempt = Attempt::new(self.gateway.clone());
-                let (_, found) = self.check(&mut attempt, &it, &intent).await?;
+                let (_, found) = self.check(&mut attempt, &payment, &intent).await?;
                 Ok(!found.must_repeat)
             }
             _ => {

@@ -80,8 +80,9 @@ impl Differences {
         };
         unknown.retain(|refund| refund.state == RefundState::Failed || claim(refund).is_none());
         // Earlier releases counted a lost refund again when its request was repeated.
-        let is_counted =
-            |it: &&ListedRefund| recorded.refunds.get(&it.id) == Some(&RefundState::Succeeded);
+        let is_counted = |refund: &&ListedRefund| {
+            recorded.refunds.get(&refund.id) == Some(&RefundState::Succeeded)
+        };
         for refund in listed.iter().filter(is_counted) {
             if let Some(id) = claim(refund) {
                 found.failed.push(id);
@@ -98,8 +99,10 @@ impl Differences {
         });
         for refund in unknown.into_iter().rev() {
             // Of the attempts of one refund, only the newest can have reached the customer.
-            let newest = listed.iter().find(|it| it.refund_id == refund.refund_id);
-            let is_newest = newest.is_some_and(|it| it.id == refund.id);
+            let newest = listed
+                .iter()
+                .find(|attempt| attempt.refund_id == refund.refund_id);
+            let is_newest = newest.is_some_and(|newest| newest.id == refund.id);
             found.add_refund(refund, is_newest && refund.refund_id.is_some_and(&is_lost));
         }
         found
@@ -137,7 +140,7 @@ impl Differences {
     fn add_refund(&mut self, refund: &ListedRefund, is_lost: bool) {
         // It does not fit if it failed and was made again, or if it already counts as one of ours.
         let amount = self.amount_of(refund);
-        let amount = amount.filter(|it| it.minor() <= self.payment.refundable_minor());
+        let amount = amount.filter(|amount| amount.minor() <= self.payment.refundable_minor());
         match (refund.state, amount) {
             (RefundState::Succeeded, Some(amount)) => {
                 // A lost refund may have followed a lost repayment, so it pays a debt only if nothing else explains it.
@@ -182,7 +185,10 @@ impl Differences {
         let mut changed = Vec::new();
         for dispute in listed.iter().rev() {
             let id = &dispute.dispute.id;
-            let before = recorded.iter().find(|it| it.dispute.id == *id).cloned();
+            let before = recorded
+                .iter()
+                .find(|known| known.dispute.id == *id)
+                .cloned();
             // A dispute that is first seen closed was open before, and the ledger shows both.
             if let Some(open) = dispute.before_closing().filter(|_| before.is_none()) {
                 self.put_dispute(&mut recorded, &open);
@@ -200,12 +206,14 @@ impl Differences {
     fn put_dispute(&mut self, all: &mut Vec<DisputeDetails>, dispute: &DisputeDetails) -> bool {
         let at = all
             .iter()
-            .position(|it| it.dispute.id == dispute.dispute.id);
+            .position(|known| known.dispute.id == dispute.dispute.id);
         let state_before = at.map(|at| all.swap_remove(at).dispute.state);
         all.push(dispute.clone());
         let withheld = |state| {
-            let disputes = all.iter().filter(|it| it.dispute.state == state);
-            disputes.fold(0_i64, |sum, it| sum.saturating_add(it.withheld_minor()))
+            let disputes = all.iter().filter(|known| known.dispute.state == state);
+            disputes.fold(0_i64, |sum, known| {
+                sum.saturating_add(known.withheld_minor())
+            })
         };
         let open = withheld(DisputeState::Open);
         let lost = withheld(DisputeState::Lost);

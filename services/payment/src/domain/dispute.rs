@@ -43,13 +43,13 @@ impl Dispute {
 
 impl DisputeDetails {
     pub(crate) fn withdrawn_minor(&self) -> i64 {
-        let withdrawals = self.movements.iter().filter(|it| **it < 0);
-        withdrawals.fold(0, |sum, it| sum.saturating_sub(*it))
+        let withdrawals = self.movements.iter().filter(|movement| **movement < 0);
+        withdrawals.fold(0, |sum, movement| sum.saturating_sub(*movement))
     }
 
     pub(crate) fn reinstated_minor(&self) -> i64 {
-        let returns = self.movements.iter().filter(|it| **it > 0);
-        returns.fold(0, |sum, it| sum.saturating_add(*it))
+        let returns = self.movements.iter().filter(|movement| **movement > 0);
+        returns.fold(0, |sum, movement| sum.saturating_add(*movement))
     }
 
     /// What was withdrawn and has not come back.
@@ -62,7 +62,7 @@ impl DisputeDetails {
     pub(super) fn before_closing(&self) -> Option<Self> {
         let mut open = self.clone();
         open.dispute.state = DisputeState::Open;
-        open.movements.retain(|it| *it < 0);
+        open.movements.retain(|movement| *movement < 0);
         (self.dispute.state != DisputeState::Open && !open.movements.is_empty()).then_some(open)
     }
 

@@ -61,18 +61,21 @@ impl RefundList {
     /// Whether one in this state carries our ID.
     pub(crate) fn has(&self, id: RefundId, state: RefundState) -> bool {
         let mut refunds = self.refunds.iter();
-        refunds.any(|it| it.refund_id == Some(id) && it.state == state)
+        refunds.any(|refund| refund.refund_id == Some(id) && refund.state == state)
     }
 
     pub(crate) fn is_any_pending(&self) -> bool {
         let mut refunds = self.refunds.iter();
-        refunds.any(|it| it.state == RefundState::Pending)
+        refunds.any(|refund| refund.state == RefundState::Pending)
     }
 
     /// Why our refund is pending, if the processor says so.
     pub(crate) fn pending_reason(&self, id: RefundId) -> Option<Reason> {
-        let mut ours = self.refunds.iter().filter(|it| it.refund_id == Some(id));
-        ours.find_map(|it| self.pending_reasons.get(&it.id).cloned())
+        let mut ours = self
+            .refunds
+            .iter()
+            .filter(|refund| refund.refund_id == Some(id));
+        ours.find_map(|refund| self.pending_reasons.get(&refund.id).cloned())
     }
 }
 
@@ -115,7 +118,7 @@ impl Refund {
     pub fn next_step(&self, listed: &[ListedRefund]) -> NextStep {
         let has = |state| {
             let mut listed = listed.iter();
-            listed.any(|it| it.refund_id == Some(self.id) && it.state == state)
+            listed.any(|entry| entry.refund_id == Some(self.id) && entry.state == state)
         };
         if has(RefundState::Succeeded) {
             NextStep::Finish

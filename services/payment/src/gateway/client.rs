@@ -183,7 +183,10 @@ impl HttpClient {
             ));
         });
         let answer = self.exchange(call, request).instrument(span.clone()).await;
-        let request_id = answer.as_ref().ok().and_then(|it| it.request_id.clone());
+        let request_id = answer
+            .as_ref()
+            .ok()
+            .and_then(|answer| answer.request_id.clone());
         note(|notes| notes.request_id = request_id);
         if let Ok(answer) = &answer {
             self.permissions
@@ -231,7 +234,8 @@ impl HttpClient {
                 )
                 .await
             };
-            if list.await.map_err(|it| it.to_string())?.status == StatusCode::UNAUTHORIZED {
+            if list.await.map_err(|failure| failure.to_string())?.status == StatusCode::UNAUTHORIZED
+            {
                 return Err(format!(
                     "the card processor refused the API key; check {KEY}"
                 ));

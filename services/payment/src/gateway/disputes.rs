@@ -38,7 +38,8 @@ impl Dispute {
     /// A question of the card's issuer that has moved no money.
     pub(super) fn is_inquiry(&self) -> bool {
         let mut transactions = self.balance_transactions.iter().flatten();
-        self.status.starts_with("warning_") && transactions.all(|it| it.amount == 0)
+        self.status.starts_with("warning_")
+            && transactions.all(|transaction| transaction.amount == 0)
     }
 
     /// `None` for an amount or a currency that is not valid.
@@ -78,18 +79,27 @@ impl Dispute {
             };
         };
         // One with only a fee has the amount 0.
-        let mut moving: Vec<_> = transactions.iter().filter(|it| it.amount != 0).collect();
+        let mut moving: Vec<_> = transactions
+            .iter()
+            .filter(|transaction| transaction.amount != 0)
+            .collect();
         let largest = moving
             .iter()
-            .map(|it| it.amount.unsigned_abs())
+            .map(|transaction| transaction.amount.unsigned_abs())
             .max()
             .unwrap_or_default();
-        moving.retain(|it| !is_exchange_adjustment(it.description.as_deref(), it.amount, largest));
-        moving.sort_by_key(|it| (it.created, it.amount > 0));
-        let withdrawal = moving.iter().find(|it| it.amount < 0);
+        moving.retain(|transaction| {
+            !is_exchange_adjustment(
+                transaction.description.as_deref(),
+                transaction.amount,
+                largest,
+            )
+        });
+        moving.sort_by_key(|transaction| (transaction.created, transaction.amount > 0));
+        let withdrawal = moving.iter().find(|transaction| transaction.amount < 0);
         let converted = moving
             .iter()
-            .map(|it| self.convert(it, withdrawal.copied()));
+            .map(|transaction| self.convert(transaction, withdrawal.copied()));
         converted.collect()
     }
 

@@ -88,8 +88,11 @@ pub fn read_webhook(
             sent.any(|sent| mac.clone().verify_slice(&sent).is_ok())
         })
     };
-    let secrets = secrets.split(|it: char| it == ',' || it.is_whitespace());
-    if !secrets.filter(|it| !it.is_empty()).any(is_signed_with) {
+    let secrets = secrets.split(|character: char| character == ',' || character.is_whitespace());
+    if !secrets
+        .filter(|secret| !secret.is_empty())
+        .any(is_signed_with)
+    {
         return Err(InvalidWebhook::Signature);
     }
     let age = at.parse().map(|at| now.unix_timestamp().abs_diff(at));

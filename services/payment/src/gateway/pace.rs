@@ -56,7 +56,10 @@ impl Scope {
         }
         let reason = headers.get("stripe-rate-limited-reason");
         let code = errors::parse_error(body).and_then(|error| error.code);
-        match (reason.and_then(|it| it.to_str().ok()), code.as_deref()) {
+        match (
+            reason.and_then(|header| header.to_str().ok()),
+            code.as_deref(),
+        ) {
             (Some("endpoint-rate" | "endpoint-concurrency"), _) => Some(Self::Endpoint),
             (Some("resource-specific"), _) | (None, Some("lock_timeout")) => None,
             _ => Some(Self::Account),

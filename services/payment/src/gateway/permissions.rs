@@ -68,9 +68,9 @@ impl Permissions {
                     return;
                 };
                 let before = state.known.get(&permission);
-                let before = before.and_then(|it| it.missing.as_ref());
+                let before = before.and_then(|known| known.missing.as_ref());
                 Some(Missing {
-                    since: before.map_or(now, |it| it.since),
+                    since: before.map_or(now, |missing| missing.since),
                     codes: error.permission_codes(),
                 })
             }

@@ -12,10 +12,11 @@ const CARD_DIGITS_MIN: usize = 12;
 
 /// One line of limited length, without keys, card tokens and card numbers.
 pub(super) fn redact(text: &str) -> String {
-    let is_in_word = |it: char| it.is_ascii_alphanumeric() || matches!(it, '_' | '*');
+    let is_in_word =
+        |character: char| character.is_ascii_alphanumeric() || matches!(character, '_' | '*');
     let mut line = String::new();
-    for piece in text.split_inclusive(|it| !is_in_word(it)) {
-        let word = piece.trim_end_matches(|it| !is_in_word(it));
+    for piece in text.split_inclusive(|character| !is_in_word(character)) {
+        let word = piece.trim_end_matches(|character| !is_in_word(character));
         match visible_prefix(word) {
             Some(prefix) => line.extend([prefix, "…"]),
             None => line.push_str(word),
@@ -36,17 +37,19 @@ fn visible_prefix(word: &str) -> Option<&'static str> {
     let is_card_number =
         word.len() >= CARD_DIGITS_MIN && word.bytes().all(|byte| byte.is_ascii_digit());
     let has_secret = is_card_number || SECRET_PARTS.iter().any(|part| word.contains(part));
-    let prefix = SECRET_PREFIXES.into_iter().find(|it| word.starts_with(it));
+    let prefix = SECRET_PREFIXES
+        .into_iter()
+        .find(|prefix| word.starts_with(prefix));
     prefix.filter(|_| !is_code).or(has_secret.then_some(""))
 }
 
 /// PostgreSQL rejects NUL. The others would break a line, or change its direction.
-fn printable(it: char) -> char {
-    let is_layout = matches!(it, '\u{2028}'..='\u{202e}' | '\u{2066}'..='\u{2069}');
-    if it.is_control() || is_layout {
+fn printable(character: char) -> char {
+    let is_layout = matches!(character, '\u{2028}'..='\u{202e}' | '\u{2066}'..='\u{2069}');
+    if character.is_control() || is_layout {
         ' '
     } else {
-        it
+        character
     }
 }
 

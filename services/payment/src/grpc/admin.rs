@@ -25,7 +25,7 @@ impl PaymentAdminService for Server {
         let (state, after, limit) = query(request.get_ref())?;
         let (disputes, more) = self.app.list_disputes(state, after, limit).await?;
         let last = disputes.last().filter(|_| more);
-        let next = last.map(|it| page_token::encode(&token_scope(state), &it.position()));
+        let next = last.map(|stored| page_token::encode(&token_scope(state), &stored.position()));
         Ok(Response::new(message!(pb::ListDisputesResponse {
             disputes: disputes.into_iter().map(dispute).collect(),
             next_page_token: next.unwrap_or_default(),
@@ -62,7 +62,7 @@ fn query(
     let known = State::try_from(request.state).map_err(|_| "is not a state of a dispute");
     let wanted = violations.take("state", known);
     let mut states = DisputeState::ALL.into_iter();
-    let state = states.find(|it| Some(convert::dispute_state(*it)) == wanted);
+    let state = states.find(|state| Some(convert::dispute_state(*state)) == wanted);
     let after = match page_token::decode::<Position>(&token_scope(state), &request.page_token) {
         // PostgreSQL rejects such a text.
         Ok(Some((_, id))) if id.contains('\0') => Err(PageError::Malformed),
@@ -85,7 +85,8 @@ fn dispute(stored: StoredDispute) -> pb::DisputeDetails {
         currency: details.dispute.amount.currency().to_string(),
         withdrawn_minor: details.withdrawn_minor(),
         reinstated_minor: details.reinstated_minor(),
-        processor_status: (details.processor_status.map(|it| it.to_string())).unwrap_or_default(),
+        processor_status: (details.processor_status.map(|status| status.to_string()))
+            .unwrap_or_default(),
         dispute: Some(convert::dispute(details.dispute)),
     })
 }

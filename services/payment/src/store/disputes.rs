@@ -120,7 +120,7 @@ pub async fn save(
     .bind(dispute.state.as_str())
     .bind(dispute.reason.as_str())
     .bind(dispute.created_at)
-    .bind(Some(&details.movements).filter(|it| **it != dispute.usual_movements()))
+    .bind(Some(&details.movements).filter(|movements| **movements != dispute.usual_movements()))
     .bind(details.processor_status.as_ref().map(Reason::as_str))
     .execute(conn)
     .await?;

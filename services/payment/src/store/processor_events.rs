@@ -32,10 +32,12 @@ pub async fn insert_all(
          SELECT * FROM unnest($1::text[], $2::text[], $3::text[], $4::uuid[])
              ON CONFLICT DO NOTHING",
     )
-    .bind(column(events, |it| it.id.as_str()))
-    .bind(column(events, |it| it.kind.as_str()))
-    .bind(column(events, |it| it.intent_id.as_str()))
-    .bind(column(events, |it| it.payment_id.map(PaymentId::uuid)))
+    .bind(column(events, |event| event.id.as_str()))
+    .bind(column(events, |event| event.kind.as_str()))
+    .bind(column(events, |event| event.intent_id.as_str()))
+    .bind(column(events, |event| {
+        event.payment_id.map(PaymentId::uuid)
+    }))
     .execute(conn)
     .await?;
     Ok(inserted.rows_affected())
@@ -56,7 +58,7 @@ pub async fn insert_polled(
         insert_all(conn, batch).await?;
     }
     sqlx::query("UPDATE processor_event_cursor SET created_at = $1 WHERE created_at < $1")
-        .bind(events.iter().map(|it| it.created_at).max())
+        .bind(events.iter().map(|event| event.created_at).max())
         .execute(conn)
         .await?;
     Ok(())

@@ -64,10 +64,10 @@ pub async fn insert_all(conn: &mut PgConnection, new: &[NewRefund<'_>]) -> Resul
            FROM unnest($1::uuid[], $2::uuid[], $3::bigint[], $4::text[], $5::bool[])
                 AS new (id, payment, amount, reason, search)",
     )
-    .bind(column(new, |it| it.id.uuid()))
-    .bind(column(new, |it| it.payment.id.uuid()))
-    .bind(column(new, |it| it.amount_minor))
-    .bind(column(new, |it| match it.origin {
+    .bind(column(new, |refund| refund.id.uuid()))
+    .bind(column(new, |refund| refund.payment.id.uuid()))
+    .bind(column(new, |refund| refund.amount_minor))
+    .bind(column(new, |refund| match refund.origin {
         Origin::Undo => "UNDO",
         Origin::Cancel => "CANCEL",
         Origin::Operator => "PERSON",
