@@ -6,7 +6,7 @@ use tercet_contracts::{
     message,
 };
 
-use crate::{call, failure::Failure, remote::Remote, view::CheckoutView};
+use crate::{call, failure::Failure, remote::Remote};
 
 /// Reads `SKU=QUANTITY`, or a SKU alone as one unit.
 pub fn parse_units(text: &str) -> Result<pb::Units, String> {
@@ -35,12 +35,12 @@ pub struct WaitingFilter {
 
 impl WaitingFilter {
     /// The orders, and the next page's token.
-    pub async fn page(
+    pub async fn list(
         &self,
         remote: &Remote,
         page_size: i32,
         page_token: String,
-    ) -> Result<(Vec<CheckoutView>, String), Failure> {
+    ) -> Result<(Vec<pb::Order>, String), Failure> {
         let request = message!(pb::ListWaitingOrdersRequest {
             page_size,
             page_token,
@@ -48,8 +48,7 @@ impl WaitingFilter {
             include_old: self.include_old
         });
         let page = call!(remote, order_service.list_waiting_orders, request).await?;
-        let orders = page.orders.into_iter().map(Some).map(CheckoutView::of);
-        Ok((orders.collect::<Result<_, _>>()?, page.next_page_token))
+        Ok((page.orders, page.next_page_token))
     }
 }
 

@@ -8,6 +8,7 @@ use crate::{
     timeline::Who,
 };
 
+mod order_views;
 mod released_messages;
 
 pub(crate) mod screen {
@@ -17,6 +18,7 @@ pub(crate) mod screen {
 pub(crate) mod view {
     use serde::Serialize;
 
+    pub use super::order_views::{CheckoutView, OrderView};
     use crate::{
         screen::TextStyle,
         view::{InterventionView, SagaLogView, SagaView, draw_timeline},

@@ -2,10 +2,14 @@
 //!
 //! Each module has the former names of the module that re-exports it.
 
+mod demo_report;
+
 pub(crate) mod demo {
-    /// Renamed to [`ScenarioReport`](crate::demo::ScenarioReport).
+    pub use super::demo_report::{Report, ScenarioReport};
+
+    /// Renamed to [`ScenarioReport`].
     #[deprecated(since = "0.1.1", note = "renamed to `ScenarioReport`")]
-    pub type Told = crate::demo::ScenarioReport;
+    pub type Told = ScenarioReport;
 }
 
 pub(crate) mod load {

@@ -63,7 +63,8 @@ from_released! {
 impl view::OrderView {
     #[doc(hidden)]
     pub fn state(&self) -> order::order::State {
-        i32::from(self.order_state()).try_into().unwrap_or_default()
+        let state = view::WholeOrderView::from(self.clone()).order_state();
+        i32::from(state).try_into().unwrap_or_default()
     }
 }
 

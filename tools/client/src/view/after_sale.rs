@@ -7,6 +7,7 @@ use super::{basket, clock, declare::view, money, short_type, state, timestamp};
 use crate::screen::{Record, Tone};
 
 view! {
+    #[non_exhaustive]
     pub struct ShipmentView from it: pb::Shipment {
         tracking_number: String,
         lines: Units = units(&it.lines),

@@ -4,9 +4,8 @@ mod admin;
 mod after_sale;
 mod bulk;
 mod catalogue;
-mod checkout;
 mod dead_letter;
-mod declare;
+pub(crate) mod declare;
 mod order;
 mod payment;
 mod processor;
@@ -20,9 +19,8 @@ pub use admin::{AuditEntryView, OverviewView, figure};
 pub use after_sale::{DeliveryView, ReturnView};
 pub use bulk::{BulkItemView, BulkJobView, BulkTotalView, WholeBulkJobView};
 pub use catalogue::CatalogueView;
-pub use checkout::CheckoutView;
 pub use dead_letter::{DeadLetterLogView, DeadLetterView, WholeDeadLetterView};
-pub use order::{CancelView, LineView, MissingView, OrderView, ProductView};
+pub use order::{CancelView, LineView, MissingView, ProductView, WaitingOrderView, WholeOrderView};
 pub use payment::{
     DisputeView, FailedRefundView, GatewayCallView, PaymentDetails, PaymentView, RefundView,
 };

@@ -2,14 +2,29 @@
 
 use std::fmt::Write as _;
 
-use tercet_contracts::current::order::v1::{self as pb, order::State};
+use tercet_contracts::{
+    current::order::v1::{self as pb, order::State},
+    message,
+};
+use tercet_order_model::domain::Units;
 
-use super::{basket, clock, declare::view, money, shortage, state, timestamp};
-use crate::screen::{Record, TextStyle, Tone, fields};
+use super::{
+    after_sale::{ReturnView, ShipmentView},
+    basket, clock,
+    declare::view,
+    money, shortage, state, timestamp,
+};
+use crate::{
+    call,
+    failure::Failure,
+    remote::{Remote, required},
+    screen::{Record, TextStyle, Tone, fields},
+};
 
 view! {
-    /// An order as lists and `order watch` show it. [`CheckoutView`](super::CheckoutView) shows all of it.
-    pub struct OrderView from order: pb::Order {
+    /// An order. A field that is added here is in the JSON of every command that prints an order.
+    #[non_exhaustive]
+    pub struct WholeOrderView from order: pb::Order {
         order_id: String,
         customer_id: String,
         /// `PENDING`, `CONFIRMED`, `CANCELLING` or `CANCELLED`.
@@ -34,6 +49,37 @@ view! {
         update_time: Option<String> = timestamp(order.update_time),
         /// Rises with every event of the order.
         version: i64,
+        reference: String,
+        customer_present: bool,
+        challenge_required: bool,
+        adjustments: Vec<AdjustmentView> =
+            order.adjustments.iter().cloned().map(AdjustmentView::from).collect(),
+        claimed: bool,
+        /// Still to be shipped. Like the next two, by SKU.
+        open: Units = units(&order, |line| line.open_quantity),
+        shipped: Units = units(&order, |line| line.shipped_quantity),
+        returned: Units = units(&order, |line| line.returned_quantity),
+        refunded_minor: i64,
+        shipments: Vec<ShipmentView> =
+            order.shipments.iter().cloned().map(ShipmentView::from).collect(),
+        returns: Vec<ReturnView> = order.returns.iter().cloned().map(ReturnView::from).collect(),
+    }
+}
+
+fn units(order: &pb::Order, quantity: fn(&pb::OrderLine) -> i64) -> Units {
+    let lines = order.lines.iter().filter(|line| quantity(line) > 0);
+    lines
+        .map(|line| (line.sku.clone(), quantity(line)))
+        .collect()
+}
+
+view! {
+    #[non_exhaustive]
+    pub struct AdjustmentView from adjustment: pb::Adjustment {
+        kind: String = state(adjustment.kind().as_str_name(), "KIND_"),
+        name: String,
+        amount_minor: i64,
+        sku: String,
     }
 }
 
@@ -66,7 +112,17 @@ view! {
     }
 }
 
-impl OrderView {
+impl WholeOrderView {
+    /// Of the field `order` of a response.
+    pub fn of(order: Option<pb::Order>) -> Result<Self, Failure> {
+        required(order, "order").map(Self::from)
+    }
+
+    pub async fn fetch(remote: &Remote, order_id: String) -> Result<Self, Failure> {
+        let request = message!(pb::GetOrderRequest { order_id });
+        Self::of(call!(remote, order_service.get_order, request).await?.order)
+    }
+
     /// [`state`](Self#structfield.state) as the API's enum.
     pub fn order_state(&self) -> State {
         State::from_str_name(&format!("STATE_{}", self.state)).unwrap_or_default()
@@ -75,6 +131,10 @@ impl OrderView {
     /// Whether it has finished: nothing changes it any more unless it is cancelled.
     pub fn has_ended(&self) -> bool {
         matches!(self.order_state(), State::Confirmed | State::Cancelled)
+    }
+
+    pub fn is_with_warehouse(&self) -> bool {
+        self.claimed || !self.shipments.is_empty()
     }
 
     /// The saga that decides how it ends.
@@ -97,18 +157,47 @@ impl OrderView {
     }
 
     pub fn draw(&self, style: TextStyle) -> String {
-        fields(style, self.facts(style))
+        let order = fields(style, self.facts(style));
+        let text = format!("{order}\n{}", fields(style, self.after_sale()));
+        text.trim_end().to_owned()
+    }
+
+    /// Without its reference, adjustments, parcels and returns.
+    pub fn draw_short(&self, style: TextStyle) -> String {
+        let mut facts = self.facts(style);
+        facts.retain(|(name, _)| !matches!(*name, "reference" | "adjustments"));
+        fields(style, facts)
+    }
+
+    /// Its parcels and returns, as names and values. Empty if it has none.
+    pub fn after_sale(&self) -> Vec<(&'static str, String)> {
+        let mut facts = Vec::new();
+        for parcel in &self.shipments {
+            facts.push(("parcel", parcel.sentence()));
+        }
+        for taken in &self.returns {
+            facts.push(("return", taken.sentence(&self.currency)));
+        }
+        if !facts.is_empty() {
+            facts.push(("to ship", basket(&self.open)));
+        }
+        if !self.returns.is_empty() {
+            facts.push(("refunded", money(self.refunded_minor, &self.currency)));
+        }
+        facts
     }
 
     /// As names and values, in the order in which they are drawn.
-    pub(super) fn facts(&self, style: TextStyle) -> Vec<(&'static str, String)> {
+    fn facts(&self, style: TextStyle) -> Vec<(&'static str, String)> {
         let reason = self.cancel_reason.as_ref().map(CancelView::sentence);
         vec![
             ("order", style.bold(&self.order_id)),
+            ("reference", self.reference.clone()),
             ("state", self.state_in(style)),
             ("stage", self.stage.clone()),
             ("customer", self.customer_id.clone()),
             ("basket", self.basket()),
+            ("adjustments", self.listed_adjustments()),
             ("total", money(self.total_minor, &self.currency)),
             ("card", self.payment_method.clone()),
             ("because", reason.unwrap_or_default()),
@@ -119,6 +208,15 @@ impl OrderView {
             ("placed", clock(self.create_time.as_deref())),
             ("changed", clock(self.update_time.as_deref())),
         ]
+    }
+
+    fn listed_adjustments(&self) -> String {
+        let describe = |adjustment: &AdjustmentView| {
+            let amount = money(adjustment.amount_minor, &self.currency);
+            format!("{} {amount}", adjustment.name)
+        };
+        let all: Vec<_> = self.adjustments.iter().map(describe).collect();
+        all.join(", ")
     }
 
     fn tone(&self) -> Tone {
@@ -152,7 +250,7 @@ impl MissingView {
     }
 }
 
-impl Record for OrderView {
+impl Record for WholeOrderView {
     const HEADINGS: &'static [&'static str] = &["ORDER", "STATE", "TOTAL", "BASKET", "PLACED"];
     const EMPTY: &'static str = "no orders";
 
@@ -163,6 +261,32 @@ impl Record for OrderView {
             (money(self.total_minor, &self.currency), Tone::Number),
             (self.basket(), Tone::Plain),
             (clock(self.create_time.as_deref()), Tone::Dim),
+        ]
+    }
+}
+
+/// An order in the warehouse's list.
+#[derive(Debug, Clone, PartialEq, Eq, serde::Serialize)]
+#[non_exhaustive]
+pub struct WaitingOrderView(pub(crate) WholeOrderView);
+
+impl From<pb::Order> for WaitingOrderView {
+    fn from(order: pb::Order) -> Self {
+        Self(order.into())
+    }
+}
+
+impl Record for WaitingOrderView {
+    const HEADINGS: &'static [&'static str] = &["ORDER", "REFERENCE", "TO SHIP", "PLACED"];
+    const EMPTY: &'static str = "no orders wait";
+
+    fn cells(&self) -> Vec<(String, Tone)> {
+        let Self(order) = self;
+        vec![
+            (order.order_id.clone(), Tone::Plain),
+            (order.reference.clone(), Tone::Plain),
+            (basket(&order.open), Tone::Plain),
+            (clock(order.create_time.as_deref()), Tone::Dim),
         ]
     }
 }
@@ -192,11 +316,9 @@ impl Record for ProductView {
 
 #[cfg(test)]
 mod tests {
-    use tercet_contracts::message;
-
     use super::*;
 
-    fn cancelled() -> OrderView {
+    fn cancelled() -> WholeOrderView {
         let line = message!(pb::OrderLine {
             sku: "CUP".into(),
             quantity: 5,
@@ -207,7 +329,7 @@ mod tests {
             requested: 5,
             available: 2,
         });
-        OrderView::from(message!(pb::Order {
+        WholeOrderView::from(message!(pb::Order {
             order_id: "0192".into(),
             customer_id: "ada".into(),
             state: State::Cancelled.into(),

@@ -6,7 +6,7 @@ use tercet_client::{
     failure::Failure,
     remote::{required, with_operator},
     send,
-    view::{CheckoutView, ReturnView, money, state},
+    view::{ReturnView, WholeOrderView, money, state},
 };
 use tercet_contracts::{current::order::v1 as pb, message};
 use tonic::Request;
@@ -119,9 +119,7 @@ async fn plan<'a, T>(
     command: Command,
     call: impl Future<Output = Result<T, Failure>> + Send + 'a,
 ) -> Result<Plan<'a>, Failure> {
-    let order = CheckoutView::fetch(&form.visit.remotes.order, form.id.to_owned())
-        .await?
-        .order;
+    let order = WholeOrderView::fetch(&form.visit.remotes.order, form.id.to_owned()).await?;
     Ok(Plan {
         effect: effect.to_owned(),
         facts: vec![

@@ -5,7 +5,7 @@ use tercet_client::{
     failure::Failure,
     remote::with_operator,
     send,
-    view::{CheckoutView, money},
+    view::{WholeOrderView, money},
 };
 use tercet_contracts::{
     current::order::v1::{self as pb, order::State},
@@ -17,11 +17,10 @@ use crate::command::Command;
 
 pub(super) async fn cancel<'a>(form: &'a Form<'a>) -> Result<Plan<'a>, Failure> {
     let remote = &form.visit.remotes.order;
-    let whole = CheckoutView::fetch(remote, form.id.to_owned()).await?;
-    let claimed = whole
+    let order = WholeOrderView::fetch(remote, form.id.to_owned()).await?;
+    let claimed = order
         .is_with_warehouse()
         .then_some("The warehouse has the order. Take a return instead.");
-    let order = whole.order;
     let cancelled = matches!(order.order_state(), State::Cancelling | State::Cancelled)
         .then_some("The order is cancelled already, or being cancelled.");
     let call = async move {

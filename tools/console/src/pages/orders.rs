@@ -11,7 +11,7 @@ use tercet_client::{
     remote::{PAGE_SIZE_MAX, Remote},
     stuck,
     timeline::history_cut,
-    view::{CancelView, CheckoutView, OrderView, PaymentDetails, ReturnView, SagaView, state},
+    view::{CancelView, PaymentDetails, ReturnView, SagaView, WholeOrderView, state},
 };
 use tercet_contracts::{
     current::{
@@ -49,7 +49,7 @@ pub(crate) async fn list(visit: Visit) -> Answer {
         .await?;
     let data = json!({
         "states": OrderFilter::STATES,
-        "orders": views::<OrderView, _>(orders),
+        "orders": views::<WholeOrderView, _>(orders),
         "next": visit.link_with("page", &next),
     });
     Ok(Page::new("orders.html", data).command(&command))
@@ -59,16 +59,19 @@ pub(crate) async fn waiting(visit: Visit) -> Answer {
     let mut command = Command::new("order waiting");
     let filter = visit.options::<WaitingFilter>(&mut command)?;
     let (orders, next) = filter
-        .page(&visit.remotes.order, 0, visit.get("page").to_owned())
+        .list(&visit.remotes.order, 0, visit.get("page").to_owned())
         .await?;
-    let data = json!({ "orders": orders, "next": visit.link_with("page", &next) });
+    let data = json!({
+        "orders": views::<WholeOrderView, _>(orders),
+        "next": visit.link_with("page", &next),
+    });
     Ok(Page::new("shipping.html", data).command(&command))
 }
 
 /// Shows what can be read, also if a participant is down.
 pub(crate) async fn show(visit: Visit, Path(id): Path<String>) -> Answer {
-    let whole = CheckoutView::fetch(&visit.remotes.order, id.clone()).await?;
-    let (order, remotes) = (&whole.order, &visit.remotes);
+    let order = WholeOrderView::fetch(&visit.remotes.order, id.clone()).await?;
+    let remotes = &visit.remotes;
 
     let get_saga = |id: String| async move { optional(remotes.order.saga(&id).await) };
     let (payment_id, mut failures) = (order.payment_id.clone(), Vec::new());
@@ -84,14 +87,14 @@ pub(crate) async fn show(visit: Visit, Path(id): Path<String>) -> Answer {
         (fetch_headers(&visit, &events, &mut failures).await, events)
     };
     let (sagas, (headers, events), payment, reservation, on_order, on_payment) = tokio::join!(
-        join_all(saga_ids(&whole).into_iter().map(get_saga)),
+        join_all(saga_ids(&order).into_iter().map(get_saga)),
         history,
         call!(
             remotes.payment,
             payment_service.get_payment,
             message!(GetPaymentRequest { payment_id })
         ),
-        reservation_state(&visit, order),
+        reservation_state(&visit, &order),
         audit_entries(&remotes.order, &order.order_id),
         audit_entries(&remotes.payment, &order.payment_id),
     );
@@ -118,9 +121,9 @@ pub(crate) async fn show(visit: Visit, Path(id): Path<String>) -> Answer {
         .as_ref()
         .is_none_or(|it| it.iter().any(has_captured));
     let data = json!({
-        "order": whole,
-        "after_sale": whole.after_sale(),
-        "is_live": is_changing(order) || whole.returns.iter().any(ReturnView::is_pending),
+        "order": order,
+        "after_sale": order.after_sale(),
+        "is_live": is_changing(&order) || order.returns.iter().any(ReturnView::is_pending),
         "customer": customer,
         "basket": order.basket(),
         "because": order.cancel_reason.as_ref().map(CancelView::sentence),
@@ -137,12 +140,12 @@ pub(crate) async fn show(visit: Visit, Path(id): Path<String>) -> Answer {
         .failures(failures))
 }
 
-fn saga_ids(whole: &CheckoutView) -> Vec<String> {
-    let returns = whole.returns.iter().map(|it| &it.return_id);
-    let all = [&whole.order.saga_id]
+fn saga_ids(order: &WholeOrderView) -> Vec<String> {
+    let returns = order.returns.iter().map(|taken| &taken.return_id);
+    let all = [&order.saga_id]
         .into_iter()
         .chain(returns)
-        .chain([&whole.order.cancel_saga_id]);
+        .chain([&order.cancel_saga_id]);
     all.filter(|it| !it.is_empty()).cloned().collect()
 }
 
@@ -151,7 +154,7 @@ fn has_captured(answer: &GetPaymentResponse) -> bool {
 }
 
 /// Its last events reach the history after it has finished.
-fn is_changing(order: &OrderView) -> bool {
+fn is_changing(order: &WholeOrderView) -> bool {
     let changed = order
         .update_time
         .as_deref()
@@ -177,16 +180,14 @@ fn remedy(saga: &SagaView, is_captured: bool) -> Option<Value> {
     (!reason.is_empty()).then(|| json!({ "saga": saga, "remedy": remedy() }))
 }
 
-pub(crate) async fn fetch(visit: &Visit, id: &str) -> Result<OrderView, Failure> {
-    Ok(CheckoutView::fetch(&visit.remotes.order, id.to_owned())
-        .await?
-        .order)
+pub(crate) async fn fetch(visit: &Visit, id: &str) -> Result<WholeOrderView, Failure> {
+    WholeOrderView::fetch(&visit.remotes.order, id.to_owned()).await
 }
 
 /// `None` if the order has no reservation.
 pub(crate) async fn reservation_state(
     visit: &Visit,
-    order: &OrderView,
+    order: &WholeOrderView,
 ) -> Result<Option<reservation::State>, Failure> {
     let request = GetReservationRequest {
         reservation_id: order.reservation_id.clone(),

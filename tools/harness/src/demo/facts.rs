@@ -12,7 +12,7 @@ use uuid::Uuid;
 use super::{clients::Clients, retry::retry};
 use crate::stack::Part;
 pub(super) use tercet_client::view::PaymentView as Paid;
-use tercet_client::view::{OrderView, state};
+use tercet_client::view::{WholeOrderView, state};
 use tercet_inspect::{
     ending::Ended,
     records::{
@@ -31,7 +31,10 @@ pub(super) struct Facts {
 }
 
 impl Facts {
-    pub(super) async fn gather(clients: &Clients<'_>, order: OrderView) -> anyhow::Result<Self> {
+    pub(super) async fn gather(
+        clients: &Clients<'_>,
+        order: WholeOrderView,
+    ) -> anyhow::Result<Self> {
         let databases = clients.stack().databases();
         let orders = read(&databases.order.admin_url, &order.order_id).await?;
         let order: Order = orders

@@ -12,14 +12,14 @@ mod facts;
 mod http_port;
 #[cfg(feature = "console")]
 mod playground;
-mod report;
+pub(crate) mod report;
 mod retry;
 mod run;
 mod scenario_run;
 mod scenarios;
 mod suggestions;
 
-pub use report::{Addresses, Report, ScenarioReport};
+pub use report::Addresses;
 pub use run::run;
 pub(crate) use run::{Options, run_with};
 pub(crate) use scenarios::names as scenario_names;

@@ -6,7 +6,7 @@ use serde::Serialize;
 use tercet_client::{
     screen::{TextStyle, seconds, wrap},
     timeline::Timeline,
-    view::OrderView,
+    view::WholeOrderView,
 };
 use tercet_inspect::audit;
 
@@ -14,7 +14,7 @@ use super::{Check, scenarios::Scenario};
 
 /// The result of one scenario.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
-pub struct ScenarioReport {
+pub(crate) struct ScenarioReport {
     /// Its number, from 1.
     pub number: usize,
     /// Its name.
@@ -26,7 +26,7 @@ pub struct ScenarioReport {
     /// Whether all checks passed.
     pub ok: bool,
     /// The order, if it was placed.
-    pub order: Option<OrderView>,
+    pub order: Option<WholeOrderView>,
     /// The expected values, beside the actual ones.
     pub checks: Vec<Check>,
     /// Why the scenario stopped early.
@@ -96,7 +96,7 @@ pub struct Addresses {
 
 /// The result of the demo.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
-pub struct Report {
+pub(crate) struct Report {
     /// Whether all scenarios passed and the audit found nothing.
     pub ok: bool,
     /// One for each scenario.
@@ -131,7 +131,7 @@ impl Report {
     }
 
     /// As text for people.
-    pub fn draw(&self, style: TextStyle) -> String {
+    pub(crate) fn draw(&self, style: TextStyle) -> String {
         let mut text = String::new();
         for scenario in &self.scenarios {
             scenario.draw(style, &mut text);
@@ -196,7 +196,7 @@ impl Report {
     }
 
     /// The failed checks and errors, with the name of the scenario or invariant.
-    pub fn faults(&self) -> Vec<(String, String)> {
+    pub(crate) fn faults(&self) -> Vec<(String, String)> {
         let mut faults = Vec::new();
         for scenario in &self.scenarios {
             let name = format!("{} {}", scenario.number, scenario.name);
@@ -233,6 +233,7 @@ mod tests {
         screen::Tone,
         timeline::{Moment, Who},
     };
+    use tercet_contracts::{current::order::v1::Order, message};
     use time::{Duration as Span, OffsetDateTime, macros::datetime};
 
     use super::*;
@@ -246,10 +247,9 @@ mod tests {
 
     fn declined() -> ScenarioReport {
         let mut report = ScenarioReport::new(2, &scenarios::ALL[1], Duration::from_millis(412));
-        report.order = Some(OrderView::from(tercet_contracts::order::v1::Order {
+        report.order = Some(WholeOrderView::from(message!(Order {
             order_id: "0193a1b2-0000-7000-8000-000000000002".to_owned(),
-            ..Default::default()
-        }));
+        })));
         report.timeline = Timeline::new(vec![
             moment(
                 0,

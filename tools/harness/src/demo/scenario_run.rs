@@ -8,7 +8,7 @@ use tercet_client::{
     ids,
     remote::Remote,
     timeline::{Moment, Who},
-    view::{OrderView, StockView},
+    view::{StockView, WholeOrderView},
 };
 use tercet_contracts::{
     current::{
@@ -44,7 +44,7 @@ pub(super) struct ScenarioRun<'a> {
 /// The part of a run that the report shows.
 #[derive(Debug, Clone, Default)]
 pub(super) struct Record {
-    pub(super) order: Option<OrderView>,
+    pub(super) order: Option<WholeOrderView>,
     /// The scenario's own actions.
     pub(super) moments: Vec<Moment>,
 }
@@ -71,7 +71,7 @@ impl<'a> ScenarioRun<'a> {
         &self,
         basket: &[(&str, i64)],
         card: &str,
-    ) -> anyhow::Result<OrderView> {
+    ) -> anyhow::Result<WholeOrderView> {
         let service = OrderService::LongReservation;
         self.place_with(service, basket, card, &ids::fresh_key())
             .await
@@ -84,7 +84,7 @@ impl<'a> ScenarioRun<'a> {
         basket: &[(&str, i64)],
         card: &str,
         key: &str,
-    ) -> anyhow::Result<OrderView> {
+    ) -> anyhow::Result<WholeOrderView> {
         self.send(service, self.place_order_request(basket, card), key)
             .await
     }
@@ -94,14 +94,14 @@ impl<'a> ScenarioRun<'a> {
         &self,
         service: OrderService,
         basket: &[(&str, i64)],
-    ) -> anyhow::Result<OrderView> {
+    ) -> anyhow::Result<WholeOrderView> {
         let mut message = self.place_order_request(basket, challenge::CARD);
         message.customer_present = true;
         self.send(service, message, &ids::fresh_key()).await
     }
 
     /// Waits for the order's challenge, and passes it at the bank.
-    pub(super) async fn pass_challenge(&self, order: &OrderView) -> anyhow::Result<()> {
+    pub(super) async fn pass_challenge(&self, order: &WholeOrderView) -> anyhow::Result<()> {
         let remote = self.clients.orders(OrderService::LongReservation);
         let payment_id = until("the challenge is open", FINISHED_WITHIN, async || {
             retry(async || challenge::find_open(remote, &order.order_id).await).await
@@ -120,7 +120,7 @@ impl<'a> ScenarioRun<'a> {
         service: OrderService,
         message: PlaceOrderRequest,
         key: &str,
-    ) -> anyhow::Result<OrderView> {
+    ) -> anyhow::Result<WholeOrderView> {
         let remote = self.clients.orders(service);
         let answer = retry(async || {
             let request = keyed(remote, message.clone(), key)?;
@@ -132,13 +132,13 @@ impl<'a> ScenarioRun<'a> {
         });
         let order = answer.await.context("PlaceOrder")?.order;
         let order = order.context("PlaceOrder returned no order")?;
-        let order = OrderView::from(order);
+        let order = WholeOrderView::from(order);
         self.record_order(&order);
         Ok(order)
     }
 
     /// The order's current state.
-    pub(super) async fn order(&self, order_id: &str) -> anyhow::Result<OrderView> {
+    pub(super) async fn order(&self, order_id: &str) -> anyhow::Result<WholeOrderView> {
         let message = message!(orders::GetOrderRequest {
             order_id: order_id.to_owned(),
         });
@@ -156,7 +156,7 @@ impl<'a> ScenarioRun<'a> {
     }
 
     /// Waits until the order is finished.
-    pub(super) async fn finished(&self, order_id: &str) -> anyhow::Result<OrderView> {
+    pub(super) async fn finished(&self, order_id: &str) -> anyhow::Result<WholeOrderView> {
         let order = until("the order is finished", FINISHED_WITHIN, async || {
             let order = self.order(order_id).await?;
             self.record_order(&order);
@@ -165,7 +165,7 @@ impl<'a> ScenarioRun<'a> {
         order.await
     }
 
-    pub(super) async fn cancel(&self, order_id: &str) -> anyhow::Result<OrderView> {
+    pub(super) async fn cancel(&self, order_id: &str) -> anyhow::Result<WholeOrderView> {
         self.record_action("cancels the order").await?;
         let message = message!(orders::CancelOrderRequest {
             order_id: order_id.to_owned(),
@@ -185,7 +185,7 @@ impl<'a> ScenarioRun<'a> {
     }
 
     /// All orders of this scenario's customer.
-    pub(super) async fn orders_of_customer(&self) -> anyhow::Result<Vec<OrderView>> {
+    pub(super) async fn orders_of_customer(&self) -> anyhow::Result<Vec<WholeOrderView>> {
         let message = message!(orders::ListOrdersRequest {
             customer_id: self.customer.clone(),
         });
@@ -199,13 +199,13 @@ impl<'a> ScenarioRun<'a> {
                 .into_inner())
         });
         let orders = answer.await.context("ListOrders")?.orders;
-        Ok(orders.into_iter().map(OrderView::from).collect())
+        Ok(orders.into_iter().map(WholeOrderView::from).collect())
     }
 
     /// Waits until the payment has one of `states`.
     pub(super) async fn payment_reaches(
         &self,
-        order: &OrderView,
+        order: &WholeOrderView,
         states: &[PaymentStatus],
     ) -> anyhow::Result<Paid> {
         let states: Vec<_> = states.iter().map(|it| it.as_str()).collect();
@@ -220,7 +220,7 @@ impl<'a> ScenarioRun<'a> {
     /// Waits until the reservation has `state`.
     pub(super) async fn reservation_reaches(
         &self,
-        order: &OrderView,
+        order: &WholeOrderView,
         state: State,
     ) -> anyhow::Result<()> {
         let state = state.as_str();
@@ -271,7 +271,10 @@ impl<'a> ScenarioRun<'a> {
 
     /// Whether the card processor's first answer to the charge was lost: the call timed out, or the payment
     /// service was killed before it could record it.
-    pub(super) async fn first_answer_was_lost(&self, order: &OrderView) -> anyhow::Result<bool> {
+    pub(super) async fn first_answer_was_lost(
+        &self,
+        order: &WholeOrderView,
+    ) -> anyhow::Result<bool> {
         let order_id = order.order_id.parse().context("invalid order ID")?;
         let sources = self.clients.stack().audit_sources();
         let history = retry(async || history::of_order(&sources, order_id).await).await?;
@@ -280,7 +283,7 @@ impl<'a> ScenarioRun<'a> {
     }
 
     /// Lets the card processor answer the charge that it holds back.
-    pub(super) async fn release_charge(&self, order: &OrderView) -> anyhow::Result<()> {
+    pub(super) async fn release_charge(&self, order: &WholeOrderView) -> anyhow::Result<()> {
         self.record_action("lets the card processor answer").await?;
         // A payment is CHARGING before the card processor is called, and a cancelled one may never call it.
         until("the charge is released", STATE_WITHIN, async || {
@@ -325,7 +328,7 @@ impl<'a> ScenarioRun<'a> {
         })
     }
 
-    fn record_order(&self, order: &OrderView) {
+    fn record_order(&self, order: &WholeOrderView) {
         self.change_record(|record| record.order = Some(order.clone()));
     }
 

@@ -10,7 +10,7 @@ use tercet_client::{
     remote::{Remote, required, with_operator},
     screen::Screen,
     send,
-    view::{CheckoutView, ReturnView, money},
+    view::{ReturnView, WaitingOrderView, WholeOrderView, money},
 };
 use tercet_contracts::{current::order::v1 as pb, message};
 use tokio::time::{Instant, sleep};
@@ -105,8 +105,8 @@ impl AfterSale {
         let order = match self {
             Self::Return(it) => return it.run(remote, screen).await,
             Self::Waiting { filter, limit } => {
-                let page = async |size, token| filter.page(remote, size, token).await;
-                return pages::collect::<_, CheckoutView>(limit, page)
+                let page = async |size, token| filter.list(remote, size, token).await;
+                return pages::collect::<_, WaitingOrderView>(limit, page)
                     .await
                     .map(|it| it.print(screen));
             }
@@ -143,7 +143,7 @@ impl AfterSale {
                 answer.into_inner().order
             }
         };
-        screen.one(&CheckoutView::of(order)?, CheckoutView::draw);
+        screen.one(&WholeOrderView::of(order)?, WholeOrderView::draw);
         Ok(())
     }
 }
@@ -176,12 +176,13 @@ impl Return {
                 "the card processor refused the refund ({}); nothing was returned",
                 taken.reason
             );
-            return Err(Failure::new(Exit::Refused, what)
-                .advise(format!("tercet why {}", order.order.order_id)));
+            return Err(
+                Failure::new(Exit::Refused, what).advise(format!("tercet why {}", order.order_id))
+            );
         }
-        screen.one(&order, CheckoutView::draw);
+        screen.one(&order, WholeOrderView::draw);
         if taken.is_pending() {
-            screen.suggest(&format!("tercet why {}", order.order.order_id));
+            screen.suggest(&format!("tercet why {}", order.order_id));
         }
         Ok(())
     }
@@ -191,7 +192,7 @@ impl Return {
 async fn take_back(
     remote: &Remote,
     request: &Request<pb::ReturnLinesRequest>,
-) -> Result<(CheckoutView, ReturnView), Failure> {
+) -> Result<(WholeOrderView, ReturnView), Failure> {
     let began = Instant::now();
     loop {
         let send = || async { remote.order_service().return_lines(copy(request)).await };
@@ -202,7 +203,7 @@ async fn take_back(
                 let answer = answer?.into_inner();
                 let taken = ReturnView::from(required(answer.order_return, "return")?);
                 if !(may_wait && taken.is_pending()) {
-                    return Ok((CheckoutView::of(answer.order)?, taken));
+                    return Ok((WholeOrderView::of(answer.order)?, taken));
                 }
             }
         }

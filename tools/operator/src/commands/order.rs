@@ -7,10 +7,10 @@ use tercet_client::{
     admin::OrderFilter,
     after_sale::parse_units,
     failure::{Exit, Failure},
-    remote::{Remote, required, with_operator},
+    remote::{Remote, with_operator},
     screen::{Screen, TextStyle},
     settings::Global,
-    view::{CancelView, CheckoutView, OrderView, money},
+    view::{CancelView, WholeOrderView, money},
 };
 use tercet_contracts::{
     current::order::v1::{self as pb, OrderLine, PlaceOrderRequest, Units},
@@ -161,7 +161,7 @@ impl Place {
         if self.dry_run {
             let place = async |request| remote.order_service().place_order(request).await;
             let answer = remote.call("PlaceOrder", message, place).await?;
-            let order = CheckoutView::of(answer.order)?.order;
+            let order = WholeOrderView::of(answer.order)?;
             screen.one(&order, |order, _| {
                 let total = money(order.total_minor, &order.currency);
                 format!("{} would cost {total}", order.basket())
@@ -173,13 +173,12 @@ impl Place {
         let place = || async { remote.order_service().place_order(copy(&request)).await };
         let answer = reconnecting(place).await;
         let answer = answer.map_err(|it| with_key(remote.failure("PlaceOrder", &it), &key))?;
-        let placed = CheckoutView::of(answer.into_inner().order)?;
-        let order = &placed.order;
+        let order = WholeOrderView::of(answer.into_inner().order)?;
         if self.watch {
             screen.note(&format!("order: {}", order.order_id));
             return watch(remote, screen, &order.order_id).await;
         }
-        screen.one(&placed, CheckoutView::draw);
+        screen.one(&order, WholeOrderView::draw);
         screen.suggest(&format!("tercet order watch {}", order.order_id));
         Ok(())
     }
@@ -204,11 +203,11 @@ impl Cancel {
         let cancel = || async { remote.order_service().cancel_order(copy(&request)).await };
         let answer = reconnecting(cancel).await;
         let answer = answer.map_err(|it| with_key(remote.failure("CancelOrder", &it), &key))?;
-        let order = OrderView::from(required(answer.into_inner().order, "order")?);
+        let order = WholeOrderView::of(answer.into_inner().order)?;
         if self.watch {
             return watch(remote, screen, &self.order_id).await;
         }
-        screen.one(&order, OrderView::draw);
+        screen.one(&order, WholeOrderView::draw_short);
         if !order.has_ended() {
             screen.suggest(&format!("tercet order watch {}", order.order_id));
         }
@@ -218,23 +217,21 @@ impl Cancel {
 
 impl List {
     async fn run(self, remote: &Remote, screen: &Screen) -> Result<(), Failure> {
-        let orders = pages::collect::<_, OrderView>(self.limit, async |page_size, page_token| {
-            self.filter.list(remote, page_size, page_token).await
-        })
-        .await?;
+        let orders =
+            pages::collect::<_, WholeOrderView>(self.limit, async |page_size, page_token| {
+                self.filter.list(remote, page_size, page_token).await
+            })
+            .await?;
         orders.print(screen);
         Ok(())
     }
 }
 
 async fn get(remote: &Remote, screen: &Screen, order_id: String) -> Result<(), Failure> {
-    let found = CheckoutView::fetch(remote, order_id).await;
+    let found = WholeOrderView::fetch(remote, order_id).await;
     let found = found.map_err(|failure| failure.advise("tercet order list"))?;
-    screen.one(&found, CheckoutView::draw);
-    screen.suggest(&format!(
-        "tercet saga show {}",
-        found.order.latest_saga_id()
-    ));
+    screen.one(&found, WholeOrderView::draw);
+    screen.suggest(&format!("tercet saga show {}", found.latest_saga_id()));
     Ok(())
 }
 
@@ -244,7 +241,7 @@ async fn watch(remote: &Remote, screen: &Screen, order_id: &str) -> Result<(), F
     loop {
         let followed = follow(remote, screen, order_id, &mut last, &mut give_up_at).await;
         match &last {
-            Some(order) if OrderView::has_ended(order) => {
+            Some(order) if WholeOrderView::has_ended(order) => {
                 screen.suggest(&format!("tercet saga show {}", order.latest_saga_id()));
                 return Ok(());
             }
@@ -265,7 +262,7 @@ async fn follow(
     remote: &Remote,
     screen: &Screen,
     order_id: &str,
-    last: &mut Option<OrderView>,
+    last: &mut Option<WholeOrderView>,
     give_up_at: &mut Instant,
 ) -> Result<(), Failure> {
     let order_id = order_id.to_owned();
@@ -276,7 +273,7 @@ async fn follow(
     let failure = |status| remote.failure("WatchOrder", &status);
     let mut changes = answer.map_err(failure)?.into_inner();
     while let Some(change) = changes.next().await {
-        let order = OrderView::from(required(change.map_err(failure)?.order, "order")?);
+        let order = WholeOrderView::of(change.map_err(failure)?.order)?;
         if last.as_ref() != Some(&order) {
             screen.next(&order, draw_change);
         }
@@ -285,7 +282,7 @@ async fn follow(
     Ok(())
 }
 
-fn draw_change(order: &OrderView, style: TextStyle) -> String {
+fn draw_change(order: &WholeOrderView, style: TextStyle) -> String {
     let reason = order.cancel_reason.as_ref();
     let why = reason.map_or_else(|| order.stage.clone(), CancelView::sentence);
     let padding = " ".repeat(10_usize.saturating_sub(order.state.len()));

@@ -5,7 +5,7 @@ use futures::FutureExt as _;
 use sqlx::{Connection as _, PgConnection};
 use tercet_client::{
     timeline::{Moment, Who},
-    view::{OrderView, short_type},
+    view::{WholeOrderView, short_type},
 };
 use tercet_inspect::records;
 use tercet_model::outbox::Event;
@@ -115,7 +115,7 @@ async fn scenario(run: &ScenarioRun<'_>) -> anyhow::Result<Outcome> {
 
 async fn outbox_row(
     payments: &mut PgConnection,
-    order: &OrderView,
+    order: &WholeOrderView,
 ) -> anyhow::Result<Option<Event>> {
     let events: Vec<Event> = records::of(payments, order.payment_id.parse()?).await?;
     Ok(events.into_iter().next())
