@@ -17,7 +17,8 @@ use tercet_participant::{AdmittedCommand, CommandKey, Handler, Outcome, Transact
 use super::{Ack, App, Error};
 use crate::{
     domain::{
-        CommitAction, EventKind, Movement, Reservation, ReservationEvent, ReservationId, State,
+        CommitAction, Movement, Reservation, ReservationId, State,
+        event::{EventKind, ReservationEvent},
     },
     messaging::events,
     store::{

@@ -9,7 +9,10 @@ use tokio_util::sync::CancellationToken;
 
 use super::{App, Error};
 use crate::{
-    domain::{EventKind, Movement, ReservationEvent, State},
+    domain::{
+        Movement, State,
+        event::{EventKind, ReservationEvent},
+    },
     messaging::events,
     store::reservations::{self, Change},
 };

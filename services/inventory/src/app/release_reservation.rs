@@ -14,7 +14,10 @@ use tercet_participant::{AdmittedCommand, CommandKey, Direction, Handler, Outcom
 
 use super::{Ack, App, Error};
 use crate::{
-    domain::{EventKind, Movement, OrderId, ReleaseAction, ReservationEvent, ReservationId, State},
+    domain::{
+        Movement, OrderId, ReleaseAction, ReservationId, State,
+        event::{EventKind, ReservationEvent},
+    },
     messaging::events,
     store::reservations::{self, Change, Owner},
 };

@@ -19,7 +19,11 @@ use tercet_participant::{AdmittedCommand, CommandKey, Handler, Outcome, Transact
 
 use super::{Ack, App, Error};
 use crate::{
-    domain::{Basket, EventKind, OrderId, ReservationEvent, ReservationId, Sku, last_units},
+    domain::{
+        Basket, OrderId, ReservationId, Sku,
+        event::{EventKind, ReservationEvent},
+        last_units,
+    },
     messaging::events,
     store::{
         reservations::{self, ReserveResult, Wanted},

@@ -15,7 +15,10 @@ use tercet_participant::{AdmittedCommand, CommandKey, Direction, Handler, Outcom
 
 use super::{Ack, App, Error};
 use crate::{
-    domain::{EventKind, Movement, OrderId, ReservationEvent, ReservationId, ReturnAction, State},
+    domain::{
+        Movement, OrderId, ReservationId, ReturnAction, State,
+        event::{EventKind, ReservationEvent},
+    },
     messaging::events,
     store::reservations::{self, Change, Owner},
 };

@@ -8,16 +8,16 @@
 )]
 
 pub(crate) mod app;
+mod event;
 
-use crate::domain::{
-    CommitAction, EventId, EventKind, ReleaseAction, Reservation, ReturnAction, WrongState,
-};
+use crate::domain::{CommitAction, EventId, ReleaseAction, Reservation, ReturnAction, WrongState};
 
 pub(crate) mod domain {
     pub use tercet_typed_id::InvalidId;
 
+    pub use super::event::{EventKind, EventKind as Fact, ReservationEvent};
     pub use crate::domain::{
-        CommitAction as Commit, EventKind as Fact, ReleaseAction as Release, ReturnAction as Return,
+        CommitAction as Commit, ReleaseAction as Release, ReturnAction as Return,
     };
 }
 
@@ -49,12 +49,6 @@ impl ReturnAction {
     /// Renamed to [`Nothing`](Self::Nothing).
     #[deprecated(since = "0.1.1", note = "renamed to `Nothing`")]
     pub const IsBack: Self = Self::Nothing;
-}
-
-impl EventKind {
-    /// Renamed to [`NotReserved`](Self::NotReserved).
-    #[deprecated(since = "0.1.1", note = "renamed to `NotReserved`")]
-    pub const NotHeld: Self = Self::NotReserved;
 }
 
 impl Reservation {

@@ -10,11 +10,11 @@ use super::{
 
 /// One event of one reservation. `version` was taken under the reservation's row lock.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct ReservationEvent {
-    pub reservation_id: ReservationId,
-    pub order_id: OrderId,
-    pub version: i64,
-    pub kind: EventKind,
+pub(crate) struct ReservationEvent {
+    pub(crate) reservation_id: ReservationId,
+    pub(crate) order_id: OrderId,
+    pub(crate) version: i64,
+    pub(crate) kind: EventKind,
 }
 
 impl ReservationEvent {
@@ -29,7 +29,7 @@ impl ReservationEvent {
     }
 
     /// The event of a change of `reservation`, which the caller has locked. Each change raises its version by one.
-    pub fn next(reservation: &Reservation, kind: EventKind) -> Self {
+    pub(crate) fn next(reservation: &Reservation, kind: EventKind) -> Self {
         Self {
             reservation_id: reservation.id,
             order_id: reservation.order_id,
@@ -41,7 +41,7 @@ impl ReservationEvent {
 
 /// All kinds are outcomes of a command, except [`EventKind::Expired`].
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum EventKind {
+pub(crate) enum EventKind {
     Reserved {
         lines: Vec<Line>,
         expires_at: OffsetDateTime,

@@ -2,7 +2,7 @@
 
 mod basket;
 pub(crate) mod count;
-mod event;
+pub(crate) mod event;
 mod ids;
 mod reservation;
 mod shards;
@@ -10,7 +10,6 @@ mod sku;
 mod stock;
 
 pub use basket::{Basket, InvalidBasket, InvalidQuantity, Line, MissingLine, Quantity, last_units};
-pub use event::{EventKind, ReservationEvent};
 pub use ids::{AdjustmentId, EventId, OrderId, ReservationId};
 pub use reservation::{CommitAction, ReleaseAction, Reservation, ReturnAction, WrongState};
 pub use shards::{InvalidShardCount, ShardCount};

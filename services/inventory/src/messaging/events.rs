@@ -7,7 +7,10 @@ use tercet_inventory_model::MODEL;
 use tercet_participant::{Error, Event};
 use tercet_participant_proto::to_json;
 
-use crate::domain::{EventKind, Line, MissingLine, Reservation, ReservationEvent};
+use crate::domain::{
+    Line, MissingLine, Reservation,
+    event::{EventKind, ReservationEvent},
+};
 
 const AGGREGATE: &str = MODEL.aggregate_type;
 
@@ -16,7 +19,7 @@ const RESERVATION_EXPIRED: &str = "HOLD_EXPIRED";
 /// Why a commit is refused: the reservation was released or refused before.
 const NOT_RESERVED: &str = "NOT_HELD";
 
-pub fn event(event: &ReservationEvent) -> Result<Event, Error> {
+pub(crate) fn event(event: &ReservationEvent) -> Result<Event, Error> {
     let (event_type, payload) = body(event)?;
     let id = event.reservation_id;
     Ok(Event::new(

@@ -11,11 +11,11 @@ use std::collections::HashMap;
 use sqlx::{PgConnection, Row as _};
 use uuid::Uuid;
 
-pub(crate) use self::restock::restock;
+pub use self::change::{Change, change};
 use self::row::{missing, reservation};
-pub use self::{
-    change::{Change, change},
+pub(crate) use self::{
     reserve::{ReserveResult, Wanted, reserve},
+    restock::restock,
 };
 use super::error::StoreError;
 use crate::domain::{MissingLine, OrderId, Reservation, ReservationId};

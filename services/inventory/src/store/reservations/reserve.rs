@@ -19,7 +19,7 @@ use uuid::Uuid;
 
 use super::{column, map_conflict, row};
 use crate::{
-    domain::{Basket, EventKind, MissingLine, OrderId, ReservationId, Sku},
+    domain::{Basket, MissingLine, OrderId, ReservationId, Sku, event::EventKind},
     store::error::StoreError,
 };
 
@@ -65,7 +65,7 @@ pub struct Wanted<'a> {
 
 /// The result of [`reserve`].
 #[derive(Debug)]
-pub enum ReserveResult {
+pub(crate) enum ReserveResult {
     /// The outcome of each basket.
     Written(Vec<EventKind>),
     /// Nothing is written. The stock rows are locked, and have these available units.
@@ -81,7 +81,7 @@ struct Locked {
 }
 
 /// Reserves all baskets and inserts their reservations, or changes nothing.
-pub async fn reserve(
+pub(crate) async fn reserve(
     conn: &mut PgConnection,
     wanted: &[Wanted<'_>],
 ) -> Result<ReserveResult, StoreError> {
