@@ -4,7 +4,10 @@ use tercet_participant::{AdmittedCommand, CommandKey, Handler, Outcome, Transact
 
 use super::{Ack, App, Error};
 use crate::{
-    domain::{Line, OrderId, ReservationId, ReturnAction},
+    domain::{
+        Line, OrderId, ReservationId, ReturnAction,
+        event::{EventKind, ReservationEvent},
+    },
     messaging::events,
     store::reservations::{self, Owner},
 };
@@ -65,7 +68,9 @@ impl Handler for Restock {
             let refusal = reservation.wrong_state("returned beyond what is sold");
             return Err(refusal.into());
         }
-        let event = events::restocked(&reservation, lines, is_sellable)?;
-        Ok(Outcome::Now(event))
+        let lines = lines.to_vec();
+        let kind = EventKind::LinesRestocked { lines, is_sellable };
+        let event = ReservationEvent::next(&reservation, kind);
+        Ok(Outcome::Now(events::event(&event)?))
     }
 }

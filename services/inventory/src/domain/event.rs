@@ -67,4 +67,10 @@ pub(crate) enum EventKind {
         /// False if the stock had been returned before.
         changed: bool,
     },
+    /// A part of the sold stock came back with a return.
+    LinesRestocked {
+        /// Empty if only shipping costs go back, or if all stock had been returned before.
+        lines: Vec<Line>,
+        is_sellable: bool,
+    },
 }

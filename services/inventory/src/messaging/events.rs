@@ -8,7 +8,7 @@ use tercet_participant::{Error, Event};
 use tercet_participant_proto::to_json;
 
 use crate::domain::{
-    Line, MissingLine, Reservation,
+    Line, MissingLine,
     event::{EventKind, ReservationEvent},
 };
 
@@ -27,27 +27,6 @@ pub(crate) fn event(event: &ReservationEvent) -> Result<Event, Error> {
         id,
         event.version,
         event_type,
-        payload,
-    ))
-}
-
-/// The event after `before`.
-pub(crate) fn restocked(
-    before: &Reservation,
-    lines: &[Line],
-    is_sellable: bool,
-) -> Result<Event, Error> {
-    let (name, payload) = to_json(&message!(pb::LinesRestocked {
-        reservation_id: before.id.to_string(),
-        order_id: before.order_id.to_string(),
-        lines: lines.iter().map(line).collect(),
-        unsellable: !is_sellable
-    }))?;
-    Ok(Event::new(
-        AGGREGATE,
-        before.id,
-        before.version + 1,
-        name,
         payload,
     ))
 }
@@ -93,6 +72,14 @@ fn body(event: &ReservationEvent) -> Result<(String, serde_json::Value), serde_j
             order_id,
             changed: *changed,
         })),
+        EventKind::LinesRestocked { lines, is_sellable } => {
+            to_json(&message!(pb::LinesRestocked {
+                reservation_id,
+                order_id,
+                lines: lines.iter().map(line).collect(),
+                unsellable: !*is_sellable,
+            }))
+        }
     }
 }
 
