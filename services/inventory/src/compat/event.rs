@@ -1,10 +1,22 @@
-//! The events of a reservation as they were released. The enum is exhaustive, so it cannot gain the newer events.
+//! The events of a reservation as they were released. [`EventKind`] is exhaustive, so it cannot gain the newer events.
 //!
 //! No released function passes these types to the service or gets them from it, so they need no conversion.
 
+use tercet_typed_id::typed_id;
 use time::OffsetDateTime;
 
 use crate::domain::{Line, MissingLine, OrderId, Reservation, ReservationId};
+
+typed_id! {
+    /// An event. Consumers deduplicate by it.
+    pub EventId
+}
+
+impl Default for EventId {
+    fn default() -> Self {
+        Self::new()
+    }
+}
 
 /// One event of one reservation. `version` was taken under the reservation's row lock.
 #[derive(Debug, Clone, PartialEq, Eq)]

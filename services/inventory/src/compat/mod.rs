@@ -10,12 +10,12 @@
 pub(crate) mod app;
 mod event;
 
-use crate::domain::{CommitAction, EventId, ReleaseAction, Reservation, ReturnAction, WrongState};
+use crate::domain::{CommitAction, ReleaseAction, Reservation, ReturnAction, WrongState};
 
 pub(crate) mod domain {
     pub use tercet_typed_id::InvalidId;
 
-    pub use super::event::{EventKind, EventKind as Fact, ReservationEvent};
+    pub use super::event::{EventId, EventKind, EventKind as Fact, ReservationEvent};
     pub use crate::domain::{
         CommitAction as Commit, ReleaseAction as Release, ReturnAction as Return,
     };
@@ -56,12 +56,6 @@ impl Reservation {
     #[deprecated(since = "0.1.1", note = "renamed to `return_stock`")]
     pub fn take_back(&self) -> Result<ReturnAction, WrongState> {
         self.return_stock()
-    }
-}
-
-impl Default for EventId {
-    fn default() -> Self {
-        Self::new()
     }
 }
 

@@ -15,10 +15,6 @@ typed_id! {
     /// An adjustment of stock. The caller chooses the id; an adjustment takes effect once per id.
     pub AdjustmentId
 }
-typed_id! {
-    /// An event. Consumers deduplicate by it.
-    pub EventId
-}
 
 impl AdjustmentId {
     /// The id for the demo stock of `sku`: the same at every start, so that it is added once.

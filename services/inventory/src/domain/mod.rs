@@ -10,7 +10,7 @@ mod sku;
 mod stock;
 
 pub use basket::{Basket, InvalidBasket, InvalidQuantity, Line, MissingLine, Quantity, last_units};
-pub use ids::{AdjustmentId, EventId, OrderId, ReservationId};
+pub use ids::{AdjustmentId, OrderId, ReservationId};
 pub use reservation::{CommitAction, ReleaseAction, Reservation, ReturnAction, WrongState};
 pub use shards::{InvalidShardCount, ShardCount};
 pub use sku::{InvalidSku, Sku};
