@@ -21,9 +21,9 @@ pub mod settings;
 pub mod startup;
 mod store;
 
-pub use app::{Ack, Error, ReserveStock};
+pub use app::{Ack, Error};
 #[doc(hidden)]
-pub use compat::app::App;
+pub use compat::app::{App, ReserveStock};
 pub use run::run;
 
 #[cfg(doctest)]

@@ -25,7 +25,7 @@ pub use ack::Ack;
 pub use error::Error;
 pub(crate) use expire_reservations::run_sweeper;
 pub(crate) use release_reservation::ReleaseReservation;
-pub use reserve_stock::ReserveStock;
+pub(crate) use reserve_stock::ReserveStock;
 pub(crate) use restock_lines::RestockLines;
 pub(crate) use return_stock::ReturnStock;
 pub(crate) use state::App;

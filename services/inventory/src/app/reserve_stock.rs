@@ -32,26 +32,28 @@ use crate::{
 };
 
 /// The command.
-#[derive(Debug, Clone)]
-pub struct ReserveStock {
-    pub command: CommandKey,
+#[derive(Debug)]
+pub(crate) struct ReserveStock {
     /// Chosen by the saga.
-    pub reservation_id: ReservationId,
-    pub order_id: OrderId,
-    pub basket: Basket,
+    pub(crate) id: ReservationId,
+    pub(crate) order_id: OrderId,
+    pub(crate) basket: Basket,
     /// How long the stock stays reserved; capped by the service.
-    pub ttl: Duration,
+    pub(crate) ttl: Duration,
 }
 
 impl App {
     #[tracing::instrument(skip_all, fields(
-        tercet.saga.id = %request.command.saga_id,
-        tercet.command.id = request.command.command_id,
-        tercet.order.id = %request.order_id,
+        tercet.saga.id = %key.saga_id,
+        tercet.command.id = key.command_id,
+        tercet.order.id = %command.order_id,
     ))]
-    pub(crate) async fn reserve_stock(&self, request: ReserveStock) -> Result<Ack, Error> {
-        let key = request.command.clone();
-        self.reservations.submit(key, request).await?.try_into()
+    pub(crate) async fn reserve_stock(
+        &self,
+        key: CommandKey,
+        command: ReserveStock,
+    ) -> Result<Ack, Error> {
+        self.reservations.submit(key, command).await?.try_into()
     }
 }
 
@@ -78,7 +80,7 @@ impl Handler for Reserve {
         calls: &[AdmittedCommand<'_, ReserveStock>],
     ) -> Result<Vec<Outcome>, Error> {
         let wanted = calls.iter().map(|call| Wanted {
-            id: call.command.reservation_id,
+            id: call.command.id,
             order_id: call.command.order_id,
             saga_id: call.key.saga_id,
             basket: &call.command.basket,
@@ -92,7 +94,7 @@ impl Handler for Reserve {
         };
         let mut outcomes = Vec::with_capacity(calls.len());
         for (AdmittedCommand { command, .. }, kind) in calls.iter().zip(kinds) {
-            let event = ReservationEvent::first(command.reservation_id, command.order_id, kind);
+            let event = ReservationEvent::first(command.id, command.order_id, kind);
             outcomes.push(Outcome::Now(events::event(&event)?));
         }
         Ok(outcomes)

@@ -8,11 +8,23 @@ use tercet_outbox::Wake;
 use tercet_participant::{CommandKey, Direction};
 
 use crate::{
-    app::{self, Ack, Error, ReleaseReservation, ReserveStock, RestockLines, ReturnStock},
+    app::{self, Ack, Error, ReleaseReservation, RestockLines, ReturnStock},
     domain::{
         Adjustment, Basket, OrderId, Reservation, ReservationId, ShardCount, Sku, StockLevel,
     },
 };
+
+/// The command of [`App::reserve_stock`], with its key.
+#[derive(Debug, Clone)]
+pub struct ReserveStock {
+    pub command: CommandKey,
+    /// Chosen by the saga.
+    pub reservation_id: ReservationId,
+    pub order_id: OrderId,
+    pub basket: Basket,
+    /// How long the stock stays reserved; capped by the service.
+    pub ttl: Duration,
+}
 
 /// The use cases are its methods. Cheap to clone.
 #[derive(Debug, Clone)]
@@ -25,7 +37,13 @@ impl App {
     }
 
     pub async fn reserve_stock(&self, request: ReserveStock) -> Result<Ack, Error> {
-        self.0.reserve_stock(request).await
+        let command = app::ReserveStock {
+            id: request.reservation_id,
+            order_id: request.order_id,
+            basket: request.basket,
+            ttl: request.ttl,
+        };
+        self.0.reserve_stock(request.command, command).await
     }
 
     pub async fn commit_reservation(

@@ -39,10 +39,12 @@ fn order_id(text: &str, violations: &mut FieldViolations) -> Option<OrderId> {
     violations.take("order_id", OrderId::parse(text))
 }
 
-pub fn reserve_stock(call: Request<pb::ReserveStockRequest>) -> Result<ReserveStock, Status> {
+pub(super) fn reserve_stock(
+    call: Request<pb::ReserveStockRequest>,
+) -> Result<(CommandKey, ReserveStock), Status> {
     let mut violations = FieldViolations::default();
     let context = call.get_ref().context.as_ref();
-    let command = command_key(&call, context, Direction::Forward, &mut violations);
+    let key = command_key(&call, context, Direction::Forward, &mut violations);
     let request = call.into_inner();
     let id = reservation_id(&request.reservation_id, &mut violations);
     let order_id = order_id(&request.order_id, &mut violations);
@@ -54,16 +56,15 @@ pub fn reserve_stock(call: Request<pb::ReserveStockRequest>) -> Result<ReserveSt
         .filter(|ttl| (TTL_MIN..=TTL_MAX).contains(ttl))
         .ok_or("must be one second to seven days");
     let ttl = violations.take("hold_ttl", ttl);
-    let parsed = (|| {
+    let command = (|| {
         Some(ReserveStock {
-            command: command?,
-            reservation_id: id?,
+            id: id?,
             order_id: order_id?,
             basket: basket?,
             ttl: ttl?,
         })
     })();
-    complete(parsed, violations)
+    complete(key.zip(command), violations)
 }
 
 fn basket(lines: Vec<pb::StockLine>, violations: &mut FieldViolations) -> Option<Basket> {

@@ -30,11 +30,11 @@ impl InventoryService for Server {
         request: Request<pb::ReserveStockRequest>,
     ) -> Result<Response<pb::ReserveStockResponse>, Status> {
         let is_recovery = request.metadata().contains_key(RECOVERY_METADATA);
-        let reserve = convert::reserve_stock(request)?;
+        let (key, command) = convert::reserve_stock(request)?;
         if !is_recovery && self.app.awaits_recovery().await? {
             return Err(status::recovery_pending());
         }
-        let ack = self.app.reserve_stock(reserve).await?;
+        let ack = self.app.reserve_stock(key, command).await?;
         let ack = Some(command_ack(ack.into()));
         Ok(Response::new(pb::ReserveStockResponse { ack }))
     }
