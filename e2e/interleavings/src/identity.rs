@@ -9,7 +9,7 @@ use std::{
 use tercet_saga::Instance;
 
 use crate::{
-    domain::{Hold, Payment, Reason, Refund, RefundState},
+    domain::{Hold, Reason, Refund, RefundState, payment::Payment},
     rows::{Inventory, Live, Shop},
     store::payments::Record,
 };

@@ -15,8 +15,9 @@ use uuid::Uuid;
 pub(crate) use self::worker::steps;
 use crate::{
     domain::{
-        Capture, CommandRef, Currency, Hold, HoldStage, Money, Origin, Payment, PaymentDecision,
-        PaymentMethod, Refund, RefundId, Status, Undo, Work,
+        Capture, CommandRef, Currency, Hold, HoldStage, Money, Origin, PaymentMethod, Refund,
+        RefundId, Status, Work,
+        payment::{Payment, PaymentDecision, Undo},
     },
     network::{Key, PaymentCommand, Reply},
     rows::{NOW, PRICE, Payments},

@@ -10,7 +10,9 @@ use std::{
 use time::OffsetDateTime;
 
 use crate::{
-    domain::{DisputeDetails, ListedRefund, PaymentId, ProcessorEvent, Reason, RefundList},
+    domain::{
+        ListedRefund, PaymentId, ProcessorEvent, Reason, RefundList, dispute::DisputeDetails,
+    },
     gateway::{
         CardKind, CardProcessor, CreatedRefund, FailureCause, HoldCall, HoldState, Intent,
         IntentId, IntentRequest, IntentState, Intervals, NewRefund, ProcessorFailure,

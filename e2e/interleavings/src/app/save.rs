@@ -6,8 +6,9 @@ use anyhow::{Context as _, bail};
 
 use crate::{
     domain::{
-        AttemptResult, CommandRef, EventKind, HoldStage, Origin, PaymentDecision, RefundChange,
-        ReplyTo, Status, Work, decide,
+        AttemptResult, CommandRef, HoldStage, Origin, RefundChange, Status, Work, decide,
+        event::{EventKind, ReplyTo},
+        payment::PaymentDecision,
     },
     network::{Answer, Key, Message, Reply},
     store::payments::Record,

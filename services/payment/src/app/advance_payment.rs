@@ -27,7 +27,7 @@ use super::{
     record_attempt::FinishedAttempt,
 };
 use crate::{
-    domain::{ChargeOutcome, NextStep, Origin, Payment, Refund, Status},
+    domain::{ChargeOutcome, NextStep, Origin, Refund, Status, payment::Payment},
     gateway::CardProcessor,
     store::{
         StoreError, gateway_attempts,

@@ -11,7 +11,9 @@ use super::{
     transition::{Transition, command_ref},
 };
 use crate::{
-    domain::{Capture, HoldStage, InvalidTransition, PaymentDecision, PaymentId, Status, Work},
+    domain::{
+        Capture, HoldStage, InvalidTransition, PaymentId, Status, Work, payment::PaymentDecision,
+    },
     store::{
         holds,
         payments::{self, Record},

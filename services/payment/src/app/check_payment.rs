@@ -16,8 +16,8 @@ use super::{
 };
 use crate::{
     domain::{
-        Differences, DisputeDetails, EventKind, NextStep, Payment, ProcessorCall, Reason, Refund,
-        RefundList, RefundState, Status,
+        NextStep, ProcessorCall, Reason, Refund, RefundList, RefundState, Status,
+        check::Differences, dispute::DisputeDetails, event::EventKind, payment::Payment,
     },
     gateway::{CardProcessor, IntentId, ProcessorFailure},
     store::{

@@ -4,7 +4,7 @@ use tercet_service_kit::owned;
 
 use super::{App, Error};
 use crate::{
-    domain::{Dispute, Payment, PaymentId},
+    domain::{PaymentId, dispute::Dispute, payment::Payment},
     store::{
         disputes,
         gateway_attempts::{self, StoredCall},

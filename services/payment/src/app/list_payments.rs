@@ -4,7 +4,7 @@ use tercet_service_kit::{owned, page_token::TimePosition};
 
 use super::{App, Error};
 use crate::{
-    domain::Payment,
+    domain::payment::Payment,
     store::payments::{self, Filter},
 };
 

@@ -24,8 +24,8 @@ use tercet_participant::Transaction;
 use super::{Error, state::Inner, transition::Transition};
 use crate::{
     domain::{
-        AttemptResult, CommandRef, Payment, PaymentId, ProcessorCall, Reason, RefundChange,
-        RefundId, Status, decide,
+        AttemptResult, CommandRef, PaymentId, ProcessorCall, Reason, RefundChange, RefundId,
+        Status, decide, payment::Payment,
     },
     store::{
         gateway_attempts::{self, LoggedCall},

@@ -5,7 +5,7 @@ use tercet_service_kit::owned;
 
 use super::{App, Error, state::lock_payment, transition::save_amounts};
 use crate::{
-    domain::{Money, OperatorAction, Payment, PaymentId},
+    domain::{Money, OperatorAction, PaymentId, payment::Payment},
     store::operator_actions::{self, Action},
 };
 

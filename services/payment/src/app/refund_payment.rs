@@ -27,7 +27,11 @@ use super::{
     transition::{Transition, command_ref, direction},
 };
 use crate::{
-    domain::{EventKind, Money, OrderId, Origin, PaymentDecision, PaymentEvent, PaymentId, Undo},
+    domain::{
+        Money, OrderId, Origin, PaymentId,
+        event::{EventKind, PaymentEvent},
+        payment::{PaymentDecision, Undo},
+    },
     messaging::events,
     store::{
         StoreError,

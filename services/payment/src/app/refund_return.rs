@@ -12,7 +12,7 @@ use super::{
     transition::command_ref,
 };
 use crate::{
-    domain::{Money, Payment, RefundId},
+    domain::{Money, RefundId, payment::Payment},
     messaging::events,
     store::{
         StoreError, payments,

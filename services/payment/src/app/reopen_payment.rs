@@ -7,7 +7,7 @@ use tercet_service_kit::owned;
 
 use super::{App, Error, state::lock_payment};
 use crate::{
-    domain::{OperatorAction, Payment, PaymentId},
+    domain::{OperatorAction, PaymentId, payment::Payment},
     store::operator_actions::{self, Action},
 };
 

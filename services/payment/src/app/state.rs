@@ -7,7 +7,7 @@ use tokio::sync::Notify;
 
 use super::{error::Error, worker_queue::QueueSender};
 use crate::{
-    domain::{Payment, PaymentId},
+    domain::{PaymentId, payment::Payment},
     store::payments::{self, Change, Lease, Record, Work},
 };
 

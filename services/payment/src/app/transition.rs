@@ -13,7 +13,9 @@ use tracing::Span;
 use super::{Error, state::Inner};
 use crate::{
     domain::{
-        CommandRef, HoldStage, Origin, Payment, PaymentDecision, PaymentEvent, PaymentId, ReplyTo,
+        CommandRef, HoldStage, Origin, PaymentId,
+        event::{PaymentEvent, ReplyTo},
+        payment::{Payment, PaymentDecision},
     },
     messaging::events,
     store::{

@@ -8,8 +8,10 @@ use std::collections::{HashMap, HashSet};
 use tercet_payment_model::recovery::MAY_BE_REPAID;
 
 use crate::domain::{
-    Dispute, DisputeDetails, DisputeState, EventKind, ListedRefund, Money, Payment,
-    PaymentDecision, Reason, RefundId, RefundState, Status,
+    DisputeState, ListedRefund, Money, Reason, RefundId, RefundState, Status,
+    dispute::{Dispute, DisputeDetails},
+    event::EventKind,
+    payment::{Payment, PaymentDecision},
 };
 
 /// Why money is owed that a lost dispute had returned in place of a saga's refund.

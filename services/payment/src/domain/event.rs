@@ -1,6 +1,6 @@
 //! Events of a payment.
 
-use crate::domain::{Dispute, Money, OrderId, PaymentId, Reason};
+use crate::domain::{Money, OrderId, PaymentId, Reason, dispute::Dispute};
 
 /// One event. Its `version` was taken under the payment's row lock.
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -5,7 +5,9 @@ use std::time::Duration;
 use time::OffsetDateTime;
 
 use crate::domain::{
-    CommandRef, EventKind, HoldStage, Origin, Payment, PaymentDecision, Reason, Status,
+    CommandRef, HoldStage, Origin, Reason, Status,
+    event::EventKind,
+    payment::{Payment, PaymentDecision},
 };
 
 /// The intent was cancelled at the processor, for example because the hold expired.

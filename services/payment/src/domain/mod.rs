@@ -2,15 +2,15 @@
 
 pub mod backoff;
 mod call;
-mod check;
+pub(crate) mod check;
 mod command;
-mod dispute;
-mod event;
+pub(crate) mod dispute;
+pub(crate) mod event;
 mod hold;
 mod ids;
 mod money;
 mod operator_action;
-mod payment;
+pub(crate) mod payment;
 mod processor_event;
 mod refund;
 mod returns;

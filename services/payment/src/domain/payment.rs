@@ -9,8 +9,8 @@ use tercet_payment_model::recovery::MAY_BE_REPAID;
 use time::OffsetDateTime;
 
 use crate::domain::{
-    EventKind, InvalidTransition, Money, OrderId, Origin, PaymentEvent, PaymentId, Reason, Refund,
-    Status,
+    InvalidTransition, Money, OrderId, Origin, PaymentId, Reason, Refund, Status,
+    event::{EventKind, PaymentEvent},
 };
 
 #[derive(Debug, Clone, PartialEq, Eq)]

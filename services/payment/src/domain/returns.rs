@@ -1,6 +1,10 @@
 //! The refund of a return is made like an operator's. But a saga waits for it, and it pays no debt of a failed refund.
 
-use crate::domain::{EventKind, Payment, PaymentDecision, REFUND_PENDING, Reason, Refund};
+use crate::domain::{
+    REFUND_PENDING, Reason, Refund,
+    event::EventKind,
+    payment::{Payment, PaymentDecision},
+};
 
 impl Payment {
     /// What a return with this share gets.

@@ -16,8 +16,8 @@
 use std::time::Duration;
 
 use crate::domain::{
-    ChargeOutcome, HoldStage, Origin, Payment, PaymentDecision, Reason, Refund, RefundId, Status,
-    backoff,
+    ChargeOutcome, HoldStage, Origin, Reason, Refund, RefundId, Status, backoff,
+    payment::{Payment, PaymentDecision},
 };
 
 /// A saga that waits for this reason has no time budget.

@@ -5,7 +5,7 @@ use serde::Deserialize;
 use tercet_payment_model::is_exchange_adjustment;
 
 use super::wire::time;
-use crate::domain::{self, Currency, DisputeDetails, DisputeState, Money, Reason};
+use crate::domain::{self, Currency, DisputeState, Money, Reason, dispute::DisputeDetails};
 
 #[derive(Deserialize)]
 pub(super) struct Dispute {

@@ -30,7 +30,7 @@ use super::{
     },
     wire,
 };
-use crate::domain::{DisputeDetails, PaymentId, ProcessorEvent, Reason, RefundList};
+use crate::domain::{PaymentId, ProcessorEvent, Reason, RefundList, dispute::DisputeDetails};
 
 const RETRIEVE_INTENT: &str = "GET /v1/payment_intents/{id}";
 

@@ -10,8 +10,8 @@ use secrecy::SecretString;
 use time::OffsetDateTime;
 
 use crate::domain::{
-    DisputeDetails, Money, PaymentId, PaymentMethod, ProcessorEvent, Reason, RefundId, RefundList,
-    RefundState,
+    Money, PaymentId, PaymentMethod, ProcessorEvent, Reason, RefundId, RefundList, RefundState,
+    dispute::DisputeDetails,
 };
 
 /// The processor's ID of a charge.

@@ -7,7 +7,12 @@ use tercet_participant::{Error, Event};
 use tercet_participant_proto::to_json;
 use tercet_payment_model::MODEL;
 
-use crate::domain::{Dispute, DisputeState, EventKind, Money, Payment, PaymentEvent};
+use crate::domain::{
+    DisputeState, Money,
+    dispute::Dispute,
+    event::{EventKind, PaymentEvent},
+    payment::Payment,
+};
 
 const AGGREGATE: &str = MODEL.aggregate_type;
 

@@ -4,7 +4,10 @@ use sqlx::PgConnection;
 use uuid::Uuid;
 
 use crate::{
-    domain::{Differences, PaymentId, Recorded, RefundId, RefundState},
+    domain::{
+        PaymentId, RefundId, RefundState,
+        check::{Differences, Recorded},
+    },
     store::{StoreError, column},
 };
 

@@ -5,7 +5,10 @@ use tercet_service_kit::page_token::TimePosition;
 use uuid::Uuid;
 
 use crate::{
-    domain::{Dispute, DisputeDetails, DisputeState, OrderId, PaymentId, Reason},
+    domain::{
+        DisputeState, OrderId, PaymentId, Reason,
+        dispute::{Dispute, DisputeDetails},
+    },
     store::{StoreError, refunds::amount},
 };
 

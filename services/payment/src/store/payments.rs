@@ -21,7 +21,9 @@ pub use self::{
 };
 pub(crate) use crate::domain::Work;
 use crate::{
-    domain::{CommandRef, HoldTerms, Money, OrderId, Payment, PaymentId, PaymentMethod, Status},
+    domain::{
+        CommandRef, HoldTerms, Money, OrderId, PaymentId, PaymentMethod, Status, payment::Payment,
+    },
     store::{StoreError, column},
 };
 

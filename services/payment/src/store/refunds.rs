@@ -8,7 +8,9 @@ use time::OffsetDateTime;
 use uuid::Uuid;
 
 use crate::{
-    domain::{CommandRef, Currency, Money, Origin, Payment, PaymentId, Reason, Refund, RefundId},
+    domain::{
+        CommandRef, Currency, Money, Origin, PaymentId, Reason, Refund, RefundId, payment::Payment,
+    },
     store::{StoreError, column},
 };
 

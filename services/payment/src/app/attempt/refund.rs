@@ -18,8 +18,8 @@ use tercet_crash_point::around;
 use super::{Attempt, AttemptResult, STORED_ERROR, unavailable, undecided};
 use crate::{
     domain::{
-        ApiOperation, DisputeDetails, NextStep, Origin, Payment, REFUND_PENDING, Reason, Refund,
-        RefundList, RefundState,
+        ApiOperation, NextStep, Origin, REFUND_PENDING, Reason, Refund, RefundList, RefundState,
+        dispute::DisputeDetails, payment::Payment,
     },
     gateway::{CardProcessor, CreatedRefund, IntentId, NewRefund, ProcessorFailure},
     store::payments::Record,

@@ -4,7 +4,7 @@ use proptest::prelude::*;
 use uuid::Uuid;
 
 use super::*;
-use crate::domain::{Currency, ReplyTo};
+use crate::domain::{Currency, event::ReplyTo};
 
 fn payment(status: Status, is_undone: bool) -> Payment {
     let captured = matches!(

@@ -11,7 +11,7 @@ use tonic::Status as GrpcStatus;
 
 use super::responses::{payment, status_of};
 use crate::{
-    domain::{Payment, Status},
+    domain::{Status, payment::Payment},
     store::payments::Filter,
 };
 

@@ -7,7 +7,7 @@ use tercet_contracts::{
 
 use crate::{
     app::PaymentDetails,
-    domain::{Dispute, DisputeState, Payment, Status},
+    domain::{DisputeState, Status, dispute::Dispute, payment::Payment},
     store::refunds::{PartialRefund, PartialRefundState},
 };
 

@@ -8,8 +8,8 @@ use uuid::Uuid;
 
 use crate::{
     domain::{
-        CommandRef, Currency, Hold, HoldStage, Money, Origin, Payment, PaymentMethod, Reason,
-        Snapshot, Status,
+        CommandRef, Currency, Hold, HoldStage, Money, Origin, PaymentMethod, Reason, Snapshot,
+        Status, payment::Payment,
     },
     store::StoreError,
 };

@@ -10,7 +10,7 @@ use super::{
     row::{Record, columns},
 };
 use crate::{
-    domain::{CommandRef, HoldStage, Payment, Reason, Status, Work},
+    domain::{CommandRef, HoldStage, Reason, Status, Work, payment::Payment},
     store::{StoreError, column},
 };
 
