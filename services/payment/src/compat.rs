@@ -1,27 +1,36 @@
 //! Former names, for programs that were written for an earlier release.
 //!
-//! Each module has the former names of the module that re-exports it.
+//! Each module has the former names of the module that re-exports it. A released type whose live type has changed,
+//! or may change, keeps its old shape here. Its methods convert, call the live code, and convert back.
 
 #![allow(
     non_upper_case_globals,
     reason = "former variants; they still work as patterns"
 )]
 
+mod app;
 mod charge_payment;
 mod check;
+mod dispute;
+mod event;
 pub(crate) mod gateway;
+mod payment;
 
+use self::{
+    event::{EventKind, ReplyTo},
+    payment::{Decision, Payment, Undo},
+};
 use crate::{
     App, Error,
     domain::{
-        ChargeOutcome, EventKind, InvalidTransition, ListedRefund, Money, NextStep, OperatorAction,
-        Origin, Payment, PaymentDecision, PaymentId, Reason, Refund, RefundRejected, ReplyTo, Undo,
+        ChargeOutcome, InvalidTransition, ListedRefund, Money, NextStep, OperatorAction, Origin,
+        PaymentId, Reason, Refund, RefundRejected,
     },
     gateway::IntentState,
 };
 
 pub(crate) mod root {
-    pub use super::charge_payment::ChargePayment;
+    pub use super::{app::PaymentDetails, charge_payment::ChargePayment};
     pub use crate::PartialRefundState as PartState;
     use crate::{PartialRefund, QueueReceiver, QueueSender, worker_queue};
 
@@ -47,10 +56,14 @@ pub(crate) mod root {
 pub(crate) mod domain {
     pub use tercet_payment_model::Operation;
 
-    pub use super::check::Listed;
+    pub use super::{
+        check::{Differences, Listed, Recorded},
+        dispute::{Dispute, DisputeDetails},
+        event::{EventKind, EventKind as Fact, PaymentEvent, ReplyTo, ReplyTo as Answers},
+        payment::{Decision, Payment, Undo},
+    };
     pub use crate::domain::{
-        ChargeOutcome as ChargeAnswer, EventKind as Fact, NextStep as NextTry,
-        PaymentDecision as Decision, RefundRejected as NoRefund, ReplyTo as Answers,
+        ChargeOutcome as ChargeAnswer, NextStep as NextTry, RefundRejected as NoRefund,
     };
     use crate::domain::{InvalidTransition, ListedRefund, OperatorAction, RefundState};
 
@@ -108,7 +121,7 @@ impl Payment {
     /// Renamed to [`finish_charge`](Self::finish_charge).
     #[deprecated(since = "0.1.1", note = "renamed to `finish_charge`")]
     #[must_use]
-    pub fn charge_answered(&self, outcome: ChargeOutcome) -> Option<PaymentDecision> {
+    pub fn charge_answered(&self, outcome: ChargeOutcome) -> Option<Decision> {
         self.finish_charge(outcome)
     }
 
@@ -152,21 +165,21 @@ impl Payment {
     /// Renamed to [`finish_refund`](Self::finish_refund).
     #[deprecated(since = "0.1.1", note = "renamed to `finish_refund`")]
     #[must_use]
-    pub fn refunded(&self, refund: &Refund) -> Option<PaymentDecision> {
+    pub fn refunded(&self, refund: &Refund) -> Option<Decision> {
         self.finish_refund(refund)
     }
 
     /// Renamed to [`delay`](Self::delay).
     #[deprecated(since = "0.1.1", note = "renamed to `delay`")]
     #[must_use]
-    pub fn unanswered(&self, reason: Reason) -> Option<PaymentDecision> {
+    pub fn unanswered(&self, reason: Reason) -> Option<Decision> {
         self.delay(reason)
     }
 
     /// Renamed to [`refuse_refund`](Self::refuse_refund).
     #[deprecated(since = "0.1.1", note = "renamed to `refuse_refund`")]
     #[must_use]
-    pub fn refund_refused(&self, refund: &Refund, reason: Reason) -> Option<PaymentDecision> {
+    pub fn refund_refused(&self, refund: &Refund, reason: Reason) -> Option<Decision> {
         self.refuse_refund(refund, reason)
     }
 }

@@ -30,8 +30,8 @@ mod store;
 mod webhooks;
 
 pub use app::{
-    Ack, App, Error, EventOptions, PaymentDetails, QueueReceiver, QueueSender, RecordRepayment,
-    RefundPart, RefundPayment, Worker, worker_queue,
+    Ack, App, Error, EventOptions, QueueReceiver, QueueSender, RecordRepayment, RefundPart,
+    RefundPayment, Worker, worker_queue,
 };
 #[doc(hidden)]
 pub use compat::root::*;

@@ -10,9 +10,7 @@ use std::{
 use time::OffsetDateTime;
 
 use crate::{
-    domain::{
-        ListedRefund, PaymentId, ProcessorEvent, Reason, RefundList, dispute::DisputeDetails,
-    },
+    domain::{ListedRefund, PaymentId, ProcessorEvent, Reason, RefundList, dispute::Dispute},
     gateway::{
         CardKind, CardProcessor, CreatedRefund, FailureCause, HoldCall, HoldState, Intent,
         IntentId, IntentRequest, IntentState, Intervals, NewRefund, ProcessorFailure,
@@ -173,7 +171,7 @@ impl CardProcessor for Replay {
         pending().await
     }
 
-    async fn list_disputes(&self, _: &IntentId) -> Result<Vec<DisputeDetails>, ProcessorFailure> {
+    async fn list_disputes(&self, _: &IntentId) -> Result<Vec<Dispute>, ProcessorFailure> {
         pending().await
     }
 

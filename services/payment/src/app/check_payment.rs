@@ -17,7 +17,7 @@ use super::{
 use crate::{
     domain::{
         NextStep, ProcessorCall, Reason, Refund, RefundList, RefundState, Status,
-        check::Differences, dispute::DisputeDetails, event::EventKind, payment::Payment,
+        check::Differences, dispute::Dispute, event::EventKind, payment::Payment,
     },
     gateway::{CardProcessor, IntentId, ProcessorFailure},
     store::{
@@ -52,7 +52,7 @@ impl<G: CardProcessor> Worker<G> {
         let first_call = attempt.calls.0.len();
         let (listed, mut disputes) = attempt.list(intent).await?;
         let calls = attempt.calls.0.split_off(first_call);
-        disputes.retain(|DisputeDetails { dispute, .. }| {
+        disputes.retain(|dispute| {
             let fits = dispute.amount.currency() == before.amount.currency();
             if !fits {
                 let dispute = &dispute.id;
@@ -132,7 +132,7 @@ impl App {
         tx: &mut Transaction,
         before: &Payment,
         listed: &RefundList,
-        listed_disputes: &[DisputeDetails],
+        listed_disputes: &[Dispute],
         calls: &[ProcessorCall],
     ) -> Result<Option<Differences>, Error> {
         let payment = lock_payment(tx.conn(), before.id).await?.payment;
@@ -143,14 +143,14 @@ impl App {
         let is_lost = |id| !requested.contains(&id);
         let mut found = Differences::of_refunds(&payment, recorded, &listed.refunds, is_lost);
         let recorded = disputes::of_payment(tx.conn(), payment.id).await?;
-        let recorded = recorded.into_iter().map(|stored| stored.details).collect();
-        let changed = found.add_disputes(recorded, listed_disputes);
+        let recorded = recorded.into_iter().map(|stored| stored.dispute).collect();
+        found.add_disputes(recorded, listed_disputes);
         if payment.status == Status::Refunding {
             self.wake_pending_refund(tx, listed, &mut found).await?;
         }
         if !found.is_empty() {
             checks::save(tx.conn(), &found).await?;
-            for dispute in &changed {
+            for dispute in &found.disputes {
                 disputes::save(tx.conn(), payment.id, dispute).await?;
             }
             save_amounts(tx, &payment, &found.decisions).await?;

@@ -14,7 +14,7 @@ use crate::{
 
 /// A payment, with what is needed to discuss it with the processor's support.
 #[derive(Debug, Clone)]
-pub struct PaymentDetails {
+pub(crate) struct PaymentDetails {
     pub payment: Payment,
     pub disputes: Vec<Dispute>,
     /// The latest, oldest first.
@@ -22,7 +22,7 @@ pub struct PaymentDetails {
 }
 
 impl App {
-    pub async fn get_payment(&self, id: PaymentId) -> Result<PaymentDetails, Error> {
+    pub(crate) async fn load_payment(&self, id: PaymentId) -> Result<PaymentDetails, Error> {
         let app = self.clone();
         owned(async move {
             let mut conn = app.inner.pool.acquire().await?;
@@ -30,10 +30,7 @@ impl App {
             let disputes = disputes::of_payment(&mut conn, id).await?;
             Ok(PaymentDetails {
                 payment: found.ok_or(Error::PaymentNotFound(id))?.payment,
-                disputes: disputes
-                    .into_iter()
-                    .map(|stored| stored.details.dispute)
-                    .collect(),
+                disputes: disputes.into_iter().map(|stored| stored.dispute).collect(),
                 calls: gateway_attempts::latest(
                     &mut conn,
                     id,

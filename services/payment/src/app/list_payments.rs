@@ -10,7 +10,7 @@ use crate::{
 
 impl App {
     /// At most `limit` payments after the position `after`, and whether there are more.
-    pub async fn list_payments(
+    pub(crate) async fn load_payments(
         &self,
         filter: Filter,
         after: Option<TimePosition>,

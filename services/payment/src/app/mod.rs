@@ -48,7 +48,7 @@ use crate::{domain::Origin, store::payments::Lease};
 pub use advance_payment::Worker;
 pub(crate) use charge_payment::OpenPayment;
 pub use error::Error;
-pub use get_payment::PaymentDetails;
+pub(crate) use get_payment::PaymentDetails;
 pub(crate) use get_processor_details::ProcessorDetails;
 pub use processor_events::EventOptions;
 pub use record_repayment::RecordRepayment;

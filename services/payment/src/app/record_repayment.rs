@@ -19,8 +19,10 @@ pub struct RecordRepayment {
 
 impl App {
     /// Returns the payment afterwards.
-    #[tracing::instrument(skip_all, fields(tercet.payment.id = %request.payment_id))]
-    pub async fn record_repayment(&self, request: RecordRepayment) -> Result<Payment, Error> {
+    #[tracing::instrument(name = "record_repayment", skip_all, fields(
+        tercet.payment.id = %request.payment_id,
+    ))]
+    pub(crate) async fn save_repayment(&self, request: RecordRepayment) -> Result<Payment, Error> {
         let app = self.clone();
         owned(async move {
             let id = request.payment_id;

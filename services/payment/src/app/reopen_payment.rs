@@ -13,8 +13,8 @@ use crate::{
 
 impl App {
     /// Returns the reopened payment.
-    #[tracing::instrument(skip_all, fields(tercet.payment.id = %id))]
-    pub async fn reopen_payment(
+    #[tracing::instrument(name = "reopen_payment", skip_all, fields(tercet.payment.id = %id))]
+    pub(crate) async fn reopen_closed_payment(
         &self,
         id: PaymentId,
         action: OperatorAction,

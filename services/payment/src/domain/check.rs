@@ -9,7 +9,7 @@ use tercet_payment_model::recovery::MAY_BE_REPAID;
 
 use crate::domain::{
     DisputeState, ListedRefund, Money, Reason, RefundId, RefundState, Status,
-    dispute::{Dispute, DisputeDetails},
+    dispute::Dispute,
     event::EventKind,
     payment::{Payment, PaymentDecision},
 };
@@ -18,21 +18,20 @@ use crate::domain::{
 const DISPUTE_WON_LATE: &str = "DISPUTE_WON_LATE";
 const COUNTED_TWICE: &str = "REFUND_COUNTED_TWICE";
 
-/// The refunds and disputes that are recorded.
+/// The refunds that are recorded.
 #[derive(Debug, Clone, Default)]
-pub struct Recorded {
+pub(crate) struct Recorded {
     /// The refund that a worker is making. It is left to that worker.
     pub open: Option<RefundId>,
     /// Our refunds that count as succeeded.
     pub succeeded: HashSet<RefundId>,
     /// The records of earlier checks, by the processor's ID.
     pub refunds: HashMap<String, RefundState>,
-    pub disputes: Vec<Dispute>,
 }
 
 /// The differences, to be saved in one transaction.
 #[derive(Debug, Clone)]
-pub struct Differences {
+pub(crate) struct Differences {
     /// The payment after all `decisions`.
     pub payment: Payment,
     /// Each moves money once: it is one transaction of the ledger.
@@ -110,7 +109,7 @@ impl Differences {
         found
     }
 
-    pub fn is_empty(&self) -> bool {
+    pub(crate) fn is_empty(&self) -> bool {
         self.refunds.is_empty() && self.disputes.is_empty() && self.failed.is_empty()
     }
 
@@ -177,49 +176,38 @@ impl Differences {
         Money::new(refund.amount_minor, self.payment.amount.currency()).ok()
     }
 
-    /// Adds the differences of the disputes, and returns those that are new or have changed. `listed` is newest
-    /// first.
-    pub(crate) fn add_disputes(
-        &mut self,
-        mut recorded: Vec<DisputeDetails>,
-        listed: &[DisputeDetails],
-    ) -> Vec<DisputeDetails> {
-        let mut changed = Vec::new();
+    /// Adds the differences of the disputes. `listed` is newest first.
+    pub(crate) fn add_disputes(&mut self, mut recorded: Vec<Dispute>, listed: &[Dispute]) {
         for dispute in listed.iter().rev() {
-            let id = &dispute.dispute.id;
             let before = recorded
                 .iter()
-                .find(|known| known.dispute.id == *id)
+                .find(|known| known.id == dispute.id)
                 .cloned();
             // A dispute that is first seen closed was open before, and the ledger shows both.
             if let Some(open) = dispute.before_closing().filter(|_| before.is_none()) {
                 self.put_dispute(&mut recorded, &open);
             }
             if self.put_dispute(&mut recorded, dispute) || before.as_ref() != Some(dispute) {
-                self.disputes.push(dispute.dispute.clone());
-                changed.push(dispute.clone());
+                self.disputes.push(dispute.clone());
             }
         }
-        changed
     }
 
     /// Replaces the dispute in `all`, and returns whether that changed the payment. Its amounts are set to the
     /// sums, not changed by a difference: so a check also corrects what was recorded by other rules.
-    fn put_dispute(&mut self, all: &mut Vec<DisputeDetails>, dispute: &DisputeDetails) -> bool {
-        let at = all
-            .iter()
-            .position(|known| known.dispute.id == dispute.dispute.id);
-        let state_before = at.map(|at| all.swap_remove(at).dispute.state);
+    fn put_dispute(&mut self, all: &mut Vec<Dispute>, dispute: &Dispute) -> bool {
+        let at = all.iter().position(|known| known.id == dispute.id);
+        let state_before = at.map(|at| all.swap_remove(at).state);
         all.push(dispute.clone());
         let withheld = |state| {
-            let disputes = all.iter().filter(|known| known.dispute.state == state);
+            let disputes = all.iter().filter(|known| known.state == state);
             disputes.fold(0_i64, |sum, known| {
                 sum.saturating_add(known.withheld_minor())
             })
         };
         let open = withheld(DisputeState::Open);
         let lost = withheld(DisputeState::Lost);
-        let is_changed = state_before != Some(dispute.dispute.state)
+        let is_changed = state_before != Some(dispute.state)
             || (open, lost) != (self.payment.disputed_minor, self.payment.charged_back_minor);
         if is_changed {
             self.apply(self.payment.change_dispute(dispute.published(), open, lost));
@@ -241,7 +229,7 @@ pub enum RepaymentRejected {
 
 impl Payment {
     /// Applies an operator's statement that the customer got what is owed, without the processor.
-    pub fn repay(&self, amount: Money) -> Result<PaymentDecision, RepaymentRejected> {
+    pub(crate) fn repay(&self, amount: Money) -> Result<PaymentDecision, RepaymentRejected> {
         let owed = tercet_money::Money {
             minor: self.owed_minor,
             currency: self.amount.currency(),

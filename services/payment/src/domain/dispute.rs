@@ -6,42 +6,35 @@ use time::OffsetDateTime;
 
 use crate::domain::{DisputeState, Money, Reason};
 
+/// A dispute with its balance transactions. Only they say how much money it has moved.
 #[derive(Debug, Clone, PartialEq, Eq)]
+#[non_exhaustive]
 pub struct Dispute {
     /// The processor's ID.
     pub id: String,
     /// May differ from the charge's.
     pub amount: Money,
     pub state: DisputeState,
+    /// The processor's own word, for example `PREVENTED`.
+    pub processor_status: Option<Reason>,
     /// The cardholder's, for example `PRODUCT_NOT_RECEIVED`.
     pub reason: Reason,
+    /// In the dispute's currency, oldest first, without fees. A withdrawal is negative.
+    pub movements: Vec<i64>,
     /// By the processor's clock.
     pub created_at: OffsetDateTime,
 }
 
-/// A dispute with its balance transactions. Only they say how much money it has moved.
-#[derive(Debug, Clone, PartialEq, Eq)]
-#[non_exhaustive]
-pub struct DisputeDetails {
-    pub dispute: Dispute,
-    /// The processor's own word, for example `PREVENTED`.
-    pub processor_status: Option<Reason>,
-    /// In the dispute's currency, oldest first, without fees. A withdrawal is negative.
-    pub movements: Vec<i64>,
-}
-
 impl Dispute {
     /// The amount is withdrawn, and returned if the dispute is won.
-    pub(crate) fn usual_movements(&self) -> Vec<i64> {
-        let amount = self.amount.minor();
-        match self.state {
-            DisputeState::Open | DisputeState::Lost => vec![amount.saturating_neg()],
-            DisputeState::Won => vec![amount.saturating_neg(), amount],
+    pub(crate) fn usual_movements(amount: Money, state: DisputeState) -> Vec<i64> {
+        let minor = amount.minor();
+        match state {
+            DisputeState::Open | DisputeState::Lost => vec![minor.saturating_neg()],
+            DisputeState::Won => vec![minor.saturating_neg(), minor],
         }
     }
-}
 
-impl DisputeDetails {
     pub(crate) fn withdrawn_minor(&self) -> i64 {
         let withdrawals = self.movements.iter().filter(|movement| **movement < 0);
         withdrawals.fold(0, |sum, movement| sum.saturating_sub(*movement))
@@ -61,22 +54,21 @@ impl DisputeDetails {
     /// A closed dispute as it was while it was open; `None` if it withdrew nothing.
     pub(super) fn before_closing(&self) -> Option<Self> {
         let mut open = self.clone();
-        open.dispute.state = DisputeState::Open;
+        open.state = DisputeState::Open;
         open.movements.retain(|movement| *movement < 0);
-        (self.dispute.state != DisputeState::Open && !open.movements.is_empty()).then_some(open)
+        (self.state != DisputeState::Open && !open.movements.is_empty()).then_some(open)
     }
 
     /// For an event, whose amount is what is withheld, or what a won dispute has returned. If no money moved, it
     /// is the disputed amount.
-    pub(super) fn published(&self) -> Dispute {
-        let minor = match self.dispute.state {
+    pub(super) fn published(&self) -> Self {
+        let minor = match self.state {
             DisputeState::Open | DisputeState::Lost => self.withheld_minor(),
             DisputeState::Won => self.reinstated_minor(),
         };
-        let disputed = self.dispute.amount;
-        Dispute {
-            amount: Money::new(minor, disputed.currency()).unwrap_or(disputed),
-            ..self.dispute.clone()
+        Self {
+            amount: Money::new(minor, self.amount.currency()).unwrap_or(self.amount),
+            ..self.clone()
         }
     }
 }

@@ -4,7 +4,7 @@ use crate::domain::{Money, OrderId, PaymentId, Reason, dispute::Dispute};
 
 /// One event. Its `version` was taken under the payment's row lock.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct PaymentEvent {
+pub(crate) struct PaymentEvent {
     pub payment_id: PaymentId,
     pub order_id: OrderId,
     pub version: i64,
@@ -13,7 +13,7 @@ pub struct PaymentEvent {
 
 /// The kind of an event, with its data.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum EventKind {
+pub(crate) enum EventKind {
     Charged {
         amount: Money,
     },
@@ -64,7 +64,7 @@ pub enum EventKind {
 
 /// The command that an event replies to.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum ReplyTo {
+pub(crate) enum ReplyTo {
     /// The final outcome of the charge.
     Charge,
     /// The final outcome of the undo.
@@ -76,7 +76,7 @@ pub enum ReplyTo {
 }
 
 impl EventKind {
-    pub const fn reply_to(&self) -> ReplyTo {
+    pub(crate) const fn reply_to(&self) -> ReplyTo {
         match self {
             Self::Charged { .. } | Self::Declined { .. } => ReplyTo::Charge,
             Self::Voided { .. }

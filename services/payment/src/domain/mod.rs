@@ -1,4 +1,7 @@
 //! Payments, refunds and their rules: pure types and functions, without clock, database or network.
+//!
+//! The types that grow with the service stay inside this crate, and are imported from their modules: for example
+//! `payment::Payment` and `event::EventKind`.
 
 pub mod backoff;
 mod call;
@@ -18,15 +21,13 @@ mod text;
 mod verdict;
 
 pub(crate) use call::ProcessorCall;
-pub use check::{Differences, Recorded, RepaymentRejected};
+pub use check::RepaymentRejected;
 pub use command::CommandRef;
-pub use dispute::{Dispute, DisputeDetails};
-pub use event::{EventKind, PaymentEvent, ReplyTo};
 pub(crate) use hold::{Capture, HOLD_CANCELED, Hold, HoldTerms};
 pub use ids::{EventId, OrderId, PaymentId, RefundId};
 pub use money::{Money, NotPositive};
 pub use operator_action::OperatorAction;
-pub use payment::{ChargeOutcome, Payment, PaymentDecision, RefundRejected, Undo};
+pub use payment::{ChargeOutcome, RefundRejected};
 pub use processor_event::ProcessorEvent;
 pub use refund::{ListedRefund, NextStep, Origin, Refund, RefundList, RefundState};
 pub use tercet_money::{Currency, UnknownCurrency};

@@ -14,7 +14,7 @@ use crate::domain::{
 };
 
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Payment {
+pub(crate) struct Payment {
     pub id: PaymentId,
     pub order_id: OrderId,
     pub status: Status,
@@ -58,7 +58,7 @@ pub enum ChargeOutcome {
 
 /// The payment after a decision, and the events to publish.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct PaymentDecision {
+pub(crate) struct PaymentDecision {
     pub payment: Payment,
     pub events: Vec<PaymentEvent>,
 }
@@ -76,7 +76,7 @@ pub enum RefundRejected {
 
 /// The effect of an undo.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Undo {
+pub(crate) enum Undo {
     /// The processor is being called. The transaction that records its answer decides the undo, too.
     Wait(Payment),
     /// Refund the remainder.
@@ -91,7 +91,7 @@ impl Payment {
     /// Applies the outcome of the charge. A waiting undo is decided in the same step, so that a
     /// CHARGED payment never has an undo that is still waiting.
     #[must_use]
-    pub fn finish_charge(&self, outcome: ChargeOutcome) -> Option<PaymentDecision> {
+    pub(crate) fn finish_charge(&self, outcome: ChargeOutcome) -> Option<PaymentDecision> {
         match self.status {
             Status::Charging | Status::OutcomeUnknown => {}
             _ => return None,
@@ -161,7 +161,7 @@ impl Payment {
     }
 
     /// Nothing may be captured any more, and what was captured must be refunded.
-    pub fn must_be_undone(&self) -> bool {
+    pub(crate) fn must_be_undone(&self) -> bool {
         self.undo.is_some() || self.is_reopened
     }
 
@@ -172,13 +172,13 @@ impl Payment {
 
     /// The origin of a refund of the remainder. A late capture is refunded until it succeeds: its order
     /// was closed without it, so a refusal cannot be final.
-    pub fn remainder_origin(&self) -> Origin {
+    pub(crate) fn remainder_origin(&self) -> Origin {
         let origin = self.undo.filter(|_| !self.is_reopened);
         origin.unwrap_or(Origin::Undo)
     }
 
     /// Reopens a payment that was closed without a capture, to query the processor again.
-    pub fn reopen(&self) -> Result<Self, InvalidTransition> {
+    pub(crate) fn reopen(&self) -> Result<Self, InvalidTransition> {
         let to = Status::OutcomeUnknown;
         match self.status {
             Status::Declined | Status::Voided => Ok(Self {
@@ -191,12 +191,12 @@ impl Payment {
     }
 
     /// The amount that was captured and not refunded: the processor's limit for further refunds.
-    pub const fn refundable_minor(&self) -> i64 {
+    pub(crate) const fn refundable_minor(&self) -> i64 {
         self.captured_minor.saturating_sub(self.refunded_minor)
     }
 
     /// The amount that the customer has paid and not got back in any way.
-    pub fn remaining_minor(&self) -> i64 {
+    pub(crate) fn remaining_minor(&self) -> i64 {
         let otherwise = self.repaid_minor.saturating_add(self.charged_back_minor);
         self.refundable_minor().saturating_sub(otherwise).max(0)
     }
@@ -239,7 +239,7 @@ impl Payment {
     }
 
     /// Starts an operator's refund of a part or of the remainder.
-    pub fn start_refund(&self, amount: Money) -> Result<Self, RefundRejected> {
+    pub(crate) fn start_refund(&self, amount: Money) -> Result<Self, RefundRejected> {
         let remaining = tercet_money::Money {
             minor: self.remaining_minor(),
             currency: self.amount.currency(),
@@ -260,7 +260,7 @@ impl Payment {
 
     /// Applies a saga's first request to refund everything.
     #[must_use]
-    pub fn request_undo(&self, origin: Origin) -> Undo {
+    pub(crate) fn request_undo(&self, origin: Origin) -> Undo {
         let mut after = self.clone();
         after.undo = Some(origin);
         match self.status {
@@ -292,7 +292,7 @@ impl Payment {
 
     /// Applies the success of `refund`, which was open.
     #[must_use]
-    pub fn finish_refund(&self, refund: &Refund) -> Option<PaymentDecision> {
+    pub(crate) fn finish_refund(&self, refund: &Refund) -> Option<PaymentDecision> {
         if self.status != Status::Refunding {
             return None;
         }
@@ -319,7 +319,7 @@ impl Payment {
 
     /// Ends the open refund without an effect. A waiting undo continues with the remainder, if there is one.
     #[must_use]
-    pub fn drop_refund(&self) -> Option<PaymentDecision> {
+    pub(crate) fn drop_refund(&self) -> Option<PaymentDecision> {
         (self.status == Status::Refunding).then(|| {
             let mut after = self.clone();
             after.status = self.status_without_refund();
@@ -350,7 +350,7 @@ impl Payment {
 
     /// Applies a call without a definite answer. Each new reason is reported once to a waiting undo.
     #[must_use]
-    pub fn delay(&self, reason: Reason) -> Option<PaymentDecision> {
+    pub(crate) fn delay(&self, reason: Reason) -> Option<PaymentDecision> {
         let mut after = self.clone();
         if self.status == Status::Charging {
             after.status = Status::OutcomeUnknown;
@@ -363,7 +363,7 @@ impl Payment {
     /// Applies the processor's refusal of `refund`. The undo of a charge is retried; for the others the
     /// refusal is final, and the money stays.
     #[must_use]
-    pub fn refuse_refund(&self, refund: &Refund, reason: Reason) -> Option<PaymentDecision> {
+    pub(crate) fn refuse_refund(&self, refund: &Refund, reason: Reason) -> Option<PaymentDecision> {
         if self.status != Status::Refunding {
             return None;
         }

@@ -5,7 +5,7 @@ use serde::Deserialize;
 use tercet_payment_model::is_exchange_adjustment;
 
 use super::wire::time;
-use crate::domain::{self, Currency, DisputeState, Money, Reason, dispute::DisputeDetails};
+use crate::domain::{self, Currency, DisputeState, Money, Reason};
 
 #[derive(Deserialize)]
 pub(super) struct Dispute {
@@ -43,29 +43,28 @@ impl Dispute {
     }
 
     /// `None` for an amount or a currency that is not valid.
-    pub(super) fn details(self) -> Option<DisputeDetails> {
+    pub(super) fn into_domain(self) -> Option<domain::dispute::Dispute> {
         let currency = Currency::parse(&self.currency.to_ascii_uppercase()).ok()?;
         let amount = Money::new(self.amount, currency).ok()?;
-        let mut details = DisputeDetails {
+        let movements = self.movements()?;
+        let mut dispute = domain::dispute::Dispute {
+            id: self.id,
+            amount,
+            state: DisputeState::Open,
             processor_status: Some(Reason::from_code(&self.status)),
-            movements: self.movements()?,
-            dispute: domain::Dispute {
-                id: self.id,
-                amount,
-                state: DisputeState::Open,
-                reason: Reason::from_code(&self.reason),
-                created_at: time(self.created),
-            },
+            reason: Reason::from_code(&self.reason),
+            movements,
+            created_at: time(self.created),
         };
-        details.dispute.state = match (self.status.as_str(), details.withheld_minor()) {
+        dispute.state = match (self.status.as_str(), dispute.withheld_minor()) {
             ("won" | "prevented" | "warning_closed", 0) => DisputeState::Won,
             // The money is about to come back. It must not count as the customer's.
-            ("won", _) if details.reinstated_minor() == 0 => DisputeState::Open,
+            ("won", _) if dispute.reinstated_minor() == 0 => DisputeState::Open,
             ("lost" | "won" | "prevented" | "warning_closed", _) => DisputeState::Lost,
             // needs_response, under_review, and any status that Stripe may add.
             _ => DisputeState::Open,
         };
-        Some(details)
+        Some(dispute)
     }
 
     /// In the dispute's currency, oldest first. `None`: the amount is not known.
@@ -143,8 +142,8 @@ mod tests {
     }
 
     fn read(status: &str, transactions: &Value) -> (DisputeState, Vec<i64>) {
-        let details = dispute(status, transactions).details().unwrap();
-        (details.dispute.state, details.movements)
+        let found = dispute(status, transactions).into_domain().unwrap();
+        (found.state, found.movements)
     }
 
     fn in_euros(amounts: &[i64]) -> Value {
@@ -220,6 +219,10 @@ mod tests {
     #[test]
     fn without_the_list_only_a_known_status_moves_money() {
         assert_eq!(read("lost", &Value::Null), (Lost, vec![-5_000]));
-        assert!(dispute("in_arbitration", &Value::Null).details().is_none());
+        assert!(
+            dispute("in_arbitration", &Value::Null)
+                .into_domain()
+                .is_none()
+        );
     }
 }

@@ -30,7 +30,7 @@ use super::{
     },
     wire,
 };
-use crate::domain::{PaymentId, ProcessorEvent, Reason, RefundList, dispute::DisputeDetails};
+use crate::domain::{PaymentId, ProcessorEvent, Reason, RefundList, dispute::Dispute};
 
 const RETRIEVE_INTENT: &str = "GET /v1/payment_intents/{id}";
 
@@ -205,15 +205,14 @@ impl CardProcessor for HttpProcessor {
         })
     }
 
-    async fn list_disputes(
-        &self,
-        intent: &IntentId,
-    ) -> Result<Vec<DisputeDetails>, ProcessorFailure> {
+    async fn list_disputes(&self, intent: &IntentId) -> Result<Vec<Dispute>, ProcessorFailure> {
         let select = |dispute: super::disputes::Dispute| match &dispute.payment_intent {
             Some(id) if *id == intent.0 && dispute.is_inquiry() => Ok((dispute.id, None)),
             Some(id) if *id == intent.0 => {
-                let details = dispute.details().ok_or_else(|| unreadable("a dispute"))?;
-                Ok((details.dispute.id.clone(), Some(details)))
+                let dispute = dispute
+                    .into_domain()
+                    .ok_or_else(|| unreadable("a dispute"))?;
+                Ok((dispute.id.clone(), Some(dispute)))
             }
             _ => Err(wrong_object()),
         };

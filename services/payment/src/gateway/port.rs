@@ -11,7 +11,7 @@ use time::OffsetDateTime;
 
 use crate::domain::{
     Money, PaymentId, PaymentMethod, ProcessorEvent, Reason, RefundId, RefundList, RefundState,
-    dispute::DisputeDetails,
+    dispute::Dispute,
 };
 
 /// The processor's ID of a charge.
@@ -265,7 +265,7 @@ pub trait CardProcessor: Send + Sync + 'static {
     fn list_disputes(
         &self,
         intent: &IntentId,
-    ) -> impl Future<Output = Result<Vec<DisputeDetails>, ProcessorFailure>> + Send;
+    ) -> impl Future<Output = Result<Vec<Dispute>, ProcessorFailure>> + Send;
 
     /// The events of all refunds and disputes from `since` on. The processor keeps them for 30 days.
     fn list_events(

@@ -78,16 +78,16 @@ fn token_scope(state: Option<DisputeState>) -> String {
 }
 
 fn dispute(stored: StoredDispute) -> pb::DisputeDetails {
-    let details = stored.details;
+    let dispute = stored.dispute;
+    let processor_status = dispute.processor_status.as_ref().map(ToString::to_string);
     message!(pb::DisputeDetails {
         payment_id: stored.payment_id.to_string(),
         order_id: stored.order_id.to_string(),
-        currency: details.dispute.amount.currency().to_string(),
-        withdrawn_minor: details.withdrawn_minor(),
-        reinstated_minor: details.reinstated_minor(),
-        processor_status: (details.processor_status.map(|status| status.to_string()))
-            .unwrap_or_default(),
-        dispute: Some(convert::dispute(details.dispute)),
+        currency: dispute.amount.currency().to_string(),
+        withdrawn_minor: dispute.withdrawn_minor(),
+        reinstated_minor: dispute.reinstated_minor(),
+        processor_status: processor_status.unwrap_or_default(),
+        dispute: Some(convert::dispute(dispute)),
     })
 }
 

@@ -31,7 +31,7 @@ impl Server {
     async fn page(&self, query: convert::Query) -> Result<pb::ListPaymentsResponse, Status> {
         let listed = self
             .app
-            .list_payments(query.filter, query.after, query.limit);
+            .load_payments(query.filter, query.after, query.limit);
         let (payments, more) = listed.await?;
         Ok(convert::page(payments, more, query.filter))
     }
@@ -125,7 +125,7 @@ impl PaymentService for Server {
         request: Request<pb::DoubtPaymentRequest>,
     ) -> Result<Response<pb::DoubtPaymentResponse>, Status> {
         let (id, action) = convert::reopen_payment(request.get_ref())?;
-        let payment = self.app.reopen_payment(id, action).await?;
+        let payment = self.app.reopen_closed_payment(id, action).await?;
         let payment = Some(convert::payment(payment));
         Ok(Response::new(message!(pb::DoubtPaymentResponse {
             payment
@@ -137,7 +137,7 @@ impl PaymentService for Server {
         request: Request<pb::RecordRepaymentRequest>,
     ) -> Result<Response<pb::RecordRepaymentResponse>, Status> {
         let request = convert::record_repayment(request.get_ref())?;
-        let payment = self.app.record_repayment(request).await?;
+        let payment = self.app.save_repayment(request).await?;
         let payment = Some(convert::payment(payment));
         Ok(Response::new(message!(pb::RecordRepaymentResponse {
             payment
@@ -149,7 +149,7 @@ impl PaymentService for Server {
         request: Request<pb::GetPaymentRequest>,
     ) -> Result<Response<pb::GetPaymentResponse>, Status> {
         let id = convert::payment_id(&request.get_ref().payment_id)?;
-        let details = self.app.get_payment(id).await?;
+        let details = self.app.load_payment(id).await?;
         let is_operator = Caller::current().is_none_or(|caller| caller.has_any(&[OPERATOR]));
         Ok(Response::new(convert::details(details, is_operator)))
     }

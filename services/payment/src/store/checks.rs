@@ -11,7 +11,7 @@ use crate::{
     store::{StoreError, column},
 };
 
-/// Without the [disputes](super::disputes). Also returns the IDs of our refunds in any state.
+/// Also returns the IDs of our refunds in any state.
 pub async fn load(
     conn: &mut PgConnection,
     id: PaymentId,
@@ -38,7 +38,6 @@ pub async fn load(
         open: ours_in("OPEN").next(),
         succeeded: ours_in("SUCCEEDED").collect(),
         refunds: others.collect(),
-        disputes: Vec::new(),
     };
     Ok((recorded, ours.iter().map(|(id, _)| (*id).into()).collect()))
 }

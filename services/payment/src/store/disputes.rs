@@ -5,10 +5,7 @@ use tercet_service_kit::page_token::TimePosition;
 use uuid::Uuid;
 
 use crate::{
-    domain::{
-        DisputeState, OrderId, PaymentId, Reason,
-        dispute::{Dispute, DisputeDetails},
-    },
+    domain::{DisputeState, OrderId, PaymentId, Reason, dispute::Dispute},
     store::{StoreError, refunds::amount},
 };
 
@@ -17,7 +14,7 @@ use crate::{
 pub struct StoredDispute {
     pub payment_id: PaymentId,
     pub order_id: OrderId,
-    pub details: DisputeDetails,
+    pub dispute: Dispute,
 }
 
 /// A place in the list: the dispute's time with its payment's ID, and its own ID.
@@ -25,10 +22,9 @@ pub type Position = (TimePosition, String);
 
 impl StoredDispute {
     pub fn position(&self) -> Position {
-        let dispute = &self.details.dispute;
-        let at = dispute.created_at;
+        let at = self.dispute.created_at;
         let id = self.payment_id.uuid();
-        (TimePosition { at, id }, dispute.id.clone())
+        (TimePosition { at, id }, self.dispute.id.clone())
     }
 }
 
@@ -78,22 +74,21 @@ pub async fn list(
 }
 
 fn stored(row: &PgRow) -> Result<StoredDispute, StoreError> {
-    let dispute = Dispute {
-        id: row.try_get("id")?,
-        amount: amount(row, "disputes")?,
-        state: DisputeState::parse(row.try_get("status")?).unwrap_or(DisputeState::Open),
-        reason: Reason::from_code(row.try_get("reason")?),
-        created_at: row.try_get("created_at")?,
-    };
+    let amount = amount(row, "disputes")?;
+    let state = DisputeState::parse(row.try_get("status")?).unwrap_or(DisputeState::Open);
     let movements: Option<Vec<i64>> = row.try_get("movements_minor")?;
-    let status: Option<&str> = row.try_get("processor_status")?;
+    let processor_status: Option<&str> = row.try_get("processor_status")?;
     Ok(StoredDispute {
         payment_id: row.try_get::<Uuid, _>("payment_id")?.into(),
         order_id: row.try_get::<Uuid, _>("order_id")?.into(),
-        details: DisputeDetails {
-            movements: movements.unwrap_or_else(|| dispute.usual_movements()),
-            processor_status: status.map(Reason::from_code),
-            dispute,
+        dispute: Dispute {
+            id: row.try_get("id")?,
+            amount,
+            state,
+            processor_status: processor_status.map(Reason::from_code),
+            reason: Reason::from_code(row.try_get("reason")?),
+            movements: movements.unwrap_or_else(|| Dispute::usual_movements(amount, state)),
+            created_at: row.try_get("created_at")?,
         },
     })
 }
@@ -102,9 +97,9 @@ fn stored(row: &PgRow) -> Result<StoredDispute, StoreError> {
 pub async fn save(
     conn: &mut PgConnection,
     payment_id: PaymentId,
-    details: &DisputeDetails,
+    dispute: &Dispute,
 ) -> Result<(), StoreError> {
-    let dispute = &details.dispute;
+    let usual = Dispute::usual_movements(dispute.amount, dispute.state);
     // For reconciliation, `recorded_at` is not before the first movement, and `updated_at` not before the last.
     sqlx::query(
         "INSERT INTO disputes AS stored (payment_id, id, amount_minor, status, reason, created_at,
@@ -123,8 +118,8 @@ pub async fn save(
     .bind(dispute.state.as_str())
     .bind(dispute.reason.as_str())
     .bind(dispute.created_at)
-    .bind(Some(&details.movements).filter(|movements| **movements != dispute.usual_movements()))
-    .bind(details.processor_status.as_ref().map(Reason::as_str))
+    .bind(Some(&dispute.movements).filter(|movements| **movements != usual))
+    .bind(dispute.processor_status.as_ref().map(Reason::as_str))
     .execute(conn)
     .await?;
     Ok(())

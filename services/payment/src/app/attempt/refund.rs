@@ -19,7 +19,7 @@ use super::{Attempt, AttemptResult, STORED_ERROR, unavailable, undecided};
 use crate::{
     domain::{
         ApiOperation, NextStep, Origin, REFUND_PENDING, Reason, Refund, RefundList, RefundState,
-        dispute::DisputeDetails, payment::Payment,
+        dispute::Dispute, payment::Payment,
     },
     gateway::{CardProcessor, CreatedRefund, IntentId, NewRefund, ProcessorFailure},
     store::payments::Record,
@@ -159,7 +159,7 @@ impl<G: CardProcessor> Attempt<G> {
     pub(in crate::app) async fn list(
         &mut self,
         intent: &IntentId,
-    ) -> Result<(RefundList, Vec<DisputeDetails>), ProcessorFailure> {
+    ) -> Result<(RefundList, Vec<Dispute>), ProcessorFailure> {
         let refunds = self.list_refunds(intent).await?;
         let list = around("gateway.list_disputes", self.gateway.list_disputes(intent));
         let disputes = self

@@ -9,7 +9,8 @@ use super::{
     port::{Gateway, IntentOptions, NewIntent},
 };
 use crate::{
-    domain::{DisputeDetails, PaymentId, ProcessorEvent, RefundList},
+    compat::dispute::DisputeDetails,
+    domain::{PaymentId, ProcessorEvent, RefundList, dispute::Dispute},
     gateway::{
         CardKind, CardProcessor, CreatedRefund, HoldCall, HoldState, Intent, IntentId,
         IntentRequest, Intervals, NewRefund, ProcessorFailure,
@@ -60,13 +61,10 @@ impl<G: Gateway> CardProcessor for G {
             .map_err(Failure::into_live)
     }
 
-    async fn list_disputes(
-        &self,
-        intent: &IntentId,
-    ) -> Result<Vec<DisputeDetails>, ProcessorFailure> {
-        Gateway::list_dispute_details(self, intent)
-            .await
-            .map_err(Failure::into_live)
+    async fn list_disputes(&self, intent: &IntentId) -> Result<Vec<Dispute>, ProcessorFailure> {
+        let listed = Gateway::list_dispute_details(self, intent).await;
+        let listed = listed.map_err(Failure::into_live)?;
+        Ok(listed.into_iter().map(DisputeDetails::into_live).collect())
     }
 
     async fn call_hold(

@@ -13,7 +13,8 @@ use super::{
     port::{Gateway, IntentOptions, NewIntent},
 };
 use crate::{
-    domain::{Dispute, DisputeDetails, ListedRefund, PaymentId, ProcessorEvent, RefundList},
+    compat::dispute::{Dispute, DisputeDetails},
+    domain::{ListedRefund, PaymentId, ProcessorEvent, RefundList},
     gateway::{
         CardKind, CardProcessor as _, CreatedRefund, HoldCall, HoldState, HttpProcessor, Intent,
         IntentId, IntentRequest, Intervals, InvalidGateway, NewRefund,
@@ -117,10 +118,9 @@ impl Gateway for HttpGateway {
         &self,
         intent: &IntentId,
     ) -> Result<Vec<DisputeDetails>, Failure> {
-        self.0
-            .list_disputes(intent)
-            .await
-            .map_err(Failure::from_live)
+        let listed = self.0.list_disputes(intent).await;
+        let listed = listed.map_err(Failure::from_live)?;
+        Ok(listed.into_iter().map(DisputeDetails::from_live).collect())
     }
 
     async fn call_hold(

@@ -6,10 +6,8 @@ use time::OffsetDateTime;
 
 use super::failure::Failure;
 use crate::{
-    domain::{
-        Dispute, DisputeDetails, ListedRefund, Money, PaymentId, PaymentMethod, ProcessorEvent,
-        Reason, RefundList,
-    },
+    compat::dispute::{Dispute, DisputeDetails},
+    domain::{ListedRefund, Money, PaymentId, PaymentMethod, ProcessorEvent, Reason, RefundList},
     gateway::{CreatedRefund, HoldCall, HoldState, Intent, IntentId, Intervals, NewRefund},
 };
 
