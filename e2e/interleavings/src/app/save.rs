@@ -95,13 +95,6 @@ impl World {
         hold: Option<HoldStage>,
         answers_return: bool,
     ) -> anyhow::Result<()> {
-        match hold {
-            Some(HoldStage::Challenged) => {
-                self.report(&key(before.charge.as_ref())?, Reply::PaymentChallenged);
-            }
-            Some(_) => self.finish(&key(before.charge.as_ref())?, Reply::PaymentHeld)?,
-            None => {}
-        }
         let is_held = hold.or(before.stage()) == Some(HoldStage::Held);
         let charge = before.capture().or(before.charge.as_ref());
         for (index, event) in decision.events.iter().enumerate() {
@@ -111,6 +104,8 @@ impl World {
                 &before.undo
             };
             match event.kind.reply_to() {
+                ReplyTo::Hold => self.finish(&key(charge)?, reply(&event.kind)?)?,
+                ReplyTo::HoldProgress => self.report(&key(charge)?, reply(&event.kind)?),
                 ReplyTo::Charge if !is_held => self.finish(&key(charge)?, reply(&event.kind)?)?,
                 ReplyTo::Undo => self.finish(&key(undo.as_ref())?, reply(&event.kind)?)?,
                 ReplyTo::UndoProgress => self.report(&key(undo.as_ref())?, reply(&event.kind)?),
@@ -144,6 +139,8 @@ fn key(command: Option<&CommandRef>) -> anyhow::Result<Key> {
 
 fn reply(event: &EventKind) -> anyhow::Result<Reply> {
     Ok(match event {
+        EventKind::Challenged => Reply::PaymentChallenged,
+        EventKind::Held { .. } => Reply::PaymentHeld,
         EventKind::Charged { .. } => Reply::PaymentCharged,
         EventKind::Declined { .. } => Reply::PaymentDeclined,
         EventKind::Voided { .. } => Reply::PaymentVoided,

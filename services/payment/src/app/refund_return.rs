@@ -98,13 +98,11 @@ async fn finish(
     payment: &Payment,
     refunded_minor: i64,
 ) -> Result<(), Error> {
-    tx.finish(
-        call.open_command(),
-        events::refunded_before(payment, refunded_minor)?,
-    );
-    let mut after = payment.clone();
-    after.version += 1;
-    Ok(payments::update_amounts(tx.conn(), payment.status, &after).await?)
+    let decision = payment.finish_return_without_refund(refunded_minor);
+    for event in &decision.events {
+        tx.finish(call.open_command(), events::event(event)?);
+    }
+    Ok(payments::update_amounts(tx.conn(), payment.status, &decision.payment).await?)
 }
 
 /// The other refund may be pending for days, and the saga must not count that as stuck.

@@ -73,18 +73,9 @@ impl Inner {
 
 impl Transition<'_> {
     fn add_events(&self, tx: &mut Transaction) -> Result<(), Error> {
-        let payment = &self.before.payment;
-        let charge = self.before.charge.as_ref();
-        if let Some(stage) = self.hold {
-            let hold = open_command(charge, payment.id, Direction::Forward)?;
-            if stage == HoldStage::Challenged {
-                tx.report_progress(&hold, events::challenged(payment)?);
-            } else {
-                tx.finish(hold, events::held(payment)?);
-            }
-        }
         let is_held = self.hold.or(self.before.stage()) == Some(HoldStage::Held);
-        let charge = self.before.capture().or(charge);
+        // A capture is accepted only after the hold's events, so these never reply to it.
+        let charge = self.before.capture().or(self.before.charge.as_ref());
         let mut events = self.decision.events.iter();
         if self.answers_return
             && let Some(reply) = events.next()
@@ -145,7 +136,8 @@ fn add_event(
     let undo_direction = undo.map_or(Direction::Backward, |undo| direction(undo.origin()));
     let message = events::event(event)?;
     match event.kind.reply_to() {
-        ReplyTo::Charge => tx.finish(open(charge, Direction::Forward)?, message),
+        ReplyTo::Hold | ReplyTo::Charge => tx.finish(open(charge, Direction::Forward)?, message),
+        ReplyTo::HoldProgress => tx.report_progress(&open(charge, Direction::Forward)?, message),
         ReplyTo::Undo => tx.finish(open(undo, undo_direction)?, message),
         ReplyTo::UndoProgress => tx.report_progress(&open(undo, undo_direction)?, message),
         ReplyTo::Nothing => tx.publish(message),

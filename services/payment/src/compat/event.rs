@@ -27,6 +27,7 @@ macro_rules! event_kind_with_variants {
                     live::EventKind::DisputeChanged(dispute) => {
                         Self::DisputeChanged(Dispute::from_live(dispute))
                     }
+                    _ => return None,
                 })
             }
         }

@@ -14,6 +14,11 @@ pub(crate) struct PaymentEvent {
 /// The kind of an event, with its data.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum EventKind {
+    /// The bank waits for the customer before it holds the amount.
+    Challenged,
+    Held {
+        amount: Money,
+    },
     Charged {
         amount: Money,
     },
@@ -28,6 +33,11 @@ pub(crate) enum EventKind {
         amount: Money,
         /// False if everything had been refunded before.
         changed: bool,
+    },
+    /// The outcome of a return for which no money moves now.
+    RefundedBefore {
+        /// What the return had got before. Zero if it gets nothing.
+        amount: tercet_money::Money,
     },
     /// The processor captured it although the payment was closed.
     CapturedLate {
@@ -65,6 +75,10 @@ pub(crate) enum EventKind {
 /// The command that an event replies to.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum ReplyTo {
+    /// The final outcome of the hold, if it succeeds.
+    Hold,
+    /// Progress of the hold, which stays open.
+    HoldProgress,
     /// The final outcome of the charge.
     Charge,
     /// The final outcome of the undo.
@@ -78,9 +92,12 @@ pub(crate) enum ReplyTo {
 impl EventKind {
     pub(crate) const fn reply_to(&self) -> ReplyTo {
         match self {
+            Self::Challenged => ReplyTo::HoldProgress,
+            Self::Held { .. } => ReplyTo::Hold,
             Self::Charged { .. } | Self::Declined { .. } => ReplyTo::Charge,
             Self::Voided { .. }
             | Self::Refunded { .. }
+            | Self::RefundedBefore { .. }
             | Self::RefundRefused { is_final: true, .. } => ReplyTo::Undo,
             Self::CapturedLate { .. }
             | Self::RefundedWithoutSaga { .. }

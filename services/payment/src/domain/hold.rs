@@ -43,6 +43,16 @@ pub(crate) enum Capture {
 }
 
 impl Payment {
+    /// Publishes the stage that the hold has newly reached at the processor, if there is one.
+    pub(super) fn reach_stage(self, stage: Option<HoldStage>) -> PaymentDecision {
+        let amount = self.amount;
+        self.with_events(match stage {
+            Some(HoldStage::Challenged) => Some(EventKind::Challenged),
+            Some(HoldStage::Held) => Some(EventKind::Held { amount }),
+            _ => None,
+        })
+    }
+
     pub(crate) fn request_capture(&self, stage: HoldStage) -> Capture {
         let is_undone = self.undo == Some(Origin::Undo) || self.is_reopened;
         let outcome = match self.status {

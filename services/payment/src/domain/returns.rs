@@ -21,6 +21,14 @@ impl Payment {
             .with_events([EventKind::RefundDelayed { reason }])
     }
 
+    /// Ends a return that had got `minor` before. Zero: it gets nothing.
+    pub(crate) fn finish_return_without_refund(&self, minor: i64) -> PaymentDecision {
+        let currency = self.amount.currency();
+        let amount = tercet_money::Money { minor, currency };
+        self.clone()
+            .with_events([EventKind::RefundedBefore { amount }])
+    }
+
     /// Like the next two, its first event is the reply to the return.
     pub(super) fn finish_return(&self, refund: &Refund) -> Option<PaymentDecision> {
         let amount = refund.amount;

@@ -101,7 +101,7 @@ pub(crate) struct Snapshot<'a> {
 #[derive(Debug)]
 pub(crate) struct Verdict<'a> {
     pub(crate) decision: PaymentDecision,
-    /// The stage that the hold has reached. Its event has the version before those of the decision.
+    /// The stage that the hold has reached. Its event is the first of the decision.
     pub(crate) hold: Option<HoldStage>,
     pub(crate) refund: RefundChange<'a>,
     pub(crate) work: Work,
@@ -205,14 +205,16 @@ pub(crate) fn decide<'a>(
 }
 
 fn finish_charge(now: Snapshot<'_>, outcome: &ChargeOutcome) -> Option<Verdict<'static>> {
-    let mut payment = now.payment.clone();
     // A restored database finds the capture of a hold whose command is open again.
     let skips_hold = *outcome == ChargeOutcome::Captured
-        && !payment.is_reopened
+        && !now.payment.is_reopened
         && now.hold.is_some_and(|stage| stage < HoldStage::Held);
-    payment.version += i64::from(skips_hold);
-    let mut verdict = Verdict::new(payment.finish_charge(outcome.clone())?);
-    verdict.hold = skips_hold.then_some(HoldStage::Held);
+    let hold = skips_hold.then_some(HoldStage::Held);
+    let held = now.payment.clone().reach_stage(hold);
+    let mut decision = held.payment.finish_charge(outcome.clone())?;
+    decision.events.splice(..0, held.events);
+    let mut verdict = Verdict::new(decision);
+    verdict.hold = hold;
     if verdict.decision.payment.status == Status::Refunding {
         verdict.refund = RefundChange::Begin;
     }
@@ -221,13 +223,12 @@ fn finish_charge(now: Snapshot<'_>, outcome: &ChargeOutcome) -> Option<Verdict<'
 
 /// Each stage is published once.
 fn reach(now: Snapshot<'_>, stage: HoldStage) -> Verdict<'static> {
-    let is_new = now.hold < Some(stage);
+    let hold = (now.hold < Some(stage)).then_some(stage);
     let mut payment = now.payment.clone();
     payment.status = Status::Charging;
-    payment.version += i64::from(is_new);
     Verdict {
-        hold: is_new.then_some(stage),
-        ..Verdict::new(payment.with_events([]))
+        hold,
+        ..Verdict::new(payment.reach_stage(hold))
     }
 }
 

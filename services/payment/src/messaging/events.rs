@@ -8,13 +8,15 @@ use tercet_participant_proto::to_json;
 use tercet_payment_model::MODEL;
 
 use crate::domain::{
-    DisputeState, Money,
+    Currency, DisputeState, Money,
     dispute::Dispute,
     event::{EventKind, PaymentEvent},
-    payment::Payment,
 };
 
 const AGGREGATE: &str = MODEL.aggregate_type;
+
+/// The event's type and its payload.
+type Body = (String, serde_json::Value);
 
 pub fn event(event: &PaymentEvent) -> Result<Event, Error> {
     let (event_type, payload) = body(event)?;
@@ -27,44 +29,15 @@ pub fn event(event: &PaymentEvent) -> Result<Event, Error> {
     ))
 }
 
-pub fn challenged(before: &Payment) -> Result<Event, Error> {
-    let body = to_json(&message!(pb::PaymentChallenged {
-        payment_id: before.id.to_string(),
-        order_id: before.order_id.to_string()
-    }))?;
-    Ok(event_after(before, body))
-}
-
-pub fn held(before: &Payment) -> Result<Event, Error> {
-    let body = to_json(&message!(pb::PaymentHeld {
-        payment_id: before.id.to_string(),
-        order_id: before.order_id.to_string(),
-        amount_minor: before.amount.minor(),
-        currency: before.amount.currency().to_string()
-    }))?;
-    Ok(event_after(before, body))
-}
-
-/// The outcome of a return that had got this much before, or gets nothing.
-pub fn refunded_before(before: &Payment, amount_minor: i64) -> Result<Event, Error> {
-    let body = to_json(&message!(pb::PaymentRefunded {
-        payment_id: before.id.to_string(),
-        order_id: before.order_id.to_string(),
-        amount_minor,
-        currency: before.amount.currency().to_string(),
-        changed: false,
-    }))?;
-    Ok(event_after(before, body))
-}
-
-fn event_after(before: &Payment, (name, payload): (String, serde_json::Value)) -> Event {
-    Event::new(AGGREGATE, before.id, before.version + 1, name, payload)
-}
-
-fn body(event: &PaymentEvent) -> Result<(String, serde_json::Value), serde_json::Error> {
+fn body(event: &PaymentEvent) -> Result<Body, serde_json::Error> {
     let payment_id = event.payment_id.to_string();
     let order_id = event.order_id.to_string();
     match &event.kind {
+        EventKind::Challenged => to_json(&message!(pb::PaymentChallenged {
+            payment_id,
+            order_id,
+        })),
+        EventKind::Held { amount } => held_body(event, *amount),
         EventKind::Charged { amount } | EventKind::CapturedLate { amount } => {
             to_json(&message!(pb::PaymentCharged {
                 payment_id,
@@ -83,14 +56,14 @@ fn body(event: &PaymentEvent) -> Result<(String, serde_json::Value), serde_json:
             order_id,
             changed: *changed,
         })),
-        EventKind::Refunded { amount, .. } | EventKind::RefundedWithoutSaga { amount } => {
-            to_json(&message!(pb::PaymentRefunded {
-                payment_id,
-                order_id,
-                amount_minor: amount.minor(),
-                currency: amount.currency().to_string(),
-                changed: !matches!(event.kind, EventKind::Refunded { changed: false, .. }),
-            }))
+        EventKind::Refunded { amount, changed } => {
+            refunded_body(event, amount.minor(), amount.currency(), *changed)
+        }
+        EventKind::RefundedWithoutSaga { amount } => {
+            refunded_body(event, amount.minor(), amount.currency(), true)
+        }
+        EventKind::RefundedBefore { amount } => {
+            refunded_body(event, amount.minor, amount.currency, false)
         }
         EventKind::RefundDelayed { reason } => to_json(&message!(pb::RefundDelayed {
             payment_id,
@@ -126,11 +99,35 @@ fn body(event: &PaymentEvent) -> Result<(String, serde_json::Value), serde_json:
     }
 }
 
+fn held_body(event: &PaymentEvent, amount: Money) -> Result<Body, serde_json::Error> {
+    to_json(&message!(pb::PaymentHeld {
+        payment_id: event.payment_id.to_string(),
+        order_id: event.order_id.to_string(),
+        amount_minor: amount.minor(),
+        currency: amount.currency().to_string(),
+    }))
+}
+
+fn refunded_body(
+    event: &PaymentEvent,
+    amount_minor: i64,
+    currency: Currency,
+    changed: bool,
+) -> Result<Body, serde_json::Error> {
+    to_json(&message!(pb::PaymentRefunded {
+        payment_id: event.payment_id.to_string(),
+        order_id: event.order_id.to_string(),
+        amount_minor,
+        currency: currency.to_string(),
+        changed,
+    }))
+}
+
 fn dispute_body(
     payment_id: String,
     order_id: String,
     dispute: &Dispute,
-) -> Result<(String, serde_json::Value), serde_json::Error> {
+) -> Result<Body, serde_json::Error> {
     let dispute_id = dispute.id.clone();
     let amount_minor = dispute.amount.minor();
     let currency = dispute.amount.currency();

@@ -1,10 +1,12 @@
 #![allow(clippy::arithmetic_side_effects, reason = "the numbers here are small")]
 
+use std::time::Duration;
+
 use proptest::prelude::*;
 use uuid::Uuid;
 
 use super::*;
-use crate::domain::{Currency, event::ReplyTo};
+use crate::domain::{AttemptResult, Currency, HoldStage, Snapshot, decide, event::ReplyTo};
 
 fn payment(status: Status, is_undone: bool) -> Payment {
     let captured = matches!(
@@ -58,6 +60,43 @@ fn declined() -> ChargeOutcome {
 
 fn kinds(decision: &PaymentDecision) -> Vec<&EventKind> {
     decision.events.iter().map(|event| &event.kind).collect()
+}
+
+/// The versions and kinds of the events that `result` causes for a hold at `stage`.
+fn hold_events(stage: HoldStage, result: &AttemptResult) -> Vec<(i64, EventKind)> {
+    let payment = payment(Status::Charging, false);
+    let now = Snapshot {
+        payment: &payment,
+        hold: Some(stage),
+        return_id: None,
+        attempts: 1,
+    };
+    let verdict = decide(now, now, result, Duration::MAX).unwrap();
+    let events = verdict.decision.events.into_iter();
+    events.map(|event| (event.version, event.kind)).collect()
+}
+
+#[test]
+fn each_stage_of_a_hold_is_published_once() {
+    let amount = eur(3_680);
+    let challenged = AttemptResult::Challenged(Duration::ZERO);
+    let first = hold_events(HoldStage::Requested, &challenged);
+    assert_eq!(first, [(5, EventKind::Challenged)]);
+    assert!(hold_events(HoldStage::Challenged, &challenged).is_empty());
+    let held = hold_events(HoldStage::Challenged, &AttemptResult::Held);
+    assert_eq!(held, [(5, EventKind::Held { amount })]);
+    assert!(hold_events(HoldStage::Held, &AttemptResult::Held).is_empty());
+}
+
+#[test]
+fn capture_found_after_a_restore_publishes_the_hold_first() {
+    let amount = eur(3_680);
+    let captured = AttemptResult::Charge(ChargeOutcome::Captured);
+    let expected = [
+        (5, EventKind::Held { amount }),
+        (6, EventKind::Charged { amount }),
+    ];
+    assert_eq!(hold_events(HoldStage::Requested, &captured), expected);
 }
 
 #[test]
