@@ -226,14 +226,16 @@ fn payment_events() -> Vec<&'static str> {
             order_id: order_id.clone(),
             changed: true,
         }),
-        check(PaymentRefunded {
+        check(message!(current::PaymentRefunded {
             payment_id: payment_id.clone(),
             occurred_at: at(0),
             order_id: order_id.clone(),
             amount_minor: 3_680,
             currency: "EUR".into(),
             changed: true,
-        }),
+            owed_minor: 500,
+            withdrawn_minor: 1_000,
+        })),
         check(RefundDelayed {
             payment_id: payment_id.clone(),
             occurred_at: at(0),
@@ -253,7 +255,7 @@ fn payment_events() -> Vec<&'static str> {
 fn later_events() -> Vec<&'static str> {
     let (payment_id, order_id) = (PAYMENT.to_owned(), ORDER.to_owned());
     vec![
-        check(RefundFailed {
+        check(message!(current::RefundFailed {
             payment_id: payment_id.clone(),
             occurred_at: at(0),
             order_id: order_id.clone(),
@@ -261,15 +263,17 @@ fn later_events() -> Vec<&'static str> {
             currency: "EUR".into(),
             reason: "EXPIRED_OR_CANCELED_CARD".into(),
             owed_minor: 3_680,
-        }),
-        check(FailedRefundResolved {
+            withdrawn_minor: 1_000,
+        })),
+        check(message!(current::FailedRefundResolved {
             payment_id: payment_id.clone(),
             occurred_at: at(0),
             order_id: order_id.clone(),
             repaid_minor: 3_680,
             currency: "EUR".into(),
-        }),
-        check(DisputeOpened {
+            withdrawn_minor: 1_000,
+        })),
+        check(message!(current::DisputeOpened {
             payment_id: payment_id.clone(),
             occurred_at: at(0),
             order_id: order_id.clone(),
@@ -277,8 +281,9 @@ fn later_events() -> Vec<&'static str> {
             amount_minor: 3_680,
             currency: "EUR".into(),
             reason: "PRODUCT_NOT_RECEIVED".into(),
-        }),
-        check(DisputeClosed {
+            withdrawn_minor: 3_680,
+        })),
+        check(message!(current::DisputeClosed {
             payment_id,
             occurred_at: at(0),
             order_id: order_id.clone(),
@@ -286,7 +291,8 @@ fn later_events() -> Vec<&'static str> {
             amount_minor: 3_680,
             currency: "EUR".into(),
             won: true,
-        }),
+            withdrawn_minor: 1_000,
+        })),
         check(OrderRefundFailed {
             order_id: order_id.clone(),
             occurred_at: at(0),
@@ -305,7 +311,7 @@ fn later_events() -> Vec<&'static str> {
     ]
 }
 
-fn after_sale_events() -> [&'static str; 9] {
+fn after_sale_events() -> [&'static str; 10] {
     macro_rules! sample {
         ($name:ident $(, $field:ident: $value:expr)*) => {
             check(message!(current::$name { order_id: ORDER.into(), occurred_at: at(0) $(, $field: $value)* }))
@@ -337,6 +343,7 @@ fn after_sale_events() -> [&'static str; 9] {
     [
         sample!(OrderClaimed),
         sample!(OrderClaimReleased),
+        sample!(OrderPaymentWithdrawn, withdrawn_minor: 1_900),
         sample!(OrderShipped, shipment: parcel()),
         sample!(OrderDelivered, shipment: parcel()),
         sample!(OrderUndeliverable, shipment: parcel()),

@@ -44,6 +44,8 @@ impl Payments {
             amount: Money::new(PRICE, Currency::parse("EUR")?)?,
             captured_minor: 0,
             refunded_minor: 0,
+            returned_minor: 0,
+            returning_minor: 0,
             owed_minor: 0,
             refund_failure: None,
             repaid_minor: 0,
@@ -187,8 +189,8 @@ impl World {
         ) else {
             return self.finish(key, Reply::PaymentRefunded(0));
         };
-        let mut after = row.payment.start_refund(amount)?;
-        (after.reported_reason, row.returning) = (None, Some(command_ref(key)));
+        let after = row.payment.start_return(share, amount)?;
+        row.returning = Some(command_ref(key));
         self.payment
             .open_refund(key.saga_id.into(), amount, Origin::Operator, 0)?;
         self.save(without_events(after), None, false, Work::Continue)

@@ -145,6 +145,7 @@ fn reply(event: &EventKind) -> anyhow::Result<Reply> {
         EventKind::Declined { .. } => Reply::PaymentDeclined,
         EventKind::Voided { .. } => Reply::PaymentVoided,
         EventKind::Refunded { amount, .. } => Reply::PaymentRefunded(amount.minor()),
+        EventKind::ReturnCompleted { refunded, .. } => Reply::PaymentRefunded(refunded.minor),
         EventKind::RefundDelayed { reason } => Reply::RefundDelayed(reason.as_str().to_owned()),
         EventKind::RefundRefused { .. } => Reply::RefundRefused,
         other => bail!("{other:?} is no reply"),

@@ -1,6 +1,6 @@
 //! The payment service.
 
-use crate::bug::{Bug, It};
+use crate::bug::{Bug, It, Unit};
 
 pub(super) const BUGS: &[Bug] = &[
     Bug {
@@ -23,6 +23,57 @@ pub(super) const BUGS: &[Bug] = &[
         before: "checked.or(",
         after: "None.or(",
         test: It("refund_return::refund_that_a_restore_has_lost_is_not_made_again"),
+    },
+    Bug {
+        name: "a return to a closed card is refused",
+        file: "services/payment/src/domain/returns.rs",
+        before: "if !self.is_permanent(&reason) {",
+        after: "if !self.is_permanent(&reason) || self.owed_minor == 0 {",
+        test: It("refund_return::return_to_a_closed_card_completes_with_a_debt"),
+    },
+    Bug {
+        name: "a refund with an unknown effect becomes a debt",
+        file: "services/payment/src/domain/returns.rs",
+        before: "PERMANENT_REFUSALS.contains(&reason.as_str())",
+        after: "!PERMANENT_REFUSALS.is_empty()",
+        test: Unit("domain::entitlement::tests::only_a_permanent_refusal_makes_a_return_a_debt"),
+    },
+    Bug {
+        name: "a return that gets nothing is not counted",
+        file: "services/payment/src/domain/returns.rs",
+        before: "after.returned_minor += share_minor;",
+        after: "after.returned_minor += share_minor.min(0);",
+        test: It("refund_return::reversed_dispute_owes_what_returns_did_not_get"),
+    },
+    Bug {
+        name: "a return counts only what it got",
+        file: "services/payment/src/domain/returns.rs",
+        before: "self.returning_minor.max(refund.amount.minor())",
+        after: "refund.amount.minor()",
+        test: Unit("domain::entitlement::tests::customer_gets_the_returned_amount_in_any_history"),
+    },
+    Bug {
+        name: "a reversed dispute does not bring back the debt that it paid",
+        file: "services/payment/src/domain/entitlement.rs",
+        before: "self.returned_minor.max(promised)",
+        after: "self.returned_minor.min(promised)",
+        test: Unit(
+            "domain::entitlement::tests::debt_of_an_operators_refund_returns_with_a_reversal",
+        ),
+    },
+    Bug {
+        name: "an open dispute withdraws nothing",
+        file: "services/payment/src/domain/entitlement.rs",
+        before: "self.owed_minor.saturating_add(self.disputed_minor)",
+        after: "self.owed_minor",
+        test: Unit("domain::entitlement::tests::open_dispute_is_withdrawn_until_it_is_won"),
+    },
+    Bug {
+        name: "a failed refund restores the entitlement of an undone payment",
+        file: "services/payment/src/domain/payment.rs",
+        before: "self.returned_minor = self.captured_minor;",
+        after: "",
+        test: Unit("domain::entitlement::tests::nothing_is_withdrawn_after_an_undo"),
     },
     Bug {
         name: "a challenge captures without its saga",

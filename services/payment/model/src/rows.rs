@@ -58,6 +58,13 @@ impl Payment {
     pub fn is_open(&self) -> bool {
         self.state().is_some_and(Status::is_open)
     }
+
+    /// What the customer lacks of returns over `returned_minor`: it is neither paid in any way, disputed, nor owed.
+    pub fn shortfall_minor(&self, returned_minor: i64) -> i64 {
+        let paid = self.refunded_minor + self.repaid_minor + self.charged_back_minor;
+        let due = returned_minor.min(self.captured_minor);
+        (due - paid - self.disputed_minor - self.owed_minor).max(0)
+    }
 }
 
 row! {

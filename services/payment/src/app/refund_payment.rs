@@ -190,6 +190,7 @@ async fn insert_tombstone(tx: &mut Transaction, request: &RefundPayment) -> Resu
         payment_id,
         order_id,
         version: 1,
+        withdrawn_minor: 0,
         kind: EventKind::Voided { changed: false },
     };
     Ok(Outcome::Now(events::event(&event)?))

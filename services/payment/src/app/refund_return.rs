@@ -64,7 +64,12 @@ impl Handler for RefundReturn {
             return Err(Error::PaymentNotFound(id));
         }
         let checked = refunds::find_checked(tx.conn(), id, refund_id).await?;
-        if let Some(refund) = checked.or(refunds::find(tx.conn(), refund_id).await?) {
+        let stored = refunds::find(tx.conn(), refund_id).await?;
+        // The transaction that closes a return's own row also counts its share.
+        let is_counted = stored
+            .as_ref()
+            .is_some_and(|refund| matches!(refund.state, Succeeded | Failed));
+        if let Some(refund) = checked.or(stored) {
             match refund.state {
                 _ if refund.payment_id != id => {
                     return Err(StoreError::RefundExists(refund_id).into());
@@ -72,7 +77,8 @@ impl Handler for RefundReturn {
                 Open => return self.0.retry_now(tx, id).await,
                 // One that has failed since is a debt of the payment.
                 Succeeded | Failed => {
-                    return finish(tx, call, payment, refund.amount.minor()).await;
+                    let uncounted = if is_counted { 0 } else { share.minor() };
+                    return finish(tx, call, payment, uncounted, refund.amount.minor()).await;
                 }
                 Refused => {}
             }
@@ -82,10 +88,9 @@ impl Handler for RefundReturn {
         }
         let Ok(amount) = Money::new(payment.returnable_minor(share.minor()), share.currency())
         else {
-            return finish(tx, call, payment, 0).await;
+            return finish(tx, call, payment, share.minor(), 0).await;
         };
-        let mut after = payment.start_refund(amount)?;
-        after.reported_reason = None;
+        let after = payment.start_return(share.minor(), amount)?;
         refunds::open_for_return(tx.conn(), id, amount, &command_ref(call.key)).await?;
         self.0.save_and_lease(tx, &record, &after).await.map(drop)
     }
@@ -96,11 +101,15 @@ async fn finish(
     tx: &mut Transaction,
     call: &AdmittedCommand<'_, RefundPayment>,
     payment: &Payment,
+    share_minor: i64,
     refunded_minor: i64,
 ) -> Result<(), Error> {
-    let decision = payment.finish_return_without_refund(refunded_minor);
-    for event in &decision.events {
-        tx.finish(call.open_command(), events::event(event)?);
+    let decision = payment.finish_return_without_refund(share_minor, refunded_minor);
+    if let Some((reply, others)) = decision.events.split_first() {
+        tx.finish(call.open_command(), events::event(reply)?);
+        for event in others {
+            tx.publish(events::event(event)?);
+        }
     }
     Ok(payments::update_amounts(tx.conn(), payment.status, &decision.payment).await?)
 }

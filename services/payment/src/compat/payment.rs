@@ -5,7 +5,7 @@ use time::OffsetDateTime;
 use super::event::PaymentEvent;
 use crate::domain::{
     ChargeOutcome, InvalidTransition, Money, OrderId, Origin, PaymentId, Reason, Refund,
-    RefundRejected, RepaymentRejected, Status, payment as live,
+    RefundRejected, RepaymentRejected, Status, entitlement::DISPUTE_WON_LATE, payment as live,
 };
 
 /// Declares `Payment` with these fields, and copies each of them to and from the live payment.
@@ -26,7 +26,12 @@ macro_rules! payment_with_fields {
             /// A field that only the live payment has gets its default here.
             pub(super) fn to_live(&self) -> live::Payment {
                 let payment = self.clone();
+                // In the released rules, only an undone payment has this reason.
+                let failure = self.refund_failure.as_ref().map(Reason::as_str);
+                let is_undone = failure == Some(DISPUTE_WON_LATE);
                 live::Payment {
+                    returned_minor: if is_undone { self.captured_minor } else { 0 },
+                    returning_minor: 0,
                     $($field: payment.$field,)*
                 }
             }

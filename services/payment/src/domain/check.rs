@@ -10,12 +10,11 @@ use tercet_payment_model::recovery::MAY_BE_REPAID;
 use crate::domain::{
     DisputeState, ListedRefund, Money, Reason, RefundId, RefundState, Status,
     dispute::Dispute,
+    entitlement::DISPUTE_WON_LATE,
     event::EventKind,
     payment::{Payment, PaymentDecision},
 };
 
-/// Why money is owed that a lost dispute had returned in place of a saga's refund.
-const DISPUTE_WON_LATE: &str = "DISPUTE_WON_LATE";
 const COUNTED_TWICE: &str = "REFUND_COUNTED_TWICE";
 
 /// The refunds that are recorded.
@@ -253,12 +252,15 @@ impl Payment {
 
     /// The money is back at the processor, and the customer waits for it. It is not refunded again without an
     /// operator: most refunds fail because the card is closed.
-    fn fail_refund(&self, amount: Money, reason: Reason) -> PaymentDecision {
+    pub(super) fn fail_refund(&self, amount: Money, reason: Reason) -> PaymentDecision {
         self.reverse_refund(amount, reason, true)
     }
 
     fn reverse_refund(&self, amount: Money, reason: Reason, is_owed: bool) -> PaymentDecision {
         let mut after = self.clone();
+        if is_owed && self.charged_back_minor > 0 {
+            after.remember_debt();
+        }
         after.refunded_minor = self.refunded_minor.saturating_sub(amount.minor());
         if is_owed {
             let owed = self.owed_minor.saturating_add(amount.minor());
@@ -284,29 +286,18 @@ impl Payment {
     }
 
     /// `open` and `lost`: what all disputes in these states withhold after the change.
-    fn change_dispute(&self, dispute: Dispute, open: i64, lost: i64) -> PaymentDecision {
+    pub(super) fn change_dispute(&self, dispute: Dispute, open: i64, lost: i64) -> PaymentDecision {
         let mut after = self.clone();
         (after.disputed_minor, after.charged_back_minor) = (open, lost);
         let more_lost = lost.saturating_sub(self.charged_back_minor);
-        let mut events = Vec::from_iter(after.reduce_owed(more_lost.max(0)));
-        // An issuer can reverse a lost dispute, also in parts. If that dispute stood for a saga's refund, this
-        // one is owed now.
-        let reason = Reason::from_code(DISPUTE_WON_LATE);
-        let was_undone = (self.status == Status::Refunded && self.must_be_undone())
-            || self.refund_failure.as_ref() == Some(&reason);
-        let returned = after
-            .remaining_minor()
-            .saturating_sub(self.remaining_minor());
-        let returned = Money::new(returned, self.amount.currency()).ok();
-        if let Some(amount) = returned.filter(|_| was_undone) {
-            let owed_minor = after.remaining_minor();
-            (after.owed_minor, after.refund_failure) = (owed_minor, Some(reason.clone()));
-            events.push(EventKind::RefundFailed {
-                amount,
-                reason,
-                owed_minor,
-            });
+        if more_lost > 0 && self.owed_minor > 0 {
+            after.remember_debt();
         }
+        let mut events = Vec::from_iter(after.reduce_owed(more_lost.max(0)));
+        // An issuer can reverse a lost dispute, also in parts. If that dispute stood for a refund, this one is owed
+        // now.
+        let excess = after.excess_minor();
+        events.extend(after.owe(excess, Reason::from_code(DISPUTE_WON_LATE)));
         after.update_status();
         events.push(EventKind::DisputeChanged(dispute));
         after.with_events(events)

@@ -8,6 +8,8 @@ pub(crate) struct PaymentEvent {
     pub payment_id: PaymentId,
     pub order_id: OrderId,
     pub version: i64,
+    /// The payment's figure after the decision that the event belongs to.
+    pub withdrawn_minor: i64,
     pub kind: EventKind,
 }
 
@@ -34,10 +36,13 @@ pub(crate) enum EventKind {
         /// False if everything had been refunded before.
         changed: bool,
     },
-    /// The outcome of a return for which no money moves now.
-    RefundedBefore {
-        /// What the return had got before. Zero if it gets nothing.
-        amount: tercet_money::Money,
+    ReturnCompleted {
+        /// Zero if the return gets nothing.
+        refunded: tercet_money::Money,
+        /// False if no money moves now.
+        changed: bool,
+        /// The part of the return that became a debt.
+        owed_minor: i64,
     },
     /// The processor captured it although the payment was closed.
     CapturedLate {
@@ -57,7 +62,7 @@ pub(crate) enum EventKind {
         /// False for the undo of a charge, which is retried.
         is_final: bool,
     },
-    /// A refund failed after it had succeeded.
+    /// The debt to the customer has grown.
     RefundFailed {
         amount: Money,
         reason: Reason,
@@ -97,7 +102,7 @@ impl EventKind {
             Self::Charged { .. } | Self::Declined { .. } => ReplyTo::Charge,
             Self::Voided { .. }
             | Self::Refunded { .. }
-            | Self::RefundedBefore { .. }
+            | Self::ReturnCompleted { .. }
             | Self::RefundRefused { is_final: true, .. } => ReplyTo::Undo,
             Self::CapturedLate { .. }
             | Self::RefundedWithoutSaga { .. }

@@ -8,6 +8,7 @@ mod call;
 pub(crate) mod check;
 mod command;
 pub(crate) mod dispute;
+pub(crate) mod entitlement;
 pub(crate) mod event;
 mod hold;
 mod ids;

@@ -22,7 +22,12 @@ pub(crate) struct Payment {
     pub amount: Money,
     pub captured_minor: i64,
     pub refunded_minor: i64,
-    /// The amount owed to the customer for refunds that failed after they had succeeded.
+    /// What the shop is no longer entitled to: the amounts of completed returns, whatever they got, or everything
+    /// after an undo.
+    pub returned_minor: i64,
+    /// The amount of the return whose refund is open. That refund may be smaller.
+    pub returning_minor: i64,
+    /// The amount owed to the customer for refunds that failed, or that a reversed dispute had replaced.
     pub owed_minor: i64,
     /// Why the latest of them failed.
     pub refund_failure: Option<Reason>,
@@ -221,8 +226,11 @@ impl Payment {
             }
     }
 
-    /// The undo has had its outcome, and must not get a second one.
+    /// The undo has had its outcome, and must not get a second one. The shop stays entitled to nothing.
     pub(super) fn forget_undo(&mut self) {
+        if self.must_be_undone() {
+            self.returned_minor = self.captured_minor;
+        }
         self.undo = None;
         self.reported_reason = None;
         self.is_reopened = false;
@@ -411,6 +419,7 @@ impl Payment {
                 payment_id: self.id,
                 order_id: self.order_id,
                 version: self.version,
+                withdrawn_minor: self.withdrawn_minor(),
                 kind,
             });
         }
@@ -423,4 +432,4 @@ impl Payment {
 
 #[cfg(test)]
 #[path = "payment/tests.rs"]
-mod tests;
+pub(super) mod tests;

@@ -1,10 +1,22 @@
 //! The refund of a return is made like an operator's. But a saga waits for it, and it pays no debt of a failed refund.
+//!
+//! A return completes with its money, with a debt, or with less if the charge has no more. In each case its whole
+//! amount lowers the shop's entitlement. Only a refusal that may end, or whose effect is unknown, changes nothing.
 
 use crate::domain::{
-    REFUND_PENDING, Reason, Refund,
+    Money, REFUND_PENDING, Reason, Refund, RefundRejected,
+    entitlement::DISPUTE_WON_LATE,
     event::EventKind,
     payment::{Payment, PaymentDecision},
 };
+
+/// Refusals after which the card will not take the refund, however often it is requested.
+const PERMANENT_REFUSALS: [&str; 4] = [
+    "REFUND_FAILED",
+    "CHARGE_NOT_REFUNDABLE",
+    "EXPIRED_CARD",
+    "CARD_DECLINED",
+];
 
 impl Payment {
     /// What a return with this share gets.
@@ -21,32 +33,80 @@ impl Payment {
             .with_events([EventKind::RefundDelayed { reason }])
     }
 
-    /// Ends a return that had got `minor` before. Zero: it gets nothing.
-    pub(crate) fn finish_return_without_refund(&self, minor: i64) -> PaymentDecision {
-        let currency = self.amount.currency();
-        let amount = tercet_money::Money { minor, currency };
-        self.clone()
-            .with_events([EventKind::RefundedBefore { amount }])
+    /// Starts the refund of `amount` for a return with this share.
+    pub(crate) fn start_return(
+        &self,
+        share_minor: i64,
+        amount: Money,
+    ) -> Result<Self, RefundRejected> {
+        let mut after = self.start_refund(amount)?;
+        after.reported_reason = None;
+        after.returning_minor = share_minor;
+        Ok(after)
     }
 
-    /// Like the next two, its first event is the reply to the return.
+    /// Ends a return that had got `refunded_minor` before. Zero: it gets nothing. Like the next three, its first
+    /// event is the reply to the return.
+    pub(crate) fn finish_return_without_refund(
+        &self,
+        share_minor: i64,
+        refunded_minor: i64,
+    ) -> PaymentDecision {
+        let mut after = self.clone();
+        after.returned_minor += share_minor;
+        let owed_minor = after.excess_minor();
+        let reply = after.return_completed(refunded_minor, false, owed_minor);
+        let debt = after.owe(owed_minor, Reason::from_code(DISPUTE_WON_LATE));
+        after.with_events([Some(reply), debt].into_iter().flatten())
+    }
+
     pub(super) fn finish_return(&self, refund: &Refund) -> Option<PaymentDecision> {
         let amount = refund.amount;
-        let changed = true;
-        let mut after = self.clone();
+        let mut after = self.with_return_counted(refund);
         after.refunded_minor += amount.minor();
         let resolved = after.reduce_owed(0);
-        after.close_return([Some(EventKind::Refunded { amount, changed }), resolved])
+        // A lost dispute had made the refund smaller, and may have been reversed since.
+        let owed_minor = after.excess_minor();
+        let reply = after.return_completed(amount.minor(), true, owed_minor);
+        let debt = after.owe(owed_minor, Reason::from_code(DISPUTE_WON_LATE));
+        after.close_return([Some(reply), resolved, debt].into_iter().flatten())
     }
 
-    pub(super) fn refuse_return(&self, reason: Reason) -> Option<PaymentDecision> {
-        self.clone().close_return([
-            Some(EventKind::RefundRefused {
-                reason,
-                is_final: true,
-            }),
-            None,
-        ])
+    /// After a permanent refusal the return completes with a debt, as if its refund had succeeded and then failed.
+    pub(super) fn refuse_return(&self, refund: &Refund, reason: Reason) -> Option<PaymentDecision> {
+        if !self.is_permanent(&reason) {
+            let is_final = true;
+            let reply = EventKind::RefundRefused { reason, is_final };
+            return self.clone().close_return([reply]);
+        }
+        let mut after = self.with_return_counted(refund);
+        let owed_minor = self.returnable_minor(after.returned_minor - self.returned_minor);
+        let reply = after.return_completed(0, false, owed_minor);
+        let debt = after.owe(owed_minor, reason);
+        after.close_return([Some(reply), debt].into_iter().flatten())
+    }
+
+    fn is_permanent(&self, reason: &Reason) -> bool {
+        // The processor may also refuse to refund the rest of a charge whose dispute is partly lost.
+        let is_lost = self.disputed_minor == 0 && self.charged_back_minor > 0;
+        PERMANENT_REFUSALS.contains(&reason.as_str())
+            || (is_lost && reason.as_str() == "CHARGE_DISPUTED")
+    }
+
+    /// An older program stores no share when it opens the refund.
+    fn with_return_counted(&self, refund: &Refund) -> Self {
+        let mut after = self.clone();
+        after.returned_minor += self.returning_minor.max(refund.amount.minor());
+        after
+    }
+
+    fn return_completed(&self, minor: i64, changed: bool, owed_minor: i64) -> EventKind {
+        let currency = self.amount.currency();
+        EventKind::ReturnCompleted {
+            refunded: tercet_money::Money { minor, currency },
+            changed,
+            owed_minor,
+        }
     }
 
     /// Reports each reason once.
@@ -56,9 +116,13 @@ impl Payment {
         after.with_events(is_new.then_some(EventKind::RefundDelayed { reason }))
     }
 
-    fn close_return(mut self, events: [Option<EventKind>; 2]) -> Option<PaymentDecision> {
+    fn close_return(
+        mut self,
+        events: impl IntoIterator<Item = EventKind>,
+    ) -> Option<PaymentDecision> {
         self.reported_reason = None;
-        let replied = self.with_events(events.into_iter().flatten());
+        self.returning_minor = 0;
+        let replied = self.with_events(events);
         let mut closed = replied.payment.drop_refund()?;
         closed.events.splice(..0, replied.events);
         Some(closed)

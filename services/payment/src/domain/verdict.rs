@@ -182,7 +182,8 @@ pub(crate) fn decide<'a>(
         }
         AttemptResult::OtherRefundPending(refund) => pending(refund)?.with(BehindAnother(refund)),
         AttemptResult::RefundRefused { refund, reason } if is_return(refund) => {
-            Verdict::for_return(payment.refuse_return(reason.clone())?).with(Refused(refund.id))
+            Verdict::for_return(payment.refuse_return(refund, reason.clone())?)
+                .with(Refused(refund.id))
         }
         AttemptResult::RefundRefused { refund, reason } => {
             let refused = Verdict::new(payment.refuse_refund(refund, reason.clone())?);

@@ -8,7 +8,7 @@ use tercet_participant_proto::to_json;
 use tercet_payment_model::MODEL;
 
 use crate::domain::{
-    Currency, DisputeState, Money,
+    Currency, DisputeState, Money, Reason,
     dispute::Dispute,
     event::{EventKind, PaymentEvent},
 };
@@ -57,14 +57,22 @@ fn body(event: &PaymentEvent) -> Result<Body, serde_json::Error> {
             changed: *changed,
         })),
         EventKind::Refunded { amount, changed } => {
-            refunded_body(event, amount.minor(), amount.currency(), *changed)
+            refunded_body(event, amount.minor(), amount.currency(), *changed, 0)
         }
         EventKind::RefundedWithoutSaga { amount } => {
-            refunded_body(event, amount.minor(), amount.currency(), true)
+            refunded_body(event, amount.minor(), amount.currency(), true, 0)
         }
-        EventKind::RefundedBefore { amount } => {
-            refunded_body(event, amount.minor, amount.currency, false)
-        }
+        EventKind::ReturnCompleted {
+            refunded,
+            changed,
+            owed_minor,
+        } => refunded_body(
+            event,
+            refunded.minor,
+            refunded.currency,
+            *changed,
+            *owed_minor,
+        ),
         EventKind::RefundDelayed { reason } => to_json(&message!(pb::RefundDelayed {
             payment_id,
             order_id,
@@ -79,24 +87,37 @@ fn body(event: &PaymentEvent) -> Result<Body, serde_json::Error> {
             amount,
             reason,
             owed_minor,
-        } => to_json(&message!(pb::RefundFailed {
-            payment_id,
-            order_id,
-            amount_minor: amount.minor(),
-            currency: amount.currency().to_string(),
-            reason: reason.to_string(),
-            owed_minor: *owed_minor,
-        })),
-        EventKind::FailedRefundResolved { repaid } => {
-            to_json(&message!(pb::FailedRefundResolved {
-                payment_id,
-                order_id,
-                repaid_minor: repaid.map_or(0, Money::minor),
-                currency: repaid.map_or(String::new(), |amount| amount.currency().to_string()),
-            }))
-        }
-        EventKind::DisputeChanged(dispute) => dispute_body(payment_id, order_id, dispute),
+        } => failed_body(event, *amount, reason, *owed_minor),
+        EventKind::FailedRefundResolved { repaid } => resolved_body(event, *repaid),
+        EventKind::DisputeChanged(dispute) => dispute_body(event, dispute),
     }
+}
+
+fn failed_body(
+    event: &PaymentEvent,
+    amount: Money,
+    reason: &Reason,
+    owed_minor: i64,
+) -> Result<Body, serde_json::Error> {
+    to_json(&message!(pb::RefundFailed {
+        payment_id: event.payment_id.to_string(),
+        order_id: event.order_id.to_string(),
+        amount_minor: amount.minor(),
+        currency: amount.currency().to_string(),
+        reason: reason.to_string(),
+        owed_minor,
+        withdrawn_minor: event.withdrawn_minor,
+    }))
+}
+
+fn resolved_body(event: &PaymentEvent, repaid: Option<Money>) -> Result<Body, serde_json::Error> {
+    to_json(&message!(pb::FailedRefundResolved {
+        payment_id: event.payment_id.to_string(),
+        order_id: event.order_id.to_string(),
+        repaid_minor: repaid.map_or(0, Money::minor),
+        currency: repaid.map_or(String::new(), |amount| amount.currency().to_string()),
+        withdrawn_minor: event.withdrawn_minor,
+    }))
 }
 
 fn held_body(event: &PaymentEvent, amount: Money) -> Result<Body, serde_json::Error> {
@@ -113,6 +134,7 @@ fn refunded_body(
     amount_minor: i64,
     currency: Currency,
     changed: bool,
+    owed_minor: i64,
 ) -> Result<Body, serde_json::Error> {
     to_json(&message!(pb::PaymentRefunded {
         payment_id: event.payment_id.to_string(),
@@ -120,14 +142,14 @@ fn refunded_body(
         amount_minor,
         currency: currency.to_string(),
         changed,
+        owed_minor,
+        withdrawn_minor: event.withdrawn_minor,
     }))
 }
 
-fn dispute_body(
-    payment_id: String,
-    order_id: String,
-    dispute: &Dispute,
-) -> Result<Body, serde_json::Error> {
+fn dispute_body(event: &PaymentEvent, dispute: &Dispute) -> Result<Body, serde_json::Error> {
+    let payment_id = event.payment_id.to_string();
+    let order_id = event.order_id.to_string();
     let dispute_id = dispute.id.clone();
     let amount_minor = dispute.amount.minor();
     let currency = dispute.amount.currency();
@@ -139,6 +161,7 @@ fn dispute_body(
             amount_minor,
             currency: currency.to_string(),
             reason: dispute.reason.to_string(),
+            withdrawn_minor: event.withdrawn_minor,
         })),
         DisputeState::Won | DisputeState::Lost => to_json(&message!(pb::DisputeClosed {
             payment_id,
@@ -147,6 +170,7 @@ fn dispute_body(
             amount_minor,
             currency: currency.to_string(),
             won: dispute.state == DisputeState::Won,
+            withdrawn_minor: event.withdrawn_minor,
         })),
     }
 }

@@ -12,7 +12,7 @@ const WON: &str = "PROCESSOR < DISPUTES 3680";
 const LOST: &str = "CHARGEBACKS < DISPUTES 3680";
 
 impl Scene {
-    async fn dispute(&self, query: &str) {
+    pub(crate) async fn dispute(&self, query: &str) {
         let path = format!("sim/dispute/{}?status={query}", self.saga.payment);
         self.sim.post(&path, "none", &[]).await;
         self.poll().await;

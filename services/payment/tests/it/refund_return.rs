@@ -1,9 +1,10 @@
 //! The refund of a return: its share or what is left, once, beside all other refunds.
 
 use tercet_payment::{Ack, RefundPayment};
+use tercet_testbed::eventually;
 
 use crate::{
-    fixture::{AMOUNT, assert_accepted, eur},
+    fixture::{AMOUNT, Fixture, Saga, WITHIN, assert_accepted, eur},
     refund_part::partial_refund,
     scene::Scene,
 };
@@ -118,4 +119,61 @@ async fn refund_that_a_restore_has_lost_is_not_made_again() {
         (scene.refunds().await, scene.payment().await.refunded_minor),
         (vec![500], 500)
     );
+}
+
+#[tokio::test]
+async fn return_to_a_closed_card_completes_with_a_debt() {
+    let (fixture, app) = Fixture::running().await;
+    let saga = Saga::new()
+        .charged(&fixture, &app, "pm_sim_refund_fails")
+        .await;
+    let command = RefundPayment {
+        amount: eur(500),
+        ..saga.cancel()
+    };
+    assert_accepted(app.refund_return(command).await);
+    let events = eventually("the debt is published", WITHIN, async || {
+        let events = fixture.events(saga).await;
+        events
+            .iter()
+            .any(|event| event.name == "RefundFailed")
+            .then_some(events)
+    })
+    .await;
+    let [.., reply, failed] = &events[..] else {
+        panic!("{events:?}")
+    };
+    assert_eq!(reply.name, "PaymentRefunded");
+    assert_eq!(reply.headers["ce_outcome"], "final");
+    assert_eq!(reply.payload["owedMinor"], "500");
+    assert!(reply.payload.get("amountMinor").is_none());
+    assert!(failed.payload.get("withdrawnMinor").is_none());
+    let payment = app.get_payment(saga.payment.into()).await.unwrap().payment;
+    assert_eq!((payment.owed_minor, payment.refunded_minor), (500, 0));
+    assert_eq!(payment.refund_failure.unwrap().as_str(), "REFUND_FAILED");
+}
+
+#[tokio::test]
+async fn reversed_dispute_owes_what_returns_did_not_get() {
+    let scene = Scene::with("pm_card_visa").await;
+    scene.dispute("lost").await;
+    for share in [500, 700] {
+        let command = RefundPayment {
+            amount: eur(share),
+            ..scene.saga.cancel()
+        };
+        scene
+            .instance
+            .app
+            .refund_return(command.clone())
+            .await
+            .unwrap();
+        assert_eq!(scene.repeat(&command).await, Some(0));
+    }
+    let reply = scene.events(scene.saga).await.pop().unwrap();
+    assert_eq!(reply.payload["withdrawnMinor"], "2480");
+    scene.dispute("lost&returned=3000").await;
+    assert_eq!(scene.payment().await.owed_minor, 520);
+    scene.dispute("won").await;
+    assert_eq!(scene.payment().await.owed_minor, 1_200);
 }

@@ -8,7 +8,7 @@ use uuid::Uuid;
 use super::*;
 use crate::domain::{AttemptResult, Currency, HoldStage, Snapshot, decide, event::ReplyTo};
 
-fn payment(status: Status, is_undone: bool) -> Payment {
+pub(crate) fn payment(status: Status, is_undone: bool) -> Payment {
     let captured = matches!(
         status,
         Status::Charged | Status::Refunding | Status::Refunded
@@ -20,6 +20,8 @@ fn payment(status: Status, is_undone: bool) -> Payment {
         amount: eur(3_680),
         captured_minor: if captured { 3_680 } else { 0 },
         refunded_minor: if status == Status::Refunded { 3_680 } else { 0 },
+        returned_minor: 0,
+        returning_minor: 0,
         owed_minor: 0,
         refund_failure: None,
         repaid_minor: 0,
@@ -36,7 +38,7 @@ fn payment(status: Status, is_undone: bool) -> Payment {
     }
 }
 
-fn refund(minor: i64, origin: Origin) -> Refund {
+pub(crate) fn refund(minor: i64, origin: Origin) -> Refund {
     Refund {
         id: Uuid::from_u128(3).into(),
         amount: eur(minor),
@@ -50,7 +52,7 @@ fn full_refund() -> Refund {
     refund(3_680, Origin::Undo)
 }
 
-fn eur(minor: i64) -> Money {
+pub(crate) fn eur(minor: i64) -> Money {
     Money::new(minor, Currency::parse("EUR").unwrap()).unwrap()
 }
 
