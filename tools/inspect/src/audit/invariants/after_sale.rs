@@ -29,28 +29,29 @@ pub(super) fn within_the_order(evidence: &Evidence, sales: &Sales, _: Duration) 
 
 pub(super) fn refunded_once(evidence: &Evidence, sales: &Sales, settle: Duration) -> Vec<Finding> {
     broken(evidence, sales, settle, |order, after| {
-        after
-            .returns
-            .iter()
-            .filter(|it| is_judged(evidence, it))
-            .find_map(|it| {
-                let all = evidence.books.of(order.payment_id).refunds.iter();
-                let own = all.filter(|refund| refund.refund_id == Some(it.id.to_string()));
-                let (failed, sent): (Vec<_>, Vec<_>) = own.partition(|it| it.status == "failed");
-                let sums = [
-                    it.refunded_minor.unwrap_or_default(),
-                    sent.iter().map(|it| it.amount).sum(),
-                ];
-                let [ours, theirs] = sums.map(|it| money(it, &order.currency));
-                // A failed refund has an invariant of its own.
-                let is_right = ours == theirs || (sent.is_empty() && !failed.is_empty());
-                (!is_right).then(|| {
-                    format!(
-                        "return {} has refunded {ours}, the card processor {theirs}",
-                        it.id
-                    )
-                })
-            })
+        let sum = |minor: i64| money(minor, &order.currency);
+        let mut due = 0;
+        for entry in after.returns.iter().filter(|it| is_judged(evidence, it)) {
+            let id = entry.id;
+            let all = evidence.books.of(order.payment_id).refunds.iter();
+            let own = all.filter(|refund| refund.refund_id == Some(id.to_string()));
+            let (failed, sent): (Vec<_>, Vec<_>) = own.partition(|it| it.status == "failed");
+            let refunded = entry.refunded_minor.unwrap_or_default();
+            let [ours, theirs] = [refunded, sent.iter().map(|it| it.amount).sum()].map(sum);
+            // A failed refund has an invariant of its own.
+            if ours != theirs && (failed.is_empty() || !sent.is_empty()) {
+                let found = format!("has refunded {ours}, the card processor {theirs}");
+                return Some(format!("return {id} {found}"));
+            }
+            if refunded + entry.owed_minor > entry.amount_minor {
+                return Some(format!("return {id} has got more than its amount"));
+            }
+            due += entry.refunded_minor.map_or(0, |_| entry.amount_minor);
+        }
+        let payment = evidence.payments.get(&order.payment_id)?;
+        let short = payment.shortfall_minor(due);
+        let is_short = short > 0 && !payment.is_open() && payment.changed.age() >= settle;
+        is_short.then(|| format!("{} of its returns is neither refunded nor owed", sum(short)))
     })
 }
 
@@ -78,13 +79,9 @@ pub(super) fn restocked_once(evidence: &Evidence, sales: &Sales, settle: Duratio
             // After a restore, a cancel may have returned these units with the rest.
             let is_right = found == expected
                 || (found.is_empty() && order.state() != Some(OrderState::Confirmed));
-            (!is_right).then(|| {
-                format!(
-                    "return {id} restocks [{}], the journal has [{}]",
-                    basket(expected),
-                    basket(found)
-                )
-            })
+            let [ours, theirs] = [expected, found].map(basket);
+            (!is_right)
+                .then(|| format!("return {id} restocks [{ours}], the journal has [{theirs}]"))
         })
     })
 }

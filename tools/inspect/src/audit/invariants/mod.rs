@@ -102,7 +102,7 @@ invariants! {
         "a claimed or shipped order is CONFIRMED, and its parcels and returns exceed neither its lines nor its total",
         "the row was edited: put it back as tercet order history {order} shows it";
     RETURN_REFUNDED_ONCE [ORDERS, PROCESSOR]: after_sale::refunded_once as AfterSale,
-        "the card processor has refunded for each return what the order says",
+        "each return is refunded as the order says, and the rest of its amount is paid or owed",
         "compare tercet order get {order} with the card processor's page; tercet payment refund {payment} sends what is missing";
     RETURN_RESTOCKED_ONCE [ORDERS, STOCK]: after_sale::restocked_once as AfterSale,
         "the stock journal has the units of each completed return, unless they cannot be sold, and of no other",

@@ -5,13 +5,15 @@ mod fixture;
 use std::time::Duration;
 
 use tercet_client::service::Service;
+use tercet_order_model::domain::Return;
 use uuid::Uuid;
 
 use self::fixture::*;
 use crate::{
     audit::{Evidence, judge},
     fixture::pending,
-    records::{Reservation, Saga},
+    models::Sales,
+    records::{Payment, Reservation, Saga},
 };
 
 const SETTLE: Duration = Duration::from_secs(10);
@@ -355,4 +357,24 @@ fn recent_changes_are_not_judged() {
         reservation(it, CONFIRMED).state = "PENDING".into();
     });
     assert_eq!(names, NONE);
+}
+
+#[test]
+fn amount_of_a_return_must_be_paid_or_owed() {
+    let findings = |change: fn(&mut Payment)| {
+        let mut evidence = sound();
+        change(payment(&mut evidence, CONFIRMED));
+        let mut unpaid = Return::default();
+        unpaid.amount_minor = 200;
+        unpaid.refunded_minor = Some(0);
+        let mut sales = Sales::default();
+        let after = sales.orders.entry(order_id(CONFIRMED)).or_default();
+        after.returns.push(unpaid);
+        super::after_sale::refunded_once(&evidence, &sales, SETTLE).len()
+    };
+    assert_eq!(findings(|_| ()), 1);
+    assert_eq!(findings(|payment| payment.owed_minor = 199), 1);
+    assert_eq!(findings(|payment| payment.owed_minor = 200), 0);
+    assert_eq!(findings(|payment| payment.repaid_minor = 200), 0);
+    assert_eq!(findings(|payment| payment.charged_back_minor = 500), 0);
 }
