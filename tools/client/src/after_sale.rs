@@ -1,12 +1,13 @@
-//! The options for parcels and returns, which the command and the console share.
+//! The options for parcels, returns and replacements, which the command and the console share.
 
 use clap::Args;
 use tercet_contracts::{
     current::order::v1::{self as pb, shipment::State},
     message,
 };
+use tercet_money::{Currency, Money};
 
-use crate::{call, failure::Failure, remote::Remote};
+use crate::{call, failure::Failure, remote::Remote, view::WholeOrderView};
 
 /// Reads `SKU=QUANTITY`, or a SKU alone as one unit.
 pub fn parse_units(text: &str) -> Result<pb::Units, String> {
@@ -63,6 +64,12 @@ pub struct ParcelOptions {
     /// It could not be delivered
     #[arg(long, conflicts_with = "delivered")]
     undeliverable: bool,
+    /// A further parcel that takes no open units, such as a second box
+    #[arg(long, requires = "tracking")]
+    extra: bool,
+    /// The tracking number of the parcel that this one replaces: it got a new label, or is sent again
+    #[arg(long, value_name = "NUMBER", requires = "tracking")]
+    replaces: Option<String>,
 }
 
 impl ParcelOptions {
@@ -76,7 +83,9 @@ impl ParcelOptions {
             order_id,
             lines,
             tracking_number: self.tracking.unwrap_or_default(),
-            state: state.into()
+            state: state.into(),
+            extra: self.extra,
+            replaces_tracking_number: self.replaces.unwrap_or_default()
         })
     }
 }
@@ -104,6 +113,45 @@ impl ReturnOptions {
             unshipped: self.unshipped
         })
     }
+}
+
+/// Not among the [`ReturnOptions`], because reading it needs the order's currency.
+#[derive(Debug, Clone, Args)]
+#[non_exhaustive]
+pub struct ReturnAmount {
+    /// Refund this instead of the units' share, for example 4.50 or 0
+    #[arg(long, value_name = "AMOUNT")]
+    amount: Option<String>,
+}
+
+impl ReturnAmount {
+    /// The request's `amount_minor`. Reads the order only if an amount is given.
+    pub async fn minor(&self, remote: &Remote, order_id: &str) -> Result<Option<i64>, Failure> {
+        let Some(text) = &self.amount else {
+            return Ok(None);
+        };
+        let order = WholeOrderView::fetch(remote, order_id.to_owned()).await?;
+        let currency = Currency::parse(&order.currency)
+            .map_err(|error| Failure::usage(format!("--amount: {error}")))?;
+        let amount = Money::parse(text, currency)
+            .map_err(|error| Failure::usage(format!("--amount: {error}")))?;
+        Ok(Some(amount.minor))
+    }
+}
+
+/// The request for a free order that replaces `original`. The service takes the customer and the reference from that.
+pub fn replacement(original: &WholeOrderView, lines: Vec<pb::Units>) -> pb::PlaceOrderRequest {
+    let lines = lines.into_iter().map(|line| {
+        message!(pb::OrderLine {
+            sku: line.sku,
+            quantity: line.quantity
+        })
+    });
+    message!(pb::PlaceOrderRequest {
+        replaces_order_id: original.order_id.clone(),
+        currency: original.currency.clone(),
+        lines: lines.collect()
+    })
 }
 
 #[cfg(test)]

@@ -26,10 +26,7 @@ pub(super) fn sentence(event_type: &str, payload: &Value) -> (Tone, String) {
     let sum = |name| money(text(name).parse().unwrap_or_default(), text("currency"));
     let reason = text("reason");
     match short_type(event_type) {
-        "OrderPlaced" => {
-            let (lines, total) = (lines(payload), sum("totalMinor"));
-            (Tone::Plain, format!("placed: {lines}, {total}"))
-        }
+        "OrderPlaced" => (Tone::Plain, placed(payload, &sum("totalMinor"))),
         "OrderConfirmed" => (Tone::Good, "confirmed".to_owned()),
         "OrderCancelling" => (Tone::Warn, "is being cancelled".to_owned()),
         "OrderCancelRefused" => (Tone::Warn, format!("stays confirmed: {reason}")),
@@ -69,10 +66,22 @@ pub(super) fn sentence(event_type: &str, payload: &Value) -> (Tone, String) {
         "PaymentRefunded" if is("changed") => {
             (Tone::Plain, format!("refunded {}", sum("amountMinor")))
         }
+        "PaymentRefunded" if payload.get("owedMinor").is_some() => {
+            let owed = sum("owedMinor");
+            (Tone::Bad, format!("the refund failed: {owed} is owed"))
+        }
         "PaymentRefunded" => (Tone::Dim, "had been refunded before".to_owned()),
         "RefundDelayed" => (Tone::Warn, format!("refund delayed: {reason}")),
         "RefundRefused" => (Tone::Bad, format!("refund refused: {reason}")),
         other => after_sale(other, payload),
+    }
+}
+
+fn placed(payload: &Value, total: &str) -> String {
+    let lines = lines(payload);
+    match payload.get("replacesOrderId").and_then(Value::as_str) {
+        Some(original) => format!("placed: {lines}, as a replacement for {original}"),
+        None => format!("placed: {lines}, {total}"),
     }
 }
 
@@ -86,6 +95,9 @@ fn after_sale(name: &str, payload: &Value) -> (Tone, String) {
     match name {
         "OrderClaimed" => (Tone::Plain, "claimed by the warehouse".to_owned()),
         "OrderClaimReleased" => (Tone::Plain, "the claim is given back".to_owned()),
+        "OrderShipped" if part.get("extra").is_some() => {
+            (Tone::Plain, format!("extra parcel {parcel} shipped"))
+        }
         "OrderShipped" => (Tone::Plain, format!("parcel {parcel} shipped: {lines}")),
         "OrderDelivered" => (Tone::Good, format!("parcel {parcel} delivered")),
         "OrderUndeliverable" => (Tone::Warn, format!("parcel {parcel} is undeliverable")),
@@ -95,6 +107,11 @@ fn after_sale(name: &str, payload: &Value) -> (Tone, String) {
             Tone::Bad,
             format!("return refused: {}", text(part, "reason")),
         ),
+        // The event has no currency.
+        "OrderPaymentWithdrawn" => match text(payload, "withdrawnMinor") {
+            "0" => (Tone::Good, "no money is withdrawn any more".to_owned()),
+            minor => (Tone::Bad, format!("{minor} minor units are withdrawn")),
+        },
         "LinesRestocked" if part.get("unsellable").is_some() => {
             (Tone::Plain, format!("written off: {lines}"))
         }
@@ -153,5 +170,24 @@ mod tests {
         });
         assert_eq!(event("OrderPlaced", placed), "placed: 2 × CUP, 9.80 EUR");
         assert_eq!(event("PaymentVoided", json!({})), "nothing to refund");
+    }
+
+    #[test]
+    fn debts_and_withdrawals_show_their_amounts() {
+        let event = |name: &str, payload| sentence(&format!("tercet.events.v1.{name}"), &payload).1;
+        let owed = json!({ "owedMinor": "490", "currency": "EUR" });
+        assert_eq!(
+            event("PaymentRefunded", owed),
+            "the refund failed: 4.90 EUR is owed"
+        );
+        let withdrawn = json!({ "withdrawnMinor": "980" });
+        assert_eq!(
+            event("OrderPaymentWithdrawn", withdrawn),
+            "980 minor units are withdrawn"
+        );
+        assert_eq!(
+            event("OrderPaymentWithdrawn", json!({})),
+            "no money is withdrawn any more"
+        );
     }
 }

@@ -12,6 +12,8 @@ view! {
         tracking_number: String,
         lines: Units = units(&it.lines),
         state: String = state(it.state().as_str_name(), "STATE_"),
+        extra: bool,
+        replaces_tracking_number: String,
     }
 }
 
@@ -26,6 +28,9 @@ view! {
         amount_minor: i64,
         refunded_minor: i64,
         reason: String,
+        share_minor: i64,
+        /// What became a debt. It stays when the debt is paid.
+        owed_minor: i64,
     }
 }
 
@@ -57,7 +62,13 @@ fn listed<const N: usize>(parts: [&str; N]) -> String {
 
 impl ShipmentView {
     pub(super) fn sentence(&self) -> String {
-        listed([&self.tracking_number, &basket(&self.lines), &self.state])
+        let role = match self.replaces_tracking_number.as_str() {
+            "" if self.extra => "extra".to_owned(),
+            "" => String::new(),
+            replaced => format!("replaces {replaced}"),
+        };
+        let lines = basket(&self.lines);
+        listed([&self.tracking_number, &lines, &role, &self.state])
     }
 }
 
@@ -78,13 +89,18 @@ impl ReturnView {
     }
 
     pub(super) fn sentence(&self, currency: &str) -> String {
-        let [share, refunded] =
-            [self.amount_minor, self.refunded_minor].map(|it| money(it, currency));
-        let amount = if share == refunded || self.is_pending() {
-            share
-        } else {
-            format!("{refunded} of {share}")
-        };
+        let mut amount = money(self.amount_minor, currency);
+        if self.refunded_minor != self.amount_minor && !self.is_pending() {
+            amount = format!("{} of {amount}", money(self.refunded_minor, currency));
+        }
+        if self.share_minor > self.amount_minor {
+            let share = money(self.share_minor, currency);
+            amount = format!("{amount} (the share is {share})");
+        }
+        if self.owed_minor > 0 {
+            let owed = money(self.owed_minor, currency);
+            amount = format!("{amount}, {owed} became a debt");
+        }
         listed([&self.content(), &amount, &self.state, &self.reason])
     }
 }

@@ -63,6 +63,9 @@ view! {
         shipments: Vec<ShipmentView> =
             order.shipments.iter().cloned().map(ShipmentView::from).collect(),
         returns: Vec<ReturnView> = order.returns.iter().cloned().map(ReturnView::from).collect(),
+        /// Money that has left by a dispute, or by a refund that belongs to no return.
+        withdrawn_minor: i64,
+        replaces_order_id: String,
     }
 }
 
@@ -137,6 +140,14 @@ impl WholeOrderView {
         self.claimed || !self.shipments.is_empty()
     }
 
+    /// `4.50 EUR`. Empty if no money is withdrawn.
+    pub fn withdrawn(&self) -> String {
+        match self.withdrawn_minor {
+            0 => String::new(),
+            minor => money(minor, &self.currency),
+        }
+    }
+
     /// The saga that decides how it ends.
     pub fn latest_saga_id(&self) -> &str {
         if self.cancel_saga_id.is_empty() {
@@ -193,12 +204,14 @@ impl WholeOrderView {
         vec![
             ("order", style.bold(&self.order_id)),
             ("reference", self.reference.clone()),
+            ("replaces", self.replaces_order_id.clone()),
             ("state", self.state_in(style)),
             ("stage", self.stage.clone()),
             ("customer", self.customer_id.clone()),
             ("basket", self.basket()),
             ("adjustments", self.listed_adjustments()),
             ("total", money(self.total_minor, &self.currency)),
+            ("withdrawn", self.withdrawn()),
             ("card", self.payment_method.clone()),
             ("because", reason.unwrap_or_default()),
             ("saga", self.saga_id.clone()),
@@ -277,7 +290,8 @@ impl From<pb::Order> for WaitingOrderView {
 }
 
 impl Record for WaitingOrderView {
-    const HEADINGS: &'static [&'static str] = &["ORDER", "REFERENCE", "TO SHIP", "PLACED"];
+    const HEADINGS: &'static [&'static str] =
+        &["ORDER", "REFERENCE", "TO SHIP", "PLACED", "WITHDRAWN"];
     const EMPTY: &'static str = "no orders wait";
 
     fn cells(&self) -> Vec<(String, Tone)> {
@@ -287,6 +301,7 @@ impl Record for WaitingOrderView {
             (order.reference.clone(), Tone::Plain),
             (basket(&order.open), Tone::Plain),
             (clock(order.create_time.as_deref()), Tone::Dim),
+            (order.withdrawn(), Tone::Bad),
         ]
     }
 }

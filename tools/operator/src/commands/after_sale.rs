@@ -1,10 +1,12 @@
-//! `tercet order`: waiting, claim, release, ship, return.
+//! `tercet order`: waiting, claim, release, ship, return, replace.
 
 use std::time::Duration;
 
 use clap::{Args, Subcommand};
 use tercet_client::{
-    after_sale::{ParcelOptions, ReturnOptions, WaitingFilter, parse_units},
+    after_sale::{
+        ParcelOptions, ReturnAmount, ReturnOptions, WaitingFilter, parse_units, replacement,
+    },
     call,
     failure::{Exit, Failure},
     remote::{Remote, required, with_operator},
@@ -35,7 +37,13 @@ pub enum AfterSale {
         limit: Limit,
     },
     /// Take a confirmed order for packing, so that it cannot be cancelled
-    Claim(Target),
+    Claim {
+        #[command(flatten)]
+        target: Target,
+        /// Claim it even if a dispute or a refund has withdrawn some of its money
+        #[arg(long)]
+        accept_withdrawn: bool,
+    },
     /// Give a claim back
     Release(Target),
     /// Report a parcel, or that it has arrived
@@ -43,7 +51,9 @@ pub enum AfterSale {
 Examples:
   tercet order ship ORDER_ID                                  # all that is left
   tercet order ship ORDER_ID MUG-STONE=1 --tracking JD0146
-  tercet order ship ORDER_ID --tracking JD0146 --delivered")]
+  tercet order ship ORDER_ID --tracking JD0146 --delivered
+  tercet order ship ORDER_ID --tracking JD0147 --extra        # a second box
+  tercet order ship ORDER_ID --tracking JD0148 --replaces JD0146")]
     Ship {
         #[command(flatten)]
         target: Target,
@@ -55,9 +65,26 @@ Examples:
     },
     /// Take units back: refund their share, and return their stock
     #[command(after_help = "\
-Example:
-  tercet order return ORDER_ID MUG-STONE=1 --unsellable --reason \"arrived broken\"")]
+Examples:
+  tercet order return ORDER_ID MUG-STONE=1 --unsellable --reason \"arrived broken\"
+  tercet order return ORDER_ID MUG-STONE=1 --amount 0 --reason exchange")]
     Return(Return),
+    /// Send goods again for free: place a new order that takes stock and costs nothing
+    #[command(after_help = "\
+Example:
+  tercet order replace ORDER_ID MUG-STONE=1
+
+The new order is the record of it: the audit log gets no row.")]
+    Replace {
+        #[command(flatten)]
+        target: Target,
+        /// What to send; it may differ from what was ordered
+        #[arg(required = true, value_name = "SKU=QUANTITY", value_parser = parse_units)]
+        lines: Vec<pb::Units>,
+        /// The idempotency key; created and printed if not given
+        #[arg(long, value_name = "KEY")]
+        key: Option<String>,
+    },
 }
 
 #[derive(Debug, Args)]
@@ -82,6 +109,8 @@ pub struct Return {
     lines: Vec<pb::Units>,
     #[command(flatten)]
     options: ReturnOptions,
+    #[command(flatten)]
+    amount: ReturnAmount,
     /// The idempotency key; created and printed if not given
     #[arg(long, value_name = "KEY")]
     key: Option<String>,
@@ -104,16 +133,24 @@ impl AfterSale {
     pub(super) async fn run(self, remote: &Remote, screen: &Screen) -> Result<(), Failure> {
         let order = match self {
             Self::Return(it) => return it.run(remote, screen).await,
+            Self::Replace { target, lines, key } => {
+                return replace(remote, screen, &target, lines, key).await;
+            }
             Self::Waiting { filter, limit } => {
                 let page = async |size, token| filter.list(remote, size, token).await;
                 return pages::collect::<_, WaitingOrderView>(limit, page)
                     .await
                     .map(|it| it.print(screen));
             }
-            Self::Claim(it) => {
-                let order_id = it.order_id.clone();
-                let request =
-                    it.signed(remote.request(message!(pb::ClaimOrderRequest { order_id })));
+            Self::Claim {
+                target,
+                accept_withdrawn,
+            } => {
+                let message = message!(pb::ClaimOrderRequest {
+                    order_id: target.order_id.clone(),
+                    accept_withdrawn
+                });
+                let request = target.signed(remote.request(message));
                 send!(remote, order_service.claim_order, request)
                     .await?
                     .order
@@ -148,22 +185,37 @@ impl AfterSale {
     }
 }
 
+async fn replace(
+    remote: &Remote,
+    screen: &Screen,
+    target: &Target,
+    lines: Vec<pb::Units>,
+    given_key: Option<String>,
+) -> Result<(), Failure> {
+    let original = WholeOrderView::fetch(remote, target.order_id.clone()).await?;
+    let key = key(given_key, screen);
+    let request = target.signed(remote.keyed(replacement(&original, lines), &key)?);
+    let place = || async { remote.order_service().place_order(copy(&request)).await };
+    let answer = reconnecting(place).await;
+    let answer = answer.map_err(|status| with_key(remote.failure("PlaceOrder", &status), &key))?;
+    let order = WholeOrderView::of(answer.into_inner().order)?;
+    screen.one(&order, WholeOrderView::draw);
+    screen.suggest(&format!("tercet order watch {}", order.order_id));
+    Ok(())
+}
+
 impl Return {
     async fn run(self, remote: &Remote, screen: &Screen) -> Result<(), Failure> {
         let mut message = self
             .options
             .request(self.target.order_id.clone(), self.lines);
+        message.amount_minor = self.amount.minor(remote, &self.target.order_id).await?;
         if self.dry_run {
             message.validate_only = true;
             let answer = call!(remote, order_service.return_lines, message).await?;
             let planned = ReturnView::from(required(answer.order_return, "return")?);
-            let amount = money(
-                planned.amount_minor,
-                &required(answer.order, "order")?.currency,
-            );
-            screen.one(&planned, |it, _| {
-                format!("{}: the share is {amount}", it.content())
-            });
+            let currency = required(answer.order, "order")?.currency;
+            screen.one(&planned, |planned, _| draw_quote(planned, &currency));
             return Ok(());
         }
         let key = key(self.key, screen);
@@ -185,6 +237,17 @@ impl Return {
             screen.suggest(&format!("tercet why {}", order.order_id));
         }
         Ok(())
+    }
+}
+
+fn draw_quote(planned: &ReturnView, currency: &str) -> String {
+    let content = planned.content();
+    let amount = money(planned.amount_minor, currency);
+    if planned.share_minor > planned.amount_minor {
+        let share = money(planned.share_minor, currency);
+        format!("{content}: would refund {amount}; the share is {share}")
+    } else {
+        format!("{content}: the share is {amount}")
     }
 }
 
