@@ -92,6 +92,9 @@ async function afterTheSale(me, { hostile, confirmed }) {
   await me.press("Shipping", "nav");
   await me.inspect("shipping", "1 × TEA-GREEN-100G");
   await me.press(confirmed);
+  // The operator's refund reaches the order as an event.
+  while (!(await me.text()).includes("Claim the order anyway")) await me.page.reload();
+  await me.reads("Withdrawn\n2.50 EUR");
   for (const action of ["Claim the order", "Give the claim back"]) {
     await me.press(action);
     await me.confirm(action);
@@ -106,6 +109,9 @@ async function afterTheSale(me, { hostile, confirmed }) {
   await me.confirm("Take the return");
   await me.waitsFor("unsellable, 6.40 EUR of 8.90 EUR, COMPLETED");
   await me.inspect("order-returned", "<b>JD1</b>", "Saga return-lines");
+  await me.type("Lines to send for free", "TEA-GREEN-100G=1");
+  await me.press("Send a replacement");
+  await me.inspect("replace", "Places a free order of 1 × TEA-GREEN-100G");
 
   await me.press("Webhooks", "nav");
   await me.inspect("webhooks", hostile, "given up");

@@ -38,6 +38,7 @@ impl Form<'_> {
             "release-claim" => after_sale::release(self).await,
             "ship-order" => after_sale::ship(self).await,
             "return-lines" => after_sale::take_back(self).await,
+            "replace-order" => after_sale::replace(self).await,
             "resend-webhooks" => Ok(messages::resend(self)),
             "rebuild-history" => Ok(orders::rebuild_history(self)),
             "redrive" => messages::redrive(self).await,
