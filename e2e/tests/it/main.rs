@@ -17,6 +17,7 @@
 //! * [`console`]: the web console in Chromium, and 500 stuck orders finished with it and with the CLI.
 //! * [`crash_matrix`]: services crash at every point where a process can.
 //! * [`database_trouble`]: the order service's database crashes, is read-only, is locked.
+//! * [`dead_ends`]: debts, lower refunds, further parcels and withdrawn money, by gRPC, HTTP, command and console.
 //! * [`dead_letters`]: a message that can never take effect, and what operators do about it.
 //! * [`debezium`]: the outboxes through Debezium: its records, both switches, a lost slot, a refused event.
 //! * [`demo`]: services are killed while the demo runs, and are restarted.
@@ -80,6 +81,7 @@ mod connect;
 mod console;
 mod crash_matrix;
 mod database_trouble;
+mod dead_ends;
 mod dead_letters;
 mod debezium;
 mod demo;

@@ -34,14 +34,14 @@ use crate::{
 
 const SKU: &str = "E2E-OUTAGE";
 
-struct Console {
+pub(crate) struct Console {
     process: Process,
-    url: String,
+    pub(crate) url: String,
 }
 
 impl Console {
     /// Its log is among the system's, which are searched for tokens and customer data.
-    async fn start(fixture: &Fixture, more: &[(&str, String)]) -> Self {
+    pub(crate) async fn start(fixture: &Fixture, more: &[(&str, String)]) -> Self {
         let mut variables = fixture.service_urls();
         variables.push(("PAYMENT_GATEWAY_URL".to_owned(), fixture.stripe.url.clone()));
         variables.extend(
@@ -118,7 +118,7 @@ pub(crate) fn browser() -> PathBuf {
 }
 
 /// Follows no redirect.
-fn http() -> reqwest::Client {
+pub(crate) fn http() -> reqwest::Client {
     let client = tercet_connect::http::clear_text().no_proxy();
     client
         .redirect(reqwest::redirect::Policy::none())
