@@ -271,6 +271,17 @@ tests:
         exp_samples:
           - { labels: '{severity="ticket"}', value: 1 }
 
+  - name: OrdersUnshipped
+    interval: 1m
+    input_series:
+      - { series: 'tercet_order_unshipped_oldest_seconds', values: 432000x19 432001x19 0x19 }
+    alert_rule_test: [{ alertname: OrdersUnshipped, eval_time: 21m }, { alertname: OrdersUnshipped, eval_time: 40m }]
+    promql_expr_test:
+      - expr: sum without (alertname, alertstate) (ALERTS{alertname="OrdersUnshipped",alertstate="firing"})
+        eval_time: 22m
+        exp_samples:
+          - { labels: '{severity="ticket"}', value: 1 }
+
   - name: WebhooksUndelivered
     interval: 1m
     input_series:

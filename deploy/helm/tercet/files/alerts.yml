@@ -215,6 +215,15 @@ groups:
           description: "An order has been unclaimed for {{ $value | humanizeDuration }}."
           runbook_url: docs/runbooks/OrdersUnclaimed.md
 
+      - alert: OrdersUnshipped
+        expr: max(tercet_order_unshipped_oldest_seconds) > 5 * 86400
+        for: 2m
+        labels: { severity: ticket }
+        annotations:
+          summary: A claimed order is not shipped
+          description: "A claimed order was placed {{ $value | humanizeDuration }} ago, and still has open units."
+          runbook_url: docs/runbooks/OrdersUnshipped.md
+
       - alert: WebhooksUndelivered
         expr: max(tercet_webhook_undelivered_oldest_seconds) > 3600
         for: 2m

@@ -61,6 +61,13 @@ pub static ORDER_UNCLAIMED_OLDEST: Gauge = Gauge::new(
     "Age of the oldest confirmed order that the warehouse has not claimed; 0 until its first claim",
 );
 
+/// `tercet_order_unshipped_oldest_seconds`
+pub static ORDER_UNSHIPPED_OLDEST: Gauge = Gauge::new(
+    "tercet.order.unshipped.oldest",
+    "s",
+    "Age of the oldest claimed order with units that are still to be shipped",
+);
+
 /// `tercet_webhook_attempts_total{endpoint, result}`
 pub static WEBHOOK_ATTEMPTS: Counter = Counter::new(
     "tercet.webhook.attempts",

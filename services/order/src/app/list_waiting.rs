@@ -1,11 +1,11 @@
-//! The orders that wait for the warehouse: their list, and the metric of the oldest.
+//! The orders that wait for the warehouse: their list, and the metrics of the oldest.
 
 use std::time::Duration;
 
 use tercet_error_chain::chain;
 use tercet_service_kit::clock::{Clock as _, SystemClock};
 use tercet_service_kit::page_token::TimePosition;
-use tercet_telemetry::metrics::definitions::ORDER_UNCLAIMED_OLDEST;
+use tercet_telemetry::metrics::definitions::{ORDER_UNCLAIMED_OLDEST, ORDER_UNSHIPPED_OLDEST};
 use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;
 
@@ -42,11 +42,8 @@ impl App {
     pub(crate) async fn watch_waiting(self, shutdown: CancellationToken) {
         let watch = async {
             loop {
-                match self.oldest_unclaimed_seconds().await {
-                    Ok(seconds) => ORDER_UNCLAIMED_OLDEST.record(seconds, &[]),
-                    Err(error) => {
-                        tracing::debug!(error = chain(&error), "cannot read the waiting orders");
-                    }
+                if let Err(error) = self.measure_waiting().await {
+                    tracing::debug!(error = chain(&error), "cannot read the waiting orders");
                 }
                 sleep(MEASURE_EVERY).await;
             }
@@ -54,14 +51,32 @@ impl App {
         shutdown.run_until_cancelled(watch).await;
     }
 
-    async fn oldest_unclaimed_seconds(&self) -> Result<f64, Error> {
-        if !shipping::move_beginning(&self.pool).await? {
-            return Ok(0.0);
+    async fn measure_waiting(&self) -> Result<(), Error> {
+        let is_in_use = shipping::move_beginning(&self.pool).await?;
+        for (is_claimed, gauge) in [
+            (false, &ORDER_UNCLAIMED_OLDEST),
+            (true, &ORDER_UNSHIPPED_OLDEST),
+        ] {
+            let seconds = if is_in_use {
+                self.oldest_seconds(is_claimed).await?
+            } else {
+                0.0
+            };
+            gauge.record(seconds, &[]);
         }
+        Ok(())
+    }
+
+    async fn oldest_seconds(&self, is_claimed: bool) -> Result<f64, Error> {
+        let waiting = Waiting {
+            is_claimed,
+            includes_old: false,
+        };
         let page = self
             .list_waiting(ListWaiting {
+                waiting,
+                after: None,
                 page_size: 1,
-                ..ListWaiting::default()
             })
             .await?;
         let age = page
