@@ -51,7 +51,7 @@ pub(crate) fn steps(steps: &mut Steps<'_>) {
         ..Report::default()
     };
     for (text, changes) in [
-        ("the warehouse claims the order", order.claim()),
+        ("the warehouse claims the order", order.claim(false)),
         ("the warehouse gives its claim up", Ok(order.release())),
         ("the warehouse ships the unit", order.report(&parcel)),
     ] {

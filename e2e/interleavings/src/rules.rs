@@ -28,7 +28,7 @@ pub(crate) fn broken_by(world: &World) -> Option<String> {
 fn always(world: &World) -> Option<&'static str> {
     let (stock, after) = (&world.inventory, &world.shop.after_sale);
     let is_cancelled = matches!(world.shop.state, OrderState::Cancelling | OrderState::Cancelled);
-    let dropped: i64 = after.accepted_returns().filter_map(|it| it.dropped.get(SKU)).sum();
+    let dropped: i64 = after.accepted_returns().filter(|it| it.only_unshipped).filter_map(|it| it.dropped.get(SKU)).sum();
     first([
         (charged(world) > PRICE, "the card is charged twice"),
         (refunded(world) > charged(world), "more is refunded than was charged"),

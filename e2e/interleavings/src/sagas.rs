@@ -225,19 +225,23 @@ fn read(key: &Key, event: &Reply) -> anyhow::Result<reply::Reply> {
 
 /// What `local_steps.rs` does, without SQL.
 fn run_local(shop: &mut Shop, saga_id: Uuid, local: Local) -> anyhow::Result<()> {
-    let (refunded_minor, refusal) = match local {
+    let (refunded_minor, owed_minor, refusal) = match local {
         Local::ConfirmOrder => return shop.set_state(Pending, Confirmed),
         Local::CancelOrder(_) => return shop.set_state(Pending, Cancelled),
         Local::MarkCancelling => return shop.set_state(Confirmed, Cancelling),
         Local::MarkConfirmed => return shop.set_state(Cancelling, Confirmed),
         Local::PublishRefusal { .. } => return Ok(()),
         Local::MarkCancelled => return shop.set_state(Cancelling, Cancelled),
-        Local::CompleteReturn { refunded_minor } => (Some(refunded_minor), None),
-        Local::RefuseReturn { reason } => (None, Some(reason)),
+        Local::CompleteReturn {
+            refunded_minor,
+            owed_minor,
+        } => (Some(refunded_minor), owed_minor, None),
+        Local::RefuseReturn { reason } => (None, 0, Some(reason)),
     };
     let ended = shop.after_sale.find_return(saga_id);
     let mut ended = ended.context("the order lacks this return")?.clone();
     ended.refunded_minor = refunded_minor;
+    ended.owed_minor = owed_minor;
     ended.refusal = refusal;
     shop.after_sale.apply(Change::Return(ended));
     Ok(())

@@ -267,7 +267,8 @@ impl Executor<'_> {
             lines: lines.collect(),
             unsellable: lost.is_unsellable,
             refund_shipping: lost.refunds_shipping,
-            unshipped: lost.dropped == lost.lines
+            unshipped: lost.dropped == lost.lines,
+            amount_minor: (lost.deducted_minor > 0).then_some(lost.amount_minor)
         });
         let remote = &self.services.order;
         let request = with_operator(

@@ -26,6 +26,8 @@ pub(crate) struct Published {
     pub(crate) after_sale: AfterSale,
     /// The version of its latest claim or release.
     pub(crate) claim_version: i64,
+    /// The version of its latest `OrderPaymentWithdrawn`.
+    pub(crate) withdrawal_version: i64,
 }
 
 impl Published {
@@ -81,7 +83,15 @@ fn add(latest: &mut Latest, record: Record<'_>) {
         }
         known.after_sale.apply(change);
     }
+    if event.event_type == pb::OrderPaymentWithdrawn::full_name()
+        && event.version > known.withdrawal_version
+        && let Ok(withdrawal) = serde_json::from_slice::<pb::OrderPaymentWithdrawn>(payload)
+    {
+        known.withdrawal_version = event.version;
+        known.after_sale.withdrawn_minor = withdrawal.withdrawn_minor;
+    }
     let notices = [
+        pb::OrderPaymentWithdrawn::full_name(),
         OrderRefundFailed::full_name(),
         OrderRefundResolved::full_name(),
         OrderStuck::full_name(),
@@ -105,6 +115,8 @@ fn change(event_type: &str, payload: &[u8]) -> Option<Change> {
             number: it.number,
             tracking_number: it.tracking_number,
             lines: units(it.lines),
+            is_extra: it.extra,
+            replaces_tracking_number: it.replaces_tracking_number,
             state
         })))
     };
@@ -120,6 +132,9 @@ fn change(event_type: &str, payload: &[u8]) -> Option<Change> {
             is_unsellable: it.unsellable,
             refunds_shipping: it.refund_shipping,
             amount_minor: it.amount_minor,
+            deducted_minor: it.share_minor.saturating_sub(it.amount_minor).max(0),
+            owed_minor: it.owed_minor,
+            only_unshipped: it.unshipped,
             refunded_minor: is_completed.then_some(it.refunded_minor),
             refusal: Some(it.reason).filter(|it| !it.is_empty())
         })))

@@ -4,6 +4,24 @@ use crate::bug::{Bug, It, Unit};
 
 pub(super) const BUGS: &[Bug] = &[
     Bug {
+        name: "an order whose money is withdrawn is claimed unawares",
+        file: "services/order/src/domain/sale/shipping.rs",
+        before: "withdrawn_minor > 0 && !accepts_withdrawn",
+        after: "withdrawn_minor < 0 && !accepts_withdrawn",
+        test: Unit(
+            "layers::domain::sale::tests::withdrawn_money_stops_a_claim_that_does_not_accept_it_and_no_parcel",
+        ),
+    },
+    Bug {
+        name: "a return refunds more than its share",
+        file: "services/order/src/domain/sale/returns.rs",
+        before: "amount_minor == share_minor",
+        after: "amount_minor >= share_minor",
+        test: Unit(
+            "layers::domain::sale::tests::return_refunds_a_stated_amount_from_0_to_its_share",
+        ),
+    },
+    Bug {
         name: "a shipped order is cancelled after its release",
         file: "services/order/src/domain/sale/mod.rs",
         before: "is_with_warehouse()",
@@ -33,7 +51,7 @@ pub(super) const BUGS: &[Bug] = &[
     Bug {
         name: "a carrier's early report takes all lines",
         file: "services/order/src/domain/sale/shipping.rs",
-        before: " && !is_from_carrier",
+        before: " && !report.is_from_carrier()",
         after: "",
         test: Unit(
             "layers::domain::sale::tests::reports_lead_to_the_same_parcels_in_any_order_and_twice",

@@ -38,11 +38,16 @@ fn old_orders_move_to_files_and_audit_stays_clean() {
             disputed(&fixture, &["needs_response", "lost"]).await,
         ];
         fixture.refund_part(&old[0], 100).await;
+        fixture.shows_withdrawn(&old[0], 100).await;
         fixture.api.cancel(&old[1].order_id).await.unwrap();
         let refunded_lately = finished(&fixture, VISA, 1).await;
         let in_dispute = disputed(&fixture, &["needs_response"]).await;
         grow_old(&fixture).await;
         fixture.refund_part(&refunded_lately, 100).await;
+        fixture.shows_withdrawn(&refunded_lately, 100).await;
+        // The refund has also changed the order, but it is the payment that must keep it.
+        let old_again = "UPDATE orders SET updated_at = now() - interval '500 days'";
+        execute(&fixture.pools.order, old_again).await;
         finished(&fixture, VISA, 1).await;
         fixture.published().await;
 
@@ -95,6 +100,7 @@ async fn disputed(fixture: &Fixture, states: &[&str]) -> Order {
         })
         .await;
     }
+    fixture.shows_withdrawn(&order, order.total_minor).await;
     order
 }
 

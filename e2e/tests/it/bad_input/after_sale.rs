@@ -29,6 +29,7 @@ macro_rules! about_an_order {
     };
 }
 
+#[expect(clippy::too_many_lines, reason = "a table")]
 pub(super) fn tables(known: &KnownData) -> Vec<MethodTable> {
     let (id, back) = (|| known.order.order_id.clone(), units_back(&known.order, 1));
     let parcel = message!(pb::ReportShipmentRequest {
@@ -52,6 +53,23 @@ pub(super) fn tables(known: &KnownData) -> Vec<MethodTable> {
                 it.tracking_number = bad.into();
             })
             .none_of("state", [-1, 4], |it, bad| it.state = bad)
+            .bad("an extra parcel with lines", ["lines"], |it| {
+                it.tracking_number = "JD1".into();
+                it.extra = true;
+            })
+            .bad(
+                "an extra parcel without a number",
+                ["tracking_number"],
+                |it| {
+                    it.lines.clear();
+                    it.extra = true;
+                },
+            )
+            .none_of("replaces_tracking_number", ["a\0", "JD1"], |it, bad| {
+                it.lines.clear();
+                it.tracking_number = "JD1".into();
+                it.replaces_tracking_number = bad.into();
+            })
             .refused("too many", TOO_MANY, &[], |it| it.lines[0].quantity = 4)
             .done(),
         about_an_order!("ReturnLines", back)
@@ -64,6 +82,9 @@ pub(super) fn tables(known: &KnownData) -> Vec<MethodTable> {
             })
             .none_of("lines[0].sku", ["", "a\0"], |it, bad| {
                 it.lines[0].sku = bad.into();
+            })
+            .none_of("amount_minor", [-1, i64::MAX], |it, bad| {
+                it.amount_minor = Some(bad);
             })
             .refused("too many together", TOO_MANY, &[], |it| {
                 it.lines = vec![it.lines[0].clone(); 4];

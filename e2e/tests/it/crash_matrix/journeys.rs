@@ -325,6 +325,7 @@ async fn part_given_back(system: &System) -> Vec<String> {
     let order = place(system, "pm_card_visa").await;
     system.api.ended(&order.order_id).await;
     system.refund_part(&order, 1).await;
+    system.shows_withdrawn(&order, 1).await;
     ended(system, &order).await
 }
 

@@ -20,9 +20,11 @@ pub(super) async fn ship_and_return(system: &System, order: Order) -> Order {
         [first, second].map(|it| it.unwrap().refunded_minor),
         [PRICE_MINOR; 2]
     );
-    assert_eq!(
-        system.sale(&order).await.stage,
-        "confirmed; delivered; partly returned"
+    // The operator's refund may already show as withdrawn.
+    let stage = system.sale(&order).await.stage;
+    assert!(
+        stage.starts_with("confirmed; delivered; partly returned"),
+        "{stage}"
     );
     order
 }

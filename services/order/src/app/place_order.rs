@@ -84,6 +84,7 @@ impl App {
     /// Queues the request for the next transaction, unless the service is overloaded.
     pub(crate) async fn place_order(&self, draft: Draft, key: Key) -> Result<Response, Error> {
         let claim = idempotent::new_claim(METHOD, key, fingerprint(&draft)?);
+        let draft = self.with_original(draft).await?;
         let request = Request {
             claim: claim.clone(),
             draft,
@@ -98,12 +99,25 @@ impl App {
 
     /// Validates and prices an order, and saves nothing.
     pub(crate) async fn quote(&self, draft: Draft) -> Result<Order, Error> {
+        let draft = self.with_original(draft).await?;
         self.run_to_completion(|app| async move {
             let mut conn = app.pool.acquire().await?;
             let products = products::find(&mut conn, &draft.skus()).await?;
             Ok(draft.price(&products)?)
         })
         .await
+    }
+
+    /// Completes the draft of a replacement. A refusal stays in the draft, so a repeated request still gets its
+    /// response after the original has been cancelled or archived.
+    async fn with_original(&self, mut draft: Draft) -> Result<Draft, Error> {
+        if let Some(id) = draft.replaces_order_id {
+            match self.get_order(id).await {
+                Err(Error::OrderNotFound(_)) => draft.replace(None),
+                original => draft.replace(Some(&original?)),
+            }
+        }
+        Ok(draft)
     }
 }
 

@@ -12,7 +12,7 @@ use crate::layers::{
 
 #[derive(Clone, Debug)]
 pub(crate) enum Shipping {
-    Claim,
+    Claim { accepts_withdrawn: bool },
     Release,
     Report(Report),
 }
@@ -34,7 +34,9 @@ impl App {
         asker.check_recovered(&mut tx).await?;
         let mut order = orders::lock(&mut tx, id).await?;
         let (action, changes) = match request {
-            Shipping::Claim => ("CLAIM_ORDER", order.claim()?),
+            Shipping::Claim { accepts_withdrawn } => {
+                ("CLAIM_ORDER", order.claim(*accepts_withdrawn)?)
+            }
             Shipping::Release => ("RELEASE_CLAIM", order.release()),
             Shipping::Report(report) => ("REPORT_SHIPMENT", order.report(report)?),
         };

@@ -14,7 +14,8 @@ use super::{
     violation::{Violation, Violations},
 };
 use crate::layers::domain::{
-    Currency, CustomerId, LINES_MAX, Money, PaymentMethod, Product, QUANTITY_MAX, Sku,
+    Currency, CustomerId, LINES_MAX, Money, OrderId, OrderState, PaymentMethod, Product,
+    QUANTITY_MAX, Sku,
 };
 
 /// The payment method of a quote or a free order that has no card.
@@ -43,6 +44,9 @@ pub(crate) struct Draft {
     pub(crate) return_url: String,
     /// The total that the customer has seen.
     pub(crate) expected_total_minor: Option<i64>,
+    /// Set for a free replacement, which needs [`replace`](Self::replace) before it is priced.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) replaces_order_id: Option<OrderId>,
     /// A quote needs no card.
     #[serde(skip)]
     pub(crate) is_quote: bool,
@@ -77,6 +81,32 @@ impl Draft {
             .collect()
     }
 
+    /// Takes the defaults of a replacement from the `original` order, and rejects one that cannot be replaced.
+    pub(crate) fn replace(&mut self, original: Option<&Order>) {
+        let mut violations = Violations(std::mem::take(&mut self.rejected));
+        if let Some(original) = original {
+            for (field, default) in [
+                (&mut self.customer_id, original.customer_id.as_str()),
+                (&mut self.currency, original.currency.code()),
+                (&mut self.reference, original.reference.as_str()),
+            ] {
+                if field.is_empty() {
+                    default.clone_into(field);
+                }
+            }
+            if self.customer_id != original.customer_id.as_str() {
+                violations.add("customer_id", "must be that of the replaced order");
+            }
+        }
+        if original.is_none_or(|original| original.state != OrderState::Confirmed) {
+            violations.add("replaces_order_id", "must be the id of a CONFIRMED order");
+        }
+        if !self.adjustments.is_empty() {
+            violations.add("adjustments", "must be empty for a replacement");
+        }
+        self.rejected = violations.0;
+    }
+
     /// Validates and prices the order. Lines of the same SKU are merged.
     pub(crate) fn price(&self, products: &HashMap<Sku, Product>) -> Result<Order, NotPriced> {
         let mut violations = Violations(self.rejected.clone());
@@ -95,7 +125,12 @@ impl Draft {
         let sum = currency.and_then(|currency| violations.take("lines", sum(&lines, currency)));
         // Without the invalid lines, it is not the order's sum.
         let sum = sum.filter(|_| violations.0.len() == before);
-        let total = sum.and_then(|sum| self.total(&lines, sum, &mut violations));
+        let adjustments = self.adjustments_of(sum);
+        let total = sum.and_then(|sum| {
+            let total = adjustments::apply(&adjustments, &lines, sum);
+            let total = violations.take("adjustments", total)?;
+            self.chargeable(total, &mut violations)
+        });
         let (Some(customer_id), Some(payment_method), Some(total), []) =
             (customer_id, payment_method, total, violations.0.as_slice())
         else {
@@ -112,11 +147,25 @@ impl Draft {
             }));
         }
         Ok(Order {
-            adjustments: self.adjustments.clone(),
+            adjustments,
+            replaces_order_id: self.replaces_order_id,
             reference: self.reference.clone(),
             customer_present: self.customer_present,
             ..Order::new(customer_id, payment_method, lines, total)
         })
+    }
+
+    /// A replacement keeps the prices of its lines, and gets a discount of their whole sum.
+    fn adjustments_of(&self, sum: Option<Money>) -> Vec<Adjustment> {
+        match (self.replaces_order_id, sum) {
+            (Some(_), Some(sum)) => vec![Adjustment {
+                kind: "DISCOUNT".to_owned(),
+                name: "Replacement".to_owned(),
+                amount_minor: -sum.minor,
+                sku: String::new(),
+            }],
+            _ => self.adjustments.clone(),
+        }
     }
 
     /// With a discount, only the total shows whether a card is needed.
@@ -124,7 +173,7 @@ impl Draft {
         let mut adjustments = self.adjustments.iter();
         let has_discount = adjustments.any(|adjustment| adjustment.amount_minor < 0);
         match self.payment_method.as_str() {
-            "" if self.is_quote || has_discount => NO_CARD,
+            "" if self.is_quote || has_discount || self.replaces_order_id.is_some() => NO_CARD,
             card => card,
         }
     }
@@ -141,10 +190,8 @@ impl Draft {
         adjustments::check(&self.adjustments, &self.lines, violations);
     }
 
-    /// The sum with the adjustments, if that can be charged.
-    fn total(&self, lines: &[Line], sum: Money, violations: &mut Violations) -> Option<Money> {
-        let total = adjustments::apply(&self.adjustments, lines, sum);
-        let total = violations.take("adjustments", total)?;
+    /// The total, if it can be charged.
+    fn chargeable(&self, total: Money, violations: &mut Violations) -> Option<Money> {
         if total.minor > 0 {
             if self.card() == NO_CARD && !self.is_quote {
                 violations.add("payment_method", "must not be empty");

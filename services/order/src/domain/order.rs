@@ -27,6 +27,9 @@ pub(crate) struct Order {
     /// The customer can answer a challenge of their bank (3-D Secure).
     #[serde(skip)]
     pub(crate) customer_present: bool,
+    /// The order for which this one is a free replacement.
+    #[serde(skip)]
+    pub(crate) replaces_order_id: Option<OrderId>,
 
     /// The saga that places the order.
     pub(crate) saga_id: SagaId,
@@ -101,6 +104,7 @@ impl Order {
             adjustments: Vec::new(),
             reference: String::new(),
             customer_present: false,
+            replaces_order_id: None,
             saga_id: SagaId::new(),
             cancel_saga_id: None,
             payment_id: PaymentId::new(),

@@ -54,12 +54,32 @@ pub(super) fn report(request: &pb::ReportShipmentRequest) -> Result<(OrderId, Re
         _ => ShipmentState::InTransit,
     };
     let lines = units(&request.lines, &mut violations);
+    let replaces_tracking_number = request.replaces_tracking_number.trim().to_owned();
+    violations.take(
+        "replaces_tracking_number",
+        tercet_money::card::check_reference(&replaces_tracking_number),
+    );
+    let is_extra = request.extra || !replaces_tracking_number.is_empty();
+    if is_extra {
+        violations.check(
+            request.lines.is_empty(),
+            "lines",
+            "must be empty for an extra parcel",
+        );
+        if tracking_number.is_empty() {
+            violations.add("tracking_number", "must not be empty for an extra parcel");
+        } else if tracking_number == replaces_tracking_number {
+            violations.add("replaces_tracking_number", "must be that of another parcel");
+        }
+    }
     Ok((
         complete(id, violations)?,
         Report {
             tracking_number,
             lines,
             state,
+            is_extra,
+            replaces_tracking_number,
         },
     ))
 }
@@ -80,12 +100,18 @@ pub(super) fn return_lines(
         "lines",
         "must not be empty without refund_shipping",
     );
+    violations.check(
+        request.amount_minor.is_none_or(|minor| minor >= 0),
+        "amount_minor",
+        "must not be negative",
+    );
     let request = ReturnRequest {
         key: key.map(|key| key.as_str().to_owned()),
         lines: units(&request.lines, &mut violations),
         is_unsellable: request.unsellable,
         refunds_shipping: request.refund_shipping,
         only_unshipped: request.unshipped,
+        amount_minor: request.amount_minor,
     };
     Ok((complete(id, violations)?, request))
 }
@@ -138,6 +164,10 @@ pub(super) fn add_to(order: &mut pb::Order, after: &AfterSale) {
         line.open_quantity = open.remove(&line.sku).unwrap_or_default();
     }
     order.claimed = after.is_claimed;
+    // A cancellation has settled the whole payment.
+    if order.state() != State::Cancelled {
+        order.withdrawn_minor = after.withdrawn_minor;
+    }
     order.shipments = after.shipments.iter().map(shipment).collect();
     order.returns = after.returns.iter().map(order_return).collect();
 }
@@ -147,7 +177,9 @@ fn shipment(parcel: &Shipment) -> pb::Shipment {
     message!(pb::Shipment {
         tracking_number: parcel.tracking_number.clone(),
         lines: lines(&parcel.lines),
-        state: state.unwrap_or_default().into()
+        state: state.unwrap_or_default().into(),
+        extra: parcel.is_extra,
+        replaces_tracking_number: parcel.replaces_tracking_number.clone()
     })
 }
 
@@ -167,6 +199,8 @@ pub(super) fn order_return(taken: &Return) -> pb::OrderReturn {
         unsellable: taken.is_unsellable,
         refund_shipping: taken.refunds_shipping,
         amount_minor: taken.amount_minor,
+        share_minor: taken.share_minor(),
+        owed_minor: taken.owed_minor,
         refunded_minor: taken.refunded_minor.unwrap_or_default(),
         reason: taken.refusal.clone().unwrap_or_default()
     })

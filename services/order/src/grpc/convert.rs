@@ -34,9 +34,14 @@ pub(crate) fn place_order(request: Request<pb::PlaceOrderRequest>) -> (Draft, Op
         customer_present: request.customer_present,
         return_url: request.return_url,
         expected_total_minor: request.expected_total_minor,
+        replaces_order_id: None,
         is_quote: request.validate_only,
         rejected: Vec::new(),
     };
+    if !request.replaces_order_id.is_empty() {
+        let id = OrderId::parse(&request.replaces_order_id);
+        draft.replaces_order_id = take(&mut draft.rejected, "replaces_order_id", id);
+    }
     add_payment_customer(&mut draft, &request.payment_customer);
     let key = match key {
         _ if draft.is_quote => None,

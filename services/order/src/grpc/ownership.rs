@@ -36,15 +36,21 @@ pub(super) fn check_adjustments(request: &pb::PlaceOrderRequest) -> Result<(), S
     if customer().is_some() && !request.adjustments.is_empty() {
         return Err(denied("adjustments need the role service or operator"));
     }
+    if customer().is_some() && !request.replaces_order_id.is_empty() {
+        return Err(denied("a replacement needs the role service or operator"));
+    }
     Ok(())
 }
 
-/// These two are the shop's decisions.
+/// These are the shop's decisions.
 pub(super) fn check_return(request: &pb::ReturnLinesRequest) -> Result<(), Status> {
     if customer().is_some() && (request.unsellable || request.refund_shipping) {
         return Err(denied(
             "unsellable and refund_shipping need the role service or operator",
         ));
+    }
+    if customer().is_some() && request.amount_minor.is_some() {
+        return Err(denied("amount_minor needs the role service or operator"));
     }
     Ok(())
 }

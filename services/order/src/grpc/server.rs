@@ -184,7 +184,9 @@ impl OrderService for Orders {
         request: Request<pb::ClaimOrderRequest>,
     ) -> Result<Response<pb::ClaimOrderResponse>, Status> {
         let id = convert::order_id(&request.get_ref().order_id)?;
-        let response = self.ship(&request, id, Shipping::Claim).await?;
+        let accepts_withdrawn = request.get_ref().accept_withdrawn;
+        let claim = Shipping::Claim { accepts_withdrawn };
+        let response = self.ship(&request, id, claim).await?;
         Ok(response.map(|order| message!(pb::ClaimOrderResponse { order })))
     }
 

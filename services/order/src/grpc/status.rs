@@ -36,6 +36,7 @@ const CANCEL_TOO_LATE: Reason = Reason::new("CANCEL_TOO_LATE");
 const RETURN_IN_PROGRESS: Reason = Reason::new("RETURN_IN_PROGRESS");
 const NOT_ENOUGH_LEFT: Reason = Reason::new("NOT_ENOUGH_LEFT");
 const TRACKING_NUMBER_REUSED: Reason = Reason::new("TRACKING_NUMBER_REUSED");
+const PAYMENT_WITHDRAWN: Reason = Reason::new("PAYMENT_WITHDRAWN");
 const RECOVERY_PENDING: Reason = Reason::new("RECOVERY_PENDING");
 
 /// The reasons whose HTTP status is not that of their code.
@@ -156,6 +157,12 @@ fn after_sale(refusal: &Refusal) -> Problem {
         | Refusal::NoShippingCosts
         | Refusal::Limit(_) => refused(NOT_ENOUGH_LEFT),
         Refusal::OtherLines => refused(TRACKING_NUMBER_REUSED),
+        Refusal::Amount { share_minor, .. } => of(Code::InvalidArgument, INVALID_REQUEST)
+            .with("share_minor", share_minor.to_string())
+            .bad_field("amount_minor", refusal.to_string()),
+        Refusal::Withdrawn(minor) => {
+            refused(PAYMENT_WITHDRAWN).with("withdrawn_minor", minor.to_string())
+        }
         Refusal::Returning => of(Code::Aborted, RETURN_IN_PROGRESS).retry_after(RETRY_RETURNING),
         Refusal::Restored => of(Code::Unavailable, RECOVERY_PENDING).retry_after(RETRY_RESTORED),
     }

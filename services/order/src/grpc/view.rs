@@ -68,6 +68,7 @@ fn requested(order: &Order) -> pb::Order {
         NO_CARD => "",
         card => card,
     };
+    let replaces_order_id = order.replaces_order_id.map(|id| id.to_string());
     message!(pb::Order {
         customer_id: order.customer_id.as_str().to_owned(),
         currency: order.currency.to_string(),
@@ -77,6 +78,7 @@ fn requested(order: &Order) -> pb::Order {
         adjustments: order.adjustments.iter().map(adjustment).collect(),
         reference: order.reference.clone(),
         customer_present: order.customer_present,
+        replaces_order_id: replaces_order_id.unwrap_or_default(),
     })
 }
 

@@ -22,7 +22,9 @@ pub(crate) fn event(order: &Order, change: &Change, topic: &str) -> serde_json::
             let shipment = Some(message!(pb::Shipment {
                 number: parcel.number,
                 tracking_number: parcel.tracking_number.clone(),
-                lines: lines(&parcel.lines)
+                lines: lines(&parcel.lines),
+                extra: parcel.is_extra,
+                replaces_tracking_number: parcel.replaces_tracking_number.clone()
             }));
             match parcel.state {
                 ShipmentState::Delivered => event!(OrderDelivered, shipment),
@@ -39,6 +41,9 @@ pub(crate) fn event(order: &Order, change: &Change, topic: &str) -> serde_json::
                 unsellable: taken.is_unsellable,
                 refund_shipping: taken.refunds_shipping,
                 amount_minor: taken.amount_minor,
+                share_minor: taken.share_minor(),
+                owed_minor: taken.owed_minor,
+                unshipped: taken.only_unshipped,
                 refunded_minor: taken.refunded_minor.unwrap_or_default(),
                 reason: taken.refusal.clone().unwrap_or_default()
             }));

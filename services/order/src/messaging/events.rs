@@ -28,6 +28,7 @@ pub(crate) fn placed(order: &Order, topic: &str) -> serde_json::Result<NewEvent>
             sku: adjustment.sku.clone(),
         })
     });
+    let replaces_order_id = order.replaces_order_id.map(|id| id.to_string());
     let event = message!(pb::OrderPlaced {
         order_id: order.id.to_string(),
         reference: order.reference.clone(),
@@ -37,6 +38,7 @@ pub(crate) fn placed(order: &Order, topic: &str) -> serde_json::Result<NewEvent>
         lines: lines.collect(),
         adjustments: adjustments.collect(),
         customer_present: order.customer_present,
+        replaces_order_id: replaces_order_id.unwrap_or_default(),
     });
     new_event(order, topic, &event)
 }
@@ -110,6 +112,15 @@ pub(crate) fn refund_failure(order: &Order, topic: &str) -> serde_json::Result<N
         order_id,
         reference,
         reason
+    });
+    new_event(order, topic, &event)
+}
+
+pub(crate) fn payment_withdrawn(order: &Order, topic: &str) -> serde_json::Result<NewEvent> {
+    let event = message!(pb::OrderPaymentWithdrawn {
+        order_id: order.id.to_string(),
+        reference: order.reference.clone(),
+        withdrawn_minor: order.after_sale.withdrawn_minor,
     });
     new_event(order, topic, &event)
 }

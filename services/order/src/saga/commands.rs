@@ -217,7 +217,8 @@ commands! {
             currency: returning.order.currency.to_string(),
         },
         replies: {
-            PaymentRefunded { amount_minor } => Reply::Refunded { amount_minor },
+            PaymentRefunded { amount_minor, owed_minor } =>
+                Reply::Refunded { amount_minor, owed_minor },
             RefundDelayed { reason } => Reply::Waiting { reason },
             RefundRefused { reason } => Reply::refused(reason, NOT_REFUNDED),
         },

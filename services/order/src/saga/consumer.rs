@@ -1,12 +1,12 @@
-//! The participants' topics: replies go to the saga engine, failed refunds to their orders.
+//! The participants' topics: replies go to the saga engine, failed refunds and withdrawals to their orders.
 
 use tercet_inbox::{Envelope, HandleError, Handled, Handler};
 use tercet_saga_postgres::Engine;
 use tercet_sdk::protocol::consumer::{Replies, consume};
 
-use super::{failed_refunds::FailedRefunds, reply_check};
+use super::{failed_refunds::FailedRefunds, reply_check, withdrawals};
 
-/// Applies each outcome to its saga, and each failed refund to its order.
+/// Applies each outcome to its saga, and each failed refund and withdrawal to its order.
 #[derive(Clone, Debug)]
 pub struct Outcomes {
     engine: Engine,
@@ -24,10 +24,17 @@ impl Outcomes {
 
 impl Handler for Outcomes {
     async fn handle(&self, envelope: Envelope) -> Result<Handled, HandleError> {
-        if envelope.command_id().is_none() {
-            return self.failed_refunds.handle(&envelope).await;
+        // The reply to a return is for both the order and its saga.
+        let states_withdrawn = withdrawals::handle(&self.failed_refunds, &envelope).await?;
+        if envelope.command_id().is_some() {
+            return consume(&self.engine, self, envelope).await;
         }
-        consume(&self.engine, self, envelope).await
+        let handled = self.failed_refunds.handle(&envelope).await?;
+        Ok(if states_withdrawn {
+            Handled::Done
+        } else {
+            handled
+        })
     }
 }
 

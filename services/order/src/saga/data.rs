@@ -53,8 +53,11 @@ pub(crate) struct Returning {
     pub(crate) order: Purchase,
     pub(crate) lines: Units,
     pub(crate) is_unsellable: bool,
-    /// The share, and after the refund what it has sent.
+    /// What it is to refund, and after the refund what it has sent.
     pub(crate) amount_minor: i64,
+    /// After the refund: what became a debt instead.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) owed_minor: Option<i64>,
 }
 
 /// How long the parts of a new order may take.
@@ -79,6 +82,7 @@ pub(crate) enum Local {
     MarkCancelled,
     CompleteReturn {
         refunded_minor: i64,
+        owed_minor: i64,
     },
     RefuseReturn {
         reason: String,
@@ -159,6 +163,7 @@ impl Returning {
             lines: taken.lines.clone(),
             is_unsellable: taken.is_unsellable,
             amount_minor: taken.amount_minor,
+            owed_minor: None,
         }
     }
 }

@@ -12,7 +12,7 @@ use tracing::{Instrument as _, Span, info_span};
 
 use super::data::Local;
 use crate::layers::{
-    domain::{CancelReason, Change, Order, OrderId, OrderState, Return, SagaId},
+    domain::{CancelReason, Change, Order, OrderId, OrderState, SagaId},
     error::Error,
     messaging::{after_sale, events},
     store::orders,
@@ -79,15 +79,8 @@ pub(super) async fn run_all<S: Saga<Local = Local>>(
                     .instrument(cancelling())
                     .await
             }
-            Local::CompleteReturn { refunded_minor } => {
-                let complete = |taken: &mut Return| taken.refunded_minor = Some(refunded_minor);
-                end_return(conn, id, saga_id, complete, topic)
-                    .instrument(span.clone())
-                    .await
-            }
-            Local::RefuseReturn { reason } => {
-                let refuse = |taken: &mut Return| taken.refusal = Some(reason);
-                end_return(conn, id, saga_id, refuse, topic)
+            Local::CompleteReturn { .. } | Local::RefuseReturn { .. } => {
+                end_return(conn, id, saga_id, local, topic)
                     .instrument(span.clone())
                     .await
             }
@@ -157,13 +150,23 @@ async fn end_return(
     conn: &mut PgConnection,
     id: OrderId,
     saga_id: SagaId,
-    end: impl FnOnce(&mut Return),
+    end: Local,
     topic: &str,
 ) -> Result<Appended, Error> {
     let mut order = orders::lock(conn, id).await?;
     let taken = order.after_sale.find_return(saga_id.uuid()).cloned();
     let mut taken = taken.ok_or_else(|| Error::Internal("the order lacks this return".into()))?;
-    end(&mut taken);
+    match end {
+        Local::CompleteReturn {
+            refunded_minor,
+            owed_minor,
+        } => {
+            taken.refunded_minor = Some(refunded_minor);
+            taken.owed_minor = owed_minor;
+        }
+        Local::RefuseReturn { reason } => taken.refusal = Some(reason),
+        _ => return Err(Error::Internal("this step ends no return".into())),
+    }
     change_sale(conn, &mut order, Change::Return(taken), topic).await
 }
 

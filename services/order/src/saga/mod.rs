@@ -17,6 +17,7 @@ pub(crate) mod returns;
 pub(crate) mod table;
 #[cfg(test)]
 pub(crate) mod tests;
+mod withdrawals;
 
 pub use consumer::Outcomes;
 pub(crate) use data::{Lifetimes, Local, Placing, Purchase, Returning};

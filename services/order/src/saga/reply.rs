@@ -43,8 +43,8 @@ const DECLINES: [(&str, &str); 6] = [
 pub(crate) enum Reply {
     /// The step, or its undo, has taken effect.
     Done,
-    /// [`Done`](Self::Done), with the amount that a refund has sent.
-    Refunded { amount_minor: i64 },
+    /// [`Done`](Self::Done), with the amount that a refund has sent, and the one that became a debt instead.
+    Refunded { amount_minor: i64, owed_minor: i64 },
     /// The step has left no effect, and the saga compensates.
     Refused(Failure),
     /// The participant still works on it.

@@ -1,6 +1,7 @@
 //! The saga that takes a part of a confirmed order back: refund its share, then return its stock.
 //!
-//! The refund comes first and is the pivot. So if the card processor refuses it, nothing has changed.
+//! The refund comes first and is the pivot. So if it is refused, nothing has changed. A refund that can never
+//! succeed is no refusal: payment-service records a debt, and the return completes.
 
 use tercet_order_model::saga::{
     REFUND_PENDING, kind,
@@ -47,7 +48,12 @@ impl Saga for ReturnLines {
 
     /// A refund sends less than the share if less is left of the charge.
     fn learn(returning: &mut Returning, reply: &Reply) {
-        if let Reply::Refunded { amount_minor } = reply {
+        if let Reply::Refunded {
+            amount_minor,
+            owed_minor,
+        } = reply
+        {
+            returning.owed_minor = Some(*owed_minor);
             returning.amount_minor = *amount_minor;
         }
     }
@@ -69,6 +75,7 @@ fn restock_lines(returning: &Returning) -> Command {
 fn complete_return(returning: &Returning) -> Local {
     Local::CompleteReturn {
         refunded_minor: returning.amount_minor,
+        owed_minor: returning.owed_minor.unwrap_or_default(),
     }
 }
 
@@ -96,6 +103,21 @@ mod tests {
         saga.asks_step(RESTOCK_LINES).answer(Reply::Done);
         saga.runs(Local::CompleteReturn {
             refunded_minor: 500,
+            owed_minor: 0,
+        });
+        saga.ends(Ending::Completed);
+    }
+
+    #[test]
+    fn failed_refund_completes_the_return_with_a_debt() {
+        let mut saga: Conversation<ReturnLines> = Dialogue::start(a_return());
+        let owed = json!({"owedMinor": "890"});
+        let owed = reply(REFUND_RETURN, Forward, "PaymentRefunded", &owed);
+        saga.asks_step(REFUND_RETURN).answer(owed);
+        saga.asks_step(RESTOCK_LINES).answer(Reply::Done);
+        saga.runs(Local::CompleteReturn {
+            refunded_minor: 0,
+            owed_minor: 890,
         });
         saga.ends(Ending::Completed);
     }

@@ -70,6 +70,7 @@ pub(crate) fn a_return() -> Returning {
         lines: [("TEA-GREEN-100G".to_owned(), 1)].into(),
         is_unsellable: false,
         amount_minor: 890,
+        owed_minor: None,
     }
 }
 

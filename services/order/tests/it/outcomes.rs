@@ -339,3 +339,33 @@ async fn order_shows_the_latest_event_about_a_failed_refund() {
         ["OrderRefundFailed", "OrderRefundResolved"]
     );
 }
+
+#[tokio::test]
+async fn order_shows_and_publishes_the_latest_withdrawn_amount() {
+    use tercet_contracts::{current::events::v1::DisputeClosed, message};
+    let fixture = Fixture::new().await;
+    let order = fixture.confirmed_order().await;
+    let marked = "confirmed; money is withdrawn";
+    for (withdrawn_minor, version, stage) in [
+        (500, "3", marked),
+        (500, "3", marked),
+        (500, "4", marked),
+        (0, "6", "confirmed"),
+        (500, "5", "confirmed"),
+    ] {
+        let closed = message!(DisputeClosed {
+            order_id: order.order_id.clone(),
+            payment_id: order.payment_id.clone(),
+            withdrawn_minor
+        });
+        let mut event = outcome(&order, "", &closed);
+        event.headers.remove("ce_commandid");
+        (event.headers).insert("ce_aggregateversion".to_owned(), version.to_owned());
+        fixture.service.outcomes.handle(event).await.unwrap();
+        assert_eq!(fixture.service.get(&order.order_id).await.stage, stage);
+    }
+    assert_eq!(
+        fixture.events(&order).await[2..],
+        ["OrderPaymentWithdrawn"; 2]
+    );
+}

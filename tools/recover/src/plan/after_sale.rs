@@ -39,6 +39,9 @@ pub(super) fn step(facts: &Facts, order: &Order) -> Option<Step> {
     if published.claim_version > order.version.max(accounted_for) {
         merged.is_claimed = published.after_sale.is_claimed;
     }
+    if published.withdrawal_version > order.version.max(accounted_for) {
+        merged.withdrawn_minor = published.after_sale.withdrawn_minor;
+    }
     for parcel in &published.after_sale.shipments {
         merged.apply(Change::Shipment(parcel.clone()));
     }

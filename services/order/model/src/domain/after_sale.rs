@@ -1,4 +1,4 @@
-//! What has happened to an order since it was confirmed: the warehouse's claim, parcels and returns.
+//! What has happened to an order since it was confirmed: the warehouse's claim, parcels, returns and withdrawals.
 
 use std::collections::BTreeMap;
 
@@ -8,13 +8,20 @@ use uuid::Uuid;
 /// Quantity by SKU.
 pub type Units = BTreeMap<String, i64>;
 
-/// Stored in the order's row. It is the sum of the order's [`Change`]s, each of which is an event.
+/// Stored in the order's row. Except for what is withdrawn, it is the sum of the order's [`Change`]s, each of which is
+/// an event.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct AfterSale {
     pub is_claimed: bool,
     pub shipments: Vec<Shipment>,
     pub returns: Vec<Return>,
+    /// Money that has left without a return or a cancellation, as the payment has reported it.
+    #[serde(default)]
+    pub withdrawn_minor: i64,
+    /// The payment's version at that report.
+    #[serde(default)]
+    pub withdrawn_version: i64,
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -23,9 +30,22 @@ pub struct Shipment {
     /// From 1. It names a parcel without a tracking number.
     pub number: u32,
     pub tracking_number: String,
-    /// Empty while only the carrier has reported it.
+    /// Empty while only the carrier has reported it, and if it is extra.
     pub lines: Units,
     pub state: ShipmentState,
+    /// It takes no units: it is a second box, or replaces another parcel.
+    #[serde(default)]
+    pub is_extra: bool,
+    /// Empty if it replaces none.
+    #[serde(default)]
+    pub replaces_tracking_number: String,
+}
+
+impl Shipment {
+    /// Whether the warehouse has said what is in it.
+    pub fn is_described(&self) -> bool {
+        self.is_extra || !self.lines.is_empty()
+    }
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -66,12 +86,24 @@ pub struct Return {
     pub id: Uuid,
     pub key: String,
     pub lines: Units,
-    /// Those of `lines` that were never shipped.
+    /// Those of `lines` that were not reported as shipped.
     pub dropped: Units,
+    /// It was asked to take only such units. Otherwise a late report can still show that they had left.
+    #[serde(default)]
+    pub only_unshipped: bool,
+    /// The parcels up to this number were known when it began. [`AfterSale::apply`] sets it.
+    #[serde(default)]
+    pub after_parcel: u32,
     pub is_unsellable: bool,
     pub refunds_shipping: bool,
-    /// Its share of the total.
+    /// What it is to refund.
     pub amount_minor: i64,
+    /// By how much that is less than its share of the total.
+    #[serde(default)]
+    pub deducted_minor: i64,
+    /// The part of the amount that became a debt because its refund failed.
+    #[serde(default)]
+    pub owed_minor: i64,
     /// Once it is completed.
     pub refunded_minor: Option<i64>,
     /// Once it is refused; `UPPER_SNAKE`.
@@ -79,6 +111,15 @@ pub struct Return {
 }
 
 impl Return {
+    pub fn share_minor(&self) -> i64 {
+        self.amount_minor + self.deducted_minor
+    }
+
+    /// Whether a late parcel can have its dropped units.
+    fn may_have_left(&self) -> bool {
+        self.refusal.is_none() && !self.only_unshipped
+    }
+
     pub fn is_pending(&self) -> bool {
         self.refunded_minor.is_none() && self.refusal.is_none()
     }
@@ -104,26 +145,60 @@ impl AfterSale {
         match change {
             Change::Claimed => self.is_claimed = true,
             Change::Released => self.is_claimed = false,
-            Change::Shipment(new) => {
-                let is_same = |known: &&mut Shipment| {
-                    known.tracking_number == new.tracking_number
-                        && (!known.tracking_number.is_empty() || known.number == new.number)
-                };
-                let Some(known) = self.shipments.iter_mut().find(is_same) else {
-                    return self.shipments.push(new);
-                };
-                if known.state.can_become(new.state) {
-                    known.state = new.state;
+            Change::Shipment(new) => self.apply_parcel(new),
+            Change::Return(new) => self.apply_return(new),
+        }
+    }
+
+    fn apply_parcel(&mut self, new: Shipment) {
+        let is_same = |known: &&mut Shipment| {
+            known.tracking_number == new.tracking_number
+                && (!known.tracking_number.is_empty() || known.number == new.number)
+        };
+        let Some(known) = self.shipments.iter_mut().find(is_same) else {
+            return self.shipments.push(new);
+        };
+        if known.state.can_become(new.state) {
+            known.state = new.state;
+        }
+        known.is_extra |= new.is_extra;
+        if known.replaces_tracking_number.is_empty() {
+            known.replaces_tracking_number = new.replaces_tracking_number;
+        }
+        if known.lines.is_empty() {
+            known.lines.clone_from(&new.lines);
+            let number = known.number;
+            self.undrop(number, new.lines);
+        }
+    }
+
+    /// A return takes shipped units first. One that came between the carrier's report of a parcel and the warehouse's
+    /// would have taken them from these `lines`.
+    fn undrop(&mut self, parcel: u32, mut lines: Units) {
+        let returns = self.returns.iter_mut();
+        for taken in returns.filter(|taken| taken.may_have_left() && taken.after_parcel >= parcel) {
+            taken.dropped.retain(|sku, dropped| {
+                if let Some(shipped) = lines.get_mut(sku) {
+                    let units = i64::min(*shipped, *dropped);
+                    *shipped -= units;
+                    *dropped -= units;
                 }
-                if known.lines.is_empty() {
-                    known.lines = new.lines;
-                }
+                *dropped > 0
+            });
+        }
+    }
+
+    fn apply_return(&mut self, mut new: Return) {
+        match self.returns.iter_mut().find(|known| known.id == new.id) {
+            None => {
+                new.after_parcel = self.shipments.last().map_or(0, |last| last.number);
+                self.returns.push(new);
             }
-            Change::Return(new) => match self.returns.iter_mut().find(|known| known.id == new.id) {
-                None => self.returns.push(new),
-                Some(known) if known.is_pending() => *known = new,
-                Some(_) => {}
-            },
+            Some(known) if known.is_pending() => {
+                new.after_parcel = known.after_parcel;
+                *known = new;
+            }
+            Some(_) => {}
         }
     }
 
@@ -160,15 +235,35 @@ impl AfterSale {
 
     /// Those of the `ordered` units that are neither shipped nor dropped.
     pub fn open(&self, ordered: &Units) -> Units {
-        let mut open = ordered.clone();
-        open.retain(|sku, quantity| {
-            let dropped = self
-                .accepted_returns()
-                .filter_map(|taken| taken.dropped.get(sku));
-            *quantity -= self.shipped(sku) + dropped.sum::<i64>();
+        self.unreported(ordered, |_| false)
+    }
+
+    /// The open units, and those that the `chosen` returns have dropped only because no parcel had them yet.
+    pub fn unreported(&self, ordered: &Units, chosen: impl Fn(&Return) -> bool) -> Units {
+        let mut left = ordered.clone();
+        left.retain(|sku, quantity| {
+            *quantity -= self.shipped(sku);
+            for taken in self.accepted_returns() {
+                let dropped = taken.dropped.get(sku).copied().unwrap_or_default();
+                if !taken.may_have_left() {
+                    *quantity -= dropped;
+                }
+            }
+            // A late parcel may have some of these, and they must not count twice.
+            let presumed: i64 = (self.returns.iter())
+                .filter(|taken| taken.may_have_left() && !chosen(taken))
+                .filter_map(|taken| taken.dropped.get(sku))
+                .sum();
+            *quantity -= presumed.min(*quantity).max(0);
             *quantity != 0
         });
-        open
+        left
+    }
+
+    fn is_replaced(&self, parcel: &Shipment) -> bool {
+        let mut others = self.shipments.iter();
+        !parcel.tracking_number.is_empty()
+            && others.any(|other| other.replaces_tracking_number == parcel.tracking_number)
     }
 
     pub fn refunded_minor(&self) -> i64 {
@@ -180,14 +275,17 @@ impl AfterSale {
 
     /// For example "delivered" and "partly returned".
     pub fn phrases(&self, ordered: &Units) -> Vec<String> {
-        let has = |state| self.shipments.iter().any(|parcel| parcel.state == state);
+        let has = |state| {
+            let mut parcels = self.shipments.iter();
+            parcels.any(|parcel| parcel.state == state && !self.is_replaced(parcel))
+        };
         let shipping = if self.shipments.is_empty() {
             self.is_claimed.then_some("claimed by the warehouse")
         } else if has(ShipmentState::Undeliverable) {
             Some("a parcel is undeliverable")
         } else if !self.open(ordered).is_empty() {
             Some("partly shipped")
-        } else if has(ShipmentState::InTransit) {
+        } else if has(ShipmentState::InTransit) || !has(ShipmentState::Delivered) {
             Some("shipped")
         } else {
             Some("delivered")
@@ -201,9 +299,11 @@ impl AfterSale {
         };
         let refusal = self.returns.last().and_then(|last| last.refusal.as_ref());
         let refusal = refusal.map(|reason| format!("a return was refused ({reason})"));
+        let withdrawal = (self.withdrawn_minor > 0).then_some("money is withdrawn");
         shipping
             .into_iter()
             .chain(returns)
+            .chain(withdrawal)
             .map(str::to_owned)
             .chain(refusal)
             .collect()

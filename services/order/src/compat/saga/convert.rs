@@ -218,7 +218,10 @@ impl Released for ReturnLines {
 
     fn local(local: return_lines::Local) -> Local {
         match local {
-            Ok(refunded_minor) => Local::CompleteReturn { refunded_minor },
+            Ok(refunded_minor) => Local::CompleteReturn {
+                refunded_minor,
+                owed_minor: 0,
+            },
             Err(reason) => Local::RefuseReturn { reason },
         }
     }

@@ -182,3 +182,30 @@ fn any_other_total_than_the_expected_one_is_refused() {
         assert!(price("pm_1", &[], Some(expected)).starts_with("the total is 20.00 EUR, not "));
     }
 }
+
+#[test]
+fn replacement_is_free_and_belongs_to_a_confirmed_order_of_its_customer() {
+    let mut original = priced(&[("TEA", 1)]).unwrap();
+    original.reference = "A-7".to_owned();
+    let replacement = |original: &Order, customer_id: &str| {
+        let mut draft = Draft {
+            customer_id: customer_id.to_owned(),
+            lines: vec![("MUG".to_owned(), 2)],
+            replaces_order_id: Some(original.id),
+            ..Draft::default()
+        };
+        draft.replace(Some(original));
+        draft.price(&products())
+    };
+    let refusal = replacement(&original, "").unwrap_err();
+    assert_eq!(fields(&refusal), ["replaces_order_id"]);
+
+    original.state = OrderState::Confirmed;
+    let refusal = replacement(&original, "bob").unwrap_err();
+    assert_eq!(fields(&refusal), ["customer_id"]);
+    let order = replacement(&original, "").unwrap();
+    assert_eq!(order.total_minor, 0);
+    assert_eq!(order.customer_id, original.customer_id);
+    assert_eq!(order.reference, "A-7");
+    assert_eq!(order.replaces_order_id, Some(original.id));
+}

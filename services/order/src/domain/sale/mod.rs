@@ -47,15 +47,21 @@ pub(crate) enum Refusal {
     #[error("all units of the order are shipped or dropped")]
     NothingOpen,
     #[error(
-        "no parcel has this tracking number, and no units are left for a new one; report a parcel that has no number without one"
+        "no units are left for this parcel; report a further one as extra, and one that has no number without one"
     )]
     UnknownParcel,
     #[error("the order has no shipping costs left to refund")]
     NoShippingCosts,
     #[error("the order has {ENTRIES_MAX} {0}, which is the limit")]
     Limit(&'static str),
-    #[error("this tracking number was reported with other lines")]
+    #[error("this tracking number was reported with other lines, or as replacing another parcel")]
     OtherLines,
+    #[error("the amount must be the share, {share_minor}, or a multiple of {step_minor} below it")]
+    Amount { share_minor: i64, step_minor: i64 },
+    #[error(
+        "money of the order is withdrawn, by a dispute or a refund; claim it with accept_withdrawn to ship it anyway"
+    )]
+    Withdrawn(i64),
     #[error(
         "the order database was restored, and may lack claims and returns until tercet recover has run"
     )]

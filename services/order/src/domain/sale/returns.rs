@@ -1,5 +1,6 @@
 //! Which units a return takes, and for how much.
 
+use tercet_money::card;
 use uuid::Uuid;
 
 use super::{ENTRIES_MAX, Party, Refusal, check_within, shares::Shares};
@@ -14,6 +15,8 @@ pub(crate) struct ReturnRequest {
     pub(crate) refunds_shipping: bool,
     /// Otherwise shipped units are taken first.
     pub(crate) only_unshipped: bool,
+    /// `None`: the share.
+    pub(crate) amount_minor: Option<i64>,
 }
 
 impl ReturnRequest {
@@ -21,6 +24,7 @@ impl ReturnRequest {
         (&self.lines, self.is_unsellable, self.refunds_shipping)
             == (&known.lines, known.is_unsellable, known.refunds_shipping)
             && (!self.only_unshipped || known.dropped == known.lines)
+            && self.amount_minor.unwrap_or(known.share_minor()) == known.amount_minor
     }
 }
 
@@ -46,14 +50,15 @@ impl Order {
             return Err(Refusal::Limit("returns"));
         }
         let mut planned = Return::default();
-        planned.dropped = self.dropped(
-            &request.lines,
-            request.only_unshipped || party != Party::Shop,
-        )?;
-        planned.amount_minor = self.amount_minor(request);
-        if request.lines.is_empty() && planned.amount_minor == 0 {
+        planned.only_unshipped = request.only_unshipped || party != Party::Shop;
+        planned.dropped = self.dropped(&request.lines, planned.only_unshipped)?;
+        let share_minor = self.share_minor(request);
+        if request.lines.is_empty() && share_minor == 0 {
             return Err(Refusal::NoShippingCosts);
         }
+        planned.amount_minor = request.amount_minor.unwrap_or(share_minor);
+        self.check_amount(planned.amount_minor, share_minor)?;
+        planned.deducted_minor = share_minor - planned.amount_minor;
         planned.key = request.key.clone().unwrap_or_default();
         planned.id = Uuid::new_v5(
             &self.id.uuid(),
@@ -85,7 +90,20 @@ impl Order {
         Ok(dropped)
     }
 
-    fn amount_minor(&self, request: &ReturnRequest) -> i64 {
+    /// With three decimals, a card takes only amounts that end in 0.
+    fn check_amount(&self, amount_minor: i64, share_minor: i64) -> Result<(), Refusal> {
+        let step_minor = card::step_minor(self.currency);
+        let is_lower = (0..share_minor).contains(&amount_minor) && amount_minor % step_minor == 0;
+        if is_lower || amount_minor == share_minor {
+            return Ok(());
+        }
+        Err(Refusal::Amount {
+            share_minor,
+            step_minor,
+        })
+    }
+
+    fn share_minor(&self, request: &ReturnRequest) -> i64 {
         let shares = Shares::new(self);
         let goods = request.lines.iter().map(|(sku, quantity)| {
             let before = self.after_sale.returned(sku);

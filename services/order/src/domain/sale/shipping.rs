@@ -8,18 +8,50 @@ pub(crate) struct Report {
     pub(crate) tracking_number: String,
     pub(crate) lines: Units,
     pub(crate) state: ShipmentState,
+    /// The parcel takes no units. It has a tracking number and no lines.
+    pub(crate) is_extra: bool,
+    /// Only of an extra parcel.
+    pub(crate) replaces_tracking_number: String,
+}
+
+impl Report {
+    /// A carrier does not know the lines. If its report comes first, the warehouse's follows with them.
+    fn is_from_carrier(&self) -> bool {
+        self.state != ShipmentState::InTransit
+            && self.lines.is_empty()
+            && !self.tracking_number.is_empty()
+    }
+
+    fn contradicts(&self, parcel: &Shipment) -> bool {
+        let replaces = &self.replaces_tracking_number;
+        let known = &parcel.replaces_tracking_number;
+        if self.is_extra {
+            !parcel.lines.is_empty()
+                || !(replaces.is_empty() || known.is_empty() || replaces == known)
+        } else {
+            parcel.is_described() && !self.lines.is_empty() && self.lines != parcel.lines
+        }
+    }
 }
 
 impl Order {
-    pub(crate) fn claim(&self) -> Result<Vec<Change>, Refusal> {
-        self.check_confirmed()?;
-        if self.after_sale.is_claimed {
-            return Ok(Vec::new());
+    pub(crate) fn claim(&self, accepts_withdrawn: bool) -> Result<Vec<Change>, Refusal> {
+        let changes = self.implied_claim()?;
+        let withdrawn_minor = self.after_sale.withdrawn_minor;
+        if withdrawn_minor > 0 && !accepts_withdrawn {
+            return Err(Refusal::Withdrawn(withdrawn_minor));
         }
-        if self.open().is_empty() {
+        if !changes.is_empty() && self.open().is_empty() {
             return Err(Refusal::NothingOpen);
         }
-        Ok(vec![Change::Claimed])
+        Ok(changes)
+    }
+
+    /// A parcel that has left is a fact, so it needs no open units and no money.
+    fn implied_claim(&self) -> Result<Vec<Change>, Refusal> {
+        self.check_confirmed()?;
+        let is_new = !self.after_sale.is_claimed;
+        Ok(Vec::from_iter(is_new.then_some(Change::Claimed)))
     }
 
     pub(crate) fn release(&self) -> Vec<Change> {
@@ -31,20 +63,26 @@ impl Order {
         let mut parcels = self.parcels_of(report);
         let mut changes = Vec::new();
         if parcels.is_empty() {
-            changes = self.claim()?;
+            changes = self.implied_claim()?;
             parcels.push(self.new_parcel(report)?);
         }
-        // A carrier does not know the lines. If its report comes first, the warehouse's follows with them.
-        let is_from_carrier = report.state != ShipmentState::InTransit
-            && report.lines.is_empty()
-            && !report.tracking_number.is_empty();
         for mut parcel in parcels {
-            let before = std::mem::take(&mut parcel.state);
-            if parcel.lines.is_empty() && !is_from_carrier {
-                parcel.lines = self.take_open(&report.lines)?;
-                changes.push(Change::Shipment(parcel.clone()));
-            } else if !report.lines.is_empty() && report.lines != parcel.lines {
+            if report.contradicts(&parcel) {
                 return Err(Refusal::OtherLines);
+            }
+            let before = std::mem::take(&mut parcel.state);
+            let known = parcel.clone();
+            if report.is_extra {
+                parcel.is_extra = true;
+                if parcel.replaces_tracking_number.is_empty() {
+                    let replaces = &report.replaces_tracking_number;
+                    parcel.replaces_tracking_number.clone_from(replaces);
+                }
+            } else if !parcel.is_described() && !report.is_from_carrier() {
+                parcel.lines = self.contents(&parcel, &report.lines)?;
+            }
+            if parcel != known {
+                changes.push(Change::Shipment(parcel.clone()));
             }
             if before.can_become(report.state) {
                 parcel.state = report.state;
@@ -58,7 +96,7 @@ impl Order {
     fn parcels_of(&self, report: &Report) -> Vec<Shipment> {
         let is_about_all = report.state != ShipmentState::InTransit || self.open().is_empty();
         let is_meant = |parcel: &&Shipment| match report.tracking_number.as_str() {
-            "" if report.lines.is_empty() => is_about_all && !parcel.lines.is_empty(),
+            "" if report.lines.is_empty() => is_about_all && parcel.is_described(),
             "" => parcel.tracking_number.is_empty() && parcel.lines == report.lines,
             number => parcel.tracking_number == number,
         };
@@ -75,27 +113,30 @@ impl Order {
         if known.len() >= ENTRIES_MAX {
             return Err(Refusal::Limit("parcels"));
         }
-        if self.open().is_empty() && !report.tracking_number.is_empty() && report.lines.is_empty() {
-            return Err(Refusal::UnknownParcel);
-        }
-        self.take_open(&report.lines)?;
         let mut parcel = Shipment::default();
         parcel.number = known.last().map_or(1, |last| last.number + 1);
         parcel.tracking_number.clone_from(&report.tracking_number);
         Ok(parcel)
     }
 
-    /// Without lines, all that is left.
-    fn take_open(&self, lines: &Units) -> Result<Units, Refusal> {
-        let open = self.open();
-        check_within(lines, &open)?;
-        if open.is_empty() {
-            return Err(Refusal::NothingOpen);
+    /// The units of a parcel. `lines` may name some that a return has dropped before this report came.
+    fn contents(&self, parcel: &Shipment, lines: &Units) -> Result<Units, Refusal> {
+        let sale = &self.after_sale;
+        let ordered = self.units();
+        let unreported = sale.unreported(&ordered, |_| true);
+        if !lines.is_empty() {
+            return check_within(lines, &unreported).map(|()| lines.clone());
         }
-        Ok(if lines.is_empty() {
-            open
-        } else {
-            lines.clone()
-        })
+        // Without lines, it has all that was left when it became known.
+        let mut left = sale.unreported(&ordered, |taken| taken.after_parcel >= parcel.number);
+        // The order's first parcel cannot be empty, so it has left before the returns.
+        if left.is_empty() && sale.shipments.iter().all(|other| other.lines.is_empty()) {
+            left = unreported;
+        }
+        match (left.is_empty(), parcel.tracking_number.is_empty()) {
+            (false, _) => Ok(left),
+            (true, true) => Err(Refusal::NothingOpen),
+            (true, false) => Err(Refusal::UnknownParcel),
+        }
     }
 }

@@ -59,13 +59,34 @@ fn back(sku: &str, quantity: i64) -> ReturnRequest {
     }
 }
 
+fn parcel(tracking: &str, lines: Units, state: ShipmentState) -> Report {
+    Report {
+        tracking_number: tracking.into(),
+        lines,
+        state,
+        ..Report::default()
+    }
+}
+
+fn extra(tracking: &str, replaces: &str) -> Report {
+    Report {
+        is_extra: true,
+        replaces_tracking_number: replaces.into(),
+        ..parcel(tracking, Units::new(), InTransit)
+    }
+}
+
 impl Order {
     fn ships(&mut self, tracking: &str, lines: Units, state: ShipmentState) -> Result<(), Refusal> {
-        for change in self.report(&Report {
-            tracking_number: tracking.into(),
-            lines,
-            state,
-        })? {
+        self.hears(&parcel(tracking, lines, state))
+    }
+
+    fn phrase(&self) -> String {
+        self.after_sale.phrases(&self.units()).join("; ")
+    }
+
+    fn hears(&mut self, report: &Report) -> Result<(), Refusal> {
+        for change in self.report(report)? {
             self.after_sale.apply(change);
         }
         Ok(())
@@ -114,16 +135,24 @@ fn share_has_the_tax_and_discount_of_its_line_and_a_part_of_the_order_s() {
 enum Place {
     Shelf,
     Customer,
+    /// Returned from the shelf, as far as the order knows. A late parcel can still have it.
+    Dropped,
     Back,
 }
 
-/// Moves so many units, taken from these places in turn. `None` if there are too few.
-fn moved(units: &[Place], count: i64, from: &[Place], to: Place) -> Option<Vec<Place>> {
+impl Place {
+    fn is_refunded(self) -> bool {
+        matches!(self, Self::Dropped | Self::Back)
+    }
+}
+
+/// Moves so many units, each by the first of these ways that has one. `None` if there are too few.
+fn moved(units: &[Place], count: i64, ways: &[(Place, Place)]) -> Option<Vec<Place>> {
     let mut units = units.to_vec();
     for _ in 0..count {
-        let at = from
+        let (at, to) = ways
             .iter()
-            .find_map(|from| units.iter().position(|it| it == from))?;
+            .find_map(|(from, to)| Some((units.iter().position(|it| it == from)?, *to)))?;
         units[at] = to;
     }
     Some(units)
@@ -156,11 +185,15 @@ fn returns_agree_with_a_plain_model_of_money_and_units() {
         let mut model = lines.map(|it| vec![Place::Shelf; it.1.try_into().unwrap()]);
         let (mut refunded, mut parcels) = ([0; 3], 0..);
 
-        while model.iter().flatten().any(|it| *it != Place::Back) {
+        while model.iter().flatten().any(|it| !it.is_refunded()) {
             let (at, count) = (random.random_range(0..3), random.random_range(1..4));
             let (sku, only_unshipped) = (SKUS[at], random.random_bool(0.3));
             let after = if random.random_bool(0.3) {
-                let after = moved(&model[at], count, &[Place::Shelf], Place::Customer);
+                let ways = [
+                    (Place::Shelf, Place::Customer),
+                    (Place::Dropped, Place::Back),
+                ];
+                let after = moved(&model[at], count, &ways);
                 let shipped = sale.ships(
                     &parcels.next().unwrap().to_string(),
                     units(sku, count),
@@ -169,11 +202,16 @@ fn returns_agree_with_a_plain_model_of_money_and_units() {
                 assert_eq!(shipped.is_ok(), after.is_some(), "seed {seed}");
                 after
             } else {
-                let from = &[Place::Customer, Place::Shelf][usize::from(only_unshipped)..];
-                let (after, is_refunded) = (
-                    moved(&model[at], count, from, Place::Back),
-                    random.random_bool(0.8),
-                );
+                let ways: &[_] = if only_unshipped {
+                    &[(Place::Shelf, Place::Back)]
+                } else {
+                    &[
+                        (Place::Customer, Place::Back),
+                        (Place::Shelf, Place::Dropped),
+                    ]
+                };
+                let (after, is_refunded) =
+                    (moved(&model[at], count, ways), random.random_bool(0.8));
                 let amount = sale.takes(
                     ReturnRequest {
                         only_unshipped,
@@ -199,7 +237,8 @@ fn returns_agree_with_a_plain_model_of_money_and_units() {
                 count(Place::Shelf),
                 "seed {seed}"
             );
-            let exact = goods * weights[at] * count(Place::Back) / all / lines[at].1;
+            let returned = count(Place::Back) + count(Place::Dropped);
+            let exact = goods * weights[at] * returned / all / lines[at].1;
             assert!((refunded[at] - exact).abs() <= 2 * step, "seed {seed}");
         }
         assert_eq!(refunded.iter().sum::<i64>(), goods, "seed {seed}");
@@ -307,7 +346,7 @@ fn only_a_confirmed_order_is_claimed_shipped_or_returned() {
         let mut sale = three_mugs();
         sale.state = state;
         let refusals = [
-            sale.claim().err(),
+            sale.claim(false).err(),
             sale.report(&Report::default()).err(),
             sale.takes(back("MUG", 1), true).err(),
         ];
@@ -349,4 +388,122 @@ fn order_has_at_most_100_parcels_and_100_returns() {
         Err(Refusal::Limit("returns"))
     );
     assert_eq!(sale.ships("99", Units::new(), Delivered), Ok(()));
+}
+
+#[test]
+fn reports_and_returns_lead_to_the_same_order_in_any_sequence() {
+    for seed in 0..2_000 {
+        let mut random = StdRng::seed_from_u64(seed);
+        let first = random.random_range(1..5);
+        let returns = [random.random_range(1..3), random.random_range(1..4)];
+        let reports = [
+            parcel("one", units("MUG", first), InTransit),
+            parcel("one", Units::new(), Undeliverable),
+            parcel("two", units("MUG", 5 - first), InTransit),
+            parcel("two", Units::new(), Delivered),
+            extra("again", "one"),
+            parcel("again", Units::new(), Delivered),
+        ];
+        let twice = reports.iter().chain(&reports);
+        let mut calls: Vec<_> = twice.map(Ok).chain(returns.map(Err)).collect();
+        calls.shuffle(&mut random);
+        let mut sale = sale("EUR", &[("MUG", 5, 1_000)], &[]);
+        for call in &calls {
+            let result = match *call {
+                Ok(report) => sale.hears(report),
+                Err(quantity) => sale.takes(back("MUG", quantity), true).map(drop),
+            };
+            assert_eq!(result, Ok(()), "{calls:?}");
+        }
+        let returned: i64 = returns.iter().sum();
+        assert_eq!(sale.after_sale.shipped("MUG"), 5, "{calls:?}");
+        assert_eq!(sale.after_sale.refunded_minor(), returned * 1_000);
+        assert_eq!(sale.open(), Units::new(), "{calls:?}");
+        assert!(sale.phrase().starts_with("delivered; "), "{calls:?}");
+    }
+}
+
+#[test]
+fn return_between_the_carrier_s_report_and_the_warehouse_s_takes_shipped_units_first() {
+    for (shipped, returned) in (0..=3).flat_map(|shipped| [1, 2, 3].map(|back| (shipped, back))) {
+        let [early, late] = [true, false].map(|is_warehouse_early| {
+            let mut sale = three_mugs();
+            let packed = parcel("one", units("MUG", shipped), InTransit);
+            sale.ships("one", Units::new(), Delivered).unwrap();
+            if is_warehouse_early {
+                sale.hears(&packed).unwrap();
+            }
+            sale.takes(back("MUG", returned), true).unwrap();
+            sale.hears(&packed).unwrap();
+            let dropped = sale.after_sale.returns[0].dropped.clone();
+            (sale.open(), dropped, sale.after_sale.shipments)
+        });
+        assert_eq!(early, late, "{shipped} shipped, {returned} returned");
+    }
+}
+
+#[test]
+fn dropped_units_are_not_open_again_and_unshipped_ones_are_in_no_parcel() {
+    let mut sale = three_mugs();
+    sale.takes(back("MUG", 1), true).unwrap();
+    sale.ships("one", units("MUG", 1), InTransit).unwrap();
+    assert_eq!(sale.open(), units("MUG", 1));
+    let unshipped = ReturnRequest {
+        only_unshipped: true,
+        ..back("MUG", 1)
+    };
+    sale.takes(unshipped, true).unwrap();
+    assert!(matches!(
+        sale.ships("two", units("MUG", 2), InTransit),
+        Err(Refusal::TooMany { left: 1, .. })
+    ));
+}
+
+#[test]
+fn extra_parcel_takes_no_units_and_a_replaced_one_no_longer_counts() {
+    let mut sale = three_mugs();
+    sale.hears(&extra("box", "")).unwrap();
+    assert_eq!(sale.open(), units("MUG", 3));
+    sale.ships("one", units("MUG", 3), Undeliverable).unwrap();
+    assert_eq!(sale.phrase(), "a parcel is undeliverable");
+    sale.hears(&extra("again", "one")).unwrap();
+    assert_eq!(sale.phrase(), "shipped");
+    assert_eq!(sale.report(&extra("again", "one")), Ok(Vec::new()));
+    for other in [
+        extra("again", "box"),
+        extra("one", ""),
+        parcel("box", units("MUG", 1), InTransit),
+    ] {
+        assert_eq!(sale.hears(&other), Err(Refusal::OtherLines), "{other:?}");
+    }
+}
+
+#[test]
+fn return_refunds_a_stated_amount_from_0_to_its_share() {
+    let sale = sale("KWD", &[("MUG", 3, 1_000)], &[]);
+    let request = |amount_minor| ReturnRequest {
+        amount_minor,
+        ..back("MUG", 1)
+    };
+    let plan = |minor| sale.plan_return(&request(Some(minor)), Party::Shop);
+    for minor in [0, 990, 1_000] {
+        let planned = plan(minor).unwrap();
+        assert_eq!(planned.amount_minor, minor);
+        assert_eq!(planned.share_minor(), 1_000);
+        assert!(request(Some(minor)).is_repeat_of(&planned));
+        assert_eq!(request(None).is_repeat_of(&planned), minor == 1_000);
+    }
+    for minor in [-10, 995, 1_010] {
+        assert!(matches!(plan(minor), Err(Refusal::Amount { .. })));
+    }
+}
+
+#[test]
+fn withdrawn_money_stops_a_claim_that_does_not_accept_it_and_no_parcel() {
+    let mut sale = three_mugs();
+    sale.after_sale.withdrawn_minor = 500;
+    assert_eq!(sale.claim(false), Err(Refusal::Withdrawn(500)));
+    assert_eq!(sale.claim(true), Ok(vec![Change::Claimed]));
+    sale.ships("one", Units::new(), InTransit).unwrap();
+    assert_eq!(sale.phrase(), "shipped; money is withdrawn");
 }

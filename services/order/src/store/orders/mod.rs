@@ -195,6 +195,14 @@ pub(crate) async fn set_refund_failure(
     changed.as_ref().map(order).transpose()
 }
 
+/// Saves what is withdrawn of a locked order. The version is raised with the event, if the amount has changed.
+pub(crate) async fn save_withdrawn(conn: &mut PgConnection, order: &Order) -> Result<(), Error> {
+    let save = sqlx::query("UPDATE orders SET after_sale = $2 WHERE id = $1");
+    let save = save.bind(order.id.uuid()).bind(Json(&order.after_sale));
+    save.execute(conn).await?;
+    Ok(())
+}
+
 /// PENDING or CANCELLING becomes CANCELLED.
 pub(crate) async fn cancel(
     conn: &mut PgConnection,

@@ -35,6 +35,8 @@ pub(super) struct DetailsColumn {
     reference: String,
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     customer_present: bool,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    replaces_order_id: Option<OrderId>,
 }
 
 impl From<&Order> for DetailsColumn {
@@ -44,6 +46,7 @@ impl From<&Order> for DetailsColumn {
             adjustments: order.adjustments.clone(),
             reference: order.reference.clone(),
             customer_present: order.customer_present,
+            replaces_order_id: order.replaces_order_id,
         }
     }
 }
@@ -92,6 +95,7 @@ fn parse(row: &PgRow, id: OrderId, progress: Option<Progress>) -> Result<Order, 
         adjustments: details.adjustments,
         reference: details.reference,
         customer_present: details.customer_present,
+        replaces_order_id: details.replaces_order_id,
         saga_id: uuid("saga_id")?.into(),
         cancel_saga_id: cancel_saga_id.map(Into::into),
         payment_id: uuid("payment_id")?.into(),
