@@ -149,10 +149,12 @@ def webhook() -> str:
     order_id, reference = event["data"]["orderId"], event["data"].get("reference", "")
     if event["type"] != "tercet.events.v1.OrderConfirmed" or not reference.startswith("WEB-"):
         return "not for this shop"
-    claim = claim_order.sync_detailed(order_id, client=client)
-    if claim.status_code == 400:
+    claim = claim_order.sync(order_id, client=client)
+    if isinstance(claim, models.ErrorResponse) and claim.error.code == 400:
+        if claim.error.reason == "PAYMENT_WITHDRAWN":
+            return "money is withdrawn: the order stays in the waiting list for your staff"
         return "the customer was first"
-    ok(claim.parsed)
+    ok(claim)
     parcel = models.ReportShipmentRequest(tracking_number=f"PARCEL-{reference}")
     ok(report_shipment.sync(order_id, client=client, body=parcel))
     return "shipped"

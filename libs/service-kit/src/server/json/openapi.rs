@@ -86,8 +86,13 @@ impl Schemas {
         if in_body == 0 {
             return operation;
         }
-        let body = self.fields_of(&method.input(), |it| !route.has_variable(it.name()));
-        let body = json!({"required": true, "content": content(body)});
+        let input = method.input();
+        let is_in_body = |field: &FieldDescriptor| !route.has_variable(field.name());
+        // So a generated client that sends no body keeps working when a request gains its first optional field.
+        let mut fields = input.fields().filter(is_in_body);
+        let is_required = fields.any(|field| has_behavior(&field, REQUIRED));
+        let body = self.fields_of(&input, is_in_body);
+        let body = json!({"required": is_required, "content": content(body)});
         with(operation, "requestBody", body)
     }
 
