@@ -343,7 +343,7 @@ fn after_sale_events() -> [&'static str; 10] {
     [
         sample!(OrderClaimed),
         sample!(OrderClaimReleased),
-        sample!(OrderPaymentWithdrawn, withdrawn_minor: 1_900),
+        sample!(OrderPaymentWithdrawn, withdrawn_minor: 1_900, currency: "EUR".into()),
         sample!(OrderShipped, shipment: parcel()),
         sample!(OrderDelivered, shipment: parcel()),
         sample!(OrderUndeliverable, shipment: parcel()),

@@ -121,6 +121,7 @@ pub(crate) fn payment_withdrawn(order: &Order, topic: &str) -> serde_json::Resul
         order_id: order.id.to_string(),
         reference: order.reference.clone(),
         withdrawn_minor: order.after_sale.withdrawn_minor,
+        currency: order.currency.to_string(),
     });
     new_event(order, topic, &event)
 }

@@ -107,10 +107,12 @@ fn after_sale(name: &str, payload: &Value) -> (Tone, String) {
             Tone::Bad,
             format!("return refused: {}", text(part, "reason")),
         ),
-        // The event has no currency.
-        "OrderPaymentWithdrawn" => match text(payload, "withdrawnMinor") {
-            "0" => (Tone::Good, "no money is withdrawn any more".to_owned()),
-            minor => (Tone::Bad, format!("{minor} minor units are withdrawn")),
+        "OrderPaymentWithdrawn" => match text(payload, "withdrawnMinor").parse::<i64>() {
+            Ok(minor @ 1..) => {
+                let sum = money(minor, text(payload, "currency"));
+                (Tone::Bad, format!("{sum} is withdrawn"))
+            }
+            _ => (Tone::Good, "no money is withdrawn any more".to_owned()),
         },
         "LinesRestocked" if part.get("unsellable").is_some() => {
             (Tone::Plain, format!("written off: {lines}"))
@@ -180,10 +182,10 @@ mod tests {
             event("PaymentRefunded", owed),
             "the refund failed: 4.90 EUR is owed"
         );
-        let withdrawn = json!({ "withdrawnMinor": "980" });
+        let withdrawn = json!({ "withdrawnMinor": "980", "currency": "EUR" });
         assert_eq!(
             event("OrderPaymentWithdrawn", withdrawn),
-            "980 minor units are withdrawn"
+            "9.80 EUR is withdrawn"
         );
         assert_eq!(
             event("OrderPaymentWithdrawn", json!({})),
