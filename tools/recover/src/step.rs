@@ -46,7 +46,8 @@ pub(crate) enum Step {
     RepeatReturn(Return),
     Cancel,
     Compensate,
-    /// The order and its payment differ on whether a failed refund is owed.
+    /// The order and its payment differ on whether a failed refund is owed, or the order has seen later versions
+    /// than the payment has.
     ShowDebt,
     /// The order is lost, and the operator leaves it out.
     Keep,

@@ -150,3 +150,46 @@ fn change(event_type: &str, payload: &[u8]) -> Option<Change> {
         _ => None,
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use serde_json::{Value, json};
+
+    use super::*;
+
+    fn read_change<E: Name>(payload: &Value) -> Option<Change> {
+        change(&E::full_name(), payload.to_string().as_bytes())
+    }
+
+    #[test]
+    fn extra_parcel_is_read_with_the_one_that_it_replaces() {
+        let shipment = json!({"number": 2, "extra": true, "replacesTrackingNumber": "JD1"});
+        let found = read_change::<pb::OrderShipped>(&json!({"shipment": shipment}));
+        let Some(Change::Shipment(parcel)) = found else {
+            panic!("no parcel");
+        };
+        assert!(parcel.is_extra);
+        assert_eq!(parcel.replaces_tracking_number, "JD1");
+    }
+
+    #[test]
+    fn return_is_read_with_its_share_and_its_debt() {
+        // An earlier release has published no share.
+        for (published_share, share_minor) in [("1000", 1_000), ("0", 400)] {
+            let taken = json!({
+                "returnId": Uuid::nil().to_string(),
+                "amountMinor": "400",
+                "shareMinor": published_share,
+                "owedMinor": "300",
+                "unshipped": true,
+            });
+            let found = read_change::<pb::OrderReturned>(&json!({"orderReturn": taken}));
+            let Some(Change::Return(taken)) = found else {
+                panic!("no return");
+            };
+            assert_eq!(taken.share_minor(), share_minor);
+            assert_eq!((taken.amount_minor, taken.owed_minor), (400, 300));
+            assert!(taken.only_unshipped);
+        }
+    }
+}

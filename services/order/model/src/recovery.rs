@@ -260,6 +260,8 @@ pub async fn insert_kept(
 
 /// Makes an order show what its payment owes at `payment_version`, unless it has changed since it was read. Returns
 /// the version of the event that the caller must store, if what the order shows has changed.
+///
+/// It also lowers the version of the withdrawn amount, or the order would ignore a restored payment's next events.
 pub async fn set_refund_failure(
     connection: &mut PgConnection,
     order: &Order,
@@ -268,7 +270,10 @@ pub async fn set_refund_failure(
 ) -> sqlx::Result<Option<i64>> {
     let update = sqlx::query_scalar(
         "UPDATE orders SET refund_failure = $3, payment_version = $4, updated_at = now(),
-                version = version + ((refund_failure IS NULL) <> ($3 IS NULL))::int
+                version = version + ((refund_failure IS NULL) <> ($3 IS NULL))::int,
+                after_sale = CASE WHEN (after_sale->>'withdrawn_version')::bigint > $4
+                                  THEN after_sale || jsonb_build_object('withdrawn_version', $4)
+                                  ELSE after_sale END
           WHERE id = $1 AND version = $2 RETURNING version",
     );
     let update = update.bind(order.id).bind(order.version);

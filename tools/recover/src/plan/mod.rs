@@ -172,6 +172,7 @@ fn has_missed_a_debt(facts: &Facts) -> bool {
     both.is_some_and(|(order, payment)| {
         order.has_refund_failure != (payment.owed_minor > 0)
             || order.payment_version > payment.version
+            || order.after_sale.withdrawn_version > payment.version
     })
 }
 

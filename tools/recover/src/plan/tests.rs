@@ -239,3 +239,29 @@ fn shortages_name_each_later_order_once() {
     });
     assert_eq!(later.collect::<Vec<Vec<_>>>(), [vec![6], vec![5], vec![]]);
 }
+
+#[test]
+fn lost_withdrawn_amount_is_restored_from_the_topic() {
+    let restored = |withdrawal_version| {
+        let mut facts = confirmed();
+        let mut published = Published {
+            withdrawal_version,
+            ..Published::default()
+        };
+        published.after_sale.withdrawn_minor = 300;
+        facts.published.insert(Service::Order, published);
+        match after_sale::step(&facts, facts.order.as_ref().unwrap()) {
+            Some(Step::RestoreAfterSale(sale)) => Some(sale.withdrawn_minor),
+            _ => None,
+        }
+    };
+    assert_eq!(restored(2), None);
+    assert_eq!(restored(3), Some(300));
+}
+
+#[test]
+fn order_is_corrected_if_it_would_ignore_the_withdrawals_of_a_restored_payment() {
+    let seen = |version| after(|facts| order(facts).after_sale.withdrawn_version = version);
+    assert_eq!(seen(1), "");
+    assert_eq!(seen(2), "CORRECT_ORDER");
+}
