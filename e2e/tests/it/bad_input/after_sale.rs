@@ -106,6 +106,39 @@ pub(super) fn tables(known: &KnownData) -> Vec<MethodTable> {
     ]
 }
 
+pub(super) fn replacement_tables(known: &KnownData) -> Vec<MethodTable> {
+    let line = message!(pb::OrderLine {
+        sku: SKU.into(),
+        quantity: 1
+    });
+    let valid = message!(pb::PlaceOrderRequest {
+        replaces_order_id: known.order.order_id.clone(),
+        customer_id: known.order.customer_id.clone(),
+        currency: "EUR".into(),
+        payment_method: "pm_card_visa".into(),
+        lines: vec![line]
+    });
+    let shipping = message!(pb::Adjustment {
+        kind: pb::adjustment::Kind::Shipping.into(),
+        name: "Express".into(),
+        amount_minor: 490
+    });
+    let originals = ["7", "\0", UNKNOWN_ID];
+    vec![
+        Table::new("tercet.order.v1.OrderService/PlaceOrder", valid)
+            .none_of("replaces_order_id", originals, |request, bad| {
+                request.replaces_order_id = bad.into();
+            })
+            .bad("another customer's order", ["customer_id"], |request| {
+                request.customer_id = "another".into();
+            })
+            .bad("an adjusted replacement", ["adjustments"], |request| {
+                request.adjustments = vec![shipping];
+            })
+            .done(),
+    ]
+}
+
 pub(super) fn webhook_tables(known: &KnownData) -> Vec<MethodTable> {
     let resend = message!(pb::ResendDeliveriesRequest {
         endpoint: "shop".into(),

@@ -66,7 +66,7 @@ fn bad_input_reports_every_error_and_changes_nothing() {
         }
         print_line(&format!(
             "bad input: {calls} calls of {} methods",
-            tables.len()
+            methods.len()
         ));
         assert!(
             wrong.is_empty(),
@@ -90,6 +90,7 @@ fn tables(known: &KnownData) -> Vec<MethodTable> {
         payment::tables,
         checkout::tables,
         after_sale::tables,
+        after_sale::replacement_tables,
         after_sale::webhook_tables,
         after_sale::command_tables,
         inventory::tables,

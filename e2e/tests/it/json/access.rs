@@ -126,6 +126,16 @@ async fn only_the_shop_refunds_after_the_limit(path: &str, owner: &Api, shop: &A
     post(owner, "return", json!({"refundShipping": true}))
         .await
         .assert_error(403, "PERMISSION_DENIED");
+    let mut stated = lines.clone();
+    stated["amountMinor"] = json!(0);
+    post(owner, "return", stated)
+        .await
+        .assert_error(403, "PERMISSION_DENIED");
+    let mut free = basket();
+    free["replacesOrderId"] = json!(path.strip_prefix("/v1/orders/").unwrap());
+    send(owner.place("free", &free))
+        .await
+        .assert_error(403, "PERMISSION_DENIED");
     post(shop, "return", lines).await.ok();
 }
 

@@ -41,6 +41,15 @@ sql: r#"UPDATE orders SET after_sale = '{"is_claimed": false, "shipments": [], "
                  WHERE id = '{paid.order}'"#,
 found: &["SHIPPED_AND_RETURNED_WAS_SOLD order {paid.order}", "RETURN_REFUNDED_ONCE order {paid.order}", "RETURN_RESTOCKED_ONCE order {paid.order}"] },
     DatabaseChange {
+        what: "a return is completed, and its amount is neither refunded nor owed",
+        service: "order",
+        sql: r#"UPDATE orders SET after_sale = '{"is_claimed": false, "shipments": [], "returns": [{
+                    "id": "{paid.reservation}", "key": "a", "lines": {}, "dropped": {}, "is_unsellable": false,
+                    "refunds_shipping": true, "amount_minor": 9, "refunded_minor": 0}]}'
+                 WHERE id = '{paid.order}'"#,
+        found: &["RETURN_REFUNDED_ONCE order {paid.order}"],
+    },
+    DatabaseChange {
         what: "a customer is owed money, and the order does not show it",
         service: "payment",
         sql: "UPDATE payments SET owed_minor = 1 WHERE payment_id = '{paid.payment}'",
