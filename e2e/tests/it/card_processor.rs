@@ -139,9 +139,10 @@ fn disputes_outside_refunds_and_3ds_cards_have_defined_ends() {
             fixture
                 .why_becomes(&order.order_id, "DISPUTED", &words)
                 .await;
+            fixture.shows_withdrawn(&order, order.total_minor).await;
             assert_eq!(
                 cancelled(&fixture, &order).await.stage,
-                "confirmed; it could not be cancelled (CHARGE_DISPUTED)"
+                "confirmed; it could not be cancelled (CHARGE_DISPUTED); money is withdrawn"
             );
             fixture.dispute(&order, end).await;
             assert_eq!(cancelled(&fixture, &order).await.state(), State::Cancelled);

@@ -148,13 +148,9 @@ pub(super) fn add_to(order: &mut pb::Order, after: &AfterSale) {
     order.refunded_minor = match order.state() {
         State::Confirmed => {
             open = after.open(&ordered);
-            let mut phrases = after.phrases(&ordered);
-            // After a refused cancel, the stage already names the dispute.
-            if order.stage.contains("CHARGE_DISPUTED") {
-                phrases.retain(|phrase| phrase != AfterSale::WITHDRAWN_PHRASE);
-            }
-            phrases.insert(0, order.stage.clone());
-            order.stage = phrases.join("; ");
+            order.stage = [vec![order.stage.clone()], after.phrases(&ordered)]
+                .concat()
+                .join("; ");
             after.refunded_minor()
         }
         State::Cancelling => after.refunded_minor(),

@@ -140,9 +140,6 @@ pub enum Change {
 }
 
 impl AfterSale {
-    /// One of the [`phrases`](Self::phrases).
-    pub const WITHDRAWN_PHRASE: &str = "money is withdrawn";
-
     /// A parcel or a return never goes back, so it does no harm to apply their changes again.
     pub fn apply(&mut self, change: Change) {
         match change {
@@ -302,7 +299,7 @@ impl AfterSale {
         };
         let refusal = self.returns.last().and_then(|last| last.refusal.as_ref());
         let refusal = refusal.map(|reason| format!("a return was refused ({reason})"));
-        let withdrawal = (self.withdrawn_minor > 0).then_some(Self::WITHDRAWN_PHRASE);
+        let withdrawal = (self.withdrawn_minor > 0).then_some("money is withdrawn");
         shipping
             .into_iter()
             .chain(returns)
