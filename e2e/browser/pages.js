@@ -93,7 +93,9 @@ async function afterTheSale(me, { hostile, confirmed }) {
   await me.inspect("shipping", "1 × TEA-GREEN-100G");
   await me.press(confirmed);
   // The operator's refund reaches the order as an event.
-  while (!(await me.text()).includes("Claim the order anyway")) await me.page.reload();
+  for (const end = Date.now() + 60_000; Date.now() < end; await me.page.reload()) {
+    if ((await me.text()).includes("Claim the order anyway")) break;
+  }
   await me.reads("Withdrawn\n2.50 EUR");
   for (const action of ["Claim the order", "Give the claim back"]) {
     await me.press(action);

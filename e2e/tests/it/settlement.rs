@@ -82,12 +82,15 @@ fn every_kind_of_difference_is_reported() {
     fixture::run(async {
         let fixture = Fixture::start("settlement", |options| options).await;
         fixture.api.offer(SKU, 9).await;
-        let mut paid = Vec::new();
-        for _ in 0..4 {
+        let first = ordered(&fixture, "pm_card_visa").await;
+        let mut paid = vec![first.payment_id.clone()];
+        for _ in 0..3 {
             paid.push(ordered(&fixture, "pm_card_visa").await.payment_id);
         }
         ordered(&fixture, "pm_card_chargeDeclined").await;
         let part = refund_part(&fixture, &paid[0]).await;
+        fixture.shows_withdrawn(&first, 600).await;
+        fixture.published().await;
         assert_eq!(agreed(&fixture).await, 5, "four charges and a part");
         let (_, report) = reconcile(&fixture, &[], unchanged).await;
         assert_eq!(report["totals"]["EUR"]["here_minor"], 3_400);

@@ -100,7 +100,17 @@ async fn disputed(fixture: &Fixture, states: &[&str]) -> Order {
         })
         .await;
     }
-    fixture.shows_withdrawn(&order, order.total_minor).await;
+    let last = "SELECT max(aggregate_version) FROM outbox_events
+                 WHERE aggregate_id = $1 AND event_type LIKE '%.Dispute%'";
+    let last = sqlx::query_scalar::<_, i64>(last).bind(&order.payment_id);
+    let last = last.fetch_one(&fixture.pools.payment).await.unwrap();
+    eventually("the order has the dispute's last event", SOON, async || {
+        let seen = "SELECT FROM orders
+                     WHERE id = $1::uuid AND (after_sale->>'withdrawn_version')::bigint >= $2";
+        let seen = sqlx::query(seen).bind(&order.order_id).bind(last);
+        seen.fetch_one(&fixture.pools.order).await.ok()
+    })
+    .await;
     order
 }
 

@@ -160,9 +160,11 @@ fn since_checks_an_old_order_only_if_it_has_changed() {
         let (unchanged, refunded) = (confirmed(&fixture).await, confirmed(&fixture).await);
         let failing = confirmed(&fixture).await;
         fixture.refund_part(&failing, 400).await;
+        fixture.shows_withdrawn(&failing, 400).await;
         fixture.published().await;
         let since = next_second(&fixture).await;
         fixture.refund_part(&refunded, 100).await;
+        fixture.shows_withdrawn(&refunded, 100).await;
         fixture.published().await;
         let (exit, audit) = run(&fixture, &format!("{AUDIT} --since {since}")).await;
         assert_eq!(exit, 0, "{audit:#}");

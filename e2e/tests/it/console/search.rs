@@ -100,6 +100,9 @@ fn disputes_and_refunds_are_found_by_the_search_and_by_why() {
 
         let disputed = confirmed(&fixture, "disputed").await;
         fixture.dispute(&disputed, "needs_response").await;
+        fixture
+            .shows_withdrawn(&disputed, disputed.total_minor)
+            .await;
         let stored = async |sql| -> String {
             let id = sqlx::query_scalar::<_, String>(sql);
             id.fetch_one(&fixture.pools.payment).await.unwrap()
@@ -149,6 +152,7 @@ fn disputes_and_refunds_are_found_by_the_search_and_by_why() {
             );
         }
         fixture.dispute(&disputed, "won").await;
+        fixture.shows_withdrawn(&disputed, 0).await;
         drop(console);
         fixture.close().await;
     });

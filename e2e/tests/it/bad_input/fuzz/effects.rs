@@ -5,8 +5,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use prost::bytes::Bytes;
 use tercet_contracts::{
+    current::order::v1::{OrderLine, PlaceOrderRequest, PlaceOrderResponse},
     inventory::v1::{AdjustStockRequest, ReserveStockRequest, ReserveStockResponse},
-    order::v1::{OrderLine, PlaceOrderRequest, PlaceOrderResponse},
     payment::v1::{ChargePaymentRequest, ChargePaymentResponse, RefundPartRequest},
     saga::v1::{CommandAck, command_ack::State},
 };
@@ -172,13 +172,15 @@ fn placed(
 ) -> Result<Option<String>, String> {
     let order = response.order.as_ref().ok_or("no order")?;
     let pieces = |lines: &[OrderLine]| summed(lines.iter().map(|line| (&*line.sku, line.quantity)));
-    let total: i64 = order
-        .lines
-        .iter()
-        .map(|line| line.quantity * line.unit_price_minor)
-        .sum();
+    let is_replacement = !request.replaces_order_id.is_empty();
+    let lines = order.lines.iter();
+    let prices = lines.map(|line| line.quantity * line.unit_price_minor);
+    let total: i64 = if is_replacement { 0 } else { prices.sum() };
+    // A replacement takes what is left empty from the order that it replaces.
+    let agrees = |asked: &str, saved: &str| asked == saved || (is_replacement && asked.is_empty());
     let same = pieces(&request.lines) == pieces(&order.lines)
-        && (&request.customer_id, &request.currency) == (&order.customer_id, &order.currency)
+        && agrees(&request.customer_id, &order.customer_id)
+        && agrees(&request.currency, &order.currency)
         && total == order.total_minor
         && request.validate_only == order.order_id.is_empty();
     if !same {
