@@ -14,8 +14,8 @@ use tokio::{process::Command, time::timeout};
 use crate::bug::{Bug, Test};
 
 const ROOT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../..");
-/// The selected tests of a crate take much less. Longer ones hang.
-const TESTS_TIMEOUT: Duration = Duration::from_mins(3);
+/// A test may find a bug by waiting a minute in vain, and a busy machine stretches that up to tenfold. Longer ones hang.
+const TESTS_TIMEOUT: Duration = Duration::from_mins(12);
 
 /// The result of one bug.
 #[derive(Debug, PartialEq, Eq)]
