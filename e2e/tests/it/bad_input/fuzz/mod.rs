@@ -24,6 +24,7 @@ use proptest::{
     test_runner::{Config, RngAlgorithm, TestRng, TestRunner},
 };
 use prost::bytes::Bytes;
+use sqlx::PgPool;
 use tercet_contracts::{
     payment::v1::RefundPaymentRequest,
     saga::v1::{CommandContext, Direction},
@@ -96,7 +97,6 @@ fn random_calls_are_answered_and_stored_correctly() {
         let wrong = effects.compare(&fixture.pools).await;
         assert!(wrong.is_empty(), "{}", wrong.join("\n"));
         refund_part(&fixture).await;
-        cancel_what_was_taken_back(&fixture).await;
         healthy(&fixture).await;
         no_hold_ends_soon(&fixture).await;
         fixture.close().await;
@@ -106,6 +106,7 @@ fn random_calls_are_answered_and_stored_correctly() {
 struct Fuzz {
     models: Vec<(Model, Wire)>,
     reasons: Reasons,
+    orders: PgPool,
     effects: RefCell<Effects>,
     seen: RefCell<Vec<String>>,
     /// How often each response occurred.
@@ -126,6 +127,7 @@ impl Fuzz {
         Self {
             models,
             reasons: Reasons::read(),
+            orders: fixture.pools.order.clone(),
             effects: RefCell::new(Effects::before(&fixture.pools).await),
             seen: RefCell::new(seen),
             answers: RefCell::default(),
@@ -157,6 +159,9 @@ impl Fuzz {
     async fn send(&self, draw: &GeneratedCall) -> Result<(), String> {
         let (model, wire) = &self.models[draw.method.index(self.models.len())];
         let call = model.call(draw, &self.seen.borrow());
+        if self.takes_back_a_sale(&call).await {
+            return Ok(());
+        }
         let was_begun = draw.timeout.is_none_or(|it| !TOO_LATE.contains(&it));
         let mut answer = wire.call(call.clone()).await;
         let deadline = Instant::now() + REPEATED_FOR;
@@ -171,6 +176,24 @@ impl Fuzz {
         }
         let judged = self.look(model, &call, &answer);
         judged.map_err(|why| format!("{why}\nasked by {draw:#?}\nas {call:?}"))
+    }
+
+    /// A participant trusts the orchestrator, so it would take back the goods or the money of a real order. The audit
+    /// would rightly report that, and an order that the warehouse has cannot be cancelled to mend it.
+    async fn takes_back_a_sale(&self, call: &Call) -> bool {
+        let method = call.method.rsplit('/').next();
+        if !matches!(
+            method,
+            Some("ReturnStock" | "RestockLines" | "RefundReturn")
+        ) {
+            return false;
+        }
+        let ids = mutate::ids_in(&call.body).map(|(_, id)| Uuid::try_parse_ascii(id).unwrap());
+        let is_real = sqlx::query_scalar(
+            "SELECT EXISTS (SELECT FROM orders WHERE ARRAY[reservation_id, payment_id] && $1)",
+        );
+        let is_real = is_real.bind(ids.collect::<Vec<_>>());
+        is_real.fetch_one(&self.orders).await.unwrap()
     }
 
     fn look(
@@ -228,26 +251,6 @@ async fn refund_part(fixture: &Fixture) {
         (open == 0).then_some(())
     })
     .await;
-}
-
-/// Somebody returned the stock of confirmed orders. Cancelling these orders makes it consistent
-/// again.
-async fn cancel_what_was_taken_back(fixture: &Fixture) {
-    let returned = "SELECT order_id FROM reservations WHERE state = 'RETURNED'";
-    let returned: Vec<Uuid> = sqlx::query_scalar(returned)
-        .fetch_all(&fixture.pools.inventory)
-        .await
-        .unwrap();
-    let confirmed = "SELECT id::text FROM orders WHERE state = 'CONFIRMED' AND id = ANY ($1)";
-    let confirmed: Vec<String> = sqlx::query_scalar(confirmed)
-        .bind(returned)
-        .fetch_all(&fixture.pools.order)
-        .await
-        .unwrap();
-    for order in confirmed {
-        fixture.api.cancel(&order).await.unwrap();
-    }
-    fixture.all_ended(END_WITHIN).await;
 }
 
 async fn undos(fixture: &Fixture) -> Vec<RefundPaymentRequest> {
