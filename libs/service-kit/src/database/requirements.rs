@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use sqlx::PgPool;
+use sqlx::{PgPool, Postgres, pool::PoolConnection};
 use tercet_connect::{Invalid, Variables};
 use tercet_error_chain::chain;
 use tercet_postgres_check::{Fault, Requirements, TRIAL_VARIABLE};
@@ -58,17 +58,26 @@ impl RequirementsCheck {
     }
 
     async fn faults(&self) -> sqlx::Result<Vec<Fault>> {
-        let mut connection = self.pool.acquire().await?;
-        let Ok(faults) = timeout(TIMEOUT, self.requirements.check(&mut connection)).await else {
-            // Its transaction is open.
-            drop(connection.detach());
+        let mut lent = Lent(None);
+        let connection = lent.0.insert(self.pool.acquire().await?);
+        let Ok(faults) = timeout(TIMEOUT, self.requirements.check(connection)).await else {
             return Err(std::io::Error::from(std::io::ErrorKind::TimedOut).into());
         };
-        // A session keeps the settings that it began with, such as being read-only.
-        if faults.iter().flatten().any(|fault| fault.is_blocking) {
-            connection.close_on_drop();
+        // The check has rolled back. But a session keeps the settings that it began with, such as being read-only.
+        if !faults.iter().flatten().any(|fault| fault.is_blocking) {
+            drop(lent.0.take());
         }
         faults
+    }
+}
+
+/// Closes its connection, unless that was taken out. A check that is cut off, by its timeout or by a shutdown, leaves
+/// its transaction open. Back in the pool, the connection's next user would commit the trial's made-up rows.
+struct Lent(Option<PoolConnection<Postgres>>);
+
+impl Drop for Lent {
+    fn drop(&mut self) {
+        drop(self.0.take().map(PoolConnection::detach));
     }
 }
 
