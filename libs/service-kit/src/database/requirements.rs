@@ -92,3 +92,23 @@ fn describe(faults: &[Fault], is_blocking: bool) -> Result<(), String> {
         faults.join(", ")
     ))
 }
+
+#[cfg(test)]
+mod tests {
+    use sqlx::postgres::PgPoolOptions;
+
+    use super::*;
+
+    #[tokio::test]
+    async fn open_transaction_never_returns_to_the_pool() {
+        let url = tercet_testbed::postgres::server_url();
+        let pool = PgPoolOptions::new().max_connections(1);
+        let pool = pool.connect(&url).await.unwrap();
+        let mut connection = pool.acquire().await.unwrap();
+        let begin = sqlx::raw_sql("BEGIN; SET LOCAL application_name = 'trial'");
+        begin.execute(&mut *connection).await.unwrap();
+        drop(Lent(Some(connection)));
+        let name = sqlx::query_scalar::<_, String>("SHOW application_name");
+        assert_ne!(name.fetch_one(&pool).await.unwrap(), "trial");
+    }
+}
