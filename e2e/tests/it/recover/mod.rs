@@ -2,6 +2,7 @@
 //! is clean, also with the topics, and no money has moved twice.
 
 mod guards;
+mod histories;
 mod matrix;
 mod money;
 mod republish;

@@ -1,0 +1,94 @@
+//! Histories that are generated from a seed: `make histories`.
+//!
+//! A [`history`] is one order, and all that happens to it. A [`batch`] of them is played in one system, with one backup
+//! and one restore. Each [`play`] records what really happened in its [`world`], and the [`oracle`] compares that with
+//! what the system shows. The shortest history that breaks each rule is then made shorter by [`shrink`].
+//!
+//! The variables are in [`settings`]. A seed repeats the histories, but not the timing of operations that overlap.
+
+mod batch;
+mod calls;
+mod generate;
+mod goods;
+mod history;
+mod money;
+mod observe;
+mod operator;
+mod oracle;
+mod play;
+mod report;
+mod rest;
+mod settings;
+mod shrink;
+mod world;
+
+use std::collections::BTreeSet;
+
+use rand::{SeedableRng as _, rngs::StdRng};
+
+use crate::fixture::{self, print_line};
+use history::Restore;
+use report::Failure;
+use settings::Settings;
+
+const BATCH_HISTORIES_MAX: usize = 100;
+
+#[test]
+#[ignore = "takes minutes: make histories"]
+fn without_a_restore_every_history_keeps_the_rules() {
+    fixture::run(Box::pin(check(Settings::without_restore())));
+}
+
+#[test]
+#[ignore = "takes minutes: make histories"]
+fn with_a_restore_every_history_keeps_the_rules() {
+    fixture::run(Box::pin(check(Settings::with_restore())));
+}
+
+async fn check(settings: Settings) {
+    let mut random = StdRng::seed_from_u64(settings.seed);
+    let (mut failures, mut shortest) = (Vec::new(), Vec::new());
+    let mut broken = BTreeSet::new();
+    let starts = (0..settings.histories).step_by(BATCH_HISTORIES_MAX);
+    for (start, restored) in starts.zip(settings.restored.iter().cycle()) {
+        let restore = generate::restore(&mut random, restored);
+        let count = BATCH_HISTORIES_MAX.min(settings.histories - start);
+        let histories = (0..count).map(|_| generate::history(&mut random, !restored.is_empty()));
+        let found = Box::pin(batch::run(histories.collect(), &restore)).await;
+        // Printed now, because a later batch may panic.
+        print_line(&report::by_rule(&found));
+        let mut new = shrink::shortest(&found);
+        new.retain(|it| broken.insert(it.rule));
+        shortest.extend(Box::pin(shrink_all(new, &restore, settings.shrink_rounds)).await);
+        failures.extend(found);
+    }
+    assert!(
+        failures.is_empty(),
+        "seed {}, {} histories:\n{}\nThe shortest of each rule:\n{}",
+        settings.seed,
+        settings.histories,
+        report::by_rule(&failures),
+        report::by_rule(&shortest)
+    );
+}
+
+/// Each round is one batch, with the candidates of all failures that the round before has made shorter.
+async fn shrink_all(mut open: Vec<Failure>, restore: &Restore, rounds: usize) -> Vec<Failure> {
+    let mut finished = Vec::new();
+    for _ in 0..rounds {
+        let candidates = open.iter().flat_map(|it| shrink::candidates(&it.history));
+        let candidates: Vec<_> = candidates.collect();
+        if candidates.is_empty() {
+            break;
+        }
+        let found = Box::pin(batch::run(candidates, restore)).await;
+        for failure in std::mem::take(&mut open) {
+            match shrink::shorter(&failure, &found) {
+                Some(shorter) => open.push(shorter),
+                None => finished.push(failure),
+            }
+        }
+    }
+    finished.extend(open);
+    finished
+}

@@ -1,0 +1,110 @@
+//! Runs `tercet recover` as docs/recovery.md describes it, with the options that the warehouse's records call for.
+
+use serde_json::Value;
+use tercet_contracts::order::v1::Order;
+
+use super::{history::Decision, oracle::Rule, play::Play};
+use crate::{fixture::Fixture, recover::scene};
+
+/// A run is repeated while its open cases change, so a short `--wait` does not judge the machine's speed.
+const EXECUTE: &str = "--reason restored --yes --wait 5";
+const RUNS_MAX: usize = 5;
+
+/// Recovers, and then checks that the cases that are left do not block `bystander`, a confirmed order without a history.
+pub(super) async fn recover(fixture: &Fixture, plays: &mut [Play], bystander: &Order) {
+    for _ in 0..RUNS_MAX {
+        let left = run_until_unchanged(fixture, plays).await;
+        let Err(reason) = fixture.claim(bystander).await else {
+            return;
+        };
+        for play in plays.iter_mut() {
+            leave_out_if_unfinished(play, &left, &reason);
+        }
+    }
+    panic!("the warehouse stays blocked, although --except names every unfinished order");
+}
+
+/// The operator leaves out an order that blocks the warehouse, so that the other histories can go on.
+fn leave_out_if_unfinished(play: &mut Play, left: &[Value], reason: &str) {
+    let lines = lines_about(left, play);
+    if let Some(line) = lines.iter().find(|it| it["state"] == "UNFINISHED") {
+        let figures = format!("another order's claim gets {reason}; {}", line["found"]);
+        play.faults.push((Rule::OtherOrdersAreBlocked, figures));
+        // The command refuses an id that it does not know.
+        if line["order_id"] == play.order.order_id {
+            play.world.decision = Some(Decision::Except);
+        }
+    }
+}
+
+/// Returns the lines that are not done.
+async fn run_until_unchanged(fixture: &Fixture, plays: &mut [Play]) -> Vec<Value> {
+    let mut left = run(fixture, plays, "--dry-run").await;
+    for _ in 0..RUNS_MAX {
+        for play in plays.iter_mut() {
+            play.world.decision = play.world.decision.or(decide(play, &left));
+        }
+        let before = left;
+        left = run(fixture, plays, EXECUTE).await;
+        if left.is_empty() || cases(&left) == cases(&before) {
+            break;
+        }
+    }
+    for play in plays {
+        play.world.has_open_case = !lines_about(&left, play).is_empty();
+    }
+    left
+}
+
+/// The operator answers the plan's question, and keeps a lost order that has left without a trace on its topic.
+fn decide(play: &Play, lines: &[Value]) -> Option<Decision> {
+    let has = |field: &str, text: &str| {
+        let mut own = lines
+            .iter()
+            .filter(|it| it["order_id"] == play.order.order_id);
+        own.any(|it| it[field].as_str().unwrap().contains(text))
+    };
+    if has("action", "--refund-shipped") {
+        return Some(play.history.decision);
+    }
+    (play.world.shipped() > 0 && has("found", "the order is lost")).then_some(Decision::Except)
+}
+
+async fn run(fixture: &Fixture, plays: &[Play], options: &str) -> Vec<Value> {
+    let mut words = vec![options];
+    for play in plays {
+        match play.world.decision {
+            Some(Decision::Except) => words.extend(["--except", play.order.order_id.as_str()]),
+            Some(Decision::RefundShipped) => {
+                words.extend(["--refund-shipped", play.order.order_id.as_str()])
+            }
+            None => {}
+        }
+    }
+    let (exit, output) = scene::recover(fixture, &words.join(" ")).await;
+    let lines = output.as_array();
+    let lines =
+        lines.unwrap_or_else(|| panic!("tercet recover stopped with exit code {exit}: {output}"));
+    lines
+        .iter()
+        .filter(|it| it["state"] != "DONE")
+        .cloned()
+        .collect()
+}
+
+/// Without their actions, which quote the latest error.
+fn cases(lines: &[Value]) -> Vec<[&Value; 4]> {
+    let fields = ["order_id", "payment_id", "state", "found"];
+    lines
+        .iter()
+        .map(|line| fields.map(|it| &line[it]))
+        .collect()
+}
+
+fn lines_about<'a>(lines: &'a [Value], play: &Play) -> Vec<&'a Value> {
+    let order = &play.order;
+    let own = lines
+        .iter()
+        .filter(|it| it["order_id"] == order.order_id || it["payment_id"] == order.payment_id);
+    own.collect()
+}

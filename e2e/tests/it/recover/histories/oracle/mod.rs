@@ -1,0 +1,256 @@
+//! The rules: compares a [`World`] with what the system and the card processor show. No IO.
+
+use std::collections::BTreeMap;
+
+use serde_json::Value;
+use tercet_contracts::{
+    current::order::v1::{self as pb, order::State, order_return},
+    payment::v1::Payment,
+};
+use tercet_inspect::records::Account;
+
+use super::{
+    history::{Decision, Phase},
+    world::{Kind, World},
+};
+use crate::fixture::PRICE_MINOR;
+
+/// Each is named after the way in which it is broken.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Rule {
+    /// The shop keeps more money than the customer's goods are worth, and records no debt for it.
+    CustomerIsShort,
+    ShopIsShort,
+    StockIsInvented,
+    StockIsLost,
+    /// A confirmed order was cancelled without a request, or an accepted cancel had no effect.
+    AnswerIsBroken,
+    OrderNeverEnds,
+    ReportIsRefused,
+    ListIsWrong,
+    /// Directly after the recovery, before any client has repeated a call.
+    RefundedUnitIsListed,
+    UnpaidOrderIsClaimed,
+    FactHasTwoIds,
+    FactIsMissing,
+    OtherOrdersAreBlocked,
+}
+
+/// A broken rule, with its figures.
+pub(super) type Fault = (Rule, String);
+
+/// What is shown of one history.
+#[derive(Debug, Default)]
+pub(super) struct Seen {
+    /// `None` if it is lost.
+    pub(super) order: Option<pb::Order>,
+    /// All zero if there is none.
+    pub(super) payment: Payment,
+    pub(super) account: Account,
+    pub(super) on_hand: i64,
+    pub(super) reserved: i64,
+    /// The order's open units in the warehouse's lists.
+    pub(super) listed: i64,
+    /// The shop's events, one for each id.
+    pub(super) events: Vec<Value>,
+}
+
+impl Seen {
+    fn state(&self) -> Option<State> {
+        self.order.as_ref().map(pb::Order::state)
+    }
+
+    fn has_failed_refund(&self) -> bool {
+        self.account.refunds.iter().any(|it| it.status == "failed")
+    }
+
+    /// Whether the warehouse could claim it, although disputes and refunds outside Tercet have taken all its money.
+    pub(super) fn is_waiting_unpaid(&self) -> bool {
+        let refunds = self.account.succeeded_refunds();
+        let outside = refunds
+            .filter(|it| it.refund_id.is_none())
+            .map(|it| it.amount);
+        let outside = outside.sum::<i64>().min(self.payment.refunded_minor);
+        let is_gone = self.payment.charged_back_minor + outside >= self.payment.captured_minor;
+        let is_unclaimed = self.order.as_ref().is_some_and(|it| !it.claimed);
+        self.payment.captured_minor > 0 && is_gone && is_unclaimed && self.listed > 0
+    }
+}
+
+/// At the end of a history. `has_lost_stock` says whether the inventory database was restored.
+pub(super) fn judge(world: &World, seen: &Seen, has_lost_stock: bool) -> Vec<Fault> {
+    let mut faults = repeated_facts(seen);
+    faults.extend(broken_answer(world, seen));
+    if is_with_person(world, seen) {
+        // Nothing must have been done, but no money may have left and no stock appeared without a reason.
+        let is_refund_wanted = world.decision == Some(Decision::RefundShipped);
+        let found = money(world, seen, 0).filter(|it| it.0 == Rule::ShopIsShort);
+        faults.extend(found.filter(|_| !is_refund_wanted));
+        // The recovery cannot find the stock of such an order if its reservation is lost too.
+        let found = stock(world, seen, 0).filter(|it| it.0 == Rule::StockIsInvented);
+        faults.extend(found.filter(|_| !has_lost_stock));
+        return faults;
+    }
+    if let Some(order) = seen.order.as_ref().filter(|it| is_running(it)) {
+        // A compensation whose refund never succeeds is retried without end.
+        let is_expected = order.state() == State::Pending && seen.has_failed_refund();
+        let figures = format!("it is {:?}: {}", order.state(), order.stage);
+        faults.extend((!is_expected).then_some((Rule::OrderNeverEnds, figures)));
+        return faults;
+    }
+    let confirmed = seen
+        .order
+        .as_ref()
+        .filter(|it| it.state() == State::Confirmed);
+    let open = confirmed.map_or(0, |it| world.open(it));
+    faults.extend(money(world, seen, open));
+    faults.extend(stock(world, seen, open));
+    faults.extend(confirmed.and_then(|_| list(world, seen, open)));
+    faults.extend(missing_facts(seen));
+    faults
+}
+
+/// The card processor has each refund under its return's id, so the recovery can know of it without an event.
+pub(super) fn judge_recovery(world: &World, seen: &Seen) -> Option<Fault> {
+    let refunded = world.units_of_returns(|it| {
+        let mut refunds = seen.account.succeeded_refunds();
+        it.kind == Kind::Dropped && refunds.any(|refund| refund.refund_id == it.id)
+    });
+    let most = world.quantity - refunded - world.units_of_parcels(|it| it.is_reported);
+    let figures = format!("{} units are listed, at most {most} are open", seen.listed);
+    let is_wrong = refunded > 0 && seen.listed > most && !is_with_person(world, seen);
+    is_wrong.then_some((Rule::RefundedUnitIsListed, figures))
+}
+
+fn is_with_person(world: &World, seen: &Seen) -> bool {
+    let is_lost_after_shipping = seen.order.is_none() && world.shipped() > 0;
+    world.decision.is_some() || world.has_open_case || is_lost_after_shipping
+}
+
+fn is_running(order: &pb::Order) -> bool {
+    let mut returns = order.returns.iter();
+    matches!(order.state(), State::Pending | State::Cancelling)
+        || returns.any(|it| it.state() == order_return::State::Pending)
+}
+
+/// Money paid, less money returned and owed, equals the goods that the customer has or will get, less goodwill.
+fn money(world: &World, seen: &Seen, open: i64) -> Option<Fault> {
+    let account = &seen.account;
+    let (paid, refunded) = (account.captured(), account.refunded());
+    let withdrawn = account.charged_back() + account.disputed();
+    let transferred = world.transferred_minor;
+    let owed = (seen.payment.owed_minor - world.unrecorded_minor(seen.payment.repaid_minor)).max(0);
+    let kept = paid - refunded - withdrawn - transferred - owed;
+    let goods = (world.shipped() - world.came_back() + open) * PRICE_MINOR;
+    // Once there can be a debt, an operator's refund may have paid that instead of being goodwill.
+    let may_owe = seen.has_failed_refund() || !account.disputes.is_empty();
+    let certain = account
+        .succeeded_refunds()
+        .filter(|it| it.is_by_operator() && !may_owe);
+    let certain = certain
+        .map(|it| it.amount)
+        .sum::<i64>()
+        .min(world.goodwill_minor);
+    let rule = if kept > (goods - certain).max(0) {
+        Rule::CustomerIsShort
+    } else if kept + withdrawn < goods - world.goodwill_minor {
+        // What a dispute takes is the bank's decision, so it is added back.
+        Rule::ShopIsShort
+    } else {
+        return None;
+    };
+    let figures = format!(
+        "paid {paid} - refunded {refunded} - withdrawn {withdrawn} - transferred {transferred} - owed {owed} \
+         = {kept}, for goods of {goods} and goodwill of {}",
+        world.goodwill_minor
+    );
+    Some((rule, figures))
+}
+
+fn stock(world: &World, seen: &Seen, open: i64) -> Option<Fault> {
+    let (on_hand, reserved, shelf) = (seen.on_hand, seen.reserved, world.on_shelf());
+    let rule = if on_hand > shelf - open {
+        Rule::StockIsInvented
+    } else if on_hand < shelf - open || reserved != 0 {
+        Rule::StockIsLost
+    } else {
+        return None;
+    };
+    let figures = format!(
+        "{on_hand} on hand, {reserved} reserved; the shelf has {shelf}, {open} of them sold"
+    );
+    Some((rule, figures))
+}
+
+fn list(world: &World, seen: &Seen, open: i64) -> Option<Fault> {
+    if let Some(reason) = world.parcels.iter().find_map(|it| it.refusal.clone()) {
+        return Some((Rule::ReportIsRefused, reason));
+    }
+    let figures = format!("{} units are listed, {open} are open", seen.listed);
+    (seen.listed != open).then_some((Rule::ListIsWrong, figures))
+}
+
+fn broken_answer(world: &World, seen: &Seen) -> Option<Fault> {
+    let may_be_refused = seen.has_failed_refund() || !seen.account.disputes.is_empty();
+    let is_excused = may_be_refused || is_with_person(world, seen);
+    let figures = match (seen.state()?, world.cancelled_in) {
+        (State::Cancelled, None) if world.was_confirmed => {
+            "it was confirmed, and is cancelled without a request"
+        }
+        (State::Confirmed, Some(phase)) if phase != Phase::Unpublished && !is_excused => {
+            "its cancel was accepted, and it is confirmed"
+        }
+        _ => return None,
+    };
+    Some((Rule::AnswerIsBroken, figures.to_owned()))
+}
+
+/// The number of ids of each fact that happens only once: its type, and its return or parcel.
+fn facts(seen: &Seen) -> BTreeMap<(&str, &str), usize> {
+    let mut facts = BTreeMap::new();
+    for event in &seen.events {
+        let kind = event["type"].as_str().unwrap().rsplit('.').next().unwrap();
+        let data = &event["data"];
+        let subject = data["orderReturn"]["returnId"].as_str();
+        let subject = subject.or(data["shipment"]["trackingNumber"].as_str());
+        if subject.is_some() || ["OrderPlaced", "OrderConfirmed", "OrderCancelled"].contains(&kind)
+        {
+            *facts
+                .entry((kind, subject.unwrap_or_default()))
+                .or_default() += 1;
+        }
+    }
+    facts
+}
+
+fn repeated_facts(seen: &Seen) -> Vec<Fault> {
+    let repeated = facts(seen).into_iter().filter(|it| it.1 > 1);
+    let kinds: Vec<_> = repeated.map(|((kind, _), _)| kind).collect();
+    Vec::from_iter((!kinds.is_empty()).then(|| (Rule::FactHasTwoIds, kinds.join(", "))))
+}
+
+fn missing_facts(seen: &Seen) -> Option<Fault> {
+    let facts = facts(seen);
+    let mut expected = match seen.state() {
+        Some(State::Confirmed) => vec![("OrderPlaced", ""), ("OrderConfirmed", "")],
+        Some(_) => vec![("OrderPlaced", ""), ("OrderCancelled", "")],
+        // A shop that has heard of a lost order must also hear of its end.
+        None if facts.is_empty() => Vec::new(),
+        None => vec![("OrderCancelled", "")],
+    };
+    if let Some(order) = &seen.order {
+        let parcels = order.shipments.iter().filter(|it| !it.lines.is_empty());
+        expected.extend(parcels.map(|it| ("OrderShipped", it.tracking_number.as_str())));
+        let returns = order
+            .returns
+            .iter()
+            .filter(|it| it.state() == order_return::State::Completed);
+        expected.extend(returns.map(|it| ("OrderReturned", it.return_id.as_str())));
+    }
+    let missing = expected.into_iter().filter(|it| !facts.contains_key(it));
+    let kinds: Vec<_> = missing.map(|it| it.0).collect();
+    (!kinds.is_empty()).then(|| (Rule::FactIsMissing, kinds.join(", ")))
+}
+
+#[cfg(test)]
+mod tests;
