@@ -2,7 +2,7 @@
 SHELL := /bin/bash
 .SHELLFLAGS := -euo pipefail -c
 .DEFAULT_GOAL := help
-.PHONY: help setup build demo lab storefront up down test test-all check-all e2e compose-e2e chart k8s-e2e bench bench-relays bench-audit bench-reconcile bench-import bench-services bench-console drill kill mixed chaos crash-matrix restore-matrix interleavings fuzz mutants soak dist release package lint api fmt proto samples settings
+.PHONY: help setup build demo lab storefront up down test test-all check-all e2e compose-e2e chart k8s-e2e bench bench-relays bench-audit bench-reconcile bench-import bench-services bench-console drill kill mixed chaos crash-matrix restore-matrix histories interleavings fuzz mutants soak dist release package lint api fmt proto samples settings
 
 CARGO ?= cargo
 TARGET := $(or $(CARGO_TARGET_DIR),target)/debug
@@ -173,6 +173,9 @@ crash-matrix: build-tests ## Crash a process at every crash point [TERCET_CRASH_
 
 restore-matrix: build-tests ## Restore each set of databases after each step of a history [TERCET_RESTORE_ONLY=order+payment,busy; TERCET_RESTORE_SEED=N]
 	$(TESTBED) $(CARGO) test --workspace --test e2e recover::matrix:: -- --include-ignored --nocapture
+
+histories: build-tests ## Play generated histories, without and with a restore [TERCET_HISTORIES=N; TERCET_HISTORIES_SEED=N; TERCET_HISTORIES_RESTORE=order,order+payment; TERCET_HISTORIES_SHRINK=ROUNDS; ONLY=with_a_restore]
+	$(TESTBED) $(CARGO) test --workspace --test e2e recover::histories::$(ONLY) -- --include-ignored --nocapture --test-threads 1
 
 interleavings: ## Check two orders for the last unit, and outside calls, in every interleaving; needs 5 GB of memory [ARGS="--direct 1 --hold 0 --outside 2": the most faults]
 	$(CARGO) run --package tercet-interleavings -- $(or $(ARGS),--direct 1 --hold 1 --outside 3)
