@@ -43,6 +43,7 @@ async fn run_until_unchanged(fixture: &Fixture, plays: &mut [Play]) -> Vec<Value
     for _ in 0..RUNS_MAX {
         for play in plays.iter_mut() {
             play.world.decision = play.world.decision.or(decide(play, &left));
+            play.world.is_refund_wanted |= play.world.decision == Some(Decision::RefundShipped);
         }
         let before = left;
         left = run(fixture, plays, EXECUTE).await;

@@ -21,6 +21,8 @@ pub(super) struct World {
     pub(super) cancelled_in: Option<Phase>,
     /// The option of `tercet recover` that names the order.
     pub(super) decision: Option<Decision>,
+    /// Whether any run has had `--refund-shipped` for it. A later one may have `--except` instead.
+    pub(super) is_refund_wanted: bool,
     /// Whether the latest run of `tercet recover` has left its case to a person.
     pub(super) has_open_case: bool,
 }

@@ -10,7 +10,7 @@ use tercet_contracts::{
 use tercet_inspect::records::Account;
 
 use super::{
-    history::{Decision, Phase},
+    history::Phase,
     world::{Kind, World},
 };
 use crate::fixture::PRICE_MINOR;
@@ -83,9 +83,8 @@ pub(super) fn judge(world: &World, seen: &Seen, has_lost_stock: bool) -> Vec<Fau
     faults.extend(broken_answer(world, seen));
     if is_with_person(world, seen) {
         // Nothing must have been done, but no money may have left and no stock appeared without a reason.
-        let is_refund_wanted = world.decision == Some(Decision::RefundShipped);
         let found = money(world, seen, 0).filter(|it| it.0 == Rule::ShopIsShort);
-        faults.extend(found.filter(|_| !is_refund_wanted));
+        faults.extend(found.filter(|_| !world.is_refund_wanted));
         // The recovery cannot find the stock of such an order if its reservation is lost too.
         let found = stock(world, seen, 0).filter(|it| it.0 == Rule::StockIsInvented);
         faults.extend(found.filter(|_| !has_lost_stock));

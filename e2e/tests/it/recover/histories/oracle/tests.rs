@@ -125,6 +125,7 @@ fn order_with_a_person_fails_only_by_a_wrong_movement() {
     assert!(untouched.is_empty());
     let restocked = broken_after(|world, seen| {
         world.decision = Some(Decision::RefundShipped);
+        world.is_refund_wanted = true;
         (seen.order, seen.on_hand) = (None, STOCK);
         seen.account.refunds[0].amount = 3_000;
     });
