@@ -49,6 +49,7 @@ impl Parts {
         registry: Registry,
         options: EngineOptions,
         batch_connections: u32,
+        paused_subjects: Option<&'static str>,
     ) -> Self {
         let tasks = Tasks::new(&pool, options.answer_timeout);
         let metrics = Metrics::new();
@@ -75,6 +76,7 @@ impl Parts {
             transitions: Arc::clone(&transitions),
             sender: Arc::clone(&sender),
             handed_over: HandedOver::default(),
+            paused_subjects,
         };
         Self {
             pool,

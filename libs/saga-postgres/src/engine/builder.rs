@@ -20,6 +20,7 @@ pub struct EngineBuilder {
     options: EngineOptions,
     kinds: Vec<Arc<dyn Kind>>,
     batch_connections: u32,
+    paused_subjects: Option<&'static str>,
 }
 
 impl Engine {
@@ -31,6 +32,7 @@ impl Engine {
             options: options.into(),
             kinds: Vec::new(),
             batch_connections: 0,
+            paused_subjects: None,
         }
     }
 }
@@ -40,6 +42,16 @@ impl EngineBuilder {
     /// [`BatchPool`](tercet_statements::BatchPool). They do not run the pool's `after_connect`. Default: none.
     pub fn batch_connections(mut self, connections: u32) -> Self {
         self.batch_connections = connections;
+        self
+    }
+
+    /// Pauses the timers of the sagas whose subject is among the ids that this SQL query returns.
+    ///
+    /// Use it after a restore from a backup. A restored saga may have finished in the lost time, and a timer that gave
+    /// up its step would undo a finished job. A paused saga still takes outcomes, and an operator's
+    /// [retry](crate::Action::Retry) sends its command. Its budget starts again when the pause ends.
+    pub fn paused_subjects(mut self, query: &'static str) -> Self {
+        self.paused_subjects = Some(query);
         self
     }
 
@@ -82,6 +94,7 @@ impl<S, P> Engine<S, P> {
             registry,
             builder.options,
             builder.batch_connections,
+            builder.paused_subjects,
         );
         Self {
             parts: Arc::new(parts),

@@ -1,6 +1,6 @@
 //! Finds the sagas whose time has come, and moves timers.
 
-use sqlx::{PgConnection, PgPool, Postgres, Transaction};
+use sqlx::{AssertSqlSafe, PgConnection, PgPool, Postgres, Transaction};
 use tercet_saga::{DefinitionId, recovery::Candidate};
 use time::OffsetDateTime;
 use uuid::Uuid;
@@ -99,6 +99,24 @@ pub(crate) async fn postpone(
     .execute(conn)
     .await?;
     Ok(())
+}
+
+/// Moves the timers of those of these locked sagas whose subjects the query returns, and returns their ids. The time
+/// so far does not count for their steps. None stays parked, or it would be woken at once.
+pub(crate) async fn pause(
+    conn: &mut PgConnection,
+    saga_ids: Vec<Uuid>,
+    subjects: &'static str,
+    seconds: f64,
+) -> Result<Vec<Uuid>, Error> {
+    let sql = format!(
+        "UPDATE sagas SET step_since = clock_timestamp(), next_action_at = clock_timestamp() + make_interval(secs => $2),
+                wait = CASE WHEN wait = 'CANNOT_CONNECT' THEN 'NO_ACK' ELSE wait END
+          WHERE id = ANY ($1) AND status || '' IN ('RUNNING', 'COMPENSATING') AND subject_id IN ({subjects})
+         RETURNING id"
+    );
+    let pause = sqlx::query_scalar(AssertSqlSafe(sql));
+    Ok(pause.bind(saga_ids).bind(seconds).fetch_all(conn).await?)
 }
 
 /// How often a saga that was made due sends its command.

@@ -9,6 +9,7 @@
 use std::{panic::AssertUnwindSafe, time::Duration};
 
 use futures::FutureExt as _;
+use sqlx::PgConnection;
 use tercet_crash_point::{commit, durable};
 use tercet_error_chain::chain;
 use tercet_saga::{
@@ -21,11 +22,14 @@ use uuid::Uuid;
 use super::{quarantine::quarantine, state::Timers};
 use crate::{
     error::Error,
-    store::{self, Lease, Rival},
+    store::{self, Lease, Rival, SagaRow},
 };
 
 /// When a saga whose step failed is tried again.
 const RETRY_FAILED_AFTER: Duration = Duration::from_secs(5);
+
+/// When the timer of a paused saga is looked at again.
+const PAUSE: Duration = Duration::from_secs(20);
 
 /// Why a saga is run.
 #[derive(Clone, Copy)]
@@ -94,7 +98,7 @@ impl Timers {
                 store::wake(&mut tx, saga_ids).await?;
             }
             let mut inputs = Vec::with_capacity(saga_ids.len());
-            for row in store::lock(&mut tx, saga_ids, Rival::Skip).await? {
+            for row in self.lock_unpaused(&mut tx, saga_ids).await? {
                 if self.runs_elsewhere(&row.head.definition) {
                     continue;
                 }
@@ -119,6 +123,20 @@ impl Timers {
             self.transitions.follow_up(after_commit);
         }
         Ok(ran)
+    }
+
+    async fn lock_unpaused(
+        &self,
+        conn: &mut PgConnection,
+        saga_ids: &[Uuid],
+    ) -> Result<Vec<SagaRow>, Error> {
+        let mut rows = store::lock(conn, saga_ids, Rival::Skip).await?;
+        if let Some(subjects) = self.paused_subjects {
+            let locked = rows.iter().map(|row| row.saga.saga_id).collect();
+            let paused = store::pause(conn, locked, subjects, PAUSE.as_secs_f64()).await?;
+            rows.retain(|row| !paused.contains(&row.saga.saga_id));
+        }
+        Ok(rows)
     }
 
     pub(super) async fn quarantine(&self, saga_id: Uuid, why: &Error) {

@@ -18,6 +18,8 @@ pub(crate) struct Timers {
     /// Knows which participants are away.
     pub(crate) sender: Arc<Sender>,
     pub(crate) handed_over: HandedOver,
+    /// [`EngineBuilder::paused_subjects`](crate::EngineBuilder::paused_subjects)
+    pub(crate) paused_subjects: Option<&'static str>,
 }
 
 impl Timers {
