@@ -28,6 +28,7 @@ use tokio_util::sync::CancellationToken;
 use super::{
     health::Health,
     offsets::{NO_OFFSET, TopicPartition, add},
+    rewind::Rewind,
 };
 use crate::Envelope;
 
@@ -70,6 +71,7 @@ pub(crate) struct Context {
     commit_failed: AtomicBool,
     tokens: Tokens,
     health: watch::Sender<Health>,
+    rewind: Option<Rewind>,
 }
 
 impl Context {
@@ -80,6 +82,7 @@ impl Context {
         queue_max: usize,
         health: watch::Sender<Health>,
         tokens: Tokens,
+        rewind: Option<Rewind>,
     ) -> Self {
         Self {
             assigned: Mutex::default(),
@@ -90,6 +93,7 @@ impl Context {
             commit_failed: AtomicBool::new(false),
             tokens,
             health,
+            rewind,
         }
     }
 
@@ -185,6 +189,9 @@ impl Context {
 
 impl ConsumerContext for Context {
     fn pre_rebalance(&self, consumer: &BaseConsumer<Self>, rebalance: &Rebalance<'_>) {
+        if let (Rebalance::Assign(partitions), Some(rewind)) = (rebalance, &self.rewind) {
+            rewind.apply(partitions);
+        }
         if let Rebalance::Revoke(partitions) = rebalance {
             let offsets = self.stop(Some(partitions));
             // The client would keep a partition paused after it is assigned again. Resuming it only then
@@ -219,9 +226,14 @@ impl ConsumerContext for Context {
         );
     }
 
-    fn commit_callback(&self, result: KafkaResult<()>, _offsets: &TopicPartitionList) {
+    fn commit_callback(&self, result: KafkaResult<()>, offsets: &TopicPartitionList) {
         match result {
-            Ok(()) | Err(KafkaError::ConsumerCommit(RDKafkaErrorCode::NoOffset)) => {}
+            Ok(()) => {
+                if let Some(rewind) = &self.rewind {
+                    rewind.committed(offsets);
+                }
+            }
+            Err(KafkaError::ConsumerCommit(RDKafkaErrorCode::NoOffset)) => {}
             Err(error) => {
                 tracing::debug!(%error, "offset commit failed, will retry");
                 self.commit_failed.store(true, Ordering::Relaxed);

@@ -17,6 +17,7 @@ mod metrics;
 mod offsets;
 mod options;
 mod poll;
+mod rewind;
 mod run;
 mod stall_detector;
 mod watermarks;

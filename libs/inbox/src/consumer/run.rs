@@ -22,6 +22,7 @@ use super::{
     metrics::Metrics,
     options::ConsumerOptions,
     poll::Poller,
+    rewind::Rewind,
     worker::{Shared, Worker},
 };
 use crate::{Error, Handler, dead_letters, purge};
@@ -41,6 +42,7 @@ pub struct Consumer<H> {
     shared: Arc<Shared<H>>,
     health: watch::Sender<Health>,
     leaves_group: bool,
+    rewind: Option<Rewind>,
 }
 
 impl<H: Handler> Consumer<H> {
@@ -61,6 +63,7 @@ impl<H: Handler> Consumer<H> {
             shared,
             health,
             leaves_group: false,
+            rewind: None,
         }
     }
 
@@ -69,6 +72,14 @@ impl<H: Handler> Consumer<H> {
     #[must_use]
     pub fn leave_group_on_shutdown(mut self) -> Self {
         self.leaves_group = true;
+        self
+    }
+
+    /// Reads each partition from its beginning, instead of from the group's offset. Use it when the database was
+    /// restored from a backup: the offsets are then ahead of it. The inbox recognises the messages that the backup has.
+    #[must_use]
+    pub fn rewind(mut self) -> Self {
+        self.rewind = Some(Rewind::default());
         self
     }
 
@@ -125,6 +136,7 @@ impl<H: Handler> Consumer<H> {
     fn context(&self) -> Box<dyn Fn() -> Context + Send> {
         let shared = Arc::clone(&self.shared);
         let health = self.health.clone();
+        let rewind = self.rewind.clone();
         let runtime = Handle::current();
         Box::new(move || {
             let shared = Arc::clone(&shared);
@@ -143,6 +155,7 @@ impl<H: Handler> Consumer<H> {
                 queue_max,
                 health.clone(),
                 options.kafka.tokens(),
+                rewind.clone(),
             )
         })
     }
