@@ -235,6 +235,7 @@ fn payment_events() -> Vec<&'static str> {
             changed: true,
             owed_minor: 500,
             withdrawn_minor: 1_000,
+            credited_minor: 4_180,
         })),
         check(RefundDelayed {
             payment_id: payment_id.clone(),
@@ -264,6 +265,7 @@ fn later_events() -> Vec<&'static str> {
             reason: "EXPIRED_OR_CANCELED_CARD".into(),
             owed_minor: 3_680,
             withdrawn_minor: 1_000,
+            credited_minor: 3_680,
         })),
         check(message!(current::FailedRefundResolved {
             payment_id: payment_id.clone(),

@@ -63,14 +63,14 @@ pub async fn build(
     let Some(pool) = startup.database(&database, &MIGRATIONS).await? else {
         return Ok(None);
     };
-    let Some(installation) = tercet_admin::open_installation(&mut startup, &pool).await else {
+    let Some(_) = tercet_admin::open_installation(&mut startup, &pool).await else {
         return Ok(None);
     };
     let admin = tercet_admin::service(pool.clone(), QUERIES, startup.readiness());
     let aggregate_type = tercet_inventory_model::MODEL.aggregate_type;
     let outbox = tercet_admin::outbox_service(pool.clone(), SOURCE, aggregate_type);
     let app = start_workers(&settings, pool, &mut startup)?;
-    app.set_restored(installation.is_restored);
+    app.expect_pause();
     let watching = app.clone().watch_restore(startup.shutdown.intake());
     startup.tasks.spawn("restore", watching);
     if settings.seed_demo {

@@ -15,7 +15,7 @@ use tercet_contracts::{
         payment_service_server::PaymentServiceServer,
     },
 };
-use tercet_payment_model::GATEWAY_CHECK;
+use tercet_payment_model::{GATEWAY_CHECK, recovery::PAUSE};
 use tercet_service_kit::{
     database::{self, MigrateMode, embedded_migrations},
     server::{GrpcServer, MESSAGE_BYTES_MAX, bind},
@@ -69,7 +69,7 @@ pub async fn build(
     let Some(pool) = startup.database(&database, &MIGRATIONS).await? else {
         return Ok(None);
     };
-    let Some(installation) = tercet_admin::open_installation(&mut startup, &pool).await else {
+    let Some(installation) = tercet_admin::open_and_pause(&mut startup, &pool, PAUSE).await else {
         return Ok(None);
     };
     let gateway = gateway(&settings).map_err(std::io::Error::other)?;

@@ -36,10 +36,10 @@ pub struct Recover {
     #[arg(long, alias = "hold", value_name = "SERVICE", value_parser = parse_service)]
     #[arg(value_delimiter = ',', conflicts_with_all = ["since", "dry_run"])]
     mark: Vec<Service>,
-    /// Leave these orders out, for example because they were shipped. A lost one is left out of later runs too
+    /// Leave these orders out, and end their pause. A lost one counts as sold, also in later runs
     #[arg(long, value_name = "ORDER_ID", value_delimiter = ',', num_args = 1..)]
     pub(crate) except: Vec<Uuid>,
-    /// Refund these lost orders and return their stock, although they were claimed or shipped
+    /// Refund these lost orders although they were claimed or shipped. Their stock stays sold
     #[arg(long, value_name = "ORDER_ID", value_delimiter = ',', num_args = 1..)]
     pub(crate) refund_shipped: Vec<Uuid>,
     /// Why you do it; stored with each case
@@ -88,7 +88,7 @@ impl Recover {
                 .await
                 .map_err(Failure::unreachable)?;
             for service in &self.mark {
-                databases.mark(*service, true).await?;
+                databases.mark(*service).await?;
                 screen.message(&format!("The {service} database is marked as restored."));
             }
             screen.suggest("tercet recover --since TIME --dry-run");

@@ -17,11 +17,11 @@ use tercet_contracts::{
             CommitReservationRequest, ReleaseReservationRequest, ReserveStockRequest,
             RestockLinesRequest, ReturnStockRequest, StockLine,
         },
-        order::v1::{CancelOrderRequest, CheckChallengeRequest, ReturnLinesRequest, Units},
+        order::v1::{CancelOrderRequest, ReturnLinesRequest, Units},
         payment::v1::{CheckPaymentRequest, DoubtPaymentRequest, RefundPaymentRequest},
         saga::v1::{
             Direction::{Backward, Forward},
-            TurnBackSagaRequest, Wish,
+            RetrySagaRequest, TurnBackSagaRequest, Wish,
         },
     },
     message,
@@ -29,7 +29,8 @@ use tercet_contracts::{
 use tercet_inventory_model::recovery::RECOVERY_METADATA;
 use tercet_order_model::{
     domain::Return,
-    recovery::Order,
+    pause::LOST_SAGA_METADATA,
+    recovery::{LiveSaga, Order},
     saga::{
         budgets::CHALLENGE,
         steps::{CHARGE_PAYMENT, RESERVE_STOCK, RESTOCK_LINES, RETURN_STOCK},
@@ -59,31 +60,25 @@ pub(crate) struct Executor<'a> {
     pub(crate) participants: &'a Services,
     pub(crate) payments: Mutex<&'a mut PgConnection>,
     pub(crate) operator: Operator<'a>,
+    pub(crate) run_id: Uuid,
 }
 
 impl Executor<'_> {
     pub(crate) async fn execute(&self, facts: &Facts, step: &Step) -> Result<(), Failure> {
+        let sale = facts.sale();
         let order = || {
             let lost = || Failure::new(Exit::Failed, "the step needs the order");
-            facts.order.as_ref().ok_or_else(lost)
+            sale.as_deref().ok_or_else(lost)
         };
         match step {
             Step::RestorePayment(capture) => saved(self.restore_payment(order()?, capture).await),
-            Step::CheckHold => {
-                let mut payments = self.payments.lock().await;
-                saved(recovery::check_hold(&mut payments, order()?.payment_id).await)
-            }
+            Step::ContinuePayment => saved(self.continue_payment(facts).await),
+            Step::RestoreCredit(minor) => saved(self.restore_credit(facts, *minor).await),
             Step::ReleaseHold(hold) => {
                 let mut payments = self.payments.lock().await;
                 saved(recovery::release_lost_hold(&mut payments, facts.id, hold).await)
             }
-            Step::Wake => {
-                let order_id = facts.id.to_string();
-                let request = message!(CheckChallengeRequest { order_id });
-                call!(self.services.order, order_service.check_challenge, request)
-                    .await
-                    .map(drop)
-            }
+            Step::ContinueSaga(saga) => self.continue_saga(facts, saga).await,
             Step::RefundLostPayment(capture, _) => {
                 let mut payments = self.payments.lock().await;
                 saved(recovery::insert_lost_payment(&mut payments, facts.id, capture, None).await)
@@ -114,12 +109,12 @@ impl Executor<'_> {
             Step::Return => self.return_stock(facts).await,
             Step::Restock(returns) => self.restock(order()?, returns).await,
             Step::RepeatReturn(lost) => self.repeat_return(order()?, lost).await,
-            Step::Cancel => self.cancel(order()?).await,
+            Step::Cancel(saga_id) => self.cancel(order()?, *saga_id).await,
             Step::Compensate => self.compensate(order()?).await,
             // The record has executed those that are actions.
             Step::RecordLostEvents(_)
             | Step::AnnounceLostOrder
-            | Step::ShowDebt
+            | Step::ShowPayment
             | Step::RestoreAfterSale(_)
             | Step::Keep
             | Step::Wait(_)
@@ -138,6 +133,32 @@ impl Executor<'_> {
         if order.has_hold {
             recovery::mark_as_hold(&mut tx, order.payment_id, CHALLENGE.default_seconds).await?;
         }
+        tx.commit().await
+    }
+
+    async fn continue_payment(&self, facts: &Facts) -> sqlx::Result<()> {
+        self.restore_refusals(facts).await?;
+        let id = facts.id_in(Service::Payment).unwrap_or_default();
+        recovery::continue_payment(&mut **self.payments.lock().await, id).await
+    }
+
+    /// A refund that was refused in the lost time may succeed now, after its order has been shipped.
+    async fn restore_refusals(&self, facts: &Facts) -> sqlx::Result<()> {
+        let published = facts.published.get(&Service::Payment);
+        for refusal in published.iter().flat_map(|published| &published.refusals) {
+            let id = command_id(refusal.saga_id, refusal.step, Forward);
+            let command = (refusal.saga_id, refusal.step, id.as_str());
+            let outcome = serde_json::json!(refusal.outcome);
+            recovery::restore_refusal(&mut **self.payments.lock().await, command, &outcome).await?;
+        }
+        Ok(())
+    }
+
+    async fn restore_credit(&self, facts: &Facts, minor: i64) -> sqlx::Result<()> {
+        let id = facts.id_in(Service::Payment).unwrap_or_default();
+        let mut payments = self.payments.lock().await;
+        let mut tx = payments.begin().await?;
+        recovery::restore_credit(&mut tx, id, minor).await?;
         tx.commit().await
     }
 
@@ -267,7 +288,7 @@ impl Executor<'_> {
             lines: lines.collect(),
             unsellable: lost.is_unsellable,
             refund_shipping: lost.refunds_shipping,
-            unshipped: lost.dropped == lost.lines,
+            unshipped: lost.only_unshipped,
             amount_minor: (lost.deducted_minor > 0).then_some(lost.amount_minor)
         });
         let remote = &self.services.order;
@@ -281,25 +302,43 @@ impl Executor<'_> {
             .map(drop)
     }
 
-    async fn cancel(&self, order: &Order) -> Result<(), Failure> {
+    async fn cancel(&self, order: &Order, lost_saga: Option<Uuid>) -> Result<(), Failure> {
         let (remote, order_id) = (&self.services.order, order.id.to_string());
-        // One key, so that a cancellation whose refund is refused does not begin again in each round.
-        let key = format!("tercet-recover-{order_id}");
-        let request = remote.keyed(message!(CancelOrderRequest { order_id }), &key)?;
+        // One key for the run, so that a cancellation whose refund is refused does not begin again in each round.
+        let key = format!("tercet-recover-{order_id}-{}", self.run_id);
+        let mut request = remote.keyed(message!(CancelOrderRequest { order_id }), &key)?;
+        if let Some(id) = lost_saga.and_then(|id| id.to_string().parse().ok()) {
+            request.metadata_mut().insert(LOST_SAGA_METADATA, id);
+        }
         let request = with_operator(request, self.operator.actor, self.operator.reason);
         send!(remote, order_service.cancel_order, request)
             .await
             .map(drop)
     }
 
+    async fn continue_saga(&self, facts: &Facts, saga: &LiveSaga) -> Result<(), Failure> {
+        saved(self.restore_refusals(facts).await)?;
+        let request = message!(RetrySagaRequest {
+            saga_id: saga.id.to_string(),
+            wish: Some(self.wish(saga.version)),
+        });
+        call!(self.services.order, saga_admin_service.retry_saga, request)
+            .await
+            .map(drop)
+    }
+
+    fn wish(&self, expected_version: i64) -> Wish {
+        Wish {
+            actor: self.operator.actor.to_owned(),
+            reason: self.operator.reason.to_owned(),
+            expected_version,
+        }
+    }
+
     async fn compensate(&self, order: &Order) -> Result<(), Failure> {
         let request = message!(TurnBackSagaRequest {
             saga_id: order.saga_id.to_string(),
-            wish: Some(Wish {
-                actor: self.operator.actor.to_owned(),
-                reason: self.operator.reason.to_owned(),
-                expected_version: order.saga_version,
-            }),
+            wish: Some(self.wish(order.saga_version)),
         });
         call!(
             self.services.order,

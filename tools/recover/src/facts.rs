@@ -4,7 +4,10 @@
 //! then the participants, then the orders. A row that is missing then is lost. A finished order is an effect of its
 //! participants too, so the orders are also read before those, and one that has moved in between is not judged.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::{
+    borrow::Cow,
+    collections::{BTreeMap, BTreeSet},
+};
 
 use anyhow::Context as _;
 use sqlx::PgConnection;
@@ -20,7 +23,7 @@ use uuid::Uuid;
 
 use crate::{
     processor::{self, Charge, Charges, Hold},
-    topics::{self, Latest, Published},
+    topics::{self, Latest, Published, Story, Told},
 };
 
 const CONNECT_TIMEOUT: std::time::Duration = std::time::Duration::from_secs(5);
@@ -56,6 +59,45 @@ impl Facts {
     pub(crate) fn is_foreign(&self) -> bool {
         let has_row = Service::ALL.iter().any(|it| self.version(*it).is_some());
         !has_row && self.published.is_empty()
+    }
+
+    /// What the order's topic has.
+    pub(crate) fn story(&self) -> Option<&Story> {
+        self.published.get(&Service::Order)?.story.as_deref()
+    }
+
+    /// Whether the topic shows the order as claimed or shipped.
+    pub(crate) fn has_left(&self) -> bool {
+        self.story()
+            .is_some_and(|story| story.after_sale.is_with_warehouse())
+    }
+
+    /// A value that consumers were told in the lost time, unless a step has accounted for that event.
+    pub(crate) fn lost_value<T>(&self, value: impl FnOnce(&Story) -> Option<Told<T>>) -> Option<T> {
+        let told = value(self.story()?)?;
+        let is_recorded = self.recovered.get(&Service::Order) >= Some(&told.version);
+        let is_lost = self
+            .order
+            .as_ref()?
+            .lacks_event(told.version, told.event_id);
+        (is_lost && !is_recorded).then_some(told.value)
+    }
+
+    /// The order, or as much of a lost one as its stock needs, if its topic shows it as confirmed.
+    pub(crate) fn sale(&self) -> Option<Cow<'_, Order>> {
+        if let Some(order) = &self.order {
+            return Some(Cow::Borrowed(order));
+        }
+        let story = self.story().filter(|story| !story.lines.is_empty())?;
+        let confirmation = story.confirmation?;
+        let mut order = Order::default();
+        order.id = self.id;
+        order.saga_id = confirmation.saga_id;
+        order.reservation_id = confirmation.reservation_id;
+        order.has_hold = story.has_hold;
+        order.lines.clone_from(&story.lines);
+        order.after_sale.clone_from(&story.after_sale);
+        Some(Cow::Owned(order))
     }
 
     /// The version of the service's row.
@@ -169,7 +211,7 @@ impl Databases {
     ) -> sqlx::Result<Vec<Facts>> {
         let before = order::orders(&mut self.0.order, ids).await?;
         let before: BTreeMap<_, _> = before.into_iter().map(|it| (it.id, it)).collect();
-        let is_held = Installation::read(&mut self.0.inventory).await?.is_restored;
+        let is_marked = Installation::read(&mut self.0.inventory).await?.is_restored;
         let mut all = BTreeMap::new();
         for payment in payment::payments(&mut self.0.payment, ids).await? {
             let facts = entry(&mut all, payment.order_id);
@@ -181,9 +223,9 @@ impl Databases {
         }
         for order in order::orders(&mut self.0.order, ids).await? {
             let facts = entry(&mut all, order.id);
-            // Nothing is reserved during a hold, so such a reservation is lost however the order moves.
+            // Nothing is reserved under the mark, so such a reservation is lost however the order moves.
             let lacks_stock =
-                is_held && facts.reservation.is_none() && order.relies_on_reservation();
+                is_marked && facts.reservation.is_none() && order.relies_on_reservation();
             facts.is_moving =
                 !lacks_stock && !before.get(&order.id).is_some_and(|it| order.is_where(it));
             facts.order = Some(order);

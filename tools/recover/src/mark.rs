@@ -1,69 +1,97 @@
-//! The mark of a restored database. While the inventory database has it, new orders wait. While the payment database
-//! has it, no saga refunds a debt that a check finds.
+//! The mark of a restored database, and what stays paused when it is removed.
+//!
+//! | database | under its mark | afterwards |
+//! |---|---|---|
+//! | order | only operators change a confirmed order, and the backup's sagas have no timers | the same for the orders of open cases |
+//! | payment | the backup's open payments have no worker, and no saga refunds a debt that a check finds | those of open cases have no worker |
+//! | inventory | nothing is reserved, and nothing expires | nothing is reserved of the SKUs that orders still lack |
+
+use std::collections::BTreeSet;
 
 use tercet_client::{failure::Failure, screen::Screen, service::Service, view::money};
+use tercet_inventory_model::recovery as inventory;
 use tercet_model::installation::Installation;
+use tercet_order_model::pause;
 use tercet_payment_model::recovery::{self as payment, MAY_BE_REPAID};
 
 use crate::{facts::Databases, plan::Case, step::Step};
 
 impl Databases {
-    /// Returns whether the mark has changed.
-    pub(crate) async fn mark(
-        &mut self,
-        service: Service,
-        is_restored: bool,
-    ) -> Result<bool, Failure> {
+    /// For a restore that its service cannot notice.
+    pub(crate) async fn mark(&mut self, service: Service) -> Result<(), Failure> {
         let database = &mut self.0[service];
-        let changed = async {
-            let was_restored = Installation::read(database).await?.is_restored;
-            if service == Service::Payment && (was_restored || is_restored) {
-                payment::mark_debts(database, None).await?;
+        let marked = async {
+            Installation::set_restored(database, true).await?;
+            match service {
+                Service::Order => Installation::pause_if_restored(database, pause::PAUSE).await,
+                Service::Payment => {
+                    payment::mark_debts(database, None).await?;
+                    Installation::pause_if_restored(database, payment::PAUSE).await
+                }
+                Service::Inventory => Ok(()),
             }
-            if was_restored != is_restored {
-                Installation::set_restored(database, is_restored).await?;
-            }
-            anyhow::Ok(was_restored != is_restored)
         };
-        let context = format!("cannot mark the {service} database");
-        changed
-            .await
-            .map_err(|it| Failure::unreachable(it.context(context)))
+        marked.await.map_err(|error| failure(service, error))
     }
 
-    /// New orders wait for as long as one of all `cases` needs stock.
-    pub(crate) async fn update_stock_mark(
+    /// New orders wait only for the SKUs that one of all `cases` needs.
+    pub(crate) async fn pause_stock(
         &mut self,
         cases: &[Case],
         screen: &Screen,
     ) -> Result<(), Failure> {
-        let is_needed = needs_stock(cases);
-        if self.mark(Service::Inventory, is_needed).await? {
-            screen.message(if is_needed {
-                "New orders wait until the lost stock is taken again."
-            } else {
-                "New orders can take stock again."
+        let database = &mut self.0.inventory;
+        let skus = needed_skus(cases);
+        let changed = async {
+            let is_marked = Installation::read(database).await?.is_restored;
+            if !is_marked && inventory::paused_skus(database).await? == skus {
+                return Ok(false);
+            }
+            inventory::pause_skus(database, &skus).await?;
+            Installation::set_restored(database, false).await?;
+            Ok(true)
+        };
+        if changed
+            .await
+            .map_err(|error| failure(Service::Inventory, error))?
+        {
+            screen.message(&match skus.len() {
+                0 => "New orders can take stock again.".to_owned(),
+                count => format!(
+                    "SKUs whose new orders wait until the lost stock is taken again: {count}"
+                ),
             });
         }
         Ok(())
     }
 
-    /// After the last step: removes the marks, and names the debts that an operator must look at.
+    /// After the last step: leaves only the open cases paused, and names the debts that an operator must look at.
     pub(crate) async fn end_recovery(
         &mut self,
         left: &[Case],
         screen: &Screen,
     ) -> Result<(), Failure> {
-        if !needs_stock(left) {
-            self.update_stock_mark(left, screen).await?;
-        }
-        if left.iter().any(Case::can_advance) {
-            return Ok(());
-        }
-        self.mark(Service::Order, false).await?;
-        self.mark(Service::Payment, false).await?;
-        let debts = payment::debts(&mut self.0.payment).await;
-        for (id, minor, currency) in debts.map_err(|it| Failure::unreachable(it.into()))? {
+        self.pause_stock(left, screen).await?;
+        let open: Vec<_> = left.iter().map(|case| case.facts.id).collect();
+        let ended = pause::end_except(&mut self.0.order, &open).await;
+        ended.map_err(|error| failure(Service::Order, error))?;
+        let database = &mut self.0.payment;
+        let debts = async {
+            payment::resume_except(database, &open).await?;
+            // This mark stops no order. It stays while a step may still find a debt.
+            if left.iter().any(Case::can_advance) {
+                return Ok(Vec::new());
+            }
+            if Installation::read(database).await?.is_restored {
+                payment::mark_debts(database, None).await?;
+                Installation::set_restored(database, false).await?;
+            }
+            payment::debts(database).await
+        };
+        for (id, minor, currency) in debts
+            .await
+            .map_err(|error| failure(Service::Payment, error))?
+        {
             screen.message(&format!(
                 "Payment {id} owes {} ({MAY_BE_REPAID}). If the customer got it, record that again with tercet payment repaid.",
                 money(minor, &currency)
@@ -73,6 +101,19 @@ impl Databases {
     }
 }
 
-pub(crate) fn needs_stock(cases: &[Case]) -> bool {
-    cases.iter().flat_map(|it| &it.steps).any(Step::needs_stock)
+/// Sorted.
+pub(crate) fn needed_skus(cases: &[Case]) -> Vec<String> {
+    let needy = cases
+        .iter()
+        .filter(|case| case.steps.iter().any(Step::needs_stock));
+    let sales = needy.filter_map(|case| case.facts.sale());
+    let skus: BTreeSet<_> = sales
+        .flat_map(|order| order.lines.clone().into_keys())
+        .collect();
+    skus.into_iter().collect()
+}
+
+fn failure(service: Service, error: sqlx::Error) -> Failure {
+    let context = format!("cannot change the mark of the {service} database");
+    Failure::unreachable(anyhow::Error::from(error).context(context))
 }

@@ -17,6 +17,8 @@ pub(crate) struct Charge {
     pub(crate) charged_back_minor: i64,
     /// The ids of the refunds that failed after their money had left the account.
     pub(crate) reversed_refunds: Vec<String>,
+    /// Our ids of the refunds whose money has left the account, or is about to.
+    pub(crate) refund_ids: Vec<Uuid>,
 }
 
 impl Charge {
@@ -83,13 +85,19 @@ fn charge(payment_id: Uuid, history: &History) -> Charge {
 
     let pending = history.refunds.iter().filter(|it| it.status() == "pending");
     let reversed = history.refunds.iter().filter(|it| it.is_reversed());
+    let reversed_refunds: Vec<_> = reversed.map(|it| it.id.clone()).collect();
+    let sent = account.refunds.iter();
+    let sent =
+        sent.filter(|refund| refund.status != "failed" || reversed_refunds.contains(&refund.id));
+    let refund_ids = sent.filter_map(|refund| refund.refund_id.as_ref()?.parse().ok());
     Charge {
+        refund_ids: refund_ids.collect(),
         capture: capture(payment_id, &history.intent, history.intent.amount_received),
         refunded_minor: account.refunded(),
         pending_minor: pending.map(|it| it.amount).sum(),
         disputed_minor: account.disputed(),
         charged_back_minor: account.charged_back(),
-        reversed_refunds: reversed.map(|it| it.id.clone()).collect(),
+        reversed_refunds,
     }
 }
 

@@ -7,11 +7,14 @@ use serde::Serialize;
 use sqlx::{Connection as _, PgConnection};
 use tercet_client::service::Service;
 use tercet_contracts::{
-    current::events::v1::{OrderCancelled, OrderRefundFailed, OrderRefundResolved},
+    current::events::v1::{
+        OrderCancelled, OrderPaymentWithdrawn, OrderRefundFailed, OrderRefundResolved,
+    },
     message,
 };
 use tercet_order_model::{
-    MODEL,
+    MODEL, OrderState,
+    domain::EventId,
     recovery::{self, Recovered},
     shipping,
 };
@@ -47,7 +50,7 @@ pub(crate) async fn record(
                 Step::Keep => {
                     recovery::insert_kept(&mut tx, facts.id, facts.id_in(Service::Payment)).await?;
                 }
-                Step::ShowDebt => show_debt(&mut tx, facts, topic).await?,
+                Step::ShowPayment => show_payment(&mut tx, facts, topic).await?,
                 Step::RestoreAfterSale(after) => {
                     if let Some(order) = &facts.order {
                         shipping::save(&mut tx, (order.id, order.version), &order.lines, after, 0)
@@ -65,6 +68,8 @@ pub(crate) async fn record(
                         published + 1
                     }
                     Step::AnnounceLostOrder | Step::RecordLostEvents(_) => published,
+                    // What consumers were told in the lost time is corrected once.
+                    Step::ShowPayment if service == Service::Order => told_version(facts),
                     _ => 0,
                 };
                 if let Some(id) = facts.id_in(service) {
@@ -86,44 +91,62 @@ fn cancelled(order_id: Uuid, version: i64, topic: &str) -> serde_json::Result<Ne
         reason: "ORDER_LOST".to_owned(),
         message: "the shop has lost the order; any payment is refunded".to_owned(),
     });
-    new_event(order_id, version, topic, &event)
+    let mut event = new_event(order_id, version, topic, &event)?;
+    event.event_id = EventId::of_fact(order_id, &event.event_type, order_id).uuid();
+    Ok(event)
 }
 
-async fn show_debt(tx: &mut PgConnection, facts: &Facts, topic: &str) -> anyhow::Result<()> {
+/// Of the latest event about the order's debt or its withdrawn amount.
+fn told_version(facts: &Facts) -> i64 {
+    let story = facts.story();
+    let debt = story.and_then(|story| Some(story.has_refund_failure?.version));
+    let withdrawal = story.and_then(|story| Some(story.withdrawn_minor?.version));
+    debt.max(withdrawal).unwrap_or_default()
+}
+
+/// An event is published only if the latest one about that value says something else.
+async fn show_payment(tx: &mut PgConnection, facts: &Facts, topic: &str) -> anyhow::Result<()> {
     let Some((order, payment)) = facts.order.as_ref().zip(facts.payment.as_ref()) else {
         return Ok(());
     };
     let failure = payment.refund_failure.as_deref().unwrap_or(MAY_BE_REPAID);
     let failure = (payment.owed_minor > 0).then_some(failure);
-    let Some(version) = recovery::set_refund_failure(tx, order, failure, payment.version).await?
-    else {
+    if !recovery::save_refund_failure(tx, order, failure, payment.version).await? {
         return Ok(());
-    };
-    let order_id = order.id.to_string();
-    let reference = order.reference.clone().unwrap_or_default();
-    let event = match failure.map(str::to_owned) {
-        Some(reason) => new_event(
-            order.id,
-            version,
-            topic,
-            &message!(OrderRefundFailed {
-                order_id,
-                reason,
-                reference
-            }),
-        ),
-        None => new_event(
-            order.id,
-            version,
-            topic,
-            &message!(OrderRefundResolved {
-                order_id,
-                reference
-            }),
-        ),
-    };
-    tercet_outbox::enqueue(tx, event?).await?;
-    Ok(())
+    }
+    let mut version = order.version;
+    macro_rules! publish {
+        ($name:ident { $($field:ident: $value:expr),* }) => {{
+            let order_id = order.id.to_string();
+            let reference = order.reference.clone().unwrap_or_default();
+            let event = message!($name { order_id, reference, $($field: $value),* });
+            version += 1;
+            tercet_outbox::enqueue(tx, new_event(order.id, version, topic, &event)?).await?;
+        }};
+    }
+    let told = facts.lost_value(|story| story.has_refund_failure);
+    match (told.unwrap_or(order.has_refund_failure), failure) {
+        (false, Some(reason)) => publish!(OrderRefundFailed {
+            reason: reason.to_owned()
+        }),
+        (true, None) => publish!(OrderRefundResolved {}),
+        _ => {}
+    }
+    let mut sale = order.after_sale.clone();
+    sale.withdrawn_version = payment.version;
+    if order.state() == Some(OrderState::Confirmed) {
+        let told = facts.lost_value(|story| story.withdrawn_minor);
+        let told = told.unwrap_or(sale.withdrawn_minor);
+        sale.withdrawn_minor = payment.balance().withdrawn();
+        if told != sale.withdrawn_minor {
+            publish!(OrderPaymentWithdrawn {
+                withdrawn_minor: sale.withdrawn_minor,
+                currency: order.currency.clone()
+            });
+        }
+    }
+    let row = (order.id, order.version);
+    Ok(shipping::save(tx, row, &order.lines, &sale, version - order.version).await?)
 }
 
 fn new_event<E: Name + Serialize>(

@@ -34,6 +34,7 @@ use crate::{
 const ROUND_EVERY: Duration = Duration::from_millis(500);
 
 pub(crate) struct Run<'a> {
+    id: Uuid,
     options: &'a Recover,
     screen: &'a Screen,
     pub(crate) databases: Databases,
@@ -55,6 +56,7 @@ impl<'a> Run<'a> {
         let services = services::connect(global)?;
         let token = options.orchestrator_token.as_ref();
         Ok(Self {
+            id: Uuid::now_v7(),
             options,
             screen,
             databases,
@@ -159,9 +161,7 @@ impl<'a> Run<'a> {
                 progress.failed();
                 return Ok(Some(cases));
             }
-            self.databases
-                .update_stock_mark(&cases, self.screen)
-                .await?;
+            self.databases.pause_stock(&cases, self.screen).await?;
             self.execute(&cases).await?;
             sleep(ROUND_EVERY).await;
             cases = self.find(outside, Some(&ids)).await?;
@@ -185,6 +185,7 @@ impl<'a> Run<'a> {
             participants: &self.participants,
             payments: Mutex::new(&mut self.databases.0.payment),
             operator,
+            run_id: self.id,
         };
         let mut steps: Vec<(&Case, &Step)> = (cases.iter())
             .flat_map(|case| case.actions().map(move |step| (case, step)))
@@ -236,11 +237,16 @@ impl<'a> Run<'a> {
         }
         let what = format!("cases that have not ended: {}", left.len());
         let failure = Failure::new(Exit::Failed, what)
-            .advise("take the next step of each, and run this again");
-        Err(if mark::needs_stock(left) {
-            failure.advise("after a restore, new orders wait until these have their stock or --except names them")
-        } else {
+            .advise("take the next step of each, and run this again")
+            .advise("after a restore, these orders stay paused until then, or until --except names them");
+        let skus = mark::needed_skus(left);
+        Err(if skus.is_empty() {
             failure
+        } else {
+            failure.advise(format!(
+                "new orders of these SKUs wait too: {}",
+                skus.join(", ")
+            ))
         })
     }
 }

@@ -4,7 +4,10 @@ use tercet_client::{
     service::Service,
     view::{money, shortage},
 };
-use tercet_order_model::domain::{AfterSale, Return};
+use tercet_order_model::{
+    domain::{AfterSale, Return},
+    recovery::LiveSaga,
+};
 use tercet_payment_model::recovery::Capture;
 use uuid::Uuid;
 
@@ -18,12 +21,14 @@ pub(crate) enum Step {
     ReopenPayment(Capture, i64),
     /// The card processor has refunds, failures of refunds or disputes that the payment lacks.
     CheckPayment,
-    /// The card processor's hold has gone further than the payment shows.
-    CheckHold,
+    /// The payment is paused, or the card processor's hold has gone further than it shows.
+    ContinuePayment,
+    /// The customer was granted so much in all, and the payment shows less.
+    RestoreCredit(i64),
     /// The card processor has a hold that no payment knows, and that no order wants.
     ReleaseHold(Capture),
-    /// The saga sleeps, and its challenge is over.
-    Wake,
+    /// The saga is paused, or has missed an outcome. This does what its timer would, but gives nothing up.
+    ContinueSaga(LiveSaga),
     /// The undo of the charge of this saga.
     Refund {
         saga_id: Uuid,
@@ -42,14 +47,15 @@ pub(crate) enum Step {
     Restock(Vec<Return>),
     /// What the order must have, by its topic.
     RestoreAfterSale(AfterSale),
-    /// It had begun and not ended. Its key gives it the same id, so no money or stock moves twice.
+    /// The order has it again, but not its saga. That gets the return's id, so no money or stock moves twice.
     RepeatReturn(Return),
-    Cancel,
+    /// With the id of the lost saga, if that is known.
+    Cancel(Option<Uuid>),
     Compensate,
-    /// The order and its payment differ on whether a failed refund is owed, or the order has seen later versions
-    /// than the payment has.
-    ShowDebt,
-    /// The order is lost, and the operator leaves it out.
+    /// The order or its consumers have another debt or withdrawn amount than the payment, or the order has seen later
+    /// versions than the payment has.
+    ShowPayment,
+    /// The order is lost, and its goods count as sold.
     Keep,
     /// The topics have events that these services lack.
     RecordLostEvents(Vec<Service>),
@@ -136,16 +142,17 @@ impl Step {
             Self::RefundLostPayment(..) | Self::ReopenPayment(..) | Self::Refund { .. } => {
                 "REFUND_PAYMENT"
             }
-            Self::CheckPayment | Self::CheckHold | Self::Wake => "CHECK_PAYMENT",
+            Self::CheckPayment | Self::ContinuePayment | Self::RestoreCredit(_) => "CHECK_PAYMENT",
+            Self::ContinueSaga(_) => "CONTINUE_SAGA",
             Self::ReleaseHold(_) => "RELEASE_HOLD",
             Self::Reserve | Self::ReserveAndCommit | Self::Commit => "RESTORE_RESERVATION",
             Self::Release { .. } | Self::Return | Self::Restock(_) => "FREE_STOCK",
-            Self::Cancel | Self::Compensate => "CANCEL_ORDER",
+            Self::Cancel(_) | Self::Compensate => "CANCEL_ORDER",
             Self::RecordLostEvents(_) => "RECORD_LOST_EVENTS",
             Self::AnnounceLostOrder => "ANNOUNCE_LOST_ORDER",
             Self::Wait(_) => "WAIT",
             Self::Ask { .. } | Self::Shortage(_) => "ASK_OPERATOR",
-            Self::ShowDebt | Self::RestoreAfterSale(_) => "CORRECT_ORDER",
+            Self::ShowPayment | Self::RestoreAfterSale(_) => "CORRECT_ORDER",
             Self::RepeatReturn(_) => "REPEAT_RETURN",
             Self::Keep => "KEEP_ORDER",
         }
@@ -169,9 +176,10 @@ impl Step {
                 "its payment lacks a refund, a failure of one or a dispute",
                 "record it; refund the rest if the order is cancelled or lost",
             ),
-            Self::CheckHold => ("its hold has changed at the card processor", "record it"),
+            Self::ContinuePayment => ("its payment is open", "ask the card processor, and go on"),
+            Self::RestoreCredit(_) => ("its payment lacks a return or a debt", "record it again"),
             Self::ReleaseHold(_) => ("its card has a hold that is lost", "release the hold"),
-            Self::Wake => ("its challenge is over", "wake its saga"),
+            Self::ContinueSaga(_) => ("its saga is open", "send its command again"),
             Self::Refund { minor: 0, .. } => ("its payment is open", "void it; refund any capture"),
             Self::Refund { .. } => ("its payment is not refunded", refund),
             Self::Reserve => ("its reservation is lost", "reserve the stock again"),
@@ -184,20 +192,17 @@ impl Step {
                 ("its claim, a parcel or a return is lost", "record it again")
             }
             Self::RepeatReturn(_) => ("a return that had begun is lost", "begin it again"),
-            Self::Cancel => ("its cancellation is lost", "cancel it again"),
+            Self::Cancel(_) => ("its cancellation is lost", "cancel it again"),
             Self::Compensate => ("a step of its saga was undone", "compensate the saga"),
             Self::RecordLostEvents(services) => {
                 let names: Vec<_> = services.iter().map(|it| it.facts().name).collect();
                 let found = format!("{order}; published events are lost ({})", names.join(", "));
                 return (found, "put them on record".to_owned());
             }
-            Self::ShowDebt => (
-                "it has missed a change of its payment's debt",
-                "correct the order",
-            ),
+            Self::ShowPayment => ("it has missed a change of its payment", "correct the order"),
             Self::Keep => (
-                "--except names it",
-                "leave its money and its stock as they are",
+                "--except or --refund-shipped names it",
+                "count its goods as sold; add those that are in the shop with tercet stock adjust",
             ),
             Self::Shortage(shortage) => {
                 let (found, next) = shortage.describe();

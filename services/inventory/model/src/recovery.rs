@@ -55,3 +55,18 @@ pub async fn available(connection: &mut PgConnection) -> sqlx::Result<BTreeMap<S
         sqlx::query_as("SELECT sku, sum(on_hand - reserved)::bigint FROM stock GROUP BY sku");
     Ok(rows.fetch_all(connection).await?.into_iter().collect())
 }
+
+/// The SKUs of which nothing is reserved, because orders still lack their lost stock.
+pub async fn paused_skus(connection: &mut PgConnection) -> sqlx::Result<Vec<String>> {
+    let skus = sqlx::query_scalar("SELECT sku FROM paused_skus ORDER BY sku COLLATE \"C\"");
+    skus.fetch_all(connection).await
+}
+
+/// Replaces [`paused_skus`].
+pub async fn pause_skus(connection: &mut PgConnection, skus: &[String]) -> sqlx::Result<()> {
+    let replace = sqlx::query(
+        "WITH resumed AS (DELETE FROM paused_skus WHERE sku <> ALL ($1))
+         INSERT INTO paused_skus SELECT unnest($1) ON CONFLICT DO NOTHING",
+    );
+    replace.bind(skus).execute(connection).await.map(drop)
+}

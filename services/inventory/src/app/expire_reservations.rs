@@ -23,6 +23,9 @@ const BATCH_MAX: i64 = 50;
 impl App {
     /// Expires one batch and returns its size.
     pub(crate) async fn expire_reservations(&self) -> Result<usize, Error> {
+        if self.is_marked().await? {
+            return Ok(0);
+        }
         let app = self.clone();
         owned(async move {
             let mut tx = app.participant.begin(1).await?;

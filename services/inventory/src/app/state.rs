@@ -28,7 +28,7 @@ pub(crate) struct App {
     pub(super) returns: Endpoint<Return>,
     pub(super) undone_commits: Endpoint<Return>,
     pub(super) restocks: Endpoint<Restock>,
-    pub(super) is_restored: Arc<AtomicBool>,
+    pub(super) is_paused: Arc<AtomicBool>,
 }
 
 impl App {
@@ -48,7 +48,7 @@ impl App {
             returns: participant.endpoint(Return(Direction::Forward)),
             undone_commits: participant.endpoint(Return(Direction::Backward)),
             restocks: participant.endpoint(Restock),
-            is_restored: Arc::default(),
+            is_paused: Arc::default(),
             participant,
             pool,
         }

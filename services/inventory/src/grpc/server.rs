@@ -31,7 +31,7 @@ impl InventoryService for Server {
     ) -> Result<Response<pb::ReserveStockResponse>, Status> {
         let is_recovery = request.metadata().contains_key(RECOVERY_METADATA);
         let (key, command) = convert::reserve_stock(request)?;
-        if !is_recovery && self.app.awaits_recovery().await? {
+        if !is_recovery && self.app.awaits_recovery(&command.basket).await? {
             return Err(status::recovery_pending());
         }
         let ack = self.app.reserve_stock(key, command).await?;

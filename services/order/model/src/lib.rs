@@ -6,6 +6,7 @@ pub mod audit;
 mod compat;
 pub mod domain;
 mod model;
+pub mod pause;
 pub mod recovery;
 pub mod rows;
 pub mod saga;

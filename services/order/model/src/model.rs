@@ -32,6 +32,7 @@ pub const MODEL: Model = Model {
 ///
 /// - The ids of a payment and a reservation are chosen with their order. A `UUIDv7` begins with its time, so only the
 ///   orders within 10 s of it are read. A search for a payment is left to payment-service.
+/// - The id of an event that is [derived from its fact](crate::domain::EventId::of_fact) begins like its order's.
 /// - Of the orders with one reference, the newest comes first.
 /// - Trace ids are searched in the latest 100,000 sagas.
 /// - An idempotency key is found for any tenant, also without the prefix of the keys that `tercet order` makes. If
@@ -45,6 +46,11 @@ const FIND_ID: &str = "
      UNION ALL SELECT 'SKU', sku, NULL, NULL, NULL, NULL FROM products WHERE sku = $1
      UNION ALL (SELECT 'ORDER', order_id::text, 'order', order_id, NULL, order_id FROM order_references
                  WHERE reference = $1 ORDER BY order_references.order_id DESC LIMIT 20)
+     UNION ALL SELECT 'ORDER', id::text, 'event', id, NULL, id FROM orders
+                WHERE id BETWEEN (left($2::text, 13) || '-0000-0000-000000000000')::uuid
+                             AND (left($2::text, 13) || '-ffff-ffff-ffffffffffff')::uuid
+                  AND $2 IN (SELECT event_id FROM outbox_events
+                              WHERE aggregate_type = 'order' AND aggregate_id = orders.id::text)
      UNION ALL SELECT 'BULK_JOB', id::text, NULL, NULL, NULL, NULL FROM bulk_jobs WHERE id = $2
      UNION ALL SELECT 'DEAD_LETTER', id::text, NULL, NULL, NULL, NULL FROM dead_letters
                 WHERE $1 IN (id::text, message_id)

@@ -2,18 +2,24 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use serde::Deserialize;
 use sqlx::PgConnection;
 use tercet_model::{installation::has_table, row};
-use tercet_saga::{Direction, Status};
+use tercet_saga::{Class, Direction, Status};
 use time::OffsetDateTime;
 use uuid::Uuid;
 
+#[doc(hidden)]
+pub use crate::compat::set_refund_failure;
 use crate::{
     OrderState, Service,
     domain::AfterSale,
-    saga::steps::{
-        CAPTURE_PAYMENT, CHALLENGE_OPEN, CHARGE_PAYMENT, COMMIT_STOCK, HOLD_PAYMENT, RESERVE_STOCK,
-        SELL_STOCK,
+    saga::{
+        StepInfo,
+        steps::{
+            CAPTURE_PAYMENT, CHALLENGE_OPEN, CHARGE_PAYMENT, COMMIT_STOCK, HOLD_PAYMENT,
+            RESERVE_STOCK, SELL_STOCK,
+        },
     },
 };
 
@@ -54,7 +60,24 @@ row! {
         pub waiting_reason: Option<String>,
         pub reference: Option<String>,
         pub after_sale: AfterSale = after_sale,
+        /// See [`pause`](crate::pause).
+        pub is_paused: bool,
+        /// That of any kind which has not finished. An order has at most one.
+        pub live_saga: Option<LiveSaga> = tercet_model::optional_json,
+        /// The ids of its events that the outbox has, by version.
+        pub event_ids: BTreeMap<i64, Uuid> = tercet_model::json,
     }
+}
+
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Deserialize)]
+#[non_exhaustive]
+pub struct LiveSaga {
+    pub id: Uuid,
+    pub version: i64,
+    /// Its participant has said that it is working on the command, and not only before the order's pause.
+    pub is_acked: bool,
+    /// It has changed a moment ago, so an answer may be on its way.
+    pub is_busy: bool,
 }
 
 fn after_sale(row: &sqlx::postgres::PgRow, column: &str) -> sqlx::Result<AfterSale> {
@@ -80,6 +103,23 @@ impl Order {
     /// Whether its saga waits for a step that the participant has undone.
     pub fn is_stuck_after_restore(&self) -> bool {
         self.stuck_reason.as_deref() == Some(tercet_saga::RESTORED) && !self.is_compensating()
+    }
+
+    /// Whether its saga goes forward, and has not reached its pivot.
+    pub fn can_turn_back(&self) -> bool {
+        let step = StepInfo::find(&self.saga_step);
+        self.is_live()
+            && !self.is_compensating()
+            && step.is_some_and(|step| step.class == Class::Compensatable)
+    }
+
+    /// Whether a published event of this order is lost. A later event may have taken its version.
+    pub fn lacks_event(&self, version: i64, id: Uuid) -> bool {
+        version > self.version
+            || self
+                .event_ids
+                .get(&version)
+                .is_some_and(|stored| *stored != id)
     }
 
     /// Whether its saga goes forward, after the stock was reserved, or is about to take its sale back.
@@ -155,8 +195,16 @@ pub async fn orders(
                 coalesce(s.status, '') AS saga_status, coalesce(s.step, '') AS saga_step,
                 coalesce(s.direction, '') AS saga_direction, coalesce(s.version, 0) AS saga_version, s.stuck_reason,
                 refund_failure IS NOT NULL AS has_refund_failure, payment_version, s.waiting_reason, after_sale,
-                (details ? 'customer_present' AND total_minor > 0) IS TRUE AS has_hold, details->>'reference' AS reference
+                (details ? 'customer_present' AND total_minor > 0) IS TRUE AS has_hold, details->>'reference' AS reference,
+                paused.since IS NOT NULL AS is_paused,
+                (SELECT jsonb_build_object('id', id, 'version', version,
+                            'is_acked', wait = 'ACKED' AND updated_at > coalesce(paused.since, '-infinity'),
+                            'is_busy', updated_at > greatest(paused.since, now() - interval '2 seconds'))
+                   FROM sagas WHERE subject_id = o.id AND status || '' IN ('RUNNING', 'COMPENSATING') LIMIT 1) AS live_saga,
+                coalesce((SELECT jsonb_object_agg(aggregate_version, event_id) FROM outbox_events
+                           WHERE aggregate_type = 'order' AND aggregate_id = o.id::text), '{}') AS event_ids
          FROM orders o LEFT JOIN sagas s ON s.id = coalesce(cancel_saga_id, saga_id)
+              LEFT JOIN paused_orders paused ON paused.order_id = o.id
          WHERE $1::uuid[] IS NULL OR o.id IN (SELECT unnest($1))",
     );
     orders.bind(ids).fetch_all(connection).await
@@ -258,28 +306,20 @@ pub async fn insert_kept(
     insert.execute(connection).await.map(drop)
 }
 
-/// Makes an order show what its payment owes at `payment_version`, unless it has changed since it was read. Returns
-/// the version of the event that the caller must store, if what the order shows has changed.
-///
-/// It also lowers the version of the withdrawn amount, or the order would ignore a restored payment's next events.
-pub async fn set_refund_failure(
+/// Makes an order show whether its payment owes a failed refund at `payment_version`. Returns `false`, and changes
+/// nothing, if the order has changed since it was read. Otherwise its row stays locked.
+pub async fn save_refund_failure(
     connection: &mut PgConnection,
     order: &Order,
     failure: Option<&str>,
     payment_version: i64,
-) -> sqlx::Result<Option<i64>> {
-    let update = sqlx::query_scalar(
-        "UPDATE orders SET refund_failure = $3, payment_version = $4, updated_at = now(),
-                version = version + ((refund_failure IS NULL) <> ($3 IS NULL))::int,
-                after_sale = CASE WHEN (after_sale->>'withdrawn_version')::bigint > $4
-                                  THEN after_sale || jsonb_build_object('withdrawn_version', $4)
-                                  ELSE after_sale END
-          WHERE id = $1 AND version = $2 RETURNING version",
+) -> sqlx::Result<bool> {
+    let update = sqlx::query(
+        "UPDATE orders SET refund_failure = $3, payment_version = $4 WHERE id = $1 AND version = $2",
     );
     let update = update.bind(order.id).bind(order.version);
-    let version = update.bind(failure).bind(payment_version);
-    let version: Option<i64> = version.fetch_optional(connection).await?;
-    Ok(version.filter(|version| *version > order.version))
+    let update = update.bind(failure).bind(payment_version);
+    Ok(update.execute(connection).await?.rows_affected() > 0)
 }
 
 /// Adds an order's id and a detail to the audit log for each step that is not there yet.

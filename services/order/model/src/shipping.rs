@@ -3,6 +3,8 @@
 use sqlx::{PgConnection, types::Json};
 use uuid::Uuid;
 
+#[doc(hidden)]
+pub use crate::compat::is_in_use;
 use crate::domain::{AfterSale, Units};
 
 /// Orders that are this much older than the shop's first claim are taken to have left without a report.
@@ -31,11 +33,4 @@ pub async fn save(
         .bind(after_sale.is_with_warehouse())
         .bind(LOOK_BACK_DAYS);
     save.execute(connection).await.map(drop)
-}
-
-/// Whether any order was ever claimed.
-pub async fn is_in_use(connection: &mut PgConnection) -> sqlx::Result<bool> {
-    sqlx::query_scalar("SELECT EXISTS (SELECT FROM shipping)")
-        .fetch_one(connection)
-        .await
 }

@@ -3,6 +3,7 @@
 use sqlx::PgConnection;
 use tercet_admin::OperatorAction;
 use tercet_model::installation::Installation;
+use tercet_order_model::pause;
 use tercet_service_kit::clock::{Clock as _, SystemClock};
 
 use super::App;
@@ -41,8 +42,23 @@ impl Asker {
     }
 
     /// A restored row may lack a claim, a cancel or a return. Only operators may act on it, as `tercet recover` does.
-    pub(super) async fn check_recovered(&self, conn: &mut PgConnection) -> Result<(), Error> {
+    pub(super) async fn check_recovered(
+        &self,
+        conn: &mut PgConnection,
+        id: OrderId,
+    ) -> Result<(), Error> {
         if !self.is_operator() && Installation::read(conn).await?.is_restored {
+            return Err(Refusal::Restored.into());
+        }
+        self.check_not_paused(conn, id).await
+    }
+
+    pub(super) async fn check_not_paused(
+        &self,
+        conn: &mut PgConnection,
+        id: OrderId,
+    ) -> Result<(), Error> {
+        if !self.is_operator() && pause::is_paused(conn, id.uuid()).await? {
             return Err(Refusal::Restored.into());
         }
         Ok(())

@@ -13,7 +13,6 @@
 use sqlx::PgConnection;
 use tercet_crash_point::durable;
 use tercet_idempotency::{Claim, Fingerprint, Key};
-use tercet_order_model::shipping;
 use tercet_saga::{Failure, Judgement};
 use tercet_saga_postgres::FollowUp;
 
@@ -34,21 +33,31 @@ pub struct CancelOrder {
 }
 
 impl App {
+    /// `lost_saga`: the id that this cancellation had before a restore. It counts only from an operator.
     pub(crate) async fn cancel_order(
         &self,
         request: CancelOrder,
         asker: Asker,
+        lost_saga: Option<SagaId>,
     ) -> Result<Response, Error> {
         let CancelOrder { order_id, key } = request;
         let fingerprint = Fingerprint::new().field("order_id", order_id.to_string());
         let claim = idempotent::new_claim(METHOD, key, fingerprint.finish());
         let own_claim = claim.clone();
-        let work = |app: Self| async move { app.cancel(&own_claim, order_id, &asker).await };
+        let saga_id = lost_saga.filter(|_| asker.is_operator());
+        let work =
+            |app: Self| async move { app.cancel(&own_claim, order_id, &asker, saga_id).await };
         self.once(&claim, work).await
     }
 
     /// An error rolls everything back, including the key, so that the same call can be repeated.
-    async fn cancel(&self, claim: &Claim, id: OrderId, asker: &Asker) -> Result<Response, Error> {
+    async fn cancel(
+        &self,
+        claim: &Claim,
+        id: OrderId,
+        asker: &Asker,
+        saga_id: Option<SagaId>,
+    ) -> Result<Response, Error> {
         let mut tx = self.pool.begin().await?;
         if let Some(earlier) = idempotent::claim_or_replay(&mut tx, claim, self.key_ttl).await? {
             return Ok(earlier);
@@ -60,7 +69,8 @@ impl App {
         asker.record(&mut tx, "CANCEL_ORDER", id, &detail).await?;
         let mut started = None;
         if order.state == OrderState::Confirmed {
-            started = Some(self.start_cancel(&mut tx, &order, asker).await?);
+            let saga_id = saga_id.unwrap_or_else(SagaId::new);
+            started = Some(self.start_cancel(&mut tx, &order, asker, saga_id).await?);
             // The saga's first step has changed it.
             order = orders::lock(&mut tx, id).await?;
         }
@@ -85,6 +95,7 @@ impl App {
         if state != OrderState::Pending {
             return Ok(None);
         }
+        asker.check_not_paused(conn, id).await?;
         let why = if asker.is_operator() {
             CancelReason::by_operator()
         } else {
@@ -104,12 +115,11 @@ impl App {
         conn: &mut PgConnection,
         order: &Order,
         asker: &Asker,
+        saga_id: SagaId,
     ) -> Result<FollowUp, Error> {
-        if shipping::is_in_use(conn).await? {
-            asker.check_recovered(conn).await?;
-        }
+        asker.check_recovered(conn, order.id).await?;
         order.check_cancel(self.party(asker, order))?;
-        let saga = saga::in_current_trace(SagaId::new().uuid(), order.id);
+        let saga = saga::in_current_trace(saga_id.uuid(), order.id);
         let start = self
             .engine
             .start::<cancel::CancelOrder>(conn, saga, order.into());

@@ -2,6 +2,7 @@
 //! return, cancel or parcel gets them.
 
 use tercet_crash_point::durable;
+use tercet_saga_postgres::admin;
 
 use super::{App, Asker};
 use crate::layers::{
@@ -30,19 +31,27 @@ impl App {
         asker: &Asker,
     ) -> Result<(Return, bool), Error> {
         let mut tx = self.pool.begin().await?;
-        asker.check_recovered(&mut tx).await?;
+        asker.check_recovered(&mut tx, id).await?;
         let mut order = orders::lock(&mut tx, id).await?;
-        match order.known_return(request) {
-            Some(known) if request.is_repeat_of(known) => return Ok((known.clone(), true)),
-            Some(_) => return Err(Error::KeyReused),
-            None => {}
-        }
-        let planned = order.plan_return(request, self.party(asker, &order))?;
-        if request.key.is_none() {
-            return Ok((planned, false));
-        }
-        let change = Change::Return(planned.clone());
-        change_sale(&mut tx, &mut order, change, &self.order_topic).await?;
+        let planned = match order.known_return(request).cloned() {
+            Some(known) if !request.is_repeat_of(&known) => return Err(Error::KeyReused),
+            // `tercet recover` records a lost return as its event has it, and then starts its saga by this call.
+            Some(known)
+                if known.is_pending() && admin::find(&mut tx, known.id).await?.is_none() =>
+            {
+                known
+            }
+            Some(known) => return Ok((known, true)),
+            None => {
+                let planned = order.plan_return(request, self.party(asker, &order))?;
+                if request.key.is_none() {
+                    return Ok((planned, false));
+                }
+                let change = Change::Return(planned.clone());
+                change_sale(&mut tx, &mut order, change, &self.order_topic).await?;
+                planned
+            }
+        };
         let saga = saga::in_current_trace(planned.id, id);
         let data = Returning::new(&order, &planned);
         let started = self

@@ -31,7 +31,7 @@ impl App {
 
     async fn ship(&self, id: OrderId, request: &Shipping, asker: &Asker) -> Result<bool, Error> {
         let mut tx = self.pool.begin().await?;
-        asker.check_recovered(&mut tx).await?;
+        asker.check_recovered(&mut tx, id).await?;
         let mut order = orders::lock(&mut tx, id).await?;
         let (action, changes) = match request {
             Shipping::Claim { accepts_withdrawn } => {

@@ -157,7 +157,7 @@ impl App {
     }
 
     pub async fn cancel_order(&self, request: CancelOrder) -> Result<Response, Error> {
-        let cancelled = self.live.cancel_order(request, live::Asker::Program);
+        let cancelled = self.live.cancel_order(request, live::Asker::Program, None);
         Ok(response(cancelled.await?))
     }
 

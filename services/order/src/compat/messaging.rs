@@ -77,6 +77,6 @@ pub mod events {
     ) -> Result<NewEvent, serde_json::Error> {
         let mut order = saved(order);
         order.refund_failure = reason;
-        live::refund_failure(&order, topic)
+        live::refund_failure(&order, uuid::Uuid::now_v7(), topic)
     }
 }

@@ -4,13 +4,14 @@ use serde::{Serialize, de::DeserializeOwned};
 use tercet_contracts::{IDEMPOTENCY_KEY, current::order::v1 as pb};
 use tercet_grpc_status::FieldViolations;
 use tercet_idempotency::Key;
+use tercet_order_model::pause::LOST_SAGA_METADATA;
 use tercet_service_kit::page_token;
 use tonic::{Request, Status, metadata::MetadataMap};
 
 use super::status;
 use crate::layers::{
     app::{CancelOrder, ListOrders, ListProducts},
-    domain::{Adjustment, CustomerId, Draft, OrderId, Violation},
+    domain::{Adjustment, CustomerId, Draft, OrderId, SagaId, Violation},
     store::orders::Filter,
 };
 
@@ -89,6 +90,11 @@ pub(crate) fn cancel_order(
             key.err().into_iter().chain(order_id.err()).collect(),
         )),
     }
+}
+
+pub(super) fn lost_saga(metadata: &MetadataMap) -> Option<SagaId> {
+    let text = metadata.get(LOST_SAGA_METADATA)?.to_str().ok()?;
+    SagaId::parse(text).ok()
 }
 
 pub(crate) fn order_id(text: &str) -> Result<OrderId, Status> {

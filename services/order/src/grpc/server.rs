@@ -101,9 +101,10 @@ impl OrderService for Orders {
         request: Request<pb::CancelOrderRequest>,
     ) -> Result<Response<pb::CancelOrderResponse>, Status> {
         let asker = ownership::asker(request.metadata())?;
+        let lost_saga = convert::lost_saga(request.metadata());
         let request = convert::cancel_order(request)?;
         ownership::check(&self.app, request.order_id).await?;
-        let cancelled = self.app.cancel_order(request, asker).await;
+        let cancelled = self.app.cancel_order(request, asker, lost_saga).await;
         let cancelled = or_archived(&self.app, cancelled).await?;
         let order = Some(redacted(view::order(cancelled.order)));
         let response = message!(pb::CancelOrderResponse { order });

@@ -4,7 +4,7 @@ use serde::ser::Error as _;
 use tercet_contracts::{current::events::v1 as pb, message};
 use tercet_outbox::NewEvent;
 
-use super::events::new_event;
+use super::events::{new_event, once};
 use crate::layers::domain::{Change, Order, ShipmentState, Units};
 
 pub(crate) fn event(order: &Order, change: &Change, topic: &str) -> serde_json::Result<NewEvent> {
@@ -47,10 +47,24 @@ pub(crate) fn event(order: &Order, change: &Change, topic: &str) -> serde_json::
                 refunded_minor: taken.refunded_minor.unwrap_or_default(),
                 reason: taken.refusal.clone().unwrap_or_default()
             }));
+            macro_rules! of_return {
+                ($name:ident) => {
+                    once(
+                        order,
+                        taken.id,
+                        topic,
+                        &message!(pb::$name {
+                            order_id,
+                            reference,
+                            order_return
+                        }),
+                    )
+                };
+            }
             match (taken.refunded_minor, &taken.refusal) {
-                (None, None) => event!(OrderReturning, order_return),
-                (Some(_), _) => event!(OrderReturned, order_return),
-                (None, Some(_)) => event!(OrderReturnRefused, order_return),
+                (None, None) => of_return!(OrderReturning),
+                (Some(_), _) => of_return!(OrderReturned),
+                (None, Some(_)) => of_return!(OrderReturnRefused),
             }
         }
         _ => Err(serde_json::Error::custom("the change has no event")),

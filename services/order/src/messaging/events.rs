@@ -1,4 +1,6 @@
 //! Events about orders: domain → event for the outbox. Each has the order's id and its reference.
+//!
+//! What a saga or a payment's event causes can happen again after a restore. Those events are built by [`once`].
 
 use prost::Name;
 use serde::Serialize;
@@ -9,6 +11,7 @@ use tercet_contracts::{
 };
 use tercet_outbox::NewEvent;
 use tercet_telemetry::spans;
+use uuid::Uuid;
 
 use crate::layers::domain::{CancelReason, EventId, Order};
 
@@ -50,7 +53,7 @@ pub(crate) fn confirmed(order: &Order, topic: &str) -> serde_json::Result<NewEve
         payment_id: order.payment_id.to_string(),
         reservation_id: order.reservation_id.to_string(),
     });
-    new_event(order, topic, &event)
+    once(order, order.id.uuid(), topic, &event)
 }
 
 pub(crate) fn cancelling(order: &Order, topic: &str) -> serde_json::Result<NewEvent> {
@@ -58,7 +61,7 @@ pub(crate) fn cancelling(order: &Order, topic: &str) -> serde_json::Result<NewEv
         order_id: order.id.to_string(),
         reference: order.reference.clone(),
     });
-    new_event(order, topic, &event)
+    once(order, order.latest_saga_id().uuid(), topic, &event)
 }
 
 /// The order stays confirmed.
@@ -72,7 +75,7 @@ pub(crate) fn cancel_refused(
         reference: order.reference.clone(),
         reason,
     });
-    new_event(order, topic, &event)
+    once(order, order.latest_saga_id().uuid(), topic, &event)
 }
 
 pub(crate) fn cancelled(
@@ -94,11 +97,16 @@ pub(crate) fn cancelled(
         message: reason.message.clone(),
         missing_lines: missing_lines.collect(),
     });
-    new_event(order, topic, &event)
+    once(order, order.id.uuid(), topic, &event)
 }
 
-/// A refund has failed, or, if the order has no such mark any more, the customer has the money.
-pub(crate) fn refund_failure(order: &Order, topic: &str) -> serde_json::Result<NewEvent> {
+/// A refund has failed, or, if the order has no such mark any more, the customer has the money. `cause` is the
+/// payment's event, also for the next.
+pub(crate) fn refund_failure(
+    order: &Order,
+    cause: Uuid,
+    topic: &str,
+) -> serde_json::Result<NewEvent> {
     let order_id = order.id.to_string();
     let reference = order.reference.clone();
     let Some(reason) = order.refund_failure.clone() else {
@@ -106,24 +114,28 @@ pub(crate) fn refund_failure(order: &Order, topic: &str) -> serde_json::Result<N
             order_id,
             reference
         });
-        return new_event(order, topic, &event);
+        return once(order, cause, topic, &event);
     };
     let event = message!(pb::OrderRefundFailed {
         order_id,
         reference,
         reason
     });
-    new_event(order, topic, &event)
+    once(order, cause, topic, &event)
 }
 
-pub(crate) fn payment_withdrawn(order: &Order, topic: &str) -> serde_json::Result<NewEvent> {
+pub(crate) fn payment_withdrawn(
+    order: &Order,
+    cause: Uuid,
+    topic: &str,
+) -> serde_json::Result<NewEvent> {
     let event = message!(pb::OrderPaymentWithdrawn {
         order_id: order.id.to_string(),
         reference: order.reference.clone(),
         withdrawn_minor: order.after_sale.withdrawn_minor,
         currency: order.currency.to_string(),
     });
-    new_event(order, topic, &event)
+    once(order, cause, topic, &event)
 }
 
 pub(crate) fn stuck(
@@ -141,13 +153,33 @@ pub(crate) fn stuck(
     new_event(order, topic, &event)
 }
 
-/// The database sets `occurred_at` when the event is inserted.
+/// An event of which the order has one for each `subject`. It has the same id however often it is built.
+pub(super) fn once<E: Name + Serialize>(
+    order: &Order,
+    subject: Uuid,
+    topic: &str,
+    event: &E,
+) -> serde_json::Result<NewEvent> {
+    let id = EventId::of_fact(order.id.uuid(), &E::full_name(), subject);
+    with_id(id, order, topic, event)
+}
+
 pub(super) fn new_event<E: Name + Serialize>(
     order: &Order,
     topic: &str,
     event: &E,
 ) -> serde_json::Result<NewEvent> {
-    let event_id = EventId::new().uuid();
+    with_id(EventId::new(), order, topic, event)
+}
+
+/// The database sets `occurred_at` when the event is inserted.
+fn with_id<E: Name + Serialize>(
+    id: EventId,
+    order: &Order,
+    topic: &str,
+    event: &E,
+) -> serde_json::Result<NewEvent> {
+    let event_id = id.uuid();
     let event_type = E::full_name();
     let saga_id = order.latest_saga_id().to_string();
     let mut headers = spans::created(topic, &event_id, &event_type);

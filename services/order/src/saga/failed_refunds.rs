@@ -7,6 +7,7 @@ use tercet_crash_point::commit;
 use tercet_inbox::{BoxError, Envelope, HandleError, Handled};
 use tercet_outbox::{Wake, enqueue};
 use tercet_service_kit::owned;
+use uuid::Uuid;
 
 use super::table::is;
 use crate::layers::{
@@ -28,20 +29,21 @@ impl FailedRefunds {
         let Some(failure) = read(envelope).map_err(HandleError::Poison)? else {
             return Ok(Handled::Skipped);
         };
+        let cause = envelope.ce_id().unwrap_or_else(Uuid::now_v7);
         let this = self.clone();
-        let saved = owned(async move { this.save(&failure).await }).await;
+        let saved = owned(async move { this.save(&failure, cause).await }).await;
         let saved = saved.unwrap_or_else(|aborted| Err(aborted.into()));
         saved.map_err(HandleError::Transient)?;
         Ok(Handled::Done)
     }
 
-    async fn save(&self, failure: &RefundFailure) -> Result<(), BoxError> {
+    async fn save(&self, failure: &RefundFailure, cause: Uuid) -> Result<(), BoxError> {
         let mut tx = self.pool.begin().await?;
         let saved = async {
             let Some(order) = orders::set_refund_failure(&mut tx, failure).await? else {
                 return Ok(None);
             };
-            let event = events::refund_failure(&order, &self.order_topic)?;
+            let event = events::refund_failure(&order, cause, &self.order_topic)?;
             Ok::<_, BoxError>(Some(enqueue(&mut tx, event).await?))
         };
         let saved = saved.await;

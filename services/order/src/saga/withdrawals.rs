@@ -11,6 +11,7 @@ use tercet_inbox::{BoxError, Envelope, HandleError};
 use tercet_order_model::saga::steps::REFUND_RETURN;
 use tercet_outbox::{Appended, enqueue};
 use tercet_service_kit::owned;
+use uuid::Uuid;
 
 use super::{failed_refunds::FailedRefunds, table::is};
 use crate::layers::{
@@ -22,6 +23,7 @@ use crate::layers::{
 
 #[derive(Clone, Copy, Debug)]
 struct Withdrawal {
+    event_id: Uuid,
     order_id: OrderId,
     payment_id: PaymentId,
     payment_version: i64,
@@ -76,7 +78,7 @@ async fn apply(
         return Ok(None);
     }
     let order = orders::raise_version(conn, order.id).await?;
-    let event = events::payment_withdrawn(&order, topic)?;
+    let event = events::payment_withdrawn(&order, withdrawal.event_id, topic)?;
     Ok(Some(enqueue(conn, event).await?))
 }
 
@@ -110,6 +112,7 @@ fn read(envelope: &Envelope) -> Result<Option<Withdrawal>, BoxError> {
     let ids = (OrderId::parse(&order_id), PaymentId::parse(&payment_id));
     match (ids, envelope.aggregate_version()) {
         ((Ok(order_id), Ok(payment_id)), Some(payment_version)) => Ok(Some(Withdrawal {
+            event_id: envelope.ce_id().unwrap_or_else(Uuid::now_v7),
             order_id,
             payment_id,
             payment_version,

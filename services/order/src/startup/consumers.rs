@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use sqlx::PgPool;
 use tercet_inbox::{Consumer, ConsumerOptions, Handler, Health, check_retention_of};
+use tercet_model::installation::Installation;
 use tercet_order_model::Service;
 use tercet_service_kit::startup::Startup;
 use tokio_util::sync::CancellationToken;
@@ -27,12 +28,15 @@ struct Subscription<H> {
     concurrency_max: usize,
     /// Otherwise it only gets the dead letters that are redriven.
     is_read: bool,
+    /// Whether it reads its topics from their beginning.
+    rewinds: bool,
 }
 
 /// Starts the consumers, and returns their handlers by topic.
 pub(super) fn start(
     settings: &Settings,
     pool: &PgPool,
+    installation: Installation,
     outcomes: Outcomes,
     webhooks: &Webhooks,
     startup: &mut Startup,
@@ -48,6 +52,8 @@ pub(super) fn start(
         // batch that is being saved and the next one.
         concurrency_max: 256,
         is_read: true,
+        // A saga asks again for an outcome that it lacks.
+        rewinds: false,
     };
     let order_events = Subscription {
         topics: vec![Service::Order],
@@ -58,6 +64,8 @@ pub(super) fn start(
         // The other connections are for orders.
         concurrency_max: 2,
         is_read: !webhooks.names().is_empty(),
+        // The deliveries that were queued after the backup are lost, also those that no endpoint has got.
+        rewinds: installation.is_restored,
     };
 
     let fallback = Duration::from_hours(settings.topic_retention_hours.into());
@@ -82,8 +90,11 @@ impl<H: Handler + Clone> Subscription<H> {
             consumers.insert(topic.clone(), self.handler.clone());
         }
         if self.is_read {
-            let consumer =
+            let mut consumer =
                 Consumer::new(options, pool.clone(), self.handler).leave_group_on_shutdown();
+            if self.rewinds {
+                consumer = consumer.rewind();
+            }
             startup.follow_optional(self.check, consumer.health(), Health::as_result);
             let run = consumer.run(startup.shutdown.intake());
             startup.tasks.intake(self.task, run);

@@ -8,7 +8,8 @@ mod servers;
 mod workers;
 
 use sqlx::PgPool;
-use tercet_order_model::{MODEL, Service};
+use tercet_model::installation::Installation;
+use tercet_order_model::{MODEL, Service, pause::PAUSE};
 use tercet_service_kit::{
     database::MigrateMode,
     shutdown::Shutdown,
@@ -50,7 +51,7 @@ pub(crate) async fn build(
         .begin(shutdown)
         .await?
         .with_trials(MODEL.all_trials(false));
-    let Some(pool) = open_database(settings, &mut startup).await? else {
+    let Some((pool, installation)) = open_database(settings, &mut startup).await? else {
         return Ok(None);
     };
     let Some(webhooks) = workers::start_webhooks(settings, &pool, &mut startup).await? else {
@@ -81,7 +82,14 @@ pub(crate) async fn build(
     };
     let outcomes = Outcomes::new(engine.clone(), failed_refunds);
     let app = App::new(Context {
-        consumers: consumers::start(settings, &pool, outcomes, &webhooks, &mut startup),
+        consumers: consumers::start(
+            settings,
+            &pool,
+            installation,
+            outcomes,
+            &webhooks,
+            &mut startup,
+        ),
         watchers: workers::start_watchers(settings, &pool, &mut startup),
         payment: services.peers.get(&Service::Payment).cloned(),
         lifetimes: settings.lifetimes(),
@@ -101,16 +109,13 @@ pub(crate) async fn build(
 async fn open_database(
     settings: &Settings,
     startup: &mut Startup,
-) -> Result<Option<PgPool>, StartError> {
+) -> Result<Option<(PgPool, Installation)>, StartError> {
     let Some(pool) = startup.database(&settings.database(), &MIGRATOR).await? else {
         return Ok(None);
     };
-    if tercet_admin::open_installation(startup, &pool)
-        .await
-        .is_none()
-    {
+    let Some(installation) = tercet_admin::open_and_pause(startup, &pool, PAUSE).await else {
         return Ok(None);
-    }
+    };
     if settings.seed_demo {
         let seed = startup.retry(|| app::seed_demo(&pool), Error::is_transient);
         let Some(inserted) = seed.await.map_err(StartError::Seed)? else {
@@ -118,5 +123,5 @@ async fn open_database(
         };
         tracing::info!(inserted, "demo products inserted");
     }
-    Ok(Some(pool))
+    Ok(Some((pool, installation)))
 }

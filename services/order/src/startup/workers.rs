@@ -5,7 +5,7 @@ use std::{collections::BTreeMap, time::Duration};
 use sqlx::PgPool;
 use tercet_connect::{Variables, grpc::Credentials};
 use tercet_error_chain::chain;
-use tercet_order_model::{ADMISSION_CHECK, Service};
+use tercet_order_model::{ADMISSION_CHECK, Service, pause::PAUSED};
 use tercet_saga_postgres::{Engine, EngineOptions, Overloaded};
 use tercet_service_kit::{client::Peer, startup::Startup};
 use tokio_util::sync::CancellationToken;
@@ -52,7 +52,8 @@ pub(super) async fn start_engine(
     startup: &mut Startup,
 ) -> Result<Option<Engine>, StartError> {
     let options = EngineOptions::new(&settings.instance_id);
-    let engine = saga::engine_builder(pool.clone(), settings.timing(), services, options)?.build();
+    let builder = saga::engine_builder(pool.clone(), settings.timing(), services, options)?;
+    let engine = builder.paused_subjects(PAUSED).build();
     let register = startup.retry(
         || engine.register(),
         tercet_saga_postgres::Error::is_transient,

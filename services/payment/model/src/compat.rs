@@ -78,3 +78,8 @@ impl Status {
         self.check_transition(to)
     }
 }
+
+/// [`continue_payment`](crate::recovery::continue_payment).
+pub async fn check_hold(connection: &mut sqlx::PgConnection, id: uuid::Uuid) -> sqlx::Result<()> {
+    crate::recovery::continue_payment(connection, id).await
+}

@@ -2,6 +2,7 @@
 //! both use them.
 
 pub mod audit;
+mod balance;
 mod compat;
 mod hold;
 mod model;
@@ -15,6 +16,7 @@ mod status;
 mod stripe;
 mod trials;
 
+pub use balance::Balance;
 #[doc(hidden)]
 pub use compat::{CAPTURE, Operation};
 pub use hold::HoldStage;

@@ -6,13 +6,27 @@ use tercet_model::row;
 use time::OffsetDateTime;
 use uuid::Uuid;
 
-use crate::{HoldStage, Status};
+#[doc(hidden)]
+pub use crate::compat::check_hold;
+use crate::{Balance, HoldStage, Status};
 
 /// The type of the entry in `processor_events` by which a check is requested.
 pub const REQUESTED_CHECK: &str = "tercet.check_requested";
 
 /// The `refund_failure` of a debt from before a restore. Its repayment may be lost, so no saga refunds it.
 pub const MAY_BE_REPAID: &str = "FAILED_BEFORE_RESTORE";
+
+/// The `refund_failure` of a refund that an earlier release had counted twice. Only this lowers [`Balance::credited`].
+pub const COUNTED_TWICE: &str = "REFUND_COUNTED_TWICE";
+
+/// For [`pause_if_restored`](tercet_model::installation::Installation::pause_if_restored). An open payment may have
+/// ended otherwise in the lost time, so it gets a lease that never ends by itself.
+pub const PAUSE: &str = "UPDATE payments SET lease_until = 'infinity', lease_owner = NULL WHERE next_attempt_at IS NOT NULL";
+
+/// Whether a refund's id is that of a return. order-service derives those from their keys, and all others are drawn.
+pub fn is_return_id(id: Uuid) -> bool {
+    id.get_version() == Some(uuid::Version::Sha1)
+}
 
 row! {
     /// A payment, and the sagas that it belongs to.
@@ -45,6 +59,15 @@ row! {
         pub charge_step: Option<String>,
         /// As stored; see [`open_hold`](Self::open_hold).
         pub hold: Option<String>,
+        pub returned_minor: i64,
+        /// See [`PAUSE`].
+        pub is_paused: bool,
+        /// Zero if no refund is open.
+        pub open_refund_minor: i64,
+        /// The refund that is open.
+        pub open_refund_id: Option<Uuid>,
+        /// The refunds that operators have asked for.
+        pub operator_refund_ids: Vec<Uuid>,
     }
 }
 
@@ -52,6 +75,24 @@ impl Payment {
     /// `None` if this version does not know the stored name.
     pub fn state(&self) -> Option<Status> {
         Status::parse(&self.state).ok()
+    }
+
+    /// Whether a saga or an operator wants all of it to go back.
+    pub fn is_undoing(&self) -> bool {
+        self.refund_saga_id.is_some() || self.is_reopened
+    }
+
+    pub fn balance(&self) -> Balance {
+        Balance {
+            captured: self.captured_minor,
+            returned: self.returned_minor,
+            refunded: self.refunded_minor,
+            repaid: self.repaid_minor,
+            owed: self.owed_minor,
+            disputed: self.disputed_minor,
+            charged_back: self.charged_back_minor,
+            is_undone: self.state() == Some(Status::Refunded) && self.is_undoing(),
+        }
     }
 
     /// The stage of a hold that is neither captured nor released.
@@ -73,8 +114,16 @@ pub async fn payments(
                 ARRAY(SELECT id FROM processor_refunds
                        WHERE payment_id = payments.payment_id AND status = 'FAILED') AS failed_refunds,
                 payment_id IN (SELECT payment_id FROM processor_events
-                                WHERE next_attempt_at IS NOT NULL AND event_type = $2) IS TRUE AS is_being_checked
-         FROM payments WHERE $1::uuid[] IS NULL OR order_id IN (SELECT unnest($1))",
+                                WHERE next_attempt_at IS NOT NULL AND event_type = $2) IS TRUE AS is_being_checked,
+                returned_minor, lease_until = 'infinity' AS is_paused,
+                open_refund_id, coalesce(open_refund_minor, 0) AS open_refund_minor,
+                coalesce(operator_refund_ids, '{}') AS operator_refund_ids
+         FROM payments
+              LEFT JOIN (SELECT payment_id, refund_id AS open_refund_id, amount_minor AS open_refund_minor
+                           FROM refunds WHERE status = 'OPEN') AS open_refunds USING (payment_id)
+              LEFT JOIN (SELECT payment_id, array_agg(refund_id) AS operator_refund_ids FROM operator_actions
+                          WHERE refund_id IS NOT NULL GROUP BY payment_id) AS by_operators USING (payment_id)
+         WHERE $1::uuid[] IS NULL OR order_id IN (SELECT unnest($1))",
     );
     let payments = payments.bind(order_ids).bind(REQUESTED_CHECK);
     payments.fetch_all(connection).await
@@ -101,17 +150,73 @@ pub async fn debts(connection: &mut PgConnection) -> sqlx::Result<Vec<(Uuid, i64
 
 /// The card processor's events about a lost charge were discarded, so its refunds and disputes are read again. The
 /// check waits until the payment has its capture.
-async fn request_check(connection: &mut PgConnection, capture: &Capture) -> sqlx::Result<()> {
+async fn request_check(
+    connection: &mut PgConnection,
+    payment_id: Uuid,
+    intent_id: &str,
+) -> sqlx::Result<()> {
     let insert = sqlx::query(
         "INSERT INTO processor_events (id, event_type, intent_id, payment_id)
          VALUES ('check_' || gen_random_uuid(), $1, $2, $3)",
     );
-    let insert = insert.bind(REQUESTED_CHECK).bind(&capture.intent_id);
-    insert
-        .bind(capture.payment_id)
-        .execute(connection)
-        .await
-        .map(drop)
+    let insert = insert.bind(REQUESTED_CHECK).bind(intent_id);
+    insert.bind(payment_id).execute(connection).await.map(drop)
+}
+
+/// Restores that the customer was granted `minor` in all. The check that follows records as a debt what they lack of
+/// it. Call it in a transaction.
+pub async fn restore_credit(
+    connection: &mut PgConnection,
+    id: Uuid,
+    minor: i64,
+) -> sqlx::Result<()> {
+    let raise = sqlx::query_scalar(
+        "UPDATE payments SET returned_minor = greatest(returned_minor, $2) WHERE payment_id = $1
+         RETURNING coalesce(gateway_intent_id, '')",
+    );
+    let intent_id: String = raise
+        .bind(id)
+        .bind(minor)
+        .fetch_one(&mut *connection)
+        .await?;
+    request_check(connection, id, &intent_id).await
+}
+
+/// Stores the refusal of a saga's refund again, unless its command has an outcome. `outcome` is as the guard keeps it.
+/// If that refund is still open and paused, it is closed: a new attempt could succeed, although the order went on.
+pub async fn restore_refusal(
+    connection: &mut PgConnection,
+    (saga_id, step, command_id): (Uuid, &str, &str),
+    outcome: &serde_json::Value,
+) -> sqlx::Result<()> {
+    let restore = sqlx::query(
+        "WITH decided AS (
+             INSERT INTO command_guards AS guard (saga_id, step, direction, command_id, epoch, outcome)
+             VALUES ($1, $2, 'FORWARD', $3, 1, $4)
+             ON CONFLICT (saga_id, step, direction) DO UPDATE SET outcome = $4 WHERE guard.outcome IS NULL
+             RETURNING 1
+         ), refused AS (
+             UPDATE refunds SET status = 'REFUSED', updated_at = now() FROM payments, decided
+              WHERE refunds.payment_id = payments.payment_id AND refunds.status = 'OPEN' AND lease_until = 'infinity'
+                AND (refund_id = $1 OR (origin = 'CANCEL' AND refund_saga_id = $1))
+             RETURNING refunds.payment_id
+         )
+         UPDATE payments
+            SET status = 'CHARGED', next_attempt_at = NULL, lease_until = '-infinity', told_reason = NULL,
+                returning_minor = 0, refund_saga_id = NULL, refund_step = NULL, refund_command_id = NULL
+          WHERE payment_id IN (SELECT payment_id FROM refused)",
+    );
+    let restore = restore.bind(saga_id).bind(step).bind(command_id);
+    restore.bind(outcome).execute(connection).await.map(drop)
+}
+
+/// Ends the [pause](PAUSE) of all payments but those of these orders.
+pub async fn resume_except(connection: &mut PgConnection, order_ids: &[Uuid]) -> sqlx::Result<()> {
+    let resume = sqlx::query(
+        "UPDATE payments SET lease_until = '-infinity'
+          WHERE next_attempt_at IS NOT NULL AND lease_until = 'infinity' AND order_id <> ALL ($1)",
+    );
+    resume.bind(order_ids).execute(connection).await.map(drop)
 }
 
 /// Those of `ids` that name an archived payment.
@@ -180,7 +285,7 @@ pub async fn insert_lost_payment(
     .bind(charge.map(|(.., method)| method))
     .execute(&mut *connection)
     .await?;
-    request_check(connection, capture).await
+    request_check(connection, capture.payment_id, &capture.intent_id).await
 }
 
 /// Stores the intent with a payment that was closed without a capture. If it is reopened, the worker looks for
@@ -217,10 +322,12 @@ pub async fn mark_as_hold(
         .map(drop)
 }
 
-/// Makes the worker read the intent of an open hold now.
-pub async fn check_hold(connection: &mut PgConnection, id: Uuid) -> sqlx::Result<()> {
+/// Makes the worker continue an open payment now, also a [paused](PAUSE) one. Of a hold, it reads the intent.
+pub async fn continue_payment(connection: &mut PgConnection, id: Uuid) -> sqlx::Result<()> {
     let due = sqlx::query(
-        "UPDATE payments SET next_attempt_at = now() WHERE payment_id = $1 AND next_attempt_at > now()",
+        "UPDATE payments
+            SET next_attempt_at = now(), lease_until = coalesce(nullif(lease_until, 'infinity'), '-infinity')
+          WHERE payment_id = $1 AND next_attempt_at IS NOT NULL",
     );
     due.bind(id).execute(connection).await.map(drop)
 }

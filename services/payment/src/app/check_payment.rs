@@ -145,6 +145,7 @@ impl App {
         let recorded = disputes::of_payment(tx.conn(), payment.id).await?;
         let recorded = recorded.into_iter().map(|stored| stored.dispute).collect();
         found.add_disputes(recorded, listed_disputes);
+        found.add_excess();
         if payment.status == Status::Refunding {
             self.wake_pending_refund(tx, listed, &mut found).await?;
         }

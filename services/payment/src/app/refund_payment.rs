@@ -1,7 +1,9 @@
 //! Accepts the command to refund a charge, from one of two sagas.
 //!
-//! - The saga that charged undoes its step. The refund is retried until it succeeds. A hold is released instead.
+//! - The saga that charged undoes its step. A refused refund is retried. A hold is released instead.
 //! - The saga that cancels a confirmed order refunds as a forward step. A refusal of the processor is final.
+//!
+//! For both, a refund that keeps failing, as to a closed card, ends with a debt to the customer.
 //!
 //! An undo may arrive at any moment of its charge, because a saga also undoes a step whose outcome it never got. One
 //! transaction locks the payment and decides by its state:
@@ -191,6 +193,7 @@ async fn insert_tombstone(tx: &mut Transaction, request: &RefundPayment) -> Resu
         order_id,
         version: 1,
         withdrawn_minor: 0,
+        credited_minor: 0,
         kind: EventKind::Voided { changed: false },
     };
     Ok(Outcome::Now(events::event(&event)?))

@@ -5,7 +5,7 @@
 
 use std::collections::{HashMap, HashSet};
 
-use tercet_payment_model::recovery::MAY_BE_REPAID;
+use tercet_payment_model::recovery::{COUNTED_TWICE, MAY_BE_REPAID, is_return_id};
 
 use crate::domain::{
     DisputeState, ListedRefund, Money, Reason, RefundId, RefundState, Status,
@@ -14,8 +14,6 @@ use crate::domain::{
     event::EventKind,
     payment::{Payment, PaymentDecision},
 };
-
-const COUNTED_TWICE: &str = "REFUND_COUNTED_TWICE";
 
 /// The refunds that are recorded.
 #[derive(Debug, Clone, Default)]
@@ -109,7 +107,20 @@ impl Differences {
     }
 
     pub(crate) fn is_empty(&self) -> bool {
-        self.refunds.is_empty() && self.disputes.is_empty() && self.failed.is_empty()
+        self.refunds.is_empty()
+            && self.disputes.is_empty()
+            && self.failed.is_empty()
+            && self.decisions.is_empty()
+    }
+
+    /// There is an excess only after `tercet recover` has restored what the customer was granted. No refund and no
+    /// dispute explains that part, so it is owed, unless its repayment is lost too.
+    pub(crate) fn add_excess(&mut self) {
+        let mut after = self.payment.clone();
+        let excess = after.balance().excess();
+        if let Some(debt) = after.owe(excess, Reason::from_code(MAY_BE_REPAID)) {
+            self.apply(after.with_events([debt]));
+        }
     }
 
     fn apply(&mut self, decision: PaymentDecision) {
@@ -141,13 +152,11 @@ impl Differences {
         // It does not fit if it failed and was made again, or if it already counts as one of ours.
         let amount = self.amount_of(refund);
         let amount = amount.filter(|amount| amount.minor() <= self.payment.refundable_minor());
+        // A lost refund pays a debt as it did before: that of a return pays none.
+        let is_return = refund.refund_id.is_some_and(|id| is_return_id(id.uuid()));
+        let pays_debt = !(is_lost && is_return);
         match (refund.state, amount) {
             (RefundState::Succeeded, Some(amount)) => {
-                // A lost refund may have followed a lost repayment, so it pays a debt only if nothing else explains it.
-                let owed = self.payment.owed_minor;
-                let remaining = self.payment.remaining_minor();
-                let pays_debt =
-                    !is_lost || (amount.minor() == owed && remaining.saturating_sub(owed) != owed);
                 self.apply(self.payment.refund_outside(amount, pays_debt));
                 self.refunds.push(refund.clone());
             }
@@ -155,11 +164,11 @@ impl Differences {
             (RefundState::Failed, Some(amount))
                 if refund.is_reversed && refund.refund_id.is_none() =>
             {
-                self.apply(self.payment.refund_outside(amount, !is_lost));
+                self.apply(self.payment.refund_outside(amount, pays_debt));
                 self.fail(refund);
             }
             (RefundState::Failed, Some(amount)) if refund.is_reversed && is_lost => {
-                self.apply(self.payment.refund_outside(amount, !is_lost));
+                self.apply(self.payment.refund_outside(amount, pays_debt));
                 self.fail(&ListedRefund {
                     failure_reason: Some(Reason::from_code(MAY_BE_REPAID)),
                     ..refund.clone()
@@ -296,7 +305,7 @@ impl Payment {
         let mut events = Vec::from_iter(after.reduce_owed(more_lost.max(0)));
         // An issuer can reverse a lost dispute, also in parts. If that dispute stood for a refund, this one is owed
         // now.
-        let excess = after.excess_minor();
+        let excess = after.balance().excess();
         events.extend(after.owe(excess, Reason::from_code(DISPUTE_WON_LATE)));
         after.update_status();
         events.push(EventKind::DisputeChanged(dispute));

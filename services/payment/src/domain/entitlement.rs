@@ -10,7 +10,7 @@
 
 #![warn(clippy::arithmetic_side_effects, clippy::as_conversions)]
 
-use tercet_payment_model::recovery::MAY_BE_REPAID;
+use tercet_payment_model::{Balance, recovery::MAY_BE_REPAID};
 
 use crate::domain::{Money, Reason, Status, event::EventKind, payment::Payment};
 
@@ -18,27 +18,17 @@ use crate::domain::{Money, Reason, Status, event::EventKind, payment::Payment};
 pub(crate) const DISPUTE_WON_LATE: &str = "DISPUTE_WON_LATE";
 
 impl Payment {
-    fn entitled_minor(&self) -> i64 {
-        if self.status == Status::Refunded && self.must_be_undone() {
-            return 0;
-        }
-        let entitled = self.captured_minor.saturating_sub(self.returned_minor);
-        entitled.max(0)
-    }
-
-    fn kept_minor(&self) -> i64 {
-        let claimed = self.owed_minor.saturating_add(self.disputed_minor);
-        self.remaining_minor().saturating_sub(claimed).max(0)
-    }
-
-    pub(super) fn withdrawn_minor(&self) -> i64 {
-        let withdrawn = self.entitled_minor().saturating_sub(self.kept_minor());
-        withdrawn.max(0)
-    }
-
-    pub(super) fn excess_minor(&self) -> i64 {
-        let excess = self.kept_minor().saturating_sub(self.entitled_minor());
-        excess.max(0)
+    pub(super) fn balance(&self) -> Balance {
+        let mut balance = Balance::default();
+        balance.captured = self.captured_minor;
+        balance.returned = self.returned_minor;
+        balance.refunded = self.refunded_minor;
+        balance.repaid = self.repaid_minor;
+        balance.owed = self.owed_minor;
+        balance.disputed = self.disputed_minor;
+        balance.charged_back = self.charged_back_minor;
+        balance.is_undone = self.status == Status::Refunded && self.must_be_undone();
+        balance
     }
 
     /// Adds a debt, and returns its event. `None` if `minor` is zero.
@@ -60,9 +50,7 @@ impl Payment {
     /// Called before a lost dispute pays a debt. The debt may be that of an operator's refund, which no return has
     /// asked for. So the entitlement is lowered by it, and the debt comes back if the dispute is reversed.
     pub(super) fn remember_debt(&mut self) {
-        let paid = self.refunded_minor.saturating_add(self.repaid_minor);
-        let promised = paid.saturating_add(self.owed_minor);
-        self.returned_minor = self.returned_minor.max(promised);
+        self.returned_minor = self.balance().credited();
     }
 }
 

@@ -10,6 +10,8 @@ pub(crate) struct PaymentEvent {
     pub version: i64,
     /// The payment's figure after the decision that the event belongs to.
     pub withdrawn_minor: i64,
+    /// The same.
+    pub credited_minor: i64,
     pub kind: EventKind,
 }
 

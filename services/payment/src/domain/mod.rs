@@ -36,7 +36,9 @@ pub(crate) use tercet_payment_model::{ApiOperation, HoldStage};
 pub use tercet_payment_model::{DisputeState, InvalidTransition, Status, UnknownStatus};
 pub use tercet_typed_id::InvalidId;
 pub use text::{InvalidText, PaymentMethod, Reason, Remark};
-pub(crate) use verdict::{AttemptResult, REFUND_PENDING, RefundChange, Snapshot, Work, decide};
+pub(crate) use verdict::{
+    AttemptResult, REFUND_FAILED, REFUND_PENDING, RefundChange, Snapshot, Work, decide,
+};
 
 #[doc(hidden)]
 pub use crate::compat::domain::*;

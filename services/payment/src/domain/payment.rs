@@ -9,7 +9,7 @@ use tercet_payment_model::recovery::MAY_BE_REPAID;
 use time::OffsetDateTime;
 
 use crate::domain::{
-    InvalidTransition, Money, OrderId, Origin, PaymentId, Reason, Refund, Status,
+    InvalidTransition, Money, OrderId, Origin, PaymentId, REFUND_FAILED, Reason, Refund, Status,
     event::{EventKind, PaymentEvent},
 };
 
@@ -202,8 +202,7 @@ impl Payment {
 
     /// The amount that the customer has paid and not got back in any way.
     pub(crate) fn remaining_minor(&self) -> i64 {
-        let otherwise = self.repaid_minor.saturating_add(self.charged_back_minor);
-        self.refundable_minor().saturating_sub(otherwise).max(0)
+        self.balance().remaining()
     }
 
     /// What a saga refunds. A debt from before a restore is left to an operator, who may have paid it in the lost time.
@@ -369,7 +368,8 @@ impl Payment {
     }
 
     /// Applies the processor's refusal of `refund`. The undo of a charge is retried; for the others the
-    /// refusal is final, and the money stays.
+    /// refusal is final, and the money stays. But if the card takes no refund, a saga's ends with a debt, as if it had
+    /// succeeded and then failed.
     #[must_use]
     pub(crate) fn refuse_refund(&self, refund: &Refund, reason: Reason) -> Option<PaymentDecision> {
         if self.status != Status::Refunding {
@@ -377,6 +377,16 @@ impl Payment {
         }
         let mut after = self.clone();
         Some(match refund.origin {
+            Origin::Undo | Origin::Cancel if reason.as_str() == REFUND_FAILED => {
+                let rest = self.remaining_minor().saturating_sub(self.owed_minor);
+                let debt = after.owe(rest, reason);
+                after.status = match self.remaining_minor() {
+                    0 => Status::Refunded,
+                    _ => Status::Charged,
+                };
+                let outcome = after.undo_outcome();
+                after.with_events(outcome.into_iter().chain(debt))
+            }
             Origin::Undo => after.report(reason, |reason| EventKind::RefundRefused {
                 reason,
                 is_final: false,
@@ -419,7 +429,8 @@ impl Payment {
                 payment_id: self.id,
                 order_id: self.order_id,
                 version: self.version,
-                withdrawn_minor: self.withdrawn_minor(),
+                withdrawn_minor: self.balance().withdrawn(),
+                credited_minor: self.balance().credited(),
                 kind,
             });
         }

@@ -4,7 +4,7 @@
 //! amount lowers the shop's entitlement. Only a refusal that may end, or whose effect is unknown, changes nothing.
 
 use crate::domain::{
-    Money, REFUND_PENDING, Reason, Refund, RefundRejected,
+    Money, REFUND_FAILED, REFUND_PENDING, Reason, Refund, RefundRejected,
     entitlement::DISPUTE_WON_LATE,
     event::EventKind,
     payment::{Payment, PaymentDecision},
@@ -12,7 +12,7 @@ use crate::domain::{
 
 /// Refusals after which the card will not take the refund, however often it is requested.
 const PERMANENT_REFUSALS: [&str; 4] = [
-    "REFUND_FAILED",
+    REFUND_FAILED,
     "CHARGE_NOT_REFUNDABLE",
     "EXPIRED_CARD",
     "CARD_DECLINED",
@@ -54,7 +54,7 @@ impl Payment {
     ) -> PaymentDecision {
         let mut after = self.clone();
         after.returned_minor += share_minor;
-        let owed_minor = after.excess_minor();
+        let owed_minor = after.balance().excess();
         let reply = after.return_completed(refunded_minor, false, owed_minor);
         let debt = after.owe(owed_minor, Reason::from_code(DISPUTE_WON_LATE));
         after.with_events([Some(reply), debt].into_iter().flatten())
@@ -66,7 +66,7 @@ impl Payment {
         after.refunded_minor += amount.minor();
         let resolved = after.reduce_owed(0);
         // A lost dispute had made the refund smaller, and may have been reversed since.
-        let owed_minor = after.excess_minor();
+        let owed_minor = after.balance().excess();
         let reply = after.return_completed(amount.minor(), true, owed_minor);
         let debt = after.owe(owed_minor, Reason::from_code(DISPUTE_WON_LATE));
         after.close_return([Some(reply), resolved, debt].into_iter().flatten())

@@ -22,6 +22,8 @@ use crate::domain::{
 
 /// A saga that waits for this reason has no time budget.
 pub(crate) const REFUND_PENDING: &str = "REFUND_PENDING";
+/// The processor has accepted the refund, and the card has not taken it.
+pub(crate) const REFUND_FAILED: &str = "REFUND_FAILED";
 /// The processor's events end a challenge sooner. This read is for one that was missed.
 const CHALLENGE_READ_EVERY: Duration = Duration::from_mins(5);
 /// A saga captures or releases its hold within moments. This read closes one that it has left, when that expires.
@@ -188,10 +190,12 @@ pub(crate) fn decide<'a>(
         AttemptResult::RefundRefused { refund, reason } => {
             let refused = Verdict::new(payment.refuse_refund(refund, reason.clone())?);
             match refund.origin {
-                Origin::Undo => refused
+                Origin::Undo if refused.work != Work::Done => refused
                     .with(NextKey(refund))
                     .after(backoff::after_refusal(keys_spent(refund), retry_max)),
-                Origin::Cancel | Origin::Operator => refused.with(Refused(refund.id)),
+                Origin::Undo | Origin::Cancel | Origin::Operator => {
+                    refused.with(Refused(refund.id))
+                }
             }
         }
         // A return gets no reply: its saga repeats the command, which refunds what is left.

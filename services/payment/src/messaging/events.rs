@@ -107,6 +107,7 @@ fn failed_body(
         reason: reason.to_string(),
         owed_minor,
         withdrawn_minor: event.withdrawn_minor,
+        credited_minor: event.credited_minor,
     }))
 }
 
@@ -144,6 +145,7 @@ fn refunded_body(
         changed,
         owed_minor,
         withdrawn_minor: event.withdrawn_minor,
+        credited_minor: event.credited_minor,
     }))
 }
 

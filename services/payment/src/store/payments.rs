@@ -210,7 +210,7 @@ pub async fn list(
         .collect()
 }
 
-/// Saves an undo that must wait for the open charge or for an operator's refund. The lease is not
+/// Saves an undo that must wait for the open charge or for an operator's refund. A worker's lease is not
 /// changed: its owner finds the undo when it records the result of its attempt.
 pub async fn save_waiting_undo(
     conn: &mut PgConnection,
@@ -220,7 +220,8 @@ pub async fn save_waiting_undo(
 ) -> Result<(), StoreError> {
     let sql = "UPDATE payments
             SET refund_saga_id = $2, refund_step = $3, refund_command_id = $4, trace_context = $5,
-                next_attempt_at = now(), updated_at = now()
+                next_attempt_at = now(), updated_at = now(),
+                lease_until = coalesce(nullif(lease_until, 'infinity'), '-infinity')
           WHERE payment_id = $1 AND status IN ('CHARGING', 'OUTCOME_UNKNOWN', 'REFUNDING')";
     sqlx::query(sql)
         .bind(id.uuid())

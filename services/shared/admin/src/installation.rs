@@ -15,3 +15,19 @@ pub async fn open_installation(startup: &mut Startup, pool: &PgPool) -> Option<I
     startup.add_event_header(HEADER, installation.id.to_string());
     Some(installation)
 }
+
+/// [`open_installation`] for a service whose timers could give up or refund what the backup has left open. `pause` is
+/// as for [`Installation::pause_if_restored`]. Call it before the workers start.
+pub async fn open_and_pause(
+    startup: &mut Startup,
+    pool: &PgPool,
+    pause: &'static str,
+) -> Option<Installation> {
+    let installation = open_installation(startup, pool).await?;
+    if installation.is_restored {
+        let pause =
+            || async { Installation::pause_if_restored(&mut *pool.acquire().await?, pause).await };
+        startup.retry(pause, |_| true).await.ok()??;
+    }
+    Some(installation)
+}

@@ -14,7 +14,7 @@ mod store;
 
 pub use action::OperatorAction;
 pub use batch::parse_batch;
-pub use installation::open_installation;
+pub use installation::{open_and_pause, open_installation};
 pub use outbox::outbox_service;
 pub use server::{service, service_with_external_ids};
 

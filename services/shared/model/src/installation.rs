@@ -1,6 +1,6 @@
 //! The identity of a service's database, and whether it has been restored. See docs/recovery.md.
 
-use sqlx::PgConnection;
+use sqlx::{Connection as _, PgConnection};
 use time::OffsetDateTime;
 use uuid::Uuid;
 
@@ -52,6 +52,24 @@ impl Installation {
             Self::set_restored(connection, false).await?;
         }
         Self::read(connection).await
+    }
+
+    /// Runs `pause` once after each restore. It is the service's statement that pauses the work which the backup has
+    /// left open. The suffix of the location shows that this was done, and the mark stays.
+    pub async fn pause_if_restored(
+        connection: &mut PgConnection,
+        pause: &'static str,
+    ) -> sqlx::Result<()> {
+        const NOTICE: &str = concat!(
+            "UPDATE installation SET location = here || ' restored' FROM ",
+            location!(),
+            " AS found (here) WHERE location NOT IN (here, here || ' restored')"
+        );
+        let mut tx = connection.begin().await?;
+        if sqlx::query(NOTICE).execute(&mut *tx).await?.rows_affected() > 0 {
+            sqlx::query(pause).execute(&mut *tx).await?;
+        }
+        tx.commit().await
     }
 
     pub async fn set_restored(

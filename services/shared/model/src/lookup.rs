@@ -10,7 +10,7 @@
 //! | 5 | the id of its saga, or null |
 //! | 6 | the id under which this service stores its part of that order |
 //!
-//! Events are the same in all services: both callers look for them last, with `tercet_outbox::find_event`.
+//! Events are the same in all services: both callers look for those that no query finds with `tercet_outbox::find_event`.
 
 use serde::{Deserialize, Serialize};
 use sqlx::{AssertSqlSafe, PgConnection};

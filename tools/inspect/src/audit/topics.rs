@@ -16,6 +16,7 @@ use rdkafka::{
 };
 use tercet_client::service::Service;
 use tercet_connect::kafka::KafkaConsumer;
+use tercet_contracts::command::{COMMAND_ID_HEADER, SAGA_ID_HEADER};
 use time::OffsetDateTime;
 use uuid::Uuid;
 
@@ -77,6 +78,9 @@ pub struct Record<'a> {
     pub payload: &'a [u8],
     /// `ce_installation`. A record of an earlier release has none.
     pub installation: Option<&'a str>,
+    pub saga_id: Option<Uuid>,
+    /// Only of a reply to a command.
+    pub command_id: Option<&'a str>,
     pub(super) partition: i32,
 }
 
@@ -283,6 +287,8 @@ fn record<'a>(message: &'a BorrowedMessage<'_>) -> Option<Record<'a>> {
         },
         payload: message.payload().unwrap_or_default(),
         installation: text(tercet_model::installation::HEADER),
+        saga_id: text(SAGA_ID_HEADER).and_then(|id| id.parse().ok()),
+        command_id: text(COMMAND_ID_HEADER),
         partition: message.partition(),
     })
 }

@@ -4,6 +4,7 @@ use include_dir::File;
 use sqlx::PgConnection;
 use tercet_client::service::Service;
 use tercet_model::installation::Installation;
+use tercet_order_model::pause;
 use tercet_postgres_check::{Fault, restore};
 
 use super::{Check, Purpose};
@@ -29,17 +30,19 @@ pub(super) async fn checks(
     };
     let mut checks: Vec<_> = faults.into_iter().map(check).collect();
     // A missing grant is among the faults of the service's writes.
-    if Installation::read(connection)
-        .await
-        .is_ok_and(|it| it.is_restored)
-    {
+    let installation = Installation::read(connection).await;
+    let paused = match service {
+        Service::Order => pause::count(connection).await.unwrap_or_default(),
+        Service::Payment | Service::Inventory => 0,
+    };
+    let remedy = "run tercet recover; see tercet explain recovery";
+    if installation.is_ok_and(|it| it.is_restored) {
         let found = "the database was restored or copied, and its recovery has not ended";
-        checks.push(Check::problem(
-            purpose,
-            name,
-            found,
-            "run tercet recover; see tercet explain recovery",
-        ));
+        checks.push(Check::problem(purpose, name, found, remedy));
+    } else if paused > 0 {
+        let found =
+            format!("orders that are paused, because their recovery has not ended: {paused}");
+        checks.push(Check::problem(purpose, name, found, remedy));
     }
     Ok(checks)
 }

@@ -1,9 +1,10 @@
 //! The next steps for each order. No IO.
 //!
 //! The order decides: a confirmed one gets its payment and its stock back, and a cancelled or lost one keeps neither.
-//! One that is being placed is left to its saga, unless the saga cannot go on.
+//! An open saga is continued last, when the participants have all that it relies on. Everything is matched by its id.
+//! What no id proves is a question for an operator.
 
-mod after_sale;
+mod order;
 mod payment;
 mod stock;
 #[cfg(test)]
@@ -12,10 +13,7 @@ mod tests;
 use std::collections::BTreeMap;
 
 use tercet_client::service::Service;
-use tercet_contracts::current::events::v1::{OrderCancelled, OrderCancelling};
-use tercet_inventory_model::State;
 use tercet_order_model::{OrderState, recovery::Order};
-use tercet_payment_model::HoldStage;
 
 use crate::{facts::Facts, step::Step};
 
@@ -38,25 +36,22 @@ impl Case {
 
     /// The most that its steps, and those that follow from them, send to the customer: minor units and their currency.
     pub(crate) fn refund(&self) -> Option<(i64, &str)> {
-        let is_undone = (self.facts.order.as_ref()).is_none_or(|it| {
-            it.is_compensating()
-                || matches!(
-                    it.state(),
-                    Some(OrderState::Cancelling | OrderState::Cancelled)
-                )
-        });
-        let refunds = |step: &Step| match step {
-            Step::RestorePayment(_) | Step::CheckPayment | Step::Wait(_) => is_undone,
-            _ => matches!(step, Step::Cancel | Step::Compensate) || step.refund().is_some(),
-        };
-        let refund = payment::refundable(&self.facts).filter(|(minor, _)| *minor > 0);
-        let share = self.steps.iter().find_map(|step| match step {
-            Step::RepeatReturn(it) => {
-                Some((it.amount_minor, &*self.facts.order.as_ref()?.currency))
+        let facts = &self.facts;
+        // A lost order's refund is a step of its own, which `--except` and a question leave out.
+        let may_refund = |step: &Step| match step {
+            Step::CheckPayment | Step::ContinuePayment | Step::RestoreCredit(_) | Step::Wait(_) => {
+                true
             }
-            _ => None,
-        });
-        refund.filter(|_| self.steps.iter().any(refunds)).or(share)
+            _ => step.refund().is_some() || (facts.order.is_some() && step.is_action()),
+        };
+        let (rest, currency) = payment::refundable(facts)?;
+        let minor = match &facts.order {
+            Some(order) if !order::may_be_undone(facts, order) => {
+                rest.min(order::returning_minor(facts, order) + payment::paused_minor(facts))
+            }
+            _ => rest,
+        };
+        (minor > 0 && self.steps.iter().any(may_refund)).then_some((minor, currency))
     }
 
     /// What was found for a step, and what is done about it.
@@ -92,87 +87,99 @@ pub(crate) fn cases(all: Vec<Facts>, mut available: BTreeMap<String, i64>) -> Ve
 }
 
 fn steps(facts: &Facts, available: &mut BTreeMap<String, i64>) -> Vec<Step> {
-    let order = facts.order.as_ref();
-    let is_left_out = facts.is_excepted || facts.is_kept;
-    let mut steps =
-        Vec::from_iter((is_left_out && order.is_none() && !facts.is_kept).then_some(Step::Keep));
-    if let Some(wanted) = wanted(order).filter(|_| !facts.is_moving && !is_left_out) {
-        steps.extend(order.and_then(|order| order_step(facts, order)));
-        steps.extend(payment::step(facts, wanted));
-        steps.extend(stock::step(facts, wanted, available));
-        if steps.is_empty() && has_missed_a_debt(facts) {
-            steps.push(Step::ShowDebt);
+    match &facts.order {
+        None => of_lost_order(facts, available),
+        Some(_) if facts.is_excepted => Vec::new(),
+        Some(order) if facts.is_moving => {
+            let is_due = order.is_paused || !facts.behind_topics().is_empty();
+            Vec::from_iter(is_due.then_some(order::REPEATING))
         }
+        Some(order) => of_order(facts, order, available),
+    }
+}
+
+fn of_lost_order(facts: &Facts, available: &mut BTreeMap<String, i64>) -> Vec<Step> {
+    let is_left_out = facts.is_excepted || facts.is_kept;
+    let is_open = facts.story().is_some_and(|story| !story.is_cancelled);
+    let mut steps = Vec::new();
+    if !is_left_out {
+        steps.extend(payment::step(facts, Wanted::Undone));
+    }
+    // Goods that may have left do not come back with their money.
+    if !facts.is_kept && (facts.is_excepted || (facts.has_left() && steps.is_empty())) {
+        steps.push(Step::Keep);
+    }
+    if facts.has_left() || (is_left_out && is_open) {
+        let sale = facts.sale();
+        let step = sale.and_then(|order| stock::step(facts, Wanted::Kept(&order), available));
+        steps.extend(step.filter(|step| !(is_left_out && step.needs_operator())));
+    } else if !is_left_out {
+        steps.extend(stock::step(facts, Wanted::Undone, available));
     }
     let behind = facts.behind_topics();
-    if order.is_none() {
-        let latest = facts.published.get(&Service::Order);
-        let has_not_ended = latest.is_some_and(|it| !it.is::<OrderCancelled>());
-        if behind.contains(&Service::Order) && has_not_ended && !is_left_out {
-            steps.push(Step::AnnounceLostOrder);
-        } else if !behind.is_empty() {
-            steps.push(Step::RecordLostEvents(behind));
+    if behind.contains(&Service::Order) && is_open && !is_left_out {
+        steps.push(Step::AnnounceLostOrder);
+    } else if !behind.is_empty() {
+        steps.push(Step::RecordLostEvents(behind));
+    }
+    if !is_left_out {
+        ask_if_shipped(facts, &mut steps);
+    }
+    steps
+}
+
+fn of_order(facts: &Facts, order: &Order, available: &mut BTreeMap<String, i64>) -> Vec<Step> {
+    let mut steps = Vec::new();
+    if let Some(wanted) = wanted(order) {
+        let own = order::step(facts, order);
+        if own == Some(Step::Compensate) {
+            return vec![Step::Compensate];
         }
-    } else if steps.is_empty() && !behind.is_empty() && !is_left_out {
-        // Last, because the other steps publish most of these events again.
-        let is_running = order.is_some_and(|it| it.is_live() && !it.waits_for_customer());
-        steps.push(if facts.is_moving || is_running {
-            Step::Wait("its saga repeats lost steps")
+        steps.extend(own);
+        steps.extend(payment::step(facts, wanted));
+        steps.extend(stock::step(facts, wanted, available));
+        if steps.iter().all(|step| matches!(step, Step::Wait(_))) {
+            steps.extend(order::continue_saga(facts, order));
+        }
+        // A saga that runs changes the amounts by itself.
+        if steps.is_empty() && !order::is_running(facts, order) {
+            let credit = payment::restore_credit(facts, wanted);
+            steps.extend(credit.or_else(|| order::show_payment(facts, order)));
+        }
+    }
+    // Last, because the other steps publish most of these events again.
+    let behind = facts.behind_topics();
+    if steps.is_empty() && !behind.is_empty() {
+        steps.push(if order::is_running(facts, order) {
+            order::REPEATING
         } else {
             Step::RecordLostEvents(behind)
         });
     }
-    match after_sale::question(facts) {
-        Some(question) if !is_left_out && !steps.is_empty() => vec![question],
-        _ => steps,
+    if order.state() == Some(OrderState::Cancelled) {
+        ask_if_shipped(facts, &mut steps);
+    }
+    steps
+}
+
+/// Goods that may have left are not refunded unless an operator says so. Their stock is taken in either case.
+fn ask_if_shipped(facts: &Facts, steps: &mut Vec<Step>) {
+    if facts.has_left() && !facts.may_refund_shipped && !steps.is_empty() {
+        steps.retain(|step| step.needs_stock() || matches!(step, Step::Restock(_)));
+        let next = format!(
+            "keep its money with --except {0}, or refund it with --refund-shipped {0}",
+            facts.id
+        );
+        steps.push(ask("its topic shows it as claimed or shipped", next));
     }
 }
 
 /// `None` if it is not for this program to say.
-fn wanted(order: Option<&Order>) -> Option<Wanted<'_>> {
-    let Some(order) = order else {
-        return Some(Wanted::Undone);
-    };
+fn wanted(order: &Order) -> Option<Wanted<'_>> {
     Some(match order.state().filter(|_| !order.was_closed())? {
         OrderState::Pending => Wanted::Open(order),
         OrderState::Confirmed | OrderState::Cancelling => Wanted::Kept(order),
         OrderState::Cancelled => Wanted::Undone,
-    })
-}
-
-fn order_step(facts: &Facts, order: &Order) -> Option<Step> {
-    match order.state()? {
-        OrderState::Pending if order.is_stuck_after_restore() => Some(Step::Compensate),
-        OrderState::Pending if order.waits_for_customer() => {
-            let hold = facts.payment.as_ref()?.open_hold();
-            hold.is_none_or(|it| it > HoldStage::Challenged)
-                .then_some(Step::Wake)
-        }
-        OrderState::Confirmed => after_sale::step(facts, order).or_else(|| {
-            // After the returns, so that it takes back only the rest.
-            let is_due = stock::lost_returns(facts).is_empty();
-            (is_due && has_lost_its_cancellation(facts, order)).then_some(Step::Cancel)
-        }),
-        _ => None,
-    }
-}
-
-fn has_lost_its_cancellation(facts: &Facts, order: &Order) -> bool {
-    let refunded_by = facts.payment.as_ref().and_then(|it| it.refund_saga_id);
-    let latest = facts.published.get(&Service::Order);
-    let lost_event = latest.filter(|it| it.state_version > order.version);
-    refunded_by.is_some_and(|saga| !order.saga_ids.contains(&saga))
-        || (facts.reservation.as_ref()).is_some_and(|it| it.state() == Some(State::Returned))
-        || lost_event.is_some_and(|it| it.is::<OrderCancelling>() || it.is::<OrderCancelled>())
-}
-
-/// An order ignores its payment's events up to the version that it has seen, and a restored payment uses those again.
-fn has_missed_a_debt(facts: &Facts) -> bool {
-    let both = facts.order.as_ref().zip(facts.payment.as_ref());
-    both.is_some_and(|(order, payment)| {
-        order.has_refund_failure != (payment.owed_minor > 0)
-            || order.payment_version > payment.version
-            || order.after_sale.withdrawn_version > payment.version
     })
 }
 

@@ -2,13 +2,28 @@
 
 use std::collections::BTreeSet;
 
-use tercet_client::view::money;
+use tercet_client::{service::Service, view::money};
 use tercet_payment_model::{HoldStage, Status, recovery::Payment};
 
 use super::{Wanted, ask};
 use crate::{facts::Facts, processor::Charge, step::Step};
 
+/// A paused payment goes on only if no other step moves it.
 pub(super) fn step(facts: &Facts, wanted: Wanted<'_>) -> Option<Step> {
+    match repair(facts, wanted) {
+        None | Some(Step::Wait(_))
+            if facts
+                .payment
+                .as_ref()
+                .is_some_and(|payment| payment.is_paused) =>
+        {
+            Some(Step::ContinuePayment)
+        }
+        step => step,
+    }
+}
+
+fn repair(facts: &Facts, wanted: Wanted<'_>) -> Option<Step> {
     let captured = facts.payment.as_ref().filter(|it| it.captured_minor > 0);
     let recorded = captured.and_then(|it| it.intent_id.as_deref());
     let kept = facts.charges.iter().filter(|it| it.kept_minor() > 0);
@@ -28,7 +43,7 @@ pub(super) fn step(facts: &Facts, wanted: Wanted<'_>) -> Option<Step> {
         return Some(step);
     }
     match &facts.payment {
-        Some(payment) => stored(payment, charge, wanted),
+        Some(payment) => stored(facts, payment, charge, wanted),
         None => missing(facts, charge, wanted),
     }
 }
@@ -42,7 +57,8 @@ fn hold(facts: &Facts, charge: Option<&Charge>, wanted: Wanted<'_>) -> Option<St
     let Some(payment) = &facts.payment else {
         let intent = charge.map(|it| &it.capture).or(hold.map(|it| &it.intent));
         return match wanted {
-            Wanted::Open(order) if order.relies_on_hold() => {
+            // A repeated charge would be a second one if the card processor has forgotten its key.
+            Wanted::Open(order) if order.relies_on_hold() || order.is_paused => {
                 intent.cloned().map(Step::RestorePayment)
             }
             Wanted::Open(_) => release.map(|_| Step::Wait("its saga repeats lost steps")),
@@ -56,8 +72,10 @@ fn hold(facts: &Facts, charge: Option<&Charge>, wanted: Wanted<'_>) -> Option<St
         None => release.filter(|_| is_closed && payment.intent_id.is_none()),
         // Its undo reads the intent.
         Some(_) if matches!(wanted, Wanted::Undone) => None,
-        Some(HoldStage::Challenged) if has_ended || !hold?.is_challenged => Some(Step::CheckHold),
-        Some(HoldStage::Held) if has_ended => Some(Step::CheckHold),
+        Some(HoldStage::Challenged) if has_ended || !hold?.is_challenged => {
+            Some(Step::ContinuePayment)
+        }
+        Some(HoldStage::Held) if has_ended => Some(Step::ContinuePayment),
         Some(_) => None,
     }
 }
@@ -96,8 +114,14 @@ fn missing(facts: &Facts, charge: Option<&Charge>, wanted: Wanted<'_>) -> Option
     })
 }
 
-fn stored(payment: &Payment, charge: Option<&Charge>, wanted: Wanted<'_>) -> Option<Step> {
-    let is_undoing = payment.refund_saga_id.is_some() || payment.is_reopened;
+fn stored(
+    facts: &Facts,
+    payment: &Payment,
+    charge: Option<&Charge>,
+    wanted: Wanted<'_>,
+) -> Option<Step> {
+    let is_undoing = payment.is_undoing();
+    let is_pending = has_pending_refund(facts);
     match (payment.state()?, wanted) {
         (Status::Declined | Status::Voided, Wanted::Kept(_)) => Some(match charge {
             None => no_charge(),
@@ -113,23 +137,94 @@ fn stored(payment: &Payment, charge: Option<&Charge>, wanted: Wanted<'_>) -> Opt
         (Status::Declined | Status::Voided, _) => {
             charge.map(|it| Step::ReopenPayment(it.capture.clone(), it.kept_minor()))
         }
-        (_, Wanted::Open(_)) | (Status::Refunding, Wanted::Kept(_)) => None,
+        (_, Wanted::Open(_)) => None,
+        (Status::Refunding, Wanted::Kept(_)) if !is_pending => None,
         (Status::Charging | Status::OutcomeUnknown, Wanted::Undone) if !is_undoing => {
             undo(payment, charge)
         }
         (Status::Charging | Status::OutcomeUnknown, _) => {
             Some(Step::Wait("its payment is being checked"))
         }
-        (Status::Refunding, _) if payment.disputed_minor > 0 => Some(disputed()),
-        // A failed refund has its own alert and commands.
-        (Status::Refunding, _) if payment.owed_minor > 0 => None,
-        (Status::Refunding, _) => Some(Step::Wait("its payment is being refunded")),
+        (Status::Refunding, Wanted::Undone) if payment.disputed_minor > 0 => Some(disputed()),
+        // A failed refund has its own alert and commands, and a pending one can take days.
+        (Status::Refunding, Wanted::Undone)
+            if payment.owed_minor > 0 || (is_pending && is_undoing) =>
+        {
+            None
+        }
+        (Status::Refunding, Wanted::Undone) => Some(Step::Wait("its payment is being refunded")),
         _ if payment.is_being_checked => Some(Step::Wait("its payment is being checked")),
         _ if charge.is_some_and(|it| has_missed(payment, it)) => Some(Step::CheckPayment),
-        _ if payment.owed_minor > 0 && payment.owed_minor >= unreturned(payment) => None,
-        (Status::Charged, Wanted::Undone) => undo(payment, charge),
-        (Status::Charged | Status::Refunded, _) => None,
+        (_, Wanted::Kept(_)) => None,
+        // The debts come first, because no saga refunds one that may have been repaid.
+        (_, Wanted::Undone) => {
+            restore_credit(facts, wanted).or_else(|| refund_rest(facts, payment, charge))
+        }
     }
+}
+
+fn refund_rest(facts: &Facts, payment: &Payment, charge: Option<&Charge>) -> Option<Step> {
+    let balance = payment.balance();
+    if balance.remaining() <= balance.owed {
+        // A lost dispute stands for the refund. If the bank reverses it, the money must be owed.
+        let must_remember = balance.charged_back > 0 && balance.entitled() > 0;
+        return must_remember.then_some(Step::RestoreCredit(balance.captured));
+    }
+    if !payment.failed_refunds.is_empty() && balance.owed == 0 && published_credit(facts) == 0 {
+        return Some(ask(
+            "a refund has failed, and no event says whether the customer was repaid",
+            format!(
+                "if not, send the rest with tercet payment refund {}",
+                payment.id
+            ),
+        ));
+    }
+    undo(payment, charge)
+}
+
+/// The card processor has the refunds, but not what they were for. The order has its completed returns, and the
+/// payment's topic has the sum with the debts.
+pub(super) fn restore_credit(facts: &Facts, wanted: Wanted<'_>) -> Option<Step> {
+    let payment = facts.payment.as_ref()?;
+    let balance = payment.balance();
+    let returned: i64 = match wanted {
+        Wanted::Open(_) => return None,
+        Wanted::Undone => 0,
+        Wanted::Kept(order) => {
+            let returns = order.after_sale.returns.iter();
+            let completed = returns
+                .filter(|taken| taken.is_completed() && !order.closed_saga_ids.contains(&taken.id));
+            completed.map(|taken| taken.amount_minor).sum()
+        }
+    };
+    let published = Some(published_credit(facts)).filter(|minor| *minor > balance.credited());
+    let due = returned
+        .max(published.unwrap_or_default())
+        .min(balance.captured);
+    let is_refunding = payment.state() == Some(Status::Refunding) && !has_pending_refund(facts);
+    (balance.captured - due < balance.entitled()).then_some(if is_refunding {
+        Step::Wait("its payment is being refunded")
+    } else {
+        Step::RestoreCredit(due)
+    })
+}
+
+fn published_credit(facts: &Facts) -> i64 {
+    let published = facts.published.get(&Service::Payment);
+    published.map_or(0, |published| published.credited_minor)
+}
+
+fn has_pending_refund(facts: &Facts) -> bool {
+    facts.charges.iter().any(|charge| charge.pending_minor > 0)
+}
+
+/// What the operator's refund of a paused payment is to send.
+pub(super) fn paused_minor(facts: &Facts) -> i64 {
+    let paused = facts.payment.as_ref().filter(|payment| {
+        let id = payment.open_refund_id;
+        payment.is_paused && id.is_some_and(|id| payment.operator_refund_ids.contains(&id))
+    });
+    paused.map_or(0, |payment| payment.open_refund_minor)
 }
 
 fn has_missed(payment: &Payment, charge: &Charge) -> bool {
@@ -142,6 +237,7 @@ fn has_missed(payment: &Payment, charge: &Charge) -> bool {
             .any(|it| !payment.failed_refunds.contains(it))
 }
 
+/// Also of a charge that is not captured yet.
 fn unreturned(payment: &Payment) -> i64 {
     payment.amount_minor
         - payment.refunded_minor

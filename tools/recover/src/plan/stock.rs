@@ -16,13 +16,13 @@ pub(super) fn step(
     wanted: Wanted<'_>,
     available: &mut BTreeMap<String, i64>,
 ) -> Option<Step> {
+    let sale = facts.sale();
     let lost = lost_returns(facts);
     let wanted = match wanted {
-        Wanted::Open(order) if order.is_capturing() => Wanted::Kept(order),
+        // The saga must not be refused what it had.
+        Wanted::Open(order) if order.is_capturing() || is_sold(facts) => Wanted::Kept(order),
         // Units that could not be sold again must not come back with the rest.
-        Wanted::Undone if lost.iter().any(|it| it.is_unsellable) => {
-            Wanted::Kept(facts.order.as_ref()?)
-        }
+        Wanted::Undone if lost.iter().any(|it| it.is_unsellable) => Wanted::Kept(sale.as_deref()?),
         wanted => wanted,
     };
     let Some(reservation) = &facts.reservation else {
@@ -45,10 +45,16 @@ pub(super) fn step(
         (State::Pending, Wanted::Undone) => {
             reservation.saga_id.map(|saga_id| Step::Release { saga_id })
         }
-        (State::Committed, Wanted::Undone) => Some(Step::Return),
+        (State::Committed, Wanted::Undone) if !facts.has_left() => Some(Step::Return),
         (State::Committed, Wanted::Open(order)) if order.is_releasing_stock() => Some(Step::Return),
         _ => None,
     }
+}
+
+fn is_sold(facts: &Facts) -> bool {
+    facts
+        .story()
+        .is_some_and(|story| story.confirmation.is_some() && !story.is_cancelled)
 }
 
 /// The order's completed returns that the stock journal lacks, unless all stock is back.
@@ -66,7 +72,8 @@ pub(super) fn lost_returns(facts: &Facts) -> Vec<Return> {
             && !known.contains(&it.id)
             && !order.closed_saga_ids.contains(&it.id)
     };
-    let lost = facts.order.iter().flat_map(|order| {
+    let sale = facts.sale();
+    let lost = sale.iter().flat_map(|order| {
         order
             .after_sale
             .returns

@@ -1,11 +1,13 @@
-use prost::Name;
-use tercet_contracts::events::v1::{OrderConfirmed, PaymentCharged};
 use tercet_inventory_model::recovery::Reservation;
+use tercet_order_model::{domain::Return, recovery::LiveSaga, saga::steps::RESERVE_STOCK};
 use tercet_payment_model::recovery::Payment;
 use uuid::Uuid;
 
 use super::*;
-use crate::{processor::Charge, topics::Published};
+use crate::{
+    processor::Charge,
+    topics::{Confirmation, Published, Story, Told},
+};
 
 const SAGA: Uuid = Uuid::from_u128(1);
 
@@ -41,14 +43,47 @@ fn charge(intent: &str) -> Charge {
     charge
 }
 
-fn publish<E: Name>(facts: &mut Facts, service: Service, version: i64) {
-    let latest = Published {
+fn publish(facts: &mut Facts, service: Service, version: i64) -> &mut Published {
+    let published = facts.published.entry(service).or_default();
+    published.version = version;
+    published
+}
+
+/// The order's topic, which shows it as confirmed.
+fn story(facts: &mut Facts, version: i64) -> &mut Story {
+    let story = publish(facts, Service::Order, version)
+        .story
+        .get_or_insert_default();
+    story.lines = [("CUP".into(), 2)].into();
+    story.confirmation = Some(Confirmation::default());
+    story.finished_saga_ids.push(SAGA);
+    story
+}
+
+fn told<T>(value: T, version: i64) -> Told<T> {
+    let event_id = Uuid::from_u128(9);
+    Told {
+        value,
         version,
-        state_version: version,
-        event_type: E::full_name(),
-        ..Published::default()
-    };
-    facts.published.insert(service, latest);
+        event_id,
+    }
+}
+
+/// A backup has the order at its first step.
+fn pause(facts: &mut Facts) {
+    let mut saga = LiveSaga::default();
+    saga.id = SAGA;
+    let order = order(facts);
+    (order.state, order.saga_status) = ("PENDING".into(), "RUNNING".into());
+    (order.saga_step, order.version) = (RESERVE_STOCK.into(), 1);
+    (order.is_paused, order.live_saga) = (true, Some(saga));
+}
+
+fn a_return(amount_minor: i64) -> Return {
+    let mut taken = Return::default();
+    taken.id = Uuid::new_v5(&SAGA, b"return");
+    taken.amount_minor = amount_minor;
+    taken
 }
 
 fn order(facts: &mut Facts) -> &mut Order {
@@ -108,7 +143,7 @@ fn charge_without_rows_is_refunded_only_if_it_was_published() {
     assert_eq!(after(lose), "ASK_OPERATOR");
     let published = after(|it| {
         lose(it);
-        publish::<PaymentCharged>(it, Service::Payment, 1);
+        publish(it, Service::Payment, 1);
     });
     assert_eq!(published, "REFUND_PAYMENT RECORD_LOST_EVENTS");
 }
@@ -156,7 +191,7 @@ fn lost_cancellation_is_found_by_each_of_its_traces() {
     let traces: [fn(&mut Facts); 3] = [
         |it| payment(it).refund_saga_id = Some(Uuid::from_u128(2)),
         |it| it.reservation.as_mut().unwrap().state = "RETURNED".into(),
-        |it| publish::<OrderCancelling>(it, Service::Order, 3),
+        |it| story(it, 3).cancel_saga_id = Some(Uuid::from_u128(2)),
     ];
     for trace in traces {
         assert_eq!(after(trace), "CANCEL_ORDER");
@@ -169,7 +204,7 @@ fn lost_order_is_announced_once() {
     let lost = |recovered| {
         after(|it| {
             *it = Facts::default();
-            publish::<OrderConfirmed>(it, Service::Order, 2);
+            story(it, 2);
             it.recovered.insert(Service::Order, recovered);
         })
     };
@@ -194,7 +229,7 @@ fn sum_of_a_case_has_the_refunds_that_follow_from_its_steps() {
         cases[0].refund().map_or(0, |(minor, _)| minor)
     };
     assert_eq!(
-        sum(|it| publish::<OrderCancelling>(it, Service::Order, 3)),
+        sum(|it| story(it, 3).cancel_saga_id = Some(Uuid::from_u128(2))),
         500
     );
     assert_eq!(
@@ -241,22 +276,117 @@ fn shortages_name_each_later_order_once() {
 }
 
 #[test]
-fn lost_withdrawn_amount_is_restored_from_the_topic() {
-    let restored = |withdrawal_version| {
-        let mut facts = confirmed();
-        let mut published = Published {
-            withdrawal_version,
-            ..Published::default()
-        };
-        published.after_sale.withdrawn_minor = 300;
-        facts.published.insert(Service::Order, published);
-        match after_sale::step(&facts, facts.order.as_ref().unwrap()) {
-            Some(Step::RestoreAfterSale(sale)) => Some(sale.withdrawn_minor),
-            _ => None,
-        }
+fn order_gets_the_withdrawn_amount_of_its_payment() {
+    let disputed = |shown| {
+        after(|facts| {
+            payment(facts).disputed_minor = 300;
+            facts.charges[0].disputed_minor = 300;
+            order(facts).after_sale.withdrawn_minor = shown;
+        })
     };
-    assert_eq!(restored(2), None);
-    assert_eq!(restored(3), Some(300));
+    assert_eq!([disputed(300), disputed(0)], ["", "CORRECT_ORDER"]);
+    let told_otherwise = after(|facts| story(facts, 3).withdrawn_minor = Some(told(300, 3)));
+    assert_eq!(told_otherwise, "CORRECT_ORDER");
+}
+
+#[test]
+fn lost_claim_is_found_although_a_later_event_has_its_version() {
+    let stored_as = |id| {
+        after(|facts| {
+            story(facts, 2).is_claimed = Some(told(true, 2));
+            order(facts).event_ids = [(2, Uuid::from_u128(id))].into();
+        })
+    };
+    assert_eq!([stored_as(9), stored_as(8)], ["", "CORRECT_ORDER"]);
+}
+
+#[test]
+fn paused_saga_goes_on_only_when_its_participants_are_repaired() {
+    assert_eq!(after(pause), "CONTINUE_SAGA");
+    let without_stock = after(|facts| {
+        pause(facts);
+        story(facts, 2);
+        facts.reservation = None;
+    });
+    assert_eq!(without_stock, "RESTORE_RESERVATION");
+    let without_payment = after(|facts| {
+        pause(facts);
+        facts.payment = None;
+    });
+    assert_eq!(without_payment, "RESTORE_PAYMENT");
+}
+
+#[test]
+fn saga_that_waits_for_its_participant_is_no_case_unless_it_had_finished() {
+    let acked = |facts: &mut Facts| {
+        pause(facts);
+        order(facts).live_saga.as_mut().unwrap().is_acked = true;
+    };
+    assert_eq!(after(acked), "");
+    let finished = after(|facts| {
+        acked(facts);
+        story(facts, 2);
+    });
+    assert_eq!(finished, "CONTINUE_SAGA");
+}
+
+#[test]
+fn refund_of_a_shipped_order_returns_no_stock() {
+    let shipped = |facts: &mut Facts| {
+        facts.order = None;
+        story(facts, 3).after_sale.is_claimed = true;
+    };
+    assert_eq!(after(shipped), "ASK_OPERATOR");
+    let refunded = after(|facts| {
+        shipped(facts);
+        facts.may_refund_shipped = true;
+    });
+    assert_eq!(refunded, "REFUND_PAYMENT ANNOUNCE_LOST_ORDER");
+    let without_stock = after(|facts| {
+        shipped(facts);
+        facts.reservation = None;
+    });
+    assert_eq!(without_stock, "RESTORE_RESERVATION ASK_OPERATOR");
+}
+
+#[test]
+fn return_without_an_event_goes_to_an_operator() {
+    let id = a_return(0).id;
+    assert_eq!(
+        after(|facts| facts.charges[0].refund_ids.push(id)),
+        "ASK_OPERATOR"
+    );
+    let by_operator = after(|facts| {
+        facts.charges[0].refund_ids.push(id);
+        payment(facts).operator_refund_ids.push(id);
+    });
+    assert_eq!(by_operator, "");
+}
+
+#[test]
+fn payment_gets_back_what_its_returns_and_its_topic_have_granted() {
+    let credit = |returned_minor, published_minor| {
+        let mut facts = confirmed();
+        let mut taken = a_return(returned_minor);
+        taken.refunded_minor = Some(0);
+        order(&mut facts).after_sale.returns.push(taken);
+        publish(&mut facts, Service::Payment, 1).credited_minor = published_minor;
+        steps(&facts, &mut BTreeMap::new())
+    };
+    assert_eq!(credit(0, 0), []);
+    assert_eq!(credit(200, 0), [Step::RestoreCredit(200)]);
+    assert_eq!(credit(200, 300), [Step::RestoreCredit(300)]);
+}
+
+#[test]
+fn sum_has_the_cancellation_that_follows_a_correction() {
+    let mut facts = confirmed();
+    let story = story(&mut facts, 4);
+    story.is_cancelled = true;
+    story.after_sale.returns.push(a_return(100));
+    let cases = cases(vec![facts], BTreeMap::new());
+    assert_eq!(cases[0].steps[0].name(), "CORRECT_ORDER");
+    assert_eq!(cases[0].refund(), Some((500, "EUR")));
 }
 
 #[test]

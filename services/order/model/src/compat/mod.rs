@@ -8,7 +8,9 @@
 pub(crate) mod order;
 pub(crate) mod saga;
 
-use crate::domain::OrderState;
+use sqlx::PgConnection;
+
+use crate::{domain::OrderState, recovery::Order};
 use saga::cancel_order::Reply;
 
 impl OrderState {
@@ -37,4 +39,35 @@ impl crate::rows::Saga {
     pub fn was_closed_by_a_person(&self) -> bool {
         self.was_closed()
     }
+}
+
+/// Makes an order show what its payment owes at `payment_version`, unless it has changed since it was read. Returns
+/// the version of the event that the caller must store, if what the order shows has changed.
+///
+/// It also lowers the version of the withdrawn amount, or the order would ignore a restored payment's next events.
+pub async fn set_refund_failure(
+    connection: &mut PgConnection,
+    order: &Order,
+    failure: Option<&str>,
+    payment_version: i64,
+) -> sqlx::Result<Option<i64>> {
+    let update = sqlx::query_scalar(
+        "UPDATE orders SET refund_failure = $3, payment_version = $4, updated_at = now(),
+                version = version + ((refund_failure IS NULL) <> ($3 IS NULL))::int,
+                after_sale = CASE WHEN (after_sale->>'withdrawn_version')::bigint > $4
+                                  THEN after_sale || jsonb_build_object('withdrawn_version', $4)
+                                  ELSE after_sale END
+          WHERE id = $1 AND version = $2 RETURNING version",
+    );
+    let update = update.bind(order.id).bind(order.version);
+    let version = update.bind(failure).bind(payment_version);
+    let version: Option<i64> = version.fetch_optional(connection).await?;
+    Ok(version.filter(|version| *version > order.version))
+}
+
+/// Whether any order was ever claimed.
+pub async fn is_in_use(connection: &mut PgConnection) -> sqlx::Result<bool> {
+    sqlx::query_scalar("SELECT EXISTS (SELECT FROM shipping)")
+        .fetch_one(connection)
+        .await
 }

@@ -63,7 +63,7 @@ pub(crate) enum Refusal {
     )]
     Withdrawn(i64),
     #[error(
-        "the order database was restored, and may lack claims and returns until tercet recover has run"
+        "the order database was restored, and the order may lack changes until tercet recover has ended its case"
     )]
     Restored,
 }

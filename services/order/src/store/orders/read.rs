@@ -123,7 +123,7 @@ pub(crate) async fn list(
     rows.iter().map(order_with_progress).collect()
 }
 
-/// The confirmed orders with open units, oldest first.
+/// The confirmed orders with open units, oldest first. Of a paused one, it is not known which units are open.
 pub(crate) async fn list_waiting(
     conn: &mut PgConnection,
     waiting: Waiting,
@@ -134,6 +134,7 @@ pub(crate) async fn list_waiting(
         "WHERE (o.created_at, o.id) > (coalesce($1, CASE WHEN $5 THEN '-infinity'::timestamptz END,
                                                 (SELECT open_from FROM shipping), now() - make_interval(days => $6)), $2)
            AND o.state = 'CONFIRMED' AND o.has_open_units AND coalesce(o.after_sale->'is_claimed' = 'true', false) = $4
+           AND o.id NOT IN (SELECT order_id FROM paused_orders)
          ORDER BY o.created_at, o.id LIMIT $3"
     );
     let query = sqlx::query(WAITING)

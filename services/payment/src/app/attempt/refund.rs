@@ -18,15 +18,15 @@ use tercet_crash_point::around;
 use super::{Attempt, AttemptResult, STORED_ERROR, unavailable, undecided};
 use crate::{
     domain::{
-        ApiOperation, NextStep, Origin, REFUND_PENDING, Reason, Refund, RefundList, RefundState,
-        dispute::Dispute, payment::Payment,
+        ApiOperation, NextStep, REFUND_FAILED, REFUND_PENDING, Reason, Refund, RefundList,
+        RefundState, dispute::Dispute, payment::Payment,
     },
     gateway::{CardProcessor, CreatedRefund, IntentId, NewRefund, ProcessorFailure},
     store::payments::Record,
 };
 
-/// An operator's refund ends after so many failures, so that the customer can be paid in another way.
-const OPERATOR_KEYS_MAX: i32 = 3;
+/// A refund ends if it still fails after so many keys, so that the customer can be paid in another way.
+const KEYS_MAX: i32 = 3;
 const REFUND_ID_REUSED: &str = "REFUND_ID_REUSED";
 
 impl<G: CardProcessor> Attempt<G> {
@@ -123,8 +123,8 @@ impl<G: CardProcessor> Attempt<G> {
             // The list shows the reason, at the next attempt.
             Ok(RefundState::Pending) => pending(refund, &RefundList::default()),
             Ok(RefundState::Failed) => {
-                let reason = Reason::from_code("REFUND_FAILED");
-                if refund.origin == Origin::Operator && refund.key_number >= OPERATOR_KEYS_MAX - 1 {
+                let reason = Reason::from_code(REFUND_FAILED);
+                if refund.key_number >= KEYS_MAX - 1 {
                     AttemptResult::RefundRefused { refund, reason }
                 } else {
                     AttemptResult::KeySpent { refund, reason }

@@ -10,6 +10,9 @@
 //!
 //! A lease only avoids duplicate work. Idempotency keys and the decision on the locked row keep a payment correct
 //! when two workers have it.
+//!
+//! After a restore, the payments that the backup has left open get a lease without an end, so no worker has them.
+//! `tercet recover` ends it, and so does a saga that asks for the payment's outcome.
 
 use std::time::Duration;
 
@@ -33,9 +36,10 @@ pub struct Lease {
 /// Makes open work due now. A locked row is skipped, as a worker has it: waiting for that worker while
 /// holding a command guard that it needs would be a deadlock.
 pub async fn retry_now(conn: &mut PgConnection, id: PaymentId) -> Result<(), StoreError> {
-    let sql = "UPDATE payments SET next_attempt_at = now()
+    let sql = "UPDATE payments
+            SET next_attempt_at = now(), lease_until = coalesce(nullif(lease_until, 'infinity'), '-infinity')
           WHERE payment_id = (SELECT payment_id FROM payments
-                               WHERE payment_id = $1 AND next_attempt_at > now()
+                               WHERE payment_id = $1 AND (next_attempt_at > now() OR lease_until = 'infinity')
                                  FOR UPDATE SKIP LOCKED)";
     sqlx::query(sql).bind(id.uuid()).execute(conn).await?;
     Ok(())

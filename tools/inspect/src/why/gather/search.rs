@@ -51,7 +51,7 @@ pub(super) async fn find(
     };
     let id_of = |key| (model.key == key).then_some(found.key);
     Ok(Some(Ids {
-        asked: uuid.filter(|_| kind == Kind::Refund),
+        asked: uuid.filter(|_| matches!(kind, Kind::Refund | Kind::Event)),
         saga: found.saga_id,
         payment: id_of(Key::Payment),
         reservation: id_of(Key::Reservation),
