@@ -45,4 +45,11 @@ pub(super) const BUGS: &[Bug] = &[
         after: "self.leaves_group = false;",
         test: It("leaving::partitions_of_leaving_members_move_without_a_session_timeout"),
     },
+    Bug {
+        name: "a consumer does not rewind after a restore",
+        file: "libs/inbox/src/consumer/rewind.rs",
+        before: "Offset::Beginning",
+        after: "Offset::Stored",
+        test: It("rewind::only_a_rewinding_consumer_repeats_lost_effects"),
+    },
 ];

@@ -55,8 +55,8 @@ pub(super) const BUGS: &[Bug] = &[
     Bug {
         name: "a reversed dispute does not bring back the debt that it paid",
         file: "services/payment/src/domain/entitlement.rs",
-        before: "self.returned_minor.max(promised)",
-        after: "self.returned_minor.min(promised)",
+        before: "self.balance().credited()",
+        after: "self.balance().credited().min(self.returned_minor)",
         test: Unit(
             "domain::entitlement::tests::debt_of_an_operators_refund_returns_with_a_reversal",
         ),
@@ -64,8 +64,8 @@ pub(super) const BUGS: &[Bug] = &[
     Bug {
         name: "an open dispute withdraws nothing",
         file: "services/payment/src/domain/entitlement.rs",
-        before: "self.owed_minor.saturating_add(self.disputed_minor)",
-        after: "self.owed_minor",
+        before: "balance.disputed = self.disputed_minor;",
+        after: "",
         test: Unit("domain::entitlement::tests::open_dispute_is_withdrawn_until_it_is_won"),
     },
     Bug {
@@ -242,5 +242,14 @@ pub(super) const BUGS: &[Bug] = &[
         before: "startup.calls_finished()",
         after: "startup.shutdown.intake()",
         test: It("startup::charge_accepted_during_the_shutdown_is_finished_before_the_exit"),
+    },
+    Bug {
+        name: "a return's lost refund pays a debt",
+        file: "services/payment/src/domain/check.rs",
+        before: "!(is_lost && is_return)",
+        after: "!(is_lost && is_return) || is_lost",
+        test: Unit(
+            "domain::entitlement::tests::lost_refund_pays_an_equal_debt_unless_it_is_a_returns",
+        ),
     },
 ];

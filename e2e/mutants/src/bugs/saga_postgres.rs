@@ -101,4 +101,11 @@ pub(super) const BUGS: &[Bug] = &[
         after: "SEND_AFTER_SHUTDOWN: Duration = Duration::ZERO;",
         test: It("shutdown::shutdown_sends_the_queued_commands"),
     },
+    Bug {
+        name: "a timer gives up a paused saga",
+        file: "libs/saga-postgres/src/engine/builder.rs",
+        before: "self.paused_subjects = Some(query);",
+        after: "self.paused_subjects = Some(query).filter(|_| false);",
+        test: It("paused::timer_gives_up_only_the_saga_that_is_not_paused"),
+    },
 ];

@@ -18,6 +18,7 @@ mod outages;
 mod paused;
 mod record;
 mod redrive;
+mod rewind;
 mod stall;
 mod support;
 mod topics;

@@ -15,7 +15,7 @@ const WITHIN: u64 = 50;
 
 /// Waits until the group has committed this offset. A commit after the topic was recreated would apply to the
 /// new topic.
-async fn has_committed(group: &str, topic: &str, offset: i64) {
+pub(crate) async fn has_committed(group: &str, topic: &str, offset: i64) {
     let what = format!("a commit of offset {offset}");
     eventually(&what, Duration::from_secs(WITHIN), async || {
         let (group, topic) = (group.to_owned(), topic.to_owned());

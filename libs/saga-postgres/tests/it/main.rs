@@ -16,6 +16,7 @@ mod intervene;
 mod isolation;
 mod outcomes;
 mod participants_fn;
+mod paused;
 mod registry;
 mod released_api;
 mod shutdown;

@@ -9,6 +9,7 @@ use tercet_contracts::{
 };
 use tercet_grpc_status::{Code, decode, is_transient};
 use tercet_inventory::{settings::Settings, startup::build};
+use tercet_model::installation::Installation;
 use tercet_service_kit::{
     admin_http::healthcheck,
     client::{channel, request},
@@ -16,7 +17,7 @@ use tercet_service_kit::{
 };
 use tercet_testbed::{
     eventually, kafka,
-    postgres::{TestDatabase, create_roles, server_url},
+    postgres::{TestDatabase, create_roles, server_url, wait_for_locks},
     retry_transient,
 };
 use tokio::task::JoinHandle;
@@ -31,7 +32,7 @@ struct Service {
     topic: String,
     shutdown: Shutdown,
     running: JoinHandle<Result<(), Ended>>,
-    _database: TestDatabase,
+    database: TestDatabase,
 }
 
 impl Service {
@@ -65,7 +66,7 @@ impl Service {
             topic,
             shutdown,
             running: tokio::spawn(application.run()),
-            _database: database,
+            database,
         }
     }
 
@@ -93,6 +94,22 @@ impl Service {
             (records.len() >= count).then_some(records)
         })
         .await
+    }
+
+    /// Repeats the saga's command until the service has noticed a pause, which it reads once a second.
+    async fn wait_for_pause(&self, saga_id: Uuid) {
+        eventually("RECOVERY_PENDING", WITHIN, async || {
+            let request = request(reserve(saga_id, 600), WITHIN);
+            let status = self.client.clone().reserve_stock(request).await.err()?;
+            (decode(&status).reason == "RECOVERY_PENDING").then_some(())
+        })
+        .await;
+    }
+
+    async fn set_restored(&self, is_restored: bool) {
+        let mut conn = self.database.pool().acquire().await.unwrap();
+        let set = Installation::set_restored(&mut conn, is_restored);
+        set.await.unwrap();
     }
 
     async fn stop(self) {
@@ -206,6 +223,49 @@ async fn sweeper_runs_and_its_events_follow_in_version_order() {
     let reservation = found.into_inner().reservation.unwrap();
     assert_eq!(reservation.state(), pb::reservation::State::Expired);
     assert_eq!((reservation.version, reservation.lines.len()), (2, 1));
+    service.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn nothing_expires_while_the_database_is_marked_as_restored() {
+    let (mut service, saga_id) = (Service::start().await, Uuid::now_v7());
+    let pool = service.database.pool().clone();
+    service.reserve(saga_id, 600).await;
+    service.set_restored(true).await;
+    service.wait_for_pause(saga_id).await;
+    // The lock stops the sweeper and the watcher where they read the pause. So a sweep ends between the two rounds.
+    for _ in 0..2 {
+        let mut tx = pool.begin().await.unwrap();
+        let lock = sqlx::query("LOCK TABLE paused_skus");
+        lock.execute(&mut *tx).await.unwrap();
+        wait_for_locks(&pool, 2).await;
+        let time_out = sqlx::query("UPDATE reservations SET expires_at = now() - interval '1 s'");
+        time_out.execute(&mut *tx).await.unwrap();
+        tx.commit().await.unwrap();
+    }
+    let state = sqlx::query_scalar("SELECT state FROM reservations");
+    let state: String = state.fetch_one(&pool).await.unwrap();
+    assert_eq!(state, "PENDING");
+
+    service.set_restored(false).await;
+    let events = service.wait_for_events(saga_id, 2).await;
+    let expired = "tercet.events.v1.ReservationExpired";
+    assert_eq!(events[1].headers["ce_type"], expired);
+    service.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn paused_sku_stops_only_the_baskets_that_have_it() {
+    let mut service = Service::start().await;
+    let pause = sqlx::query("INSERT INTO paused_skus VALUES ('TEA-GREEN-100G')");
+    pause.execute(service.database.pool()).await.unwrap();
+    service.wait_for_pause(Uuid::now_v7()).await;
+
+    let mut other = reserve(Uuid::now_v7(), 600);
+    other.lines[0].sku = "MUG-STONE".to_owned();
+    let answer = service.client.reserve_stock(request(other, WITHIN)).await;
+    let ack = answer.unwrap().into_inner().ack.unwrap();
+    assert_eq!(ack.state(), State::Accepted);
     service.stop().await;
 }
 

@@ -4,13 +4,13 @@
 use std::time::Duration;
 
 use tercet_payment::{
-    Error, Filter, PartialRefundState, RecordRepayment,
+    Ack, Error, Filter, PartialRefundState, RecordRepayment,
     domain::{RepaymentRejected, Status},
 };
 use tercet_testbed::eventually;
 
 use crate::{
-    fixture::{AMOUNT, WITHIN, eur},
+    fixture::{AMOUNT, WITHIN, assert_accepted, eur},
     refund_part::partial_refund,
     scene::Scene,
 };
@@ -140,6 +140,38 @@ async fn failed_attempt_of_a_refund_that_succeeded_owes_nothing() {
     assert_eq!(scene.later_entries().await, [REFUNDED]);
     let for_the_report = "SELECT count(*) FROM processor_refunds WHERE status = 'FAILED'";
     assert_eq!(scene.count(for_the_report).await, 1);
+}
+
+#[tokio::test]
+async fn cancel_and_undo_to_a_closed_card_end_with_a_debt() {
+    for is_cancel in [true, false] {
+        let scene = Scene::with("pm_sim_refund_fails").await;
+        let (app, saga) = (&scene.instance.app, scene.saga);
+        let command = if is_cancel {
+            saga.cancel()
+        } else {
+            saga.refund()
+        };
+        assert_accepted(app.refund_payment(command.clone()).await);
+        let payment = eventually("the refund ends", WITHIN, async || {
+            scene.step().await;
+            Some(scene.payment().await).filter(|it| it.status != Status::Refunding)
+        })
+        .await;
+        assert_eq!(
+            (payment.status, payment.refunded_minor, payment.owed_minor),
+            (Status::Charged, 0, AMOUNT)
+        );
+        let events = scene.events(saga).await;
+        let [.., reply, failed] = &events[..] else {
+            panic!("{events:?}")
+        };
+        assert_eq!(reply.name, "PaymentRefunded");
+        assert_eq!(failed.name, "RefundFailed");
+        assert_eq!(failed.payload["creditedMinor"], AMOUNT.to_string());
+        let again = app.refund_payment(command).await.unwrap();
+        assert!(matches!(again, Ack::Decided(kept) if kept.event_id == reply.event_id));
+    }
 }
 
 #[tokio::test]

@@ -1,9 +1,11 @@
 use tercet_payment::{Ack, Error};
+use tercet_payment_model::recovery::PAUSE;
 use tercet_testbed::eventually;
 use uuid::Uuid;
 
 use crate::{
     fixture::{AMOUNT, Fixture, Saga, WITHIN, assert_accepted},
+    scene::Scene,
     sim::LATE,
 };
 
@@ -322,4 +324,20 @@ async fn worker_without_its_claim_does_not_call_the_processor() {
     fixture.stop().await;
     assert_eq!(fixture.calls(saga).await, calls);
     fixture.assert_status(saga, "REFUNDING").await;
+}
+
+#[tokio::test]
+async fn paused_payment_is_not_claimed_until_its_command_is_repeated() {
+    let scene = Scene::with("pm_card_visa").await;
+    let (instance, saga) = (&scene.instance, scene.saga);
+    saga.send_refund(&instance.app).await;
+    scene.make_due(saga).await;
+    let pause = sqlx::query(PAUSE).execute(&scene.service_pool);
+    pause.await.unwrap();
+    assert_eq!(instance.worker.advance_due().await.unwrap(), 0);
+
+    let again = instance.app.refund_payment(saga.refund()).await;
+    assert_eq!(again.unwrap(), Ack::InProgress);
+    assert_eq!(instance.worker.advance_due().await.unwrap(), 1);
+    scene.assert_refunded_once(saga).await;
 }

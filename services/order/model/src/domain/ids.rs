@@ -37,3 +37,29 @@ impl EventId {
         id.into_uuid().into()
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::{EventId, Uuid, Version};
+
+    const ORDER: Uuid = Uuid::from_u128(0x0193_7b1e_0000_7000_8000_0000_0000_0001);
+    const SUBJECT: Uuid = Uuid::from_u128(1);
+
+    #[test]
+    fn id_of_a_fact_is_version_7_with_the_orders_time() {
+        let id = EventId::of_fact(ORDER, "OrderReturned", SUBJECT).uuid();
+        assert_eq!(id.get_version(), Some(Version::SortRand));
+        assert_eq!(id.get_variant(), ORDER.get_variant());
+        assert_eq!(id.get_timestamp(), ORDER.get_timestamp());
+    }
+
+    #[test]
+    fn only_the_same_fact_has_the_same_id() {
+        let id = EventId::of_fact(ORDER, "OrderReturned", SUBJECT);
+        assert_eq!(id, EventId::of_fact(ORDER, "OrderReturned", SUBJECT));
+        assert_ne!(id, EventId::of_fact(ORDER, "OrderCancelled", SUBJECT));
+        assert_ne!(id, EventId::of_fact(ORDER, "OrderReturned", ORDER));
+        let of_same_time = Uuid::from_u128(ORDER.as_u128() ^ 2);
+        assert_ne!(id, EventId::of_fact(of_same_time, "OrderReturned", SUBJECT));
+    }
+}

@@ -2,10 +2,12 @@
 
 use proptest::{prelude::*, test_runner::TestRunner};
 use time::OffsetDateTime;
+use uuid::Uuid;
 
 use super::{DISPUTE_WON_LATE, MAY_BE_REPAID};
 use crate::domain::{
-    DisputeState, Origin, Reason, Status,
+    DisputeState, ListedRefund, Origin, Reason, RefundState, Status,
+    check::{Differences, Recorded},
     dispute::Dispute,
     event::EventKind,
     payment::{
@@ -116,7 +118,7 @@ fn debt_of_an_operators_refund_returns_with_a_reversal() {
     let failed_first = lose(&fail(&refunded, 300).payment, TOTAL);
     let lost_first = fail(&lose(&refunded, TOTAL), 300).payment;
     for lost in [failed_first, lost_first] {
-        assert_eq!(lost.owed_minor, 0);
+        assert_eq!((lost.owed_minor, lost.balance().credited()), (0, 300));
         assert_eq!(lose(&lost, 0).owed_minor, 300);
     }
 }
@@ -146,6 +148,47 @@ fn new_debt_keeps_the_mark_of_a_restore() {
     marked.refund_failure = Some(Reason::from_code(MAY_BE_REPAID));
     let after = take_return(&marked, 500, Some("REFUND_FAILED")).payment;
     assert_eq!(after.refund_failure, marked.refund_failure);
+}
+
+/// A check that finds a refund of ours whose row was lost in a restore.
+fn find_lost_refund(before: &Payment, id: Uuid, amount_minor: i64) -> Differences {
+    let lost = ListedRefund {
+        id: "re_1".to_owned(),
+        refund_id: Some(id.into()),
+        amount_minor,
+        state: RefundState::Succeeded,
+        failure_reason: None,
+        is_reversed: false,
+        created_at: OffsetDateTime::UNIX_EPOCH,
+    };
+    Differences::of_refunds(before, Recorded::default(), &[lost], |_| true)
+}
+
+fn return_id() -> Uuid {
+    Uuid::new_v5(&Uuid::nil(), b"return-1")
+}
+
+#[test]
+fn lost_refund_pays_an_equal_debt_unless_it_is_a_returns() {
+    let owing = take_return(&charged(), 300, Some("REFUND_FAILED")).payment;
+    let operators_id = Uuid::from_u128(3);
+    for (id, owed) in [(return_id(), 300), (operators_id, 0)] {
+        let after = find_lost_refund(&owing, id, 300).payment;
+        assert_eq!((after.refunded_minor, after.owed_minor), (300, owed));
+    }
+}
+
+#[test]
+fn restored_credit_that_no_refund_explains_is_owed_once() {
+    let mut restored = charged();
+    restored.returned_minor = 500;
+    let mut found = find_lost_refund(&restored, return_id(), 200);
+    for _ in 0..2 {
+        found.add_excess();
+        assert_eq!((found.payment.owed_minor, found.decisions.len()), (300, 2));
+    }
+    let mark = Reason::from_code(MAY_BE_REPAID);
+    assert_eq!(found.payment.refund_failure, Some(mark));
 }
 
 #[derive(Debug, Clone)]
@@ -225,6 +268,7 @@ fn customer_gets_the_returned_amount_in_any_history() {
             prop_assert!(granted <= customer.returned);
             prop_assert!(with_disputes >= customer.returned);
             prop_assert_eq!(withdrawn(&decision), with_disputes - customer.returned);
+            prop_assert!(decision.payment.balance().credited() >= now.balance().credited());
             now = decision.payment;
             prop_assert!(now.owed_minor <= now.remaining_minor());
         }

@@ -6,7 +6,7 @@ use proptest::prelude::*;
 use uuid::Uuid;
 
 use super::*;
-use crate::domain::{AttemptResult, Currency, HoldStage, Snapshot, decide, event::ReplyTo};
+use crate::domain::{AttemptResult, Currency, HoldStage, Snapshot, Work, decide, event::ReplyTo};
 
 pub(crate) fn payment(status: Status, is_undone: bool) -> Payment {
     let captured = matches!(
@@ -372,6 +372,32 @@ fn reopened_payment_closes_again_or_refunds_a_late_capture() {
     assert_eq!(
         (charged.from, charged.to),
         (Status::Charged, Status::OutcomeUnknown)
+    );
+}
+
+#[test]
+fn late_capture_on_a_closed_card_ends_with_a_debt() {
+    let reopened = payment(Status::Voided, true).reopen().unwrap();
+    let captured = reopened.finish_charge(ChargeOutcome::Captured).unwrap();
+    let now = Snapshot {
+        payment: &captured.payment,
+        hold: None,
+        return_id: None,
+        attempts: 1,
+    };
+    let failed = AttemptResult::RefundRefused {
+        refund: full_refund(),
+        reason: Reason::from_code(REFUND_FAILED),
+    };
+    let verdict = decide(now, now, &failed, Duration::MAX).unwrap();
+    assert_eq!(verdict.work, Work::Done);
+    let after = &verdict.decision.payment;
+    assert_eq!((after.status, after.owed_minor), (Status::Charged, 3_680));
+    assert!(!after.must_be_undone());
+    let events = kinds(&verdict.decision);
+    assert!(
+        matches!(events[..], [EventKind::RefundFailed { .. }]),
+        "no saga waits for an outcome: {events:?}"
     );
 }
 
