@@ -60,6 +60,9 @@ pub trait Handler: Sized + Send + Sync + 'static {
 
     /// Called when a command is repeated while its outcome is still [`Outcome::Later`]. The saga is waiting, so this
     /// is the place to retry the work now.
+    ///
+    /// The guard is not locked, so another transaction can decide the command meanwhile. Before you start new work
+    /// here, lock the aggregate and check that the command is still open.
     fn resume(
         &self,
         _tx: &mut Transaction,

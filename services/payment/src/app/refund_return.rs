@@ -63,6 +63,10 @@ impl Handler for RefundReturn {
         if payment.order_id != call.command.order_id {
             return Err(Error::PaymentNotFound(id));
         }
+        // A repeat does not lock its guard, so the worker may have decided the command while this waited for the payment.
+        if refunds::is_return_decided(tx.conn(), &command_ref(call.key)).await? {
+            return Ok(());
+        }
         let checked = refunds::find_checked(tx.conn(), id, refund_id).await?;
         let stored = refunds::find(tx.conn(), refund_id).await?;
         // The transaction that closes a return's own row also counts its share.

@@ -104,6 +104,19 @@ pub(crate) async fn open_for_return(
     Ok(())
 }
 
+/// Whether the command of a return has its outcome.
+pub(crate) async fn is_return_decided(
+    conn: &mut PgConnection,
+    command: &CommandRef,
+) -> Result<bool, StoreError> {
+    let decided = sqlx::query_scalar(
+        "SELECT EXISTS (SELECT FROM command_guards
+                         WHERE saga_id = $1 AND step = $2 AND direction = 'FORWARD' AND outcome IS NOT NULL)",
+    );
+    let decided = decided.bind(command.saga_id).bind(&command.step);
+    Ok(decided.fetch_one(conn).await?)
+}
+
 /// The open refund of the payment.
 pub async fn find_open(
     conn: &mut PgConnection,
@@ -228,6 +241,19 @@ pub async fn use_next_key(
     .bind(keeps_waiting)
     .execute(conn)
     .await?;
+    Ok(changed.rows_affected() == 1)
+}
+
+/// `false`: the refund is no longer open.
+pub(crate) async fn set_amount(
+    conn: &mut PgConnection,
+    id: RefundId,
+    minor: i64,
+) -> Result<bool, StoreError> {
+    let update = sqlx::query(
+        "UPDATE refunds SET amount_minor = $2 WHERE refund_id = $1 AND status = 'OPEN'",
+    );
+    let changed = update.bind(id.uuid()).bind(minor).execute(conn).await?;
     Ok(changed.rows_affected() == 1)
 }
 
