@@ -94,6 +94,13 @@ impl Recover {
             screen.suggest("tercet recover --since TIME --dry-run");
             return Ok(());
         };
+        if !self.dry_run {
+            databases
+                .installations()
+                .await
+                .map_err(Failure::unreachable)?;
+            databases.pause().await?;
+        }
         let mut run = Run::new(&self, databases, global, screen)?;
         // Sagas go on meanwhile, and may end in a new case. So everything is read again, until there is none.
         let left = loop {

@@ -137,19 +137,21 @@ impl Executor<'_> {
     }
 
     async fn continue_payment(&self, facts: &Facts) -> sqlx::Result<()> {
-        self.restore_refusals(facts).await?;
+        self.restore_outcomes(facts).await?;
         let id = facts.id_in(Service::Payment).unwrap_or_default();
         recovery::continue_payment(&mut **self.payments.lock().await, id).await
     }
 
-    /// A refund that was refused in the lost time may succeed now, after its order has been shipped.
-    async fn restore_refusals(&self, facts: &Facts) -> sqlx::Result<()> {
+    /// A refund that moved no money in the lost time could succeed now, so it keeps the outcome that it had.
+    async fn restore_outcomes(&self, facts: &Facts) -> sqlx::Result<()> {
         let published = facts.published.get(&Service::Payment);
-        for refusal in published.iter().flat_map(|published| &published.refusals) {
-            let id = command_id(refusal.saga_id, refusal.step, Forward);
-            let command = (refusal.saga_id, refusal.step, id.as_str());
-            let outcome = serde_json::json!(refusal.outcome);
-            recovery::restore_refusal(&mut **self.payments.lock().await, command, &outcome).await?;
+        for unpaid in published.iter().flat_map(|published| &published.unpaid) {
+            let id = command_id(unpaid.saga_id, unpaid.step, Forward);
+            let command = (unpaid.saga_id, unpaid.step, id.as_str());
+            let mut payments = self.payments.lock().await;
+            let mut tx = payments.begin().await?;
+            recovery::restore_outcome(&mut tx, command, &serde_json::json!(unpaid.outcome)).await?;
+            tx.commit().await?;
         }
         Ok(())
     }
@@ -317,7 +319,7 @@ impl Executor<'_> {
     }
 
     async fn continue_saga(&self, facts: &Facts, saga: &LiveSaga) -> Result<(), Failure> {
-        saved(self.restore_refusals(facts).await)?;
+        saved(self.restore_outcomes(facts).await)?;
         let request = message!(RetrySagaRequest {
             saga_id: saga.id.to_string(),
             wish: Some(self.wish(saga.version)),

@@ -46,6 +46,8 @@ pub(crate) struct Facts {
     pub(crate) published: BTreeMap<Service, Published>,
     /// By service: the version up to which an earlier step has accounted for the published events.
     pub(crate) recovered: BTreeMap<Service, i64>,
+    /// This run has made it show its payment, which the topic as it was read does not have.
+    pub(crate) is_corrected: bool,
     /// `--except` names it.
     pub(crate) is_excepted: bool,
     /// `--refund-shipped` names it.
@@ -72,15 +74,24 @@ impl Facts {
             .is_some_and(|story| story.after_sale.is_with_warehouse())
     }
 
-    /// A value that consumers were told in the lost time, unless a step has accounted for that event.
+    /// A value that consumers were told in the lost time.
     pub(crate) fn lost_value<T>(&self, value: impl FnOnce(&Story) -> Option<Told<T>>) -> Option<T> {
         let told = value(self.story()?)?;
-        let is_recorded = self.recovered.get(&Service::Order) >= Some(&told.version);
         let is_lost = self
             .order
             .as_ref()?
             .lacks_event(told.version, told.event_id);
-        (is_lost && !is_recorded).then_some(told.value)
+        (is_lost && !self.is_corrected).then_some(told.value)
+    }
+
+    /// Whether an operator has closed the saga of a completed return, and so moved its money and its stock by hand. If
+    /// that saga is lost, the topics show it: the order was stuck, and the stock has not taken the return.
+    pub(crate) fn is_closed(&self, order: &Order, return_id: Uuid) -> bool {
+        let stock = self.published.get(&Service::Inventory);
+        let is_taken = stock.is_some_and(|stock| stock.return_ids.contains(&return_id));
+        let was_stuck = self.story().is_some_and(|story| story.was_stuck);
+        order.closed_saga_ids.contains(&return_id)
+            || (!order.saga_ids.contains(&return_id) && was_stuck && !is_taken)
     }
 
     /// The order, or as much of a lost one as its stock needs, if its topic shows it as confirmed.

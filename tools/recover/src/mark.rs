@@ -8,6 +8,7 @@
 
 use std::collections::BTreeSet;
 
+use sqlx::Connection as _;
 use tercet_client::{failure::Failure, screen::Screen, service::Service, view::money};
 use tercet_inventory_model::recovery as inventory;
 use tercet_model::installation::Installation;
@@ -22,16 +23,29 @@ impl Databases {
         let database = &mut self.0[service];
         let marked = async {
             Installation::set_restored(database, true).await?;
-            match service {
-                Service::Order => Installation::pause_if_restored(database, pause::PAUSE).await,
-                Service::Payment => {
-                    payment::mark_debts(database, None).await?;
-                    Installation::pause_if_restored(database, payment::PAUSE).await
-                }
-                Service::Inventory => Ok(()),
+            if service == Service::Payment {
+                payment::mark_debts(database, None).await?;
             }
+            Ok(())
         };
-        marked.await.map_err(|error| failure(service, error))
+        marked.await.map_err(|error| failure(service, error))?;
+        self.pause().await
+    }
+
+    /// Does what a service does at its first start under the mark, in case it has not started yet.
+    pub(crate) async fn pause(&mut self) -> Result<(), Failure> {
+        for (service, pause) in [
+            (Service::Order, pause::PAUSE),
+            (Service::Payment, payment::PAUSE),
+        ] {
+            let paused = async {
+                let mut tx = self.0[service].begin().await?;
+                Installation::pause_if_restored(&mut tx, pause).await?;
+                tx.commit().await
+            };
+            paused.await.map_err(|error| failure(service, error))?;
+        }
+        Ok(())
     }
 
     /// New orders wait only for the SKUs that one of all `cases` needs.
@@ -73,8 +87,14 @@ impl Databases {
     ) -> Result<(), Failure> {
         self.pause_stock(left, screen).await?;
         let open: Vec<_> = left.iter().map(|case| case.facts.id).collect();
-        let ended = pause::end_except(&mut self.0.order, &open).await;
-        ended.map_err(|error| failure(Service::Order, error))?;
+        let ended = async {
+            let mut tx = self.0.order.begin().await?;
+            pause::end_except(&mut tx, &open).await?;
+            tx.commit().await
+        };
+        ended
+            .await
+            .map_err(|error| failure(Service::Order, error))?;
         let database = &mut self.0.payment;
         let debts = async {
             payment::resume_except(database, &open).await?;

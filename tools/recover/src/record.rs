@@ -68,8 +68,6 @@ pub(crate) async fn record(
                         published + 1
                     }
                     Step::AnnounceLostOrder | Step::RecordLostEvents(_) => published,
-                    // What consumers were told in the lost time is corrected once.
-                    Step::ShowPayment if service == Service::Order => told_version(facts),
                     _ => 0,
                 };
                 if let Some(id) = facts.id_in(service) {
@@ -94,14 +92,6 @@ fn cancelled(order_id: Uuid, version: i64, topic: &str) -> serde_json::Result<Ne
     let mut event = new_event(order_id, version, topic, &event)?;
     event.event_id = EventId::of_fact(order_id, &event.event_type, order_id).uuid();
     Ok(event)
-}
-
-/// Of the latest event about the order's debt or its withdrawn amount.
-fn told_version(facts: &Facts) -> i64 {
-    let story = facts.story();
-    let debt = story.and_then(|story| Some(story.has_refund_failure?.version));
-    let withdrawal = story.and_then(|story| Some(story.withdrawn_minor?.version));
-    debt.max(withdrawal).unwrap_or_default()
 }
 
 /// An event is published only if the latest one about that value says something else.

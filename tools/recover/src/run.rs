@@ -42,6 +42,8 @@ pub(crate) struct Run<'a> {
     participants: Services,
     /// By order.
     pub(crate) done: BTreeMap<Uuid, Vec<Line>>,
+    /// The orders that were made to show their payments.
+    corrected: HashSet<Uuid>,
     /// By order: why a step failed in the latest round.
     errors: BTreeMap<Uuid, String>,
 }
@@ -63,6 +65,7 @@ impl<'a> Run<'a> {
             participants: services::as_orchestrator(&services, token, global),
             services,
             done: BTreeMap::new(),
+            corrected: HashSet::new(),
             errors: BTreeMap::new(),
         })
     }
@@ -106,6 +109,7 @@ impl<'a> Run<'a> {
             check_known(except, &facts)?;
         }
         for facts in &mut facts {
+            facts.is_corrected = self.corrected.contains(&facts.id);
             facts.is_excepted = except.contains(&facts.id);
             facts.may_refund_shipped = self.options.refund_shipped.contains(&facts.id);
         }
@@ -180,6 +184,10 @@ impl<'a> Run<'a> {
         let topic = Service::Order.topic(&options.endpoints.topic_prefix);
         let recorded = record(&mut self.databases.0.order, cases, operator, &topic).await;
         recorded.map_err(|it| it.context("cannot put the cases on record"))?;
+        let corrected = cases
+            .iter()
+            .filter(|case| case.steps.contains(&Step::ShowPayment));
+        self.corrected.extend(corrected.map(|case| case.facts.id));
         let executor = &Executor {
             services: &self.services,
             participants: &self.participants,

@@ -38,6 +38,9 @@ impl World {
         match verdict.refund {
             RefundChange::None | RefundChange::Pending(..) => {}
             RefundChange::Begin => it.open_refund_of_remainder(after)?,
+            RefundChange::Amount(..) => {
+                anyhow::bail!("only a restored database has another amount")
+            }
             RefundChange::NextKey(spent) | RefundChange::BehindAnother(spent) => {
                 let Some(open) = it.open_refund.as_mut().filter(|it| *it == spent) else {
                     return Ok(());

@@ -49,7 +49,7 @@ impl EngineBuilder {
     ///
     /// Use it after a restore from a backup. A restored saga may have finished in the lost time, and a timer that gave
     /// up its step would undo a finished job. A paused saga still takes outcomes, and an operator's
-    /// [retry](crate::Action::Retry) sends its command. Its budget starts again when the pause ends.
+    /// [retry](crate::Action::Retry) sends its command. The pause does not count against its step's budget.
     pub fn paused_subjects(mut self, query: &'static str) -> Self {
         self.paused_subjects = Some(query);
         self

@@ -85,7 +85,7 @@ pub static WEBHOOK_UNDELIVERED_OLDEST: Gauge = Gauge::new(
 pub static INVENTORY_AWAITS_RECOVERY: Gauge = Gauge::new(
     "tercet.inventory.awaits_recovery",
     "",
-    "1 while the database is restored and not recovered, so that nothing is reserved",
+    "1 while some or all SKUs are not reserved, because a restore is not recovered",
 );
 
 /// `tercet_payment_processor_events_lag_seconds`

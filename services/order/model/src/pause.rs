@@ -5,7 +5,7 @@
 //! only operators can change them. The recovery continues each by its plan. At its end, only the orders whose cases
 //! are still open stay paused.
 
-use sqlx::{Connection as _, PgConnection};
+use sqlx::PgConnection;
 use tercet_model::installation::Installation;
 use uuid::Uuid;
 
@@ -33,17 +33,20 @@ pub async fn count(connection: &mut PgConnection) -> sqlx::Result<i64> {
 }
 
 /// Removes the database's mark, and ends the pause of all orders but the `open` ones. Those take the place of the
-/// mark. Without a mark, no further order is paused.
+/// mark. Without a mark, no further order is paused. Call it in a transaction.
 pub async fn end_except(connection: &mut PgConnection, open: &[Uuid]) -> sqlx::Result<()> {
-    let mut tx = connection.begin().await?;
-    let is_marked = Installation::read(&mut tx).await?.is_restored;
+    let is_marked = Installation::read(connection).await?.is_restored;
     let replace = sqlx::query(
         "WITH resumed AS (DELETE FROM paused_orders WHERE order_id <> ALL ($1))
          INSERT INTO paused_orders SELECT id FROM orders WHERE id = ANY ($1) AND $2 ON CONFLICT DO NOTHING",
     );
-    replace.bind(open).bind(is_marked).execute(&mut *tx).await?;
+    replace
+        .bind(open)
+        .bind(is_marked)
+        .execute(&mut *connection)
+        .await?;
     if is_marked {
-        Installation::set_restored(&mut tx, false).await?;
+        Installation::set_restored(connection, false).await?;
     }
-    tx.commit().await
+    Ok(())
 }

@@ -182,32 +182,54 @@ pub async fn restore_credit(
     request_check(connection, id, &intent_id).await
 }
 
-/// Stores the refusal of a saga's refund again, unless its command has an outcome. `outcome` is as the guard keeps it.
-/// If that refund is still open and paused, it is closed: a new attempt could succeed, although the order went on.
-pub async fn restore_refusal(
+/// Stores the outcome of a saga's refund again that has ended without moving money, unless its command has one.
+/// `outcome` is as the guard keeps it. If the paused payment still has that refund before it, that is dropped: a new
+/// attempt could succeed, although the order was shipped or the customer repaid. Call it in a transaction.
+pub async fn restore_outcome(
     connection: &mut PgConnection,
     (saga_id, step, command_id): (Uuid, &str, &str),
     outcome: &serde_json::Value,
 ) -> sqlx::Result<()> {
-    let restore = sqlx::query(
-        "WITH decided AS (
-             INSERT INTO command_guards AS guard (saga_id, step, direction, command_id, epoch, outcome)
-             VALUES ($1, $2, 'FORWARD', $3, 1, $4)
-             ON CONFLICT (saga_id, step, direction) DO UPDATE SET outcome = $4 WHERE guard.outcome IS NULL
-             RETURNING 1
-         ), refused AS (
-             UPDATE refunds SET status = 'REFUSED', updated_at = now() FROM payments, decided
-              WHERE refunds.payment_id = payments.payment_id AND refunds.status = 'OPEN' AND lease_until = 'infinity'
-                AND (refund_id = $1 OR (origin = 'CANCEL' AND refund_saga_id = $1))
-             RETURNING refunds.payment_id
-         )
-         UPDATE payments
-            SET status = 'CHARGED', next_attempt_at = NULL, lease_until = '-infinity', told_reason = NULL,
-                returning_minor = 0, refund_saga_id = NULL, refund_step = NULL, refund_command_id = NULL
-          WHERE payment_id IN (SELECT payment_id FROM refused)",
-    );
-    let restore = restore.bind(saga_id).bind(step).bind(command_id);
-    restore.bind(outcome).execute(connection).await.map(drop)
+    // A worker that has the payment stores an outcome itself.
+    const DECIDE: &str = "
+        INSERT INTO command_guards AS guard (saga_id, step, direction, command_id, epoch, outcome)
+        VALUES ($1, $2, 'FORWARD', $3, 1, $4)
+            ON CONFLICT (saga_id, step, direction) DO UPDATE SET outcome = $4
+         WHERE guard.outcome IS NULL AND NOT EXISTS (
+               SELECT FROM payments WHERE next_attempt_at IS NOT NULL AND lease_until <> 'infinity'
+                  AND $1 IN (refund_saga_id, return_saga_id))";
+    const DROP_REFUND: &str = "
+        WITH dropped AS (
+            UPDATE refunds SET status = 'REFUSED', updated_at = now() FROM payments
+             WHERE refunds.payment_id = payments.payment_id AND refunds.status = 'OPEN' AND lease_until = 'infinity'
+               AND ((refund_id = $1 AND refund_saga_id IS NULL) OR (origin = 'CANCEL' AND refund_saga_id = $1))
+            RETURNING refunds.payment_id)
+        UPDATE payments
+           SET status = 'CHARGED', next_attempt_at = NULL, lease_until = '-infinity', told_reason = NULL,
+               returning_minor = 0, refund_saga_id = NULL, refund_step = NULL, refund_command_id = NULL
+         WHERE payment_id IN (SELECT payment_id FROM dropped)";
+    const DROP_WAITING: &str = "
+        UPDATE payments SET refund_saga_id = NULL, refund_step = NULL, refund_command_id = NULL
+         WHERE next_attempt_at IS NOT NULL AND lease_until = 'infinity' AND refund_saga_id = $1";
+    let decide = sqlx::query(DECIDE)
+        .bind(saga_id)
+        .bind(step)
+        .bind(command_id);
+    if decide
+        .bind(outcome)
+        .execute(&mut *connection)
+        .await?
+        .rows_affected()
+        > 0
+    {
+        for drop in [DROP_REFUND, DROP_WAITING] {
+            sqlx::query(drop)
+                .bind(saga_id)
+                .execute(&mut *connection)
+                .await?;
+        }
+    }
+    Ok(())
 }
 
 /// Ends the [pause](PAUSE) of all payments but those of these orders.

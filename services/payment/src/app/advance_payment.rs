@@ -293,6 +293,7 @@ fn log_result<G>(payment: &Payment, result: &AttemptResult, attempt: &Attempt<G>
         | AttemptResult::RefundPending { .. }
         | AttemptResult::OtherRefundPending(_)
         | AttemptResult::RefundTooLarge(_)
+        | AttemptResult::OtherAmount(..)
         | AttemptResult::KeyTooOld(_) => {}
         AttemptResult::Undecided { reason, .. } => {
             tracing::warn!(%reason, status, call, detail, request_id, "card processor gave no result, will retry");

@@ -23,7 +23,7 @@ use crate::{
     store::{
         checks, disputes,
         gateway_attempts::{self, LoggedCall},
-        refunds,
+        payments, refunds,
     },
 };
 
@@ -113,6 +113,8 @@ impl<G: CardProcessor> Worker<G> {
             NextStep::Finish => refunded(refund, &listed),
             NextStep::Poll => pending(refund, &listed),
             _ if payment.is_exceeded_by(&refund) => AttemptResult::RefundTooLarge(refund),
+            // A restore has lost that one, and it may be this very refund. So no dispute makes the refusal final.
+            _ if listed.is_ours_pending() => AttemptResult::OtherRefundPending(refund),
             _ if payment.disputed_minor > 0 => {
                 let reason = Reason::from_code("CHARGE_DISPUTED");
                 AttemptResult::RefundRefused { refund, reason }
@@ -184,7 +186,8 @@ impl App {
             // Its end has an event of its own, whose check also finds a failure under an earlier key.
             found.must_repeat = false;
         } else if listed.has(waiting.id, RefundState::Succeeded) || !listed.is_any_pending() {
-            self.inner.retry_now(tx, id).await?;
+            payments::retry_now(tx.conn(), id).await?;
+            self.inner.queue.wake_after_commit(tx);
             // A worker that has read it as pending may be about to save the next long wait.
             found.must_repeat = true;
         }

@@ -191,6 +191,7 @@ async fn update_refund(
         RefundChange::NextKey(refund) => {
             return Ok(refunds::use_next_key(conn, refund, false).await?);
         }
+        RefundChange::Amount(id, minor) => return Ok(refunds::set_amount(conn, id, minor).await?),
         RefundChange::Begin => true,
         RefundChange::Succeeded(id, _) | RefundChange::Refused(id) => closed.contains(&id),
     };

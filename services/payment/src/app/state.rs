@@ -44,9 +44,9 @@ impl Inner {
         Ok(saved)
     }
 
-    /// Makes an open payment due, and wakes the worker.
+    /// For a repeated command: makes an open payment due, and wakes the worker.
     pub(super) async fn retry_now(&self, tx: &mut Transaction, id: PaymentId) -> Result<(), Error> {
-        payments::retry_now(tx.conn(), id).await?;
+        payments::resume(tx.conn(), id).await?;
         self.queue.wake_after_commit(tx);
         Ok(())
     }

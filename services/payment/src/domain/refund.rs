@@ -69,6 +69,11 @@ impl RefundList {
         refunds.any(|refund| refund.state == RefundState::Pending)
     }
 
+    pub(crate) fn is_ours_pending(&self) -> bool {
+        let mut refunds = self.refunds.iter();
+        refunds.any(|refund| refund.state == RefundState::Pending && refund.refund_id.is_some())
+    }
+
     /// Why our refund is pending, if the processor says so.
     pub(crate) fn pending_reason(&self, id: RefundId) -> Option<Reason> {
         let mut ours = self

@@ -67,6 +67,8 @@ pub(crate) enum AttemptResult {
     },
     /// The processor may have forgotten the refund's key, and lists no refund of ours.
     KeyTooOld(Refund),
+    /// The processor has made the refund of this return before, with this amount.
+    OtherAmount(RefundId, i64),
 }
 
 /// The work that remains after a change.
@@ -124,6 +126,7 @@ pub(crate) enum RefundChange<'a> {
     /// Pending, and the next key.
     BehindAnother(&'a Refund),
     NextKey(&'a Refund),
+    Amount(RefundId, i64),
 }
 
 /// `now` is the locked row, and `claim` what the worker had read. No wait exceeds `retry_max`, except after a refusal,
@@ -134,7 +137,7 @@ pub(crate) fn decide<'a>(
     result: &'a AttemptResult,
     retry_max: Duration,
 ) -> Option<Verdict<'a>> {
-    use RefundChange::{BehindAnother, NextKey, Pending, Refused, Succeeded};
+    use RefundChange::{Amount, BehindAnother, NextKey, Pending, Refused, Succeeded};
     let payment = now.payment;
     // A definite result counts from any worker, anything else only from the owner of the claim.
     let owns_claim = payment.status == claim.payment.status && now.attempts == claim.attempts;
@@ -206,6 +209,7 @@ pub(crate) fn decide<'a>(
             .with(NextKey(refund))
             .after(backoff::after_no_answer(keys_spent(refund), retry_max)),
         AttemptResult::KeyTooOld(refund) => unchanged().with(NextKey(refund)),
+        AttemptResult::OtherAmount(id, minor) => unchanged().with(Amount(*id, *minor)),
     })
 }
 

@@ -122,6 +122,40 @@ async fn refund_that_a_restore_has_lost_is_not_made_again() {
 }
 
 #[tokio::test]
+async fn lost_refund_is_found_by_its_id_although_it_got_less_than_the_share() {
+    let scene = Scene::with("pm_card_visa").await;
+    let command = scene.begin_return(500).await;
+    let intent = scene.payment().await.gateway_intent_id.unwrap();
+    let id = command.command.saga_id.to_string();
+    let form = [
+        ("payment_intent", &*intent),
+        ("amount", "200"),
+        ("metadata[refund_id]", &id),
+    ];
+    scene.sim.post("v1/refunds", "forgotten", &form).await;
+    scene.step().await;
+    assert_eq!(scene.repeat(&command).await, Some(200));
+    assert_eq!(
+        (scene.refunds().await, scene.payment().await.refunded_minor),
+        (vec![200], 200)
+    );
+}
+
+#[tokio::test]
+async fn cancel_waits_for_its_lost_refund_although_the_charge_is_disputed() {
+    let scene = Scene::with("pm_sim_refund_held").await;
+    let intent = scene.payment().await.gateway_intent_id.unwrap();
+    let id = uuid::Uuid::now_v7().to_string();
+    let form = [("payment_intent", &*intent), ("metadata[refund_id]", &id)];
+    scene.sim.post("v1/refunds", "forgotten", &form).await;
+    let dispute = format!("sim/dispute/{}?status=needs_response", scene.saga.payment);
+    scene.sim.post(&dispute, "dispute", &[]).await;
+    scene.cancel().await;
+    scene.assert_status(scene.saga, "REFUNDING").await;
+    assert_eq!(scene.later_events().await.last().unwrap(), "RefundDelayed");
+}
+
+#[tokio::test]
 async fn return_to_a_closed_card_completes_with_a_debt() {
     let (fixture, app) = Fixture::running().await;
     let saga = Saga::new()
@@ -176,4 +210,47 @@ async fn reversed_dispute_owes_what_returns_did_not_get() {
     assert_eq!(scene.payment().await.owed_minor, 520);
     scene.dispute("won").await;
     assert_eq!(scene.payment().await.owed_minor, 1_200);
+}
+
+const OPEN_REFUNDS: &str = "SELECT count(*) FROM refunds WHERE status = 'OPEN'";
+
+#[tokio::test]
+async fn repeat_that_meets_the_refusal_opens_no_refund() {
+    let scene = Scene::with("pm_sim_refund_refused").await;
+    let command = scene.begin_return(500).await;
+    let pool = scene.database.pool();
+    // The worker's result waits for this, and has locked the payment by then.
+    let mut blocker = pool.begin().await.unwrap();
+    let lock = sqlx::query("SELECT FROM refunds FOR UPDATE");
+    lock.execute(&mut *blocker).await.unwrap();
+    let repeat = async {
+        tercet_testbed::postgres::wait_for_locks(pool, 1).await;
+        scene.instance.app.refund_return(command.clone()).await
+    };
+    let release = async {
+        tercet_testbed::postgres::wait_for_locks(pool, 2).await;
+        blocker.rollback().await.unwrap();
+    };
+    let ((), repeated, ()) = tokio::join!(scene.step(), repeat, release);
+    assert!(matches!(repeated, Ok(Ack::InProgress)), "{repeated:?}");
+    assert_eq!(scene.count(OPEN_REFUNDS).await, 0);
+    scene.assert_status(scene.saga, "CHARGED").await;
+}
+
+#[tokio::test]
+async fn migration_closes_a_refund_that_was_opened_after_its_outcome() {
+    const MIGRATION: &str = include_str!("../../migrations/0022_close_reopened_refunds.sql");
+    let scene = Scene::with("pm_card_visa").await;
+    scene.begin_return(500).await;
+    let migrate = async || {
+        let migrated = sqlx::raw_sql(MIGRATION).execute(scene.database.pool());
+        migrated.await.unwrap();
+        scene.count(OPEN_REFUNDS).await
+    };
+    assert_eq!(migrate().await, 1, "its command is open");
+    let decide =
+        "UPDATE command_guards SET outcome = '{}' WHERE outcome IS NULL AND $1 IS NOT NULL";
+    scene.execute(decide, scene.saga).await;
+    assert_eq!(migrate().await, 0);
+    scene.assert_status(scene.saga, "CHARGED").await;
 }

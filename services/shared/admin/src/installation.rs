@@ -1,6 +1,7 @@
 //! A service's first look at the identity of its database.
 
 use sqlx::PgPool;
+use tercet_crash_point::durable;
 use tercet_model::installation::{HEADER, Installation};
 use tercet_service_kit::startup::Startup;
 
@@ -24,10 +25,11 @@ pub async fn open_and_pause(
     pause: &'static str,
 ) -> Option<Installation> {
     let installation = open_installation(startup, pool).await?;
-    if installation.is_restored {
-        let pause =
-            || async { Installation::pause_if_restored(&mut *pool.acquire().await?, pause).await };
-        startup.retry(pause, |_| true).await.ok()??;
-    }
+    let pause = || async {
+        let mut tx = pool.begin().await?;
+        Installation::pause_if_restored(&mut tx, pause).await?;
+        durable("installation.pause", tx.commit()).await
+    };
+    startup.retry(pause, |_| true).await.ok()??;
     Some(installation)
 }

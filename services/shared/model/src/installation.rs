@@ -1,6 +1,6 @@
 //! The identity of a service's database, and whether it has been restored. See docs/recovery.md.
 
-use sqlx::{Connection as _, PgConnection};
+use sqlx::PgConnection;
 use time::OffsetDateTime;
 use uuid::Uuid;
 
@@ -55,7 +55,7 @@ impl Installation {
     }
 
     /// Runs `pause` once after each restore. It is the service's statement that pauses the work which the backup has
-    /// left open. The suffix of the location shows that this was done, and the mark stays.
+    /// left open. The suffix of the location shows that this was done, and the mark stays. Call it in a transaction.
     pub async fn pause_if_restored(
         connection: &mut PgConnection,
         pause: &'static str,
@@ -65,11 +65,15 @@ impl Installation {
             location!(),
             " AS found (here) WHERE location NOT IN (here, here || ' restored')"
         );
-        let mut tx = connection.begin().await?;
-        if sqlx::query(NOTICE).execute(&mut *tx).await?.rows_affected() > 0 {
-            sqlx::query(pause).execute(&mut *tx).await?;
+        if sqlx::query(NOTICE)
+            .execute(&mut *connection)
+            .await?
+            .rows_affected()
+            > 0
+        {
+            sqlx::query(pause).execute(&mut *connection).await?;
         }
-        tx.commit().await
+        Ok(())
     }
 
     pub async fn set_restored(

@@ -47,7 +47,7 @@ impl Case {
         let (rest, currency) = payment::refundable(facts)?;
         let minor = match &facts.order {
             Some(order) if !order::may_be_undone(facts, order) => {
-                rest.min(order::returning_minor(facts, order) + payment::paused_minor(facts))
+                rest.min(order::returning_minor(facts, order) + payment::paused_minor(facts, order))
             }
             _ => rest,
         };
@@ -89,9 +89,10 @@ pub(crate) fn cases(all: Vec<Facts>, mut available: BTreeMap<String, i64>) -> Ve
 fn steps(facts: &Facts, available: &mut BTreeMap<String, i64>) -> Vec<Step> {
     match &facts.order {
         None => of_lost_order(facts, available),
-        Some(_) if facts.is_excepted => Vec::new(),
+        Some(order) if facts.is_excepted => Vec::from_iter(order::keep_paused(facts, order)),
         Some(order) if facts.is_moving => {
-            let is_due = order.is_paused || !facts.behind_topics().is_empty();
+            let is_paused = order.is_paused || payment::continue_paused(facts).is_some();
+            let is_due = is_paused || !facts.behind_topics().is_empty();
             Vec::from_iter(is_due.then_some(order::REPEATING))
         }
         Some(order) => of_order(facts, order, available),
@@ -105,16 +106,16 @@ fn of_lost_order(facts: &Facts, available: &mut BTreeMap<String, i64>) -> Vec<St
     if !is_left_out {
         steps.extend(payment::step(facts, Wanted::Undone));
     }
-    // Goods that may have left do not come back with their money.
-    if !facts.is_kept && (facts.is_excepted || (facts.has_left() && steps.is_empty())) {
-        steps.push(Step::Keep);
-    }
-    if facts.has_left() || (is_left_out && is_open) {
+    // Goods that may have left do not come back with their money. Later runs leave a kept order out, so that is last.
+    let is_sold = facts.has_left() || (facts.is_excepted && is_open);
+    if is_sold && !facts.is_kept {
         let sale = facts.sale();
-        let step = sale.and_then(|order| stock::step(facts, Wanted::Kept(&order), available));
-        steps.extend(step.filter(|step| !(is_left_out && step.needs_operator())));
+        steps.extend(sale.and_then(|order| stock::step(facts, Wanted::Kept(&order), available)));
     } else if !is_left_out {
         steps.extend(stock::step(facts, Wanted::Undone, available));
+    }
+    if steps.is_empty() && (is_sold || facts.is_excepted) && !facts.is_kept {
+        steps.push(Step::Keep);
     }
     let behind = facts.behind_topics();
     if behind.contains(&Service::Order) && is_open && !is_left_out {
@@ -146,6 +147,8 @@ fn of_order(facts: &Facts, order: &Order, available: &mut BTreeMap<String, i64>)
             let credit = payment::restore_credit(facts, wanted);
             steps.extend(credit.or_else(|| order::show_payment(facts, order)));
         }
+    } else {
+        steps.extend(payment::continue_paused(facts));
     }
     // Last, because the other steps publish most of these events again.
     let behind = facts.behind_topics();

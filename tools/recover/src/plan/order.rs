@@ -123,6 +123,20 @@ pub(super) fn continue_saga(facts: &Facts, order: &Order) -> Option<Step> {
     })
 }
 
+/// `--except` would hand such a saga to its timer, which could undo what the order has published.
+pub(super) fn keep_paused(facts: &Facts, order: &Order) -> Option<Step> {
+    let saga = order.live_saga.filter(|_| order.is_paused)?;
+    has_missed_an_outcome(facts, order).then(|| {
+        ask(
+            "its saga had gone further in the lost time, so it stays paused",
+            format!(
+                "run this without --except for it, or use tercet saga retry {}",
+                saga.id
+            ),
+        )
+    })
+}
+
 fn has_missed_an_outcome(facts: &Facts, order: &Order) -> bool {
     let story = order.live_saga.zip(facts.story());
     let has_finished =

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use tercet_client::{service::Service, view::money};
+use tercet_order_model::{domain::Return, recovery::Order};
 use tercet_payment_model::{HoldStage, Status, recovery::Payment};
 
 use super::{Wanted, ask};
@@ -11,16 +12,14 @@ use crate::{facts::Facts, processor::Charge, step::Step};
 /// A paused payment goes on only if no other step moves it.
 pub(super) fn step(facts: &Facts, wanted: Wanted<'_>) -> Option<Step> {
     match repair(facts, wanted) {
-        None | Some(Step::Wait(_))
-            if facts
-                .payment
-                .as_ref()
-                .is_some_and(|payment| payment.is_paused) =>
-        {
-            Some(Step::ContinuePayment)
-        }
+        step @ (None | Some(Step::Wait(_))) => continue_paused(facts).or(step),
         step => step,
     }
+}
+
+pub(super) fn continue_paused(facts: &Facts) -> Option<Step> {
+    let payment = facts.payment.as_ref()?;
+    payment.is_paused.then_some(Step::ContinuePayment)
 }
 
 fn repair(facts: &Facts, wanted: Wanted<'_>) -> Option<Step> {
@@ -192,8 +191,8 @@ pub(super) fn restore_credit(facts: &Facts, wanted: Wanted<'_>) -> Option<Step> 
         Wanted::Undone => 0,
         Wanted::Kept(order) => {
             let returns = order.after_sale.returns.iter();
-            let completed = returns
-                .filter(|taken| taken.is_completed() && !order.closed_saga_ids.contains(&taken.id));
+            let completed =
+                returns.filter(|taken| taken.is_completed() && !facts.is_closed(order, taken.id));
             completed.map(|taken| taken.amount_minor).sum()
         }
     };
@@ -201,6 +200,25 @@ pub(super) fn restore_credit(facts: &Facts, wanted: Wanted<'_>) -> Option<Step> 
     let due = returned
         .max(published.unwrap_or_default())
         .min(balance.captured);
+    // Such a debt is no excess, so the amounts do not show it.
+    let is_partly_lost = balance.charged_back > 0 && balance.remaining() > 0;
+    let has_debt = facts
+        .published
+        .get(&Service::Payment)
+        .is_some_and(|published| published.has_debt);
+    if is_partly_lost
+        && has_debt
+        && balance.owed == 0
+        && balance.captured - due >= balance.entitled()
+    {
+        return Some(ask(
+            "its dispute is partly lost, and its topic shows a debt that the payment lacks",
+            format!(
+                "tercet order history {} has the amount; pay it, and name the order with --except",
+                facts.id
+            ),
+        ));
+    }
     let is_refunding = payment.state() == Some(Status::Refunding) && !has_pending_refund(facts);
     (balance.captured - due < balance.entitled()).then_some(if is_refunding {
         Step::Wait("its payment is being refunded")
@@ -218,12 +236,16 @@ fn has_pending_refund(facts: &Facts) -> bool {
     facts.charges.iter().any(|charge| charge.pending_minor > 0)
 }
 
-/// What the operator's refund of a paused payment is to send.
-pub(super) fn paused_minor(facts: &Facts) -> i64 {
-    let paused = facts.payment.as_ref().filter(|payment| {
-        let id = payment.open_refund_id;
-        payment.is_paused && id.is_some_and(|id| payment.operator_refund_ids.contains(&id))
-    });
+/// What the open refund of a paused payment is to send, unless it counts as that of a pending return.
+pub(super) fn paused_minor(facts: &Facts, order: &Order) -> i64 {
+    let is_pending = |id| {
+        order
+            .after_sale
+            .find_return(id)
+            .is_some_and(Return::is_pending)
+    };
+    let paused = facts.payment.as_ref().filter(|payment| payment.is_paused);
+    let paused = paused.filter(|payment| !payment.open_refund_id.is_some_and(is_pending));
     paused.map_or(0, |payment| payment.open_refund_minor)
 }
 

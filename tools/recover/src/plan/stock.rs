@@ -70,7 +70,7 @@ pub(super) fn lost_returns(facts: &Facts) -> Vec<Return> {
         it.is_completed()
             && !it.lines.is_empty()
             && !known.contains(&it.id)
-            && !order.closed_saga_ids.contains(&it.id)
+            && !facts.is_closed(order, it.id)
     };
     let sale = facts.sale();
     let lost = sale.iter().flat_map(|order| {

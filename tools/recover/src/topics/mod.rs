@@ -33,7 +33,11 @@ pub(crate) struct Published {
     /// Of a payment: the most that it has granted the customer.
     pub(crate) credited_minor: i64,
     /// Of a payment.
-    pub(crate) refusals: Vec<Refusal>,
+    pub(crate) unpaid: Vec<Unpaid>,
+    /// Of a payment: whether its latest event about a debt says that one is open.
+    pub(crate) has_debt: bool,
+    /// Of a reservation: the returns that it has taken.
+    pub(crate) return_ids: Vec<Uuid>,
 }
 
 /// The sum of an order's events.
@@ -46,6 +50,7 @@ pub(crate) struct Story {
     /// The latest saga that began to cancel it.
     pub(crate) cancel_saga_id: Option<Uuid>,
     pub(crate) is_cancelled: bool,
+    pub(crate) was_stuck: bool,
     pub(crate) finished_saga_ids: Vec<Uuid>,
     pub(crate) after_sale: AfterSale,
     pub(crate) is_claimed: Option<Told<bool>>,
@@ -67,9 +72,10 @@ pub(crate) struct Told<T> {
     pub(crate) event_id: Uuid,
 }
 
-/// The final refusal of the refund of a cancellation or a return.
+/// The outcome of the refund of a cancellation or a return that has moved no money: it was refused, it became a debt,
+/// or nothing was left. The card processor has no trace of it.
 #[derive(Debug, Clone)]
-pub(crate) struct Refusal {
+pub(crate) struct Unpaid {
     pub(crate) saga_id: Uuid,
     pub(crate) step: &'static str,
     pub(crate) outcome: KeptOutcome,
@@ -118,29 +124,46 @@ fn add(latest: &mut Latest, record: &Record<'_>) {
     match event.service {
         Service::Order => known.story.get_or_insert_default().add(record),
         Service::Payment => known.add_refund(record),
-        Service::Inventory => None,
+        Service::Inventory => known.add_return(record),
     };
 }
 
 impl Published {
-    /// `None` if the record adds nothing, like the next.
+    /// `None` if the record adds nothing, like the next two.
     fn add_refund(&mut self, record: &Record<'_>) -> Option<()> {
         let credited_minor = match short_type(&record.publication.event_type) {
-            pb::PaymentRefunded::NAME => parse::<pb::PaymentRefunded>(record)?.credited_minor,
+            pb::PaymentRefunded::NAME => {
+                let refunded: pb::PaymentRefunded = parse(record)?;
+                if !refunded.changed {
+                    self.unpaid.extend(unpaid(record));
+                }
+                refunded.credited_minor
+            }
             pb::RefundFailed::NAME => {
                 let failed: pb::RefundFailed = parse(record)?;
                 if failed.reason == COUNTED_TWICE {
                     self.credited_minor = 0;
                 }
+                self.has_debt = failed.owed_minor > 0;
                 failed.credited_minor
             }
             pb::RefundRefused::NAME => {
-                self.refusals.push(refusal(record)?);
-                return Some(());
+                self.unpaid.extend(unpaid(record));
+                0
+            }
+            pb::FailedRefundResolved::NAME => {
+                self.has_debt = false;
+                0
             }
             _ => return None,
         };
         self.credited_minor = self.credited_minor.max(credited_minor);
+        Some(())
+    }
+
+    fn add_return(&mut self, record: &Record<'_>) -> Option<()> {
+        let is_return = short_type(&record.publication.event_type) == pb::LinesRestocked::NAME;
+        self.return_ids.push(record.saga_id.filter(|_| is_return)?);
         Some(())
     }
 }
@@ -168,6 +191,7 @@ impl Story {
                 self.is_cancelled = true;
                 self.finished_saga_ids.extend(record.saga_id);
             }
+            pb::OrderStuck::NAME => self.was_stuck = true,
             pb::OrderRefundFailed::NAME => self.has_refund_failure = Some(told(record, true)),
             pb::OrderRefundResolved::NAME => self.has_refund_failure = Some(told(record, false)),
             pb::OrderPaymentWithdrawn::NAME => {
@@ -202,8 +226,8 @@ fn told<T>(record: &Record<'_>, value: T) -> Told<T> {
     }
 }
 
-/// `None` for that of an undo, which is retried.
-fn refusal(record: &Record<'_>) -> Option<Refusal> {
+/// `None` for a reply to an undo.
+fn unpaid(record: &Record<'_>) -> Option<Unpaid> {
     let saga_id = record.saga_id?;
     let command = record.command_id?;
     let mut steps = [REFUND_PAYMENT, REFUND_RETURN].into_iter();
@@ -219,7 +243,7 @@ fn refusal(record: &Record<'_>) -> Option<Refusal> {
         payload: parse(record)?,
         headers: headers.map(|(name, value)| (name.to_owned(), value)).into(),
     };
-    Some(Refusal {
+    Some(Unpaid {
         saga_id,
         step,
         outcome,

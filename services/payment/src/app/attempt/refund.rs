@@ -64,16 +64,22 @@ impl<G: CardProcessor> Attempt<G> {
         if record.attempts > 1 {
             return Ok((intent, listed));
         }
-        // Nothing was sent yet, so one with this ID is from a call that the operator repeats after a restore.
+        // Nothing was sent yet, so one with this ID is from a call that an operator or a saga repeats after a restore.
         let mut own = listed
             .refunds
             .iter()
             .filter(|entry| entry.refund_id == Some(refund.id));
         match own.next() {
             Some(entry) if entry.amount_minor != refund.amount.minor() => {
-                let refund = refund.clone();
-                let reason = Reason::from_code(REFUND_ID_REUSED);
-                return Err(AttemptResult::RefundRefused { refund, reason });
+                if record.snapshot().return_id != Some(refund.id) {
+                    let refund = refund.clone();
+                    let reason = Reason::from_code(REFUND_ID_REUSED);
+                    return Err(AttemptResult::RefundRefused { refund, reason });
+                }
+                // A return gets what is left of the charge, and a restored payment may show more of that.
+                if entry.state != RefundState::Failed || entry.is_reversed {
+                    return Err(AttemptResult::OtherAmount(refund.id, entry.amount_minor));
+                }
             }
             Some(entry) if entry.is_reversed => {
                 return Err(AttemptResult::Refunded(

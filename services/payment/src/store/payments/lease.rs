@@ -36,6 +36,16 @@ pub struct Lease {
 /// Makes open work due now. A locked row is skipped, as a worker has it: waiting for that worker while
 /// holding a command guard that it needs would be a deadlock.
 pub async fn retry_now(conn: &mut PgConnection, id: PaymentId) -> Result<(), StoreError> {
+    let sql = "UPDATE payments SET next_attempt_at = now()
+          WHERE payment_id = (SELECT payment_id FROM payments
+                               WHERE payment_id = $1 AND next_attempt_at > now()
+                                 FOR UPDATE SKIP LOCKED)";
+    sqlx::query(sql).bind(id.uuid()).execute(conn).await?;
+    Ok(())
+}
+
+/// [`retry_now`] for a saga that asks again, which also ends the pause after a restore.
+pub(crate) async fn resume(conn: &mut PgConnection, id: PaymentId) -> Result<(), StoreError> {
     let sql = "UPDATE payments
             SET next_attempt_at = now(), lease_until = coalesce(nullif(lease_until, 'infinity'), '-infinity')
           WHERE payment_id = (SELECT payment_id FROM payments
