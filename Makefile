@@ -171,11 +171,11 @@ chaos: $(if $(SHORT),build-tests,build) $(if $(BASE),bench-base) ## 300 faults i
 crash-matrix: build-tests ## Crash a process at every crash point [TERCET_CRASH_ONLY=outbox.mark: only at these]
 	$(TESTBED) $(CARGO) test --workspace --test e2e crash_matrix:: -- --include-ignored --nocapture
 
-restore-matrix: build-tests ## Restore each set of databases after each step of a history [TERCET_RESTORE_ONLY=order+payment,busy; TERCET_RESTORE_SEED=N]
+restore-matrix: build-tests ## Restore each set of databases after each step of a fixed story [TERCET_RESTORE_ONLY=order+payment,busy; TERCET_RESTORE_SEED=N]
 	$(TESTBED) $(CARGO) test --workspace --test e2e recover::matrix:: -- --include-ignored --nocapture
 
 histories: build-tests ## Play generated histories, without and with a restore [TERCET_HISTORIES=N; TERCET_HISTORIES_SEED=N; TERCET_HISTORIES_RESTORE=order,order+payment; TERCET_HISTORIES_SHRINK=ROUNDS; ONLY=with_a_restore]
-	$(TESTBED) $(CARGO) test --workspace --test e2e recover::histories::$(ONLY) -- --include-ignored --nocapture --test-threads 1
+	$(TESTBED) $(CARGO) test --workspace --test e2e recover::histories::$(ONLY) -- --include-ignored --nocapture
 
 interleavings: ## Check two orders for the last unit, and outside calls, in every interleaving; needs 5 GB of memory [ARGS="--direct 1 --hold 0 --outside 2": the most faults]
 	$(CARGO) run --package tercet-interleavings -- $(or $(ARGS),--direct 1 --hold 1 --outside 3)

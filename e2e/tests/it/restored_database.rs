@@ -1,14 +1,18 @@
 //! The order service's database is restored from a backup. The participants remember more than the
-//! sagas. Each saga continues to where it had been, or is shown to an operator, and no payment is
-//! charged or refunded twice.
+//! sagas. Nobody has marked the database, as after a failover that went unnoticed. Each saga continues to where it had
+//! been, or is shown to an operator, and no payment is charged or refunded twice.
 
 use serde_json::Value;
 use tercet_contracts::order::v1::order::State;
 use tercet_harness::stack::Part;
 use tercet_operator::records::ProcessorRecords;
+use tercet_order_model::Service;
 use tercet_testbed::eventually;
 
-use crate::fixture::{self, FINISHES_WITHIN, Fixture, IN_USE, SOON, print_line};
+use crate::{
+    fixture::{self, FINISHES_WITHIN, Fixture, IN_USE, SOON, print_line},
+    recover::scene::as_owner,
+};
 
 const SKU: &str = "E2E-RESTORED";
 const BACKUP: &str = "backup";
@@ -107,8 +111,10 @@ async fn all_wait_for_payment(fixture: &Fixture) {
     .await;
 }
 
-/// The backup is an hour old: all budgets of its sagas are exceeded.
+/// The backup is an hour old: all budgets of its sagas are exceeded. It has no mark.
 async fn grow_old(fixture: &Fixture) {
+    let unmark = "UPDATE installation SET location = NULL";
+    as_owner(fixture, Service::Order, unmark).await;
     sqlx::query(
         "UPDATE sagas SET started_at = started_at - interval '1 hour',
                 step_since = step_since - interval '1 hour',

@@ -5,6 +5,7 @@ mod guards;
 mod histories;
 mod matrix;
 mod money;
+mod paused;
 mod republish;
 pub(crate) mod scene;
 mod stock;
@@ -19,7 +20,9 @@ use tercet_testbed::{eventually, kafka};
 use tokio::process::Command;
 
 use crate::fixture::{self, Fixture, IN_USE, SOON, program};
-use scene::{SKU, STOCK, Scene, VISA, command, lines_of, money, number, recover, run};
+use scene::{
+    SKU, STOCK, Scene, VISA, cancel_as_operator, command, lines_of, money, number, recover, run,
+};
 
 #[test]
 fn lost_orders_are_refunded_and_their_stock_is_freed() {
@@ -150,7 +153,7 @@ fn all_databases_are_recovered_together() {
         let scene = Scene::lose(&mut fixture, &Service::ALL).await;
         // The refund's idempotency key belongs to a refund whose row is lost.
         let again = &scene.old_cancelled.order_id;
-        fixture.api.cancel(again).await.unwrap();
+        cancel_as_operator(&fixture, &scene.old_cancelled).await;
         assert_eq!(fixture.api.ended(again).await.state(), Cancelled);
 
         scene.recover(&fixture).await;

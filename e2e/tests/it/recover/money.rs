@@ -10,7 +10,7 @@ use super::scene::{
     as_owner, back_up, buy, cancel, command, lines_of, recover, recover_line, recovered, refunded,
     restore, run, start,
 };
-use crate::fixture::{self, Fixture, SOON};
+use crate::fixture::{self, Fixture, SOON, after_sale::units_back};
 
 async fn fail_a_refund(fixture: &Fixture, order: &Order) {
     fixture.fail_refunds(order).await;
@@ -118,6 +118,35 @@ fn restored_payment_gets_its_dispute_and_its_debt_back() {
         assert_eq!(fixture.payment(&owed).await.unwrap().owed_minor, 300);
         fixture.repay_part(&owed, 300).await;
         fixture.shows_failed_refund(&owed, false).await;
+        fixture.close().await;
+    });
+}
+
+#[test]
+#[ignore = "slow: make test-all"]
+fn lost_refund_of_a_return_pays_no_older_debt_of_the_same_amount() {
+    fixture::run(async {
+        let mut fixture = start("equal-amounts").await;
+        let order = buy(&fixture, 3).await;
+        fixture
+            .take_back("first", units_back(&order, 1))
+            .await
+            .unwrap();
+        fail_a_refund(&fixture, &order).await;
+        back_up(&fixture, &[Payment]).await;
+        fixture
+            .take_back("second", units_back(&order, 1))
+            .await
+            .unwrap();
+        restore(&mut fixture, &[Payment]).await;
+
+        recovered(&fixture).await;
+        let payment = fixture.payment(&order).await.unwrap();
+        assert_eq!((payment.refunded_minor, payment.owed_minor), (1_000, 1_000));
+        assert_eq!(fixture.sale(&order).await.withdrawn_minor, 0);
+        fixture.repay_part(&order, 1_000).await;
+        fixture.shows_failed_refund(&order, false).await;
+        assert_eq!(refunded(&fixture, &order).await, 1_000);
         fixture.close().await;
     });
 }

@@ -4,14 +4,15 @@ use std::path::PathBuf;
 
 use serde_json::Value;
 use sqlx::{AssertSqlSafe, Connection as _, PgConnection};
-use tercet_contracts::order::v1::{Order, order::State};
+use tercet_client::remote::with_operator;
+use tercet_contracts::order::v1::{CancelOrderRequest, Order, order::State};
 use tercet_harness::stack::Part;
 use tercet_inspect::records::ProcessorRecords;
 use tercet_order_model::Service;
 use tercet_testbed::{eventually, local::postgres_bin};
 use tokio::process::Command;
 
-use crate::fixture::{FINISHES_WITHIN, Fixture, SOON, print_line, program};
+use crate::fixture::{FINISHES_WITHIN, Fixture, SOON, after_sale::answer, print_line, program};
 
 pub(super) const SKU: &str = "E2E-RECOVER";
 pub(super) const STOCK: i64 = 20;
@@ -302,6 +303,24 @@ pub(super) async fn cancel(fixture: &Fixture, order: &Order) {
         fixture.api.ended(&order.order_id).await.state(),
         State::Cancelled
     );
+}
+
+/// Under the mark of the order database, nobody else may.
+pub(super) async fn cancel_as_operator(fixture: &Fixture, order: &Order) {
+    let to = fixture.api.order_service();
+    let message = CancelOrderRequest {
+        order_id: order.order_id.clone(),
+    };
+    let request = || {
+        with_operator(
+            to.keyed(message.clone(), &order.order_id).unwrap(),
+            "e2e",
+            "again",
+        )
+    };
+    answer(async || to.orders().cancel_order(request()).await)
+        .await
+        .unwrap();
 }
 
 /// Runs `tercet recover` to its end.

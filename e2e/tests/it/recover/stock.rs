@@ -77,7 +77,7 @@ fn new_orders_wait_until_the_lost_stock_is_taken_again() {
 
 #[test]
 #[ignore = "slow: make test-all"]
-fn shortage_names_the_later_orders() {
+fn shortage_names_the_later_orders_and_stops_only_its_sku() {
     fixture::run(async {
         let mut fixture = start("oversold").await;
         back_up(&fixture, &[Inventory]).await;
@@ -92,10 +92,16 @@ fn shortage_names_the_later_orders() {
             exit == 1 && found.contains(&too_many.order_id) && !found.contains(&fits.order_id),
             "{plan:#}"
         );
+        fixture.api.offer("E2E-OTHER", 1).await;
+        let other = fixture.api.place(VISA, &[("E2E-OTHER", 1)]).await;
+        assert_eq!(
+            fixture.api.ended(&other.order_id).await.state(),
+            State::Confirmed
+        );
         cancel(&fixture, &too_many).await;
         recovered(&fixture).await;
         let (captured, refunded) = money(&fixture).await;
-        assert_eq!(captured - refunded, STOCK * PRICE_MINOR);
+        assert_eq!(captured - refunded, (STOCK + 1) * PRICE_MINOR);
         fixture.close().await;
     });
 }

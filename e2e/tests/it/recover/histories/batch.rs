@@ -11,7 +11,7 @@ use tokio::time::{Instant, sleep};
 use super::{
     calls::{HTTP, each, update},
     history::{History, Phase, Restore},
-    observe::observe,
+    observe::{audit, observe},
     operator,
     oracle::{self, Fault, Rule},
     play::{Play, pass_hours},
@@ -20,7 +20,7 @@ use super::{
     world::STOCK,
 };
 use crate::{
-    fixture::{self, FINISHES_WITHIN, Fixture, print_line, receiver::Receiver},
+    fixture::{self, FINISHES_WITHIN, Fixture, NEVER, print_line, receiver::Receiver},
     recover::scene::{self, SKU, VISA, as_owner, back_up, stop_and_restore},
 };
 
@@ -50,14 +50,17 @@ pub(super) async fn run(histories: Vec<History>, restore: &Restore) -> Vec<Failu
         Box::pin(batch.play_with_restore(restore)).await;
     }
     Box::pin(batch.close()).await;
-    let failures = Box::pin(batch.judge(restore)).await;
+    let (failures, with_person) = Box::pin(batch.judge(restore)).await;
     print_line(&format!(
-        "{restore:?}: {} histories, {} faults, {:.0?}",
+        "{restore:?}: {} histories, {with_person} left to a person, {} faults, {:.0?}",
         batch.plays.len(),
         failures.len(),
         began.elapsed()
     ));
-    batch.fixture.remove().await;
+    // Otherwise its databases and logs stay.
+    if failures.is_empty() {
+        batch.fixture.remove().await;
+    }
     failures
 }
 
@@ -67,6 +70,12 @@ impl Batch {
         let fixture = Fixture::start("histories", |options| {
             shop.add_to(fixture::without_waiting_for_disks(options))
                 .with_variable(Part::Payment, "PAYMENT_EVENT_POLL_MS", "300")
+                // A charge waits until its step, however slow the machine.
+                .with_variable(
+                    Part::Gateway,
+                    "GATEWAY_HANG_MS",
+                    &NEVER.as_millis().to_string(),
+                )
                 // No order is refused because others wait, for example for a recovery.
                 .with_variable(Part::Order(0), "ORDER_WAIT_MAX_MS", "3600000")
         })
@@ -98,8 +107,10 @@ impl Batch {
     async fn play_with_restore(&mut self, restore: &Restore) {
         let bystander = scene::buy(&self.fixture, 1).await;
         self.play(Phase::BeforeBackup).await;
+        let early = restore.databases.len() - usize::from(restore.has_late_backup);
+        let (early, late) = restore.databases.split_at(early);
         tokio::join!(
-            Box::pin(back_up(&self.fixture, &restore.databases)),
+            Box::pin(back_up(&self.fixture, early)),
             Box::pin(play_phase(
                 &self.fixture,
                 &mut self.plays,
@@ -107,7 +118,15 @@ impl Batch {
                 Phase::DuringBackup
             ))
         );
-        self.play(Phase::AfterBackup).await;
+        tokio::join!(
+            Box::pin(back_up(&self.fixture, late)),
+            Box::pin(play_phase(
+                &self.fixture,
+                &mut self.plays,
+                &mut self.rest,
+                Phase::AfterBackup
+            ))
+        );
         let placed = self.plays.iter_mut().filter(|it| it.is_placed());
         each(placed.map(|it| it.note_confirmation(&self.fixture))).await;
         self.fixture.published().await;
@@ -175,7 +194,7 @@ impl Batch {
         self.rest.wait(&self.fixture).await;
     }
 
-    /// Ends all that is open outside Tercet: disputes, pending refunds, challenges, and calls that are due.
+    /// Ends all that is open outside Tercet: disputes, pending refunds, charges, challenges, and calls that are due.
     async fn close(&mut self) {
         let fixture = &self.fixture;
         for play in &mut self.plays {
@@ -184,6 +203,12 @@ impl Batch {
                 play.dispute(fixture, "won").await;
             }
         }
+        each(
+            self.plays
+                .iter()
+                .map(|it| it.simulate(fixture, "release", "")),
+        )
+        .await;
         self.rest.wait(fixture).await;
         let orders: Vec<_> = self.plays.iter().map(|it| &it.order).collect();
         pass_hours(fixture, &orders).await;
@@ -209,10 +234,16 @@ impl Batch {
         .await;
     }
 
-    async fn judge(&self, restore: &Restore) -> Vec<Failure> {
+    /// Also returns how many histories were judged only on wrong movements, because a person has their order.
+    async fn judge(&self, restore: &Restore) -> (Vec<Failure>, usize) {
         self.wait_for_webhooks().await;
         let faults = self.lasting_faults(restore).await;
         let seen = observe(&self.fixture, &self.plays).await;
+        let judged = self.plays.iter().zip(&seen);
+        let with_person = judged
+            .filter(|(play, seen)| oracle::is_with_person(&play.world, seen))
+            .count();
+        let findings = audit(&self.fixture).await;
         let mut failures = Vec::new();
         for ((play, mut faults), seen) in self.plays.iter().zip(faults).zip(seen) {
             if seen.is_waiting_unpaid() && play.claim(&self.fixture).await.is_some() {
@@ -222,6 +253,17 @@ impl Batch {
                 ));
             }
             faults.extend(play.faults.iter().cloned());
+            if !play.world.has_open_case {
+                let ids = [
+                    &play.order.order_id,
+                    &play.order.payment_id,
+                    &play.order.reservation_id,
+                ];
+                let own = findings
+                    .iter()
+                    .filter(|it| ids.iter().any(|id| it.contains(*id)));
+                faults.extend(own.map(|it| (Rule::AuditObjects, it.clone())));
+            }
             failures.extend(faults.into_iter().map(|(rule, figures)| Failure {
                 rule,
                 figures: format!("{figures} (order {})", play.order.order_id),
@@ -229,7 +271,7 @@ impl Batch {
                 restore: restore.clone(),
             }));
         }
-        failures
+        (failures, with_person)
     }
 
     /// For each play. Events may still be on their way, so a fault is judged again until nothing changes.

@@ -4,10 +4,11 @@ use std::sync::LazyLock;
 
 use futures::{StreamExt as _, stream};
 use sqlx::AssertSqlSafe;
+use tercet_client::remote::with_operator;
 use tercet_grpc_status::decode;
 use tercet_order_model::Service;
 use tercet_testbed::{eventually, retry_transient};
-use tonic::{Code, Response, Status};
+use tonic::{Code, Request, Response, Status};
 
 use crate::fixture::{Fixture, SOON};
 
@@ -44,6 +45,14 @@ pub(super) async fn ask<T>(
     match retry_transient(is_lost, || Box::pin(call())).await {
         Ok(response) => Ok(response.into_inner()),
         Err(status) => Err(decode(&status).reason),
+    }
+}
+
+pub(super) fn by<T>(is_operator: bool, request: Request<T>) -> Request<T> {
+    if is_operator {
+        with_operator(request, "e2e", "lost in the restore")
+    } else {
+        request
     }
 }
 

@@ -14,8 +14,12 @@ use crate::{
 };
 
 const REFUNDS_PEND: &str = "pm_sim_refund_held";
+const CHARGE_WAITS: &str = "pm_sim_confirm_held";
+pub(super) const REFUNDS_ARE_REFUSED: &str = "pm_sim_refund_refused";
 /// With their weights.
-const CARDS: [(&str, u32); 7] = [
+const CARDS: [(&str, u32); 9] = [
+    (CHARGE_WAITS, 5),
+    (REFUNDS_ARE_REFUSED, 2),
     (VISA, 16),
     (CHALLENGED, 11),
     (REFUNDS_PEND, 6),
@@ -24,13 +28,16 @@ const CARDS: [(&str, u32); 7] = [
     ("pm_card_chargeDeclined", 1),
     ("pm_sim_capture_refused", 1),
 ];
-const OPERATION_KINDS: usize = 18;
+const OPERATION_KINDS: usize = 19;
 
 pub(super) fn restore(random: &mut StdRng, databases: &[Service]) -> Restore {
     let mut start_order = Service::ALL.to_vec();
     start_order.shuffle(random);
+    let mut databases = databases.to_vec();
+    databases.shuffle(random);
     Restore {
-        databases: databases.to_vec(),
+        has_late_backup: databases.len() > 1 && random.random_bool(0.5),
+        databases,
         start_order,
         is_recovery_late: random.random_bool(0.75),
     }
@@ -67,6 +74,12 @@ fn operations(random: &mut StdRng, card: &str, quantity: i64) -> Vec<Op> {
         if card == CHALLENGED && !all.iter().any(|it| matches!(it, Op::Authenticate(_))) {
             let result = pick(random, &["succeeded", "succeeded", "succeeded", "failed"]);
             choices.push((Op::Authenticate(result), 50));
+        }
+        match card {
+            _ if all.contains(&Op::Unblock) => {}
+            CHARGE_WAITS => choices.push((Op::Unblock, 40)),
+            REFUNDS_ARE_REFUSED => choices.push((Op::Unblock, 4)),
+            _ => {}
         }
         let others = weighted(random, card, quantity, &all)
             .into_iter()
@@ -119,11 +132,13 @@ fn weighted(
         (Op::Release, claimed),
         (ship, 6),
         (Op::WarehouseReport, shipped),
+        (Op::ExtraParcel, shipped),
         (Op::CarrierReport { is_delivered }, 4 * shipped),
         (
             Op::Return {
                 units,
                 is_unsellable,
+                fee_minor: pick(random, &[0, 0, 0, 0, 200, PRICE_MINOR]),
             },
             8 * shipped,
         ),
@@ -155,14 +170,20 @@ fn dispute(random: &mut StdRng, earlier: &[Op]) -> (Op, u32) {
     }
 }
 
-/// The backup tends to be early and the restore late, so that most histories lose several steps.
+/// The backup tends to be early and the restore late, so that most histories lose several steps. Many backups have
+/// only the first step, because an order is then most often unfinished.
 fn set_phases(random: &mut StdRng, steps: &mut Vec<Step>) {
     let count = steps.len();
+    let is_backup_first = random.random_bool(0.25);
     let mut from = |first: usize| -> usize { random.random_range(first..=count) };
-    let backup = from(0).min(from(1));
+    let backup = if is_backup_first {
+        1
+    } else {
+        from(0).min(from(1))
+    };
     let restore = from(backup).max(from(backup));
     let recovery = from(restore);
-    let (is_backup_busy, is_relay_late) = (random.random_bool(0.3), random.random_bool(0.3));
+    let (is_backup_busy, is_relay_late) = (random.random_bool(0.3), random.random_bool(0.5));
     for (at, step) in steps.iter_mut().enumerate() {
         step.phase = match at {
             _ if at < backup => Phase::BeforeBackup,
@@ -222,7 +243,7 @@ mod tests {
         let steps: Vec<_> = histories(1).into_iter().flat_map(|it| it.steps).collect();
         let kinds: HashSet<_> = steps.iter().map(|it| discriminant(&it.operation)).collect();
         let phases: BTreeSet<_> = steps.iter().map(|it| it.phase).collect();
-        // `Place` and `Authenticate` are always enabled.
-        assert_eq!((kinds.len(), phases.len()), (OPERATION_KINDS + 2, 7));
+        // `Place`, `Authenticate` and `Unblock` are always enabled.
+        assert_eq!((kinds.len(), phases.len()), (OPERATION_KINDS + 3, 7));
     }
 }

@@ -6,12 +6,12 @@ use tercet_contracts::{
 };
 
 use super::{
-    calls::ask,
+    calls::{ask, by},
     history::Phase,
     play::Play,
     world::{Kind, Parcel, Return},
 };
-use crate::fixture::{Fixture, after_sale::units_back};
+use crate::fixture::{Fixture, PRICE_MINOR, after_sale::units_back};
 
 impl Play {
     /// Returns the open units, or `None` if the claim is refused.
@@ -81,7 +81,7 @@ impl Play {
         }
         let response = ask(async || {
             to.current_orders()
-                .report_shipment(to.request(message.clone()))
+                .report_shipment(by(self.is_operator, to.request(message.clone())))
                 .await
         })
         .await;
@@ -92,12 +92,47 @@ impl Play {
         }
     }
 
+    /// It belongs to a parcel that the warehouse has reported.
+    pub(super) async fn report_extra(&self, fixture: &Fixture) {
+        if self.world.parcels.iter().any(|it| it.is_reported) {
+            let to = fixture.api.order_service();
+            let message = message!(pb::ReportShipmentRequest {
+                order_id: self.order.order_id.clone(),
+                tracking_number: format!("BOX{}", self.world.parcels.len()),
+                state: State::InTransit.into(),
+                extra: true
+            });
+            drop(
+                ask(async || {
+                    to.current_orders()
+                        .report_shipment(to.request(message.clone()))
+                        .await
+                })
+                .await,
+            );
+        }
+    }
+
     /// Only a parcel that somebody has reported comes back.
-    pub(super) async fn take_back(&mut self, fixture: &Fixture, kind: Kind, units: i64) {
+    pub(super) async fn take_back(
+        &mut self,
+        fixture: &Fixture,
+        units: i64,
+        is_unsellable: bool,
+        fee_minor: i64,
+    ) {
+        let kind = if is_unsellable {
+            Kind::Unsellable
+        } else {
+            Kind::Sellable
+        };
         let units =
             units.min(self.world.units_of_parcels(|it| it.is_known) - self.world.came_back());
         if units > 0 {
-            self.world.returns.push(Return::new(kind, units));
+            self.world.returns.push(Return {
+                fee_minor,
+                ..Return::new(kind, units)
+            });
             self.send_return(fixture, self.world.returns.len() - 1)
                 .await;
         }
@@ -121,9 +156,14 @@ impl Play {
         let mut message = units_back(&self.order, taken.units);
         message.unsellable = taken.kind == Kind::Unsellable;
         message.unshipped = taken.kind == Kind::Dropped;
+        message.amount_minor =
+            (taken.fee_minor > 0).then_some(taken.units * PRICE_MINOR - taken.fee_minor);
         let call = async || {
             to.current_orders()
-                .return_lines(to.keyed(message.clone(), &key).unwrap())
+                .return_lines(by(
+                    self.is_operator,
+                    to.keyed(message.clone(), &key).unwrap(),
+                ))
                 .await
         };
         match ask(call).await {

@@ -44,6 +44,8 @@ pub(super) enum Phase {
 pub(super) enum Operation {
     Place,
     Authenticate(&'static str),
+    /// The card processor answers the charge that it has kept waiting, or stops refusing refunds.
+    Unblock,
     Cancel,
     Claim,
     Release,
@@ -61,7 +63,11 @@ pub(super) enum Operation {
     Return {
         units: i64,
         is_unsellable: bool,
+        /// Staff refund this much less than the share.
+        fee_minor: i64,
     },
+    /// A second box, which takes no units.
+    ExtraParcel,
     /// The customer no longer wants units that are not shipped.
     DropUnits(i64),
     /// An operator refunds this amount as goodwill.
@@ -94,6 +100,8 @@ pub(super) enum Decision {
 pub(super) struct Restore {
     /// Empty if nothing is restored.
     pub(super) databases: Vec<Service>,
+    /// Whether the last of them is backed up a phase after the others.
+    pub(super) has_late_backup: bool,
     pub(super) start_order: Vec<Service>,
     /// Whether the services do all that they can before `tercet recover` runs.
     pub(super) is_recovery_late: bool,

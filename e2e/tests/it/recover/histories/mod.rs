@@ -24,6 +24,7 @@ mod world;
 
 use std::collections::BTreeSet;
 
+use futures::{StreamExt as _, stream};
 use rand::{SeedableRng as _, rngs::StdRng};
 
 use crate::fixture::{self, print_line};
@@ -32,6 +33,8 @@ use report::Failure;
 use settings::Settings;
 
 const BATCH_HISTORIES_MAX: usize = 100;
+/// A batch mostly waits.
+const BATCHES_AT_ONCE: usize = 2;
 
 #[test]
 #[ignore = "takes minutes: make histories"]
@@ -50,13 +53,26 @@ async fn check(settings: Settings) {
     let (mut failures, mut shortest) = (Vec::new(), Vec::new());
     let mut broken = BTreeSet::new();
     let starts = (0..settings.histories).step_by(BATCH_HISTORIES_MAX);
-    for (start, restored) in starts.zip(settings.restored.iter().cycle()) {
-        let restore = generate::restore(&mut random, restored);
-        let count = BATCH_HISTORIES_MAX.min(settings.histories - start);
-        let histories = (0..count).map(|_| generate::history(&mut random, !restored.is_empty()));
-        let found = Box::pin(batch::run(histories.collect(), &restore)).await;
-        // Printed now, because a later batch may panic.
-        print_line(&report::by_rule(&found));
+    let batches = starts
+        .zip(settings.restored.iter().cycle())
+        .map(|(start, restored)| {
+            let restore = generate::restore(&mut random, restored);
+            let count = BATCH_HISTORIES_MAX.min(settings.histories - start);
+            let histories =
+                (0..count).map(|_| generate::history(&mut random, !restored.is_empty()));
+            let histories = histories.collect();
+            async move {
+                let found = Box::pin(batch::run(histories, &restore)).await;
+                // Printed now, because a later batch may panic.
+                print_line(&report::by_rule(&found));
+                (restore, found)
+            }
+        });
+    let batches: Vec<_> = stream::iter(batches)
+        .buffer_unordered(BATCHES_AT_ONCE)
+        .collect()
+        .await;
+    for (restore, found) in batches {
         let mut new = shrink::shortest(&found);
         new.retain(|it| broken.insert(it.rule));
         shortest.extend(Box::pin(shrink_all(new, &restore, settings.shrink_rounds)).await);

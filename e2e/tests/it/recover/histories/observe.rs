@@ -12,7 +12,7 @@ use super::{
 };
 use crate::{
     fixture::{Fixture, SOON},
-    recover::scene::books,
+    recover::scene::{books, run},
 };
 
 /// One for each play. It is empty if the order is not placed yet.
@@ -38,6 +38,15 @@ pub(super) async fn observe(fixture: &Fixture, plays: &[Play]) -> Vec<Seen> {
         }
     }))
     .await
+}
+
+/// The audit's findings as JSON, without the debts that histories leave open.
+pub(super) async fn audit(fixture: &Fixture) -> Vec<String> {
+    let (_, report) = run(fixture, "audit --settle 0").await;
+    let verdicts = report["verdicts"].as_array().unwrap().iter();
+    let verdicts = verdicts.filter(|it| it["invariant"] != "FAILED_REFUNDS_ARE_RESOLVED");
+    let findings = verdicts.flat_map(|it| it["findings"].as_array().unwrap());
+    findings.map(ToString::to_string).collect()
 }
 
 /// By order: the open units in the lists of claimed and of unclaimed orders.

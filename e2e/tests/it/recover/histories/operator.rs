@@ -40,21 +40,47 @@ fn leave_out_if_unfinished(play: &mut Play, left: &[Value], reason: &str) {
 /// Returns the lines that are not done.
 async fn run_until_unchanged(fixture: &Fixture, plays: &mut [Play]) -> Vec<Value> {
     let mut left = run(fixture, plays, "--dry-run").await;
-    for _ in 0..RUNS_MAX {
+    for round in 0..RUNS_MAX {
         for play in plays.iter_mut() {
             play.world.decision = play.world.decision.or(decide(play, &left));
             play.world.is_refund_wanted |= play.world.decision == Some(Decision::RefundShipped);
         }
+        // Not before the first run, which records the parcels and the returns that came before.
+        let has_repeated = round > 0 && repeat_unknown_returns(fixture, plays, &left).await;
         let before = left;
         left = run(fixture, plays, EXECUTE).await;
-        if left.is_empty() || cases(&left) == cases(&before) {
+        if left.is_empty() || (round > 0 && !has_repeated && cases(&left) == cases(&before)) {
             break;
         }
     }
     for play in plays {
-        play.world.has_open_case = !lines_about(&left, play).is_empty();
+        let lines = lines_about(&left, play);
+        let unfinished = lines.iter().find(|it| it["state"] == "UNFINISHED");
+        play.world.has_open_case = !lines.is_empty();
+        play.world.unfinished = unfinished.map(|it| format!("{}: {}", it["found"], it["action"]));
     }
     left
+}
+
+/// The plan asks for returns whose events are lost too. The operator has the staff's records of them, and of the
+/// parcels before them. Returns whether there was one.
+async fn repeat_unknown_returns(fixture: &Fixture, plays: &mut [Play], lines: &[Value]) -> bool {
+    let mut has_repeated = false;
+    for play in plays {
+        let is_request = |line: &&Value| {
+            line["action"]
+                .as_str()
+                .unwrap()
+                .contains("order return --key")
+        };
+        if lines_about(lines, play).iter().any(is_request) {
+            play.is_operator = true;
+            play.repeat_calls(fixture).await;
+            play.is_operator = false;
+            has_repeated = true;
+        }
+    }
+    has_repeated
 }
 
 /// The operator answers the plan's question, and keeps a lost order that has left without a trace on its topic.
@@ -77,7 +103,7 @@ async fn run(fixture: &Fixture, plays: &[Play], options: &str) -> Vec<Value> {
         match play.world.decision {
             Some(Decision::Except) => words.extend(["--except", play.order.order_id.as_str()]),
             Some(Decision::RefundShipped) => {
-                words.extend(["--refund-shipped", play.order.order_id.as_str()])
+                words.extend(["--refund-shipped", play.order.order_id.as_str()]);
             }
             None => {}
         }

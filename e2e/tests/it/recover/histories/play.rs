@@ -11,9 +11,10 @@ use uuid::Uuid;
 
 use super::{
     calls::{ask, update},
+    generate::REFUNDS_ARE_REFUSED,
     history::{History, Operation as Op, Phase, Step},
     oracle::Fault,
-    world::{Kind, World},
+    world::World,
 };
 use crate::fixture::{Fixture, checkout, receiver::Receiver};
 
@@ -31,6 +32,8 @@ pub(super) struct Play {
     pub(super) phase: Phase,
     pub(super) has_open_dispute: bool,
     pub(super) has_refunded_debt: bool,
+    /// Whether an operator makes the calls of the warehouse and the staff.
+    pub(super) is_operator: bool,
     steps_taken: usize,
 }
 
@@ -39,6 +42,7 @@ impl Play {
         Self {
             world: World {
                 quantity: history.quantity,
+                may_be_refused: history.card == REFUNDS_ARE_REFUSED,
                 ..World::default()
             },
             history,
@@ -49,6 +53,7 @@ impl Play {
             phase: Phase::BeforeBackup,
             has_open_dispute: false,
             has_refunded_debt: false,
+            is_operator: false,
             steps_taken: 0,
         }
     }
@@ -86,6 +91,9 @@ impl Play {
                 self.simulate(fixture, "authenticate", &format!("?result={result}"))
                     .await;
             }
+            Op::Unblock => {
+                self.simulate(fixture, "release", "").await;
+            }
             Op::Cancel => self.cancel(fixture).await,
             Op::Claim => {
                 self.claim(fixture).await;
@@ -94,21 +102,25 @@ impl Play {
             Op::Ship { units, is_reported } => self.ship(fixture, units, is_reported).await,
             Op::WarehouseReport => {
                 self.report_latest(fixture, pb::shipment::State::InTransit)
-                    .await
+                    .await;
             }
             Op::CarrierReport { is_delivered: true } => {
                 self.report_latest(fixture, pb::shipment::State::Delivered)
-                    .await
+                    .await;
             }
             Op::CarrierReport { .. } => {
                 self.report_latest(fixture, pb::shipment::State::Undeliverable)
-                    .await
+                    .await;
             }
+            Op::ExtraParcel => self.report_extra(fixture).await,
             Op::Return {
                 units,
-                is_unsellable: true,
-            } => self.take_back(fixture, Kind::Unsellable, units).await,
-            Op::Return { units, .. } => self.take_back(fixture, Kind::Sellable, units).await,
+                is_unsellable,
+                fee_minor,
+            } => {
+                self.take_back(fixture, units, is_unsellable, fee_minor)
+                    .await;
+            }
             Op::DropUnits(units) => self.drop_units(fixture, units).await,
             Op::Refund(minor) => self.refund_goodwill(fixture, minor).await,
             Op::RefundOutside(minor) => self.refund_outside(fixture, minor).await,

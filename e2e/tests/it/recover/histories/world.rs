@@ -8,8 +8,11 @@ use super::history::{Decision, Phase};
 pub(super) const STOCK: i64 = 10;
 
 #[derive(Debug, Default)]
+#[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub(super) struct World {
     pub(super) quantity: i64,
+    /// Whether the card processor may refuse its refunds.
+    pub(super) may_be_refused: bool,
     pub(super) parcels: Vec<Parcel>,
     pub(super) returns: Vec<Return>,
     /// The accepted refunds that no goods explain, by operators and outside Tercet.
@@ -25,6 +28,8 @@ pub(super) struct World {
     pub(super) is_refund_wanted: bool,
     /// Whether the latest run of `tercet recover` has left its case to a person.
     pub(super) has_open_case: bool,
+    /// What it has said of a case that it could neither end nor put to a person.
+    pub(super) unfinished: Option<String>,
 }
 
 /// It has left the warehouse.
@@ -43,6 +48,7 @@ pub(super) struct Parcel {
 pub(super) struct Return {
     pub(super) kind: Kind,
     pub(super) units: i64,
+    pub(super) fee_minor: i64,
     /// The number of times that it got a new key, after it had ended as REFUSED.
     pub(super) retries: u32,
     /// Once a call was accepted.
@@ -64,6 +70,7 @@ impl Return {
         Self {
             kind,
             units,
+            fee_minor: 0,
             retries: 0,
             id: None,
             is_due: true,
@@ -105,6 +112,11 @@ impl World {
     pub(super) fn open(&self, order: &pb::Order) -> i64 {
         let dropped = self.units_of_returns(|it| it.kind == Kind::Dropped && !it.is_refused(order));
         (self.quantity - self.shipped() - dropped).max(0)
+    }
+
+    /// What the shop keeps of the goods that have come back.
+    pub(super) fn fees_minor(&self) -> i64 {
+        self.returns.iter().map(|it| it.fee_minor).sum()
     }
 
     /// The bank transfers that a restored payment no longer shows.

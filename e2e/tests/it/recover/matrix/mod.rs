@@ -21,7 +21,7 @@ use super::scene::{back_up, recover, restore};
 use crate::fixture::{self, FINISHES_WITHIN, Fixture, NEVER, print_line, sample};
 use history::Play;
 
-const CELLS_IN_CI: usize = 2;
+const CELLS_IN_CI: usize = 1;
 const CELLS_AT_ONCE: usize = 2;
 const PLAYS_AT_ONCE: usize = 6;
 

@@ -26,6 +26,8 @@ pub(super) enum Rule {
     /// A confirmed order was cancelled without a request, or an accepted cancel had no effect.
     AnswerIsBroken,
     OrderNeverEnds,
+    /// `tercet recover` neither ends it nor asks a person, although no refund is pending and no dispute is open.
+    CaseNeverEnds,
     ReportIsRefused,
     ListIsWrong,
     /// Directly after the recovery, before any client has repeated a call.
@@ -34,6 +36,8 @@ pub(super) enum Rule {
     FactHasTwoIds,
     FactIsMissing,
     OtherOrdersAreBlocked,
+    /// The audit reports something else than a debt.
+    AuditObjects,
 }
 
 /// A broken rule, with its figures.
@@ -81,20 +85,19 @@ impl Seen {
 pub(super) fn judge(world: &World, seen: &Seen, has_lost_stock: bool) -> Vec<Fault> {
     let mut faults = repeated_facts(seen);
     faults.extend(broken_answer(world, seen));
+    faults.extend(world.unfinished.clone().map(|it| (Rule::CaseNeverEnds, it)));
     if is_with_person(world, seen) {
         // Nothing must have been done, but no money may have left and no stock appeared without a reason.
         let found = money(world, seen, 0).filter(|it| it.0 == Rule::ShopIsShort);
         faults.extend(found.filter(|_| !world.is_refund_wanted));
-        // The recovery cannot find the stock of such an order if its reservation is lost too.
+        // The stock of such an order cannot be found if its reservation and its events are lost too.
         let found = stock(world, seen, 0).filter(|it| it.0 == Rule::StockIsInvented);
-        faults.extend(found.filter(|_| !has_lost_stock));
+        faults.extend(found.filter(|_| !has_lost_stock || world.was_confirmed));
         return faults;
     }
     if let Some(order) = seen.order.as_ref().filter(|it| is_running(it)) {
-        // A compensation whose refund never succeeds is retried without end.
-        let is_expected = order.state() == State::Pending && seen.has_failed_refund();
         let figures = format!("it is {:?}: {}", order.state(), order.stage);
-        faults.extend((!is_expected).then_some((Rule::OrderNeverEnds, figures)));
+        faults.push((Rule::OrderNeverEnds, figures));
         return faults;
     }
     let confirmed = seen
@@ -121,7 +124,7 @@ pub(super) fn judge_recovery(world: &World, seen: &Seen) -> Option<Fault> {
     is_wrong.then_some((Rule::RefundedUnitIsListed, figures))
 }
 
-fn is_with_person(world: &World, seen: &Seen) -> bool {
+pub(super) fn is_with_person(world: &World, seen: &Seen) -> bool {
     let is_lost_after_shipping = seen.order.is_none() && world.shipped() > 0;
     world.decision.is_some() || world.has_open_case || is_lost_after_shipping
 }
@@ -140,7 +143,7 @@ fn money(world: &World, seen: &Seen, open: i64) -> Option<Fault> {
     let transferred = world.transferred_minor;
     let owed = (seen.payment.owed_minor - world.unrecorded_minor(seen.payment.repaid_minor)).max(0);
     let kept = paid - refunded - withdrawn - transferred - owed;
-    let goods = (world.shipped() - world.came_back() + open) * PRICE_MINOR;
+    let goods = (world.shipped() - world.came_back() + open) * PRICE_MINOR + world.fees_minor();
     // Once there can be a debt, an operator's refund may have paid that instead of being goodwill.
     let may_owe = seen.has_failed_refund() || !account.disputes.is_empty();
     let certain = account
@@ -191,7 +194,7 @@ fn list(world: &World, seen: &Seen, open: i64) -> Option<Fault> {
 
 fn broken_answer(world: &World, seen: &Seen) -> Option<Fault> {
     let may_be_refused = seen.has_failed_refund() || !seen.account.disputes.is_empty();
-    let is_excused = may_be_refused || is_with_person(world, seen);
+    let is_excused = may_be_refused || world.may_be_refused || is_with_person(world, seen);
     let figures = match (seen.state()?, world.cancelled_in) {
         (State::Cancelled, None) if world.was_confirmed => {
             "it was confirmed, and is cancelled without a request"
