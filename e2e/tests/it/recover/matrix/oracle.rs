@@ -78,6 +78,9 @@ async fn of_play(
             let is_known = now.is_some() || !restored.contains(&Service::Inventory);
             sold += if is_confirmed(now.as_ref()) {
                 -1
+            } else if play.story.contains(&Step::Ship) {
+                // The order is lost and refunded, and the customer has the other units.
+                play.quantity - 1
             } else {
                 is_known.into()
             };
