@@ -36,7 +36,10 @@ use tercet_order_model::{
         steps::{CHARGE_PAYMENT, RESERVE_STOCK, RESTOCK_LINES, RETURN_STOCK},
     },
 };
-use tercet_payment_model::recovery::{self, Capture};
+use tercet_payment_model::{
+    Balance,
+    recovery::{self, Capture},
+};
 use tokio::sync::Mutex;
 use tonic::{Request, metadata::MetadataValue};
 use uuid::Uuid;
@@ -73,7 +76,7 @@ impl Executor<'_> {
         match step {
             Step::RestorePayment(capture) => saved(self.restore_payment(order()?, capture).await),
             Step::ContinuePayment => saved(self.continue_payment(facts).await),
-            Step::RestoreCredit(minor) => saved(self.restore_credit(facts, *minor).await),
+            Step::RestoreCredit(due) => saved(self.restore_credit(facts, *due).await),
             Step::ReleaseHold(hold) => {
                 let mut payments = self.payments.lock().await;
                 saved(recovery::release_lost_hold(&mut payments, facts.id, hold).await)
@@ -156,11 +159,11 @@ impl Executor<'_> {
         Ok(())
     }
 
-    async fn restore_credit(&self, facts: &Facts, minor: i64) -> sqlx::Result<()> {
+    async fn restore_credit(&self, facts: &Facts, due: Balance) -> sqlx::Result<()> {
         let id = facts.id_in(Service::Payment).unwrap_or_default();
         let mut payments = self.payments.lock().await;
         let mut tx = payments.begin().await?;
-        recovery::restore_credit(&mut tx, id, minor).await?;
+        recovery::restore_credit(&mut tx, id, due).await?;
         tx.commit().await
     }
 

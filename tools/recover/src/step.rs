@@ -8,7 +8,7 @@ use tercet_order_model::{
     domain::{AfterSale, Return},
     recovery::LiveSaga,
 };
-use tercet_payment_model::recovery::Capture;
+use tercet_payment_model::{Balance, recovery::Capture};
 use uuid::Uuid;
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -23,8 +23,8 @@ pub(crate) enum Step {
     CheckPayment,
     /// The payment is paused, or the card processor's hold has gone further than it shows.
     ContinuePayment,
-    /// The customer was granted so much in all, and the payment shows less.
-    RestoreCredit(i64),
+    /// The payment shows less than this of what the customer was granted.
+    RestoreCredit(Balance),
     /// The card processor has a hold that no payment knows, and that no order wants.
     ReleaseHold(Capture),
     /// The saga is paused, or has missed an outcome. This does what its timer would, but gives nothing up.

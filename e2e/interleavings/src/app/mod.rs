@@ -46,6 +46,7 @@ impl Payments {
             refunded_minor: 0,
             returned_minor: 0,
             returning_minor: 0,
+            goodwill_minor: 0,
             owed_minor: 0,
             refund_failure: None,
             repaid_minor: 0,

@@ -55,8 +55,8 @@ pub(super) const BUGS: &[Bug] = &[
     Bug {
         name: "a reversed dispute does not bring back the debt that it paid",
         file: "services/payment/src/domain/entitlement.rs",
-        before: "self.balance().credited()",
-        after: "self.balance().credited().min(self.returned_minor)",
+        before: "credited.saturating_sub(self.returned_minor)",
+        after: "credited.min(0)",
         test: Unit(
             "domain::entitlement::tests::debt_of_an_operators_refund_returns_with_a_reversal",
         ),

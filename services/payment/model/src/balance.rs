@@ -10,6 +10,8 @@ pub struct Balance {
     pub captured: i64,
     /// What completed returns have asked for, whatever they got.
     pub returned: i64,
+    /// What was granted beyond that, and must be remembered because no refund or debt shows it any more.
+    pub goodwill: i64,
     pub refunded: i64,
     /// Without the card processor.
     pub repaid: i64,
@@ -29,7 +31,7 @@ impl Balance {
         self.captured.saturating_sub(back).max(0)
     }
 
-    /// What the shop may keep.
+    /// What the shop may keep, as the order knows it.
     pub fn entitled(self) -> i64 {
         if self.is_undone {
             return 0;
@@ -44,14 +46,15 @@ impl Balance {
 
     /// How much more the shop keeps than it may.
     pub fn excess(self) -> i64 {
-        self.kept().saturating_sub(self.entitled()).max(0)
+        let allowed = self.entitled().saturating_sub(self.goodwill).max(0);
+        self.kept().saturating_sub(allowed).max(0)
     }
 
     /// All that the shop has granted the customer. It does not fall when a refund fails, when a debt is paid, or when
     /// a dispute changes. So a payment that has less than it has published has lost something.
     pub fn credited(self) -> i64 {
         let promised = self.paid_back().saturating_add(self.owed);
-        self.returned.max(promised)
+        self.returned.saturating_add(self.goodwill).max(promised)
     }
 
     fn kept(self) -> i64 {

@@ -60,6 +60,7 @@ row! {
         /// As stored; see [`open_hold`](Self::open_hold).
         pub hold: Option<String>,
         pub returned_minor: i64,
+        pub goodwill_minor: i64,
         /// See [`PAUSE`].
         pub is_paused: bool,
         /// Zero if no refund is open.
@@ -86,6 +87,7 @@ impl Payment {
         Balance {
             captured: self.captured_minor,
             returned: self.returned_minor,
+            goodwill: self.goodwill_minor,
             refunded: self.refunded_minor,
             repaid: self.repaid_minor,
             owed: self.owed_minor,
@@ -115,7 +117,7 @@ pub async fn payments(
                        WHERE payment_id = payments.payment_id AND status = 'FAILED') AS failed_refunds,
                 payment_id IN (SELECT payment_id FROM processor_events
                                 WHERE next_attempt_at IS NOT NULL AND event_type = $2) IS TRUE AS is_being_checked,
-                returned_minor, lease_until = 'infinity' AS is_paused,
+                returned_minor, goodwill_minor, lease_until = 'infinity' AS is_paused,
                 open_refund_id, coalesce(open_refund_minor, 0) AS open_refund_minor,
                 coalesce(operator_refund_ids, '{}') AS operator_refund_ids
          FROM payments
@@ -163,22 +165,19 @@ async fn request_check(
     insert.bind(payment_id).execute(connection).await.map(drop)
 }
 
-/// Restores that the customer was granted `minor` in all. The check that follows records as a debt what they lack of
-/// it. Call it in a transaction.
+/// Sets a payment's [`Balance::returned`] and [`Balance::goodwill`] to those of `balance`. The check that follows
+/// records as a debt what the customer lacks of them. Call it in a transaction.
 pub async fn restore_credit(
     connection: &mut PgConnection,
     id: Uuid,
-    minor: i64,
+    balance: Balance,
 ) -> sqlx::Result<()> {
     let raise = sqlx::query_scalar(
-        "UPDATE payments SET returned_minor = greatest(returned_minor, $2) WHERE payment_id = $1
-         RETURNING coalesce(gateway_intent_id, '')",
+        "UPDATE payments SET returned_minor = greatest(returned_minor, $2), goodwill_minor = $3
+          WHERE payment_id = $1 RETURNING coalesce(gateway_intent_id, '')",
     );
-    let intent_id: String = raise
-        .bind(id)
-        .bind(minor)
-        .fetch_one(&mut *connection)
-        .await?;
+    let raise = raise.bind(id).bind(balance.returned).bind(balance.goodwill);
+    let intent_id: String = raise.fetch_one(&mut *connection).await?;
     request_check(connection, id, &intent_id).await
 }
 

@@ -22,6 +22,7 @@ impl Payment {
         let mut balance = Balance::default();
         balance.captured = self.captured_minor;
         balance.returned = self.returned_minor;
+        balance.goodwill = self.goodwill_minor;
         balance.refunded = self.refunded_minor;
         balance.repaid = self.repaid_minor;
         balance.owed = self.owed_minor;
@@ -48,9 +49,10 @@ impl Payment {
     }
 
     /// Called before a lost dispute pays a debt. The debt may be that of an operator's refund, which no return has
-    /// asked for. So the entitlement is lowered by it, and the debt comes back if the dispute is reversed.
+    /// asked for. So it is remembered, and comes back if the dispute is reversed. It stays withdrawn meanwhile.
     pub(super) fn remember_debt(&mut self) {
-        self.returned_minor = self.balance().credited();
+        let credited = self.balance().credited();
+        self.goodwill_minor = credited.saturating_sub(self.returned_minor);
     }
 }
 

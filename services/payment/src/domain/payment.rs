@@ -27,6 +27,8 @@ pub(crate) struct Payment {
     pub returned_minor: i64,
     /// The amount of the return whose refund is open. That refund may be smaller.
     pub returning_minor: i64,
+    /// See [`Balance::goodwill`](tercet_payment_model::Balance::goodwill). Only a check changes it.
+    pub goodwill_minor: i64,
     /// The amount owed to the customer for refunds that failed, or that a reversed dispute had replaced.
     pub owed_minor: i64,
     /// Why the latest of them failed.

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use tercet_client::{service::Service, view::money};
 use tercet_order_model::{domain::Return, recovery::Order};
-use tercet_payment_model::{HoldStage, Status, recovery::Payment};
+use tercet_payment_model::{Balance, HoldStage, Status, recovery::Payment};
 
 use super::{Wanted, ask};
 use crate::{facts::Facts, processor::Charge, step::Step};
@@ -167,7 +167,9 @@ fn refund_rest(facts: &Facts, payment: &Payment, charge: Option<&Charge>) -> Opt
     if balance.remaining() <= balance.owed {
         // A lost dispute stands for the refund. If the bank reverses it, the money must be owed.
         let must_remember = balance.charged_back > 0 && balance.entitled() > 0;
-        return must_remember.then_some(Step::RestoreCredit(balance.captured));
+        let mut due = balance;
+        due.returned = balance.captured;
+        return must_remember.then_some(Step::RestoreCredit(due));
     }
     if !payment.failed_refunds.is_empty() && balance.owed == 0 && published_credit(facts) == 0 {
         return Some(ask(
@@ -196,34 +198,36 @@ pub(super) fn restore_credit(facts: &Facts, wanted: Wanted<'_>) -> Option<Step> 
             completed.map(|taken| taken.amount_minor).sum()
         }
     };
-    let published = Some(published_credit(facts)).filter(|minor| *minor > balance.credited());
-    let due = returned
-        .max(published.unwrap_or_default())
-        .min(balance.captured);
-    // Such a debt is no excess, so the amounts do not show it.
+    let mut due = balance;
+    due.returned = balance.returned.max(returned);
+    // A check has taken the debts of the lost returns for goodwill.
+    due.goodwill = (balance.goodwill - (due.returned - balance.returned)).max(0);
+    if published_credit(facts) > due.credited() {
+        due.goodwill = published_credit(facts) - due.returned;
+    }
+    if due == balance || balance.is_undone {
+        return lost_debt(facts, balance);
+    }
+    let is_refunding = payment.state() == Some(Status::Refunding) && !has_pending_refund(facts);
+    Some(if is_refunding {
+        Step::Wait("its payment is being refunded")
+    } else {
+        Step::RestoreCredit(due)
+    })
+}
+
+/// After a dispute that is partly lost, the shop keeps less than it may. So a debt is no excess, and no amount shows it.
+fn lost_debt(facts: &Facts, balance: Balance) -> Option<Step> {
     let is_partly_lost = balance.charged_back > 0 && balance.remaining() > 0;
-    let has_debt = facts
-        .published
-        .get(&Service::Payment)
-        .is_some_and(|published| published.has_debt);
-    if is_partly_lost
-        && has_debt
-        && balance.owed == 0
-        && balance.captured - due >= balance.entitled()
-    {
-        return Some(ask(
+    let had_debt = facts.published.get(&Service::Payment)?.has_debt;
+    (is_partly_lost && had_debt && balance.owed == 0).then(|| {
+        ask(
             "its dispute is partly lost, and its topic shows a debt that the payment lacks",
             format!(
                 "tercet order history {} has the amount; pay it, and name the order with --except",
                 facts.id
             ),
-        ));
-    }
-    let is_refunding = payment.state() == Some(Status::Refunding) && !has_pending_refund(facts);
-    (balance.captured - due < balance.entitled()).then_some(if is_refunding {
-        Step::Wait("its payment is being refunded")
-    } else {
-        Step::RestoreCredit(due)
+        )
     })
 }
 

@@ -371,11 +371,14 @@ fn payment_gets_back_what_its_returns_and_its_topic_have_granted() {
         taken.refunded_minor = Some(0);
         order(&mut facts).after_sale.returns.push(taken);
         publish(&mut facts, Service::Payment, 1).credited_minor = published_minor;
-        steps(&facts, &mut BTreeMap::new())
+        match steps(&facts, &mut BTreeMap::new()).pop()? {
+            Step::RestoreCredit(due) => Some((due.returned, due.goodwill)),
+            other => panic!("{other:?}"),
+        }
     };
-    assert_eq!(credit(0, 0), []);
-    assert_eq!(credit(200, 0), [Step::RestoreCredit(200)]);
-    assert_eq!(credit(200, 300), [Step::RestoreCredit(300)]);
+    assert_eq!(credit(0, 0), None);
+    assert_eq!(credit(200, 0), Some((200, 0)));
+    assert_eq!(credit(200, 300), Some((200, 100)));
 }
 
 #[test]

@@ -119,6 +119,7 @@ fn debt_of_an_operators_refund_returns_with_a_reversal() {
     let lost_first = fail(&lose(&refunded, TOTAL), 300).payment;
     for lost in [failed_first, lost_first] {
         assert_eq!((lost.owed_minor, lost.balance().credited()), (0, 300));
+        assert_eq!(lost.balance().withdrawn(), TOTAL);
         assert_eq!(lose(&lost, 0).owed_minor, 300);
     }
 }

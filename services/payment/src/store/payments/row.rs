@@ -69,7 +69,7 @@ macro_rules! columns {
          created_at, updated_at,
          created_at < now() - interval '23 hours' AS create_key_is_old,
          reference, hold, return_url, challenge_until, capture_step, capture_command_id, now() AS read_at,
-         return_saga_id, return_step, return_command_id, returned_minor, returning_minor"
+         return_saga_id, return_step, return_command_id, returned_minor, returning_minor, goodwill_minor"
     };
 }
 pub(super) use columns;
@@ -133,6 +133,7 @@ fn payment(row: &PgRow, undo: Option<Origin>) -> Result<Payment, StoreError> {
         refunded_minor: row.try_get("refunded_minor")?,
         returned_minor: row.try_get("returned_minor")?,
         returning_minor: row.try_get("returning_minor")?,
+        goodwill_minor: row.try_get("goodwill_minor")?,
         owed_minor: row.try_get("owed_minor")?,
         refund_failure: reason("refund_failure")?,
         repaid_minor: row.try_get("repaid_minor")?,

@@ -190,7 +190,7 @@ pub async fn update_amounts(
                 refund_step = CASE WHEN $13 THEN refund_step END,
                 refund_command_id = CASE WHEN $13 THEN refund_command_id END,
                 next_attempt_at = CASE WHEN next_attempt_at IS NOT NULL THEN now() END,
-                returned_minor = $14, updated_at = now()
+                returned_minor = $14, goodwill_minor = $15, updated_at = now()
           WHERE payment_id = $1 AND status = $2";
     let changed = sqlx::query(sql)
         .bind(after.id.uuid())
@@ -207,6 +207,7 @@ pub async fn update_amounts(
         .bind(after.reported_reason.as_ref().map(Reason::as_str))
         .bind(after.undo.is_some())
         .bind(after.returned_minor)
+        .bind(after.goodwill_minor)
         .execute(conn)
         .await?;
     match changed.rows_affected() {
