@@ -70,7 +70,6 @@ pub async fn build(
     let aggregate_type = tercet_inventory_model::MODEL.aggregate_type;
     let outbox = tercet_admin::outbox_service(pool.clone(), SOURCE, aggregate_type);
     let app = start_workers(&settings, pool, &mut startup)?;
-    app.expect_pause();
     let watching = app.clone().watch_restore(startup.shutdown.intake());
     startup.tasks.spawn("restore", watching);
     if settings.seed_demo {
@@ -94,6 +93,8 @@ fn start_workers(
     let intake = startup.shutdown.intake();
 
     let app = App::new(pool, wake, settings.topic(), settings.reservation_ttl_max());
+    // Before the sweeper starts, which must expire nothing under the mark.
+    app.expect_pause();
     let sweeper = run_sweeper(app.clone(), settings.sweep_interval(), intake);
     startup.tasks.spawn("sweeper", sweeper);
     Ok(app)
