@@ -155,7 +155,6 @@ pub(crate) fn decide<'a>(
         };
         Some(verdict.after(wait))
     };
-    let keys_spent = |refund: &Refund| refund.key_number.saturating_add(1);
     Some(match result {
         AttemptResult::Charge(outcome) => finish_charge(now, outcome)?,
         AttemptResult::Refunded(refund, id) if is_return(refund) => {
@@ -211,6 +210,10 @@ pub(crate) fn decide<'a>(
         AttemptResult::KeyTooOld(refund) => unchanged().with(NextKey(refund)),
         AttemptResult::OtherAmount(id, minor) => unchanged().with(Amount(*id, *minor)),
     })
+}
+
+fn keys_spent(refund: &Refund) -> i32 {
+    refund.key_number.saturating_add(1)
 }
 
 fn finish_charge(now: Snapshot<'_>, outcome: &ChargeOutcome) -> Option<Verdict<'static>> {
