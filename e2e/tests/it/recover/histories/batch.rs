@@ -34,6 +34,10 @@ const FINAL_AFTER: Duration = Duration::from_secs(12);
 const STALL_RELAY: &str =
     "ALTER TABLE outbox_pending ALTER next_attempt_at SET DEFAULT now() + interval '1 day'";
 
+/// A return that waits behind a pending refund begins its own only when its saga asks again, which may be in an hour.
+const ASK_AGAIN: &str = "UPDATE sagas SET next_action_at = now()
+    WHERE subject_id = ANY ($1::text[]::uuid[]) AND waiting_reason = 'REFUND_PENDING' AND next_action_at > now()";
+
 struct Batch {
     fixture: Fixture,
     shop: Receiver,
@@ -212,7 +216,9 @@ impl Batch {
         self.rest.wait(fixture).await;
         let orders: Vec<_> = self.plays.iter().map(|it| &it.order).collect();
         pass_hours(fixture, &orders).await;
+        let ids: Vec<_> = orders.iter().map(|it| it.order_id.clone()).collect();
         for _ in 0..CLOSING_ROUNDS_MAX {
+            update(fixture, Service::Order, ASK_AGAIN, &ids).await;
             self.rest.wait(fixture).await;
             let are_busy = each(self.plays.iter_mut().map(|it| async move {
                 let has_settled = it.simulate(fixture, "settle_refunds", "").await;

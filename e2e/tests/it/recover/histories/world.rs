@@ -114,6 +114,11 @@ impl World {
         (self.quantity - self.shipped() - dropped).max(0)
     }
 
+    /// A return's refund has a key like an operator's, so only its id tells them apart.
+    pub(super) fn has_return(&self, refund_id: Option<&str>) -> bool {
+        self.returns.iter().any(|it| it.id.as_deref() == refund_id)
+    }
+
     /// What the shop keeps of the goods that have come back.
     pub(super) fn fees_minor(&self) -> i64 {
         self.returns.iter().map(|it| it.fee_minor).sum()

@@ -148,7 +148,7 @@ fn money(world: &World, seen: &Seen, open: i64) -> Option<Fault> {
     let may_owe = seen.has_failed_refund() || !account.disputes.is_empty();
     let certain = account
         .succeeded_refunds()
-        .filter(|it| it.is_by_operator() && !may_owe);
+        .filter(|it| it.is_by_operator() && !may_owe && !world.has_return(it.refund_id.as_deref()));
     let certain = certain
         .map(|it| it.amount)
         .sum::<i64>()
