@@ -61,25 +61,25 @@ impl<G: CardProcessor> Attempt<G> {
         let intent = IntentId(intent_id);
         let listed = self.list_refunds(&intent).await;
         let listed = listed.map_err(|failure| not_listed(&record.payment, &failure))?;
+        let mut refunds = listed.refunds.iter();
+        let own = refunds.find(|entry| entry.refund_id == Some(refund.id));
+        let other_amount = own.filter(|entry| entry.amount_minor != refund.amount.minor());
+        let is_return = record.snapshot().return_id == Some(refund.id);
+        // A return gets what is left of the charge, and a restored payment may show more of that than there was.
+        if let Some(entry) = other_amount.filter(|_| is_return)
+            && (entry.state != RefundState::Failed || entry.is_reversed)
+        {
+            return Err(AttemptResult::OtherAmount(refund.id, entry.amount_minor));
+        }
         if record.attempts > 1 {
             return Ok((intent, listed));
         }
-        // Nothing was sent yet, so one with this ID is from a call that an operator or a saga repeats after a restore.
-        let mut own = listed
-            .refunds
-            .iter()
-            .filter(|entry| entry.refund_id == Some(refund.id));
-        match own.next() {
-            Some(entry) if entry.amount_minor != refund.amount.minor() => {
-                if record.snapshot().return_id != Some(refund.id) {
-                    let refund = refund.clone();
-                    let reason = Reason::from_code(REFUND_ID_REUSED);
-                    return Err(AttemptResult::RefundRefused { refund, reason });
-                }
-                // A return gets what is left of the charge, and a restored payment may show more of that.
-                if entry.state != RefundState::Failed || entry.is_reversed {
-                    return Err(AttemptResult::OtherAmount(refund.id, entry.amount_minor));
-                }
+        // Nothing was sent yet, so one with this ID is from a call that is repeated after a restore.
+        match own {
+            Some(_) if other_amount.is_some() && !is_return => {
+                let refund = refund.clone();
+                let reason = Reason::from_code(REFUND_ID_REUSED);
+                return Err(AttemptResult::RefundRefused { refund, reason });
             }
             Some(entry) if entry.is_reversed => {
                 return Err(AttemptResult::Refunded(
