@@ -246,8 +246,8 @@ pub(super) const BUGS: &[Bug] = &[
     Bug {
         name: "a return's lost refund pays a debt",
         file: "services/payment/src/domain/check.rs",
-        before: "!(is_lost && is_return)",
-        after: "!(is_lost && is_return) || is_lost",
+        before: "!(is_lost && is_by_saga)",
+        after: "!(is_lost && is_by_saga) || is_lost",
         test: Unit(
             "domain::entitlement::tests::lost_refund_pays_an_equal_debt_unless_it_is_a_returns",
         ),

@@ -28,6 +28,17 @@ pub fn is_return_id(id: Uuid) -> bool {
     id.get_version() == Some(uuid::Version::Sha1)
 }
 
+/// A new id for a saga's refund of the rest. It is a `UUIDv7` that has the version 8, so that a lost one is recognised.
+pub fn new_remainder_id() -> Uuid {
+    let id = uuid::Builder::from_u128(Uuid::now_v7().as_u128());
+    id.with_version(uuid::Version::Custom).into_uuid()
+}
+
+/// Whether a refund's id is that of a return, or one of [`new_remainder_id`].
+pub fn is_saga_refund_id(id: Uuid) -> bool {
+    is_return_id(id) || id.get_version() == Some(uuid::Version::Custom)
+}
+
 row! {
     /// A payment, and the sagas that it belongs to.
     #[derive(Debug, Clone, Default, PartialEq, Eq)]

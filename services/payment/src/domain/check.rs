@@ -5,7 +5,7 @@
 
 use std::collections::{HashMap, HashSet};
 
-use tercet_payment_model::recovery::{COUNTED_TWICE, MAY_BE_REPAID, is_return_id};
+use tercet_payment_model::recovery::{COUNTED_TWICE, MAY_BE_REPAID, is_saga_refund_id};
 
 use crate::domain::{
     DisputeState, ListedRefund, Money, Reason, RefundId, RefundState, Status,
@@ -152,9 +152,11 @@ impl Differences {
         // It does not fit if it failed and was made again, or if it already counts as one of ours.
         let amount = self.amount_of(refund);
         let amount = amount.filter(|amount| amount.minor() <= self.payment.refundable_minor());
-        // A lost refund pays a debt as it did before: that of a return pays none.
-        let is_return = refund.refund_id.is_some_and(|id| is_return_id(id.uuid()));
-        let pays_debt = !(is_lost && is_return);
+        // A lost refund pays a debt as it did before: a saga's pays none.
+        let is_by_saga = refund
+            .refund_id
+            .is_some_and(|id| is_saga_refund_id(id.uuid()));
+        let pays_debt = !(is_lost && is_by_saga);
         match (refund.state, amount) {
             (RefundState::Succeeded, Some(amount)) => {
                 self.apply(self.payment.refund_outside(amount, pays_debt));

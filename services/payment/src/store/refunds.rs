@@ -4,6 +4,7 @@ use std::collections::HashSet;
 
 use sqlx::{PgConnection, Row as _, postgres::PgRow};
 pub use tercet_payment_model::PartialRefundState;
+use tercet_payment_model::recovery::new_remainder_id;
 use time::OffsetDateTime;
 use uuid::Uuid;
 
@@ -38,7 +39,7 @@ impl<'a> NewRefund<'a> {
     /// Of everything that was captured and not refunded.
     pub fn of_remainder(payment: &'a Payment, origin: Origin) -> Self {
         Self {
-            id: RefundId::new(),
+            id: new_remainder_id().into(),
             payment,
             amount_minor: payment.remainder_minor(),
             origin,
