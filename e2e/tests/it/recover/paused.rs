@@ -224,3 +224,26 @@ fn cancellation_that_was_refused_in_the_lost_time_refunds_nothing() {
         fixture.close().await;
     });
 }
+
+#[test]
+#[ignore = "slow: make test-all"]
+fn challenge_that_is_still_open_is_no_case() {
+    fixture::run(async {
+        let mut fixture = start("open-challenge").await;
+        let order = fixture
+            .check_out(checkout::request(CHALLENGED, &[(SKU, 1)]))
+            .await;
+        fixture.challenge(&order).await;
+        back_up(&fixture, &[Service::Order]).await;
+        restore(&mut fixture, &[Service::Order]).await;
+
+        let (exit, left) = recover(&fixture, "--reason restored --yes --wait 10").await;
+        assert_eq!(exit, 0, "{left}");
+        let paused = "SELECT count(*) FROM paused_orders";
+        assert_eq!(number(&fixture, Service::Order, paused).await, 0);
+        fixture.authenticate(&order, "succeeded").await;
+        fixture.api.ended(&order.order_id).await;
+        fixture.claim(&order).await.unwrap();
+        fixture.close().await;
+    });
+}

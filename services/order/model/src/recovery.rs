@@ -198,7 +198,7 @@ pub async fn orders(
                 (details ? 'customer_present' AND total_minor > 0) IS TRUE AS has_hold, details->>'reference' AS reference,
                 paused.since IS NOT NULL AS is_paused,
                 (SELECT jsonb_build_object('id', id, 'version', version,
-                            'is_acked', wait = 'ACKED' AND updated_at > coalesce(paused.since, '-infinity'),
+                            'is_acked', wait IN ('ACKED', 'ASLEEP') AND updated_at > coalesce(paused.since, '-infinity'),
                             'is_busy', updated_at > greatest(paused.since, now() - interval '2 seconds'))
                    FROM sagas WHERE subject_id = o.id AND status || '' IN ('RUNNING', 'COMPENSATING') LIMIT 1) AS live_saga,
                 coalesce((SELECT jsonb_object_agg(aggregate_version, event_id) FROM outbox_events
