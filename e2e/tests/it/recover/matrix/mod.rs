@@ -109,7 +109,7 @@ impl Cell {
         let (exit, left) = recover(&fixture, &options).await;
         faults.extend((exit != 0).then(|| format!("cases are left: {left}")));
 
-        faults.extend(oracle::faults(&fixture, &plays, &self.restored).await);
+        faults.extend(oracle::faults(&fixture, &plays).await);
         let (name, took) = (self.name(), began.elapsed());
         print_line(&format!(
             "{name}: {} plays, {} faults, {took:.0?}",

@@ -3,7 +3,6 @@
 use serde_json::Value;
 use tercet_contracts::order::v1::{Order, order::State};
 use tercet_inspect::records::ProcessorRecords;
-use tercet_order_model::Service;
 use tercet_testbed::eventually;
 use tokio::time::{Instant, sleep};
 
@@ -37,12 +36,12 @@ pub(super) fn unexpected_cases(lines: &Value) -> Vec<String> {
 }
 
 /// What stays wrong. Events may still be on their way.
-pub(super) async fn faults(fixture: &Fixture, plays: &[Play], restored: &[Service]) -> Vec<String> {
+pub(super) async fn faults(fixture: &Fixture, plays: &[Play]) -> Vec<String> {
     let deadline = Instant::now() + SOON / 2;
     loop {
         let (books, mut faults) = (books(fixture).await, Vec::new());
         for play in plays {
-            let found = of_play(fixture, &books, play, restored).await.into_iter();
+            let found = of_play(fixture, &books, play).await.into_iter();
             faults.extend(
                 found.map(|it| format!("{:?}, backup after {}: {it}", play.story, play.backup)),
             );
@@ -61,12 +60,7 @@ pub(super) async fn faults(fixture: &Fixture, plays: &[Play], restored: &[Servic
 /// A name, what was found, and what is right.
 type Figure = (&'static str, i64, i64);
 
-async fn of_play(
-    fixture: &Fixture,
-    books: &ProcessorRecords,
-    play: &Play,
-    restored: &[Service],
-) -> Vec<String> {
+async fn of_play(fixture: &Fixture, books: &ProcessorRecords, play: &Play) -> Vec<String> {
     let (mut figures, mut sold) = (Vec::new(), 0);
     for order in [&play.order].into_iter().chain(&play.later_orders) {
         let now = answered(async || fixture.api.order(&order.order_id).await)
@@ -74,15 +68,14 @@ async fn of_play(
             .ok();
         sold += i64::from(is_confirmed(now.as_ref())) * play.quantity;
         if order.order_id == play.order.order_id && play.story.contains(&Step::Return) {
-            // One unit is back on the shelf. One is broken, unless both databases that knew it have lost the order.
-            let is_known = now.is_some() || !restored.contains(&Service::Inventory);
+            // One unit is back on the shelf, and one is broken.
             sold += if is_confirmed(now.as_ref()) {
                 -1
             } else if play.story.contains(&Step::Ship) {
                 // The order is lost and refunded, and the customer has the other units.
                 play.quantity - 1
             } else {
-                is_known.into()
+                1
             };
         }
         let of_order = of_order(fixture, books, play, order, now.as_ref()).await;
