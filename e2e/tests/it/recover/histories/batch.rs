@@ -203,6 +203,7 @@ impl Batch {
         let fixture = &self.fixture;
         for play in &mut self.plays {
             self.shop.set_refused(&play.order.order_id, false);
+            play.may_be_blocked = false;
             if play.has_open_dispute {
                 play.dispute(fixture, "won").await;
             }

@@ -14,7 +14,7 @@ use crate::{
 };
 
 const REFUNDS_PEND: &str = "pm_sim_refund_held";
-const CHARGE_WAITS: &str = "pm_sim_confirm_held";
+pub(super) const CHARGE_WAITS: &str = "pm_sim_confirm_held";
 pub(super) const REFUNDS_ARE_REFUSED: &str = "pm_sim_refund_refused";
 /// With their weights.
 const CARDS: [(&str, u32); 9] = [
@@ -127,7 +127,7 @@ fn weighted(
     };
     let (is_delivered, is_unsellable) = (random.random_bool(0.7), random.random_bool(0.25));
     [
-        (Op::Cancel, 2),
+        (Op::Cancel, 2 + 10 * failed * (1 - shipped)),
         (Op::Claim, 1),
         (Op::Release, claimed),
         (ship, 6),
@@ -151,7 +151,7 @@ fn weighted(
         ),
         (Op::FailRefunds, 6 * refunded),
         dispute(random, earlier),
-        (Op::Repay, 2 * failed),
+        (Op::Repay, 8 * failed),
         (Op::RefundDebt, failed),
         (Op::ShopDown, 2),
         (Op::ShopUp, after(|it| *it == Op::ShopDown)),
@@ -236,6 +236,18 @@ mod tests {
             assert_eq!(history.steps[0].operation, Op::Place, "{history}");
             assert!(history.steps.is_sorted_by_key(|it| it.phase), "{history}");
         }
+    }
+
+    /// The longest chain of causes: a refund, its failure, its repayment, and a cancel that must respect that.
+    #[test]
+    fn repaid_debt_meets_a_cancel() {
+        let is_met = |history: &History| {
+            let steps = history.steps.iter().map(|it| it.operation);
+            let unshipped = steps.take_while(|it| !matches!(it, Op::Ship { .. }));
+            let mut after_repayment = unshipped.skip_while(|it| *it != Op::Repay);
+            after_repayment.any(|it| it == Op::Cancel)
+        };
+        assert!(histories(1).iter().any(is_met));
     }
 
     #[test]

@@ -31,8 +31,12 @@ impl Play {
     }
 
     pub(super) async fn refund_goodwill(&mut self, fixture: &Fixture, minor: i64) {
+        let payment = fixture.payment(&self.order).await.unwrap_or_default();
         if self.refund(fixture, minor).await {
             self.world.goodwill_minor += minor;
+            if self.world.unrecorded_minor(payment.repaid_minor) > 0 {
+                self.world.unlimited_minor += minor;
+            }
         }
     }
 
@@ -47,6 +51,7 @@ impl Play {
         ];
         if post(fixture, "v1/refunds", &form).await {
             self.world.goodwill_minor += minor;
+            self.world.unlimited_minor += minor;
         }
     }
 

@@ -2,11 +2,12 @@
 
 use serde_json::Value;
 use tercet_contracts::order::v1::Order;
+use tercet_inspect::records::ProcessorRecords;
 
 use super::{history::Decision, oracle::Rule, play::Play};
 use crate::{fixture::Fixture, recover::scene};
 
-/// A run is repeated while its open cases change, so a short `--wait` does not judge the machine's speed.
+/// A run is repeated while its open cases change or one is stalled, so a short `--wait` does not judge the machine's speed.
 const EXECUTE: &str = "--reason restored --yes --wait 5";
 const RUNS_MAX: usize = 5;
 
@@ -40,6 +41,7 @@ fn leave_out_if_unfinished(play: &mut Play, left: &[Value], reason: &str) {
 /// Returns the lines that are not done.
 async fn run_until_unchanged(fixture: &Fixture, plays: &mut [Play]) -> Vec<Value> {
     let mut left = run(fixture, plays, "--dry-run").await;
+    let mut stalled = Vec::new();
     for round in 0..RUNS_MAX {
         for play in plays.iter_mut() {
             play.world.decision = play.world.decision.or(decide(play, &left));
@@ -49,17 +51,28 @@ async fn run_until_unchanged(fixture: &Fixture, plays: &mut [Play]) -> Vec<Value
         let has_repeated = round > 0 && repeat_unknown_returns(fixture, plays, &left).await;
         let before = left;
         left = run(fixture, plays, EXECUTE).await;
-        if left.is_empty() || (round > 0 && !has_repeated && cases(&left) == cases(&before)) {
+        let books = scene::books(fixture).await;
+        stalled = Vec::from_iter(plays.iter().map(|it| stalled_case(it, &left, &books)));
+        let is_unchanged = round > 0 && !has_repeated && cases(&left) == cases(&before);
+        if left.is_empty() || (is_unchanged && stalled.iter().all(Option::is_none)) {
             break;
         }
     }
-    for play in plays {
-        let lines = lines_about(&left, play);
-        let unfinished = lines.iter().find(|it| it["state"] == "UNFINISHED");
-        play.world.has_open_case = !lines.is_empty();
-        play.world.unfinished = unfinished.map(|it| format!("{}: {}", it["found"], it["action"]));
+    for (play, stalled) in plays.iter_mut().zip(stalled) {
+        play.world.has_open_case = !lines_about(&left, play).is_empty();
+        play.world.unfinished = play.world.unfinished.take().or(stalled);
     }
     left
+}
+
+/// What the run says of the play's case, if that has not ended although the card processor delays nothing.
+fn stalled_case(play: &Play, left: &[Value], books: &ProcessorRecords) -> Option<String> {
+    let lines = lines_about(left, play);
+    let line = lines.iter().find(|it| it["state"] == "UNFINISHED")?;
+    let account = books.of(play.order.payment_id.parse().unwrap());
+    let is_pending = account.refunds.iter().any(|it| it.status == "pending");
+    let is_delayed = is_pending || play.has_open_dispute || play.may_be_blocked;
+    (!is_delayed).then(|| format!("{}: {}", line["found"], line["action"]))
 }
 
 /// The plan asks for returns whose events are lost too. The operator has the staff's records of them, and of the

@@ -11,13 +11,14 @@ use uuid::Uuid;
 
 use super::{
     calls::{ask, update},
-    generate::REFUNDS_ARE_REFUSED,
+    generate::{CHARGE_WAITS, REFUNDS_ARE_REFUSED},
     history::{History, Operation as Op, Phase, Step},
     oracle::Fault,
     world::World,
 };
 use crate::fixture::{Fixture, checkout, receiver::Receiver};
 
+#[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub(super) struct Play {
     pub(super) history: History,
     /// Also the name of its customer, and the key of its order.
@@ -31,6 +32,8 @@ pub(super) struct Play {
     /// Of the step that is being taken.
     pub(super) phase: Phase,
     pub(super) has_open_dispute: bool,
+    /// Whether the card processor may still keep its charge waiting, or refuse its refunds.
+    pub(super) may_be_blocked: bool,
     pub(super) has_refunded_debt: bool,
     /// Whether an operator makes the calls of the warehouse and the staff.
     pub(super) is_operator: bool,
@@ -45,6 +48,7 @@ impl Play {
                 may_be_refused: history.card == REFUNDS_ARE_REFUSED,
                 ..World::default()
             },
+            may_be_blocked: [CHARGE_WAITS, REFUNDS_ARE_REFUSED].contains(&history.card),
             history,
             sku: format!("E2E-HISTORY-{number}"),
             order: Order::default(),

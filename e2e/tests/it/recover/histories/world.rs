@@ -17,6 +17,8 @@ pub(super) struct World {
     pub(super) returns: Vec<Return>,
     /// The accepted refunds that no goods explain, by operators and outside Tercet.
     pub(super) goodwill_minor: i64,
+    /// The part of that which Tercet could not limit to what was left: it was made outside, or a transfer was lost.
+    pub(super) unlimited_minor: i64,
     /// By bank transfer.
     pub(super) transferred_minor: i64,
     pub(super) was_confirmed: bool,
@@ -28,7 +30,7 @@ pub(super) struct World {
     pub(super) is_refund_wanted: bool,
     /// Whether the latest run of `tercet recover` has left its case to a person.
     pub(super) has_open_case: bool,
-    /// What it has said of a case that it could neither end nor put to a person.
+    /// What any run has said of a case that it could neither end nor put to a person.
     pub(super) unfinished: Option<String>,
 }
 

@@ -153,9 +153,11 @@ fn money(world: &World, seen: &Seen, open: i64) -> Option<Fault> {
         .map(|it| it.amount)
         .sum::<i64>()
         .min(world.goodwill_minor);
+    // Goodwill never excuses that more goes back than was paid.
+    let least = (goods - world.goodwill_minor).max(-world.unlimited_minor);
     let rule = if kept > (goods - certain).max(0) {
         Rule::CustomerIsShort
-    } else if kept + withdrawn < goods - world.goodwill_minor {
+    } else if kept + withdrawn < least {
         // What a dispute takes is the bank's decision, so it is added back.
         Rule::ShopIsShort
     } else {

@@ -89,6 +89,15 @@ fn lost_dispute_replaces_the_refund_of_a_return() {
 }
 
 #[test]
+fn goodwill_that_is_paid_twice_leaves_the_shop_short() {
+    let broken = broken_after(|world, seen| {
+        (world.goodwill_minor, world.transferred_minor) = (3_000, 250);
+        seen.account.refunds[0].amount = 3_000;
+    });
+    assert_eq!(broken, [Rule::ShopIsShort]);
+}
+
+#[test]
 fn each_wrong_figure_breaks_its_own_rule() {
     assert_eq!(
         broken_after(|world, _| world.transferred_minor = 1),
