@@ -17,7 +17,9 @@ use tercet_testbed::eventually;
 
 use self::interface::{
     Choice::{AcceptWithdrawn, Amount, Delivered, Extra, Replaces, Tracking, Undeliverable, Units},
-    Interface, Staff,
+    Interface,
+    Settlement::{Refund, Repayment},
+    Staff,
     Verb::{Claim, Replace, Return, Ship},
 };
 use crate::{
@@ -79,7 +81,7 @@ async fn return_to_a_closed_card_completes_with_a_debt(staff: &Staff<'_>) {
 
     let fixture = staff.fixture;
     fixture.shows_failed_refund(&order, true).await;
-    fixture.repay_part(&order, 1_000).await;
+    staff.settles_debt(Repayment, &order).await;
     fixture.shows_failed_refund(&order, false).await;
     staff.counts(&order, 0, LEFT + 1).await;
 }
@@ -101,7 +103,7 @@ async fn reversed_chargeback_makes_a_return_a_debt(staff: &Staff<'_>) {
     fixture.shows_failed_refund(&order, true).await;
     let shown = ("a refund failed", "a refund failed");
     staff.reads(&order, shown).await;
-    fixture.refund_part(&order, 1_000).await;
+    staff.settles_debt(Refund, &order).await;
     fixture.shows_failed_refund(&order, false).await;
     staff.counts(&order, 1_000, LEFT + 1).await;
 }

@@ -57,6 +57,13 @@ impl Verb {
     }
 }
 
+/// How a debt is paid.
+#[derive(Debug, Clone, Copy)]
+pub(super) enum Settlement {
+    Refund,
+    Repayment,
+}
+
 /// A part of a call.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Choice {
@@ -238,6 +245,40 @@ impl Staff<'_> {
         }
     }
 
+    /// Pays a debt of 10.00 EUR. payment-service has no JSON API, so the staff that uses HTTP does that over gRPC.
+    pub(super) async fn settles_debt(&self, how: Settlement, order: &Order) {
+        let (word, action) = match how {
+            Settlement::Refund => ("refund", "refund"),
+            Settlement::Repayment => ("repaid", "record-repayment"),
+        };
+        let id = &order.payment_id;
+        // A repeat after a lost response may be refused, so the payment shows whether it has worked.
+        let answer = match (self.interface, how) {
+            (Interface::Command, _) => {
+                let refund_id = format!("--id {}", Uuid::now_v7());
+                let once = if word == "refund" { &refund_id } else { "" };
+                let line = format!("payment {word} {id} 10.00 --reason settled {once}");
+                self.tercet(line.trim_end()).await.map(drop)
+            }
+            (Interface::Console, _) => {
+                let query = [("id", id.clone()), ("value", "10.00".to_owned())];
+                self.confirm(action, &query).await
+            }
+            (_, Settlement::Refund) => return self.fixture.refund_part(order, 1_000).await,
+            (_, Settlement::Repayment) => return self.fixture.repay_part(order, 1_000).await,
+        };
+        let what = format!("{self}: the debt is paid after {answer:?}");
+        eventually(&what, FINISHES_WITHIN, async || {
+            let payment = self.fixture.payment(order).await?;
+            let paid = match how {
+                Settlement::Refund => payment.refunded_minor,
+                Settlement::Repayment => payment.repaid_minor,
+            };
+            (paid == 1_000 && payment.owed_minor == 0).then_some(())
+        })
+        .await;
+    }
+
     /// The order must have a field with its value where programs read it, and a text where people do.
     pub(super) async fn reads(&self, order: &Order, expected: (&str, &str)) {
         let id = &order.order_id;
@@ -346,18 +387,18 @@ impl Staff<'_> {
         if exit == 0 { Ok(output) } else { Err(output) }
     }
 
-    /// Opens the preview and confirms it. As in a browser, only what the preview's form has is sent.
     async fn call_by_console(&self, call: &Call<'_>) -> Result<(), String> {
-        let url = format!(
-            "{}/actions/{}",
-            self.console_url,
-            call.verb.console_action()
-        );
         let mut query = vec![("id", call.order.order_id.clone())];
         for (name, value) in call.options() {
             query.push((name, value.unwrap_or_else(|| "yes".to_owned())));
         }
-        let preview = send(|| http().get(&url).query(&query), StatusCode::OK).await?;
+        self.confirm(call.verb.console_action(), &query).await
+    }
+
+    /// Opens the preview and confirms it. As in a browser, only what the preview's form has is sent.
+    async fn confirm(&self, action: &str, query: &[(&str, String)]) -> Result<(), String> {
+        let url = format!("{}/actions/{action}", self.console_url);
+        let preview = send(|| http().get(&url).query(query), StatusCode::OK).await?;
         let mut form = hidden_fields(&preview);
         form.extend([("actor", "ann"), ("reason", "the customer has called")]);
         let post = || {
