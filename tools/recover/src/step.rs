@@ -193,7 +193,10 @@ impl Step {
             }
             Self::RepeatReturn(_) => ("a return that had begun is lost", "begin it again"),
             Self::Cancel(_) => ("its cancellation is lost", "cancel it again"),
-            Self::Compensate => ("a step of its saga was undone", "compensate the saga"),
+            Self::Compensate => (
+                "its saga had failed in the lost time",
+                "compensate the saga",
+            ),
             Self::RecordLostEvents(services) => {
                 let names: Vec<_> = services.iter().map(|it| it.facts().name).collect();
                 let found = format!("{order}; published events are lost ({})", names.join(", "));

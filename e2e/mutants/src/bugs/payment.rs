@@ -249,7 +249,7 @@ pub(super) const BUGS: &[Bug] = &[
         before: "!(is_lost && is_by_saga)",
         after: "!(is_lost && is_by_saga) || is_lost",
         test: Unit(
-            "domain::entitlement::tests::lost_refund_pays_an_equal_debt_unless_it_is_a_returns",
+            "domain::entitlement::tests::lost_refund_pays_an_equal_debt_unless_it_is_a_sagas",
         ),
     },
 ];

@@ -32,7 +32,7 @@ macro_rules! payment_with_fields {
                 live::Payment {
                     returned_minor: if is_undone { self.captured_minor } else { 0 },
                     returning_minor: 0,
- goodwill_minor: 0,
+                    goodwill_minor: 0,
                     $($field: payment.$field,)*
                 }
             }

@@ -2,6 +2,7 @@
 //! refuses. Another cancellation may try again.
 
 use tercet_payment::{Ack, Error};
+use tercet_payment_model::recovery::is_saga_refund_id;
 use tercet_testbed::eventually;
 use uuid::Uuid;
 
@@ -18,6 +19,10 @@ async fn cancel_refunds_everything_and_replies_to_its_saga() {
     assert_accepted(app.refund_payment(cancel.clone()).await);
     fixture.wait_for(saga, "REFUNDED").await;
     fixture.assert_refunded_once(saga).await;
+    // After a restore, only its id tells it from an operator's refund.
+    let id = sqlx::query_scalar("SELECT refund_id FROM refunds WHERE payment_id = $1");
+    let id = id.bind(saga.payment).fetch_one(&fixture.service_pool).await;
+    assert!(is_saga_refund_id(id.unwrap()));
 
     let last = fixture.events(saga).await.pop().unwrap();
     assert_eq!(last.name, "PaymentRefunded");

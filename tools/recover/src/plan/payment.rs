@@ -6,7 +6,7 @@ use tercet_client::{service::Service, view::money};
 use tercet_order_model::{domain::Return, recovery::Order};
 use tercet_payment_model::{Balance, HoldStage, Status, recovery::Payment};
 
-use super::{Wanted, ask};
+use super::{Wanted, ask, order::REPEATING};
 use crate::{facts::Facts, processor::Charge, step::Step};
 
 /// A paused payment goes on only if no other step moves it.
@@ -60,7 +60,7 @@ fn hold(facts: &Facts, charge: Option<&Charge>, wanted: Wanted<'_>) -> Option<St
             Wanted::Open(order) if order.relies_on_hold() || order.is_paused => {
                 intent.cloned().map(Step::RestorePayment)
             }
-            Wanted::Open(_) => release.map(|_| Step::Wait("its saga repeats lost steps")),
+            Wanted::Open(_) => release.map(|_| REPEATING),
             Wanted::Undone => release,
             Wanted::Kept(_) => None,
         };

@@ -1,6 +1,7 @@
 #![allow(clippy::arithmetic_side_effects, reason = "the numbers here are small")]
 
 use proptest::{prelude::*, test_runner::TestRunner};
+use tercet_payment_model::recovery::new_remainder_id;
 use time::OffsetDateTime;
 use uuid::Uuid;
 
@@ -170,10 +171,11 @@ fn return_id() -> Uuid {
 }
 
 #[test]
-fn lost_refund_pays_an_equal_debt_unless_it_is_a_returns() {
+fn lost_refund_pays_an_equal_debt_unless_it_is_a_sagas() {
     let owing = take_return(&charged(), 300, Some("REFUND_FAILED")).payment;
     let operators_id = Uuid::from_u128(3);
-    for (id, owed) in [(return_id(), 300), (operators_id, 0)] {
+    let cancels_id = new_remainder_id();
+    for (id, owed) in [(return_id(), 300), (cancels_id, 300), (operators_id, 0)] {
         let after = find_lost_refund(&owing, id, 300).payment;
         assert_eq!((after.refunded_minor, after.owed_minor), (300, owed));
     }
