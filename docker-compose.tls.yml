@@ -39,6 +39,7 @@ services:
     secrets: [service-token]
     environment:
       <<: *server
+      ORDER_RESTRICT_CUSTOMERS: "true"
       ORDER_PAYMENT_URL: https://payment-service:50052
       ORDER_INVENTORY_URL: https://inventory-service:50053
       TERCET_TOKEN_FILE: /run/secrets/service-token

@@ -46,6 +46,7 @@ services:
     environment:
       ORDER_GRPC_ADDR: 0.0.0.0:50051
       ORDER_HTTP_ADDR: 0.0.0.0:8081
+      ORDER_HTTP_HOSTS: order-service,host.docker.internal,${ORDER_HTTP_HOSTS:-}
       ORDER_ADMIN_ADDR: 0.0.0.0:9101
       ORDER_DATABASE_URL: postgres://order_service:order_service@order-db/order
       ORDER_MIGRATE_URL: postgres://order_owner:order_owner@order-db/order

@@ -24,6 +24,8 @@ files:
 order:
   env:
     TERCET_OAUTH_CLIENT_ID: order-service
+    # Without it, a customer can order without the shop's shipping costs and taxes.
+    ORDER_RESTRICT_CUSTOMERS: "true"
     # Without it, a customer can cancel any order that the warehouse has not reported.
     ORDER_CUSTOMER_CANCEL_HOURS: "1"
   files:

@@ -51,6 +51,10 @@ fn sourced_file_is_enough_for_another_shell() {
         let address = String::from_utf8(address.unwrap().stdout).unwrap();
         let url = format!("http://{address}/v1/products");
         assert!(printed.contains(&url), "{url}: {printed}");
+        let rebound = reqwest::Client::new()
+            .get(&url)
+            .header("host", "other.example");
+        assert_eq!(rebound.send().await.unwrap().status(), 421);
         let products = reqwest::get(url).await.unwrap().text().await.unwrap();
         assert!(products.contains("MUG-STONE"), "{products}");
 

@@ -6,6 +6,7 @@
 //! | [`settings`] | parses command line and environment, and reports all invalid settings together |
 //! | [`server`] | a gRPC server with health checks, reflection, deadlines and limits |
 //! | [`access`] | authentication by JWT or client certificate, and the roles of each method |
+//! | [`cross_site`] | recognises requests that another web site sends through a browser |
 //! | [`client`] | channels that detect dead connections, requests with deadline and trace context |
 //! | [`breaker`] | a circuit breaker |
 //! | [`admin_http`] | `/metrics`, `/healthz`, `/readyz`, and the `healthcheck` command |
@@ -24,6 +25,7 @@ pub mod client;
 pub mod clock;
 mod code;
 mod compat;
+pub mod cross_site;
 pub mod database;
 mod owned;
 pub mod page_token;

@@ -5,7 +5,7 @@ use std::time::Duration;
 use clap::builder::BoolishValueParser;
 use tercet_connect::{Invalid, Variables};
 use tercet_order_model::{
-    CANCEL_HOURS_VARIABLE, Service,
+    CANCEL_HOURS_VARIABLE, RESTRICT_CUSTOMERS_VARIABLE, Service,
     saga::{
         budgets,
         steps::{CHARGE_PAYMENT, RESERVE_STOCK},
@@ -108,6 +108,10 @@ tercet_service_kit::service_settings! {
     #[arg(long, env = CANCEL_HOURS_VARIABLE, value_parser = number::<0, { u32::MAX }>)]
     pub customer_cancel_hours: Option<Number>,
 
+    /// Customers may only read, watch, authenticate and cancel; the shop places their orders. See docs/access.md.
+    #[arg(long, env = RESTRICT_CUSTOMERS_VARIABLE, value_parser = BoolishValueParser::new())]
+    pub restrict_customers: bool,
+
     /// New orders are refused while those in progress need longer than this, in milliseconds; see docs/overload.md.
     #[arg(long, env = "ORDER_WAIT_MAX_MS", default_value = "1000", value_parser = number::<1, { u32::MAX }>)]
     pub wait_max_ms: Number,
@@ -119,6 +123,10 @@ tercet_service_kit::service_settings! {
     /// Address at which the orders are also served as JSON; see docs/http.md.
     #[arg(long, env = "ORDER_HTTP_ADDR")]
     pub http_addr: Option<String>,
+
+    /// The host names of that address beside localhost and IP addresses, separated by commas. Without it, any.
+    #[arg(long, env = "ORDER_HTTP_HOSTS")]
+    pub http_hosts: Option<String>,
 
     /// The web pages that may call that address, as origins separated by commas.
     #[arg(long, env = "ORDER_HTTP_CORS_ORIGINS")]
@@ -221,6 +229,7 @@ impl Settings {
     pub(crate) fn json_api(&self) -> Result<Option<JsonApi>, Invalid> {
         let variables = Variables::from_env()
             .with("ORDER_HTTP_ADDR", self.http_addr.as_deref())
+            .with("ORDER_HTTP_HOSTS", self.http_hosts.as_deref())
             .with("ORDER_HTTP_CORS_ORIGINS", self.http_cors_origins.as_deref());
         JsonApi::read(&variables, "ORDER_HTTP")
     }

@@ -1,13 +1,14 @@
 //! Keeps other web sites from using the console through an operator's browser.
 
-use std::{net::IpAddr, sync::Arc};
+use std::sync::Arc;
 
 use axum::{
     extract::{Request, State},
-    http::{HeaderMap, HeaderValue, StatusCode, uri::Authority},
+    http::{HeaderMap, HeaderValue, StatusCode},
     middleware::Next,
     response::{IntoResponse as _, Response},
 };
+use tercet_service_kit::cross_site::{Sender, header, is_known_host, sender};
 
 use crate::state::Console;
 
@@ -33,10 +34,10 @@ pub(crate) async fn check(
 ) -> Response {
     let headers = request.headers();
     let hsts = is_https(&console, headers).then_some(HSTS);
-    let mut response = if !is_known_host(header(headers, "host"), &console.settings.hosts) {
+    let mut response = if !is_known_host(headers, &console.settings.hosts) {
         let text = "unknown host name: add it to the console's setting CONSOLE_HOSTS\n";
         (StatusCode::MISDIRECTED_REQUEST, text).into_response()
-    } else if !request.method().is_safe() && !is_same_origin(headers) {
+    } else if !request.method().is_safe() && sender(headers) != Sender::SameOrigin {
         let text =
             "request from another site rejected: send the form from the console's own page\n";
         (StatusCode::FORBIDDEN, text).into_response()
@@ -51,14 +52,6 @@ pub(crate) async fn check(
     response
 }
 
-/// Empty if it is missing or not ASCII.
-pub(crate) fn header<'a>(headers: &'a HeaderMap, name: &str) -> &'a str {
-    headers
-        .get(name)
-        .and_then(|it| it.to_str().ok())
-        .unwrap_or_default()
-}
-
 /// Whether the browser uses HTTPS, to the console or to the first proxy. Anybody can send these headers, but that
 /// only makes the sender's own response stricter.
 pub(crate) fn is_https(console: &Console, headers: &HeaderMap) -> bool {
@@ -69,49 +62,4 @@ pub(crate) fn is_https(console: &Console, headers: &HeaderMap) -> bool {
         || first("forwarded")
             .split(';')
             .any(|it| is(it, "proto=https"))
-}
-
-/// Against DNS rebinding: another site can point its own name to this address, but it cannot own an IP address.
-fn is_known_host(host: &str, names: &[String]) -> bool {
-    host.parse::<Authority>().is_ok_and(|authority| {
-        let name = authority.host();
-        name.trim_matches(['[', ']']).parse::<IpAddr>().is_ok()
-            || name.eq_ignore_ascii_case("localhost")
-            || names.iter().any(|known| name.eq_ignore_ascii_case(known))
-    })
-}
-
-/// Against CSRF: browsers set both headers, and no page can change them. They leave out `Sec-Fetch-Site` over
-/// plain HTTP to other hosts than localhost.
-fn is_same_origin(headers: &HeaderMap) -> bool {
-    match header(headers, "sec-fetch-site") {
-        "" => header(headers, "origin")
-            .split_once("://")
-            .is_some_and(|(_, host)| host == header(headers, "host")),
-        site => site == "same-origin",
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn only_addresses_localhost_and_listed_names_are_known() {
-        let is_known = |host| is_known_host(host, &["console.example".to_owned()]);
-        let known = [
-            "localhost:8080",
-            "127.0.0.1",
-            "[::1]:80",
-            "Console.Example:443",
-        ];
-        assert_eq!(known.map(is_known), [true; 4]);
-        let unknown = [
-            "",
-            "other.example",
-            "localhost.other.example",
-            "127.0.0.1.other.example",
-        ];
-        assert_eq!(unknown.map(is_known), [false; 4]);
-    }
 }

@@ -5,7 +5,7 @@ use std::{net::SocketAddr, time::Duration};
 use clap::Args;
 use minijinja::Environment;
 use tercet_client::admin::Remotes;
-use tercet_service_kit::settings::http_url;
+use tercet_service_kit::{cross_site::host_name, settings::http_url};
 
 use crate::{playground::Playground, prefix::Prefix, sessions::Sessions};
 
@@ -43,13 +43,6 @@ impl Settings {
             has_only_sagas: false,
         }
     }
-}
-
-fn host_name(text: &str) -> Result<String, &'static str> {
-    let is_name = |it: char| it.is_ascii_alphanumeric() || "-._".contains(it);
-    let name = Some(text.trim()).filter(|it| it.chars().all(is_name));
-    name.map(str::to_owned)
-        .ok_or("write a host name without scheme and port, such as console.example.com")
 }
 
 /// The state that all requests share.

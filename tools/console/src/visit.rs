@@ -9,11 +9,12 @@ use axum::{
 use clap::Args;
 use tercet_client::{admin::Remotes, failure::Failure, view::SagaView};
 use tercet_connect::Secret;
+use tercet_service_kit::cross_site::header;
 use url::form_urlencoded;
 
 use crate::{
     command::Command,
-    guard::{self, header},
+    guard,
     sessions::{self, Session},
     state::Console,
 };

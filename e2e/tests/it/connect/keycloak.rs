@@ -43,7 +43,9 @@ fn keycloak_provides_keys_and_tokens_across_a_key_rotation() {
             );
         };
         let place = "order place --customer service-account-ada --watch MUG-STONE=1";
-        run("ada", "sesame", place, 0, "CONFIRMED").await;
+        run("ada", "sesame", place, 4, "ORDER_RESTRICT_CUSTOMERS").await;
+        run("ops", "sesame", place, 0, "CONFIRMED").await;
+        run("ada", "sesame", "order list", 0, "CONFIRMED").await;
         run("ada", "sesame", "saga list", 4, "needs the role operator").await;
         run("ops", "sesame", "stock list", 0, "MUG-STONE").await;
         run(
@@ -57,7 +59,7 @@ fn keycloak_provides_keys_and_tokens_across_a_key_rotation() {
         run("unmapped", "sesame", "stock list", 4, "AUTH_JWT_").await;
 
         add_signing_key(keycloak.url()).await;
-        run("ada", "sesame", place, 0, "CONFIRMED").await;
+        run("ops", "sesame", place, 0, "CONFIRMED").await;
         fixture.close().await;
     });
 }

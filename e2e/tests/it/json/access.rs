@@ -3,12 +3,15 @@
 use std::fs;
 
 use reqwest::{Certificate, Client, Identity};
-use serde_json::json;
+use serde_json::{Value, json};
 use uuid::Uuid;
 
-use super::{Api, basket, restart, send, start};
+use super::{Answer, Api, basket, restart, send, start};
 use crate::{
-    connect::{files::Files, tokens::Issuer},
+    connect::{
+        files::Files,
+        tokens::{Issuer, claims},
+    },
     fixture::{self, FINISHES_WITHIN, Fixture, canaries::CUSTOMER},
 };
 
@@ -29,6 +32,26 @@ const ROUTES: [(&str, &str, [u16; 7]); 13] = [
     ("POST", "/v1/orders/{order_id}:ship",            [401, 403, 403, 403, 403, 400, 400]),
     ("POST", "/v1/orders/{order_id}:return",          [401, 403, 404, 400, 400, 400, 403]),
     ("POST", "/v1/orders/{order_id}:cancel",          [401, 403, 404, 200, 200, 200, 403]),
+];
+
+/// The role of each column of [`ROUTES`].
+const ROLES: [&str; 7] = [
+    "",
+    "guest",
+    "customer",
+    "customer",
+    "service",
+    "operator",
+    "warehouse",
+];
+const NO_TOKEN: usize = 0;
+const OTHER_CUSTOMER: usize = 2;
+const OWNER: usize = 3;
+
+/// The routes that `ORDER_RESTRICT_CUSTOMERS` takes from customers.
+const ONLY_FOR_THE_SHOP: [(&str, &str); 2] = [
+    ("POST", "/v1/orders"),
+    ("POST", "/v1/orders/{order_id}:return"),
 ];
 
 #[test]
@@ -60,29 +83,10 @@ fn every_route_checks_role_owner_and_certificate() {
             caller(CUSTOMER, "customer"),
             caller("shop", "service"),
         );
-        let (guest, operator) = (caller("eve", "guest"), caller("ann", "operator"));
         let warehouse = caller("depot", "warehouse");
-        let id = owner.challenged().await;
-        for (method, path, expected) in ROUTES {
-            let mut statuses = Vec::new();
-            for caller in [&api, &guest, &other, &owner, &shop, &operator, &warehouse] {
-                let mut request =
-                    caller.request(method.parse().unwrap(), &path.replace("{order_id}", &id));
-                if (method, path) == ("POST", "/v1/orders") {
-                    request = request.json(&basket());
-                } else if path.ends_with(":return") {
-                    request = request.json(&json!({"lines": basket()["lines"]}));
-                }
-                statuses.push(
-                    send(request.header("Idempotency-Key", Uuid::now_v7().to_string()))
-                        .await
-                        .status,
-                );
-            }
-            assert_eq!(statuses, expected, "{method} {path}");
-        }
+        each_pair_of_roles_gets_the_better_status(&shop, &issuer, &[]).await;
 
-        assert!(owner.read("/v1/orders").await.to_string().contains(&id));
+        customers_reference_is_not_the_shops(&owner, &shop).await;
         assert_eq!(other.read("/v1/orders").await["orders"], json!([]));
         send(other.get(&format!("/v1/orders?customerId={CUSTOMER}")))
             .await
@@ -106,6 +110,97 @@ fn every_route_checks_role_owner_and_certificate() {
         certificate_gives_the_role(&mut fixture, &api, &files).await;
         fixture.close().await;
     });
+}
+
+#[test]
+fn restricted_customer_only_reads_watches_authenticates_and_cancels() {
+    fixture::run(async {
+        let files = Files::new();
+        let issuer = Issuer::es256();
+        let keys = files.write("jwks", &issuer.jwks());
+        let variables = [
+            ("AUTH_JWKS_FILE", keys.as_str()),
+            ("ORDER_RESTRICT_CUSTOMERS", "true"),
+        ];
+        let (fixture, api) = start("json-restricted", &variables).await;
+        let shop = Api {
+            token: Some(issuer.token("shop", "service")),
+            ..api
+        };
+        each_pair_of_roles_gets_the_better_status(&shop, &issuer, &ONLY_FOR_THE_SHOP).await;
+        fixture.all_ended(FINISHES_WITHIN).await;
+        fixture.close().await;
+    });
+}
+
+/// Two roles together may do what one of them may do alone, and no more. A role that is paired with itself checks
+/// its own column.
+async fn each_pair_of_roles_gets_the_better_status(
+    shop: &Api,
+    issuer: &Issuer,
+    denied_to_customers: &[(&str, &str)],
+) {
+    let with_token = (1..ROLES.len())
+        .flat_map(|first| (first..ROLES.len()).map(move |second| [first, second]))
+        .filter(|pair| *pair != [OTHER_CUSTOMER, OWNER]);
+    for pair in with_token.chain([[NO_TOKEN; 2]]) {
+        let name = if pair.contains(&OWNER) {
+            CUSTOMER
+        } else {
+            "bob"
+        };
+        let roles = pair.map(|column| ROLES[column]);
+        let mut claims = claims(name, "");
+        claims["roles"] = json!(roles);
+        let caller = Api {
+            token: (pair != [NO_TOKEN; 2]).then(|| issuer.sign(&claims)),
+            ..shop.clone()
+        };
+        let id = shop.challenged().await;
+        for (method, path, mut statuses) in ROUTES {
+            if denied_to_customers.contains(&(method, path)) {
+                statuses[OTHER_CUSTOMER..=OWNER].fill(403);
+            }
+            let alone = pair.map(|column| statuses[column]).into_iter();
+            // 403 allows least. With 404 the role may call the route, but not for this order.
+            let better = alone.max_by_key(|&status| (status != 403, status != 404));
+            let expected = better.unwrap();
+            let answer = call(&caller, method, path, &id).await;
+            assert_eq!(
+                answer.status, expected,
+                "{name} as {roles:?}: {method} {path}"
+            );
+        }
+        call(shop, "POST", "/v1/orders/{order_id}:cancel", &id)
+            .await
+            .ok();
+    }
+}
+
+async fn call(caller: &Api, method: &str, path: &str, order_id: &str) -> Answer {
+    let url = path.replace("{order_id}", order_id);
+    let mut request = caller.request(method.parse().unwrap(), &url);
+    if (method, path) == ("POST", "/v1/orders") {
+        request = request.json(&basket());
+    } else if path.ends_with(":return") {
+        request = request.json(&json!({"lines": basket()["lines"]}));
+    }
+    send(request.header("Idempotency-Key", Uuid::now_v7().to_string())).await
+}
+
+async fn customers_reference_is_not_the_shops(owner: &Api, shop: &Api) {
+    let mut order = basket();
+    order["reference"] = json!("A-1001");
+    for caller in [owner, shop] {
+        send(caller.place("numbered", &order)).await.ok();
+    }
+    let found = async |caller: &Api| -> Value {
+        let page = caller.read("/v1/orders?reference=A-1001").await;
+        let orders = page["orders"].as_array().unwrap().iter();
+        orders.map(|order| order["reference"].clone()).collect()
+    };
+    assert_eq!(found(shop).await, json!(["A-1001"]));
+    assert_eq!(found(owner).await, json!(["A-1001", "customer:A-1001"]));
 }
 
 async fn only_the_shop_refunds_after_the_limit(path: &str, owner: &Api, shop: &Api) {

@@ -1,6 +1,7 @@
 //! The orders as HTTP/JSON.
 
 mod access;
+mod cross_site;
 mod protocol;
 mod schemathesis;
 

@@ -27,4 +27,6 @@ pub(crate) struct Context {
     pub(crate) key_ttl: Duration,
     /// For how long a customer may cancel a confirmed order. `None`: until it is claimed.
     pub(crate) cancel_hours: Option<u32>,
+    /// A customer may neither place an order nor drop its lines.
+    pub(crate) restricts_customers: bool,
 }

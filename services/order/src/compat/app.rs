@@ -134,6 +134,7 @@ impl App {
             },
             key_ttl,
             cancel_hours: None,
+            restricts_customers: false,
         });
         let inner = Arc::new(inner);
         Self { inner, live }

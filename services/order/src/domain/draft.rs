@@ -11,6 +11,7 @@ use tercet_money::card;
 use super::{
     adjustments,
     order::{Adjustment, Line, Order},
+    reference::customers_reference,
     violation::{Violation, Violations},
 };
 use crate::layers::domain::{
@@ -50,6 +51,9 @@ pub(crate) struct Draft {
     /// A quote needs no card.
     #[serde(skip)]
     pub(crate) is_quote: bool,
+    /// The role `customer` has sent it, not the shop.
+    #[serde(skip)]
+    pub(crate) is_by_customer: bool,
     /// Violations outside of the order itself, for example a missing idempotency key.
     #[serde(skip)]
     pub(crate) rejected: Vec<Violation>,
@@ -149,7 +153,11 @@ impl Draft {
         Ok(Order {
             adjustments,
             replaces_order_id: self.replaces_order_id,
-            reference: self.reference.clone(),
+            reference: if self.is_by_customer {
+                customers_reference(&self.reference)
+            } else {
+                self.reference.clone()
+            },
             customer_present: self.customer_present,
             ..Order::new(customer_id, payment_method, lines, total)
         })

@@ -4,12 +4,14 @@ mod adjustments;
 mod draft;
 mod order;
 mod progress;
+mod reference;
 mod sale;
 mod violation;
 
 pub(crate) use draft::{Draft, NO_CARD, NotPriced, TotalMismatch};
 pub(crate) use order::{Adjustment, Line, Order};
 pub(crate) use progress::{Progress, stage};
+pub(crate) use reference::customers_reference;
 pub(crate) use sale::{Party, Refusal, Report, ReturnRequest};
 pub(crate) use tercet_order_model::domain::{
     AfterSale, CancelReason, Change, Currency, CustomerId, EventId, LINES_MAX, MissingLine, Money,

@@ -8,7 +8,7 @@ use tercet_order_model::pause::LOST_SAGA_METADATA;
 use tercet_service_kit::page_token;
 use tonic::{Request, Status, metadata::MetadataMap};
 
-use super::status;
+use super::{ownership, status};
 use crate::layers::{
     app::{CancelOrder, ListOrders, ListProducts},
     domain::{Adjustment, CustomerId, Draft, OrderId, SagaId, Violation},
@@ -37,6 +37,7 @@ pub(crate) fn place_order(request: Request<pb::PlaceOrderRequest>) -> (Draft, Op
         expected_total_minor: request.expected_total_minor,
         replaces_order_id: None,
         is_quote: request.validate_only,
+        is_by_customer: ownership::is_customer(),
         rejected: Vec::new(),
     };
     if !request.replaces_order_id.is_empty() {
@@ -120,6 +121,9 @@ pub(crate) fn list_orders(request: &pb::ListOrdersRequest) -> Result<ListOrders,
         Some((page_size, after)) if violations.is_empty() => Ok(ListOrders {
             filter: match request.reference.as_str() {
                 "" => Filter::None,
+                reference if ownership::is_customer() => {
+                    Filter::ShopsOrCustomersReference(reference.to_owned())
+                }
                 reference => Filter::Reference(reference.to_owned()),
             },
             customer_id,

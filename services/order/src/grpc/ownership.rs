@@ -5,16 +5,17 @@ use std::sync::Arc;
 use tercet_admin::OperatorAction;
 use tercet_contracts::{
     ERRORS,
-    access::{STAFF, WAREHOUSE},
+    access::{SERVICE, STAFF, WAREHOUSE},
     current::order::v1 as pb,
 };
 use tercet_grpc_status::{Code, Problem};
+use tercet_order_model::RESTRICT_CUSTOMERS_VARIABLE;
 use tercet_service_kit::{access::Caller, server::PERMISSION_DENIED};
 use tonic::{Status, metadata::MetadataMap};
 
 use crate::layers::{
     app::{App, Asker},
-    domain::OrderId,
+    domain::{Order, OrderId},
     error::Error,
 };
 
@@ -31,12 +32,23 @@ pub(super) fn restrict(customer_id: &mut String) -> Result<(), Status> {
     Ok(())
 }
 
+/// For the calls that decide what an order costs. A customer who places an order can leave out the shop's shipping
+/// costs and taxes, and one who drops lines can keep the terms of a larger order.
+pub(super) fn check_unrestricted(app: &App) -> Result<(), Status> {
+    if app.restricts_customers && is_customer() {
+        return Err(denied(&format!(
+            "this method needs the role service or operator, because {RESTRICT_CUSTOMERS_VARIABLE} is set"
+        )));
+    }
+    Ok(())
+}
+
 /// A customer who could adjust the total would set their own price.
 pub(super) fn check_adjustments(request: &pb::PlaceOrderRequest) -> Result<(), Status> {
-    if customer().is_some() && !request.adjustments.is_empty() {
+    if is_customer() && !request.adjustments.is_empty() {
         return Err(denied("adjustments need the role service or operator"));
     }
-    if customer().is_some() && !request.replaces_order_id.is_empty() {
+    if is_customer() && !request.replaces_order_id.is_empty() {
         return Err(denied("a replacement needs the role service or operator"));
     }
     Ok(())
@@ -44,12 +56,12 @@ pub(super) fn check_adjustments(request: &pb::PlaceOrderRequest) -> Result<(), S
 
 /// These are the shop's decisions.
 pub(super) fn check_return(request: &pb::ReturnLinesRequest) -> Result<(), Status> {
-    if customer().is_some() && (request.unsellable || request.refund_shipping) {
+    if is_customer() && (request.unsellable || request.refund_shipping) {
         return Err(denied(
             "unsellable and refund_shipping need the role service or operator",
         ));
     }
-    if customer().is_some() && request.amount_minor.is_some() {
+    if is_customer() && request.amount_minor.is_some() {
         return Err(denied("amount_minor needs the role service or operator"));
     }
     Ok(())
@@ -58,7 +70,7 @@ pub(super) fn check_return(request: &pb::ReturnLinesRequest) -> Result<(), Statu
 pub(super) fn asker(metadata: &MetadataMap) -> Result<Asker, Status> {
     Ok(match OperatorAction::from_metadata(metadata)? {
         Some(operator) => Asker::Operator(operator),
-        None if customer().is_some() => Asker::Customer,
+        None if is_customer() => Asker::Customer,
         None => Asker::Program,
     })
 }
@@ -82,9 +94,22 @@ pub(super) async fn check(app: &App, id: OrderId) -> Result<(), Error> {
     Ok(())
 }
 
+/// A challenge's secret is for the order's customer and the shop's backend. An operator who also has the role
+/// `customer` passes the table of methods and finds every order, so [`check`] is not enough.
+pub(super) fn check_challenge_reader(order: &Order) -> Result<(), Error> {
+    let may_read = Caller::current().is_none_or(|caller| {
+        caller.has_any(&[SERVICE]) || caller.name() == order.customer_id.as_str()
+    });
+    if may_read {
+        Ok(())
+    } else {
+        Err(Error::OrderNotFound(order.id))
+    }
+}
+
 /// Removes from an order what the caller may not see: with a saved card's `cus_…`, anyone could charge that card.
 pub(super) fn redaction() -> impl Fn(&mut pb::Order) + Send + 'static {
-    let is_customer = customer().is_some();
+    let is_customer = is_customer();
     let hides_card = is_customer && is_warehouse();
     move |order| {
         if hides_card {
@@ -94,6 +119,10 @@ pub(super) fn redaction() -> impl Fn(&mut pb::Order) + Send + 'static {
             order.payment_method = card.to_owned();
         }
     }
+}
+
+pub(super) fn is_customer() -> bool {
+    customer().is_some()
 }
 
 fn customer() -> Option<Arc<Caller>> {

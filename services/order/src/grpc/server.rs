@@ -53,6 +53,7 @@ impl OrderService for Orders {
         &self,
         mut request: Request<pb::PlaceOrderRequest>,
     ) -> Result<Response<pb::PlaceOrderResponse>, Status> {
+        ownership::check_unrestricted(&self.app)?;
         ownership::restrict(&mut request.get_mut().customer_id)?;
         ownership::check_adjustments(request.get_ref())?;
         let (order, replayed) = match convert::place_order(request) {
@@ -141,6 +142,7 @@ impl OrderService for Orders {
         request: Request<pb::GetChallengeRequest>,
     ) -> Result<Response<pb::GetChallengeResponse>, Status> {
         let order = self.find(&request.get_ref().order_id).await?;
+        ownership::check_challenge_reader(&order)?;
         let open = self.app.get_challenge(&order).await?;
         Ok(Response::new(message!(pb::GetChallengeResponse {
             client_secret: open.client_secret,
@@ -214,6 +216,7 @@ impl OrderService for Orders {
         request: Request<pb::ReturnLinesRequest>,
     ) -> Result<Response<pb::ReturnLinesResponse>, Status> {
         let asker = ownership::asker(request.metadata())?;
+        ownership::check_unrestricted(&self.app)?;
         ownership::check_return(request.get_ref())?;
         let (id, request) = after_sale::return_lines(&request)?;
         ownership::check(&self.app, id).await?;

@@ -6,7 +6,7 @@ use tercet_contracts::ERRORS;
 use tercet_grpc_status::{Code, FieldViolations, Problem, Reason};
 use tercet_order_model::archive::Tombstone;
 use tercet_sdk::admin::{self, Why};
-use tercet_service_kit::server::{OVERLOADED, internal, unavailable};
+use tercet_service_kit::server::{OVERLOADED, PERMISSION_DENIED, internal, unavailable};
 use tonic::Status;
 
 use crate::layers::{
@@ -148,6 +148,7 @@ fn after_sale(refusal: &Refusal) -> Problem {
     match refusal {
         Refusal::NotConfirmed(state) => refused(ORDER_NOT_CONFIRMED).with("state", state.as_str()),
         Refusal::Claimed => refused(ORDER_CLAIMED),
+        Refusal::Discounted => of(Code::PermissionDenied, PERMISSION_DENIED),
         Refusal::TooLate(hours) => refused(CANCEL_TOO_LATE).with("hours", hours.to_string()),
         Refusal::TooMany { sku, left, .. } => refused(NOT_ENOUGH_LEFT)
             .with("sku", sku)

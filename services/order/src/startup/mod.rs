@@ -95,6 +95,7 @@ pub(crate) async fn build(
         lifetimes: settings.lifetimes(),
         key_ttl: startup.retention.idempotency_keys,
         cancel_hours: settings.customer_cancel_hours.flatten(),
+        restricts_customers: settings.restrict_customers,
         pool,
         engine,
         wake,

@@ -8,6 +8,7 @@ use sqlx::{
     postgres::{PgConnectOptions, PgPoolOptions},
 };
 use tercet_client::remote::Remote;
+use tercet_connect::Variables;
 use time::OffsetDateTime;
 
 use crate::stack::{Databases, HTTP_ADDR, Part, Stack, StackOptions, Timings};
@@ -16,6 +17,8 @@ const LONG_RESERVATION: Part = Part::Order(0);
 const SHORT_RESERVATION: Part = Part::Order(1);
 const SHORT_RESERVATION_SECONDS: &str = "3";
 const SHORT_CHALLENGE_SECONDS: &str = "2";
+
+const HTTP_HOSTS: &str = "ORDER_HTTP_HOSTS";
 
 const CONNECTIONS_MAX: u32 = 4;
 
@@ -44,6 +47,9 @@ pub(super) struct Clients<'a> {
 
 /// The options of the demo's stack.
 pub(super) fn options(options: StackOptions, http_port: u16) -> StackOptions {
+    // The demo has no tokens, so without a list any web page could read its orders by DNS rebinding.
+    let variables = Variables::from_env();
+    let hosts = variables.get(HTTP_HOSTS).unwrap_or("localhost");
     options
         .with_order_instances(2)
         .with_timings(Timings {
@@ -56,6 +62,7 @@ pub(super) fn options(options: StackOptions, http_port: u16) -> StackOptions {
             HTTP_ADDR,
             &format!("127.0.0.1:{http_port}"),
         )
+        .with_variable(LONG_RESERVATION, HTTP_HOSTS, hosts)
         .with_variable(
             SHORT_RESERVATION,
             "ORDER_CHALLENGE_SECONDS",

@@ -21,7 +21,8 @@ use std::{path::PathBuf, time::Duration};
 
 pub use tercet_client::checkup::{Check, Level, Purpose, Report};
 
-use tercet_client::service::PerService;
+use tercet_client::{checkup::customer_rights, service::PerService};
+use tercet_connect::Variables;
 
 use crate::endpoints::{Endpoints, Part};
 
@@ -74,24 +75,13 @@ pub async fn doctor(setup: &Setup, programs: impl AsyncFn(Purpose) -> Vec<Check>
             let (brokers, prefix) = (&setup.endpoints.brokers, &setup.endpoints.topic_prefix);
             checks.extend(Box::pin(topic_replicas::checks(brokers, prefix)).await);
         }
-        checks.push(cancellations());
+        checks.extend(customer_rights(&Variables::from_env()));
         checks.extend(Box::pin(system.catalogue_checks(setup)).await);
     }
     if setup.purposes.is_empty() {
         soften(&mut checks, system.is_up());
     }
     Report::new(checks)
-}
-
-fn cancellations() -> Check {
-    let name = tercet_order_model::CANCEL_HOURS_VARIABLE;
-    let found = match tercet_connect::Variables::from_env().get(name) {
-        Some(hours) => format!("{name}: customers can cancel for {hours} hours"),
-        None => format!(
-            "{name} is not set here: customers can cancel any order until it is claimed or shipped"
-        ),
-    };
-    Check::ok(Purpose::Running, "cancellations", found)
 }
 
 /// It is not known what Tercet is used for: what only another purpose needs is no problem yet.

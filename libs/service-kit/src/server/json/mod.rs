@@ -1,6 +1,7 @@
 //! HTTP/JSON for a gRPC server. Each request becomes a gRPC call within the process, so roles, limits, deadlines,
 //! traces and metrics apply to it by the same code.
 
+mod guard;
 mod openapi;
 mod request;
 mod response;
@@ -10,7 +11,7 @@ mod transcoder;
 use std::{convert::Infallible, io, net::SocketAddr, pin::pin, sync::Arc, time::Duration};
 
 use futures::StreamExt as _;
-use http::{HeaderValue, Method};
+use http::Method;
 use hyper::server::conn::http1;
 use hyper_util::{
     rt::{TokioIo, TokioTimer},
@@ -26,9 +27,11 @@ use tokio_util::{sync::CancellationToken, task::TaskTracker};
 use tonic::transport::server::Connected as _;
 use tower::ServiceBuilder;
 use tower_http::cors::{AllowHeaders, Any, CorsLayer};
-use url::Url;
 
-use self::transcoder::{Calls, Transcoder};
+use self::{
+    guard::Guard,
+    transcoder::{Calls, Transcoder},
+};
 use super::{incoming, limits::Limits};
 
 /// For the head of a request, so also between two. Load balancers keep an idle connection for a minute.
@@ -40,13 +43,14 @@ const IDLE_TIMEOUT: Duration = Duration::from_secs(75);
 pub struct JsonApi {
     pub(super) address: SocketAddr,
     tls: Option<ServerTls>,
-    origins: Vec<HeaderValue>,
+    guard: Guard,
     statuses: &'static [(Reason, u16)],
     headers: Vec<openapi::Header>,
 }
 
 impl JsonApi {
-    /// Reads `{prefix}_ADDR`, `{prefix}_CORS_ORIGINS` and the gRPC server's TLS. `None` without an address.
+    /// Reads `{prefix}_ADDR`, `{prefix}_HOSTS`, `{prefix}_CORS_ORIGINS` and the gRPC server's TLS. `None` without an
+    /// address.
     pub fn read(variables: &Variables, prefix: &str) -> Result<Option<Self>, Invalid> {
         let name = format!("{prefix}_ADDR");
         let Some(text) = variables.get(&name) else {
@@ -56,7 +60,7 @@ impl JsonApi {
         Ok(Some(Self {
             address: text.parse().map_err(|_| Invalid::new(&name, invalid))?,
             tls: ServerTls::read(variables, "GRPC_TLS", "http/1.1")?,
-            origins: origins(variables, &format!("{prefix}_CORS_ORIGINS"))?,
+            guard: Guard::read(variables, prefix)?,
             statuses: &[],
             headers: Vec::new(),
         }))
@@ -84,6 +88,7 @@ impl JsonApi {
         let transcoder = Arc::new(Transcoder {
             openapi: openapi::document(&routes, &self.headers).to_string(),
             errors: response::Errors::new(domain, self.statuses).map_err(io::Error::other)?,
+            guard: self.guard.clone(),
             routes,
         });
         tracing::info!(address = %listener.local_addr()?, "serving JSON");
@@ -93,19 +98,6 @@ impl JsonApi {
             transcoder,
         })
     }
-}
-
-fn origins(variables: &Variables, name: &str) -> Result<Vec<HeaderValue>, Invalid> {
-    let origin = |text: &str| {
-        let url = Url::parse(text)
-            .ok()
-            .filter(|it| it.path() == "/" && it.origin().is_tuple() && !text.contains('*'));
-        let invalid = format!("{text:?} is not an origin, such as https://shop.example");
-        url.and_then(|it| it.origin().ascii_serialization().parse().ok())
-            .ok_or_else(|| Invalid::new(name, invalid))
-    };
-    let listed = variables.get(name).unwrap_or_default().split([',', ' ']);
-    listed.filter(|it| !it.is_empty()).map(origin).collect()
 }
 
 pub(super) struct Listening {
@@ -123,9 +115,10 @@ impl Listening {
         intake: CancellationToken,
         tasks: TaskTracker,
     ) {
-        let cors = (!self.api.origins.is_empty()).then(|| {
+        let origins = self.api.guard.origins;
+        let cors = (!origins.is_empty()).then(|| {
             CorsLayer::new()
-                .allow_origin(self.api.origins)
+                .allow_origin(origins)
                 .allow_methods([Method::GET, Method::POST])
                 .allow_headers(AllowHeaders::mirror_request())
                 .expose_headers(Any)

@@ -24,11 +24,12 @@ use tonic::{
 };
 
 use super::{
+    guard::Guard,
     request,
     response::{Errors, ProtoJson},
     routes::Route,
 };
-use crate::server::{UNIMPLEMENTED, call::CallService, connection::Client};
+use crate::server::{PERMISSION_DENIED, UNIMPLEMENTED, call::CallService, connection::Client};
 
 /// The server's methods, behind the layer that all its calls pass.
 pub(super) type Calls = CallService<Routes>;
@@ -37,6 +38,7 @@ type Request = http::Request<Incoming>;
 const OPENAPI: &str = "/openapi.json";
 
 pub(super) struct Transcoder {
+    pub(super) guard: Guard,
     pub(super) routes: Vec<Route>,
     pub(super) errors: Errors,
     pub(super) openapi: String,
@@ -49,6 +51,11 @@ impl Transcoder {
         client: Client,
         calls: Calls,
     ) -> Response {
+        if let Err((status, message)) = self.guard.check(request.method(), request.headers()) {
+            let domain = self.errors.domain;
+            let problem = Problem::new(domain, Code::PermissionDenied, PERMISSION_DENIED, message);
+            return self.errors.response(status, &problem.into_status());
+        }
         let (verb, path) = (request.method(), request.uri().path());
         if (verb, path) == (&Method::GET, OPENAPI) {
             return (

@@ -40,6 +40,10 @@ pub(crate) enum Refusal {
         "a customer can cancel only within {0} hours; the shop can take the goods back as a return"
     )]
     TooLate(u32),
+    #[error(
+        "a customer cannot drop lines of an order with a discount; cancel the order, or ask the shop"
+    )]
+    Discounted,
     #[error("a return of the order is in progress; retry")]
     Returning,
     #[error("the order has {left} of {sku} left for this, not {wanted}")]

@@ -46,6 +46,10 @@ impl Order {
             return Err(Refusal::Claimed);
         }
         self.check_refund(party)?;
+        // Only the shop knows the terms of a discount. It may depend on the dropped line, as a free gift does.
+        if party != Party::Shop && self.has_discount() {
+            return Err(Refusal::Discounted);
+        }
         if self.after_sale.returns.len() >= ENTRIES_MAX {
             return Err(Refusal::Limit("returns"));
         }
@@ -68,6 +72,11 @@ impl Order {
         planned.is_unsellable = request.is_unsellable;
         planned.refunds_shipping = request.refunds_shipping;
         Ok(planned)
+    }
+
+    fn has_discount(&self) -> bool {
+        let mut adjustments = self.adjustments.iter();
+        adjustments.any(|adjustment| adjustment.amount_minor < 0)
     }
 
     /// Checks that `lines` are left, and returns those of them that were never shipped.

@@ -337,6 +337,24 @@ fn customer_gets_no_money_for_what_is_claimed_or_shipped_or_after_the_limit() {
 }
 
 #[test]
+fn customer_drops_no_line_of_a_discounted_order() {
+    let lines = [("MUG", 2, 1_000), ("GIFT", 1, 500)];
+    for (adjustment, refusal) in [
+        (("DISCOUNT", -500, "GIFT"), Some(Refusal::Discounted)),
+        (("DISCOUNT", -500, ""), Some(Refusal::Discounted)),
+        (("DISCOUNT", 0, ""), None),
+        (("SHIPPING", 500, ""), None),
+        (("TAX", 500, "MUG"), None),
+    ] {
+        let sale = sale("EUR", &lines, &[adjustment]);
+        let request = back("MUG", 2);
+        assert_eq!(sale.plan_return(&request, CUSTOMER).err(), refusal);
+        assert_eq!(sale.plan_return(&request, Party::Shop).err(), None);
+        assert_eq!(sale.check_cancel(CUSTOMER), Ok(()));
+    }
+}
+
+#[test]
 fn only_a_confirmed_order_is_claimed_shipped_or_returned() {
     for state in [
         OrderState::Pending,

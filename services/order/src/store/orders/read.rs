@@ -8,7 +8,7 @@ use uuid::Uuid;
 
 use super::row::{columns, corrupt, order_with_progress};
 use crate::layers::{
-    domain::{CustomerId, Order, OrderId, OrderState, SagaId},
+    domain::{CustomerId, Order, OrderId, OrderState, SagaId, customers_reference},
     error::Error,
 };
 
@@ -41,6 +41,8 @@ macro_rules! newest_first {
 pub(crate) enum Filter {
     None,
     Reference(String),
+    /// Also the orders that a customer has placed with this reference, which have it with a prefix.
+    ShopsOrCustomersReference(String),
     State(OrderState),
 }
 
@@ -86,7 +88,7 @@ pub(crate) async fn list(
     const OF_CUSTOMER: &str = newest_first!("AND o.customer_id = $4");
     const BY_REFERENCE: &str = newest_first!(
         "AND ($4::text IS NULL OR o.customer_id = $4)
-         AND o.id = ANY (ARRAY(SELECT order_id FROM order_references WHERE reference = $5))"
+         AND o.id = ANY (ARRAY(SELECT order_id FROM order_references WHERE reference IN ($5, $6)))"
     );
     const FINISHED: &str =
         newest_first!("AND ($4::text IS NULL OR o.customer_id = $4) AND o.state = $5");
@@ -109,7 +111,12 @@ pub(crate) async fn list(
         Filter::None if customer_id.is_none() => page(ALL).fetch_all(conn).await?,
         Filter::None => page(OF_CUSTOMER).bind(customer_id).fetch_all(conn).await?,
         Filter::Reference(reference) => {
-            fetch_unprepared(conn, filtered(BY_REFERENCE, reference)).await?
+            let query = filtered(BY_REFERENCE, reference).bind(reference.clone());
+            fetch_unprepared(conn, query).await?
+        }
+        Filter::ShopsOrCustomersReference(reference) => {
+            let query = filtered(BY_REFERENCE, reference).bind(customers_reference(reference));
+            fetch_unprepared(conn, query).await?
         }
         Filter::State(state) => {
             let sql = if state.is_finished() {
