@@ -206,11 +206,16 @@ dist: setup ## Write an archive with the release build of `tercet`; unpacked any
 
 VERSION = $(shell sed -n 's/^version = "\(.*\)"/\1/p' Cargo.toml)
 ARTIFACTS := $(dir $(RELEASE))dist
-release: ## Write the program's archive, the image and the chart, with their checksums, to target/dist; needs Docker [TAG=v0.1.1: must be the version]
+# The libraries of RHEL 9, the oldest system that the README names for the archive.
+SYMBOLS_MAX := GLIBC_2.34 OPENSSL_3.0.0
+release: ## Write the program's archive, the image and the chart, with their checksums, to target/dist; needs Docker [TAG=v0.1.1: must be the version] [ARCHIVE=file: from `make dist` on RHEL 9]
 	$(if $(filter-out v$(VERSION),$(TAG)),$(error TAG is $(TAG), but Cargo.toml has the version $(VERSION)))
 	@tools/setup.sh helm
-	@$(MAKE) --no-print-directory dist
-	@rm -rf $(ARTIFACTS) && mkdir $(ARTIFACTS) && mv $(DIST).tar.gz $(ARTIFACTS)
+	@$(if $(ARCHIVE),,$(MAKE) --no-print-directory dist)
+	@rm -rf $(ARTIFACTS) && mkdir -p $(ARTIFACTS) && $(if $(ARCHIVE),cp $(ARCHIVE),mv $(DIST).tar.gz) $(ARTIFACTS)/$(DIST).tar.gz
+	@tar -xzOf $(ARTIFACTS)/$(DIST).tar.gz $(DIST)/tercet >$(ARTIFACTS)/tercet
+	$(if $(findstring linux,$(DIST)),tools/check-symbols.sh $(ARTIFACTS)/tercet $(SYMBOLS_MAX))
+	@rm $(ARTIFACTS)/tercet
 	docker build --target tercet --tag tercet:$(VERSION) $(or $(TERCET_BUILD_CONTEXT),.)
 	docker save --output $(ARTIFACTS)/tercet-image-$(VERSION).tar tercet:$(VERSION) && gzip $(ARTIFACTS)/*.tar
 	PATH="$$PATH:$(TOOLS)" helm package deploy/helm/tercet --version $(VERSION) --app-version $(VERSION) --destination $(ARTIFACTS)
@@ -228,7 +233,7 @@ package: ## Build each library from its package, and with each feature alone
 lint: setup ## rustfmt, clippy and rustdoc with warnings denied, shellcheck, go vet, actionlint, ruff, mypy, buf lint and breaking
 	$(CARGO) fmt --all --check
 	@tools/setup.sh shellcheck
-	shellcheck .ci/run deploy/test/*.sh e2e/api-check.sh e2e/bench-import.sh
+	shellcheck .ci/run deploy/test/*.sh e2e/api-check.sh e2e/bench-import.sh tools/check-symbols.sh
 	if command -v go >/dev/null; then cd tools/harness/dbos && diff -u main.go <(gofmt main.go) && nice -n 19 go vet .; fi
 	if command -v go >/dev/null; then tools/setup.sh actionlint && $(TOOLS)/actionlint; fi
 	@tools/setup.sh python

@@ -12,8 +12,34 @@ jobs:
   ci:
     uses: ./.github/workflows/ci.yml
 
+  # A program needs the glibc that it was linked against. So it is built on a rebuild of RHEL 9, the oldest system that
+  # the README names, and not on the runner's own.
+  archive:
+    runs-on: ubuntu-24.04
+    container: almalinux:9
+    timeout-minutes: 90
+    steps:
+      - run: dnf install --assumeyes diffutils findutils gcc gcc-c++ git gzip make openssl-devel perl pkgconf-pkg-config python3 tar which zlib-devel
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - name: Install Rust
+        shell: bash
+        run: |
+          curl --proto '=https' --silent --show-error --fail https://sh.rustup.rs | sh -s -- -y --default-toolchain none
+          echo "$HOME/.cargo/bin" >>"$GITHUB_PATH"
+          "$HOME/.cargo/bin/rustup" toolchain install
+      - run: make dist
+        env:
+          TERCET_CONTAINERS: "yes" # the build needs no PostgreSQL, so the setup must not ask for one
+      - uses: actions/upload-artifact@v4
+        with:
+          name: archive
+          path: tercet-linux-x86_64.tar.gz
+          if-no-files-found: error
+
   release:
-    needs: ci
+    needs: [ci, archive]
     runs-on: ubuntu-24.04
     timeout-minutes: 90
     permissions:
@@ -22,7 +48,10 @@ jobs:
       - uses: actions/checkout@v5
         with:
           persist-credentials: false
-      - run: make release TAG="$GITHUB_REF_NAME"
+      - uses: actions/download-artifact@v5
+        with:
+          name: archive
+      - run: make release TAG="$GITHUB_REF_NAME" ARCHIVE=tercet-linux-x86_64.tar.gz
       - run: gh release create "$GITHUB_REF_NAME" --draft --verify-tag --notes "See CHANGELOG.md." target/dist/*
         env:
           GH_TOKEN: ${{ github.token }}

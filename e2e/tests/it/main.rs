@@ -113,6 +113,8 @@ mod recover;
 mod recovery;
 mod refund_crash;
 mod refused_calls;
+#[cfg(all(target_os = "linux", target_env = "gnu"))]
+mod release;
 mod released_api;
 mod released_commands;
 mod restored_database;
