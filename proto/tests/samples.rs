@@ -112,12 +112,20 @@ fn order_events() -> Vec<&'static str> {
                 unit_price_minor: 890,
             }],
         }),
-        check(OrderConfirmed {
+        check(message!(current::OrderConfirmed {
             order_id: order_id.clone(),
             occurred_at: at(0),
             payment_id: PAYMENT.into(),
             reservation_id: RESERVATION.into(),
-        }),
+            customer_id: "customer-7".into(),
+            currency: "EUR".into(),
+            total_minor: 1_780,
+            lines: vec![message!(current::PricedLine {
+                sku: "TEA-GREEN-100G".into(),
+                quantity: 2,
+                unit_price_minor: 890,
+            })],
+        })),
         check(OrderCancelling {
             order_id: order_id.clone(),
             occurred_at: at(1_000),
@@ -407,4 +415,18 @@ fn times_with_an_offset_are_converted_to_utc() {
     let read: PaymentVoided =
         serde_json::from_value(json!({ "occurredAt": "2026-11-30T02:53:20+02:00" })).unwrap();
     assert_eq!(read.occurred_at, at(0));
+}
+
+#[test]
+fn released_consumer_reads_the_grown_order_confirmed() {
+    let sample = include_str!("../samples/OrderConfirmed.json");
+    assert!(sample.contains("totalMinor"));
+    let expected = OrderConfirmed {
+        order_id: ORDER.into(),
+        occurred_at: at(0),
+        payment_id: PAYMENT.into(),
+        reservation_id: RESERVATION.into(),
+    };
+    let read: OrderConfirmed = serde_json::from_str(sample).unwrap();
+    assert_eq!(read, expected);
 }

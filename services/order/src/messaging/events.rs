@@ -16,21 +16,6 @@ use uuid::Uuid;
 use crate::layers::domain::{CancelReason, EventId, Order};
 
 pub(crate) fn placed(order: &Order, topic: &str) -> serde_json::Result<NewEvent> {
-    let lines = order.lines.iter().map(|line| {
-        message!(pb::PricedLine {
-            sku: line.sku.to_string(),
-            quantity: line.quantity,
-            unit_price_minor: line.unit_price_minor,
-        })
-    });
-    let adjustments = order.adjustments.iter().map(|adjustment| {
-        message!(pb::Adjustment {
-            kind: adjustment.kind.clone(),
-            name: adjustment.name.clone(),
-            amount_minor: adjustment.amount_minor,
-            sku: adjustment.sku.clone(),
-        })
-    });
     let replaces_order_id = order.replaces_order_id.map(|id| id.to_string());
     let event = message!(pb::OrderPlaced {
         order_id: order.id.to_string(),
@@ -38,8 +23,8 @@ pub(crate) fn placed(order: &Order, topic: &str) -> serde_json::Result<NewEvent>
         customer_id: order.customer_id.as_str().to_owned(),
         currency: order.currency.to_string(),
         total_minor: order.total_minor,
-        lines: lines.collect(),
-        adjustments: adjustments.collect(),
+        lines: priced_lines(order),
+        adjustments: adjustments(order),
         customer_present: order.customer_present,
         replaces_order_id: replaces_order_id.unwrap_or_default(),
     });
@@ -52,8 +37,36 @@ pub(crate) fn confirmed(order: &Order, topic: &str) -> serde_json::Result<NewEve
         reference: order.reference.clone(),
         payment_id: order.payment_id.to_string(),
         reservation_id: order.reservation_id.to_string(),
+        customer_id: order.customer_id.as_str().to_owned(),
+        currency: order.currency.to_string(),
+        total_minor: order.total_minor,
+        lines: priced_lines(order),
+        adjustments: adjustments(order),
     });
     once(order, order.id.uuid(), topic, &event)
+}
+
+fn priced_lines(order: &Order) -> Vec<pb::PricedLine> {
+    let lines = order.lines.iter().map(|line| {
+        message!(pb::PricedLine {
+            sku: line.sku.to_string(),
+            quantity: line.quantity,
+            unit_price_minor: line.unit_price_minor,
+        })
+    });
+    lines.collect()
+}
+
+fn adjustments(order: &Order) -> Vec<pb::Adjustment> {
+    let adjustments = order.adjustments.iter().map(|adjustment| {
+        message!(pb::Adjustment {
+            kind: adjustment.kind.clone(),
+            name: adjustment.name.clone(),
+            amount_minor: adjustment.amount_minor,
+            sku: adjustment.sku.clone(),
+        })
+    });
+    adjustments.collect()
 }
 
 pub(crate) fn cancelling(order: &Order, topic: &str) -> serde_json::Result<NewEvent> {

@@ -7,6 +7,7 @@ mod request;
 mod response;
 mod routes;
 mod transcoder;
+mod webhooks;
 
 use std::{convert::Infallible, io, net::SocketAddr, pin::pin, sync::Arc, time::Duration};
 
@@ -46,6 +47,7 @@ pub struct JsonApi {
     guard: Guard,
     statuses: &'static [(Reason, u16)],
     headers: Vec<openapi::Header>,
+    webhook_events: Vec<String>,
 }
 
 impl JsonApi {
@@ -63,6 +65,7 @@ impl JsonApi {
             guard: Guard::read(variables, prefix)?,
             statuses: &[],
             headers: Vec::new(),
+            webhook_events: Vec::new(),
         }))
     }
 
@@ -77,6 +80,13 @@ impl JsonApi {
         self
     }
 
+    /// Says in `/openapi.json` that the message with this full name is sent by Standard Webhooks, as the field `data`
+    /// beside `type`, `timestamp` and `version`.
+    pub fn webhook(mut self, event: String) -> Self {
+        self.webhook_events.push(event);
+        self
+    }
+
     pub(super) fn listen(
         self,
         listener: TcpListener,
@@ -85,8 +95,10 @@ impl JsonApi {
         services: &[&str],
     ) -> io::Result<Listening> {
         let routes = routes::read(descriptors, services).map_err(io::Error::other)?;
+        let mut document = openapi::document(&routes, &self.headers);
+        webhooks::describe(&mut document, &routes, &self.webhook_events);
         let transcoder = Arc::new(Transcoder {
-            openapi: openapi::document(&routes, &self.headers).to_string(),
+            openapi: document.to_string(),
             errors: response::Errors::new(domain, self.statuses).map_err(io::Error::other)?,
             guard: self.guard.clone(),
             routes,

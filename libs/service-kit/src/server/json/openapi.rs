@@ -40,6 +40,13 @@ pub(super) fn document(routes: &[Route], headers: &[Header]) -> Value {
     })
 }
 
+/// The schemas of a message and of all that it contains, by their names.
+pub(super) fn schemas_of(message: &MessageDescriptor) -> Map<String, Value> {
+    let mut schemas = Schemas(Map::new());
+    schemas.message(message);
+    schemas.0
+}
+
 /// By their names.
 struct Schemas(Map<String, Value>);
 
@@ -207,7 +214,7 @@ fn has_behavior(field: &FieldDescriptor, wanted: i32) -> bool {
     behaviors.any(|it| it.as_enum_number() == Some(wanted))
 }
 
-fn comment(file: &FileDescriptor, path: &[i32]) -> String {
+pub(super) fn comment(file: &FileDescriptor, path: &[i32]) -> String {
     let source = file.file_descriptor_proto().source_code_info.iter();
     let found = source
         .flat_map(|it| &it.location)
