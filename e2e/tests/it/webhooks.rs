@@ -1,5 +1,7 @@
 //! The events of orders reach the shop by HTTP.
 
+use std::time::Duration;
+
 use serde_json::Value;
 use tercet_harness::stack::Part;
 use tercet_testbed::eventually;
@@ -10,6 +12,7 @@ use crate::{
         self, Fixture, SOON,
         receiver::{Receiver, SECRET},
     },
+    layers::root,
     recover::scene::run,
 };
 
@@ -169,6 +172,187 @@ fn redriven_dead_letter_reaches_its_endpoint() {
             (shop.requests() > delivered).then_some(())
         })
         .await;
+        fixture.close().await;
+    });
+}
+
+/// Waits until the query returns true.
+async fn holds(fixture: &Fixture, query: &'static str) {
+    eventually(query, SOON, async || {
+        let result = sqlx::query_scalar::<_, bool>(query).fetch_one(&fixture.pools.order);
+        result.await.unwrap().then_some(())
+    })
+    .await;
+}
+
+async fn execute(fixture: &Fixture, statement: &'static str) {
+    let done = sqlx::query(statement).execute(&fixture.pools.order).await;
+    done.unwrap();
+}
+
+/// Waits until `doctor` has a problem about the endpoint `shop` that contains these words.
+async fn doctor_reports(fixture: &Fixture, words: &str) {
+    eventually("doctor reports the endpoint", SOON, async || {
+        let (_, report) = run(fixture, "doctor --for running").await;
+        let mut checks = report["checks"].as_array()?.iter();
+        let check = checks.find(|check| check["name"] == "webhook shop")?;
+        (check["level"] == "PROBLEM" && check.to_string().contains(words)).then_some(())
+    })
+    .await;
+}
+
+/// The endpoint fails once. After a restart and a further order, it must not have got another request.
+async fn stops_after_its_first_failure(fixture: &mut Fixture, shop: &Receiver) {
+    place(fixture, 1).await;
+    holds(fixture, "SELECT count(error) = 1 FROM webhook_deliveries").await;
+    let requests = shop.requests();
+    shop.behave(|_| Some(200));
+    fixture.stack.terminate(ORDER).await.unwrap();
+    fixture.stack.restart(ORDER).await.unwrap();
+    place(fixture, 1).await;
+    holds(fixture, "SELECT count(*) = 4 FROM webhook_deliveries").await;
+    // There is no condition for a request that is not sent. The loop looks for deliveries every second.
+    tokio::time::sleep(Duration::from_secs(2)).await;
+    assert_eq!(shop.requests(), requests);
+}
+
+#[test]
+fn retry_after_throttles_the_endpoint_for_an_hour_at_most() {
+    fixture::run(async {
+        let shop = Receiver::start(|_| Some(429)).await;
+        let mut fixture = Fixture::start("webhook-429", |options| shop.add_to(options)).await;
+        stops_after_its_first_failure(&mut fixture, &shop).await;
+        let is_bounded = "SELECT throttled_until - now() BETWEEN '30 minutes' AND '1 hour'
+                            FROM webhook_endpoints";
+        holds(&fixture, is_bounded).await;
+
+        let age = "UPDATE webhook_deliveries SET queued_at = now() - interval '61 minutes'";
+        execute(&fixture, age).await;
+        doctor_reports(&fixture, "over an hour").await;
+
+        let end = "UPDATE webhook_endpoints SET throttled_until = now()";
+        execute(&fixture, end).await;
+        holds(&fixture, "SELECT count(*) = 2 FROM webhook_deliveries").await;
+        run(&fixture, "webhook resend shop --reason fixed").await;
+        assert_eq!(shop.has_all(&fixture, "").await, 4);
+        fixture.close().await;
+    });
+}
+
+#[test]
+fn gone_disables_the_endpoint_and_keeps_its_events() {
+    fixture::run(async {
+        let shop = Receiver::start(|_| Some(410)).await;
+        let mut fixture = Fixture::start("webhook-410", |options| shop.add_to(options)).await;
+        stops_after_its_first_failure(&mut fixture, &shop).await;
+        listed(&fixture, "shop", 4, |delivery| {
+            delivery["error"].to_string().contains("endpoint disabled")
+        })
+        .await;
+        doctor_reports(&fixture, "410 Gone").await;
+
+        let (_, resent) = run(&fixture, "webhook resend shop --reason fixed").await;
+        assert_eq!(resent["count"], 4);
+        assert_eq!(shop.has_all(&fixture, "").await, 4);
+        fixture.close().await;
+    });
+}
+
+/// Waits until the alert's metric shows, or no longer shows, undelivered events of the endpoint `shop`.
+async fn metric_shows_undelivered(fixture: &Fixture, is_expected: bool) {
+    let metric = "tercet_webhook_undelivered_oldest_seconds";
+    let labels = [("endpoint", "shop")];
+    eventually("the metric follows the deliveries", SOON, async || {
+        let seconds = fixture.measured_as(ORDER, metric, &labels).await?;
+        ((seconds > 0.0) == is_expected).then_some(())
+    })
+    .await;
+}
+
+#[test]
+fn renamed_endpoint_loses_neither_queued_nor_unread_events() {
+    fixture::run(async {
+        let shop = Receiver::start(|_| Some(500)).await;
+        let mut fixture = Fixture::start("webhook-rename", |options| shop.add_to(options)).await;
+        place(&fixture, 1).await;
+        holds(&fixture, "SELECT count(*) = 2 FROM webhook_deliveries").await;
+        // No further delivery can be queued, so the second order's events stay unread.
+        let refuse =
+            "ALTER TABLE webhook_deliveries ADD CONSTRAINT fault CHECK (queued_at <= 'now')";
+        execute(&fixture, refuse).await;
+        place(&fixture, 1).await;
+        let (exit, _) = run(&fixture, "webhook resend shop --from shop --reason same").await;
+        assert_ne!(exit, 0);
+
+        fixture.stack.terminate(ORDER).await.unwrap();
+        let allow = "ALTER TABLE webhook_deliveries DROP CONSTRAINT fault";
+        execute(&fixture, allow).await;
+        shop.behave(|_| Some(200));
+        for (name, value) in shop.variables("STORE") {
+            let set = fixture.stack.set_variable(ORDER, &name, Some(&value));
+            set.unwrap();
+        }
+        fixture.stack.restart(ORDER).await.unwrap();
+
+        listed(&fixture, "shop", 2, |delivery| {
+            delivery["error"].to_string().contains("endpoint removed")
+        })
+        .await;
+        metric_shows_undelivered(&fixture, true).await;
+        doctor_reports(&fixture, "--from shop").await;
+
+        let (_, moved) = run(
+            &fixture,
+            "webhook resend store --from shop --reason renamed",
+        )
+        .await;
+        assert_eq!(moved["count"], 2);
+        assert_eq!(shop.has_all(&fixture, "").await, 4);
+        metric_shows_undelivered(&fixture, false).await;
+        fixture.close().await;
+    });
+}
+
+/// Each field of the value is in the schema, and so on for the fields' values.
+fn assert_described(value: &Value, schema: &Value, document: &Value) {
+    let schema = schema["$ref"].as_str().map_or(schema, |reference| {
+        document.pointer(reference.trim_start_matches('#')).unwrap()
+    });
+    assert!(schema["type"].is_string(), "{value} is not described");
+    for (name, field) in value.as_object().into_iter().flatten() {
+        assert_described(field, &schema["properties"][name], document);
+    }
+    for item in value.as_array().into_iter().flatten() {
+        assert_described(item, &schema["items"], document);
+    }
+}
+
+#[test]
+fn confirmation_has_the_basket_and_openapi_describes_it() {
+    fixture::run(async {
+        let shop = Receiver::start(|_| Some(200)).await;
+        let fixture = Fixture::start("webhook-body", |options| shop.add_to(options)).await;
+        let basket = [("TEA-GREEN-100G", 2)];
+        let order = fixture.api.place("pm_card_visa", &basket).await;
+        fixture.api.ended(&order.order_id).await;
+        shop.has_all(&fixture, "").await;
+        let mut events = shop.events_of(&order.order_id);
+        events.sort_by_key(|event| event["version"].as_i64());
+        for field in ["customerId", "currency", "totalMinor", "lines"] {
+            let confirmed = &events[1]["data"][field];
+            assert!(!confirmed.is_null(), "{field}");
+            assert_eq!(confirmed, &events[0]["data"][field]);
+        }
+
+        // Another test compares this file with the served one.
+        let file = std::fs::read(root().join("examples/storefront/openapi.json")).unwrap();
+        let document: Value = serde_json::from_slice(&file).unwrap();
+        let webhooks = document["x-webhooks"].as_object().unwrap();
+        assert_eq!(webhooks.len(), tercet_contracts::ORDER_EVENTS.len());
+        for (event, name) in events.iter().zip(["OrderPlaced", "OrderConfirmed"]) {
+            let content = &webhooks[name]["post"]["requestBody"]["content"];
+            assert_described(event, &content["application/json"]["schema"], &document);
+        }
         fixture.close().await;
     });
 }

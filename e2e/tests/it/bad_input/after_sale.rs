@@ -160,6 +160,9 @@ pub(super) fn webhook_tables(known: &KnownData) -> Vec<MethodTable> {
             .bad("an unknown endpoint", ["endpoint", "order_id"], |it| {
                 it.order_id = "7".into();
             })
+            .bad("no name", ["endpoint", "from_endpoint"], |request| {
+                request.from_endpoint = "a\0b".into();
+            })
             .done(),
     ]
 }

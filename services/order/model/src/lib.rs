@@ -13,6 +13,7 @@ pub mod saga;
 mod services;
 pub mod shipping;
 mod trials;
+pub mod webhooks;
 
 pub use domain::OrderState;
 pub use model::MODEL;
@@ -23,6 +24,9 @@ pub const ADMISSION_CHECK: &str = "admission";
 
 /// For how many hours after placing it the role `customer` may cancel a confirmed order, or drop its lines.
 pub const CANCEL_HOURS_VARIABLE: &str = "ORDER_CUSTOMER_CANCEL_HOURS";
+
+/// Whether the role `customer` may neither place an order nor drop its lines.
+pub const RESTRICT_CUSTOMERS_VARIABLE: &str = "ORDER_RESTRICT_CUSTOMERS";
 
 /// `GetOrderHistory` returns at most so many events of one order.
 pub const HISTORY_EVENTS_MAX: u16 = 1_000;

@@ -1,7 +1,7 @@
 //! The gRPC services, and the same orders as JSON.
 
 use tercet_contracts::{
-    ERRORS, FILE_DESCRIPTOR_SET, IDEMPOTENCY_KEY,
+    ERRORS, FILE_DESCRIPTOR_SET, IDEMPOTENCY_KEY, ORDER_EVENTS,
     access::METHODS,
     current::{
         bulk::v1::bulk_job_service_server::BulkJobServiceServer,
@@ -27,8 +27,12 @@ use crate::layers::{
     app::App,
     grpc::{Orders, status::HTTP_STATUSES},
     operations::{
-        bulk_jobs::grpc::BulkJobs, catalogue::grpc::Catalogue, dead_letters::grpc::InboxAdmin,
-        history::grpc::OrderHistory, reports::grpc::OrderReports, webhooks::app::Webhooks,
+        bulk_jobs::grpc::BulkJobs,
+        catalogue::grpc::Catalogue,
+        dead_letters::grpc::InboxAdmin,
+        history::grpc::OrderHistory,
+        reports::grpc::OrderReports,
+        webhooks::{app::Webhooks, gateway::PACKAGE},
     },
     settings::Settings,
     store::admin::QUERIES,
@@ -83,5 +87,8 @@ pub(super) fn all(
     let api = api
         .statuses(HTTP_STATUSES)
         .header(IDEMPOTENCY_KEY, WITH_KEY);
+    let api = ORDER_EVENTS
+        .iter()
+        .fold(api, |api, name| api.webhook(format!("{PACKAGE}{name}")));
     Ok(server.json(api)?)
 }

@@ -3,7 +3,8 @@
 use std::time::Duration;
 
 use sqlx::{ConnectOptions as _, PgConnection, postgres::PgConnectOptions};
-use tercet_client::{service::Service, view::span};
+use tercet_client::{checkup::webhook_problem, service::Service, view::span};
+use tercet_order_model::webhooks::endpoint_states;
 use tercet_outbox::debezium;
 use tercet_postgres_check::{Fault, compatibility::Schema};
 use time::OffsetDateTime;
@@ -41,8 +42,8 @@ pub(super) struct State {
     debezium: Option<debezium::Status>,
     /// Not checked on a schema that the service does not run on: all differences would be listed.
     faults: Option<Result<Vec<Fault>, String>>,
-    /// Checked only on this release's schema.
-    restore: Vec<Check>,
+    /// What a restore or a webhook endpoint has left to an operator.
+    open_work: Vec<Check>,
 }
 
 impl Database {
@@ -85,7 +86,7 @@ async fn query(
             replication: None,
             debezium: None,
             faults: None,
-            restore: Vec::new(),
+            open_work: Vec::new(),
         });
     }
     let skew_ms = in_time(skew(&mut connection)).await?;
@@ -97,12 +98,16 @@ async fn query(
     };
     let schema = schema.map_err(|error| database_error(&error));
     let schema = schema.and_then(|it| it.ok_or_else(|| "permission denied".to_owned()));
-    let restore = match schema {
+    let mut open_work = match schema {
         Ok(Schema::Same(_)) => in_time(restore::checks(service, &mut connection))
             .await
             .unwrap_or_default(),
         _ => Vec::new(),
     };
+    if service == Service::Order {
+        let states = in_time(endpoint_states(&mut connection)).await;
+        open_work.extend(states.iter().flatten().filter_map(webhook_problem));
+    }
     let faults = match schema {
         Ok(Schema::Older(_) | Schema::Unsupported(_)) => None,
         _ => Some(requirements::faults(service, connection).await),
@@ -114,7 +119,7 @@ async fn query(
         replication,
         debezium: debezium.ok().and_then(Result::ok),
         faults,
-        restore,
+        open_work,
     })
 }
 
@@ -181,15 +186,11 @@ impl Database {
         ];
         checks.extend(self.passwords.iter().cloned());
         checks.extend(state.replication.iter().filter_map(|it| it.check(service)));
-        checks.extend(
-            state
-                .debezium
-                .iter()
-                .flat_map(|it| slot::checks(service, it)),
-        );
+        let slots = state.debezium.iter();
+        checks.extend(slots.flat_map(|status| slot::checks(service, status)));
         let faults = state.faults.iter();
         checks.extend(faults.flat_map(|faults| requirements::checks(service, faults)));
-        checks.extend(state.restore.iter().cloned());
+        checks.extend(state.open_work.iter().cloned());
         checks
     }
 
@@ -223,15 +224,11 @@ impl Database {
                 format!("its migration {version} is not the one that this version has"),
                 "a released migration must not be edited: run the version that applied it",
             ),
-            Err(why) => Check::warning(
-                purpose,
-                name,
-                format!("cannot be read: {why}"),
-                format!(
-                    "set {} to the URL of its owner",
-                    format!("{service}_migrate_url").to_uppercase()
-                ),
-            ),
+            Err(why) => {
+                let variable = service.variable("MIGRATE_URL");
+                let remedy = format!("set {variable} to the URL of its owner");
+                Check::warning(purpose, name, format!("cannot be read: {why}"), remedy)
+            }
         }
     }
 

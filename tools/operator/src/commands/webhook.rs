@@ -16,16 +16,19 @@ use super::{
 pub enum Webhook {
     /// List the deliveries that have failed, the oldest first
     List(Limit),
-    /// Send an endpoint's failed deliveries now, and retry them for three more days
+    /// Send an endpoint's failed deliveries now, and retry them for three more days; enables it after a 410
     #[non_exhaustive]
     Resend {
-        /// Its name in the list
+        /// Its name in the list; with --from, the endpoint that gets the deliveries
         endpoint: String,
         /// Only those of this order
         #[arg(long, value_name = "ORDER_ID")]
         order: Option<String>,
         #[command(flatten)]
         action: OperatorAction,
+        /// Send the deliveries of this renamed or removed endpoint
+        #[arg(long, value_name = "FORMER_ENDPOINT")]
+        from: Option<String>,
     },
 }
 
@@ -49,10 +52,12 @@ impl Webhook {
                 endpoint,
                 order,
                 action,
+                from,
             } => {
                 let request = message!(pb::ResendDeliveriesRequest {
                     endpoint,
                     order_id: order.unwrap_or_default(),
+                    from_endpoint: from.unwrap_or_default(),
                     actor: action.actor,
                     reason: action.reason
                 });

@@ -13,9 +13,11 @@ use tercet_connect::{
 use tercet_error_chain::chain;
 use tercet_service_kit::clock::{Clock as _, SystemClock};
 
+use super::failure::Failure;
+
 pub(super) const TIMEOUT: Duration = Duration::from_secs(15);
 const NAMES: &str = "ORDER_WEBHOOKS";
-const PACKAGE: &str = "tercet.events.v1.";
+pub(crate) const PACKAGE: &str = "tercet.events.v1.";
 /// In base64: the 24 bytes that the specification demands.
 const SECRET_CHARS_MIN: usize = 32;
 const TLS: Names<'static> = Names {
@@ -50,10 +52,7 @@ impl Endpoint {
     }
 
     fn read(variables: &Variables, name: String) -> Result<Self, Invalid> {
-        if !name
-            .chars()
-            .all(|character| character.is_ascii_alphanumeric() || "-_".contains(character))
-        {
+        if !is_name(&name) {
             return Err(Invalid::new(
                 NAMES,
                 "must be names, such as shop,warehouse; the URL of shop is ORDER_WEBHOOK_SHOP_URL",
@@ -98,13 +97,12 @@ impl Endpoint {
             .is_some_and(|name| self.event_types.contains(&name))
     }
 
-    /// The error is shown to operators. It has neither the URL, which may have a token, nor the response's body.
-    pub(super) async fn send(&self, id: &str, body: String) -> Result<(), String> {
+    pub(super) async fn send(&self, id: &str, body: String) -> Result<(), Failure> {
         let now = SystemClock.now().unix_timestamp();
         let sign = |secret: &Webhook| {
             secret
                 .sign(id, now, body.as_bytes())
-                .map_err(|error| chain(&error))
+                .map_err(|error| Failure::without_response(chain(&error)))
         };
         let signatures: Vec<_> = self
             .secrets
@@ -121,15 +119,25 @@ impl Endpoint {
             .header(HEADER_WEBHOOK_TIMESTAMP, now)
             .header(HEADER_WEBHOOK_SIGNATURE, signatures.join(" "));
         let response = request.body(body).send().await;
-        let response = response.map_err(|error| chain(&error.without_url()))?;
-        match response.status() {
-            status if status.is_success() => Ok(()),
-            status if status.is_redirection() => {
-                Err(format!("HTTP {status}; redirects are not followed"))
-            }
-            status => Err(format!("HTTP {status}")),
+        let response = response
+            .map_err(|error| chain(&error.without_url()))
+            .map_err(Failure::without_response)?;
+        let status = response.status();
+        if status.is_success() {
+            return Ok(());
         }
+        let answered_at = SystemClock.now().into();
+        Err(Failure::of_response(
+            status,
+            response.headers(),
+            answered_at,
+        ))
     }
+}
+
+pub(super) fn is_name(text: &str) -> bool {
+    text.chars()
+        .all(|character| character.is_ascii_alphanumeric() || "-_".contains(character))
 }
 
 fn items(list: &str) -> impl Iterator<Item = &str> {

@@ -8,7 +8,11 @@ use tercet_contracts::{
 use tercet_grpc_status::FieldViolations;
 use tonic::{Request, Response, Status};
 
-use super::{app::Webhooks, store::Delivery};
+use super::{
+    app::Webhooks,
+    gateway::is_name,
+    store::{Delivery, Resend},
+};
 use crate::layers::{
     domain::OrderId,
     grpc::{
@@ -55,13 +59,20 @@ impl WebhookService for Webhooks {
         let names = self.names();
         let rule = format!("must be one of ORDER_WEBHOOKS: [{}]", names.join(", "));
         violations.check(names.contains(&endpoint.as_str()), "endpoint", rule);
+        let from = request.from_endpoint.to_lowercase();
+        let is_former = is_name(&from) && !names.contains(&from.as_str());
+        let rule = "must be the name of an endpoint that is no longer in ORDER_WEBHOOKS";
+        violations.check(is_former, "from_endpoint", rule);
         let order_id = Some(request.order_id).filter(|id| !id.is_empty());
         let order_id = order_id.and_then(|id| violations.take("order_id", OrderId::parse(&id)));
         let operator = OperatorAction::parse(&mut violations, &request.actor, &request.reason);
         let operator = complete(Some(operator), violations)?;
-        let count = self
-            .resend(endpoint, order_id.map(OrderId::uuid), operator)
-            .await?;
+        let which = Resend {
+            endpoint,
+            from_endpoint: Some(from).filter(|name| !name.is_empty()),
+            order_id: order_id.map(OrderId::uuid),
+        };
+        let count = self.resend(which, operator).await?;
         Ok(Response::new(message!(pb::ResendDeliveriesResponse {
             count
         })))

@@ -2,6 +2,7 @@
 //! endpoint can block the topic, or another endpoint.
 
 pub(crate) mod app;
+mod failure;
 pub(crate) mod gateway;
 pub(crate) mod grpc;
 mod store;

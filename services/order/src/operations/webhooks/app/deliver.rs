@@ -1,4 +1,8 @@
 //! Sends the queued events. Each endpoint has its own loop, which holds no database connection during a request.
+//!
+//! The loop leases the deliveries that are due, sends them, and then deletes or postpones each. If the process dies in
+//! between, the lease ends and the delivery is sent again. An endpoint's request to slow down or to stop is saved
+//! together with the postponed delivery, so it holds for all instances and after a restart.
 
 use std::time::Duration;
 
@@ -15,6 +19,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::Webhooks;
 use crate::layers::operations::webhooks::{
+    failure::{Effect, Failure},
     gateway::{Endpoint, TIMEOUT},
     store::{self, Delivery},
 };
@@ -25,12 +30,11 @@ const LEASE: Duration = TIMEOUT.saturating_add(Duration::from_secs(5));
 const POLL_EVERY: Duration = Duration::from_secs(1);
 /// A failed request keeps its place for so long. Otherwise a dead endpoint with a backlog would keep the database busy.
 const FAILURE_TAKES: Duration = Duration::from_secs(1);
-const WAIT_MAX: Duration = Duration::from_hours(1);
 const RETRY_FOR: Duration = Duration::from_hours(3 * 24);
 /// At a shutdown. A request that takes longer is sent again when its lease has ended.
 const DRAIN: Duration = Duration::from_secs(2);
 
-type Attempt = (Delivery, Result<(), String>);
+type Attempt = (Delivery, Result<(), Failure>);
 
 impl Webhooks {
     pub(crate) async fn deliver(self, shutdown: CancellationToken) {
@@ -74,10 +78,16 @@ impl Webhooks {
 
     async fn save(&self, (delivery, result): Attempt) {
         let pool = &self.pool;
-        let wait = wait(delivery.attempts);
         let saved = match &result {
             Ok(()) => store::delete(pool, delivery.id).await,
-            Err(error) => store::postpone(pool, &delivery, error, wait, RETRY_FOR).await,
+            Err(failure) => {
+                if failure.effect == Effect::Disable {
+                    let endpoint = delivery.endpoint.as_str();
+                    tracing::warn!(endpoint, "webhook endpoint answered 410 Gone, disabling it");
+                }
+                let wait = failure.wait(delivery.attempts);
+                store::postpone(pool, &delivery, failure, wait, RETRY_FOR).await
+            }
         };
         let label = result.map_or("failed", |()| "delivered");
         WEBHOOK_ATTEMPTS.add(1, &[("endpoint", &delivery.endpoint), ("result", label)]);
@@ -95,24 +105,11 @@ async fn attempt(endpoint: Endpoint, mut delivery: Delivery) -> Attempt {
     let id = delivery.event_id.to_string();
     let body = std::mem::take(&mut delivery.body);
     let result = around("webhook.send", endpoint.send(&id, body)).await;
-    if result.is_err() {
+    // A failure that stops the endpoint is saved immediately, before further requests start.
+    if let Err(failure) = &result
+        && failure.effect == Effect::Continue
+    {
         sleep_until(began + FAILURE_TAKES).await;
     }
     (delivery, result)
-}
-
-/// A second after the first attempt, and twice as long after each further one.
-fn wait(attempts: i32) -> Duration {
-    Duration::from_secs(2_u64.saturating_pow(attempts.unsigned_abs()) / 2).min(WAIT_MAX)
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn wait_doubles_from_a_second_to_an_hour() {
-        let seconds = [1, 2, 3, 12, 13, 100].map(|attempts| wait(attempts).as_secs());
-        assert_eq!(seconds, [1, 2, 4, 2_048, 3_600, 3_600]);
-    }
 }

@@ -9,15 +9,15 @@ use sqlx::PgPool;
 use tercet_admin::OperatorAction;
 use tercet_crash_point::durable;
 use tercet_error_chain::chain;
+use tercet_order_model::webhooks::endpoint_states;
 use tercet_service_kit::owned;
 use tercet_telemetry::metrics::definitions::WEBHOOK_UNDELIVERED_OLDEST;
 use tokio::{sync::Notify, time::sleep};
 use tokio_util::sync::CancellationToken;
-use uuid::Uuid;
 
 use super::{
     gateway::Endpoint,
-    store::{self, Delivery},
+    store::{self, Delivery, Resend},
 };
 use crate::layers::{app::split_page, error::Error};
 
@@ -66,34 +66,37 @@ impl Webhooks {
         Ok(split_page(found.await??, size))
     }
 
-    /// Returns their number.
+    /// Returns their number. The endpoint is enabled with the last chunk, so a call that is interrupted leaves it
+    /// disabled, and can be repeated.
     pub(super) async fn resend(
         &self,
-        endpoint: String,
-        order_id: Option<Uuid>,
+        which: Resend,
         operator: OperatorAction,
     ) -> Result<i64, Error> {
         let pool = self.pool.clone();
         owned(async move {
+            let origin = which.from_endpoint.as_ref();
+            let origin = origin.map_or_else(String::new, |name| format!(", from {name}"));
             let mut all = 0;
             let mut after = 0;
             loop {
                 let mut tx = pool.begin().await?;
-                let (count, Some(last)) =
-                    store::resend(&mut tx, &endpoint, order_id, after).await?
-                else {
+                let (count, last) = store::resend(&mut tx, &which, after).await?;
+                let is_last = count < store::CHUNK;
+                let was_stopped = is_last && store::enable(&mut tx, &which.endpoint).await?;
+                if count == 0 && !was_stopped {
                     return Ok(all);
-                };
+                }
+                let detail = format!("deliveries: {count}{origin}");
                 operator
-                    .record(
-                        &mut tx,
-                        "RESEND_WEBHOOKS",
-                        &endpoint,
-                        &format!("deliveries: {count}"),
-                    )
+                    .record(&mut tx, "RESEND_WEBHOOKS", &which.endpoint, &detail)
                     .await?;
                 durable("webhook.resend", tx.commit()).await?;
-                (all, after) = (all + count, last);
+                all += count;
+                if is_last {
+                    return Ok(all);
+                }
+                after = last.unwrap_or(after);
             }
         })
         .await?
@@ -116,9 +119,15 @@ impl Webhooks {
     }
 
     async fn upkeep(&self, purge_after: Option<Duration>) -> sqlx::Result<()> {
-        for name in self.names() {
-            let seconds = store::oldest_seconds(&self.pool, name).await?;
-            WEBHOOK_UNDELIVERED_OLDEST.record(seconds, &[("endpoint", name)]);
+        // During a rollout the instances differ in their endpoints. Repeating this lets those that remain decide.
+        store::register(&self.pool, self.names()).await?;
+        let mut connection = self.pool.acquire().await?;
+        let endpoints = endpoint_states(&mut connection).await?;
+        drop(connection);
+        // Removed endpoints are measured too, so that the alert shows their deliveries.
+        for endpoint in endpoints {
+            let seconds = endpoint.undelivered_seconds.unwrap_or_default();
+            WEBHOOK_UNDELIVERED_OLDEST.record(seconds, &[("endpoint", &endpoint.name)]);
         }
         if let Some(keep) = purge_after {
             store::purge(&self.pool, keep).await?;

@@ -1,0 +1,27 @@
+//! The state of the webhook endpoints. The alert's metric and `tercet doctor` both come from it.
+
+use sqlx::PgConnection;
+
+tercet_model::row! {
+    /// An endpoint that the settings name, or have named.
+    #[derive(Debug, Clone)]
+    #[non_exhaustive]
+    pub struct EndpointState {
+        pub name: String,
+        /// It has answered 410, and gets no requests until an operator enables it.
+        pub is_disabled: bool,
+        /// The settings no longer name it, so nothing sends its deliveries.
+        pub is_removed: bool,
+        /// The age of its first delivery, also if that is given up. `None` if all have arrived.
+        pub undelivered_seconds: Option<f64>,
+    }
+}
+
+pub async fn endpoint_states(connection: &mut PgConnection) -> sqlx::Result<Vec<EndpointState>> {
+    let select = "
+        SELECT name, is_disabled, is_removed,
+               (SELECT extract(epoch FROM now() - queued_at)::float8 FROM webhook_deliveries
+                 WHERE endpoint = name ORDER BY id LIMIT 1) AS undelivered_seconds
+          FROM webhook_endpoints ORDER BY name";
+    sqlx::query_as(select).fetch_all(connection).await
+}
