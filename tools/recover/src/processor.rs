@@ -19,6 +19,8 @@ pub(crate) struct Charge {
     pub(crate) reversed_refunds: Vec<String>,
     /// Our ids of the refunds whose money has left the account, or is about to.
     pub(crate) refund_ids: Vec<Uuid>,
+    /// Those of them that are pending.
+    pub(crate) pending_ids: Vec<Uuid>,
 }
 
 impl Charge {
@@ -89,9 +91,13 @@ fn charge(payment_id: Uuid, history: &History) -> Charge {
     let sent = account.refunds.iter();
     let sent =
         sent.filter(|refund| refund.status != "failed" || reversed_refunds.contains(&refund.id));
-    let refund_ids = sent.filter_map(|refund| refund.refund_id.as_ref()?.parse().ok());
+    let ours =
+        sent.filter_map(|it| Some((it.refund_id.as_ref()?.parse::<Uuid>().ok()?, &it.status)));
+    let ours: Vec<_> = ours.collect();
+    let pending_ids = ours.iter().filter(|(_, status)| *status == "pending");
     Charge {
-        refund_ids: refund_ids.collect(),
+        refund_ids: ours.iter().map(|(id, _)| *id).collect(),
+        pending_ids: pending_ids.map(|(id, _)| *id).collect(),
         capture: capture(payment_id, &history.intent, history.intent.amount_received),
         refunded_minor: account.refunded(),
         pending_minor: pending.map(|it| it.amount).sum(),

@@ -1,9 +1,10 @@
 //! The next step for the order itself: its saga, its claim, its parcels and its returns.
 
+use tercet_client::service::Service;
 use tercet_inventory_model::State;
 use tercet_order_model::{
     OrderState,
-    domain::{AfterSale, Change},
+    domain::{AfterSale, Change, Return},
     recovery::Order,
 };
 use tercet_payment_model::{HoldStage, recovery::is_return_id};
@@ -33,6 +34,14 @@ fn after_the_sale(facts: &Facts, order: &Order) -> Option<Step> {
     let merged = with_lost_changes(facts, order);
     if merged != order.after_sale {
         return Some(Step::RestoreAfterSale(merged));
+    }
+    if let Some(id) = return_that_cannot_be_repeated_yet(facts, order) {
+        return Some(ask(
+            format!(
+                "the lost refund of return {id} is pending, and a dispute has taken the money since"
+            ),
+            "run this again when the card processor has ended that refund",
+        ));
     }
     if order.live_saga.is_some() {
         return None;
@@ -70,6 +79,18 @@ fn with_lost_changes(facts: &Facts, order: &Order) -> AfterSale {
     merged
 }
 
+/// After a lost dispute the payment has nothing left to send, so it would not ask the card processor. The return would
+/// end with a refund of nothing, while its first refund may still arrive.
+fn return_that_cannot_be_repeated_yet(facts: &Facts, order: &Order) -> Option<Uuid> {
+    let open = facts.payment.as_ref().and_then(|it| it.open_refund_id);
+    let charged_back = facts.charges.iter().filter(|it| it.charged_back_minor > 0);
+    let mut pending = charged_back.flat_map(|it| &it.pending_ids).copied();
+    pending.find(|id| {
+        let known = order.after_sale.find_return(*id);
+        is_return_id(*id) && open != Some(*id) && known.is_none_or(Return::is_pending)
+    })
+}
+
 /// A return that a participant or the card processor has, although its event was never published.
 fn unknown_return(facts: &Facts, order: &Order) -> Option<Uuid> {
     let payment = facts.payment.as_ref();
@@ -82,7 +103,10 @@ fn unknown_return(facts: &Facts, order: &Order) -> Option<Uuid> {
         .reservation
         .iter()
         .flat_map(|reservation| &reservation.return_ids);
-    let mut ids = refunded.chain(restocked).copied();
+    // After a lost dispute a return moves no money, so only the payment's topic has it.
+    let published = facts.published.get(&Service::Payment).into_iter();
+    let credited = published.flat_map(|published| &published.return_ids);
+    let mut ids = refunded.chain(restocked).chain(credited).copied();
     ids.find(|id| order.after_sale.find_return(*id).is_none())
 }
 

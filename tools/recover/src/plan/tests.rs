@@ -361,6 +361,28 @@ fn return_without_an_event_goes_to_an_operator() {
         payment(facts).operator_refund_ids.push(id);
     });
     assert_eq!(by_operator, "");
+    let without_a_refund = after(|facts| {
+        let published = publish(facts, Service::Payment, 1);
+        (published.return_ids, published.credited_minor) = (vec![id], 100);
+    });
+    assert_eq!(without_a_refund, "ASK_OPERATOR");
+}
+
+#[test]
+fn return_is_not_repeated_while_its_refund_is_pending_behind_a_lost_dispute() {
+    let repeats = |charged_back_minor, is_pending: bool| {
+        let steps = after(|facts| {
+            let taken = a_return(100);
+            let charge = &mut facts.charges[0];
+            charge.charged_back_minor = charged_back_minor;
+            charge.pending_ids.extend(is_pending.then_some(taken.id));
+            order(facts).after_sale.returns.push(taken);
+        });
+        steps.contains("REPEAT_RETURN")
+    };
+    assert!(!repeats(500, true));
+    assert!(repeats(500, false));
+    assert!(repeats(0, true));
 }
 
 #[test]

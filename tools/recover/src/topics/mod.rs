@@ -36,7 +36,7 @@ pub(crate) struct Published {
     pub(crate) unpaid: Vec<Unpaid>,
     /// Of a payment: whether its latest event about a debt says that one is open.
     pub(crate) has_debt: bool,
-    /// Of a reservation: the returns that it has taken.
+    /// The returns that a reservation has taken, or that a payment has counted without a refund.
     pub(crate) return_ids: Vec<Uuid>,
 }
 
@@ -135,7 +135,10 @@ impl Published {
             pb::PaymentRefunded::NAME => {
                 let refunded: pb::PaymentRefunded = parse(record)?;
                 if !refunded.changed {
-                    self.unpaid.extend(unpaid(record));
+                    let unpaid = unpaid(record);
+                    let of_return = unpaid.as_ref().filter(|it| it.step == REFUND_RETURN);
+                    self.return_ids.extend(of_return.map(|it| it.saga_id));
+                    self.unpaid.extend(unpaid);
                 }
                 refunded.credited_minor
             }

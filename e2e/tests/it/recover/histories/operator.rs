@@ -41,7 +41,7 @@ fn leave_out_if_unfinished(play: &mut Play, left: &[Value], reason: &str) {
 /// Returns the lines that are not done.
 async fn run_until_unchanged(fixture: &Fixture, plays: &mut [Play]) -> Vec<Value> {
     let mut left = run(fixture, plays, "--dry-run").await;
-    let mut stalled = Vec::new();
+    let mut stalled: Vec<_> = Vec::new();
     for round in 0..RUNS_MAX {
         for play in plays.iter_mut() {
             play.world.decision = play.world.decision.or(decide(play, &left));
@@ -52,7 +52,10 @@ async fn run_until_unchanged(fixture: &Fixture, plays: &mut [Play]) -> Vec<Value
         let before = left;
         left = run(fixture, plays, EXECUTE).await;
         let books = scene::books(fixture).await;
-        stalled = Vec::from_iter(plays.iter().map(|it| stalled_case(it, &left, &books)));
+        stalled = plays
+            .iter()
+            .map(|it| stalled_case(it, &left, &books))
+            .collect();
         let is_unchanged = round > 0 && !has_repeated && cases(&left) == cases(&before);
         if left.is_empty() || (is_unchanged && stalled.iter().all(Option::is_none)) {
             break;
