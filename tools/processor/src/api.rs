@@ -26,6 +26,8 @@ const PAGE_SIZE: &str = "100";
 const BACKOFF_SECONDS: [u64; 6] = [1, 1, 2, 4, 8, 16];
 /// A fifth of Stripe's lowest limit: 25 calls per second for one endpoint, and for a whole sandbox.
 const CALLS_PER_SECOND: u16 = 5;
+/// Stripe also limits concurrent calls, and names no number.
+const CALLS_AT_ONCE_MAX: u16 = 8;
 const TLS: Names<'static> = Names {
     address: "PAYMENT_GATEWAY_URL",
     ca: "PAYMENT_GATEWAY_CA_FILE",
@@ -117,26 +119,40 @@ impl Api {
             Some(None),
             move |after: Option<Option<String>>| async move {
                 let Some(after) = after else { return Ok(None) };
-                let mut query = filter.to_vec();
-                query.push(("limit".to_owned(), PAGE_SIZE.to_owned()));
-                query.extend(after.clone().map(|id| ("starting_after".to_owned(), id)));
-                let page: Option<Page> = self.get(path, &query).await?;
-                let page = page.with_context(|| format!("GET /v1/{path}: HTTP 404"))?;
-                let last = page.data.last().and_then(|it| it.get("id")?.as_str());
-                let last = last.map(str::to_owned);
-                let has_advanced = last.is_some() && last != after;
-                ensure!(
-                    has_advanced || !page.has_more,
-                    "the list of {path} does not end"
-                );
-                let objects = page.data.into_iter().map(move |object| {
-                    let object = serde_json::from_value(object);
-                    object.with_context(|| format!("cannot read an object of /v1/{path}"))
-                });
-                Ok(Some((stream::iter(objects), page.has_more.then_some(last))))
+                let (objects, next) = self.page(path, filter.to_vec(), after).await?;
+                anyhow::Ok(Some((parse_all(path, objects), next.map(Some))))
             },
         );
         Box::pin(pages.try_flatten())
+    }
+
+    /// The objects after the one with the id `after`, and that id for the next page if there is one.
+    pub(crate) async fn page(
+        &self,
+        path: &str,
+        mut query: Vec<(String, String)>,
+        after: Option<String>,
+    ) -> anyhow::Result<(Vec<Value>, Option<String>)> {
+        query.push(("limit".to_owned(), PAGE_SIZE.to_owned()));
+        query.extend(after.clone().map(|id| ("starting_after".to_owned(), id)));
+        let page: Option<Page> = self.get(path, &query).await?;
+        let page = page.with_context(|| format!("GET /v1/{path}: HTTP 404"))?;
+        let last = page.data.last().and_then(|it| it.get("id")?.as_str());
+        let last = last.map(str::to_owned);
+        let has_advanced = last.is_some() && last != after;
+        ensure!(
+            has_advanced || !page.has_more,
+            "the list of {path} does not end"
+        );
+        Ok((page.data, last.filter(|_| page.has_more)))
+    }
+
+    /// Enough to use the rate if a call takes a second. The simulator is on the same machine, so there it gains nothing.
+    pub(crate) fn calls_at_once(&self) -> usize {
+        match self.pace.rate.per_second {
+            u16::MAX => 1,
+            per_second => per_second.min(CALLS_AT_ONCE_MAX).into(),
+        }
     }
 
     /// `None` if the card processor has no such object.
@@ -177,6 +193,16 @@ impl Api {
         let answer = request.bearer_auth(self.key.expose_secret()).send().await?;
         Ok((answer.status(), answer.bytes().await?.into()))
     }
+}
+
+pub(crate) fn parse_all<T: DeserializeOwned>(
+    path: &str,
+    objects: Vec<Value>,
+) -> impl Stream<Item = anyhow::Result<T>> {
+    stream::iter(objects.into_iter().map(move |object| {
+        let object = serde_json::from_value(object);
+        object.with_context(|| format!("cannot read an object of /v1/{path}"))
+    }))
 }
 
 /// Stripe's messages quote the key, so only the names of permissions are taken from them.

@@ -11,6 +11,7 @@ use uuid::Uuid;
 use crate::{
     Account, Api, Charge, GatewayRefund, Scratch,
     objects::{Dispute, Event, Intent, Refund},
+    periods::Period,
 };
 
 const CAPTURED: &str = "payment_intent.succeeded";
@@ -69,14 +70,14 @@ impl Books {
     ) -> anyhow::Result<()> {
         let types = EVENT_TYPES.into_iter().chain([CAPTURED]).enumerate();
         let types = types.map(|(at, kind)| (format!("types[{at}]"), kind.to_owned()));
-        let filter: Vec<_> = types.chain(created(since)).collect();
+        let filter: Vec<_> = types.collect();
         let add = |event: Event| {
             let subject = event.data.object.clone();
             let intent =
                 (subject.payment_intent).or((event.kind == CAPTURED).then_some(subject.id));
             self.push(intent, &Object::Event(event))
         };
-        self.each("events", &filter, note, add).await
+        self.each("events", &filter, since, note, add).await
     }
 
     /// Reads all intents, or those that were created or have changed at `since` or later.
@@ -86,13 +87,13 @@ impl Books {
         note: &(dyn Fn(&str) + Sync),
     ) -> anyhow::Result<()> {
         // The intents come last, so that none is missing for a refund or a dispute that is made meanwhile.
-        let (filter, mut others) = (Vec::from_iter(created(since)), 0);
-        self.read_later_objects(&filter, note).await?;
+        let mut others = 0;
+        self.read_later_objects(&[], since, note).await?;
         let add = |intent: Intent| {
             others += usize::from(!self.add_intent(&intent)? && intent.is_captured());
             Ok(())
         };
-        self.each("payment_intents", &filter, note, add).await?;
+        self.each("payment_intents", &[], since, note, add).await?;
         self.other_charges = others;
         let mut ids = self.objects.keys(None, since.map_or(0, |_| KEYS_AT_ONCE))?;
         while let Some(last) = ids.last() {
@@ -117,7 +118,7 @@ impl Books {
         let intent = self.api.get(&format!("payment_intents/{id}"), &[]).await?;
         if intent.map(|it| self.add_intent(&it)).transpose()? == Some(true) {
             let filter = [("payment_intent".to_owned(), id.to_owned())];
-            self.read_later_objects(&filter, &|_| {}).await?;
+            self.read_later_objects(&filter, None, &|_| {}).await?;
         }
         Ok(())
     }
@@ -125,22 +126,28 @@ impl Books {
     async fn read_later_objects(
         &self,
         filter: &[(String, String)],
+        since: Option<OffsetDateTime>,
         note: &(dyn Fn(&str) + Sync),
     ) -> anyhow::Result<()> {
         let refund = |it: Refund| self.push(it.payment_intent.clone(), &Object::Refund(it));
-        self.each("refunds", filter, note, refund).await?;
+        self.each("refunds", filter, since, note, refund).await?;
         let dispute = |it: Dispute| self.push(it.payment_intent.clone(), &Object::Dispute(it));
-        self.each("disputes", filter, note, dispute).await
+        self.each("disputes", filter, since, note, dispute).await
     }
 
     async fn each<T: DeserializeOwned>(
         &self,
         path: &str,
         filter: &[(String, String)],
+        since: Option<OffsetDateTime>,
         note: &(dyn Fn(&str) + Sync),
         mut add: impl FnMut(T) -> anyhow::Result<()>,
     ) -> anyhow::Result<()> {
-        let (mut list, mut count) = (self.api.list(path, filter), 0_usize);
+        let period = Period {
+            start: since.map(OffsetDateTime::unix_timestamp),
+            end: None,
+        };
+        let (mut list, mut count) = (self.api.list_periods(path, filter, period), 0_usize);
         while let Some(object) = list.try_next().await? {
             if count.is_multiple_of(100) {
                 note(&format!("{count} {}", path.replace('_', " ")));
@@ -187,7 +194,10 @@ impl Books {
 
     /// The intents of a payment, oldest first.
     pub fn of(&self, payment_id: Uuid) -> anyhow::Result<Vec<History>> {
-        let intents: Vec<Intent> = self.intents.get(&payment_id.to_string())?;
+        let mut intents: Vec<Intent> = self.intents.get(&payment_id.to_string())?;
+        // Periods are read in any order. The sorts are stable, so objects of one second stay as they were listed.
+        intents.reverse();
+        intents.sort_by_key(|intent| intent.created);
         let history = |intent: Intent| {
             let (objects, mut seen) = (self.objects.get(&intent.id)?, BTreeSet::new());
             let mut history = History {
@@ -205,15 +215,12 @@ impl Books {
                     Object::Known | Object::Refund(_) | Object::Dispute(_) => {}
                 }
             }
+            history.refunds.sort_by_key(|refund| refund.created);
+            history.disputes.sort_by_key(|dispute| dispute.created);
             Ok(history)
         };
-        intents.into_iter().rev().map(history).collect()
+        intents.into_iter().map(history).collect()
     }
-}
-
-fn created(since: Option<OffsetDateTime>) -> Option<(String, String)> {
-    let seconds = since?.unix_timestamp().max(0);
-    Some(("created[gte]".to_owned(), seconds.to_string()))
 }
 
 impl History {

@@ -8,6 +8,7 @@ mod api;
 mod books;
 mod compat;
 pub mod objects;
+mod periods;
 mod report;
 mod scratch;
 mod simulator;

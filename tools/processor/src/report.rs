@@ -9,7 +9,7 @@ use tercet_money::{Currency, Money};
 use tercet_payment_model::is_dispute_adjustment;
 use time::{OffsetDateTime, format_description::well_known::Rfc3339};
 
-use crate::Api;
+use crate::{Api, periods::Period};
 
 const HEADINGS: [&str; 12] = [
     "balance_transaction_id",
@@ -46,14 +46,15 @@ impl Api {
         period: [Option<OffsetDateTime>; 2],
         file: impl Write,
     ) -> anyhow::Result<()> {
-        let bounds = ["created[gte]", "created[lt]"].into_iter().zip(period);
-        let bounds =
-            bounds.filter_map(|(name, at)| Some((name, at?.unix_timestamp().max(0).to_string())));
-        let filter = bounds.chain([("expand[]", "data.source".to_owned())]);
-        let filter: Vec<_> = filter.map(|(name, it)| (name.to_owned(), it)).collect();
+        let [start, end] = period.map(|at| at.map(OffsetDateTime::unix_timestamp));
+        let filter = [("expand[]".to_owned(), "data.source".to_owned())];
         let mut csv = csv::Writer::from_writer(file);
         csv.write_record(HEADINGS)?;
-        let mut transactions = self.list::<Transaction>("balance_transactions", &filter);
+        let mut transactions = self.list_periods::<Transaction>(
+            "balance_transactions",
+            &filter,
+            Period { start, end },
+        );
         while let Some(transaction) = transactions.try_next().await? {
             csv.write_record(transaction.row()?)?;
         }

@@ -97,6 +97,7 @@ fn audit_and_reconcile_only_read_and_keep_their_pace() {
             ["true", "7", "1"],
             "{reconciled:#}"
         );
+        missing_permission_for_sources_is_named(&fixture).await;
         let calls = fixture.stripe.calls().split_off(before);
         assert!(
             calls.iter().all(|it| it.method == Method::GET),
@@ -104,6 +105,19 @@ fn audit_and_reconcile_only_read_and_keep_their_pace() {
         );
         fixture.close().await;
     });
+}
+
+async fn missing_permission_for_sources_is_named(fixture: &Fixture) {
+    let key = [(
+        "PAYMENT_GATEWAY_KEY",
+        "rk_test_without_balance_transaction_source",
+    )];
+    let line = "reconcile --fetch --dry-run --from 1h --until 2999-01-01";
+    let (_, refused) = fixture.tercet(line, &key).await;
+    assert!(
+        refused.contains("rak_balance_transaction_source_read"),
+        "{refused}"
+    );
 }
 
 #[test]
