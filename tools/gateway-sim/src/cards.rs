@@ -173,6 +173,7 @@ pub const CARDS: &[Card] = &[
     confirming(CAPTURE_REFUSED, OnConfirm::Approve),
     confirming(CAPTURE_TIMES_OUT, OnConfirm::Approve),
     confirming(CAPTURE_FAILS_ONCE, OnConfirm::Approve),
+    refunding("pm_card_pendingRefund", OnRefund::Pend),
 ];
 
 const fn confirming(token: &'static str, on_confirm: OnConfirm) -> Card {
@@ -202,5 +203,7 @@ pub(crate) fn owner(token: &str) -> Option<String> {
 /// that its token starts with.
 pub fn find(token: &str) -> Option<&'static Card> {
     let token = token.split_once(SAVED_FOR).map_or(token, |(card, _)| card);
+    // Stripe has both names for the cards that are declined.
+    let token = token.replace("pm_card_visa_charge", "pm_card_charge");
     CARDS.iter().find(|card| card.token == token)
 }

@@ -77,7 +77,7 @@ impl CardProcessor for Replay {
         intent: &IntentId,
         _: PaymentId,
         key_number: u32,
-        _: CardKind,
+        _: CardKind<'_>,
     ) -> Result<Intent, ProcessorFailure> {
         self.intent(
             Call::Charge(index(intent)),
@@ -103,7 +103,7 @@ impl CardProcessor for Replay {
         use processor::Intent as At;
         let id = index(intent);
         let (call, key) = match call {
-            HoldCall::Confirm { key_number, .. } => {
+            HoldCall::Confirm { key_number, .. } | HoldCall::ConfirmToken { key_number, .. } => {
                 (Call::Hold(id), Some(format!("hold:{key_number}")))
             }
             HoldCall::Capture { key_number } => {

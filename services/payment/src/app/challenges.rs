@@ -1,5 +1,7 @@
 //! Open challenges. A webhook, a poll or a repeated command only makes the payment due: its worker reads the intent.
 //! Their events are not stored, because that read also follows without them.
+//!
+//! One poll serves all open challenges and all instances, and there is none while no challenge is open.
 
 use std::time::Duration;
 
@@ -11,13 +13,14 @@ use tokio::time::sleep;
 
 use super::{App, Error, Worker, check_payment::CheckError};
 use crate::{
-    domain::{HoldStage, PaymentId, ProcessorEvent},
+    domain::{HoldStage, PaymentId, ProcessorEvent, backoff},
     gateway::{CardProcessor, IntentId},
-    store::{holds, payments},
+    store::{
+        holds::{self, OpenChallenges},
+        payments,
+    },
 };
 
-/// One list serves all open challenges, and none is read while there is none.
-const POLL_EVERY: Duration = Duration::from_secs(3);
 /// An event may appear in the list after a newer one, or while a worker has its payment.
 const OVERLAP: time::Duration = time::Duration::seconds(10);
 
@@ -59,25 +62,34 @@ impl<G: CardProcessor> Worker<G> {
     pub(super) async fn keep_polling_challenges(&self, at_least_every: Duration) {
         let mut newest = None;
         loop {
-            sleep(POLL_EVERY.min(at_least_every)).await;
+            sleep(backoff::CHALLENGE_POLL_MIN.min(at_least_every)).await;
             // The other polling and the worker log an outage.
-            if let Err(error) = self.poll_challenges(&mut newest).await {
+            if let Err(error) = self.poll_challenges(&mut newest, at_least_every).await {
                 tracing::debug!(error = chain(&error), "polling challenges failed, retrying");
             }
         }
     }
 
-    /// `newest` is the time of the newest event that was listed since no challenge was open.
-    async fn poll_challenges(&self, newest: &mut Option<OffsetDateTime>) -> Result<(), CheckError> {
+    /// `newest` is the time of the newest event that this instance has listed.
+    async fn poll_challenges(
+        &self,
+        newest: &mut Option<OffsetDateTime>,
+        at_least_every: Duration,
+    ) -> Result<(), CheckError> {
         let pool = self.app.inner.pool.clone();
-        let read_at = owned(async move {
-            Ok::<_, Error>(holds::challenge_read_at(&mut *pool.acquire().await?).await?)
+        let due = owned(async move {
+            let mut conn = pool.acquire().await?;
+            let open = holds::open_challenges(&mut conn).await?;
+            let Some(open) = open.filter(|open| is_due(open, at_least_every)) else {
+                return Ok::<_, Error>(None);
+            };
+            let has_begun = holds::begin_poll(&mut conn, open.polled_at).await?;
+            Ok(has_begun.then_some(open.read_at))
         });
-        let Some(read_at) = read_at.await.map_err(Error::from)?? else {
-            *newest = None;
+        let Some(read_at) = due.await.map_err(Error::from)?? else {
             return Ok(());
         };
-        let since = newest.unwrap_or(read_at);
+        let since = newest.map_or(read_at, |newest| newest.max(read_at));
         let events = self.gateway.list_challenge_events(since - OVERLAP).await?;
         self.app.check_challenges(&events).await?;
         *newest = events
@@ -87,4 +99,11 @@ impl<G: CardProcessor> Worker<G> {
             .max();
         Ok(())
     }
+}
+
+fn is_due(open: &OpenChallenges, at_least_every: Duration) -> bool {
+    let age = Duration::try_from(open.polled_at - open.created_at).unwrap_or_default();
+    // A poll in the future was made before the clock was set back.
+    let waited = (open.now - open.polled_at).unsigned_abs();
+    waited >= backoff::while_challenged(age).min(at_least_every)
 }

@@ -9,6 +9,7 @@ mod advance_payment;
 mod attempt;
 mod backlog;
 mod capture_payment;
+mod challenge_secrets;
 mod challenges;
 mod charge_payment;
 mod check_payment;
@@ -46,6 +47,7 @@ use self::{
 use crate::{domain::Origin, store::payments::Lease};
 
 pub use advance_payment::Worker;
+pub(crate) use challenge_secrets::ChallengeSecrets;
 pub(crate) use charge_payment::OpenPayment;
 pub use error::Error;
 pub(crate) use get_payment::PaymentDetails;

@@ -8,6 +8,7 @@ const FIRST: Duration = Duration::from_millis(250);
 const AFTER_REFUSAL_MAX: Duration = Duration::from_hours(1);
 /// The processor's event ends the wait sooner.
 const WHILE_PENDING_MAX: Duration = Duration::from_hours(1);
+pub(crate) const CHALLENGE_POLL_MIN: Duration = Duration::from_secs(3);
 
 /// After the n-th attempt without an answer (from 1): `retry_max` at most.
 pub fn after_no_answer(attempts: i32, retry_max: Duration) -> Duration {
@@ -22,6 +23,12 @@ pub fn after_refusal(refusals: i32, retry_max: Duration) -> Duration {
 /// After the n-th attempt (from 1) of a refund that the processor has accepted and not finished.
 pub(crate) fn while_pending(attempts: i32, retry_max: Duration) -> Duration {
     doubled(FIRST.min(retry_max), attempts).min(WHILE_PENDING_MAX.max(retry_max))
+}
+
+/// Between two polls for the end of challenges, if the newest open one was so old at the first of them. Most customers
+/// answer within a minute, and Stripe allows an account 500 reads for each sale, so an abandoned one must cost few.
+pub(crate) fn while_challenged(age: Duration) -> Duration {
+    (age / 6).max(CHALLENGE_POLL_MIN)
 }
 
 fn doubled(first: Duration, count: i32) -> Duration {
@@ -50,6 +57,15 @@ mod tests {
         assert_eq!(while_pending(1, RETRY_MAX), Duration::from_millis(250));
         assert_eq!(while_pending(15, RETRY_MAX), Duration::from_hours(1));
         assert_eq!(while_pending(i32::MAX, RETRY_MAX), Duration::from_hours(1));
+    }
+
+    #[test]
+    fn abandoned_challenge_is_polled_about_thirty_times() {
+        let ages = std::iter::successors(Some(Duration::ZERO), |age| {
+            Some(*age + while_challenged(*age))
+        });
+        let polls = ages.take_while(|age| *age < Duration::from_mins(15));
+        assert_eq!(polls.count(), 32);
     }
 
     #[test]

@@ -58,6 +58,11 @@ impl PaymentMethod {
         self.0.split_once(':').map_or(&self.0, |(_, card)| card)
     }
 
+    /// What the Payment Element yields. It is no payment method yet: the confirm takes it, and makes one.
+    pub(crate) fn confirmation_token(&self) -> Option<&str> {
+        Some(self.card()).filter(|card| card.starts_with("ctoken_"))
+    }
+
     pub fn as_str(&self) -> &str {
         &self.0
     }

@@ -66,7 +66,8 @@ impl Error {
             StatusCode::BAD_REQUEST => is_invalid,
             StatusCode::PAYMENT_REQUIRED => is_invalid || self.kind == "card_error",
             StatusCode::NOT_FOUND => {
-                is_invalid && matches!(self.param.as_deref(), Some("customer" | "payment_method"))
+                let param = self.param.as_deref().unwrap_or_default();
+                is_invalid && ["customer", "payment_method", "confirmation_token"].contains(&param)
             }
             _ => false,
         }

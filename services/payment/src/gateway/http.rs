@@ -115,7 +115,7 @@ impl CardProcessor for HttpProcessor {
         intent: &IntentId,
         payment_id: PaymentId,
         key_number: u32,
-        card: CardKind,
+        card: CardKind<'_>,
     ) -> Result<Intent, ProcessorFailure> {
         self.confirm(intent, payment_id, key_number, card).await
     }

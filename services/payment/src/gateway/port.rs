@@ -36,9 +36,11 @@ pub struct IntentRequest<'a> {
 /// Where the card of a charge comes from.
 #[derive(Debug, Clone, Copy)]
 #[non_exhaustive]
-pub enum CardKind {
+pub enum CardKind<'a> {
     /// It was entered for this payment.
     OneTime,
+    /// The same, but the intent does not have it yet.
+    Token(&'a PaymentMethod),
     /// It is saved for a customer, who is not present.
     Saved,
 }
@@ -76,6 +78,12 @@ pub enum HoldCall<'a> {
     Confirm {
         key_number: u32,
         return_url: Option<&'a str>,
+    },
+    /// The same for a card that is a confirmation token, which the intent does not have yet.
+    ConfirmToken {
+        key_number: u32,
+        return_url: Option<&'a str>,
+        token: &'a PaymentMethod,
     },
     /// Idempotency key `capture:{payment_id}`.
     Capture {
@@ -212,7 +220,7 @@ pub trait CardProcessor: Send + Sync + 'static {
         intent: &IntentId,
         payment_id: PaymentId,
         key_number: u32,
-        card: CardKind,
+        card: CardKind<'_>,
     ) -> impl Future<Output = Result<Intent, ProcessorFailure>> + Send;
 
     /// Confirms, captures or reads the intent of a hold.

@@ -3,8 +3,8 @@
 /// Its usual messages have up to 400 characters.
 const CHARS_MAX: usize = 600;
 /// Keys, and tokens that are enough to charge a card.
-const SECRET_PREFIXES: [&str; 8] = [
-    "sk_", "rk_", "pk_", "whsec_", "pm_", "card_", "src_", "tok_",
+const SECRET_PREFIXES: [&str; 9] = [
+    "sk_", "rk_", "pk_", "whsec_", "pm_", "card_", "src_", "tok_", "ctoken_",
 ];
 const SECRET_PARTS: [&str; 4] = ["k_live_", "k_test_", "_secret_", "***"];
 /// The shortest card number.
@@ -65,6 +65,7 @@ mod tests {
             ("Invalid key: hunt****er22", "Invalid key: …"),
             ("pi_1_secret_x9, whsec_1", "…, whsec_…"),
             ("(pm_1Abc) or card_1Abc", "(pm_…) or card_…"),
+            ("No such token: 'ctoken_1Abc'", "No such token: 'ctoken_…'"),
             ("No such card: 4242424242424242", "No such card: …"),
         ] {
             assert_eq!(redact(text), shown);

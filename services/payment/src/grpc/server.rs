@@ -13,19 +13,25 @@ use tonic::{Request, Response, Status};
 
 use super::convert;
 use crate::{
-    app::App,
-    gateway::{CardProcessor as _, HoldCall, HoldState, HttpProcessor},
+    app::{App, ChallengeSecrets},
+    gateway::{HoldState, HttpProcessor},
 };
 
 #[derive(Debug, Clone)]
 pub struct Server {
     pub(super) app: App,
     gateway: HttpProcessor,
+    secrets: ChallengeSecrets,
 }
 
 impl Server {
     pub fn new(app: App, gateway: HttpProcessor) -> Self {
-        Self { app, gateway }
+        let secrets = ChallengeSecrets::default();
+        Self {
+            app,
+            gateway,
+            secrets,
+        }
     }
 
     async fn page(&self, query: convert::Query) -> Result<pb::ListPaymentsResponse, Status> {
@@ -74,10 +80,7 @@ impl PaymentService for Server {
         let id = convert::payment_id(&request.get_ref().payment_id)?;
         let mut response = pb::GetPaymentChallengeResponse::default();
         if let Some((intent, until)) = self.app.find_challenge(id).await? {
-            let state = self
-                .gateway
-                .call_hold(&intent, id, HoldCall::Retrieve)
-                .await;
+            let state = self.secrets.read(&self.gateway, id, &intent, until).await;
             if let HoldState::Challenged {
                 client_secret,
                 redirect_url,

@@ -39,15 +39,39 @@ pub async fn make_due(conn: &mut PgConnection, ids: &[PaymentId]) -> Result<bool
     Ok(due.rows_affected() > 0)
 }
 
-/// When the open challenge was last read that is read next. `None` if none is open.
-pub async fn challenge_read_at(
+tercet_model::row! {
+    /// The open challenges, and their last poll by any instance.
+    #[derive(Debug, Clone, Copy)]
+    pub(crate) struct OpenChallenges {
+        /// Of the one that was not read for longest.
+        pub read_at: OffsetDateTime,
+        /// Of the newest.
+        pub created_at: OffsetDateTime,
+        pub polled_at: OffsetDateTime,
+        pub now: OffsetDateTime,
+    }
+}
+
+/// `None` if no challenge is open.
+pub(crate) async fn open_challenges(
     conn: &mut PgConnection,
-) -> Result<Option<OffsetDateTime>, StoreError> {
-    let next = sqlx::query_scalar(
-        "SELECT updated_at FROM payments WHERE next_attempt_at IS NOT NULL AND hold = 'CHALLENGED'
-          ORDER BY next_attempt_at LIMIT 1",
+) -> Result<Option<OpenChallenges>, StoreError> {
+    let open = sqlx::query_as(
+        "SELECT min(updated_at) AS read_at, max(created_at) AS created_at, now() AS now,
+                (SELECT challenges_polled_at FROM processor_event_cursor) AS polled_at
+           FROM payments WHERE next_attempt_at IS NOT NULL AND hold = 'CHALLENGED' HAVING count(*) > 0",
     );
-    Ok(next.fetch_optional(conn).await?)
+    Ok(open.fetch_optional(conn).await?)
+}
+
+/// `false`: another instance has begun a poll since `polled_at`. After a crash behind this, the next poll catches up.
+pub(crate) async fn begin_poll(
+    conn: &mut PgConnection,
+    polled_at: OffsetDateTime,
+) -> Result<bool, StoreError> {
+    let update = "UPDATE processor_event_cursor SET challenges_polled_at = now() WHERE challenges_polled_at = $1";
+    let updated = sqlx::query(update).bind(polled_at).execute(conn).await?;
+    Ok(updated.rows_affected() > 0)
 }
 
 /// The open holds by their stage, for those in which they wait.

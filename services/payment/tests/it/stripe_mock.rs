@@ -114,6 +114,28 @@ async fn calls_match_stripes_api_description() {
     assert_allowed("refund", gateway.create_refund(&refund).await);
 }
 
+#[tokio::test]
+#[ignore = "needs stripe: make test-all"]
+async fn calls_with_a_confirmation_token_match_stripes_api_description() {
+    let (_mock, url) = start().await;
+    let gateway = gateway(&url, 2 * TIMEOUT);
+    let (intent, payment_id) = (IntentId("pi_1".into()), PaymentId::from(Uuid::now_v7()));
+    let token = &PaymentMethod::parse("ctoken_1").unwrap();
+    let new = NewIntent {
+        payment_method: token.clone(),
+        ..new_intent(payment_id)
+    };
+    assert_allowed("create", gateway.create_intent(&new).await);
+    let charged = gateway.confirm_token(&intent, payment_id, 0, token);
+    assert_allowed("confirm", charged.await);
+    let hold = HoldCall::ConfirmToken {
+        key_number: 0,
+        return_url: None,
+        token,
+    };
+    assert_allowed("hold", gateway.call_hold(&intent, payment_id, hold).await);
+}
+
 /// The mock accepts no restricted key, so the probes are recorded and sent again with a secret one.
 #[tokio::test]
 #[ignore = "needs stripe: make test-all"]

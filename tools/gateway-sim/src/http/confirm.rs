@@ -17,6 +17,7 @@ use super::{
     intents::{announce, check_card, new_charge},
     request::PostRequest,
     response::{ApiResponse, HandlerResult},
+    tokens,
 };
 use crate::{
     cards::{self, OnConfirm},
@@ -26,6 +27,7 @@ use crate::{
 
 struct ConfirmParams {
     payment_method: Option<String>,
+    confirmation_token: Option<String>,
     /// `error_on_requires_action`.
     fails_on_action: bool,
     off_session: bool,
@@ -58,6 +60,7 @@ pub(crate) async fn confirm(
     let params = ConfirmParams {
         redirect,
         payment_method: request.params.take("payment_method"),
+        confirmation_token: request.params.take("confirmation_token"),
         fails_on_action: fails_on_action.as_deref() == Some("true"),
         off_session: match request.params.take("off_session").as_deref() {
             None | Some("false") => false,
@@ -152,7 +155,13 @@ fn begin(
         let response = ApiResponse::not_found("payment_intent", id);
         return Ok(NextStep::Respond(response));
     };
-    if let Some(token) = params.payment_method
+    let token = params.confirmation_token;
+    let redeemed = token.map(|token| tokens::redeem(tables, &token, id));
+    let card = match redeemed.transpose()?.transpose() {
+        Ok(card) => params.payment_method.or(card),
+        Err(error) => return Ok(NextStep::Respond(error)),
+    };
+    if let Some(token) = card
         && let Err(error) = set_card(&mut intent, token)
     {
         return Ok(NextStep::Respond(error));

@@ -15,6 +15,7 @@ mod request;
 mod response;
 mod settlement;
 mod sim;
+mod tokens;
 mod trace_layer;
 
 use axum::{
@@ -46,6 +47,7 @@ pub(crate) fn router(app: App) -> Router {
         .route("/v1/disputes/{id}", get(disputes::retrieve))
         .route("/v1/events", get(events::list))
         .route("/v1/balance_transactions", get(settlement::list))
+        .route("/v1/test_helpers/confirmation_tokens", post(tokens::create))
         .route_layer(middleware::from_fn_with_state(
             app.clone(),
             permissions::enforce,

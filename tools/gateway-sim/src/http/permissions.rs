@@ -20,13 +20,14 @@ use super::{
 };
 
 /// What a key can lack: all access to a resource, or only writing.
-const RESTRICTIONS: [&str; 6] = [
+const RESTRICTIONS: [&str; 7] = [
     "payment_intent",
     "payment_intent_write",
     "refund",
     "refund_write",
     "dispute",
     "event",
+    "balance_transaction_source",
 ];
 /// Such a key names what it lacks: `rk_test_without_event_and_refund_write`.
 const RESTRICTED_KEY: &str = "rk_test_without_";
@@ -57,7 +58,11 @@ pub(super) async fn enforce(
     let key = authorize(request.headers())?;
     // `refund` of `/v1/refunds/re_1`.
     let collection = request.uri().path().split('/').nth(2).unwrap_or_default();
-    let resource = collection.trim_end_matches('s');
+    let query = request.uri().query().unwrap_or_default();
+    let resource = match collection.trim_end_matches('s') {
+        "balance_transaction" if query.contains("data.source") => "balance_transaction_source",
+        resource => resource,
+    };
     let access = if request.method() == Method::POST {
         "write"
     } else {

@@ -21,6 +21,8 @@ const DISPUTES: Records = TableDefinition::new("disputes");
 const EVENTS: Records = TableDefinition::new("events");
 /// The queue of the webhooks. The keys sort by the time at which they are due.
 const UNSENT: Records = TableDefinition::new("unsent_events");
+/// By confirmation token: the intent that has used it.
+const USED_TOKENS: Records = TableDefinition::new("used_tokens");
 
 /// Sorts after every character of an id.
 const AFTER_IDS: char = '\u{10FFFF}';
@@ -121,6 +123,15 @@ impl<'txn> Tables<'txn> {
     pub(crate) fn remove_unsent(&mut self, position: &str) -> Result<(), redb::Error> {
         self.transaction.open_table(UNSENT)?.remove(position)?;
         Ok(())
+    }
+
+    /// Returns the first intent that has used the token.
+    pub(crate) fn use_token(&mut self, token: &str, intent: &str) -> Result<String, redb::Error> {
+        let mut used = self.transaction.open_table(USED_TOKENS)?;
+        let first: Option<String> = get(&used, token)?;
+        let first = first.unwrap_or_else(|| intent.to_owned());
+        put(&mut used, token, &first)?;
+        Ok(first)
     }
 
     pub(crate) fn response(&self, key: &str) -> Result<Option<StoredResponse>, redb::Error> {

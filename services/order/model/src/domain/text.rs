@@ -6,7 +6,9 @@ use serde::{Deserialize, Serialize};
 
 /// How the card processor's ids of customers and of saved cards begin.
 const CUSTOMER: &str = "cus_";
-const CARDS: [&str; 3] = ["pm_", "card_", "src_"];
+const CARDS: [&str; 4] = ["pm_", "card_", "src_", "ctoken_"];
+/// What Stripe.js and its guides also yield, and no payment intent takes: the older tokens, intents, sessions and keys.
+const NO_CARDS: [&str; 6] = ["tok_", "btok_", "pi_", "seti_", "cs_", "pk_"];
 
 /// `Display` is the description of a field violation.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -84,6 +86,13 @@ impl PaymentMethod {
         const FORMS: &str = "must be a card's token, such as pm_card_visa, or cus_…:pm_… for a saved card; \
                              an id may contain only letters, digits, '-', '_' and '.'";
         tercet_money::card::check_no_secret(text)?;
+        let card = text.rsplit(':').next().unwrap_or(text);
+        if let Some(prefix) = NO_CARDS.iter().find(|prefix| card.starts_with(*prefix)) {
+            return Err(format!(
+                "{prefix}… cannot pay; send the ctoken_… of stripe.createConfirmationToken, or the pm_… of \
+                 stripe.createPaymentMethod"
+            ));
+        }
         match Self::parse(text) {
             Ok(_) if text.starts_with(CUSTOMER) && !text.contains(':') => Err(FORMS.to_owned()),
             Err(InvalidText::NotACode) => Err(FORMS.to_owned()),
@@ -158,7 +167,13 @@ mod tests {
 
     #[test]
     fn malformed_saved_card_is_rejected_with_the_accepted_form() {
-        for good in ["pm_1", "cus_A1:pm_1", "cus_A1:card_1", "cus_A1:src_1"] {
+        for good in [
+            "pm_1",
+            "cus_A1:pm_1",
+            "cus_A1:card_1",
+            "cus_A1:src_1",
+            "cus_A1:ctoken_1",
+        ] {
             assert_eq!(PaymentMethod::parse_new(good).unwrap().as_str(), good);
         }
         for bad in [
@@ -180,6 +195,19 @@ mod tests {
         }
         // Stored orders may have it.
         assert!(PaymentMethod::parse("cus_A1").is_ok());
+    }
+
+    #[test]
+    fn other_id_of_stripe_is_rejected_with_advice() {
+        for other in ["tok_visa", "cus_A1:tok_visa", "pi_1", "pk_test_1"] {
+            let error = PaymentMethod::parse_new(other).unwrap_err();
+            assert!(
+                error.contains("createConfirmationToken"),
+                "{other}: {error}"
+            );
+        }
+        // Stored orders may have it.
+        assert!(PaymentMethod::parse("tok_visa").is_ok());
     }
 
     #[test]

@@ -87,6 +87,7 @@ impl<G: CardProcessor> Attempt<G> {
     async fn confirm(&mut self, record: &Record, intent: &IntentId) -> Step<IntentState> {
         let gateway = Arc::clone(&self.gateway);
         let card = match &record.payment_method {
+            Some(method) if method.confirmation_token().is_some() => CardKind::Token(method),
             Some(method) if method.customer().is_some() => CardKind::Saved,
             _ => CardKind::OneTime,
         };

@@ -27,7 +27,7 @@ impl<G: CardProcessor> Attempt<G> {
         let id = record.payment.id;
         let state = match hold.stage {
             HoldStage::Requested | HoldStage::Capturing => {
-                self.write_hold(&intent, id, hold).await?
+                self.write_hold(&intent, record, hold).await?
             }
             _ => self.read_hold(&intent, id).await?,
         };
@@ -53,19 +53,25 @@ impl<G: CardProcessor> Attempt<G> {
     async fn write_hold(
         &mut self,
         intent: &IntentId,
-        id: PaymentId,
+        record: &Record,
         hold: &Hold,
     ) -> Step<HoldState> {
+        let (id, card) = (record.payment.id, record.payment_method.as_ref());
+        let token = card.filter(|card| card.confirmation_token().is_some());
         let is_capture = hold.stage == HoldStage::Capturing;
         let return_url = hold.return_url.as_deref();
         for key_number in 0..KEYS_MAX {
-            let call = if is_capture {
-                HoldCall::Capture { key_number }
-            } else {
-                HoldCall::Confirm {
+            let call = match token {
+                _ if is_capture => HoldCall::Capture { key_number },
+                Some(token) => HoldCall::ConfirmToken {
                     key_number,
                     return_url,
-                }
+                    token,
+                },
+                None => HoldCall::Confirm {
+                    key_number,
+                    return_url,
+                },
             };
             let failure = match self.call_hold(intent, id, call).await {
                 Ok(state) => return Ok(state),
@@ -107,13 +113,15 @@ impl<G: CardProcessor> Attempt<G> {
         let sent = async {
             let sent = gateway.call_hold(intent, id, call);
             match call {
-                HoldCall::Confirm { .. } => around("gateway.hold", sent).await,
+                HoldCall::Confirm { .. } | HoldCall::ConfirmToken { .. } => {
+                    around("gateway.hold", sent).await
+                }
                 HoldCall::Capture { .. } => around("gateway.capture", sent).await,
                 HoldCall::Retrieve => around("gateway.read_hold", sent).await,
             }
         };
         let operation = match call {
-            HoldCall::Confirm { .. } => ApiOperation::Confirm,
+            HoldCall::Confirm { .. } | HoldCall::ConfirmToken { .. } => ApiOperation::Confirm,
             HoldCall::Capture { .. } => ApiOperation::Capture,
             HoldCall::Retrieve => ApiOperation::RetrieveIntent,
         };

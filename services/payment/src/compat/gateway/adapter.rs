@@ -43,12 +43,17 @@ impl<G: Gateway> CardProcessor for G {
         intent: &IntentId,
         payment_id: PaymentId,
         key_number: u32,
-        card: CardKind,
+        card: CardKind<'_>,
     ) -> Result<Intent, ProcessorFailure> {
         match card {
             CardKind::OneTime => Gateway::confirm_intent(self, intent, payment_id, key_number)
                 .await
                 .map_err(Failure::into_live),
+            CardKind::Token(token) => {
+                Gateway::confirm_token(self, intent, payment_id, key_number, token)
+                    .await
+                    .map_err(Failure::into_live)
+            }
             CardKind::Saved => Gateway::confirm_saved_card(self, intent, payment_id, key_number)
                 .await
                 .map_err(Failure::into_live),

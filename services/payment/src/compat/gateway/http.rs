@@ -14,7 +14,7 @@ use super::{
 };
 use crate::{
     compat::dispute::{Dispute, DisputeDetails},
-    domain::{ListedRefund, PaymentId, ProcessorEvent, RefundList},
+    domain::{ListedRefund, PaymentId, PaymentMethod, ProcessorEvent, RefundList},
     gateway::{
         CardKind, CardProcessor as _, CreatedRefund, HoldCall, HoldState, HttpProcessor, Intent,
         IntentId, IntentRequest, Intervals, InvalidGateway, NewRefund,
@@ -93,6 +93,19 @@ impl Gateway for HttpGateway {
     ) -> Result<Intent, Failure> {
         self.0
             .confirm_intent(intent, payment_id, key_number, CardKind::Saved)
+            .await
+            .map_err(Failure::from_live)
+    }
+
+    async fn confirm_token(
+        &self,
+        intent: &IntentId,
+        payment_id: PaymentId,
+        key_number: u32,
+        token: &PaymentMethod,
+    ) -> Result<Intent, Failure> {
+        self.0
+            .confirm_intent(intent, payment_id, key_number, CardKind::Token(token))
             .await
             .map_err(Failure::from_live)
     }

@@ -94,6 +94,17 @@ pub trait Gateway: Send + Sync + 'static {
         self.confirm_intent(intent, payment_id, key_number)
     }
 
+    /// [`confirm_intent`](Self::confirm_intent) for a card that is a confirmation token.
+    fn confirm_token(
+        &self,
+        intent: &IntentId,
+        payment_id: PaymentId,
+        key_number: u32,
+        _token: &PaymentMethod,
+    ) -> impl Future<Output = Result<Intent, Failure>> + Send {
+        self.confirm_intent(intent, payment_id, key_number)
+    }
+
     /// After the answer [`Canceled`](crate::gateway::IntentState::Canceled), a late confirm captures nothing.
     fn cancel_intent(
         &self,

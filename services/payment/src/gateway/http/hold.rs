@@ -47,16 +47,26 @@ async fn send(
     call: HoldCall<'_>,
 ) -> Result<Answer, ProcessorFailure> {
     let post = |action| client.post(&["payment_intents", &intent.0, action]);
+    let confirm = |key_number, return_url: Option<&str>, token: Option<&str>| {
+        let request = post("confirm")?
+            .header("idempotency-key", key("hold", payment_id, key_number))
+            .form(&[
+                ("use_stripe_sdk", return_url.is_none().then_some("true")),
+                ("return_url", return_url),
+                ("confirmation_token", token),
+            ]);
+        Ok::<_, ProcessorFailure>(("POST /v1/payment_intents/{id}/confirm", request))
+    };
     let (name, request) = match call {
         HoldCall::Confirm {
             key_number,
             return_url,
-        } => (
-            "POST /v1/payment_intents/{id}/confirm",
-            post("confirm")?
-                .header("idempotency-key", key("hold", payment_id, key_number))
-                .form(&[return_url.map_or(("use_stripe_sdk", "true"), |url| ("return_url", url))]),
-        ),
+        } => confirm(key_number, return_url, None)?,
+        HoldCall::ConfirmToken {
+            key_number,
+            return_url,
+            token,
+        } => confirm(key_number, return_url, token.confirmation_token())?,
         HoldCall::Capture { key_number } => (
             "POST /v1/payment_intents/{id}/capture",
             post("capture")?

@@ -61,6 +61,8 @@ impl HttpProcessor {
     ) -> Result<Intent, ProcessorFailure> {
         let payment_id = intent.payment_id;
         let key = key("create", payment_id, intent.key_number);
+        let card = &intent.payment_method;
+        let method = card.confirmation_token().is_none().then(|| card.card());
         let request = self
             .client
             .post(&["payment_intents"])?
@@ -68,8 +70,8 @@ impl HttpProcessor {
             .form(&[
                 ("amount", Some(intent.amount.minor().to_string().as_str())),
                 ("currency", Some(&wire::currency(intent.amount))),
-                ("customer", intent.payment_method.customer()),
-                ("payment_method", Some(intent.payment_method.card())),
+                ("customer", card.customer()),
+                ("payment_method", method),
                 ("payment_method_types[]", Some("card")),
                 ("metadata[payment_id]", Some(&payment_id.to_string())),
                 ("metadata[installation]", installation),
@@ -90,9 +92,13 @@ impl HttpProcessor {
         intent: &IntentId,
         payment_id: PaymentId,
         key_number: u32,
-        card: CardKind,
+        card: CardKind<'_>,
     ) -> Result<Intent, ProcessorFailure> {
         let is_saved_card = matches!(card, CardKind::Saved);
+        let token = match card {
+            CardKind::Token(token) => token.confirmation_token(),
+            CardKind::OneTime | CardKind::Saved => None,
+        };
         let request = self
             .client
             .post(&["payment_intents", &intent.0, "confirm"])?
@@ -101,6 +107,7 @@ impl HttpProcessor {
                 ("error_on_requires_action", Some("true")),
                 // A create accepts it only if it confirms, too.
                 ("off_session", is_saved_card.then_some("true")),
+                ("confirmation_token", token),
             ])
             .header("idempotency-key", key("charge", payment_id, key_number));
         let call = "POST /v1/payment_intents/{id}/confirm";

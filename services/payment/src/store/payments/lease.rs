@@ -26,6 +26,8 @@ use crate::{
     store::{StoreError, column},
 };
 
+const CHALLENGE_ATTEMPTS_MAX: i32 = 12;
+
 /// The process that works on a payment, and for how long no other may.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Lease {
@@ -45,13 +47,19 @@ pub async fn retry_now(conn: &mut PgConnection, id: PaymentId) -> Result<(), Sto
 }
 
 /// [`retry_now`] for a saga that asks again, which also ends the pause after a restore.
+///
+/// A client can make a saga ask at will, with `CheckChallenge`, and each attempt is a read at the processor. So an open
+/// challenge is made due only for its first attempts. Polls, webhooks and its deadline still end it.
 pub(crate) async fn resume(conn: &mut PgConnection, id: PaymentId) -> Result<(), StoreError> {
     let sql = "UPDATE payments
             SET next_attempt_at = now(), lease_until = coalesce(nullif(lease_until, 'infinity'), '-infinity')
           WHERE payment_id = (SELECT payment_id FROM payments
                                WHERE payment_id = $1 AND (next_attempt_at > now() OR lease_until = 'infinity')
+                                 AND (hold = 'CHALLENGED' AND status = 'CHARGING' AND refund_saga_id IS NULL
+                                      AND attempts >= $2 AND lease_until < 'infinity') IS NOT TRUE
                                  FOR UPDATE SKIP LOCKED)";
-    sqlx::query(sql).bind(id.uuid()).execute(conn).await?;
+    let resume = sqlx::query(sql).bind(id.uuid());
+    resume.bind(CHALLENGE_ATTEMPTS_MAX).execute(conn).await?;
     Ok(())
 }
 
