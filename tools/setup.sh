@@ -21,6 +21,7 @@
 #   setup.sh python  the packages of the participant in Python, with ruff and mypy, in Tercet's cache
 #   setup.sh storefront  the same for the example shop, and its generated client; storefront-browser adds `browser`
 #   setup.sh schemathesis  Schemathesis, for the tests of the JSON API, in Tercet's cache
+#   setup.sh clients  oapi-codegen and openapi-generator, for the tests of generated clients, in Tercet's cache
 #   setup.sh containers  prints "yes" if `make test` takes its servers from Docker: it runs, and a local one is missing
 #   setup.sh semver  cargo-semver-checks, for `make api`, built once by cargo into Tercet's cache (minutes)
 set -euo pipefail
@@ -29,6 +30,8 @@ home=~ # also where HOME is not set
 cache=${TERCET_CACHE:-${XDG_CACHE_HOME:-$home/.cache}/tercet}
 actionlint_version=v1.7.12
 axe_version=4.14.1
+oapi_codegen_version=v2.9.0
+openapi_generator_version=7.27.0
 playwright_version=1.66.1
 buf_version=1.75.0
 grpcurl_version=v1.9.4
@@ -311,6 +314,19 @@ storefront() {
     --path "$shop/openapi.json" --output-path "$shop/tercet" --meta none --overwrite
 }
 
+client_generators() {
+  have go && have java && have mvn && have npm || fail "The generated clients need Go, Java, Maven and Node.js."
+  python_tools clients e2e/clients/python
+  if [ ! -x "$cache/bin/oapi-codegen" ]; then
+    echo "setup: building oapi-codegen $oapi_codegen_version, once"
+    GOBIN="$cache/bin" go install "github.com/oapi-codegen/oapi-codegen/v2/cmd/oapi-codegen@$oapi_codegen_version"
+  fi
+  local jar=$cache/openapi-generator-cli-$openapi_generator_version.jar
+  [ -f "$jar" ] || (cd "$cache" && mvn -q -B dependency:copy -DoutputDirectory="$cache" \
+    -Dartifact="org.openapitools:openapi-generator-cli:$openapi_generator_version")
+  ln -sf "$jar" "$cache/bin/openapi-generator.jar"
+}
+
 containers() {
   if { [ -z "$(postgres_dir)" ] || ! have java; } && docker version >/dev/null 2>&1; then echo yes; fi
 }
@@ -320,6 +336,7 @@ case "${1:-base}" in
   storefront) storefront ;;
   storefront-browser) storefront; browser_tools ;;
   schemathesis) python_tools schemathesis e2e/schemathesis ;;
+  clients) client_generators ;;
   containers) containers ;;
   base | kafka) "${1:-base}" ;;
   openssl) openssl_headers ;;
@@ -337,5 +354,5 @@ case "${1:-base}" in
   helm) helm_tool ;;
   semver) semver_tool ;;
   shellcheck) have shellcheck || install ShellCheck "Install it: https://www.shellcheck.net." shellcheck ;;
-  *) fail "unknown part: $1 (base, openssl, kafka, buf, jaeger, stripe, prometheus, pgbouncer, chaos, keycloak, debezium, helm, python, storefront, schemathesis, containers, semver, shellcheck, actionlint, browser or grpcurl)" ;;
+  *) fail "unknown part: $1 (base, openssl, kafka, buf, jaeger, stripe, prometheus, pgbouncer, chaos, keycloak, debezium, helm, python, storefront, schemathesis, clients, containers, semver, shellcheck, actionlint, browser or grpcurl)" ;;
 esac

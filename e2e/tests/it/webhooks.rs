@@ -12,6 +12,7 @@ use crate::{
         self, Fixture, SOON,
         receiver::{Receiver, SECRET},
     },
+    json::assert_described,
     layers::root,
     recover::scene::run,
 };
@@ -311,20 +312,6 @@ fn renamed_endpoint_loses_neither_queued_nor_unread_events() {
         metric_shows_undelivered(&fixture, false).await;
         fixture.close().await;
     });
-}
-
-/// Each field of the value is in the schema, and so on for the fields' values.
-fn assert_described(value: &Value, schema: &Value, document: &Value) {
-    let schema = schema["$ref"].as_str().map_or(schema, |reference| {
-        document.pointer(reference.trim_start_matches('#')).unwrap()
-    });
-    assert!(schema["type"].is_string(), "{value} is not described");
-    for (name, field) in value.as_object().into_iter().flatten() {
-        assert_described(field, &schema["properties"][name], document);
-    }
-    for item in value.as_array().into_iter().flatten() {
-        assert_described(item, &schema["items"], document);
-    }
 }
 
 #[test]

@@ -128,6 +128,10 @@ tercet_service_kit::service_settings! {
     #[arg(long, env = "ORDER_HTTP_HOSTS")]
     pub http_hosts: Option<String>,
 
+    /// After so many seconds that address closes an idle connection. Set it above the load balancer's idle timeout.
+    #[arg(long, env = "ORDER_HTTP_IDLE_SECONDS", default_value = "75")]
+    pub http_idle_seconds: String,
+
     /// The web pages that may call that address, as origins separated by commas.
     #[arg(long, env = "ORDER_HTTP_CORS_ORIGINS")]
     pub http_cors_origins: Option<String>,
@@ -230,6 +234,10 @@ impl Settings {
         let variables = Variables::from_env()
             .with("ORDER_HTTP_ADDR", self.http_addr.as_deref())
             .with("ORDER_HTTP_HOSTS", self.http_hosts.as_deref())
+            .with(
+                "ORDER_HTTP_IDLE_SECONDS",
+                Some(self.http_idle_seconds.as_str()),
+            )
             .with("ORDER_HTTP_CORS_ORIGINS", self.http_cors_origins.as_deref());
         JsonApi::read(&variables, "ORDER_HTTP")
     }

@@ -1,9 +1,12 @@
 //! The orders as HTTP/JSON.
 
 mod access;
+mod clients;
+mod conventions;
 mod cross_site;
 mod protocol;
 mod schemathesis;
+mod shopping;
 
 use http::{HeaderMap, Method};
 use reqwest::{Client, RequestBuilder};
@@ -90,6 +93,27 @@ impl Api {
             (read["order"]["challengeRequired"] == true).then(|| id.to_owned())
         })
         .await
+    }
+}
+
+/// The value has the type of a schema of `/openapi.json`, and so has all that it contains.
+pub(crate) fn assert_described(value: &Value, schema: &Value, document: &Value) {
+    let schema = schema["$ref"].as_str().map_or(schema, |reference| {
+        document.pointer(reference.trim_start_matches('#')).unwrap()
+    });
+    let kind = match value {
+        Value::Object(_) => "object",
+        Value::Array(_) => "array",
+        Value::Number(_) => "integer",
+        Value::Bool(_) => "boolean",
+        Value::String(_) | Value::Null => "string",
+    };
+    assert_eq!(schema["type"], kind, "{value}");
+    for (name, field) in value.as_object().into_iter().flatten() {
+        assert_described(field, &schema["properties"][name], document);
+    }
+    for item in value.as_array().into_iter().flatten() {
+        assert_described(item, &schema["items"], document);
     }
 }
 

@@ -52,6 +52,10 @@ fn json_has_the_keys_limits_and_streams_of_grpc() {
         )
         .await;
         let text = open.text().await.unwrap();
+        assert!(
+            !text.contains("id: "),
+            "a browser would not reconnect: {text}"
+        );
         let (_, error) = text.split_once("event: error\n").expect(&text);
         assert_eq!(events(error)[0]["error"]["reason"], "WATCH_INTERRUPTED");
 
@@ -150,7 +154,7 @@ async fn invalid_requests_are_named(api: &Api) {
     send(grpc).await.assert_error(404, "UNIMPLEMENTED");
     let answer = send(api.request(Method::DELETE, "/v1/orders")).await;
     answer.assert_error(405, "UNIMPLEMENTED");
-    assert_eq!(answer.headers["allow"], "POST, GET");
+    assert_eq!(answer.headers["allow"], "POST, GET, HEAD");
 }
 
 /// Neither body ends, so a server that waits for the end answers 504.

@@ -244,7 +244,11 @@ impl GrpcServer {
         #[cfg(feature = "json")]
         if let Some(json) = self.json {
             let calls = tower::Layer::layer(&layer, routes.clone());
-            closing.spawn(json.serve(calls, self.limits, intake.clone(), closing.clone()));
+            let health = super::json::Health {
+                readiness: self.readiness.clone(),
+                shutdown: shutdown.begun(),
+            };
+            closing.spawn(json.serve(calls, health, self.limits, intake.clone(), closing.clone()));
         }
         let connections = incoming::connections(listener, self.tls, closing.clone());
         let serving = server(self.limits)

@@ -22,6 +22,8 @@ pub(crate) struct Context {
     pub(crate) watchers: Watchers,
     /// Without it, no challenge can be read.
     pub(crate) payment: Option<Peer>,
+    /// Without it, products and quotes do not show the stock.
+    pub(crate) inventory: Option<Peer>,
     pub(crate) lifetimes: Lifetimes,
     /// How long an idempotency key is kept.
     pub(crate) key_ttl: Duration,

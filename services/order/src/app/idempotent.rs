@@ -4,7 +4,9 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 use sqlx::PgConnection;
-use tercet_idempotency::{Claim, Flight, Key, RequestHash, StoredResponse, begin, complete};
+use tercet_idempotency::{
+    Claim, Fingerprint, Flight, Key, RequestHash, StoredResponse, are_known, begin, complete,
+};
 use tercet_service_kit::access::Caller;
 
 use super::App;
@@ -94,6 +96,16 @@ pub(super) async fn store_response(
 }
 
 impl App {
+    /// Whether the caller has used this key for the method.
+    pub(crate) async fn has_key(&self, method: &str, key: Key) -> Result<bool, Error> {
+        let claim = new_claim(method, key, Fingerprint::new().finish());
+        self.run_to_completion(|app| async move {
+            let known = are_known(&mut *app.pool.acquire().await?, &[&claim]).await?;
+            Ok(known == [true])
+        })
+        .await
+    }
+
     /// Runs `work` to its end for one of the concurrent calls with this key in this process; the others get its
     /// response. They also share `KeyInFlight`: otherwise each would wait in turn for the other instance
     /// that has the key.

@@ -16,6 +16,8 @@ mod place_order;
 mod return_lines;
 mod seed_demo;
 mod ship_order;
+mod stock;
+mod wait_for_order;
 mod watch_order;
 
 use std::{ops::Deref, sync::Arc};
@@ -23,6 +25,7 @@ use std::{ops::Deref, sync::Arc};
 use tercet_batching::{Batcher, Limits};
 use tercet_idempotency::SingleFlight;
 use tercet_service_kit::owned;
+use tokio::sync::Semaphore;
 
 pub(crate) use asker::Asker;
 pub use cancel_order::CancelOrder;
@@ -34,6 +37,8 @@ pub use list_products::{ListProducts, ProductPage};
 pub(crate) use list_waiting::ListWaiting;
 pub(crate) use seed_demo::seed_demo;
 pub(crate) use ship_order::Shipping;
+pub(crate) use stock::Available;
+pub(crate) use wait_for_order::Until;
 pub(crate) use watch_order::Watch;
 pub use watch_order::{WatchOptions, Watchers};
 
@@ -49,6 +54,8 @@ pub(crate) struct App {
     repeats: Repeats,
     /// Concurrent calls with the same idempotency key. The result is `None` if another instance has the key.
     flights: Arc<SingleFlight<Option<Response>>>,
+    /// A permit for each call that may wait for its order.
+    waiting: Arc<Semaphore>,
 }
 
 impl App {
@@ -58,6 +65,7 @@ impl App {
             placer: Batcher::new(Placer::new(Arc::clone(&context)), Limits::default()),
             repeats: Repeats::new(context.pool.clone()),
             flights: Arc::new(SingleFlight::new()),
+            waiting: Arc::new(Semaphore::new(wait_for_order::WAITING_MAX)),
             context,
         }
     }

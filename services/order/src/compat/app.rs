@@ -128,6 +128,7 @@ impl App {
             consumers: live::Consumers::new(outcomes(&inner)),
             watchers: inner.watchers.clone(),
             payment: None,
+            inventory: None,
             lifetimes: Lifetimes {
                 reservation_seconds: inner.hold_ttl_seconds,
                 challenge_seconds: budgets::CHALLENGE.default_seconds,
@@ -168,7 +169,7 @@ impl App {
 
     pub async fn list_orders(&self, request: ListOrders) -> Result<OrderPage, Error> {
         let list = live::ListOrders {
-            filter: Filter::None,
+            filter: Filter::default(),
             customer_id: request.customer_id,
             after: request.after,
             page_size: request.page_size,
@@ -314,6 +315,7 @@ fn live_progress(progress: Progress, is_challenged: bool) -> domain::Progress {
         waiting_reason: is_challenged.then(|| CHALLENGE_OPEN.to_owned()),
         stuck_reason: progress.stuck_reason,
         failure_reason: progress.failure_reason,
+        challenge_until: None,
         version: 0,
     }
 }

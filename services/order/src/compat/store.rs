@@ -167,7 +167,8 @@ pub mod orders {
         after: Option<TimePosition>,
         limit: i64,
     ) -> Result<Vec<TrackedOrder>, StoreError> {
-        let orders = live::list(conn, &live::Filter::None, customer_id, after, limit).await;
+        let all = live::Filter::default();
+        let orders = live::list(conn, &all, customer_id, after, limit).await;
         Ok(orders.map_err(error)?.into_iter().map(tracked).collect())
     }
 

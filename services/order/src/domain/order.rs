@@ -143,6 +143,12 @@ impl Order {
         self.stage == CHALLENGE_STAGE
     }
 
+    /// payment-service counts the time from when it gets the command, so its own deadline is a moment later.
+    pub(crate) fn challenge_until(&self) -> Option<OffsetDateTime> {
+        let progress = self.progress.as_ref().filter(|_| self.waits_for_customer());
+        progress?.challenge_until
+    }
+
     /// Increases with every change that a client can see: the versions of the order and of its saga.
     pub(crate) fn revision(&self) -> (i64, i64) {
         let saga = self.progress.as_ref();

@@ -8,6 +8,7 @@ use tercet_order_model::{
     },
 };
 use tercet_saga::Direction;
+use time::OffsetDateTime;
 
 pub(super) const CHALLENGE_STAGE: &str = "waiting for the customer to authenticate (3-D Secure)";
 
@@ -22,6 +23,8 @@ pub(crate) struct Progress {
     pub(crate) stuck_reason: Option<String>,
     /// Set once the saga compensates.
     pub(crate) failure_reason: Option<String>,
+    /// Set while the participant reports a wait: when a challenge that began with the step ends.
+    pub(crate) challenge_until: Option<OffsetDateTime>,
     /// The saga's.
     pub(crate) version: i64,
 }
@@ -83,6 +86,7 @@ mod tests {
             stuck_reason: stuck.map(str::to_owned),
             waiting_reason: None,
             failure_reason: None,
+            challenge_until: None,
             version: 1,
         }
     }

@@ -1,22 +1,33 @@
 //! Orders and products: protobuf → app request, or all field violations.
 
+use std::time::Duration;
+
 use serde::{Serialize, de::DeserializeOwned};
 use tercet_contracts::{IDEMPOTENCY_KEY, current::order::v1 as pb};
 use tercet_grpc_status::FieldViolations;
 use tercet_idempotency::Key;
+use tercet_money::card::{check_no_secret, check_reference};
 use tercet_order_model::pause::LOST_SAGA_METADATA;
-use tercet_service_kit::page_token;
+use tercet_service_kit::{page_token, server::deadline};
+use time::OffsetDateTime;
+use tokio::time::Instant;
 use tonic::{Request, Status, metadata::MetadataMap};
 
 use super::{ownership, status};
 use crate::layers::{
     app::{CancelOrder, ListOrders, ListProducts},
-    domain::{Adjustment, CustomerId, Draft, OrderId, SagaId, Violation},
+    domain::{
+        Adjustment, CustomerId, Draft, OrderId, OrderState, SagaId, Violation, customers_reference,
+    },
     store::orders::Filter,
 };
 
 const PAGE_DEFAULT: u32 = 50;
 const PAGE_MAX: u32 = 200;
+/// The server ends a call after ten seconds, and so do many clients.
+const WAIT_MAX: Duration = Duration::from_secs(8);
+/// A wait ends so long before the call's deadline, because a timeout would hide that the order was placed.
+const WAIT_MARGIN: Duration = Duration::from_millis(500);
 pub(super) const PRODUCTS_FILTER: &str = "ListProducts";
 
 /// Without a key, the draft is only validated. A request that cannot be placed has none either: its draft carries the
@@ -49,7 +60,7 @@ pub(crate) fn place_order(request: Request<pb::PlaceOrderRequest>) -> (Draft, Op
         _ if draft.is_quote => None,
         Ok(_) if !draft.rejected.is_empty() => None,
         // The key's row would have a hash of it, from which a card number is soon found.
-        Ok(_) if tercet_money::card::check_no_secret(&draft.payment_method).is_err() => None,
+        Ok(_) if check_no_secret(&draft.payment_method).is_err() => None,
         Ok(key) => Some(key),
         Err(violation) => {
             draft.rejected.push(violation);
@@ -108,30 +119,84 @@ pub(crate) fn list_orders(request: &pb::ListOrdersRequest) -> Result<ListOrders,
         "" => None,
         text => take(&mut violations, "customer_id", CustomerId::parse(text)),
     };
-    let reference = tercet_money::card::check_reference(&request.reference);
-    take(&mut violations, "reference", reference);
-    let filter = orders_filter(request);
+    let filter = filter(request, &mut violations);
     let page = page(
         &mut violations,
-        &filter,
+        &orders_filter(request),
         request.page_size,
         &request.page_token,
     );
     match page {
         Some((page_size, after)) if violations.is_empty() => Ok(ListOrders {
-            filter: match request.reference.as_str() {
-                "" => Filter::None,
-                reference if ownership::is_customer() => {
-                    Filter::ShopsOrCustomersReference(reference.to_owned())
-                }
-                reference => Filter::Reference(reference.to_owned()),
-            },
+            filter,
             customer_id,
             after,
             page_size,
         }),
         _ => Err(status::invalid(violations)),
     }
+}
+
+fn filter(request: &pb::ListOrdersRequest, violations: &mut Vec<Violation>) -> Filter {
+    let reference = request.reference.clone();
+    take(violations, "reference", check_reference(&reference));
+    let references = match reference.as_str() {
+        "" => Vec::new(),
+        // Also the orders that the customer has placed, whose reference has got a prefix.
+        _ if ownership::is_customer() => vec![customers_reference(&reference), reference],
+        _ => vec![reference],
+    };
+    let state = state(request.state);
+    if state.is_none() && request.state != 0 {
+        violations.push(violation("state", "must be a state of an order".to_owned()));
+    }
+    let times = [
+        ("start_time", request.start_time),
+        ("end_time", request.end_time),
+    ];
+    let [start, end] = times.map(|(field, time)| {
+        let time = OffsetDateTime::try_from(time?).ok();
+        let time = time.filter(|time| time.year() >= 1);
+        take(
+            violations,
+            field,
+            time.ok_or("must be in the years 1 to 9999"),
+        )
+    });
+    if start.zip(end).is_some_and(|(start, end)| end < start) {
+        let rule = "must not be before start_time";
+        violations.push(violation("end_time", rule.to_owned()));
+    }
+    Filter {
+        references,
+        state,
+        start,
+        end,
+    }
+}
+
+pub(crate) fn state(number: i32) -> Option<OrderState> {
+    match pb::order::State::try_from(number).ok()? {
+        pb::order::State::Pending => Some(OrderState::Pending),
+        pb::order::State::Confirmed => Some(OrderState::Confirmed),
+        pb::order::State::Cancelling => Some(OrderState::Cancelling),
+        pb::order::State::Cancelled => Some(OrderState::Cancelled),
+        _ => None,
+    }
+}
+
+/// Until when the call waits for its order. `None` if it does not.
+pub(super) fn wait<T>(call: &Request<T>, seconds: i32) -> Result<Option<Instant>, Status> {
+    let negative = |_| {
+        let rule = "must not be negative".to_owned();
+        status::invalid(vec![violation("wait_seconds", rule)])
+    };
+    let wanted = Duration::from_secs(seconds.try_into().map_err(negative)?);
+    let left = deadline::of(call).map_or(WAIT_MAX, |deadline| {
+        deadline.remaining().saturating_sub(WAIT_MARGIN)
+    });
+    let wait = wanted.min(left).min(WAIT_MAX);
+    Ok((!wait.is_zero()).then(|| Instant::now() + wait))
 }
 
 pub(crate) fn list_products(request: &pb::ListProductsRequest) -> Result<ListProducts, Status> {
@@ -189,11 +254,16 @@ pub(crate) fn take<T, E: ToString>(
         .ok()
 }
 
+/// What a page token is bound to. Fields that are not set add nothing, so the tokens of earlier releases stay valid.
 pub(super) fn orders_filter(request: &pb::ListOrdersRequest) -> String {
-    match request.reference.as_str() {
-        "" => format!("ListOrders/{}", request.customer_id),
-        reference => format!("ListOrders/{}\n{reference}", request.customer_id),
+    let mut parts = vec![format!("ListOrders/{}", request.customer_id)];
+    parts.extend(Some(request.reference.clone()).filter(|reference| !reference.is_empty()));
+    let times = [request.start_time, request.end_time];
+    let times = times.map(|time| time.map(|time| (time.seconds, time.nanos)));
+    if request.state != 0 || times != [None; 2] {
+        parts.push(format!("\n{} {times:?}", request.state));
     }
+    parts.join("\n")
 }
 
 fn parse_id(text: &str) -> Result<OrderId, Violation> {

@@ -3,6 +3,7 @@
 mod after_sale;
 pub(crate) mod convert;
 mod ownership;
+mod quoted_key;
 mod server;
 pub(crate) mod status;
 pub(crate) mod view;

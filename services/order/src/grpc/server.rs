@@ -5,12 +5,14 @@ use tercet_contracts::{
     current::order::v1::{self as pb, order_service_server::OrderService},
     message,
 };
+use tercet_idempotency::Key;
 use tonic::{Request, Response, Status, codegen::BoxStream, metadata::MetadataValue};
 
-use super::{after_sale, convert, ownership, status::or_archived, view};
+use super::{after_sale, convert, ownership, quoted_key, status::or_archived, view};
 use crate::layers::{
-    app::{App, Shipping},
-    domain::{Order, OrderId},
+    app::{App, Shipping, Until},
+    domain::{Draft, Order, OrderId},
+    error::Error,
 };
 
 /// Response metadata: an earlier call with this idempotency key did the work.
@@ -32,6 +34,27 @@ impl Orders {
     async fn current(&self, id: OrderId) -> Result<Option<pb::Order>, Status> {
         let order = or_archived(&self.app, self.app.get_order(id).await).await?;
         Ok(Some(redacted(view::order(order))))
+    }
+
+    async fn quote(&self, draft: Draft) -> Result<pb::PlaceOrderResponse, Status> {
+        let order = self.app.quote(draft).await?;
+        let missing = self.app.missing_lines(&order).await;
+        Ok(message!(pb::PlaceOrderResponse {
+            order: Some(redacted(view::quote(&order))),
+            in_stock: missing.as_ref().map(Vec::is_empty),
+            missing_lines: view::missing_lines(missing.unwrap_or_default()),
+        }))
+    }
+
+    async fn has_return(&self, order_id: &str, key: Key) -> Result<bool, Error> {
+        let Ok(id) = OrderId::parse(order_id) else {
+            return Ok(false);
+        };
+        let returns = match self.app.get_order(id).await {
+            Err(Error::OrderNotFound(_)) => return Ok(false),
+            order => order?.after_sale.returns,
+        };
+        Ok(returns.iter().any(|known| known.key == key.as_str()))
     }
 
     async fn ship<T>(
@@ -56,16 +79,18 @@ impl OrderService for Orders {
         ownership::check_unrestricted(&self.app)?;
         ownership::restrict(&mut request.get_mut().customer_id)?;
         ownership::check_adjustments(request.get_ref())?;
-        let (order, replayed) = match convert::place_order(request) {
-            (draft, None) => (view::quote(&self.app.quote(draft).await?), false),
-            (draft, Some(key)) => {
-                let placed = self.app.place_order(draft, key).await?;
-                (view::order(placed.order), placed.is_replayed)
-            }
+        let deadline = convert::wait(&request, request.get_ref().wait_seconds)?;
+        let is_stored = |key| self.app.has_key("PlaceOrder", key);
+        quoted_key::unquote(request.metadata_mut(), is_stored).await?;
+        let placed = match convert::place_order(request) {
+            (draft, None) => return self.quote(draft).await.map(Response::new),
+            (draft, Some(key)) => self.app.place_order(draft, key).await?,
         };
-        let order = Some(redacted(order));
+        let id = placed.order.id;
+        let later = self.app.wait_for_order(id, Until::Challenge, deadline);
+        let order = Some(redacted(view::order(later.await.unwrap_or(placed.order))));
         let response = message!(pb::PlaceOrderResponse { order });
-        Ok(with_replayed(response, replayed))
+        Ok(with_replayed(response, placed.is_replayed))
     }
 
     async fn get_order(
@@ -76,7 +101,12 @@ impl OrderService for Orders {
         if !ownership::is_warehouse() {
             ownership::check(&self.app, id).await?;
         }
-        let order = self.current(id).await?;
+        let deadline = convert::wait(&request, request.get_ref().wait_seconds)?;
+        let later = self.app.wait_for_order(id, Until::Challenge, deadline);
+        let order = match later.await {
+            Some(order) => Some(redacted(view::order(order))),
+            None => self.current(id).await?,
+        };
         Ok(Response::new(message!(pb::GetOrderResponse { order })))
     }
 
@@ -99,8 +129,10 @@ impl OrderService for Orders {
 
     async fn cancel_order(
         &self,
-        request: Request<pb::CancelOrderRequest>,
+        mut request: Request<pb::CancelOrderRequest>,
     ) -> Result<Response<pb::CancelOrderResponse>, Status> {
+        let is_stored = |key| self.app.has_key("CancelOrder", key);
+        quoted_key::unquote(request.metadata_mut(), is_stored).await?;
         let asker = ownership::asker(request.metadata())?;
         let lost_saga = convert::lost_saga(request.metadata());
         let request = convert::cancel_order(request)?;
@@ -134,7 +166,9 @@ impl OrderService for Orders {
     ) -> Result<Response<pb::ListProductsResponse>, Status> {
         let list = convert::list_products(&request.into_inner())?;
         let page = self.app.list_products(list).await?;
-        Ok(Response::new(view::product_page(page)))
+        let skus = page.products.iter().map(|product| product.sku.to_string());
+        let available = self.app.available(skus.collect()).await;
+        Ok(Response::new(view::product_page(page, available.as_ref())))
     }
 
     async fn get_challenge(
@@ -156,8 +190,10 @@ impl OrderService for Orders {
         request: Request<pb::CheckChallengeRequest>,
     ) -> Result<Response<pb::CheckChallengeResponse>, Status> {
         let order = self.find(&request.get_ref().order_id).await?;
+        let deadline = convert::wait(&request, request.get_ref().wait_seconds)?;
         self.app.check_challenge(&order).await?;
-        let order = Some(redacted(view::order(order)));
+        let later = self.app.wait_for_order(order.id, Until::Finished, deadline);
+        let order = Some(redacted(view::order(later.await.unwrap_or(order))));
         Ok(Response::new(message!(pb::CheckChallengeResponse {
             order
         })))
@@ -213,11 +249,14 @@ impl OrderService for Orders {
 
     async fn return_lines(
         &self,
-        request: Request<pb::ReturnLinesRequest>,
+        mut request: Request<pb::ReturnLinesRequest>,
     ) -> Result<Response<pb::ReturnLinesResponse>, Status> {
         let asker = ownership::asker(request.metadata())?;
         ownership::check_unrestricted(&self.app)?;
         ownership::check_return(request.get_ref())?;
+        let order_id = request.get_ref().order_id.clone();
+        let is_stored = |key| self.has_return(&order_id, key);
+        quoted_key::unquote(request.metadata_mut(), is_stored).await?;
         let (id, request) = after_sale::return_lines(&request)?;
         ownership::check(&self.app, id).await?;
         let taken = self.app.return_lines(id, request, asker).await;

@@ -6,8 +6,8 @@ use tercet_service_kit::{page_token::TimePosition, server::MESSAGE_BYTES_MAX};
 
 use super::convert::{PRODUCTS_FILTER, next_page_token};
 use crate::layers::{
-    app::{OrderPage, ProductPage},
-    domain::{Adjustment, CancelReason, Line, NO_CARD, Order, OrderState, Product},
+    app::{Available, OrderPage, ProductPage},
+    domain::{Adjustment, CancelReason, Line, MissingLine, NO_CARD, Order, OrderState, Product},
 };
 
 /// The rest of a message is for its framing and its token.
@@ -18,6 +18,7 @@ pub(crate) fn order(order: Order) -> pb::Order {
     view.order_id = order.id.to_string();
     view.state = state(order.state).into();
     view.challenge_required = order.waits_for_customer();
+    view.challenge_expire_time = order.challenge_until().map(Into::into);
     view.stage = order.stage;
     view.cancel_reason = order.cancel_reason.map(cancel_reason);
     view.saga_id = order.saga_id.to_string();
@@ -92,10 +93,14 @@ fn adjustment(adjustment: &Adjustment) -> pb::Adjustment {
     })
 }
 
-pub(crate) fn product_page(page: ProductPage) -> pb::ListProductsResponse {
+pub(crate) fn product_page(
+    page: ProductPage,
+    available: Option<&Available>,
+) -> pb::ListProductsResponse {
+    let products = page.products.into_iter();
     message!(pb::ListProductsResponse {
         next_page_token: next_page_token(PRODUCTS_FILTER, page.next.as_ref()),
-        products: page.products.into_iter().map(product).collect(),
+        products: products.map(|listed| product(listed, available)).collect(),
     })
 }
 
@@ -121,20 +126,24 @@ fn cancel_reason(reason: CancelReason) -> pb::CancelReason {
     message!(pb::CancelReason {
         reason: reason.reason,
         message: reason.message,
-        missing_lines: reason
-            .missing_lines
-            .into_iter()
-            .map(|line| message!(pb::MissingLine {
-                sku: line.sku.to_string(),
-                requested: line.requested,
-                available: line.available,
-            }))
-            .collect(),
+        missing_lines: missing_lines(reason.missing_lines),
     })
 }
 
-fn product(product: Product) -> pb::Product {
+pub(super) fn missing_lines(lines: Vec<MissingLine>) -> Vec<pb::MissingLine> {
+    let lines = lines.into_iter().map(|line| {
+        message!(pb::MissingLine {
+            sku: line.sku.to_string(),
+            requested: line.requested,
+            available: line.available,
+        })
+    });
+    lines.collect()
+}
+
+fn product(product: Product, available: Option<&Available>) -> pb::Product {
     message!(pb::Product {
+        in_stock: available.map(|available| available.of(&product.sku) > 0),
         sku: product.sku.to_string(),
         name: product.name,
         currency: product.unit_price.currency.to_string(),

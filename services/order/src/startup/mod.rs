@@ -92,6 +92,7 @@ pub(crate) async fn build(
         ),
         watchers: workers::start_watchers(settings, &pool, &mut startup),
         payment: services.peers.get(&Service::Payment).cloned(),
+        inventory: services.peers.get(&Service::Inventory).cloned(),
         lifetimes: settings.lifetimes(),
         key_ttl: startup.retention.idempotency_keys,
         cancel_hours: settings.customer_cancel_hours.flatten(),

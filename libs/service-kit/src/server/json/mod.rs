@@ -2,10 +2,12 @@
 //! traces and metrics apply to it by the same code.
 
 mod guard;
+mod health;
 mod openapi;
 mod request;
 mod response;
 mod routes;
+mod spelling;
 mod transcoder;
 mod webhooks;
 
@@ -29,14 +31,15 @@ use tonic::transport::server::Connected as _;
 use tower::ServiceBuilder;
 use tower_http::cors::{AllowHeaders, Any, CorsLayer};
 
+pub(super) use self::health::Health;
 use self::{
     guard::Guard,
     transcoder::{Calls, Transcoder},
 };
 use super::{incoming, limits::Limits};
 
-/// For the head of a request, so also between two. Load balancers keep an idle connection for a minute.
-const IDLE_TIMEOUT: Duration = Duration::from_secs(75);
+/// Most load balancers keep an idle connection for a minute. If the server closed it first, a request could be lost.
+const IDLE_SECONDS: u32 = 75;
 
 /// The settings of [`GrpcServer::json`](super::GrpcServer::json).
 #[derive(Debug)]
@@ -45,14 +48,16 @@ pub struct JsonApi {
     pub(super) address: SocketAddr,
     tls: Option<ServerTls>,
     guard: Guard,
+    /// For the head of a request, so also between two.
+    idle_timeout: Duration,
     statuses: &'static [(Reason, u16)],
     headers: Vec<openapi::Header>,
     webhook_events: Vec<String>,
 }
 
 impl JsonApi {
-    /// Reads `{prefix}_ADDR`, `{prefix}_HOSTS`, `{prefix}_CORS_ORIGINS` and the gRPC server's TLS. `None` without an
-    /// address.
+    /// Reads `{prefix}_ADDR`, `{prefix}_HOSTS`, `{prefix}_CORS_ORIGINS`, `{prefix}_IDLE_SECONDS` and the gRPC server's
+    /// TLS. `None` without an address.
     pub fn read(variables: &Variables, prefix: &str) -> Result<Option<Self>, Invalid> {
         let name = format!("{prefix}_ADDR");
         let Some(text) = variables.get(&name) else {
@@ -63,6 +68,7 @@ impl JsonApi {
             address: text.parse().map_err(|_| Invalid::new(&name, invalid))?,
             tls: ServerTls::read(variables, "GRPC_TLS", "http/1.1")?,
             guard: Guard::read(variables, prefix)?,
+            idle_timeout: idle_timeout(variables, &format!("{prefix}_IDLE_SECONDS"))?,
             statuses: &[],
             headers: Vec::new(),
             webhook_events: Vec::new(),
@@ -112,6 +118,13 @@ impl JsonApi {
     }
 }
 
+fn idle_timeout(variables: &Variables, name: &str) -> Result<Duration, Invalid> {
+    let seconds = variables.get(name).map_or(Ok(IDLE_SECONDS), str::parse);
+    let seconds = seconds.ok().filter(|seconds| *seconds > 0);
+    let invalid = || Invalid::new(name, "must be a number of seconds, such as 620");
+    Ok(Duration::from_secs(seconds.ok_or_else(invalid)?.into()))
+}
+
 pub(super) struct Listening {
     api: JsonApi,
     listener: TcpListener,
@@ -123,6 +136,7 @@ impl Listening {
     pub(super) async fn serve(
         self,
         calls: Calls,
+        health: Health,
         limits: Limits,
         intake: CancellationToken,
         tasks: TaskTracker,
@@ -131,7 +145,7 @@ impl Listening {
         let cors = (!origins.is_empty()).then(|| {
             CorsLayer::new()
                 .allow_origin(origins)
-                .allow_methods([Method::GET, Method::POST])
+                .allow_methods([Method::GET, Method::HEAD, Method::POST])
                 .allow_headers(AllowHeaders::mirror_request())
                 .expose_headers(Any)
         });
@@ -141,22 +155,23 @@ impl Listening {
                 sleep(incoming::ERROR_PAUSE).await;
                 continue;
             };
-            let (transcoder, calls, client) = (
-                Arc::clone(&self.transcoder),
-                calls.clone(),
-                connection.connect_info(),
-            );
-            let service =
-                ServiceBuilder::new()
-                    .option_layer(cors.clone())
-                    .service_fn(move |request| {
-                        let answer =
-                            Arc::clone(&transcoder).answer(request, client.clone(), calls.clone());
-                        async { Ok::<_, Infallible>(answer.await) }
-                    });
+            let (transcoder, calls) = (Arc::clone(&self.transcoder), calls.clone());
+            let (client, health) = (connection.connect_info(), health.clone());
+            let answer = move |request| {
+                let checked = health.answer(&request);
+                let call = Arc::clone(&transcoder).answer(request, client.clone(), calls.clone());
+                async {
+                    Ok::<_, Infallible>(match checked {
+                        Some(response) => response,
+                        None => call.await,
+                    })
+                }
+            };
+            let service = ServiceBuilder::new().option_layer(cors.clone());
+            let service = service.service_fn(answer);
             let serving = http1::Builder::new()
                 .timer(TokioTimer::new())
-                .header_read_timeout(IDLE_TIMEOUT)
+                .header_read_timeout(self.api.idle_timeout)
                 .max_buf_size(limits.header_bytes_max.max(8192) as usize)
                 .serve_connection(TokioIo::new(connection), TowerToHyperService::new(service));
             let intake = intake.clone();

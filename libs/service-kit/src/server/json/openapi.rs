@@ -71,12 +71,22 @@ impl Schemas {
         }
         let content = |schema| json!({"application/json": {"schema": schema}});
         let response = self.message(&method.output());
+        // oapi-codegen has a type of this name for the whole HTTP response.
+        let taken = format!("{}Response", method.name());
+        if let Some(Value::Object(schema)) = self.0.get_mut(&taken) {
+            schema.insert(
+                "x-go-name".to_owned(),
+                json!(format!("{}Result", method.name())),
+            );
+        }
         let success = if method.is_server_streaming() {
             let description = format!(
                 "The data of each event is a {}, or an ErrorResponse if its type is `error`.",
                 method.output().name()
             );
-            json!({"description": description, "content": {"text/event-stream": {}}})
+            // Without a schema, generated clients return nothing. With this one, they return all events as one text.
+            let text = json!({"schema": {"type": "string"}});
+            json!({"description": description, "content": {"text/event-stream": text}})
         } else {
             json!({"description": "Success.", "content": content(response)})
         };
@@ -129,10 +139,8 @@ impl Schemas {
             if !required.is_empty() {
                 schema = with(schema, "required", required);
             }
-            // Only here: a response may gain fields.
-            if name.ends_with("Request") {
-                schema = with(schema, "additionalProperties", false);
-            }
+            // A response may gain fields. That is the format's default, but openapi-generator assumes the opposite.
+            schema = with(schema, "additionalProperties", !name.ends_with("Request"));
             self.0.insert(name.clone(), schema);
         }
         reference(&name)
@@ -181,8 +189,9 @@ impl Schemas {
 }
 
 fn error() -> Value {
-    json!({"type": "object", "required": ["error"], "properties": {"error": {
+    json!({"type": "object", "required": ["error"], "additionalProperties": true, "properties": {"error": {
         "type": "object",
+        "additionalProperties": true,
         "required": ["code", "status", "reason", "message", "details"],
         "properties": {
             "code": {"type": "integer", "description": "The HTTP status."},

@@ -1,7 +1,9 @@
 //! Path, query and body → the request's message.
 
+use std::sync::{Arc, OnceLock};
+
 use http_body_util::{BodyExt as _, LengthLimitError, Limited};
-use hyper::body::{Body as _, Incoming};
+use hyper::body::{Body as _, Bytes, Incoming};
 use prost_reflect::{DynamicMessage, Kind, MessageDescriptor, ReflectMessage as _};
 use serde_json::{Value, json};
 use serde_path_to_error::{Deserializer, Track};
@@ -46,6 +48,7 @@ pub(super) async fn read(
     descriptor: MessageDescriptor,
     parameters: Vec<(String, String)>,
     body: Incoming,
+    received: Arc<OnceLock<Bytes>>,
 ) -> Result<DynamicMessage, Unreadable> {
     if body.size_hint().lower() > MESSAGE_BYTES_MAX as u64 {
         return Err(Unreadable::TooLarge);
@@ -56,7 +59,8 @@ pub(super) async fn read(
         Err(error) => return Err(Unreadable::at("body", error)),
     };
     // Windows writes a byte order mark into files.
-    let mut message = match body.strip_prefix(b"\xef\xbb\xbf").unwrap_or(&body) {
+    let json = body.slice_ref(body.strip_prefix(b"\xef\xbb\xbf").unwrap_or(&body));
+    let mut message = match &received.get_or_init(|| json)[..] {
         [] => DynamicMessage::new(descriptor),
         json => parse(descriptor, json)?,
     };
@@ -85,7 +89,7 @@ fn set(message: &mut DynamicMessage, name: &str, text: String) -> Result<(), Str
     // ProtoJSON reads every other scalar from a string.
     let value = match (field.kind(), text.parse()) {
         (Kind::Bool, Ok(flag)) => Value::Bool(flag),
-        _ => Value::String(text),
+        (kind, _) => Value::String(as_proto_json(&kind, text)),
     };
     let parsed = DynamicMessage::deserialize(descriptor, json!({ name: value }));
     let parsed = parsed.map_err(|error| error.to_string())?;
@@ -95,4 +99,24 @@ fn set(message: &mut DynamicMessage, name: &str, text: String) -> Result<(), Str
     }
     message.set_field(&field, value.into_owned());
     Ok(())
+}
+
+/// For a query as people type it: `state=confirmed`, a day without a time, and an offset whose `+` is not encoded.
+fn as_proto_json(kind: &Kind, text: String) -> String {
+    match kind {
+        Kind::Enum(values) => {
+            let wanted = format!("{}_{text}", values.name());
+            let mut names = values.values().map(|value| value.name().to_owned());
+            let found = names.find(|name| name.eq_ignore_ascii_case(&wanted));
+            found.unwrap_or(text)
+        }
+        Kind::Message(message) if message.full_name() == "google.protobuf.Timestamp" => {
+            if text.contains(':') {
+                text.replace(' ', "+")
+            } else {
+                format!("{text}T00:00:00Z")
+            }
+        }
+        _ => text,
+    }
 }

@@ -11,6 +11,7 @@ use serde_json::{Value, json};
 use tercet_grpc_status::{Code, ErrorDomain, Reason, code_name, decode};
 use tonic::Status;
 
+use super::spelling::Spelling;
 use crate::server::MESSAGE_TOO_LARGE;
 
 /// With its zeros and empty lists, so that a client need not know the defaults.
@@ -79,7 +80,18 @@ impl Errors {
     }
 
     pub(super) fn response(&self, status: StatusCode, error: &Status) -> Response {
-        let mut response = (status, Json(self.body(status, error))).into_response();
+        self.spelled_response(status, error, &Spelling::default())
+    }
+
+    pub(super) fn spelled_response(
+        &self,
+        status: StatusCode,
+        error: &Status,
+        spelling: &Spelling,
+    ) -> Response {
+        let mut body = self.body(status, error);
+        spelling.apply(&mut body);
+        let mut response = (status, Json(body)).into_response();
         let headers = response.headers_mut();
         if let Some(wait) = decode(error).retry_after {
             let seconds = wait.as_secs() + u64::from(wait.subsec_nanos() > 0);

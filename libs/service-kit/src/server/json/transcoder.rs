@@ -1,6 +1,6 @@
 //! One HTTP request as one gRPC call.
 
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
 use axum::{
     Json,
@@ -9,9 +9,9 @@ use axum::{
         sse::{Event, KeepAlive},
     },
 };
-use futures::{StreamExt as _, stream};
+use futures::{StreamExt as _, future, stream};
 use http::{Method, StatusCode, header};
-use hyper::body::Incoming;
+use hyper::body::{Bytes, Incoming};
 use prost_reflect::{DynamicMessage, MessageDescriptor, prost::Message as _};
 use tercet_grpc_status::{Code, Problem};
 use tokio::sync::oneshot;
@@ -28,14 +28,21 @@ use super::{
     request,
     response::{Errors, ProtoJson},
     routes::Route,
+    spelling::Spelling,
 };
-use crate::server::{PERMISSION_DENIED, UNIMPLEMENTED, call::CallService, connection::Client};
+use crate::{
+    cross_site::header,
+    server::{PERMISSION_DENIED, UNIMPLEMENTED, call::CallService, connection::Client},
+};
 
 /// The server's methods, behind the layer that all its calls pass.
 pub(super) type Calls = CallService<Routes>;
 type Request = http::Request<Incoming>;
 
 const OPENAPI: &str = "/openapi.json";
+/// The id with which a stream ends if it is complete. A browser's `EventSource` reconnects after every end, sends the
+/// last id, and stops only at the status 204.
+const END_ID: &str = "end";
 
 pub(super) struct Transcoder {
     pub(super) guard: Guard,
@@ -56,7 +63,9 @@ impl Transcoder {
             let problem = Problem::new(domain, Code::PermissionDenied, PERMISSION_DENIED, message);
             return self.errors.response(status, &problem.into_status());
         }
-        let (verb, path) = (request.method(), request.uri().path());
+        // hyper leaves out the body of the response.
+        let verb = Some(request.method()).filter(|verb| *verb != Method::HEAD);
+        let (verb, path) = (verb.unwrap_or(&Method::GET), request.uri().path());
         if (verb, path) == (&Method::GET, OPENAPI) {
             return (
                 [(header::CONTENT_TYPE, "application/json")],
@@ -68,13 +77,22 @@ impl Transcoder {
         let Some((route, parameters)) = routes.find_map(|it| Some((it, it.capture(path)?))) else {
             return self.no_route(path);
         };
+        let has_ended = header(request.headers(), "last-event-id") == END_ID;
+        let (uri, body) = (request.uri().clone(), Arc::default());
         let answer = async {
-            let messages = self.call(route, parameters, request, client, calls).await?;
-            Arc::clone(&self).respond(route, messages).await
+            if has_ended && route.method.is_server_streaming() {
+                return Ok(StatusCode::NO_CONTENT.into_response());
+            }
+            let call = self.call(route, parameters, request, &body, client, calls);
+            Arc::clone(&self).respond(route, call.await?).await
         };
-        let response = answer
-            .await
-            .unwrap_or_else(|it| self.errors.response(self.errors.http_status(&it), &it));
+        let response = answer.await.unwrap_or_else(|error| {
+            let query = uri.query().unwrap_or_default();
+            let body = body.get().map_or(&[][..], |body| body);
+            let spelling = Spelling::of(route, query, body);
+            let status = self.errors.http_status(&error);
+            self.errors.spelled_response(status, &error, &spelling)
+        });
         // A response may have a secret.
         (
             [
@@ -88,7 +106,8 @@ impl Transcoder {
 
     fn no_route(&self, path: &str) -> Response {
         let others = self.routes.iter().filter(|it| it.capture(path).is_some());
-        let allowed: Vec<_> = others.map(|it| it.verb.as_str()).collect();
+        let mut allowed: Vec<_> = others.map(|it| it.verb.as_str()).collect();
+        allowed.extend(allowed.contains(&"GET").then_some("HEAD"));
         let message = format!("there is no such route; GET {OPENAPI} lists them");
         let error = Problem::new(
             self.errors.domain,
@@ -104,12 +123,14 @@ impl Transcoder {
         ([(header::ALLOW, allowed.join(", "))], response).into_response()
     }
 
-    /// The body is read within the call: only after its caller is admitted, and within its deadline.
+    /// The body is read within the call: only after its caller is admitted, and within its deadline. It is then
+    /// left in `received`.
     async fn call(
         &self,
         route: &Route,
         mut parameters: Vec<(String, String)>,
         request: Request,
+        received: &Arc<OnceLock<Bytes>>,
         client: Client,
         calls: Calls,
     ) -> Result<tonic::Response<Streaming<DynamicMessage>>, Status> {
@@ -117,7 +138,7 @@ impl Transcoder {
         let query = head.uri.query().unwrap_or_default();
         parameters.extend(url::form_urlencoded::parse(query.as_bytes()).into_owned());
         let (report, mut unreadable) = oneshot::channel();
-        let read = request::read(method.input(), parameters, body);
+        let read = request::read(method.input(), parameters, body, Arc::clone(received));
         let message =
             stream::once(async { stream::iter(read.await.map_err(|it| report.send(it)).ok()) });
         let mut request = tonic::Request::new(message.flatten().boxed());
@@ -152,11 +173,17 @@ impl Transcoder {
                 .ok_or_else(|| internal("no response"))?;
             return Ok((headers, Json(ProtoJson(message))).into_response());
         }
-        let events = messages.map(move |next| match next {
-            Ok(message) => Event::default().json_data(ProtoJson(message)),
-            Err(it) => Event::default()
-                .event("error")
-                .json_data(self.errors.body(self.errors.http_status(&it), &it)),
+        let events = messages.map(Some).chain(stream::iter([None]));
+        let events = events.scan(false, move |has_failed, next| {
+            future::ready(match next {
+                Some(Ok(message)) => Some(Event::default().json_data(ProtoJson(message))),
+                Some(Err(error)) => {
+                    *has_failed = true;
+                    let body = self.errors.body(self.errors.http_status(&error), &error);
+                    Some(Event::default().event("error").json_data(body))
+                }
+                None => (!*has_failed).then(|| Ok(Event::default().id(END_ID))),
+            })
         });
         let events = Sse::new(events).keep_alive(KeepAlive::new());
         // nginx would hold the events back.

@@ -1,7 +1,7 @@
 //! `OrderReportService`.
 
 use tercet_contracts::current::order::v1::{
-    self as pb, order::State, order_report_service_server::OrderReportService,
+    self as pb, order_report_service_server::OrderReportService,
 };
 use tercet_contracts::message;
 use tonic::{Request, Response, Status};
@@ -12,7 +12,7 @@ use super::{
 };
 use crate::layers::{
     app::{App, ListOrders},
-    domain::{CustomerId, OrderState},
+    domain::CustomerId,
     grpc::{
         convert::{self, take},
         status, view,
@@ -37,7 +37,9 @@ impl OrderReportService for OrderReports {
     ) -> Result<Response<pb::SearchOrdersResponse>, Status> {
         let request = request.into_inner();
         let mut violations = Vec::new();
-        let state = take(&mut violations, "state", state(request.state()));
+        let state = convert::state(request.state)
+            .ok_or("must be a state of an order; ListOrders lists all states");
+        let state = take(&mut violations, "state", state);
         let customer = Some(&request.customer_id).filter(|id| !id.is_empty());
         let customer = customer.map(|id| CustomerId::parse(id)).transpose();
         let customer = take(&mut violations, "customer_id", customer);
@@ -53,7 +55,10 @@ impl OrderReportService for OrderReports {
             return Err(status::invalid(violations));
         };
         let list = ListOrders {
-            filter: Filter::State(state),
+            filter: Filter {
+                state: Some(state),
+                ..Filter::default()
+            },
             customer_id,
             after,
             page_size,
@@ -75,16 +80,6 @@ impl OrderReportService for OrderReports {
             is_cut: minutes.iter().map(|minute| minute.placed).sum::<i32>() >= ORDERS_MAX,
             minutes: minutes.iter().map(minute).collect(),
         })))
-    }
-}
-
-fn state(state: State) -> Result<OrderState, &'static str> {
-    match state {
-        State::Pending => Ok(OrderState::Pending),
-        State::Confirmed => Ok(OrderState::Confirmed),
-        State::Cancelling => Ok(OrderState::Cancelling),
-        State::Cancelled => Ok(OrderState::Cancelled),
-        _ => Err("must be a state of an order; ListOrders lists all states"),
     }
 }
 

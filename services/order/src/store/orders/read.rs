@@ -4,11 +4,12 @@ use sqlx::{PgConnection, PgPool};
 use tercet_order_model::shipping::LOOK_BACK_DAYS;
 use tercet_service_kit::page_token::TimePosition;
 use tercet_statements::fetch_unprepared;
+use time::OffsetDateTime;
 use uuid::Uuid;
 
 use super::row::{columns, corrupt, order_with_progress};
 use crate::layers::{
-    domain::{CustomerId, Order, OrderId, OrderState, SagaId, customers_reference},
+    domain::{CustomerId, Order, OrderId, OrderState, SagaId},
     error::Error,
 };
 
@@ -18,7 +19,9 @@ macro_rules! select {
             "SELECT ",
             columns!(),
             ", s.step, s.direction, s.waiting_reason, s.stuck_reason, s.failure->>'reason' AS failure_reason,
-               s.version AS saga_version
+               s.version AS saga_version,
+               CASE WHEN s.waiting_reason IS NOT NULL
+                    THEN s.step_since + make_interval(secs => (s.data->>'challenge_seconds')::int) END AS challenge_until
                FROM orders o LEFT JOIN sagas s ON s.id = coalesce(o.cancel_saga_id, o.saga_id) ",
             $($rest),+
         )
@@ -27,23 +30,35 @@ macro_rules! select {
 
 /// A page of at most `$3` orders before the position `($1, $2)`.
 macro_rules! newest_first {
-    ($condition:literal) => {
+    ($($condition:literal),+) => {
         select!(
             "WHERE (o.created_at, o.id) < (coalesce($1, 'infinity'::timestamptz), $2) ",
-            $condition,
+            $($condition),+,
             " ORDER BY o.created_at DESC, o.id DESC LIMIT $3"
         )
     };
 }
 
+/// The same with the customer `$4`, the state `$5` and the period from `$6` to `$7`, each of which may be null.
+macro_rules! filtered {
+    ($condition:literal) => {
+        newest_first!(
+            "AND ($4::text IS NULL OR o.customer_id = $4) AND ($5::text IS NULL OR o.state = $5)
+             AND ($6::timestamptz IS NULL OR o.created_at >= $6) AND ($7::timestamptz IS NULL OR o.created_at < $7) ",
+            $condition
+        )
+    };
+}
+
 /// Which orders a list has, beside those of one customer or of all.
-#[derive(Clone, Debug)]
-pub(crate) enum Filter {
-    None,
-    Reference(String),
-    /// Also the orders that a customer has placed with this reference, which have it with a prefix.
-    ShopsOrCustomersReference(String),
-    State(OrderState),
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(crate) struct Filter {
+    /// An order has one of them. Empty allows all.
+    pub(crate) references: Vec<String>,
+    pub(crate) state: Option<OrderState>,
+    /// When it was placed. The end is not included.
+    pub(crate) start: Option<OffsetDateTime>,
+    pub(crate) end: Option<OffsetDateTime>,
 }
 
 /// Which of the orders that wait for the warehouse.
@@ -86,17 +101,14 @@ pub(crate) async fn list(
 ) -> Result<Vec<Order>, Error> {
     const ALL: &str = newest_first!("");
     const OF_CUSTOMER: &str = newest_first!("AND o.customer_id = $4");
-    const BY_REFERENCE: &str = newest_first!(
-        "AND ($4::text IS NULL OR o.customer_id = $4)
-         AND o.id = ANY (ARRAY(SELECT order_id FROM order_references WHERE reference IN ($5, $6)))"
+    const FILTERED: &str = filtered!("");
+    const BY_REFERENCE: &str = filtered!(
+        "AND o.id = ANY (ARRAY(SELECT order_id FROM order_references WHERE reference = ANY ($8)))"
     );
-    const FINISHED: &str =
-        newest_first!("AND ($4::text IS NULL OR o.customer_id = $4) AND o.state = $5");
     // No index has the state, because each order would have to update it. An unfinished order is found through its
     // live saga instead.
-    const UNFINISHED: &str = newest_first!(
-        "AND ($4::text IS NULL OR o.customer_id = $4) AND o.state = $5
-         AND o.id = ANY (ARRAY(SELECT subject_id FROM sagas WHERE status IN ('RUNNING', 'COMPENSATING')))"
+    const UNFINISHED: &str = filtered!(
+        "AND o.id = ANY (ARRAY(SELECT subject_id FROM sagas WHERE status IN ('RUNNING', 'COMPENSATING')))"
     );
     let page = |sql: &'static str| {
         sqlx::query(sql)
@@ -105,27 +117,25 @@ pub(crate) async fn list(
             .bind(limit)
     };
     let customer_id = customer_id.map(CustomerId::as_str);
-    let filtered = |sql, value: &str| page(sql).bind(customer_id).bind(value.to_owned());
+    let filtered = |sql| {
+        page(sql)
+            .bind(customer_id)
+            .bind(filter.state.map(OrderState::as_str))
+            .bind(filter.start)
+            .bind(filter.end)
+    };
+    let is_unfiltered = *filter == Filter::default();
     // With a filter it is planned for its values, so that a customer's index is used.
-    let rows = match filter {
-        Filter::None if customer_id.is_none() => page(ALL).fetch_all(conn).await?,
-        Filter::None => page(OF_CUSTOMER).bind(customer_id).fetch_all(conn).await?,
-        Filter::Reference(reference) => {
-            let query = filtered(BY_REFERENCE, reference).bind(reference.clone());
-            fetch_unprepared(conn, query).await?
-        }
-        Filter::ShopsOrCustomersReference(reference) => {
-            let query = filtered(BY_REFERENCE, reference).bind(customers_reference(reference));
-            fetch_unprepared(conn, query).await?
-        }
-        Filter::State(state) => {
-            let sql = if state.is_finished() {
-                FINISHED
-            } else {
-                UNFINISHED
-            };
-            fetch_unprepared(conn, filtered(sql, state.as_str())).await?
-        }
+    let rows = if is_unfiltered && customer_id.is_none() {
+        page(ALL).fetch_all(conn).await?
+    } else if is_unfiltered {
+        page(OF_CUSTOMER).bind(customer_id).fetch_all(conn).await?
+    } else if !filter.references.is_empty() {
+        fetch_unprepared(conn, filtered(BY_REFERENCE).bind(&filter.references)).await?
+    } else if filter.state.is_some_and(|state| !state.is_finished()) {
+        fetch_unprepared(conn, filtered(UNFINISHED)).await?
+    } else {
+        fetch_unprepared(conn, filtered(FILTERED)).await?
     };
     rows.iter().map(order_with_progress).collect()
 }

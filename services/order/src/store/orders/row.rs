@@ -122,6 +122,7 @@ fn progress(row: &PgRow) -> Result<Option<Progress>, BoxError> {
         waiting_reason: row.try_get("waiting_reason")?,
         stuck_reason: row.try_get("stuck_reason")?,
         failure_reason: row.try_get("failure_reason")?,
+        challenge_until: row.try_get("challenge_until")?,
         version: row.try_get("saga_version")?,
     }))
 }
