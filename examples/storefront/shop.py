@@ -29,7 +29,12 @@ from tercet.api.order_service import (
 CURRENCY = "EUR"
 SHIPPING_MINOR = 490
 ADDRESS = os.environ.get("ORDER_HTTP_ADDR", "127.0.0.1:8081")
+# Without it, the page offers the simulator's test cards.
+PUBLISHABLE_KEY = os.environ.get("STRIPE_PUBLISHABLE_KEY", "")
 T = TypeVar("T")
+
+if PUBLISHABLE_KEY and not PUBLISHABLE_KEY.startswith("pk_"):
+    raise SystemExit("STRIPE_PUBLISHABLE_KEY must begin with pk_: every visitor can read it")
 
 app = Flask(__name__)
 app.config["MAX_CONTENT_LENGTH"] = 64 * 1024
@@ -74,6 +79,16 @@ def page() -> Response:
     return response
 
 
+@app.get("/stripe-card.js")
+def script() -> Response:
+    return send_file("stripe-card.js", mimetype="text/javascript")
+
+
+@app.get("/settings")
+def settings() -> dict[str, str]:
+    return {"publishableKey": PUBLISHABLE_KEY}
+
+
 @app.get("/products")
 def products() -> dict[str, Any]:
     found = ok(list_products.sync(client=client)).products or []
@@ -100,9 +115,11 @@ def place() -> dict[str, str]:
         expected_total_minor=str(checkout.total_minor),
         payment_method=checkout.card,
         customer_present=True,
-        return_url=url_for("back_from_bank", reference=reference, _external=True),
         reference=reference,
     )
+    # Stripe.js shows the challenge within the page. Otherwise the browser goes to the bank's.
+    if not PUBLISHABLE_KEY:
+        order.return_url = url_for("back_from_bank", reference=reference, _external=True)
     answer = place_order.sync_detailed(client=client, body=order, idempotency_key=reference)
     # 422: the basket changed after a response was lost. The page shows the order that exists.
     if answer.status_code != 422:
@@ -129,12 +146,25 @@ def challenge(reference: str) -> Response:
     return redirect(url_for("page", order=reference))
 
 
+@app.get("/orders/<reference>/secret")
+def client_secret(reference: str) -> Response:
+    """For Stripe.js. Only the order's own customer may have it, and no cache."""
+    answer = ok(get_challenge.sync(own_order_id(reference), client=client))
+    return make_response({"clientSecret": answer.client_secret}, {"Cache-Control": "no-store"})
+
+
+@app.post("/orders/<reference>/answered")
+def answered(reference: str) -> dict[str, str]:
+    # The order also finishes without this call, but later.
+    with suppress(httpx.TransportError):
+        check_challenge.sync(own_order_id(reference), client=client)
+    return {}
+
+
 @app.get("/orders/<reference>/return")
 def back_from_bank(reference: str) -> Response:
     """The query has the payment's secret. The redirect removes it from the address bar."""
-    # The order also finishes without this call, a few seconds later.
-    with suppress(httpx.TransportError):
-        check_challenge.sync(own_order_id(reference), client=client)
+    answered(reference)
     return redirect(url_for("page", order=reference))
 
 

@@ -19,71 +19,87 @@ use crate::{
 /// Two units and shipping.
 const TOTAL_MINOR: i64 = 2 * PRICE_MINOR + 490;
 /// The product, and why its order is cancelled.
-const PURCHASES: [(&str, Option<&str>); 5] = [
+type Purchase = (&'static str, Option<&'static str>);
+const PURCHASES: [Purchase; 5] = [
     ("PASSED", None),
     ("FAILED", Some("AUTHENTICATION_FAILED")),
     ("ABANDONED", Some("AUTHENTICATION_EXPIRED")),
     ("TAB-CLOSED", None),
     ("DOUBLE-CLICK", None),
 ];
+/// Those of `storefront-stripe.js`.
+const WITH_STRIPE_JS: [Purchase; 3] = [
+    ("PLAIN", None),
+    ("APPROVED", None),
+    ("REJECTED", Some("AUTHENTICATION_FAILED")),
+];
 
 #[test]
 #[ignore = "needs storefront-browser: make test-all"]
 fn only_a_passed_challenge_moves_money_and_stock() {
-    fixture::run(async {
-        let address = SocketAddr::from(([127, 0, 0, 1], free_port()));
-        let url = format!("http://{address}/webhook");
-        let variables = [
-            ("ORDER_CHALLENGE_SECONDS", "30"),
-            ("ORDER_WEBHOOKS", "shop"),
-            ("ORDER_WEBHOOK_SHOP_URL", &url),
-            ("ORDER_WEBHOOK_SHOP_SECRET", SECRET),
-        ];
-        let (fixture, api) = crate::json::start("storefront", &variables).await;
-        for (sku, _) in PURCHASES {
-            fixture.api.offer(sku, 10).await;
-        }
-        let log = fixture.stack.directory().join("storefront.log");
-        let mut shop = Process::start(ProcessOptions {
-            name: "storefront".to_owned(),
-            program: built("storefront-python").expect("tools/setup.sh storefront"),
-            arguments: vec![
-                root()
-                    .join("examples/storefront/shop.py")
-                    .display()
-                    .to_string(),
-            ],
-            variables: vec![
-                ("ORDER_HTTP_ADDR".to_owned(), api.address.clone()),
-                ("ORDER_WEBHOOK_SHOP_SECRET".to_owned(), SECRET.to_owned()),
-                ("STOREFRONT_PORT".to_owned(), address.port().to_string()),
-            ],
-            log: log.clone(),
-            ready: Ready::Tcp(address),
-        })
-        .unwrap();
-        shop.wait_ready(SOON).await.unwrap();
-        browse(
-            &format!("http://{address}"),
-            &browser(),
-            "storefront.js",
-            json!({}),
-        )
-        .await;
-        fixture.all_ended(FINISHES_WITHIN).await;
-
-        assert_money_and_stock(&fixture, &api).await;
-        let log = std::fs::read_to_string(log).unwrap();
-        assert!(
-            !log.contains("_secret") && !log.contains("Traceback"),
-            "{log}"
-        );
-        drop(shop);
-        fixture.close().await;
-    });
+    fixture::run(Box::pin(visit("storefront.js", "", &PURCHASES)));
 }
 
-async fn assert_money_and_stock(fixture: &Fixture, api: &Api) {
+#[test]
+#[ignore = "needs storefront-browser: make test-all"]
+fn payment_element_pays_with_and_without_a_challenge() {
+    let visits = visit("storefront-stripe.js", "pk_test_shop", &WITH_STRIPE_JS);
+    fixture::run(Box::pin(visits));
+}
+
+async fn visit(script: &str, publishable_key: &str, purchases: &[Purchase]) {
+    let address = SocketAddr::from(([127, 0, 0, 1], free_port()));
+    let url = format!("http://{address}/webhook");
+    let variables = [
+        ("ORDER_CHALLENGE_SECONDS", "30"),
+        ("ORDER_WEBHOOKS", "shop"),
+        ("ORDER_WEBHOOK_SHOP_URL", &url),
+        ("ORDER_WEBHOOK_SHOP_SECRET", SECRET),
+    ];
+    let (fixture, api) = crate::json::start("storefront", &variables).await;
+    for (sku, _) in purchases {
+        fixture.api.offer(sku, 10).await;
+    }
+    let log = fixture.stack.directory().join("storefront.log");
+    let mut shop = Process::start(ProcessOptions {
+        name: "storefront".to_owned(),
+        program: built("storefront-python").expect("tools/setup.sh storefront"),
+        arguments: vec![
+            root()
+                .join("examples/storefront/shop.py")
+                .display()
+                .to_string(),
+        ],
+        variables: vec![
+            ("ORDER_HTTP_ADDR".to_owned(), api.address.clone()),
+            ("ORDER_WEBHOOK_SHOP_SECRET".to_owned(), SECRET.to_owned()),
+            ("STOREFRONT_PORT".to_owned(), address.port().to_string()),
+            (
+                "STRIPE_PUBLISHABLE_KEY".to_owned(),
+                publishable_key.to_owned(),
+            ),
+        ],
+        log: log.clone(),
+        ready: Ready::Tcp(address),
+    })
+    .unwrap();
+    shop.wait_ready(SOON).await.unwrap();
+    let scene =
+        json!({"gateway": fixture.sources.gateway_url, "api": format!("http://{}", api.address)});
+    browse(&format!("http://{address}"), &browser(), script, scene).await;
+    fixture.all_ended(FINISHES_WITHIN).await;
+
+    assert_money_and_stock(&fixture, &api, purchases).await;
+    let log = std::fs::read_to_string(log).unwrap();
+    assert!(
+        !log.contains("_secret") && !log.contains("Traceback"),
+        "{log}"
+    );
+    drop(shop);
+    fixture.close().await;
+}
+
+async fn assert_money_and_stock(fixture: &Fixture, api: &Api, purchases: &[Purchase]) {
     let books = reqwest::get(format!("{}/sim/books", fixture.sources.gateway_url))
         .await
         .unwrap();
@@ -92,13 +108,13 @@ async fn assert_money_and_stock(fixture: &Fixture, api: &Api) {
         books["intents"].as_array().unwrap(),
         list["orders"].as_array().unwrap(),
     );
-    assert_eq!([intents.len(), orders.len()], [PURCHASES.len(); 2]);
-    let refunds = books["refunds"].as_array().unwrap();
-    assert!(
-        refunds.len() == 1 && refunds[0]["amount"] == PRICE_MINOR,
-        "{refunds:?}"
-    );
-    for (sku, reason) in PURCHASES {
+    assert_eq!([intents.len(), orders.len()], [purchases.len(); 2]);
+    let refunds = books["refunds"].as_array().unwrap().iter();
+    let refunded: Vec<_> = refunds.map(|it| it["amount"].as_i64()).collect();
+    let returned = purchases.iter().filter(|(sku, _)| *sku == "PASSED");
+    let expected: Vec<_> = returned.map(|_| Some(PRICE_MINOR)).collect();
+    assert_eq!(refunded, expected);
+    for &(sku, reason) in purchases {
         let order = orders
             .iter()
             .find(|it| it["lines"][0]["sku"] == sku)
