@@ -2,7 +2,7 @@
 SHELL := /bin/bash
 .SHELLFLAGS := -euo pipefail -c
 .DEFAULT_GOAL := help
-.PHONY: help setup build demo lab storefront up down test test-all check-all e2e compose-e2e chart k8s-e2e bench bench-relays bench-audit bench-reconcile bench-import bench-services bench-console drill kill mixed chaos crash-matrix restore-matrix histories interleavings fuzz mutants soak dist release package lint api fmt proto samples settings
+.PHONY: help setup build demo lab storefront up down test test-all check-all e2e compose-e2e chart k8s-e2e bench bench-relays bench-audit bench-reconcile bench-import bench-services bench-console drill kill mixed chaos stripe-check crash-matrix restore-matrix histories interleavings fuzz mutants soak dist release package lint api fmt proto samples settings
 
 CARGO ?= cargo
 TARGET := $(or $(CARGO_TARGET_DIR),target)/debug
@@ -46,7 +46,7 @@ lab: ## List the labs, which show why each protection is needed [NAME=oversell: 
 	$(FIRST_BUILD) $(CARGO) build --package tercet-cli --no-default-features --features harness,labs
 	@$(TARGET)/tercet lab $(if $(filter command line,$(origin NAME)),$(NAME))
 
-storefront: ## Start the example shop at http://127.0.0.1:8000, on a running system [ORDER_HTTP_ADDR=127.0.0.1:8081; STOREFRONT_PORT=8000]
+storefront: ## Start the example shop at http://127.0.0.1:8000, on a running system [ORDER_HTTP_ADDR=127.0.0.1:8081; STOREFRONT_PORT=8000; STRIPE_PUBLISHABLE_KEY=pk_…]
 	@tools/setup.sh storefront
 	@$(TOOLS)/storefront-python examples/storefront/shop.py
 
@@ -168,6 +168,9 @@ chaos: $(if $(SHORT),build-tests,build) $(if $(BASE),bench-base) ## 300 faults i
 	$(if $(SHORT),,$(CARGO) build --release --package tercet-cli)
 	$(TARGET)/chaos $(if $(SHORT),$(CHAOS_SHORT),$(CHAOS_LONG)) $(if $(SEED),--seed $(SEED)) $(if $(BASE),--base $(BASE_SOURCE)/target/release) $(addprefix --,$(WITH_DEBEZIUM)) $(ARGS)
 
+stripe-check: build ## Place orders with Stripe's test cards, and check what the simulator assumes; needs PAYMENT_GATEWAY_URL and a sandbox's PAYMENT_GATEWAY_KEY
+	@$(TARGET)/stripe-check
+
 crash-matrix: build-tests ## Crash a process at every crash point [TERCET_CRASH_ONLY=outbox.mark: only at these]
 	$(TESTBED) $(CARGO) test --workspace --test e2e crash_matrix:: -- --include-ignored --nocapture
 
@@ -230,16 +233,19 @@ package: ## Build each library from its package, and with each feature alone
 	for feature in testing tls; do $(CARGO) check --package tercet-sdk --features $$feature; done
 	$(CARGO) check --package tercet-testbed --features containers
 
-lint: setup ## rustfmt, clippy and rustdoc with warnings denied, shellcheck, go vet, actionlint, ruff, mypy, buf lint and breaking
+lint: setup ## rustfmt, clippy and rustdoc with warnings denied, shellcheck, go vet, actionlint, ruff, mypy, tsc, buf lint and breaking
 	$(CARGO) fmt --all --check
 	@tools/setup.sh shellcheck
-	shellcheck .ci/run deploy/test/*.sh e2e/api-check.sh e2e/bench-import.sh tools/check-symbols.sh
+	shellcheck .ci/run deploy/test/*.sh e2e/api-check.sh e2e/bench-import.sh e2e/clients/run.sh tools/check-symbols.sh
 	if command -v go >/dev/null; then cd tools/harness/dbos && diff -u main.go <(gofmt main.go) && nice -n 19 go vet .; fi
+	if command -v go >/dev/null; then cd e2e/clients/go && diff -u main.go <(gofmt main.go); fi
 	if command -v go >/dev/null; then tools/setup.sh actionlint && $(TOOLS)/actionlint; fi
 	@tools/setup.sh python
 	cd examples/python-inventory && for tool in generate.py "-m ruff format --check" "-m ruff check" "-m mypy"; do $(TOOLS)/example-python $$tool; done
 	@tools/setup.sh storefront
 	cd examples/storefront && for tool in "ruff format --check" "ruff check" mypy; do $(TOOLS)/storefront-python -m $$tool; done
+	for tool in "format --check" check; do $(TOOLS)/storefront-python -m ruff $$tool --no-cache e2e/clients/python; done
+	if command -v npm >/dev/null; then cd examples/storefront && npm install --silent --no-audit --no-package-lock --ignore-scripts && npm run --silent check; fi
 	$(CARGO) clippy --workspace --all-targets -- -D warnings
 	RUSTDOCFLAGS="-D warnings" $(CARGO) doc --workspace --no-deps --quiet
 	@$(MAKE) --no-print-directory proto

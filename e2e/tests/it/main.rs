@@ -124,6 +124,7 @@ mod settings_page;
 mod settlement;
 mod startup_failures;
 mod storefront;
+mod stripe;
 mod tampering;
 mod trace_shape;
 mod unresponsive_database;
