@@ -31,6 +31,8 @@ x-health: &health
 x-postgres: &postgres
   <<: *any
   image: postgres:17
+  # After a checkpoint, the log has a copy of each page that is changed.
+  command: [postgres, -c, wal_compression=lz4]
   configs:
     - { source: roles, target: /docker-entrypoint-initdb.d/1-roles.sql }
     - { source: own, target: /docker-entrypoint-initdb.d/2-own.sql }
@@ -46,7 +48,7 @@ services:
     environment:
       ORDER_GRPC_ADDR: 0.0.0.0:50051
       ORDER_HTTP_ADDR: 0.0.0.0:8081
-      ORDER_HTTP_HOSTS: order-service,host.docker.internal,${ORDER_HTTP_HOSTS:-}
+      ORDER_HTTP_HOSTS: order-service,host.docker.internal,${ORDER_HTTP_HOSTS:-localhost}
       ORDER_ADMIN_ADDR: 0.0.0.0:9101
       ORDER_DATABASE_URL: postgres://order_service:order_service@order-db/order
       ORDER_MIGRATE_URL: postgres://order_owner:order_owner@order-db/order

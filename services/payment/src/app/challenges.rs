@@ -83,7 +83,8 @@ impl<G: CardProcessor> Worker<G> {
             let Some(open) = open.filter(|open| is_due(open, at_least_every)) else {
                 return Ok::<_, Error>(None);
             };
-            let has_begun = holds::begin_poll(&mut conn, open.polled_at).await?;
+            let begin = holds::begin_poll(&mut conn, open.polled_at);
+            let has_begun = durable("payment.challenge_poll", begin).await?;
             Ok(has_begun.then_some(open.read_at))
         });
         let Some(read_at) = due.await.map_err(Error::from)?? else {

@@ -1,8 +1,10 @@
 //! The customer is present.
 
+use tercet_testbed::eventually;
+
 use super::{SKU, ended};
 use crate::fixture::{
-    System,
+    FINISHES_WITHIN, System,
     checkout::{CHALLENGED, request},
 };
 
@@ -23,6 +25,12 @@ pub(super) async fn challenge(system: &System, is_passed: bool) -> Vec<String> {
     let order = system.check_out(request(CHALLENGED, &[(SKU, 1)])).await;
     system.challenge(&order).await;
     if is_passed {
+        let is_polled = "SELECT FROM processor_event_cursor WHERE challenges_polled_at > (SELECT max(created_at) FROM payments)";
+        eventually("the challenge is polled", FINISHES_WITHIN, async || {
+            let polled = sqlx::query(is_polled).fetch_optional(&system.pools.payment);
+            polled.await.ok().flatten()
+        })
+        .await;
         system.authenticate(&order, "succeeded").await;
     } else {
         system.abandon(&order).await;

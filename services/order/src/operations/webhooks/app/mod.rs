@@ -121,16 +121,18 @@ impl Webhooks {
     async fn upkeep(&self, purge_after: Option<Duration>) -> sqlx::Result<()> {
         // During a rollout the instances differ in their endpoints. Repeating this lets those that remain decide.
         store::register(&self.pool, self.names()).await?;
-        let mut connection = self.pool.acquire().await?;
-        let endpoints = endpoint_states(&mut connection).await?;
-        drop(connection);
-        // Removed endpoints are measured too, so that the alert shows their deliveries.
-        for endpoint in endpoints {
-            let seconds = endpoint.undelivered_seconds.unwrap_or_default();
-            WEBHOOK_UNDELIVERED_OLDEST.record(seconds, &[("endpoint", &endpoint.name)]);
-        }
+        self.measure_undelivered().await?;
         if let Some(keep) = purge_after {
             store::purge(&self.pool, keep).await?;
+        }
+        Ok(())
+    }
+
+    /// Removed endpoints are measured too, so that the alert shows their deliveries.
+    async fn measure_undelivered(&self) -> sqlx::Result<()> {
+        for endpoint in endpoint_states(&mut *self.pool.acquire().await?).await? {
+            let seconds = endpoint.undelivered_seconds.unwrap_or_default();
+            WEBHOOK_UNDELIVERED_OLDEST.record(seconds, &[("endpoint", &endpoint.name)]);
         }
         Ok(())
     }
