@@ -12,6 +12,10 @@
 //! The leases of a relay that has crashed expire, and the others claim them in step 4. A relay that was only suspended
 //! may still send an event after that. So leases only avoid duplicates. The order of publication is guaranteed by
 //! `publish_order`.
+//!
+//! Rewriting every partition's row at each renewal would be most of what an idle service writes. So a relay that can
+//! publish takes *standing* leases. Their rows name a much later end, and they last only while the relay's own row says
+//! that it is alive. A relay of an earlier release does not know that rule, and waits for the later end.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -26,6 +30,15 @@ use crate::{Error, wake};
 
 /// Fixed by the schema.
 pub(crate) const PARTITIONS: usize = 32;
+
+/// The end of a lease of `$2` seconds, which is a standing one if `$5`. That names six times its length, rounded to a full
+/// second. The schema has no column for the kind, so the rounding tells it from a plain lease.
+macro_rules! lease_end {
+    () => {
+        "CASE WHEN $5 THEN date_trunc('second', now() + make_interval(secs => $2 * 6 + 1))
+              ELSE now() + make_interval(secs => $2) END"
+    };
+}
 
 /// The partitions that this relay has leased, as of the last renewal.
 #[derive(Debug)]
@@ -114,17 +127,13 @@ impl Leases {
         let now = Instant::now();
         let until = now + self.length;
         let mut tx = conn.begin().await?;
-        // The relay's sessions commit without waiting for the disk. If a crash of the database lost a
-        // lease, two relays could have it.
-        sqlx::query("SET LOCAL synchronous_commit = on")
-            .execute(&mut *tx)
-            .await?;
         let alive_for = if can_publish {
             self.length
         } else {
             Duration::ZERO
         };
-        let able_relays = register(&mut tx, &self.owner, alive_for).await?;
+        let other_relays = register(&mut tx, &self.owner, alive_for).await?;
+        let able_relays = other_relays + usize::from(can_publish);
         let is_worse = !can_publish && able_relays > 0;
         let cannot_publish_since = is_worse.then(|| self.cannot_publish_since.unwrap_or(now));
         let relays = able_relays + usize::from(!can_publish);
@@ -134,7 +143,7 @@ impl Leases {
         };
 
         let mut owned: BTreeMap<i16, Lease> = self
-            .renew_owned(&mut tx)
+            .renew_owned(&mut tx, can_publish)
             .await?
             .into_iter()
             .map(|(partition, epoch)| (partition, Lease { epoch, until }))
@@ -160,7 +169,7 @@ impl Leases {
 
         let wanted = share.saturating_sub(owned.len());
         let known: Vec<i16> = owned.keys().copied().collect();
-        for (partition, epoch) in self.claim(&mut tx, wanted, &known).await? {
+        for (partition, epoch) in self.claim(&mut tx, wanted, &known, can_publish).await? {
             owned.insert(partition, Lease { epoch, until });
         }
         durable("outbox.lease", tx.commit()).await?;
@@ -188,29 +197,43 @@ impl Leases {
     /// Removes this relay from those that share the partitions, and releases these.
     async fn unregister(&self, conn: &mut PgConnection, partitions: &[i16]) -> Result<(), Error> {
         let mut tx = conn.begin().await?;
-        self.release(&mut tx, partitions).await?;
         sqlx::query("DELETE FROM outbox_relays WHERE owner = $1")
             .bind(&self.owner)
             .execute(&mut *tx)
             .await?;
+        self.release(&mut tx, partitions).await?;
+        // Without that row, nothing would end a standing lease after a crash.
+        self.renew_owned(&mut tx, false).await?;
         durable("outbox.give_back", tx.commit()).await?;
         Ok(())
     }
 
-    /// Renews the leases that have not expired. An expired one must be claimed again, with a new epoch.
-    async fn renew_owned(&self, conn: &mut PgConnection) -> Result<Vec<(i16, i64)>, Error> {
+    /// Returns the leases that this relay still has. A standing one is written only when its end is near. One whose row
+    /// has expired must be claimed again, with a new epoch.
+    async fn renew_owned(
+        &self,
+        conn: &mut PgConnection,
+        is_standing: bool,
+    ) -> Result<Vec<(i16, i64)>, Error> {
         let (partitions, epochs) = self.partitions_and_epochs();
         let rows = sqlx::query(
-            "UPDATE outbox_partitions AS o SET lease_until = now() + make_interval(secs => $2)
-               FROM unnest($3::smallint[], $4::bigint[]) AS mine (partition, epoch)
-              WHERE o.partition = mine.partition AND o.epoch = mine.epoch
-                AND o.owner = $1 AND o.lease_until > now()
-            RETURNING o.partition, o.epoch",
+            concat!("WITH mine AS NOT MATERIALIZED (
+                 SELECT * FROM unnest($3::smallint[], $4::bigint[]) AS mine (partition, epoch)),
+             standing AS (
+                 SELECT partition, epoch FROM outbox_partitions JOIN mine USING (partition, epoch)
+                  WHERE owner = $1 AND $5 AND lease_until > now() + make_interval(secs => $2 * 2)),
+             renewed AS (
+                 UPDATE outbox_partitions AS o SET lease_until = ", lease_end!(), " FROM mine
+                  WHERE o.partition = mine.partition AND o.epoch = mine.epoch AND o.owner = $1 AND o.lease_until > now()
+                    AND o.partition NOT IN (SELECT partition FROM standing)
+                 RETURNING o.partition, o.epoch)
+             SELECT * FROM standing UNION ALL SELECT * FROM renewed"),
         )
         .bind(&self.owner)
         .bind(self.length.as_secs_f64())
         .bind(partitions)
         .bind(epochs)
+        .bind(is_standing)
         .fetch_all(conn)
         .await?;
         pairs(&rows)
@@ -218,28 +241,39 @@ impl Leases {
 
     /// Claims free partitions. A lease with this relay's name that is not in `known` belonged to its last
     /// process, so it counts as free.
+    ///
+    /// The row of a relay that seems dead is locked first. If that relay is renewing just now, it has the lock, and
+    /// keeps its leases. If it renews later, it waits for this commit, and finds them gone.
     async fn claim(
         &self,
         conn: &mut PgConnection,
         wanted: usize,
         known: &[i16],
+        is_standing: bool,
     ) -> Result<Vec<(i16, i64)>, Error> {
         if wanted == 0 {
             return Ok(Vec::new());
         }
         let rows = sqlx::query(
-            "UPDATE outbox_partitions
-                SET owner = $1, lease_until = now() + make_interval(secs => $2), epoch = epoch + 1
+            concat!("WITH dead AS MATERIALIZED (
+                 SELECT owner FROM outbox_relays
+                  WHERE alive_until <= now() AND owner IN (
+                        SELECT owner FROM outbox_partitions WHERE lease_until = date_trunc('second', lease_until))
+                    FOR SHARE SKIP LOCKED)
+             UPDATE outbox_partitions
+                SET owner = $1, lease_until = ", lease_end!(), ", epoch = epoch + 1
               WHERE partition IN (
                     SELECT partition FROM outbox_partitions
-                     WHERE (lease_until <= now() OR owner = $1) AND partition <> ALL ($3)
+                     WHERE (lease_until <= now() OR owner = $1 OR owner IN (SELECT owner FROM dead))
+                       AND partition <> ALL ($3)
                      ORDER BY partition LIMIT $4 FOR UPDATE SKIP LOCKED)
-            RETURNING partition, epoch",
+            RETURNING partition, epoch"),
         )
         .bind(&self.owner)
         .bind(self.length.as_secs_f64())
         .bind(known)
         .bind(i64::try_from(wanted).unwrap_or(i64::MAX))
+        .bind(is_standing)
         .fetch_all(conn)
         .await?;
         pairs(&rows)
@@ -280,25 +314,25 @@ impl Leases {
     }
 }
 
-/// Stores for how long this relay counts as able to publish. Returns the number of such relays.
+/// Stores for how long this relay counts as able to publish. Returns the number of other such relays.
+///
+/// The relay's sessions commit without waiting for the disk, but this transaction must: if a crash of the database lost
+/// a lease, two relays could have it.
 async fn register(conn: &mut PgConnection, owner: &str, length: Duration) -> Result<usize, Error> {
-    sqlx::query(
-        "INSERT INTO outbox_relays (owner, alive_until)
-         VALUES ($1, now() + make_interval(secs => $2))
-         ON CONFLICT (owner) DO UPDATE SET alive_until = excluded.alive_until",
+    let others: i64 = sqlx::query_scalar(
+        "WITH registered AS (
+             INSERT INTO outbox_relays (owner, alive_until) VALUES ($1, now() + make_interval(secs => $2))
+                 ON CONFLICT (owner) DO UPDATE SET alive_until = excluded.alive_until),
+         forgotten AS (
+             DELETE FROM outbox_relays WHERE alive_until < now() - interval '1 hour' AND owner <> $1)
+         SELECT count(*), set_config('synchronous_commit', 'on', true)
+           FROM outbox_relays WHERE alive_until > now() AND owner <> $1",
     )
     .bind(owner)
     .bind(length.as_secs_f64())
-    .execute(&mut *conn)
+    .fetch_one(conn)
     .await?;
-    sqlx::query("DELETE FROM outbox_relays WHERE alive_until < now() - interval '1 hour'")
-        .execute(&mut *conn)
-        .await?;
-    let alive: i64 =
-        sqlx::query_scalar("SELECT count(*) FROM outbox_relays WHERE alive_until > now()")
-            .fetch_one(conn)
-            .await?;
-    Ok(usize::try_from(alive).unwrap_or(1))
+    Ok(usize::try_from(others).unwrap_or_default())
 }
 
 fn pairs(rows: &[sqlx::postgres::PgRow]) -> Result<Vec<(i16, i64)>, Error> {
@@ -308,95 +342,4 @@ fn pairs(rows: &[sqlx::postgres::PgRow]) -> Result<Vec<(i16, i64)>, Error> {
 }
 
 #[cfg(test)]
-mod tests {
-    use tercet_testbed::postgres::{TestDatabase, waits_for_a_lock};
-
-    use super::*;
-    use crate::SCHEMA;
-
-    const LEASE: Duration = Duration::from_millis(300);
-
-    /// Four relays renew their leases in random order, and each in turn pauses for longer than a lease. No
-    /// two of them may ever publish the same partition.
-    #[tokio::test]
-    async fn two_relays_never_have_the_same_partition() {
-        let database = TestDatabase::from_sql("outbox", &[SCHEMA]).await;
-        let relay = |name: &str| Leases::new(name.to_owned(), LEASE, LEASE / 10);
-        let mut relays = ["a", "b", "c", "d"].map(relay);
-        let mut session = database.pool().acquire().await.unwrap();
-        let mut lost = 0;
-        let mut complete = 0;
-        let started = Instant::now();
-        let is_over = |all_seen| started.elapsed() > LEASE * if all_seen { 20 } else { 200 };
-        while !is_over(lost > 0 && complete > 0) {
-            // One at a time pauses for one and a half leases.
-            let paused = started.elapsed().as_millis() * 2 / (LEASE.as_millis() * 3) % 5;
-            let at = rand::random_range(0..relays.len());
-            if at as u128 != paused {
-                lost += relays[at]
-                    .renew(&mut session, true, |_| rand::random())
-                    .await
-                    .unwrap()
-                    .len();
-            }
-            let usable: Vec<i16> = relays.iter().flat_map(Leases::usable).collect();
-            let distinct: BTreeSet<i16> = usable.iter().copied().collect();
-            assert_eq!(usable.len(), distinct.len(), "{relays:#?}");
-            complete += usize::from(distinct.len() == PARTITIONS);
-        }
-        assert!(lost > 0, "no lease expired");
-        assert!(complete > 0, "the relays never had all partitions");
-    }
-
-    /// Relay `a` always notices the outage and its end before relay `b`.
-    #[tokio::test]
-    async fn broker_outage_moves_no_partition() {
-        let database = TestDatabase::from_sql("outbox", &[SCHEMA]).await;
-        let relay = |name: &str| Leases::new(name.to_owned(), LEASE * 1_000, LEASE / 10);
-        let mut a = relay("a");
-        let mut b = relay("b");
-        let mut session = database.pool().acquire().await.unwrap();
-        for (round, can_publish) in [true, true, true, false, false, true, true]
-            .iter()
-            .enumerate()
-        {
-            a.renew(&mut session, *can_publish, |_| false)
-                .await
-                .unwrap();
-            let before = if round < 3 { 0 } else { 16 };
-            assert!(a.usable().len() >= before && b.usable().len() >= before);
-            b.renew(&mut session, *can_publish, |_| false)
-                .await
-                .unwrap();
-            assert!(a.usable().len() >= before && b.usable().len() >= before);
-        }
-    }
-
-    /// The database counts a lease from the start of the transaction.
-    #[tokio::test]
-    async fn lease_is_shorter_after_a_slow_renewal() {
-        let database = TestDatabase::from_sql("outbox", &[SCHEMA]).await;
-        let pool = database.pool();
-        let mut slow = Leases::new("slow".to_owned(), LEASE, LEASE / 10);
-        let mut next = Leases::new("next".to_owned(), LEASE * 1_000, LEASE / 10);
-        let mut blocker = pool.begin().await.unwrap();
-        sqlx::query("LOCK TABLE outbox_relays")
-            .execute(&mut *blocker)
-            .await
-            .unwrap();
-        let unblock = async {
-            waits_for_a_lock(pool).await; // its transaction has begun
-            tokio::time::sleep(LEASE * 2).await;
-            blocker.rollback().await.unwrap();
-        };
-        let mut session = pool.acquire().await.unwrap();
-        let (lost, ()) = tokio::join!(slow.renew(&mut session, true, |_| false), unblock);
-        lost.unwrap();
-        next.renew(&mut session, true, |_| false).await.unwrap();
-        assert!(
-            !next.usable().is_empty(),
-            "the slow relay's leases have expired"
-        );
-        assert_eq!(slow.usable(), [0_i16; 0]);
-    }
-}
+mod tests;

@@ -83,8 +83,8 @@ pub(super) const BUGS: &[Bug] = &[
     Bug {
         name: "a partition is claimed before its lease expires",
         file: "libs/outbox/src/leases.rs",
-        before: "WHERE (lease_until <= now() OR owner = $1) AND partition <> ALL ($3)",
-        after: "WHERE partition <> ALL ($3)",
+        before: "WHERE (lease_until <= now() OR owner = $1 OR owner IN (SELECT owner FROM dead))",
+        after: "WHERE true",
         test: Unit("leases::tests::two_relays_never_have_the_same_partition"),
     },
     Bug {

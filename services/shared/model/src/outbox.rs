@@ -56,6 +56,7 @@ impl Pending {
 macro_rules! events {
     // The index begins with the aggregate's type, so the types are listed first, with one index lookup for each.
     // A relay that cannot reach Kafka counts for no other and sets its row to the present, every second.
+    // A lease whose row names a later end lasts only while its relay is alive.
     ($or_all:literal, $wanted:literal) => {
         concat!("
         SELECT e.event_id, e.aggregate_id, e.aggregate_version, topic, event_type, stand_in_id,
@@ -65,7 +66,8 @@ macro_rules! events {
                p.id IS NOT NULL AS is_pending, p.attempts, p.last_error, p.partition, l.owner,
                CASE WHEN p.quarantined_at IS NOT NULL THEN ARRAY[p.quarantined_at, now()] END
                    AS quarantined,
-               CASE WHEN isfinite(l.lease_until) THEN ARRAY[l.lease_until, now()] END AS lease_until,
+               CASE WHEN isfinite(l.lease_until) THEN ARRAY[least(l.lease_until, r.alive_until + interval '5 s'), now()]
+                END AS lease_until,
                coalesce(r.alive_until > now() - interval '5 s', false) AS owner_is_alive
           FROM outbox_events e
           LEFT JOIN outbox_pending p ON p.id = e.id
