@@ -12,7 +12,10 @@ use std::{sync::Arc, time::Duration};
 use sqlx::PgPool;
 use tercet_error_chain::chain;
 use tercet_statements::BatchPool;
-use tokio::time::{MissedTickBehavior, interval};
+use tokio::{
+    sync::broadcast,
+    time::{MissedTickBehavior, interval},
+};
 use tokio_util::sync::CancellationToken;
 
 use crate::{
@@ -29,6 +32,8 @@ use crate::{
 };
 
 const COUNT_INTERVAL: Duration = Duration::from_secs(10);
+/// Several batches.
+const SETTLED_MAX: usize = 1024;
 /// After the database was unavailable.
 const PAUSE_AFTER_FAILURE: Duration = Duration::from_secs(1);
 
@@ -59,6 +64,7 @@ impl Parts {
             batches: BatchPool::new(&pool, batch_connections),
             gate: Arc::clone(&gate),
             queue: Arc::new(Queue::new(options.queue_max)),
+            settled: broadcast::Sender::new(SETTLED_MAX),
         });
         let outcomes = Outcomes::new(Arc::clone(&transitions), tasks.clone());
         let sender = Sender::new(

@@ -1,13 +1,16 @@
 //! Sends the queued commands, and passes the participants' answers on to the sagas.
 //!
 //! A call can fail before or after the participant has executed it, and the caller cannot tell which. So the sender
-//! never retries. It reports what it saw, and the saga decides:
+//! never retries a failed call. It reports what it saw, and the saga decides:
 //!
 //! 1. Take a command from the queue. It was committed with its saga's timer, so after a crash at any point below, that
 //!    timer sends it again. The participant's guard recognises the repeat by its saga and step.
 //! 2. Call the participant, with a time limit and outside any transaction.
 //! 3. Pass the answer on. An ack with an outcome is delivered like an outcome from Kafka. An error is saved, and the
 //!    saga sets its next wait. The plain ack of a first send is not saved, which spares most steps a commit.
+//!
+//! After a plain ack the saga waits for the outcome's event, and asks again only when its timer fires. While events are
+//! known to be late, that wait would be lost time at every step. So the sender then asks again by itself.
 
 use std::{
     sync::{Arc, Mutex, MutexGuard, PoisonError},
@@ -19,7 +22,7 @@ use tercet_error_chain::{chain, redact};
 use tercet_saga::{Input, SendFailure};
 use tokio::{
     sync::{OwnedSemaphorePermit, Semaphore},
-    time::{Instant, timeout, timeout_at},
+    time::{Instant, sleep, timeout, timeout_at},
 };
 use tokio_util::sync::CancellationToken;
 use tracing::Instrument as _;
@@ -33,6 +36,7 @@ use crate::{
     parking::Unreachable,
     participants::{Ack, OutcomeEvent, SendError},
     queue::Queue,
+    registry::Command,
     store::SendFault,
     tasks::Tasks,
     transitions::{Answers, Outcomes, Queued, Transitions},
@@ -40,6 +44,10 @@ use crate::{
 
 /// How long queued commands are still sent after the shutdown. By then their timers are due, by default.
 const SEND_AFTER_SHUTDOWN: Duration = Duration::from_secs(2);
+
+/// The pauses in milliseconds before each time that an outcome is asked for. Together they are shorter than the default
+/// wait for its event.
+const ASK_AFTER_MS: [u64; 7] = [0, 20, 40, 80, 160, 320, 640];
 
 /// The part of the engine that calls participants.
 pub(crate) struct Sender {
@@ -151,18 +159,8 @@ impl Sender {
             saga,
             command,
         } = queued;
-        let step = command.step;
-        let direction = command.direction;
-        let again = command.again;
-        let command_id = command.id.clone();
-        // A participant that never answers must not keep its place, nor delay a shutdown.
-        let limit = self.send_timeout;
-        // The limit starts with the send, not at the crash point before it.
-        let send = async { timeout(limit, command.into_call()).await };
-        let answer = around("saga.send", send)
-            .await
-            .unwrap_or_else(|_| Err(SendError::NoAck(format!("no answer within {limit:?}"))));
-        self.metrics.sent(step, direction, result_label(&answer));
+        let (step, again) = (command.step, command.again);
+        let mut answer = self.call(&command).await;
         let was_connected = !matches!(answer, Err(SendError::CannotConnect(_)));
         self.unreachable()
             .record(Instant::now(), step, was_connected);
@@ -173,11 +171,43 @@ impl Sender {
         }
         // The timer is set as if it had been acked: a first ack is not worth a commit.
         if matches!(answer, Ok(Ack::Accepted | Ack::InProgress)) && !again {
-            return;
+            let Some(outcome) = self.ask_while_events_are_late(&command).await else {
+                return;
+            };
+            answer = Ok(Ack::Decided(outcome));
         }
         let span = kind.span(&saga, "answer");
-        let save = self.save_answer(saga.saga_id, command_id, answer);
+        let save = self.save_answer(saga.saga_id, command.id, answer);
         save.instrument(span).await;
+    }
+
+    async fn call(&self, command: &Command) -> Result<Ack, SendError> {
+        // A participant that never answers must not keep its place, nor delay a shutdown.
+        let limit = self.send_timeout;
+        // The limit starts with the send, not at the crash point before it.
+        let send = async { timeout(limit, command.call()).await };
+        let answer = around("saga.send", send)
+            .await
+            .unwrap_or_else(|_| Err(SendError::NoAck(format!("no answer within {limit:?}"))));
+        let result = result_label(&answer);
+        self.metrics.sent(command.step, command.direction, result);
+        answer
+    }
+
+    /// Repeats an acknowledged command until its ack has the outcome. These calls are not saved, and count as no
+    /// attempts. They end at the first error, and when other commands need the place: the saga's timer then asks.
+    async fn ask_while_events_are_late(&self, command: &Command) -> Option<OutcomeEvent> {
+        for pause in ASK_AFTER_MS.map(Duration::from_millis) {
+            let are_late = self.gate.window().events_are_late(Instant::now());
+            if !are_late || self.places.available_permits() == 0 {
+                break;
+            }
+            sleep(pause).await;
+            if let Ack::Decided(outcome) = self.call(command).await.ok()? {
+                return Some(outcome);
+            }
+        }
+        None
     }
 
     async fn save_answer(&self, saga_id: Uuid, command_id: String, answer: Result<Ack, SendError>) {

@@ -76,7 +76,7 @@ pub(super) const BUGS: &[Bug] = &[
     Bug {
         name: "a page of timers reads the whole backlog",
         file: "libs/saga-postgres/src/store/timers.rs",
-        before: "SET LOCAL enable_bitmapscan = off; SET LOCAL enable_sort = off; ",
+        before: "'enable_bitmapscan', 'enable_seqscan', 'enable_sort', ",
         after: "",
         test: Unit("store::tests::page_of_a_backlog_is_read_without_the_rest"),
     },

@@ -190,6 +190,16 @@ impl Window {
         self.last_rescue = Some(now);
     }
 
+    /// Whether a saga would wait in vain for an outcome's event: one was missed, and none has come since. If others
+    /// do come, only some partitions or one participant's relay are away, or this engine is just busy. Then it holds
+    /// for some seconds, and only while further calls do not add to an overload.
+    pub(crate) fn events_are_late(&self, now: Instant) -> bool {
+        self.last_rescue.is_some_and(|rescue| {
+            let is_silent = self.last_event.is_none_or(|event| event < rescue);
+            is_silent || (now - rescue < RESCUE_MEMORY && self.sagas.len() < SIZE_MIN / 2)
+        })
+    }
+
     /// More timers are due than were fired.
     pub(crate) fn timers_are_behind(&mut self, now: Instant) {
         self.last_full_page = Some(now);
@@ -260,7 +270,7 @@ impl Window {
         self.steps.get(step).is_some_and(|step| step.is_away(now))
     }
 
-    /// Without the broker, each step waits until its command is repeated. Sagas are slow then, and nothing is busy.
+    /// Steps wait until their timers repeat their commands. Sagas are slow then, and nothing is busy.
     fn events_are_away(&self, now: Instant) -> bool {
         is_older(self.last_rescue, RESCUE_MEMORY, now) == Some(false)
             && is_older(self.last_event, AWAY_AFTER, now) != Some(false)

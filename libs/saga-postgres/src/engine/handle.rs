@@ -4,7 +4,10 @@ use std::{fmt, marker::PhantomData, sync::Arc};
 
 use sqlx::PgConnection;
 use tercet_saga::{DefinitionId, Failure, Input, Judgement, Saga};
-use tokio::{sync::watch, time::Instant};
+use tokio::{
+    sync::{broadcast, watch},
+    time::Instant,
+};
 use tokio_util::sync::CancellationToken;
 use uuid::Uuid;
 
@@ -115,6 +118,13 @@ impl<S, P> Engine<S, P> {
     /// The last refusal of [`admit`](Self::admit), for five seconds, while [`run`](Self::run) runs.
     pub fn overload(&self) -> watch::Receiver<Option<Overloaded>> {
         self.parts.gate.overload.subscribe()
+    }
+
+    /// The subjects of the sagas that this engine finishes or puts to sleep, each right after the commit. Use it to
+    /// answer a waiting client sooner, and poll as well: another engine may move the saga, and a receiver that lags
+    /// misses some.
+    pub fn settled_subjects(&self) -> broadcast::Receiver<Uuid> {
+        self.parts.transitions.settled.subscribe()
     }
 
     /// Compensates a saga in the caller's transaction, if that is still possible: see the judgement. Locks

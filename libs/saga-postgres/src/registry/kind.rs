@@ -122,17 +122,16 @@ pub(crate) struct Command {
     pub(crate) direction: Direction,
     /// Sent before, according to the saga's row.
     pub(crate) again: bool,
-    /// Not polled before the send. The mutex only makes it `Sync`, for callers that borrow a
-    /// [`FollowUp`](crate::FollowUp) in a task.
-    pub(super) call: Mutex<BoxFuture<'static, Result<Ack, SendError>>>,
+    /// The mutex only makes it `Sync`, for callers that borrow a [`FollowUp`](crate::FollowUp) in a task.
+    pub(super) call: Mutex<Box<dyn Fn() -> Call + Send>>,
 }
 
+type Call = BoxFuture<'static, Result<Ack, SendError>>;
+
 impl Command {
-    /// The call to the participant.
-    pub(crate) fn into_call(self) -> BoxFuture<'static, Result<Ack, SendError>> {
-        self.call
-            .into_inner()
-            .unwrap_or_else(PoisonError::into_inner)
+    /// A call to the participant.
+    pub(crate) fn call(&self) -> Call {
+        (self.call.lock().unwrap_or_else(PoisonError::into_inner))()
     }
 }
 

@@ -166,7 +166,10 @@ impl<S: Saga, P: Participants<S>> Registered<S, P> {
             step: send.step,
             direction: send.direction,
             again: send.again,
-            call: Mutex::new(async move { self.participants.send(outgoing).await }.boxed()),
+            call: Mutex::new(Box::new(move || {
+                let (kind, outgoing) = (Arc::clone(&self), outgoing.clone());
+                async move { kind.participants.send(outgoing).await }.boxed()
+            })),
         }
     }
 }

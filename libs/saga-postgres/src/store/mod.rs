@@ -18,7 +18,9 @@ pub(crate) use quarantine::{HAND_OVER, corrupt_rows, mark_quarantined};
 pub use row::{CORRUPT_ROW, UNKNOWN_DEFINITION};
 pub(crate) use row::{SagaRow, State};
 pub(crate) use save::{Lease, New, Save, insert, insert_in, save};
-pub(crate) use timers::{Asking, begin_scan, due, idle, make_due, parked, pause, postpone, wake};
+pub(crate) use timers::{
+    Asking, begin_scan, due, idle, is_any_due, make_due, parked, pause, postpone, wake,
+};
 pub(crate) use versions::register;
 
 #[cfg(test)]

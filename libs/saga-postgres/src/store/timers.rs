@@ -11,11 +11,22 @@ use super::{
 };
 use crate::{error::Error, parking::PARKED_MAX};
 
-/// A transaction for [`due`] or [`parked`], to be rolled back. In it they walk the timers' index, and stop after a page.
+/// A transaction for [`due`], [`idle`] or [`parked`], to be rolled back. In it they walk the timers' index, and stop after a page.
 /// The statistics know nothing of a sudden backlog, so the planner would read and sort all of it for each page.
 pub(crate) async fn begin_scan(pool: &PgPool) -> Result<Transaction<'static, Postgres>, Error> {
-    let begin = "BEGIN; SET LOCAL enable_bitmapscan = off; SET LOCAL enable_sort = off; SET LOCAL jit = off";
+    let begin = "BEGIN; SELECT set_config(name, 'off', true)
+                   FROM unnest(ARRAY['enable_bitmapscan', 'enable_seqscan', 'enable_sort', 'jit']) AS name";
     Ok(pool.begin_with(begin).await?)
+}
+
+/// Whether any timer is due. Most polls find none, and this is one statement, while a scan is four.
+pub(crate) async fn is_any_due(pool: &PgPool) -> Result<bool, Error> {
+    // `min` reads the first entry of the timers' index.
+    let is_due = sqlx::query_scalar(
+        "SELECT coalesce(min(next_action_at) <= statement_timestamp(), false) FROM sagas
+          WHERE status IN ('RUNNING', 'COMPENSATING')",
+    );
+    Ok(is_due.fetch_one(pool).await?)
 }
 
 /// Where a scan for due timers continues. `until` is when it started, so that it ends; `last` is what it read
@@ -64,14 +75,20 @@ pub(crate) async fn idle(
     after: Uuid,
     limit: i64,
 ) -> Result<Vec<Result<(Candidate, OffsetDateTime), Error>>, Error> {
+    // Two ranges of the timers' index. In one query with the order by id, the planner would walk the primary key of
+    // all sagas, in the hope of filling the page soon.
     let rows = sqlx::query(
-        "SELECT id, kind, definition_version, definition_hash, status, next_action_at, lease_until,
+        "WITH live AS NOT MATERIALIZED (SELECT * FROM sagas WHERE status IN ('RUNNING', 'COMPENSATING')),
+              idle AS MATERIALIZED (
+                  (SELECT id, kind FROM live WHERE next_action_at IS NULL ORDER BY next_action_at)
+                  UNION ALL
+                  (SELECT id, kind FROM live WHERE next_action_at <= statement_timestamp() - make_interval(secs => $3)
+                    ORDER BY next_action_at))
+         SELECT id, kind, definition_version, definition_hash, status, next_action_at, lease_until,
                 clock_timestamp() AS read_at
            FROM sagas
-          WHERE status IN ('RUNNING', 'COMPENSATING') AND kind = ANY ($1) AND id > $2
-            AND (next_action_at IS NULL
-                 OR next_action_at <= clock_timestamp() - make_interval(secs => $3))
-          ORDER BY id LIMIT $4",
+          WHERE id = ANY (ARRAY(SELECT id FROM idle WHERE kind = ANY ($1) AND id > $2 ORDER BY id LIMIT $4))
+          ORDER BY id",
     )
     .bind(kinds)
     .bind(after)

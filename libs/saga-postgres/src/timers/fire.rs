@@ -45,6 +45,9 @@ impl Timers {
     }
 
     async fn fire_due(&self, running: Running<'_>) -> Result<usize, Error> {
+        if !self.liveness.watch(store::is_any_due(&self.pool)).await? {
+            return Ok(0);
+        }
         let mut scan = None;
         let mut seen = 0;
         while let Some(page) = self.next_page(running, scan.is_some()).await {
@@ -127,8 +130,10 @@ impl Timers {
         let mut resumed = 0;
         while let Some(page) = self.next_page(running, resumed > 0).await {
             let idle = async {
-                let mut conn = self.pool.acquire().await?;
-                store::idle(&mut conn, &kinds, overdue, after, page).await
+                let mut tx = store::begin_scan(&self.pool).await?;
+                let idle = store::idle(&mut tx, &kinds, overdue, after, page).await;
+                tx.rollback().await?;
+                idle
             };
             let idle = self.liveness.watch(idle).await?;
             let is_last = !is_full(idle.len(), page);

@@ -16,6 +16,7 @@ use std::{mem, ptr, sync::Arc, time::Duration};
 use sqlx::{PgConnection, Postgres, Transaction};
 use tercet_saga::{Entry, Input, Judgement, LogEntry};
 use tercet_statements::BatchPool;
+use tokio::sync::broadcast;
 use tracing::{Instrument as _, Span};
 use uuid::Uuid;
 
@@ -39,6 +40,8 @@ pub(crate) struct Transitions {
     pub(crate) gate: Arc<Gate>,
     /// Gets their commands.
     pub(crate) queue: Arc<Queue<Queued>>,
+    /// [`Engine::settled_subjects`](crate::Engine::settled_subjects)
+    pub(crate) settled: broadcast::Sender<Uuid>,
 }
 
 /// A saved command that waits to be sent.
@@ -95,6 +98,10 @@ impl Transitions {
         done.on_commit.run();
         if done.ran_local_steps {
             done.kind.committed();
+        }
+        if done.finished.is_some() || (done.is_asleep && !done.was_asleep) {
+            // An error says only that no one listens.
+            let _ = self.settled.send(done.saga.subject_id);
         }
         let Some(command) = done.command else { return };
         let queued = Queued {

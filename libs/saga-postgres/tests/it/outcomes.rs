@@ -383,3 +383,29 @@ async fn outcome_repeated_after_an_inbox_purge_is_late() {
     assert_eq!(fixture.status(saga_id).await, "COMPENSATED");
     assert_eq!(fixture.notes().await, ["compensated"]);
 }
+
+/// No timer fires after the first, so only the engine's own questions can move the saga on.
+#[tokio::test]
+async fn after_a_missed_event_outcomes_are_asked_for_at_once() {
+    let mut fixture = Fixture::new().await;
+    for (step, acks) in [("book-hotel", 1), ("buy-ticket", 1), ("send-ticket", 3)] {
+        let answers = (0..acks).map(|_| Answer::Accepted);
+        for answer in answers.chain([Answer::Decided("DONE")]) {
+            fixture.participants.script_answer(step, Forward, answer);
+        }
+    }
+    let engine = fixture.engine("a");
+    let mut settled = engine.settled_subjects();
+    let running = run(&engine);
+    let saga_id = fixture.started(&engine).await;
+    let subject_id = fixture.next_sent().await.command.subject_id;
+
+    fixture.time_passes(saga_id).await;
+    engine.fire_due_timers().await.unwrap();
+    fixture.becomes(saga_id, "status", "COMPLETED").await;
+    running.stop().await;
+    let repeats = std::iter::from_fn(|| fixture.sent.try_recv().ok());
+    assert_eq!(repeats.count(), 1 + 2 + 4);
+    assert_eq!(settled.try_recv(), Ok(subject_id));
+    assert!(settled.is_empty());
+}

@@ -126,3 +126,24 @@ fn row_that_was_read_before_a_move_of_this_engine_is_ignored() {
     let places = window.unmoved_for(now, Duration::ZERO);
     assert_eq!(places, [(saga_id, "ship".to_owned())]);
 }
+
+#[test]
+fn events_are_late_from_a_missed_one_until_they_arrive_again() {
+    let start = Instant::now();
+    let at = |seconds| start + Duration::from_secs(seconds);
+    let mut window = Window::new(start);
+    assert!(!window.events_are_late(at(60)), "an idle engine");
+    window.rescued(at(60));
+    assert!(window.events_are_late(at(600)));
+    window.event_arrived(at(601));
+    assert!(!window.events_are_late(at(601)));
+
+    // Some events arrive, and others do not.
+    window.rescued(at(602));
+    window.event_arrived(at(603));
+    assert!(window.events_are_late(at(603)));
+    for _ in 0..SIZE_MIN {
+        window.enter(at(603), Uuid::now_v7(), "charge", true);
+    }
+    assert!(!window.events_are_late(at(603)), "a busy engine");
+}
