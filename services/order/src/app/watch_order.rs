@@ -1,8 +1,11 @@
-//! Watch an order until it is finished. One query per process polls the orders of all streams; each
-//! stream gets the latest state, however slowly it reads.
+//! Watch an order until it is finished. Each stream gets the latest state, however slowly it reads.
+//!
+//! If this process ends the order's saga, the engine says so, and the order is read at once. But the last outcome may
+//! reach any instance. So one query also polls the orders of all streams, and more often those that have just changed.
 
 use std::{
-    collections::HashMap,
+    collections::{HashMap, HashSet},
+    iter,
     sync::{Arc, Mutex, MutexGuard, PoisonError},
     time::Duration,
 };
@@ -11,10 +14,11 @@ use futures::{Stream, stream};
 use sqlx::PgPool;
 use tercet_error_chain::chain;
 use tokio::{
-    sync::{Notify, OwnedSemaphorePermit, Semaphore, watch},
+    sync::{Notify, OwnedSemaphorePermit, Semaphore, broadcast, watch},
     time::{Instant, sleep, sleep_until},
 };
 use tokio_util::sync::CancellationToken;
+use uuid::Uuid;
 
 use super::App;
 use crate::layers::{
@@ -22,6 +26,12 @@ use crate::layers::{
     error::Error,
     store,
 };
+
+/// An order that has changed within this time will probably change again soon.
+const MOVING_FOR: Duration = Duration::from_secs(1);
+const MOVING_POLL_INTERVAL: Duration = Duration::from_millis(20);
+/// The pause after such a poll is at least so many times its duration, so that under load they become rare.
+const PAUSE_FACTOR: u32 = 5;
 
 /// Limits of watching.
 #[derive(Clone, Copy, Debug)]
@@ -53,11 +63,17 @@ pub struct Watchers {
 struct Inner {
     options: WatchOptions,
     streams: Arc<Semaphore>,
-    /// The watched orders. Each channel keeps only the latest state.
-    orders: Mutex<HashMap<OrderId, watch::Sender<Option<Order>>>>,
+    orders: Mutex<HashMap<OrderId, Watched>>,
     stream_opened: Notify,
     /// Closes all streams.
     shutdown: CancellationToken,
+}
+
+#[derive(Debug)]
+struct Watched {
+    /// It keeps only the latest state.
+    updates: watch::Sender<Option<Order>>,
+    changed_at: Instant,
 }
 
 /// One stream.
@@ -173,7 +189,11 @@ impl Watchers {
         let updates = self
             .orders()
             .entry(id)
-            .or_insert_with(|| watch::Sender::new(None))
+            .or_insert_with(|| Watched {
+                updates: watch::Sender::new(None),
+                changed_at: Instant::now(),
+            })
+            .updates
             .subscribe();
         self.inner.stream_opened.notify_one();
         Ok(Subscription {
@@ -186,45 +206,82 @@ impl Watchers {
 
     /// Polls the watched orders until `shutdown`; waits while there are none.
     pub async fn run(self, pool: PgPool, shutdown: CancellationToken) {
+        let interval = self.inner.options.poll_interval;
         let polling = async {
+            let (mut all_at, mut pause) = (Instant::now(), MOVING_POLL_INTERVAL);
             loop {
-                let ids: Vec<OrderId> = self.orders().keys().copied().collect();
-                if ids.is_empty() {
+                while self.orders().is_empty() {
                     self.inner.stream_opened.notified().await;
-                    continue;
                 }
-                match store::orders::load_many(&pool, &ids).await {
-                    Ok(orders) => self.publish(orders),
-                    // Streams stay open; the next poll may succeed.
-                    Err(error) => {
-                        tracing::warn!(
-                            error = chain(&error),
-                            "polling watched orders failed, retrying"
-                        );
-                    }
+                sleep(pause.min(interval)).await;
+                let began = Instant::now();
+                let is_all = all_at <= began;
+                if is_all {
+                    all_at = began + interval;
                 }
-                sleep(self.inner.options.poll_interval).await;
+                let is_moving = |watched: &Watched| began - watched.changed_at < MOVING_FOR;
+                let is_read = self.refresh(&pool, |_, it| is_all || is_moving(it)).await;
+                let paced = MOVING_POLL_INTERVAL.max(began.elapsed() * PAUSE_FACTOR);
+                pause = if is_read { paced } else { interval };
             }
         };
         shutdown.run_until_cancelled(polling).await;
     }
 
+    /// Reads a watched order as soon as `settled` names it, until `shutdown`. The polls find those that it misses.
+    pub(crate) async fn follow(
+        self,
+        mut settled: broadcast::Receiver<Uuid>,
+        pool: PgPool,
+        shutdown: CancellationToken,
+    ) {
+        let following = async {
+            loop {
+                let mut ids = match settled.recv().await {
+                    Ok(id) => HashSet::from([id]),
+                    Err(broadcast::error::RecvError::Lagged(_)) => continue,
+                    Err(broadcast::error::RecvError::Closed) => return,
+                };
+                ids.extend(iter::from_fn(|| settled.try_recv().ok()));
+                self.refresh(&pool, |id, _| ids.contains(&id.uuid())).await;
+            }
+        };
+        shutdown.run_until_cancelled(following).await;
+    }
+
+    /// Reads some of the watched orders, and passes on what is new. After a failure the streams stay open.
+    async fn refresh(&self, pool: &PgPool, is_wanted: impl Fn(OrderId, &Watched) -> bool) -> bool {
+        let wanted = |(id, watched): (&OrderId, &Watched)| is_wanted(*id, watched).then_some(*id);
+        let ids: Vec<OrderId> = self.orders().iter().filter_map(wanted).collect();
+        if ids.is_empty() {
+            return true;
+        }
+        let read = store::orders::load_many(pool, &ids).await;
+        let read = read.map(|orders| self.publish(orders));
+        if let Err(error) = &read {
+            tracing::warn!(
+                error = chain(error),
+                "polling watched orders failed, retrying"
+            );
+        }
+        read.is_ok()
+    }
+
     fn publish(&self, orders: Vec<Order>) {
-        let watched = self.orders();
+        let mut all = self.orders();
         for order in orders {
-            if let Some(updates) = watched.get(&order.id) {
-                updates.send_if_modified(|latest| {
-                    let is_newer = latest.as_ref().map(Order::revision) < Some(order.revision());
-                    if is_newer {
-                        *latest = Some(order);
-                    }
-                    is_newer
-                });
+            let Some(watched) = all.get_mut(&order.id) else {
+                continue;
+            };
+            let known = watched.updates.borrow().as_ref().map(Order::revision);
+            if known < Some(order.revision()) {
+                watched.updates.send_replace(Some(order));
+                watched.changed_at = Instant::now();
             }
         }
     }
 
-    fn orders(&self) -> MutexGuard<'_, HashMap<OrderId, watch::Sender<Option<Order>>>> {
+    fn orders(&self) -> MutexGuard<'_, HashMap<OrderId, Watched>> {
         let orders = &self.inner.orders;
         orders.lock().unwrap_or_else(PoisonError::into_inner)
     }
@@ -234,7 +291,7 @@ impl Drop for Subscription {
     fn drop(&mut self) {
         let mut orders = self.watchers.orders();
         // No stream can subscribe while the map is locked.
-        let is_last = |updates: &watch::Sender<_>| updates.receiver_count() <= 1;
+        let is_last = |watched: &Watched| watched.updates.receiver_count() <= 1;
         if orders.get(&self.id).is_some_and(is_last) {
             orders.remove(&self.id);
         }

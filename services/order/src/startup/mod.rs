@@ -90,7 +90,7 @@ pub(crate) async fn build(
             &webhooks,
             &mut startup,
         ),
-        watchers: workers::start_watchers(settings, &pool, &mut startup),
+        watchers: workers::start_watchers(settings, &pool, &engine, &mut startup),
         payment: services.peers.get(&Service::Payment).cloned(),
         inventory: services.peers.get(&Service::Inventory).cloned(),
         lifetimes: settings.lifetimes(),

@@ -86,6 +86,7 @@ fn takes_orders(refusal: Option<Overloaded>) -> Result<(), String> {
 pub(super) fn start_watchers(
     settings: &Settings,
     pool: &PgPool,
+    engine: &Engine,
     startup: &mut Startup,
 ) -> Watchers {
     let options = WatchOptions {
@@ -97,6 +98,9 @@ pub(super) fn start_watchers(
         .clone()
         .run(pool.clone(), startup.shutdown.workers());
     startup.tasks.spawn("watchers", polling);
+    let (settled, shutdown) = (engine.settled_subjects(), startup.shutdown.workers());
+    let following = watchers.clone().follow(settled, pool.clone(), shutdown);
+    startup.tasks.spawn("settled orders", following);
     watchers
 }
 
