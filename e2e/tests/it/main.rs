@@ -4,6 +4,7 @@
 //! is stored about them ([`evidence`]). Each system is audited before it is removed. A test of every service or
 //! step takes them from `Service::ALL` and [`confirmed_order`], and has no list of its own.
 //!
+//! * [`age`]: no statement reads more when the databases have ten times the finished orders.
 //! * [`audit`]: the audit through Stripe's API: its key, its pace, `--since`, sources that fail, and its benchmark.
 //! * [`audit_without_system`]: the audit finds no system and names the addresses it tried.
 //! * [`bad_input`]: a response lists everything that is wrong with a call, and nothing is stored.
@@ -63,6 +64,7 @@
 )]
 
 mod after_sale;
+mod age;
 mod archive;
 mod audit;
 mod audit_without_system;

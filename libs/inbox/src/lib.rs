@@ -24,3 +24,6 @@ pub use retention_check::{check_retention, check_retention_of};
 
 /// The tables of the inbox and its dead letters. Copy them into a migration of your service.
 pub const INBOX_SCHEMA: &str = include_str!("../schema/inbox.sql");
+
+/// For a later migration. Without it, [`purge`] reads the whole table once the first rows have been purged.
+pub const PURGE_INDEX: &str = include_str!("../schema/purge_index.sql");

@@ -5,11 +5,11 @@ use sqlx::{AssertSqlSafe, PgConnection};
 use crate::{Fault, Requirements};
 
 /// The sequences that belong to columns of these tables, if the role may read both. Without an index, the largest
-/// value is searched in the table's last 1,024 pages only: a full scan could take minutes.
+/// value is searched in the table's last 32 pages only, because this runs every few seconds.
 const SEQUENCES: &str = "
     SELECT seqrelid::regclass::text, of_table, quote_ident(attname), seqmax,
            CASE WHEN NOT EXISTS (SELECT FROM pg_index WHERE indrelid = attrelid AND indkey[0] = attnum)
-                THEN greatest(pg_relation_size(attrelid) / current_setting('block_size')::int - 1024, 0) END
+                THEN greatest(pg_relation_size(attrelid) / current_setting('block_size')::int - 32, 0) END
       FROM unnest($1::text[]) AS of_table
       JOIN pg_depend ON refclassid = 'pg_class'::regclass AND refobjid = to_regclass(of_table)
                     AND classid = 'pg_class'::regclass AND deptype IN ('a', 'i')

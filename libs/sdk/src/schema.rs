@@ -33,8 +33,13 @@ DO $$ DECLARE granted record; BEGIN
     END LOOP;
 END $$;";
 
+/// [`tercet_inbox::PURGE_INDEX`], with the line that lets a former program start.
+const INBOX_PURGE_INDEX: &str = "-- Oldest program: schema 7
+CREATE INDEX IF NOT EXISTS inbox_messages_by_time ON inbox_messages (received_at);
+DROP INDEX IF EXISTS inbox_messages_received_at;";
+
 /// Append only: the position is the version.
-pub(crate) const LIBRARIES: [&str; 8] = [
+pub(crate) const LIBRARIES: [&str; 9] = [
     tercet_outbox::SCHEMA,
     tercet_outbox::debezium::SCHEMA,
     tercet_inbox::INBOX_SCHEMA,
@@ -43,6 +48,7 @@ pub(crate) const LIBRARIES: [&str; 8] = [
     tercet_saga_postgres::SLEEP_INDEX,
     WAITING_COMMANDS,
     OUTSIDE_CALLS,
+    INBOX_PURGE_INDEX,
 ];
 const FIRST_OWN_VERSION: i64 = 1001;
 

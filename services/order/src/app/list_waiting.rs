@@ -52,7 +52,7 @@ impl App {
     }
 
     async fn measure_waiting(&self) -> Result<(), Error> {
-        let is_in_use = shipping::move_beginning(&self.pool).await?;
+        let is_in_use = shipping::is_in_use(&self.pool).await?;
         for (is_claimed, gauge) in [
             (false, &ORDER_UNCLAIMED_OLDEST),
             (true, &ORDER_UNSHIPPED_OLDEST),
