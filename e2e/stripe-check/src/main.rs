@@ -16,7 +16,7 @@ use secrecy::{ExposeSecret as _, SecretString};
 use tercet_client::signals::unless_stopped;
 
 use shop::Shop;
-use stripe::Stripe;
+use stripe::{Answer, Stripe};
 
 /// A sandbox allows 25 calls per second.
 const AT_ONCE: usize = 4;
@@ -66,7 +66,7 @@ async fn run(options: &Options) -> anyhow::Result<()> {
     );
     let stripe = Stripe::new(options)?;
     let reached = stripe.get("payment_intents?limit=1").await;
-    let reached = reached.and_then(|answer| answer.ok());
+    let reached = reached.and_then(Answer::ok);
     reached.context(
         "cannot use the card processor; check PAYMENT_GATEWAY_URL and PAYMENT_GATEWAY_KEY",
     )?;
