@@ -95,6 +95,8 @@ fn generate(files: FileDescriptorSet, out: &Path, can_grow: bool) -> Result<(), 
     let mut prost = tonic_prost_build::Config::new();
     if can_grow {
         prost.type_attribute(".", "#[non_exhaustive]");
+        // It was released with these, and prost leaves them out once a message has a list of messages.
+        prost.type_attribute(".tercet.events.v1.OrderConfirmed", "#[derive(Eq, Hash)]");
     }
     prost
         .enable_type_names()

@@ -216,8 +216,8 @@ impl Leases {
         is_standing: bool,
     ) -> Result<Vec<(i16, i64)>, Error> {
         let (partitions, epochs) = self.partitions_and_epochs();
-        let rows = sqlx::query(
-            concat!("WITH mine AS NOT MATERIALIZED (
+        let rows = sqlx::query(concat!(
+            "WITH mine AS NOT MATERIALIZED (
                  SELECT * FROM unnest($3::smallint[], $4::bigint[]) AS mine (partition, epoch)),
              standing AS (
                  SELECT partition, epoch FROM outbox_partitions JOIN mine USING (partition, epoch)
@@ -227,8 +227,8 @@ impl Leases {
                   WHERE o.partition = mine.partition AND o.epoch = mine.epoch AND o.owner = $1 AND o.lease_until > now()
                     AND o.partition NOT IN (SELECT partition FROM standing)
                  RETURNING o.partition, o.epoch)
-             SELECT * FROM standing UNION ALL SELECT * FROM renewed"),
-        )
+             SELECT * FROM standing UNION ALL SELECT * FROM renewed",
+        ))
         .bind(&self.owner)
         .bind(self.length.as_secs_f64())
         .bind(partitions)
@@ -254,8 +254,8 @@ impl Leases {
         if wanted == 0 {
             return Ok(Vec::new());
         }
-        let rows = sqlx::query(
-            concat!("WITH dead AS MATERIALIZED (
+        let rows = sqlx::query(concat!(
+            "WITH dead AS MATERIALIZED (
                  SELECT owner FROM outbox_relays
                   WHERE alive_until <= now() AND owner IN (
                         SELECT owner FROM outbox_partitions WHERE lease_until = date_trunc('second', lease_until))
@@ -267,8 +267,8 @@ impl Leases {
                      WHERE (lease_until <= now() OR owner = $1 OR owner IN (SELECT owner FROM dead))
                        AND partition <> ALL ($3)
                      ORDER BY partition LIMIT $4 FOR UPDATE SKIP LOCKED)
-            RETURNING partition, epoch"),
-        )
+            RETURNING partition, epoch",
+        ))
         .bind(&self.owner)
         .bind(self.length.as_secs_f64())
         .bind(known)

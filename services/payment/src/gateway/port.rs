@@ -79,17 +79,17 @@ pub enum HoldCall<'a> {
         key_number: u32,
         return_url: Option<&'a str>,
     },
-    /// The same for a card that is a confirmation token, which the intent does not have yet.
-    ConfirmToken {
-        key_number: u32,
-        return_url: Option<&'a str>,
-        token: &'a PaymentMethod,
-    },
     /// Idempotency key `capture:{payment_id}`.
     Capture {
         key_number: u32,
     },
     Retrieve,
+    /// `Confirm` for a card that is a confirmation token, which the intent does not have yet.
+    ConfirmToken {
+        key_number: u32,
+        return_url: Option<&'a str>,
+        token: &'a PaymentMethod,
+    },
 }
 
 /// The present state of a hold's intent.
