@@ -171,10 +171,10 @@ impl Sender {
         }
         // The timer is set as if it had been acked: a first ack is not worth a commit.
         if matches!(answer, Ok(Ack::Accepted | Ack::InProgress)) && !again {
-            let Some(outcome) = self.ask_while_events_are_late(&command).await else {
+            let Some(later) = self.ask_while_events_are_late(&command).await else {
                 return;
             };
-            answer = Ok(Ack::Decided(outcome));
+            answer = later;
         }
         let span = kind.span(&saga, "answer");
         let save = self.save_answer(saga.saga_id, command.id, answer);
@@ -194,17 +194,19 @@ impl Sender {
         answer
     }
 
-    /// Repeats an acknowledged command until its ack has the outcome. These calls are not saved, and count as no
-    /// attempts. They end at the first error, and when other commands need the place: the saga's timer then asks.
-    async fn ask_while_events_are_late(&self, command: &Command) -> Option<OutcomeEvent> {
+    /// Repeats an acknowledged command until the answer is an outcome or an error. The saga gets that like any other
+    /// answer, because a participant may report an error only once. When other commands need the place, the saga's timer
+    /// asks instead.
+    async fn ask_while_events_are_late(&self, command: &Command) -> Option<Result<Ack, SendError>> {
         for pause in ASK_AFTER_MS.map(Duration::from_millis) {
             let are_late = self.gate.window().events_are_late(Instant::now());
             if !are_late || self.places.available_permits() == 0 {
                 break;
             }
             sleep(pause).await;
-            if let Ack::Decided(outcome) = self.call(command).await.ok()? {
-                return Some(outcome);
+            let answer = self.call(command).await;
+            if !matches!(answer, Ok(Ack::Accepted | Ack::InProgress)) {
+                return Some(answer);
             }
         }
         None

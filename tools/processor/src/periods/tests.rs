@@ -44,6 +44,7 @@ async fn read(times: Vec<i64>, period: Period) -> (Vec<usize>, Calls) {
     };
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let url = format!("http://{}", listener.local_addr().unwrap());
+    #[expect(clippy::disallowed_methods, reason = "the test aborts it")]
     let server = tokio::spawn(axum::serve(listener, Router::new().fallback(page)).into_future());
 
     let options = Rate::augment_args(clap::Command::new("audit"));
@@ -73,13 +74,13 @@ async fn each_object_is_read_once_however_they_are_spread() {
     for age in ages {
         let times: Vec<_> = (0..).take(COUNT).map(|number| NOW - age(number)).collect();
         let (ids, calls) = read(times.clone(), Period::default()).await;
-        assert_eq!(ids, Vec::from_iter(0..COUNT));
+        assert_eq!(ids, (0..COUNT).collect::<Vec<_>>());
         assert!(calls.all <= 125, "{calls:?} for 100 pages");
         assert!((2..=8).contains(&calls.most_at_once), "{calls:?}");
 
         let (start, end) = (times[6_000], times[1_000]);
         let wanted = (0..COUNT).filter(|id| (start..end).contains(&times[*id]));
-        let wanted = Vec::from_iter(wanted);
+        let wanted: Vec<_> = wanted.collect();
         let [start, end] = [start, end].map(Some);
         assert_eq!(read(times, Period { start, end }).await.0, wanted);
     }
