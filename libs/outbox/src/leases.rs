@@ -15,7 +15,8 @@
 //!
 //! Rewriting every partition's row at each renewal would be most of what an idle service writes. So a relay that can
 //! publish takes *standing* leases. Their rows name a much later end, and they last only while the relay's own row says
-//! that it is alive. A relay of an earlier release does not know that rule, and waits for the later end.
+//! that it is alive. A relay of an earlier release does not know that rule, and waits for the later end. While nothing
+//! changes, step 1 alone therefore renews all leases, in one statement.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -126,13 +127,16 @@ impl Leases {
         // Before the transaction begins: the database counts the lease from there.
         let now = Instant::now();
         let until = now + self.length;
+        if can_publish && self.extend_standing(conn, until).await? {
+            return Ok(Vec::new());
+        }
         let mut tx = conn.begin().await?;
         let alive_for = if can_publish {
             self.length
         } else {
             Duration::ZERO
         };
-        let other_relays = register(&mut tx, &self.owner, alive_for).await?;
+        let (other_relays, _) = self.register(&mut tx, alive_for).await?;
         let able_relays = other_relays + usize::from(can_publish);
         let is_worse = !can_publish && able_relays > 0;
         let cannot_publish_since = is_worse.then(|| self.cannot_publish_since.unwrap_or(now));
@@ -178,6 +182,68 @@ impl Leases {
         self.relays = relays;
         self.cannot_publish_since = cannot_publish_since;
         Ok(lost)
+    }
+
+    /// Step 1 alone. Returns whether that was enough: this relay has exactly its share, as standing leases.
+    async fn extend_standing(
+        &mut self,
+        conn: &mut PgConnection,
+        until: Instant,
+    ) -> Result<bool, Error> {
+        if self.owned.is_empty() || self.is_releasing() || self.cannot_publish_since.is_some() {
+            return Ok(false);
+        }
+        let (others, standing) = durable("outbox.lease", self.register(conn, self.length)).await?;
+        // The statement read the partitions before it had the lock on this relay's row. That is enough only if the row
+        // has never expired, because no other relay can then have claimed them in between.
+        let now = Instant::now();
+        let was_alive = self.owned.values().all(|lease| now < lease.until);
+        let is_enough = was_alive
+            && standing == self.owned.len()
+            && others + 1 == self.relays
+            && standing == PARTITIONS.div_ceil(self.relays);
+        if is_enough {
+            for lease in self.owned.values_mut() {
+                lease.until = until;
+            }
+        }
+        Ok(is_enough)
+    }
+
+    /// Stores for how long this relay counts as able to publish. Returns the number of other such relays, and that of
+    /// its own standing leases whose end is not near.
+    ///
+    /// The relay's sessions commit without waiting for the disk, but this transaction must: if a crash of the database
+    /// lost a lease, two relays could have it.
+    async fn register(
+        &self,
+        conn: &mut PgConnection,
+        alive_for: Duration,
+    ) -> Result<(usize, usize), Error> {
+        let (partitions, epochs) = self.partitions_and_epochs();
+        let counts: Vec<(i64, i64, String)> = sqlx::query_as(
+            "WITH registered AS (
+                 INSERT INTO outbox_relays (owner, alive_until) VALUES ($1, now() + make_interval(secs => $2))
+                     ON CONFLICT (owner) DO UPDATE SET alive_until = excluded.alive_until),
+             forgotten AS (
+                 DELETE FROM outbox_relays WHERE alive_until < now() - interval '1 hour' AND owner <> $1)
+             SELECT (SELECT count(*) FROM outbox_relays WHERE alive_until > now() AND owner <> $1),
+                    (SELECT count(*) FROM outbox_partitions
+                       JOIN unnest($3::smallint[], $4::bigint[]) AS mine (partition, epoch) USING (partition, epoch)
+                      WHERE owner = $1 AND lease_until > now() + make_interval(secs => $2 * 2)),
+                    set_config('synchronous_commit', 'on', true)",
+        )
+        .bind(&self.owner)
+        .bind(alive_for.as_secs_f64())
+        .bind(partitions)
+        .bind(epochs)
+        // Not `fetch_one`: outside a transaction, a failed commit is reported after the row.
+        .fetch_all(conn)
+        .await?;
+        let (others, standing, _) = counts.first().ok_or(sqlx::Error::RowNotFound)?;
+        Ok([others, standing]
+            .map(|count| usize::try_from(*count).unwrap_or_default())
+            .into())
     }
 
     /// Gives up this relay's share, but not its partitions yet. So no share is kept for it when another relay leaves
@@ -312,27 +378,6 @@ impl Leases {
             .map(|(partition, lease)| (*partition, lease.epoch))
             .unzip()
     }
-}
-
-/// Stores for how long this relay counts as able to publish. Returns the number of other such relays.
-///
-/// The relay's sessions commit without waiting for the disk, but this transaction must: if a crash of the database lost
-/// a lease, two relays could have it.
-async fn register(conn: &mut PgConnection, owner: &str, length: Duration) -> Result<usize, Error> {
-    let others: i64 = sqlx::query_scalar(
-        "WITH registered AS (
-             INSERT INTO outbox_relays (owner, alive_until) VALUES ($1, now() + make_interval(secs => $2))
-                 ON CONFLICT (owner) DO UPDATE SET alive_until = excluded.alive_until),
-         forgotten AS (
-             DELETE FROM outbox_relays WHERE alive_until < now() - interval '1 hour' AND owner <> $1)
-         SELECT count(*), set_config('synchronous_commit', 'on', true)
-           FROM outbox_relays WHERE alive_until > now() AND owner <> $1",
-    )
-    .bind(owner)
-    .bind(length.as_secs_f64())
-    .fetch_one(conn)
-    .await?;
-    Ok(usize::try_from(others).unwrap_or_default())
 }
 
 fn pairs(rows: &[sqlx::postgres::PgRow]) -> Result<Vec<(i16, i64)>, Error> {

@@ -1,4 +1,4 @@
-use tercet_testbed::postgres::{TestDatabase, waits_for_a_lock};
+use tercet_testbed::postgres::{StatementLog, TestDatabase, waits_for_a_lock};
 
 use super::*;
 use crate::SCHEMA;
@@ -120,6 +120,42 @@ async fn renewal_rarely_writes_the_partitions() {
     assert_eq!((writes, relay.epoch(0)), (3, Some(1)));
 }
 
+#[tokio::test]
+async fn renewal_is_one_statement_while_nothing_changes() {
+    let database = TestDatabase::from_sql("outbox", &[SCHEMA]).await;
+    let log = StatementLog::of(database.pool()).await;
+    let mut conn = log.pool().acquire().await.unwrap();
+    let [mut first, mut second] = ["a", "b"].map(|it| Leases::new(it.to_owned(), LONG, LEASE));
+    renewed(&mut first, &mut conn, true).await;
+    log.take();
+    assert_eq!(renewed(&mut first, &mut conn, true).await, PARTITIONS);
+    assert_eq!(log.take().len(), 1);
+
+    renewed(&mut second, &mut conn, true).await;
+    assert_eq!(renewed(&mut first, &mut conn, true).await, PARTITIONS / 2);
+}
+
+/// The other relay's claim commits while the renewal waits for it, so the renewal's first look is out of date.
+#[tokio::test]
+async fn renewal_behind_a_claim_finds_its_leases_gone() {
+    let database = TestDatabase::from_sql("outbox", &[SCHEMA]).await;
+    let mut conn = database.pool().acquire().await.unwrap();
+    let [mut late, next] = ["a", "b"].map(|it| Leases::new(it.to_owned(), LONG, LEASE));
+    renewed(&mut late, &mut conn, true).await;
+    age(&mut conn, 1.5).await;
+    for lease in late.owned.values_mut() {
+        lease.until = Instant::now();
+    }
+    let mut claim = database.pool().begin().await.unwrap();
+    next.claim(&mut claim, PARTITIONS, &[], true).await.unwrap();
+    let commit = async {
+        waits_for_a_lock(database.pool()).await;
+        claim.commit().await.unwrap();
+    };
+    let (usable, ()) = tokio::join!(renewed(&mut late, &mut conn, true), commit);
+    assert_eq!(usable, 0);
+}
+
 /// Whatever the relay did last, its partitions are free after the length of a lease, and not before.
 #[tokio::test]
 async fn leases_of_a_crashed_relay_end_after_their_length() {
@@ -149,7 +185,7 @@ async fn relay_whose_renewal_commits_late_keeps_its_leases() {
     renewed(&mut late, &mut conn, true).await;
     age(&mut conn, 1.5).await;
     let mut renewal = database.pool().begin().await.unwrap();
-    register(&mut renewal, "a", LONG).await.unwrap();
+    late.register(&mut renewal, LONG).await.unwrap();
     assert_eq!(renewed(&mut next, &mut conn, true).await, 0);
     renewal.rollback().await.unwrap();
     assert_eq!(renewed(&mut next, &mut conn, true).await, PARTITIONS);
