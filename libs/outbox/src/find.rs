@@ -7,6 +7,8 @@ use crate::Error;
 
 /// The clocks of a service and of its database are closer than this.
 const CLOCK_SKEW_SECONDS: u64 = 10;
+/// An event is stored within this time after its id was made. It ends the search for an id that no event has.
+const STORED_WITHIN_SECONDS: u64 = 600;
 
 /// An event that was found.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -27,23 +29,26 @@ pub async fn find_event(conn: &mut PgConnection, id: Uuid) -> Result<Option<Stor
         return Ok(None);
     };
     let row = sqlx::query_as(
-        "WITH RECURSIVE search (low, high) AS (
-             SELECT min(id), max(id) FROM outbox_events
+        "WITH RECURSIVE search (seconds, low, high) AS (
+             SELECT seconds, (SELECT min(id) FROM outbox_events), (SELECT max(id) FROM outbox_events)
+               FROM unnest(ARRAY[$2, $3]) AS seconds
              UNION ALL
-             SELECT CASE WHEN probe.is_earlier THEN probe.id + 1 ELSE low END,
+             SELECT seconds, CASE WHEN probe.is_earlier THEN probe.id + 1 ELSE low END,
                     CASE WHEN probe.is_earlier THEN high ELSE (low + high) / 2 END
                FROM search CROSS JOIN LATERAL (
-                    SELECT id, extract(epoch FROM created_at) < $2 AS is_earlier FROM outbox_events
+                    SELECT id, extract(epoch FROM created_at) < seconds AS is_earlier FROM outbox_events
                      WHERE id >= (low + high) / 2 ORDER BY id LIMIT 1) AS probe
               WHERE low < high
          )
          SELECT payload, headers
            FROM (SELECT * FROM outbox_events
-                  WHERE id >= (SELECT max(low) FROM search) ORDER BY id LIMIT 50000) AS near
+                  WHERE id BETWEEN (SELECT max(low) FROM search WHERE seconds = $2) AND (SELECT max(low) FROM search)
+                  ORDER BY id LIMIT 50000) AS near
           WHERE near.event_id = $1 LIMIT 1",
     )
     .bind(id)
     .bind(seconds.saturating_sub(CLOCK_SKEW_SECONDS).cast_signed())
+    .bind((seconds + STORED_WITHIN_SECONDS).cast_signed())
     .fetch_optional(conn)
     .await?;
     Ok(row.map(|(payload, headers)| StoredEvent { payload, headers }))
