@@ -135,6 +135,10 @@ impl Wiring<'_> {
         // Off unless the options set it: all instances would inherit the address from the shell of a kept demo.
         variables.push(set("ORDER_HTTP_ADDR", ""));
         variables.push(set("ORDER_SEED_DEMO", self.options.seed_demo));
+        if self.options.broker == crate::Broker::Embedded {
+            // It holds an empty fetch for the whole time, even if a record arrives.
+            variables.push(set("KAFKA_FETCH_WAIT_MS", 100));
+        }
         variables.extend(self.charge_answer());
         variables
     }

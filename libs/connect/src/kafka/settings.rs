@@ -93,6 +93,11 @@ impl KafkaSettings {
         self.timeouts.session
     }
 
+    /// `KAFKA_FETCH_WAIT_MS`, for a consumer: how long the broker holds a fetch for which it has no records.
+    pub fn fetch_wait(&self) -> Option<Duration> {
+        self.timeouts.fetch_wait
+    }
+
     /// `KAFKA_DELIVERY_TIMEOUT_MS`, for a producer. A relay's lease must follow it.
     pub fn delivery_timeout(&self) -> Option<Duration> {
         self.timeouts.delivery

@@ -14,6 +14,7 @@ pub(super) struct Timeouts {
     pub(super) setup: Option<Duration>,
     pub(super) session: Option<Duration>,
     pub(super) delivery: Option<Duration>,
+    pub(super) fetch_wait: Option<Duration>,
 }
 
 impl Timeouts {
@@ -33,6 +34,7 @@ impl Timeouts {
             // From the brokers' default minimum up to the consumer's `max.poll.interval.ms`.
             session: read("KAFKA_SESSION_TIMEOUT_MS", 6_000..=300_000)?,
             delivery: read("KAFKA_DELIVERY_TIMEOUT_MS", 1_000..=60_000)?,
+            fetch_wait: read("KAFKA_FETCH_WAIT_MS", 10..=1_000)?,
         })
     }
 }

@@ -49,6 +49,10 @@ pub struct ConsumerOptions {
     /// The Kafka client is recreated if it delivers no messages for this long although there are some.
     /// Default: 1 min.
     pub stalled_after: Duration,
+    /// How long the broker holds a fetch for which it has no records, unless `kafka` names a time. Kafka answers as soon
+    /// as a record arrives, so a longer wait only saves requests. librdkafka's mock cluster always waits for the whole
+    /// time. Default: 100 ms, which suits both.
+    pub fetch_wait: Duration,
     /// How long inbox rows are kept; see [`check_retention`](crate::check_retention). Default: 14 days.
     pub keep: Duration,
 }
@@ -77,12 +81,14 @@ impl ConsumerOptions {
             commit_every: Duration::from_millis(200),
             revoke_timeout: Duration::from_secs(4),
             stalled_after: Duration::from_mins(1),
+            fetch_wait: Duration::from_millis(100),
             keep: Duration::from_hours(14 * 24),
         }
     }
 
     /// All settings that the guarantees depend on. A test reads them back from librdkafka.
     pub(crate) fn client_config(&self) -> ClientConfig {
+        let fetch_wait = self.kafka.fetch_wait().unwrap_or(self.fetch_wait);
         let mut config = self.kafka.client_config(&self.brokers);
         config
             .set("group.id", &self.group)
@@ -110,7 +116,7 @@ impl ConsumerOptions {
             .set("partition.assignment.strategy", "cooperative-sticky")
             .set("allow.auto.create.topics", "false")
             .set("topic.metadata.refresh.interval.ms", "5000")
-            .set("fetch.wait.max.ms", "100")
+            .set("fetch.wait.max.ms", fetch_wait.as_millis().to_string())
             .set("fetch.error.backoff.ms", "200")
             .set("queued.max.messages.kbytes", "16384")
             .set("reconnect.backoff.max.ms", "1000")
@@ -143,5 +149,18 @@ mod tests {
         ] {
             assert_eq!(native.get(setting).as_deref(), Ok(value), "{setting}");
         }
+    }
+
+    #[test]
+    fn fetch_wait_of_the_environment_overrides_the_programs() {
+        let mut options = ConsumerOptions::new("127.0.0.1:1", "orders", Vec::new(), "order-1");
+        options.fetch_wait = Duration::from_millis(500);
+        assert_eq!(
+            options.client_config().get("fetch.wait.max.ms"),
+            Some("500")
+        );
+        let variables = tercet_connect::Variables::from_iter([("KAFKA_FETCH_WAIT_MS", "50")]);
+        options.kafka = KafkaSettings::read(&variables).unwrap();
+        assert_eq!(options.client_config().get("fetch.wait.max.ms"), Some("50"));
     }
 }

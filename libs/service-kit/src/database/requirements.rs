@@ -31,7 +31,9 @@ pub(crate) struct RequirementsCheck {
 
 impl RequirementsCheck {
     pub(crate) async fn repeat(self) {
-        loop {
+        // The trial writes are most of what an idle service logs, so every second check only reads.
+        let reading = self.requirements.clone().runs_trials(false);
+        for requirements in [&reading, &self.requirements].into_iter().cycle() {
             let is_blocked = self.health.fault().is_err();
             sleep(if is_blocked {
                 EVERY_WHILE_BLOCKED
@@ -39,13 +41,19 @@ impl RequirementsCheck {
                 EVERY
             })
             .await;
-            self.run().await;
+            // A check that only reads would not see that a trial still fails.
+            let full = is_blocked.then_some(&self.requirements);
+            self.check(full.unwrap_or(requirements)).await;
         }
     }
 
-    /// A check that cannot be made changes nothing: a lock or a busy pool is no fault, and the probe finds an outage.
     pub(crate) async fn run(&self) {
-        let faults = match self.faults().await {
+        self.check(&self.requirements).await;
+    }
+
+    /// A check that cannot be made changes nothing: a lock or a busy pool is no fault, and the probe finds an outage.
+    async fn check(&self, requirements: &Requirements) {
+        let faults = match self.faults(requirements).await {
             Ok(faults) => faults,
             Err(error) => {
                 tracing::debug!(error = chain(&error), "database check skipped");
@@ -57,10 +65,10 @@ impl RequirementsCheck {
             .set_optional(SCHEMA, describe(&faults, false));
     }
 
-    async fn faults(&self) -> sqlx::Result<Vec<Fault>> {
+    async fn faults(&self, requirements: &Requirements) -> sqlx::Result<Vec<Fault>> {
         let mut lent = Lent(None);
         let connection = lent.0.insert(self.pool.acquire().await?);
-        let Ok(faults) = timeout(TIMEOUT, self.requirements.check(connection)).await else {
+        let Ok(faults) = timeout(TIMEOUT, requirements.check(connection)).await else {
             return Err(std::io::Error::from(std::io::ErrorKind::TimedOut).into());
         };
         // The check has rolled back. But a session keeps the settings that it began with, such as being read-only.

@@ -28,6 +28,9 @@ impl App {
         }
         let app = self.clone();
         owned(async move {
+            if !reservations::is_any_expired(&app.pool).await? {
+                return Ok(0);
+            }
             let mut tx = app.participant.begin(1).await?;
             let expired = expire_batch(&mut tx).await;
             tx.commit("inventory.expire", expired).await

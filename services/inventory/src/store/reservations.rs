@@ -175,6 +175,11 @@ pub async fn insert_tombstones(
     Ok(())
 }
 
+pub(crate) async fn is_any_expired(pool: &sqlx::PgPool) -> Result<bool, StoreError> {
+    let sql = "SELECT coalesce(min(expires_at) <= now(), false) FROM reservations WHERE state = 'PENDING'";
+    Ok(sqlx::query_scalar(sql).fetch_one(pool).await?)
+}
+
 /// Locks expired reservations, the oldest first. Skips those that another transaction has locked.
 pub async fn claim_expired(
     conn: &mut PgConnection,

@@ -27,8 +27,8 @@ use crate::layers::{
     },
 };
 
-/// A job that another instance started is noticed within this time. Also the pause after an error.
-const POLL_EVERY: Duration = Duration::from_millis(500);
+/// A new job is noticed within this time. Also the pause after an error.
+const POLL_EVERY: Duration = Duration::from_secs(1);
 /// While another instance processes the item that is due.
 const PAUSE_WHEN_LOCKED: Duration = Duration::from_millis(100);
 const PURGE_EVERY: Duration = Duration::from_mins(10);

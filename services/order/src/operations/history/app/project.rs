@@ -9,7 +9,7 @@ use sqlx::PgPool;
 use tercet_crash_point::durable;
 use tercet_error_chain::chain;
 use tercet_telemetry::metrics::definitions::{ORDER_HISTORY_EVENTS, ORDER_HISTORY_GAPS};
-use tokio::time::{sleep, timeout};
+use tokio::time::{Instant, sleep, timeout};
 use tokio_util::sync::CancellationToken;
 
 use crate::layers::{
@@ -22,6 +22,8 @@ use crate::layers::{
 };
 
 const RETRY_PAUSE: Duration = Duration::from_secs(2);
+/// Without records, the lease is renewed at this interval, and a rebuild is noticed.
+const RENEW_EVERY: Duration = Duration::from_millis(1_900);
 const RELEASE_TIMEOUT: Duration = Duration::from_secs(1);
 const MAINTAIN_EVERY: Duration = Duration::from_secs(15);
 
@@ -82,14 +84,20 @@ impl HistoryProjector {
             return Ok(());
         };
         let mut batches = self.reader.clone().start(offsets.clone());
+        let mut renewed_at = Instant::now();
         while let Some(batch) = shutdown
             .run_until_cancelled(batches.recv())
             .await
             .flatten()
             .transpose()?
-            && self.save(&offsets, &batch).await?
         {
-            (offsets, *is_failing) = (batch.offsets, false);
+            if batch.records == 0 && renewed_at.elapsed() < RENEW_EVERY {
+                continue;
+            }
+            if !self.save(&offsets, &batch).await? {
+                break;
+            }
+            (offsets, renewed_at, *is_failing) = (batch.offsets, Instant::now(), false);
         }
         Ok(())
     }
