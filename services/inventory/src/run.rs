@@ -1,6 +1,6 @@
 //! Runs the service as a program.
 
-use std::{ffi::OsString, process::ExitCode};
+use std::{ffi::OsString, pin::Pin, process::ExitCode};
 
 use tercet_service_kit::program;
 
@@ -9,5 +9,10 @@ use crate::startup::build;
 /// Runs inventory-service until it is asked to shut down. `arguments` are as from [`std::env::args_os`]: the first
 /// one is the program as the user typed it, for example `tercet serve inventory`.
 pub async fn run(arguments: impl IntoIterator<Item = OsString>) -> ExitCode {
-    program::run(arguments, |_| Vec::new(), build).await
+    boxed(arguments.into_iter().collect()).await
+}
+
+/// Boxed and not generic, so that the service is compiled once, in this crate and at its level of optimisation.
+fn boxed(arguments: Vec<OsString>) -> Pin<Box<dyn Future<Output = ExitCode>>> {
+    Box::pin(program::run(arguments, |_| Vec::new(), build))
 }
