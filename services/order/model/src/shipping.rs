@@ -3,12 +3,17 @@
 use sqlx::{PgConnection, types::Json};
 use uuid::Uuid;
 
-#[doc(hidden)]
-pub use crate::compat::is_in_use;
 use crate::domain::{AfterSale, Units};
 
 /// Orders that are this much older than the shop's first claim are taken to have left without a report.
 pub const LOOK_BACK_DAYS: i32 = 7;
+
+/// Whether any order was ever claimed.
+pub async fn is_in_use(connection: &mut PgConnection) -> sqlx::Result<bool> {
+    sqlx::query_scalar("SELECT EXISTS (SELECT FROM shipping)")
+        .fetch_one(connection)
+        .await
+}
 
 /// Changes nothing unless the order is at `version`. It is raised by the number of `events` that the caller stores.
 pub async fn save(

@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use tercet_error_chain::chain;
+use tercet_order_model::shipping;
 use tercet_service_kit::clock::{Clock as _, SystemClock};
 use tercet_service_kit::page_token::TimePosition;
 use tercet_telemetry::metrics::definitions::{ORDER_UNCLAIMED_OLDEST, ORDER_UNSHIPPED_OLDEST};
@@ -12,10 +13,7 @@ use tokio_util::sync::CancellationToken;
 use super::{App, OrderPage};
 use crate::layers::{
     error::Error,
-    store::{
-        orders::{self, Waiting},
-        shipping,
-    },
+    store::orders::{self, Waiting},
 };
 
 const MEASURE_EVERY: Duration = Duration::from_secs(30);
@@ -52,7 +50,7 @@ impl App {
     }
 
     async fn measure_waiting(&self) -> Result<(), Error> {
-        let is_in_use = shipping::is_in_use(&self.pool).await?;
+        let is_in_use = shipping::is_in_use(&mut *self.pool.acquire().await?).await?;
         for (is_claimed, gauge) in [
             (false, &ORDER_UNCLAIMED_OLDEST),
             (true, &ORDER_UNSHIPPED_OLDEST),

@@ -3,7 +3,6 @@
 pub(crate) mod admin;
 pub(crate) mod orders;
 pub(crate) mod products;
-pub(crate) mod shipping;
 
 /// The connections beside the pool, for placing orders and for the sagas each. One batch runs at a time, but the
 /// next one starts while the connection of the last is still being returned.

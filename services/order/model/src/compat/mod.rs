@@ -64,10 +64,3 @@ pub async fn set_refund_failure(
     let version: Option<i64> = version.fetch_optional(connection).await?;
     Ok(version.filter(|version| *version > order.version))
 }
-
-/// Whether any order was ever claimed.
-pub async fn is_in_use(connection: &mut PgConnection) -> sqlx::Result<bool> {
-    sqlx::query_scalar("SELECT EXISTS (SELECT FROM shipping)")
-        .fetch_one(connection)
-        .await
-}
