@@ -67,3 +67,12 @@ pub(crate) fn migrator(own: &[&'static str]) -> Migrator {
     };
     Migrator::with_migrations(scripts.map(migration).collect())
 }
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn purge_index_is_that_of_the_inbox() {
+        let statements = |sql: &'static str| sql.lines().filter(|it| !it.starts_with("--"));
+        assert!(statements(super::INBOX_PURGE_INDEX).eq(statements(tercet_inbox::PURGE_INDEX)));
+    }
+}

@@ -409,3 +409,27 @@ async fn after_a_missed_event_outcomes_are_asked_for_at_once() {
     assert_eq!(settled.try_recv(), Ok(subject_id));
     assert!(settled.is_empty());
 }
+
+/// A participant may report an error only once.
+#[tokio::test]
+async fn error_that_answers_an_early_repeat_reaches_the_saga() {
+    let mut fixture = Fixture::new().await;
+    let undone = Answer::Fails(tercet_saga_postgres::SendError::AlreadyUndone);
+    for (step, last) in [
+        ("book-hotel", Answer::Decided("DONE")),
+        ("buy-ticket", undone),
+    ] {
+        for answer in [Answer::Accepted, last] {
+            fixture.participants.script_answer(step, Forward, answer);
+        }
+    }
+    let engine = fixture.engine("a");
+    let running = run(&engine);
+    let saga_id = fixture.started(&engine).await;
+    fixture.next_sent().await;
+
+    fixture.time_passes(saga_id).await;
+    engine.fire_due_timers().await.unwrap();
+    fixture.becomes(saga_id, "stuck_reason", "RESTORED").await;
+    running.stop().await;
+}

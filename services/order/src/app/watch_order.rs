@@ -229,7 +229,7 @@ impl Watchers {
     }
 
     /// Reads a watched order as soon as `settled` names it, until `shutdown`. The polls find those that it misses.
-    pub(crate) async fn follow(
+    pub async fn follow(
         self,
         mut settled: broadcast::Receiver<Uuid>,
         pool: PgPool,

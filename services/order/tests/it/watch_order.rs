@@ -5,11 +5,13 @@ use tercet_contracts::{
     events::v1 as events,
     order::v1::{self as pb, order::State},
 };
+use tercet_idempotency::SingleFlight;
 use tercet_order::{
-    app::{Error, WatchOptions},
+    app::{App, Error, Inner, WatchOptions, Watchers},
     domain::OrderId,
 };
 use tercet_testbed::eventually;
+use tokio_util::sync::CancellationToken;
 use tonic::{Code, Streaming};
 use uuid::Uuid;
 
@@ -66,6 +68,47 @@ async fn stream_sends_current_state_and_changes_until_the_order_is_finished() {
     }
     assert_eq!(last.state(), State::Confirmed);
     wait_for_closed_streams(&fixture).await;
+}
+
+#[tokio::test]
+async fn order_that_ends_in_this_process_is_sent_without_a_poll() {
+    let fixture = Fixture::new().await;
+    let order = fixture.placed_order().await;
+    let (running, stop) = (&fixture.service.app, CancellationToken::new());
+    let (watchers, pool) = (
+        Watchers::new(WatchOptions::default(), stop.clone()),
+        running.pool.clone(),
+    );
+    let following = watchers
+        .clone()
+        .follow(running.engine.settled_subjects(), pool.clone(), stop);
+    let app = App::new(Inner {
+        pool,
+        engine: running.engine.clone(),
+        wake: running.wake.clone(),
+        order_topic: running.order_topic.clone(),
+        hold_ttl_seconds: running.hold_ttl_seconds,
+        watchers,
+        place_flights: SingleFlight::new(),
+        cancel_flights: SingleFlight::new(),
+    });
+    let watching = async {
+        let id = OrderId::parse(&order.order_id).unwrap();
+        let mut watch = app.watch_order(id).await.unwrap();
+        watch.next().await.unwrap().unwrap();
+        let reserved = events::StockReserved::default();
+        fixture
+            .deliver(&order, "reserve-stock:forward", &reserved)
+            .await;
+        for step in RemoteStep::after("reserve-stock") {
+            fixture.succeed(&order, &step).await;
+        }
+        watch.next().await.unwrap().unwrap()
+    };
+    tokio::select! {
+        () = following => panic!("it stopped following"),
+        last = tokio::time::timeout(WITHIN, watching) => assert!(last.unwrap().order.state.is_finished()),
+    }
 }
 
 /// Otherwise a participant that is down for an hour would cause an update with each retry.
