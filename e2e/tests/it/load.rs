@@ -137,6 +137,23 @@ fn latency_measures_the_cost_of_an_order() {
 }
 
 #[test]
+#[ignore = "slow: make test-all"]
+fn aged_tables_are_measured_after_a_checkpoint() {
+    fixture::run(async {
+        let _place = fixture::reserve_system().await;
+        let arguments = "--scenario aged --orders 5 --rate 10 --seconds 8";
+        let output = load(&kafka::brokers(), &arguments.split(' ').collect::<Vec<_>>()).await;
+        assert!(output.status.success(), "{output:?}");
+        let report: Value = serde_json::from_slice(&output.stdout).unwrap();
+        let aged = &report["aged"];
+        assert_eq!(aged["old_orders"], 50);
+        assert!(aged["cost"]["wal_bytes"].as_f64() > Some(1_000.0), "{aged}");
+        // The server is not its own.
+        assert!(aged["compressed"].is_null());
+    });
+}
+
+#[test]
 fn bad_options_are_named_before_anything_starts() {
     fixture::run(async {
         for (arguments, expected) in [

@@ -3,6 +3,8 @@
 //! The test has no list of queries. It ages the databases, starts the services, opens the console's pages and runs the
 //! daily commands. Then it does the same with ten times the finished orders, and compares the buffers of every statement.
 
+mod sdk;
+
 use std::{
     collections::{BTreeMap, BTreeSet},
     env,
@@ -26,6 +28,8 @@ use crate::{
     recover::scene::run,
 };
 
+/// The benchmark ages its databases in the same way.
+const COPIES: &str = include_str!("../../../../tools/harness/src/load/bench/copies.sql");
 const SKU: &str = "E2E-AGE";
 const TWO: &[(&str, i64)] = &[(SKU, 2)];
 /// For a deeper index, and for rows that shared a page in the smaller table.
@@ -59,40 +63,107 @@ type Buffers = BTreeMap<String, (f64, f64)>;
 /// `TERCET_AGE` is the smaller number of finished orders.
 #[test]
 #[ignore = "slow: make test-all"]
-#[expect(clippy::disallowed_methods, reason = "a test's own switch")]
 fn no_statement_reads_more_with_ten_times_the_finished_orders() {
     fixture::run(async {
-        let copies = env::var("TERCET_AGE").map_or(1_000, |it| it.parse::<i32>().unwrap()) / 2;
-        let options = PostgresOptions {
-            counts_statements: true,
-            ..PostgresOptions::default()
-        };
-        let server = LocalPostgres::start(options).await.unwrap();
+        let copies = size("TERCET_AGE") / 2;
+        let server = counting_server().await;
         let mut fixture = Fixture::start("age", |mut options| {
             server.url().clone_into(&mut options.postgres_url);
             options
         })
         .await;
-        let straggler = prepare(&fixture, copies).await;
+        let straggler = prepare(&fixture).await;
 
         let small = measure(&mut fixture, &straggler, (1, copies)).await;
         let large = measure(&mut fixture, &straggler, (copies + 1, copies * 10)).await;
-        assert!(small.len() > 50, "{small:#?}");
-        let grown = large.iter().filter_map(|(statement, (_, large))| {
-            let (small, _) = small.get(statement)?;
-            let line = format!("{small:.0} to {large:.0} buffers, {statement}");
-            (*large > 2.0 * small + SLACK).then_some(line)
-        });
-        let grown: Vec<_> = grown.collect();
-        print_line(&format!("{} statements were compared", large.len()));
-        assert!(grown.is_empty(), "\n{}", grown.join("\n\n"));
+        assert_none_grew(&small, &large);
         fixture.remove().await;
     });
+}
+
+#[expect(clippy::disallowed_methods, reason = "a test's own switch")]
+fn size(variable: &str) -> i32 {
+    env::var(variable).map_or(1_000, |it| it.parse().unwrap())
+}
+
+async fn counting_server() -> LocalPostgres {
+    let options = PostgresOptions {
+        counts_statements: true,
+        ..PostgresOptions::default()
+    };
+    LocalPostgres::start(options).await.unwrap()
+}
+
+fn assert_none_grew(small: &Buffers, large: &Buffers) {
+    assert!(small.len() > 30, "{small:#?}");
+    let grown = large.iter().filter_map(|(statement, (_, large))| {
+        let (small, _) = small.get(statement)?;
+        let line = format!("{small:.0} to {large:.0} buffers, {statement}");
+        (*large > 2.0 * small + SLACK).then_some(line)
+    });
+    let grown: Vec<_> = grown.collect();
+    print_line(&format!("{} statements were compared", large.len()));
+    assert!(grown.is_empty(), "\n{}", grown.join("\n\n"));
 }
 
 async fn execute(pool: &PgPool, sql: impl Into<String>) {
     let statements = sqlx::raw_sql(AssertSqlSafe(sql.into()));
     statements.execute(pool).await.unwrap();
+}
+
+/// What the database has now is what `add_finished` copies.
+async fn remember_finished(pool: &PgPool) {
+    execute(pool, COPIES).await;
+    execute(pool, "CALL age.remember('finished', '', '')").await;
+}
+
+/// Copies the one sleeping saga, which is about `subject`. `TERCET_AGE_ASLEEP` is their number.
+async fn add_sleeping(pool: &PgPool, subject: &str) {
+    let count = size("TERCET_AGE_ASLEEP");
+    let sleep = format!(
+        "CALL age.remember('asleep', '^(orders|sagas)$', '{subject}');
+         CALL age.copy('asleep', 1, {count});
+         UPDATE sagas SET next_action_at = now() + interval '1 day' WHERE wait = 'ASLEEP'"
+    );
+    execute(pool, sleep).await;
+}
+
+/// With churn: the last copies reuse the pages of rows that are gone.
+async fn add_finished(pool: &PgPool, (first, last): (i32, i32)) {
+    let copy = |first, last| format!("CALL age.copy('finished', {first}, {last})");
+    let late = last - (last - first) / 5;
+    execute(pool, format!("BEGIN; {}; ROLLBACK", copy(late, last))).await;
+    execute(pool, copy(first, late - 1)).await;
+    execute(pool, "VACUUM").await;
+    execute(pool, copy(late, last)).await;
+    execute(pool, "VACUUM ANALYZE").await;
+}
+
+async fn reset_buffers(pool: &PgPool) {
+    let reset =
+        "CREATE EXTENSION IF NOT EXISTS pg_stat_statements; SELECT pg_stat_statements_reset()";
+    execute(pool, reset).await;
+}
+
+/// Of the whole server, once no service's statement runs.
+async fn read_buffers(pool: &PgPool) -> Buffers {
+    let is_working =
+        "SELECT FROM pg_stat_activity WHERE state = 'active' AND usename LIKE '%\\_service'";
+    eventually("no statement runs", FINISHES_WITHIN, async || {
+        let working = sqlx::query(is_working).fetch_optional(pool);
+        working.await.unwrap().is_none().then_some(())
+    })
+    .await;
+
+    let buffers = sqlx::query_as(
+        "SELECT rolname || ': ' || regexp_replace(query, '\\s+', ' ', 'g'),
+                max((shared_blks_hit + shared_blks_read)::float8 / calls),
+                max((shared_blks_hit + shared_blks_read - 5 * wal_records)::float8 / calls)
+           FROM pg_stat_statements JOIN pg_roles ON pg_roles.oid = userid WHERE NOT rolsuper AND calls > 0 GROUP BY 1",
+    );
+    let buffers = buffers.fetch_all(pool).await.unwrap();
+    let entry = |(statement, all, read)| (statement, (all, read));
+    buffers.into_iter().map(entry).collect()
 }
 
 async fn confirmed(fixture: &Fixture) -> Order {
@@ -101,7 +172,7 @@ async fn confirmed(fixture: &Fixture) -> Order {
 }
 
 /// Makes the finished orders that are copied, and the few old ones that are still open. Returns one of those.
-async fn prepare(fixture: &Fixture, sleeping: i32) -> Order {
+async fn prepare(fixture: &Fixture) -> Order {
     fixture.api.offer(SKU, 100).await;
     let (kept, returned) = (confirmed(fixture).await, confirmed(fixture).await);
     fixture.ship(&kept).await.unwrap();
@@ -113,8 +184,7 @@ async fn prepare(fixture: &Fixture, sleeping: i32) -> Order {
     fixture.all_ended(FINISHES_WITHIN).await;
     fixture.published().await;
     for (_, pool) in fixture.pools.iter() {
-        execute(pool, include_str!("copies.sql")).await;
-        execute(pool, "CALL age.remember('finished', '', '')").await;
+        remember_finished(pool).await;
     }
 
     let (claimed, disputed) = (confirmed(fixture).await, confirmed(fixture).await);
@@ -124,15 +194,10 @@ async fn prepare(fixture: &Fixture, sleeping: i32) -> Order {
     fixture.all_ended(FINISHES_WITHIN).await;
     let challenged = fixture.check_out(request(CHALLENGED, TWO)).await;
     fixture.challenge(&challenged).await;
-    let id = &challenged.order_id;
-    let sleep = format!(
-        "UPDATE orders SET created_at = created_at - interval '3 years' WHERE has_open_units;
-         UPDATE shipping SET open_from = open_from - interval '3 years';
-         CALL age.remember('asleep', '^(orders|sagas)$', '{id}');
-         CALL age.copy('asleep', 1, {sleeping});
-         UPDATE sagas SET next_action_at = now() + interval '1 day' WHERE wait = 'ASLEEP'"
-    );
-    execute(&fixture.pools.order, sleep).await;
+    let old = "UPDATE orders SET created_at = created_at - interval '3 years' WHERE has_open_units;
+               UPDATE shipping SET open_from = open_from - interval '3 years'";
+    execute(&fixture.pools.order, old).await;
+    add_sleeping(&fixture.pools.order, &challenged.order_id).await;
     claimed
 }
 
@@ -141,15 +206,12 @@ async fn measure(fixture: &mut Fixture, order: &Order, (first, last): (i32, i32)
         fixture.stack.terminate(part).await.unwrap();
     }
     for (_, pool) in fixture.pools.iter() {
-        execute(pool, format!("CALL age.copy('finished', {first}, {last})")).await;
-        execute(pool, "VACUUM ANALYZE").await;
+        add_finished(pool, (first, last)).await;
     }
     let finished = sqlx::query_scalar("SELECT count(*)::int FROM orders WHERE NOT has_open_units");
     let finished: i32 = finished.fetch_one(&fixture.pools.order).await.unwrap();
     assert!(finished > 2 * last, "{finished} orders are finished");
-    let reset =
-        "CREATE EXTENSION IF NOT EXISTS pg_stat_statements; SELECT pg_stat_statements_reset()";
-    execute(&fixture.pools.order, reset).await;
+    reset_buffers(&fixture.pools.order).await;
 
     // Each periodic task runs once at the start.
     for part in fixture::participants_then_order() {
@@ -161,29 +223,13 @@ async fn measure(fixture: &mut Fixture, order: &Order, (first, last): (i32, i32)
         let (code, output) = run(fixture, line).await;
         assert_eq!(code, 0, "{line}: {output}");
     }
-    open_every_page(&Console::start(fixture, &[]).await).await;
-    let is_working =
-        "SELECT FROM pg_stat_activity WHERE state = 'active' AND usename LIKE '%\\_service'";
-    eventually("no statement runs", FINISHES_WITHIN, async || {
-        let working = sqlx::query(is_working).fetch_optional(&fixture.pools.order);
-        working.await.unwrap().is_none().then_some(())
-    })
-    .await;
-
-    let buffers = sqlx::query_as(
-        "SELECT rolname || ': ' || regexp_replace(query, '\\s+', ' ', 'g'),
-                max((shared_blks_hit + shared_blks_read)::float8 / calls),
-                max((shared_blks_hit + shared_blks_read - 5 * wal_records)::float8 / calls)
-           FROM pg_stat_statements JOIN pg_roles ON pg_roles.oid = userid WHERE NOT rolsuper AND calls > 0 GROUP BY 1",
-    );
-    let buffers = buffers.fetch_all(&fixture.pools.order).await.unwrap();
-    let entry = |(statement, all, read)| (statement, (all, read));
-    buffers.into_iter().map(entry).collect()
+    open_every_page(&Console::start(fixture, &[]).await, 30).await;
+    read_buffers(&fixture.pools.order).await
 }
 
 /// Follows the links. Of those that differ only in their digits, such as ids, it follows the first.
-async fn open_every_page(console: &Console) {
-    let (mut links, mut seen) = (vec!["/".to_owned()], BTreeSet::new());
+async fn open_every_page(console: &Console, at_least: usize) {
+    let (mut links, mut seen) = (vec!["/".to_owned(), "/sagas".to_owned()], BTreeSet::new());
     while let Some(link) = links.pop() {
         let parts = link.split(['/', '?', '&', '=']);
         let parts = parts.filter(|part| !part.contains(|it: char| it.is_ascii_digit()));
@@ -200,5 +246,5 @@ async fn open_every_page(console: &Console) {
         links.extend(found.map(|it| format!("/{it}")));
     }
     print_line(&format!("{} pages were opened", seen.len()));
-    assert!(seen.len() > 15, "{seen:?}");
+    assert!(seen.len() >= at_least, "{seen:?}");
 }

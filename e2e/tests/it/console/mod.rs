@@ -3,7 +3,7 @@
 mod access;
 mod benchmark;
 mod drill;
-mod onboarding;
+pub(crate) mod onboarding;
 mod own_saga;
 mod pages;
 mod playground;
@@ -51,7 +51,7 @@ impl Console {
         Self::with(variables, fixture.stack.directory().join("console.log")).await
     }
 
-    async fn with(mut variables: Vec<(String, String)>, log: PathBuf) -> Self {
+    pub(crate) async fn with(mut variables: Vec<(String, String)>, log: PathBuf) -> Self {
         let address = SocketAddr::from(([127, 0, 0, 1], free_port()));
         variables.push(("CONSOLE_ADDR".to_owned(), address.to_string()));
         let mut process = Process::start(ProcessOptions {

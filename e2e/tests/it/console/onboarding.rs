@@ -1,14 +1,16 @@
 //! Three services of the SDK, with a saga that stops wherever its data says.
 
-use std::time::Duration;
+use std::{collections::BTreeMap, time::Duration};
 
 use tercet_sdk::{
     Call, Command, Config, Reply, Result, Running, Saga, Service, Sql, Step, Uuid, Value, json,
 };
 use tercet_testbed::{kafka, postgres::TestDatabase};
 
+/// The orchestrator and its participants.
+pub(crate) const NAMES: [&str; 3] = ["staff", "crm", "office"];
 /// Longer than a box of the diagram can be.
-pub(super) const PIVOT: &str = "make-a-workspace-with-a-name-that-is-far-too-long-for-a-box";
+pub(crate) const PIVOT: &str = "make-a-workspace-with-a-name-that-is-far-too-long-for-a-box";
 
 struct Onboarding;
 
@@ -56,26 +58,36 @@ async fn undo(_: Call<'_>, (): ()) -> Result {
     Ok(())
 }
 
-pub(super) struct Services {
-    pub(super) staff: Running,
+pub(crate) struct Services {
+    pub(crate) staff: Running,
     participants: Vec<Running>,
-    _databases: Vec<TestDatabase>,
+    databases: Vec<TestDatabase>,
 }
 
 impl Services {
-    pub(super) async fn start() -> Self {
-        let (prefix, mut databases) = (kafka::unique("onboarding"), Vec::new());
-        let mut service = async |name| {
-            let database = TestDatabase::from_sql(name, &[]).await;
-            let mut config = Config::new(name, database.url(), &kafka::brokers());
-            config.topic_prefix.clone_from(&prefix);
-            databases.push(database);
+    pub(crate) async fn start() -> Self {
+        let mut databases = BTreeMap::new();
+        for name in NAMES {
+            databases.insert(name, TestDatabase::from_sql(name, &[]).await);
+        }
+        let url = |name: &str| databases[name].url().to_owned();
+        let mut services = Self::on(&kafka::unique("onboarding"), url).await;
+        services.databases.extend(databases.into_values());
+        services
+    }
+
+    /// On databases of the caller.
+    pub(crate) async fn on(topic_prefix: &str, url: impl Fn(&str) -> String) -> Self {
+        let service = |name| {
+            let mut config = Config::new(name, &url(name), &kafka::brokers());
+            topic_prefix.clone_into(&mut config.topic_prefix);
             Service::new(config)
         };
-        let mut staff = service("staff").await.saga::<Onboarding>();
+        let [staff, others @ ..] = NAMES;
+        let mut staff = service(staff).saga::<Onboarding>();
         let mut participants = Vec::new();
-        for name in ["crm", "office"] {
-            let participant = service(name).await.command("work", handle);
+        for name in others {
+            let participant = service(name).command("work", handle);
             let participant = participant.undo("undo", undo).start().await.unwrap();
             staff = staff.participant(name, participant.url());
             participants.push(participant);
@@ -83,18 +95,18 @@ impl Services {
         Self {
             staff: staff.start().await.unwrap(),
             participants,
-            _databases: databases,
+            databases: Vec::new(),
         }
     }
 
     /// Returns the id of its subject.
-    pub(super) async fn onboard(&self, data: Value) -> Uuid {
+    pub(crate) async fn onboard(&self, data: Value) -> Uuid {
         let subject = Uuid::now_v7();
         self.staff.start::<Onboarding>(subject, data).await.unwrap();
         subject
     }
 
-    pub(super) async fn stop(self) {
+    pub(crate) async fn stop(self) {
         self.staff.stop().await.unwrap();
         for participant in self.participants {
             participant.stop().await.unwrap();

@@ -34,6 +34,8 @@ const LINES: usize = 2;
 const STOCK: i64 = 1_000_000;
 pub(super) const FINISHED_WITHIN: Duration = Duration::from_mins(1);
 const RETRY_AFTER: Duration = Duration::from_millis(100);
+/// How long a customer's `PlaceOrder` waits for the result.
+const WAIT_SECONDS: i32 = 5;
 const CONCURRENT_ADJUSTMENTS: usize = 8;
 
 /// The products and the order service.
@@ -49,12 +51,22 @@ pub(super) struct Shop {
 #[derive(Debug)]
 pub(super) enum Flow {
     Direct,
+    /// A direct order that ends with its event, because its client does not ask for the result. So the throughput of
+    /// two commits can be compared without the delay of their answers.
+    Unwatched,
     /// The customer is present.
     Hold,
     /// A hold whose bank asks for a challenge.
     Challenge,
     /// A direct order that is posted to this URL.
     Json(reqwest::Client, String),
+}
+
+/// What `PlaceOrder` returned.
+#[derive(Debug)]
+pub(super) struct Placed {
+    pub(super) id: String,
+    is_confirmed: bool,
 }
 
 /// Why `PlaceOrder` returned no order.
@@ -132,8 +144,13 @@ impl Shop {
         self.finished.take_delays()
     }
 
-    /// Calls `PlaceOrder` once. Returns the order's ID.
-    pub(super) async fn place(&self, service: &Remote, number: usize) -> Result<String, NotPlaced> {
+    /// Calls `PlaceOrder` once, which waits for the result for `wait_seconds` at most.
+    pub(super) async fn place(
+        &self,
+        service: &Remote,
+        number: usize,
+        wait_seconds: i32,
+    ) -> Result<Placed, NotPlaced> {
         let lines = basket(number).map(|sku| message!(orders::OrderLine { sku, quantity: 1 }));
         let message = message!(orders::PlaceOrderRequest {
             customer_id: "load".to_owned(),
@@ -141,6 +158,7 @@ impl Shop {
             payment_method: self.card.to_owned(),
             lines: lines.collect(),
             customer_present: matches!(self.flow, Flow::Hold | Flow::Challenge),
+            wait_seconds,
         });
         if let Flow::Json(http, url) = &self.flow {
             return post(http, url, &message).await;
@@ -148,20 +166,24 @@ impl Shop {
         let request = service.keyed(message, &ids::fresh_key());
         let request = request.map_err(|failure| NotPlaced::Failed(failure.what))?;
         let placed = service.order_service().place_order(request).await;
-        let order = placed
-            .map_err(|status| not_placed(&status))?
-            .into_inner()
-            .order;
-        let id = order.map(|order| order.order_id);
-        id.ok_or_else(|| NotPlaced::Failed("a response without an order".to_owned()))
+        let response = placed.map_err(|status| not_placed(&status))?.into_inner();
+        let placed = response.order.map(|order| Placed {
+            is_confirmed: order.state() == orders::order::State::Confirmed,
+            id: order.order_id,
+        });
+        placed.ok_or_else(|| NotPlaced::Failed("a response without an order".to_owned()))
     }
 
     /// Places an order, and tries again while it is refused.
     pub(super) async fn place_until_accepted(&self, number: usize) -> anyhow::Result<String> {
+        Ok(self.place_and_wait(number, 0).await?.id)
+    }
+
+    async fn place_and_wait(&self, number: usize, wait_seconds: i32) -> anyhow::Result<Placed> {
         let started = Instant::now();
         while started.elapsed() < FINISHED_WITHIN {
-            match self.place(&self.orders, number).await {
-                Ok(id) => return Ok(id),
+            match self.place(&self.orders, number, wait_seconds).await {
+                Ok(placed) => return Ok(placed),
                 Err(NotPlaced::Refused) => tokio::time::sleep(RETRY_AFTER).await,
                 Err(NotPlaced::Failed(error)) => bail!("PlaceOrder failed: {error}"),
             }
@@ -169,26 +191,64 @@ impl Shop {
         bail!("PlaceOrder was refused for {} s", FINISHED_WITHIN.as_secs())
     }
 
-    /// Waits until the order is finished, without a timeout.
+    /// Waits for the event that finishes the order, without a timeout.
     pub(super) async fn wait_for(&self, order_id: &str) -> Finished {
         self.finished.wait_for(order_id).await
     }
 
-    async fn order(&self, number: usize) -> anyhow::Result<Duration> {
-        let started = Instant::now();
-        let id = self.place_until_accepted(number).await?;
-        Ok(self.confirmed_at(&id).await? - started)
+    /// Follows the order as its client does, without a timeout. If the service has no stream for it, the event counts.
+    pub(super) async fn watch(&self, service: &Remote, order_id: &str) -> Finished {
+        match watch_until_finished(service, order_id).await {
+            Some(is_confirmed) => Finished {
+                is_confirmed,
+                at: Instant::now(),
+            },
+            None => self.wait_for(order_id).await,
+        }
     }
 
-    /// Waits until the order is confirmed.
+    /// The time from the call until the customer has the confirmation.
+    async fn order(&self, number: usize) -> anyhow::Result<Duration> {
+        let started = Instant::now();
+        if matches!(self.flow, Flow::Unwatched) {
+            let id = self.place_until_accepted(number).await?;
+            return Ok(self.confirmed_at(&id).await? - started);
+        }
+        let Placed { id, is_confirmed } = self.place_and_wait(number, WAIT_SECONDS).await?;
+        if !is_confirmed {
+            confirmed_at(&id, self.watch(&self.orders, &id)).await?;
+        }
+        Ok(started.elapsed())
+    }
+
+    /// Waits for the event that confirms the order.
     pub(super) async fn confirmed_at(&self, id: &str) -> anyhow::Result<Instant> {
-        match tokio::time::timeout(FINISHED_WITHIN, self.wait_for(id)).await {
-            Ok(result) if result.is_confirmed => Ok(result.at),
-            Ok(_) => bail!("order {id} was cancelled"),
-            Err(_) => bail!(
-                "order {id} is not finished after {} s",
-                FINISHED_WITHIN.as_secs()
-            ),
+        confirmed_at(id, self.wait_for(id)).await
+    }
+}
+
+async fn confirmed_at(id: &str, end: impl Future<Output = Finished>) -> anyhow::Result<Instant> {
+    match tokio::time::timeout(FINISHED_WITHIN, end).await {
+        Ok(result) if result.is_confirmed => Ok(result.at),
+        Ok(_) => bail!("order {id} was cancelled"),
+        Err(_) => bail!(
+            "order {id} is not finished after {} s",
+            FINISHED_WITHIN.as_secs()
+        ),
+    }
+}
+
+/// Whether the order is confirmed. `None` if the stream fails.
+async fn watch_until_finished(service: &Remote, order_id: &str) -> Option<bool> {
+    let order_id = order_id.to_owned();
+    let request = service.stream_request(message!(orders::WatchOrderRequest { order_id }));
+    let stream = service.order_service().watch_order(request).await;
+    let mut changes = stream.ok()?.into_inner();
+    loop {
+        match changes.message().await.ok()??.order?.state() {
+            orders::order::State::Confirmed => return Some(true),
+            orders::order::State::Cancelled => return Some(false),
+            _ => {}
         }
     }
 }
@@ -197,7 +257,7 @@ async fn post(
     http: &reqwest::Client,
     url: &str,
     order: &orders::PlaceOrderRequest,
-) -> Result<String, NotPlaced> {
+) -> Result<Placed, NotPlaced> {
     let lines = order
         .lines
         .iter()
@@ -207,6 +267,7 @@ async fn post(
         "currency": order.currency,
         "paymentMethod": order.payment_method,
         "lines": lines.collect::<Value>(),
+        "waitSeconds": order.wait_seconds,
     });
     let failed = |error| NotPlaced::Failed(format!("{:#}", anyhow::Error::new(error)));
     let request = http.post(url).header(IDEMPOTENCY_KEY, ids::fresh_key());
@@ -214,7 +275,10 @@ async fn post(
     let status = response.status();
     let body: Value = response.json().await.map_err(failed)?;
     match body.pointer("/order/orderId").and_then(Value::as_str) {
-        Some(id) => Ok(id.to_owned()),
+        Some(id) => Ok(Placed {
+            id: id.to_owned(),
+            is_confirmed: body.pointer("/order/state") == Some(&json!("STATE_CONFIRMED")),
+        }),
         None if status == StatusCode::TOO_MANY_REQUESTS => Err(NotPlaced::Refused),
         None => Err(NotPlaced::Failed(format!("{status}: {body}"))),
     }

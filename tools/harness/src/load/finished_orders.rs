@@ -1,6 +1,4 @@
-//! Learns from the order service's topic when an order is finished.
-//!
-//! `WatchOrder` is not precise enough: it checks an order only a few times a second.
+//! Learns from the order service's topic when an order is finished, for orders that no client follows.
 
 use std::{
     collections::HashMap,

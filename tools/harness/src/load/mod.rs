@@ -1,8 +1,8 @@
 //! Measures the system under load.
 //!
 //! `customers` place orders, each customer one at a time, and `traffic` places them at independent `arrivals`.
-//! `finished_orders` learns from the order service's topic when an order is finished. `usage` and `database` read what
-//! the system used. `report` has the result of customers, and `summary` that of traffic. `sql_baseline` and `peer`
+//! Latency ends when the client has the result; `finished_orders` reads it from the topic where no client waits.
+//! `usage` and `database` read what the system used. `report` has the result of customers, and `summary` that of traffic. `sql_baseline` and `peer`
 //! measure other ways to do the same work. `bench` runs scenarios, and compares their results with the targets.
 
 mod arrivals;

@@ -27,7 +27,7 @@ use crate::system::{self, ServerOptions, System};
 
 /// Orders before the measurement: as many as are measured, but not more than this. Consumers handle the first
 /// messages of each partition one by one, and the JVM compiles code only after it has run often.
-const WARM_UP_MAX: usize = 600;
+pub(super) const WARM_UP_MAX: usize = 600;
 /// For the warm-up of independent arrivals.
 pub(super) const WARM_UP_CUSTOMERS: usize = 32;
 

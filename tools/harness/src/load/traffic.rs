@@ -26,8 +26,9 @@ use super::{
 };
 use crate::{stack::Part, system::System};
 
-const CONNECTIONS: usize = 8;
-/// Fewer than the connections' streams, 256 each, so that no call waits for one. Further calls fail.
+const CONNECTIONS: usize = 10;
+/// With the 500 orders that can be watched, fewer than the connections' streams, 256 each. So no call waits for one.
+/// Further calls fail.
 const CALLS_IN_FLIGHT_MAX: usize = 2_000;
 /// A generator that is late lets its calls proceed after so many new ones.
 const BURST_MAX: usize = 32;
@@ -241,14 +242,14 @@ async fn order(
     number: usize,
     permit: OwnedSemaphorePermit,
 ) {
-    let placed = shop.place(&connection, number).await;
+    let placed = shop.place(&connection, number, 0).await;
     drop(permit);
     let state = match placed {
         Err(NotPlaced::Refused) => State::Refused,
         Err(NotPlaced::Failed(error)) => State::Failed(error),
-        Ok(id) => {
+        Ok(placed) => {
             log.set(number, State::Accepted);
-            let finished = shop.wait_for(&id).await;
+            let finished = shop.watch(&connection, &placed.id).await;
             let at = finished.at - log.started;
             if finished.is_confirmed {
                 State::Confirmed(at)

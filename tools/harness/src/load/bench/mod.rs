@@ -1,6 +1,7 @@
 //! The benchmark: `scenarios` run one after the other on the same servers, and fill the `results`. `targets` compares
 //! them with the project's targets, and `plot` draws them.
 
+mod aged;
 mod capacity;
 mod checkout;
 mod cost;
@@ -54,6 +55,8 @@ pub(crate) enum Scenario {
     Overload10,
     /// Orders are placed while inventory-service is stopped, and finish when it is back
     Drain,
+    /// The cost of an order at 25 per second on tables with ten times --orders old ones, after a checkpoint
+    Aged,
 }
 
 impl fmt::Display for Scenario {

@@ -7,6 +7,7 @@ use tercet_client::screen::TextStyle;
 
 use super::{
     Scenario,
+    aged::Aged,
     checkout::{Challenges, Flows},
     cost::Cost,
 };
@@ -41,6 +42,7 @@ pub(super) struct Results {
     pub(super) overload_3: Option<Disturbance>,
     pub(super) overload_10: Option<Disturbance>,
     pub(super) drain: Option<Drain>,
+    pub(super) aged: Option<Aged>,
     pub(super) failures: Vec<Failed>,
 }
 

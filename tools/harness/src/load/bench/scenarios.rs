@@ -12,6 +12,7 @@ use tercet_client::{
 
 use super::{
     Bench, Scenario,
+    aged::Aged,
     capacity::{self, Length},
     checkout,
     cost::{Cost, STRIPE_RATE},
@@ -22,7 +23,7 @@ use super::{
 use crate::{
     load::{
         Comparisons, Round, Setup,
-        customers::{FINISHED_WITHIN, Shop},
+        customers::{FINISHED_WITHIN, Flow, Shop},
         peer,
         run::{self, WARM_UP_CUSTOMERS},
         traffic,
@@ -116,6 +117,7 @@ impl<'a> Runner<'a> {
             }
             Scenario::Checkout => self.checkout().await?,
             Scenario::Latency => self.latencies().await?,
+            Scenario::Aged => self.aged().await?,
             Scenario::Capacity => self.capacity().await?,
             Scenario::KafkaOutage => {
                 let it = self.outage(Away::Kafka).await?;
@@ -191,6 +193,7 @@ impl<'a> Runner<'a> {
         };
         for is_base in BASE_ROUNDS {
             let shop = self.warm_shop(programs(folder, is_base)?).await?;
+            let shop = shop.with_flow(&self.system.stack, Flow::Unwatched)?;
             for customers in [FEW_CUSTOMERS, MANY_CUSTOMERS] {
                 let round = Round::of(bench.orders, customers);
                 let measured = run::measure_warm(self.system, &shop, round, screen).await?;
@@ -285,6 +288,20 @@ impl<'a> Runner<'a> {
         Ok(())
     }
 
+    /// It has a stack of its own, because no audit accepts the copies.
+    async fn aged(&mut self) -> Result<(), Failure> {
+        if self.shop.take().is_some() {
+            run::audit(self.system, self.screen).await?;
+        }
+        let shop = self.warm_shop(Programs::find()?).await?;
+        let rate = self.bench.rate.unwrap_or(STRIPE_RATE);
+        let (orders, duration) = (self.bench.orders, self.fraction(4));
+        let measured = Aged::measure(self.system, &shop, orders, rate, duration, self.screen);
+        let it = self.results.aged.insert(measured.await?);
+        show(self.screen, "aged tables", |style| it.draw(style));
+        Ok(())
+    }
+
     async fn outage(&mut self, away: Away) -> anyhow::Result<Disturbance> {
         let (bench, shop) = (self.bench, self.shared_shop().await?);
         let rate = bench.rate.unwrap_or(OUTAGE_RATE);
@@ -344,7 +361,8 @@ impl<'a> Runner<'a> {
         self.renew(programs).await?;
         let shop = self.setup.open_shop(self.system, self.screen).await?;
         let round = Round::of(self.bench.orders, WARM_UP_CUSTOMERS);
-        run::warm_up(self.system, &shop, round, self.screen).await?;
+        let unwatched = shop.with_flow(&self.system.stack, Flow::Unwatched)?;
+        run::warm_up(self.system, &unwatched, round, self.screen).await?;
         Ok(Arc::new(shop))
     }
 

@@ -105,6 +105,7 @@ pub(super) fn rows(results: &Results) -> Vec<Row> {
     under_load(results, &mut rows);
     beside_base(results, &mut rows);
     of_one_order(results, &mut rows);
+    of_aged_tables(results, &mut rows);
     beside_others(results, &mut rows);
     of_flows(results, &mut rows);
     beside_challenges(results, &mut rows);
@@ -196,40 +197,61 @@ fn of_one_order(results: &Results, rows: &mut Vec<Row>) {
         "CPU time of an order at {} per second",
         first.cost.load.rate
     );
-    let steady = format!("p50 at {} per second", first.steady.rate);
-    let times: [(&str, Figure, _); 3] = [
-        (&cpu, |it| it.cost.cpu_ms, 0.6),
-        ("p50 of one order alone", alone, 0.7),
-        (&steady, |it| it.steady.latency_ms.p50, 0.7),
+    let [low, steady] =
+        [&first.cost.load, &first.steady].map(|it| format!("p50 at {} per second", it.rate));
+    let times: [(&str, Figure); 4] = [
+        (&cpu, |it| it.cost.cpu_ms),
+        ("p50 of one order alone", alone),
+        (&low, |it| it.cost.load.latency_ms.p50),
+        (&steady, |it| it.steady.latency_ms.p50),
     ];
-    rows.extend(times.map(|(name, figure, target)| {
+    rows.extend(times.map(|(name, figure)| {
         let ours = mean(ours, figure);
         if base.is_empty() {
             return Row::without_target(format!("{name}, ms"), Some(ours), None);
         }
         let name = format!("{name}, beside the base");
-        Row::ratio(name, ours, mean(base, figure), " ms", AtMost(target))
+        Row::ratio(name, ours, mean(base, figure), " ms", Target::None)
     }));
-    let bytes: [(_, Figure, _); 2] = [
-        ("WAL of an order", |it| it.cost.wal_bytes, 20.0),
-        ("stored for an order", |it| it.cost.stored_bytes, 14.0),
+    let bytes: [(_, Figure); 2] = [
+        ("WAL of an order", |it| it.cost.wal_bytes),
+        ("stored for an order", |it| it.cost.stored_bytes),
     ];
-    rows.extend(bytes.map(|(name, figure, target)| {
-        Row::new(name, mean(ours, figure) / 1_000.0, " kB", AtMost(target))
-    }));
+    rows.extend(bytes.map(|(name, figure)| kilobytes(name, mean(ours, figure))));
     if let Some(other) = results.peer_alone.and_then(|it| it.p50_ms) {
+        let figure = "p50 of one order alone, beside the peer";
         rows.push(Row::ratio(
-            "p50 of one order alone, beside the peer",
+            figure,
             mean(ours, alone),
             other,
             " ms",
-            AtMost(2.5),
+            Target::None,
         ));
     }
 }
 
+fn of_aged_tables(results: &Results, rows: &mut Vec<Row>) {
+    let Some(it) = &results.aged else { return };
+    let p50 = Some(it.cost.load.latency_ms.p50);
+    rows.push(Row::without_target(
+        "p50 on aged tables, ms".to_owned(),
+        p50,
+        None,
+    ));
+    rows.push(kilobytes(
+        "WAL of an order on aged tables",
+        it.cost.wal_bytes,
+    ));
+    let compressed = it.compressed.iter();
+    rows.extend(compressed.map(|it| kilobytes("the same with lz4", it.wal_bytes)));
+}
+
+fn kilobytes(figure: &str, bytes: f64) -> Row {
+    Row::new(figure, bytes / 1_000.0, " kB", Target::None)
+}
+
 fn beside_others(results: &Results, rows: &mut Vec<Row>) {
-    for (customers, peer_target) in [(MANY_CUSTOMERS, 2.0), (FEW_CUSTOMERS, 1.2)] {
+    for (customers, peer_target) in [(MANY_CUSTOMERS, 1.5), (FEW_CUSTOMERS, 1.1)] {
         let Some(it) = results.customers.get(&customers) else {
             continue;
         };

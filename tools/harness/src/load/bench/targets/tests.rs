@@ -122,7 +122,7 @@ fn latency_compares_the_means_of_both_sides() {
             cpu_ms,
             wal_bytes: 30_000.0,
             stored_bytes: 12_000.0,
-            load: at(25, 0.0),
+            load: at(25, 2.0 * cpu_ms),
         },
         alone: Report {
             place_to_confirmed_ms: p50(alone),
@@ -140,11 +140,12 @@ fn latency_compares_the_means_of_both_sides() {
             ..Results::default()
         }),
         [
-            "CPU time of an order at 25 per second, beside the base|0.50 × (20.0 / 40.0 ms)|≤ 0.6 ×|met",
-            "p50 of one order alone, beside the base|1.00 × (30.0 / 30.0 ms)|≤ 0.7 ×|missed",
-            "p50 at 100 per second, beside the base|1.40 × (70.0 / 50.0 ms)|≤ 0.7 ×|missed",
-            "WAL of an order|30.0 kB|≤ 20 kB|missed",
-            "stored for an order|12.0 kB|≤ 14 kB|met",
+            "CPU time of an order at 25 per second, beside the base|0.50 × (20.0 / 40.0 ms)||",
+            "p50 of one order alone, beside the base|1.00 × (30.0 / 30.0 ms)||",
+            "p50 at 25 per second, beside the base|0.50 × (40.0 / 80.0 ms)||",
+            "p50 at 100 per second, beside the base|1.40 × (70.0 / 50.0 ms)||",
+            "WAL of an order|30.0 kB||",
+            "stored for an order|12.0 kB||",
         ]
     );
 }
