@@ -1,7 +1,7 @@
 # Lets Debezium publish the outboxes of docker-compose.yml: `make up RELAY=debezium`. See docs/cdc.md.
 
 x-postgres: &postgres
-  command: [postgres, -c, wal_level=logical]
+  command: [postgres, -c, wal_compression=lz4, -c, wal_level=logical]
 
 x-service: &service
   environment: { OUTBOX_PUBLISHER: debezium }

@@ -15,6 +15,8 @@ spec:
     parameters:
       # For two instances of each service, one more during an upgrade, and the tools.
       max_connections: "350"
+      # After a checkpoint, the log has a copy of each page that is changed.
+      wal_compression: lz4
   storage:
     size: 50Gi
   resources:
