@@ -57,7 +57,7 @@ impl Command {
     pub async fn run(self, global: &Global, screen: &Screen) -> Result<ExitCode, Failure> {
         match self {
             #[cfg(feature = "harness")]
-            Self::Harness(command) => command.run(screen).await?,
+            Self::Harness(command) => Box::pin(command.run(screen)).await?,
             #[cfg(feature = "harness")]
             Self::Serve { service } => return service.run().await,
             Self::Operator(command) => command.run(global, screen, programs).await?,
