@@ -7,7 +7,7 @@ use std::{
 
 #[cfg(feature = "workbooks")]
 use crate::workbook::sheet;
-use crate::{Problem, ROW_BYTES_MAX, Record, Records, text};
+use crate::{Encoding, Problem, ROW_BYTES_MAX, Record, Records, encoding::Fallback, text};
 
 const DELIMITERS: [u8; 4] = *b",;\t|";
 
@@ -21,23 +21,31 @@ pub const HEADER_ROW_MAX: usize = 100;
 ///
 /// With the feature `workbooks`, `file` may be an .xlsx workbook in which one sheet has a header.
 pub fn open<H, R: Read>(
+    file: R,
+    parse: impl Fn(&Record<'_>) -> Result<Option<H>, Problem>,
+    missing: Problem,
+) -> Result<(H, Records<impl BufRead>), Problem> {
+    open_as(file, None, parse, missing)
+}
+
+/// As [`open`]. Text that is not Unicode is in `encoding`; without one it is guessed, and [`Records::notes`] says so.
+pub fn open_as<H, R: Read>(
     mut file: R,
+    encoding: Option<Encoding>,
     parse: impl Fn(&Record<'_>) -> Result<Option<H>, Problem>,
     missing: Problem,
 ) -> Result<(H, Records<impl BufRead>), Problem> {
     let signature = text::read_start(&mut file, 4)?;
     let is_workbook = signature == b"PK\x03\x04";
     let file = Cursor::new(signature).chain(file);
-    let source = if is_workbook {
-        Source::Sheet(sheet(
-            file,
-            |start| find(start, &parse, missing.clone()).map(drop),
-            &missing,
-        )?)
+    let (source, sheet_notes, encoding) = if is_workbook {
+        let find_header = |start: &[u8]| find(start, &parse, missing.clone()).map(drop);
+        let (csv, notes) = sheet(file, find_header, &missing)?;
+        (Source::Sheet(csv), notes, None)
     } else {
-        Source::Text(file)
+        (Source::Text(file), Vec::new(), encoding)
     };
-    let mut file = text::decode(source)?;
+    let mut file = text::decode(source, encoding)?;
     let start = text::read_start(&mut file, ROW_BYTES_MAX as u64)?;
     if start.trim_ascii().is_empty() {
         return Err(Problem::new(
@@ -46,8 +54,11 @@ pub fn open<H, R: Read>(
         ));
     }
     let (header, delimiter) = find(&start, parse, missing)?;
-    let text = BufReader::new(Cursor::new(start).chain(file));
-    Ok((header, Records::new(text, delimiter)))
+    // The guess of an encoding looks ahead in this buffer.
+    let text = BufReader::with_capacity(ROW_BYTES_MAX, Cursor::new(start).chain(file));
+    let mut records = Records::new(text, delimiter);
+    (records.fallback, records.sheet_notes) = (Fallback::new(encoding), sheet_notes);
+    Ok((header, records))
 }
 
 enum Source<R> {
@@ -70,7 +81,7 @@ fn sheet(
     _: impl Read,
     _: impl Fn(&[u8]) -> Result<(), Problem>,
     _: &Problem,
-) -> Result<File, Problem> {
+) -> Result<(File, Vec<String>), Problem> {
     let what = "it is a workbook or a ZIP archive, and this program was built without the feature workbooks";
     Err(Problem::new(what, "save the sheet as CSV"))
 }

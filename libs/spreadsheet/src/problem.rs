@@ -4,6 +4,8 @@ use std::{fmt, io};
 
 use tercet_money::Currency;
 
+use crate::unusable::{self, MERGED, UNCALCULATED};
+
 const SHOWN_CHARACTERS_MAX: usize = 60;
 
 /// An error in a file, and how to fix it.
@@ -64,9 +66,24 @@ impl<'a> Cell<'a> {
             .map_err(|_| self.problem("is not a currency", "write its ISO 4217 code, such as EUR"))
     }
 
+    /// Fails if the cell has no value of its own: a formula that has failed or was never calculated, or a cell that is
+    /// merged with the one above. Call it for free text, which nothing else would refuse.
+    pub fn check(&self) -> Result<(), Problem> {
+        unusable::why(self.text).map_or(Ok(()), |(what, remedy)| Err(self.problem(what, remedy)))
+    }
+
+    /// Whether the cell only continues the one above, as in a title that is two rows high.
+    pub fn is_merged(&self) -> bool {
+        self.text == MERGED
+    }
+
     /// `what` continues a sentence that begins with the value.
     pub fn problem(&self, what: &str, remedy: &str) -> Problem {
-        let (row, column, value) = (self.row, self.column, self.quoted());
+        let (row, column) = (self.row, self.column);
+        // The person has never seen these two texts.
+        let own = unusable::why(self.text).filter(|_| matches!(self.text, MERGED | UNCALCULATED));
+        let value = own.map_or_else(|| self.quoted(), |_| "the cell".to_owned());
+        let (what, remedy) = own.unwrap_or((what, remedy));
         Problem::new(
             format!("row {row}, column {column}: {value} {what}"),
             remedy,

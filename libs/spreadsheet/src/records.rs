@@ -5,7 +5,7 @@ use std::io::{self, BufRead};
 
 use csv_core::{ReadRecordResult, Reader, ReaderBuilder};
 
-use crate::Problem;
+use crate::{Problem, encoding::Fallback};
 
 /// A longer row is refused.
 pub const ROW_BYTES_MAX: usize = 1 << 20;
@@ -22,6 +22,10 @@ pub struct Records<R> {
     ends: Vec<usize>,
     number: usize,
     last_byte: Option<u8>,
+    pub(crate) fallback: Fallback,
+    /// The row's cells that were not UTF-8, with their positions.
+    decoded: Vec<(usize, String)>,
+    pub(crate) sheet_notes: Vec<String>,
 }
 
 /// One row.
@@ -30,7 +34,7 @@ pub struct Records<R> {
 pub struct Record<'a> {
     /// Counted from one.
     pub number: usize,
-    /// Not decoded yet: see [`text`](crate::text).
+    /// In UTF-8, but with their padding and marks: see [`text`](crate::text).
     pub cells: Vec<&'a [u8]>,
     /// Only a file's last row can be without.
     pub has_line_end: bool,
@@ -46,12 +50,21 @@ impl<R: BufRead> Records<R> {
             ends: vec![0; COLUMNS_MAX],
             number: 0,
             last_byte: None,
+            fallback: Fallback::default(),
+            decoded: Vec::new(),
+            sheet_notes: Vec::new(),
         }
     }
 
     /// The delimiter of the header.
     pub fn delimiter(&self) -> u8 {
         self.delimiter
+    }
+
+    /// What the file's author should know of how the rows so far were read: a guessed encoding, or hidden cells.
+    pub fn notes(&self) -> Vec<String> {
+        let guess = self.fallback.note().map(str::to_owned);
+        self.sheet_notes.iter().cloned().chain(guess).collect()
     }
 
     /// The next row that is not an empty line. After a problem, no more rows can be read.
@@ -93,9 +106,23 @@ impl<R: BufRead> Records<R> {
                 .get(std::mem::replace(&mut start, end)..end)
                 .unwrap_or_default()
         });
+        let mut cells: Vec<&[u8]> = cells.collect();
+        self.decoded.clear();
+        let mut row = None;
+        for (at, cell) in cells.iter().enumerate() {
+            if !self.fallback.passes(cell) {
+                let row = row.get_or_insert_with(|| cells.join(&b' '));
+                let rest = [row.as_slice(), self.text.fill_buf()?];
+                self.decoded
+                    .push((at, self.fallback.decode(self.number, cell, rest)?));
+            }
+        }
+        for (at, text) in &self.decoded {
+            cells.splice(*at..=*at, [text.as_bytes()]);
+        }
         Ok(Some(Record {
             number: self.number,
-            cells: cells.collect(),
+            cells,
             has_line_end: self.last_byte.is_some(),
         }))
     }

@@ -5,10 +5,10 @@ use std::{
     io::{self, Cursor, Read},
 };
 
-use encoding_rs::{UTF_16BE, UTF_16LE, WINDOWS_1252};
+use encoding_rs::{UTF_8, UTF_16BE, UTF_16LE, WINDOWS_1252};
 use encoding_rs_io::DecodeReaderBytesBuilder;
 
-use crate::{Problem, safe};
+use crate::{Encoding, Problem, safe};
 
 const TOTAL_WORDS: [&str; 12] = [
     "total",
@@ -25,8 +25,8 @@ const TOTAL_WORDS: [&str; 12] = [
     "totaal",
 ];
 
-/// Without its byte order mark, and as UTF-8 if it was UTF-16.
-pub(crate) fn decode(mut file: impl Read) -> Result<impl Read, Problem> {
+/// Without its byte order mark, and as UTF-8 if it was UTF-16 or `named`. That mark decides before the name.
+pub(crate) fn decode(mut file: impl Read, named: Option<Encoding>) -> Result<impl Read, Problem> {
     let start = read_start(&mut file, 4)?;
     let refuse = |what: &str, remedy| Err(Problem::new(format!("it is {what}"), remedy));
     let encoding = match start.as_slice() {
@@ -41,7 +41,8 @@ pub(crate) fn decode(mut file: impl Read) -> Result<impl Read, Problem> {
         [0xff, 0xfe, 0, 0] | [0, 0, 0xfe, 0xff] => return refuse("in UTF-32", "save it as UTF-8"),
         [1..=255, 0, _, 0] => Some(UTF_16LE),
         [0, 1..=255, 0, _] => Some(UTF_16BE),
-        _ => None,
+        [0xef, 0xbb, 0xbf, ..] | [0xff, 0xfe, ..] | [0xfe, 0xff, ..] => None,
+        _ => named.map(|it| it.0).filter(|it| *it != UTF_8),
     };
     Ok(DecodeReaderBytesBuilder::new()
         .encoding(encoding)

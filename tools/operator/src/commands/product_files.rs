@@ -74,6 +74,7 @@ pub struct Export {
 struct Report<'a> {
     format: Format,
     remarks: &'a Remarks,
+    notes: &'a [String],
     ignored_columns: &'a [String],
     #[serde(flatten)]
     summary: &'a Summary,
@@ -84,6 +85,7 @@ impl<'a> Report<'a> {
         Self {
             format: file.format(),
             remarks: &file.remarks,
+            notes: &file.notes,
             ignored_columns: file.ignored_columns(),
             summary,
         }
@@ -175,6 +177,14 @@ impl Import {
             HashMap::new()
         };
         file.check(products)?;
+        // Also before a refusal, which they may explain.
+        for note in &file.notes {
+            screen.message(
+                &screen
+                    .message_style()
+                    .warn(&format!("warning: {name}: {note}")),
+            );
+        }
         file.problems.check(&name)?;
         progress.done(&format!("{}, products: {}", file.format(), file.count));
         for line in file.remarks.lines() {

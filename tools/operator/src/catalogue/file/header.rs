@@ -169,6 +169,10 @@ impl Header {
     }
 
     /// With their names.
+    pub(super) fn used(&self) -> impl Iterator<Item = Column> {
+        self.columns.keys().copied()
+    }
+
     pub(super) fn positions(&self, column: Column) -> &[(usize, String)] {
         self.columns.get(&column).map_or(&[], Vec::as_slice)
     }

@@ -25,7 +25,7 @@ use std::{
 use clap::Args;
 use tercet_contracts::current::catalogue::v1::Product;
 use tercet_money::Currency;
-use tercet_spreadsheet::{Cell, Decimal, Numbers, Problem, Record};
+use tercet_spreadsheet::{Cell, Decimal, Encoding, Numbers, Problem, Record};
 
 pub(crate) use columns::EXPORTED;
 pub(crate) use findings::{Problems, Remarks};
@@ -48,6 +48,9 @@ pub(crate) struct Options {
     /// The decimal separator [default: decided from all prices]
     #[arg(long, value_name = "SEPARATOR")]
     decimal: Option<Decimal>,
+    /// The encoding of a CSV file that is not Unicode, such as windows-1250 [default: guessed, and then named]
+    #[arg(long, value_name = "NAME")]
+    encoding: Option<Encoding>,
     /// Ignore the file's stock, for example because orders were placed since it was counted
     #[arg(long)]
     no_stock: bool,
@@ -72,6 +75,8 @@ fn currency(code: &str) -> Result<Currency, String> {
 pub(crate) struct ProductFile {
     pub(crate) count: usize,
     pub(crate) remarks: Remarks,
+    /// About the file as a whole.
+    pub(crate) notes: Vec<String>,
     /// If there are any, the file must not be imported.
     pub(crate) problems: Problems,
     /// The SKUs that the shop does not sell.
@@ -97,7 +102,8 @@ impl ProductFile {
         progress: impl Fn(usize),
     ) -> anyhow::Result<Self> {
         let parse = |record: &Record<'_>| Header::parse(record, &options.columns);
-        let (header, mut records) = tercet_spreadsheet::open(file, parse, Header::missing())?;
+        let (header, mut records) =
+            tercet_spreadsheet::open_as(file, options.encoding, parse, Header::missing())?;
         let is_whole = header.has(Column::Name) && header.has(Column::Price);
         if is_whole && options.currency.is_none() && !header.has(Column::Currency) {
             let remedy = "add --currency with the code of its prices, such as --currency EUR";
@@ -107,6 +113,7 @@ impl ProductFile {
         let mut file = Self {
             count: 0,
             remarks: Remarks::default(),
+            notes: Vec::new(),
             problems: Problems::default(),
             unpublished: HashSet::new(),
             is_partial: false,
@@ -140,6 +147,7 @@ impl ProductFile {
             let remedy = format!("correct --location; the file has {:?}", file.locations);
             return Err(Problem::new(format!("it has no location {name:?}"), remedy).into());
         }
+        file.notes = records.notes();
         file.combine_rows()?;
         Ok(file)
     }
@@ -232,8 +240,12 @@ impl ProductFile {
             return Ok(Vec::new());
         }
         row.check_shape(delimiter)?;
+        if row.is_total() {
+            self.remarks.add(row.number(), Remark::Total);
+            return Ok(Vec::new());
+        }
+        row.check_values(self.parser.options.no_stock)?;
         let listing = match self.parser.header.format {
-            _ if row.is_total() => self.remarks.skip(row.number(), Remark::Total),
             Format::Plain => Some(plain::listing(&row)),
             Format::Shopify => self.parent.listing(&row, &mut self.remarks)?,
             Format::ShopifyInventory => shopify::inventory(&row, &mut self.remarks)?,

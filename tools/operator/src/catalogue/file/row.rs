@@ -67,7 +67,7 @@ impl<'a> Row<'a> {
 
     fn filled(&self) -> impl Iterator<Item = String> {
         let cells = self.record.cells.iter().map(|it| text::cell(it));
-        cells.filter(|it| it.contains(char::is_alphanumeric))
+        cells.filter(|it| it.contains(char::is_alphanumeric) && !Cell::new(1, "", it).is_merged())
     }
 
     /// Also a row of dashes.
@@ -108,10 +108,23 @@ impl<'a> Row<'a> {
         if is_label(&sku) {
             return !name.starts_with(char::is_alphabetic) || is_label(&name);
         }
-        let mut texts = self.filled().filter(|it| it.contains(char::is_alphabetic));
+        // Its sums may be formulas without a result.
+        let is_text =
+            |it: &String| it.contains(char::is_alphabetic) && Cell::new(1, "", it).check().is_ok();
+        let mut texts = self.filled().filter(is_text);
         sku.is_empty()
             && texts.next().is_some_and(|it| is_label(&it))
             && texts.all(|it| it == self.value(Column::Currency))
+    }
+
+    /// A name or a location takes any text, so nothing else would refuse `#N/A` there.
+    pub(super) fn check_values(&self, ignores_stock: bool) -> Result<(), Problem> {
+        let used = self
+            .header
+            .used()
+            .filter(|it| !(ignores_stock && *it == Column::Stock));
+        used.flat_map(|column| self.values(column))
+            .try_for_each(|(name, text)| Cell::new(self.number(), name, &text).check())
     }
 
     /// Finds what would shift or swallow values.

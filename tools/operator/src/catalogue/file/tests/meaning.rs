@@ -185,3 +185,56 @@ fn prices_are_rounded_only_if_asked() {
     );
     assert_eq!(remarks(&file)["rounded"], json!([2, 3, 5]));
 }
+
+#[test]
+fn cell_without_a_value_is_refused_where_its_column_is_used() {
+    let file = |row: &str| format!("sku,name,price,stock,notes\nA,Cup,5,1,#N/A\n{row}\n");
+    for (row, expected) in [
+        (
+            "B,#N/A,5,1,",
+            "column name: \\\"#N/A\\\" is the error of a formula",
+        ),
+        (
+            "B,Pot,5,#UNCALCULATED!,",
+            "column stock: the cell is a formula whose result",
+        ),
+        (
+            "B,Pot,#MERGED!,1,",
+            "column price: the cell is merged with the cell above",
+        ),
+    ] {
+        let refusal = refusal(&file(row), &["--currency=EUR"]);
+        assert!(refusal.contains(expected), "{refusal}");
+    }
+    for row in [
+        "Total,,#UNCALCULATED!,,",
+        ",Total,,#UNCALCULATED!,",
+        "#MERGED!,,,,",
+    ] {
+        assert_eq!(
+            imported(&file(row), &["--currency=EUR"]),
+            ["A|Cup|500 EUR|1"]
+        );
+    }
+    let uncounted = file("B,Pot,5,#UNCALCULATED!,");
+    assert_eq!(
+        imported(&uncounted, &["--currency=EUR", "--no-stock"]).len(),
+        2
+    );
+}
+
+#[test]
+fn guessed_encoding_is_named_and_can_be_overruled() {
+    let polish = b"sku;name;price\r\nA;\xa3y\xbfka;5\r\nB;Kubek \xbf\xf3\xb3ty;5\r\n";
+    let file = read(polish);
+    assert_eq!(
+        items(&file),
+        ["A|Łyżka|500 EUR|-", "B|Kubek żółty|500 EUR|-"]
+    );
+    assert!(file.notes[0].contains("windows-1250"), "{:?}", file.notes);
+    let file = read_with(polish, &["--currency=EUR", "--encoding=1252"]).unwrap();
+    assert_eq!(
+        (&*items(&file)[0], file.notes.len()),
+        ("A|£y¿ka|500 EUR|-", 0)
+    );
+}
