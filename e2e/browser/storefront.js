@@ -28,6 +28,7 @@ Operator.run(async (stranger, scene, open) => {
 
   const abandoned = await buy("ABANDONED");
   await abandoned.page.goBack();
+  await abandoned.waitsFor("No money has been taken yet");
   for (const part of ["events", "challenge", "return"]) {
     const path = `/orders/${abandoned.order.searchParams.get("order")}/${part}`;
     assert.equal((await stranger.page.request.get(path)).status(), 404, path);
@@ -37,14 +38,21 @@ Operator.run(async (stranger, scene, open) => {
   await click(passed, "Approve");
   await passed.waitsFor("Your order is confirmed");
   assert.equal(passed.page.url(), passed.order.href);
-  await passed.waitsFor("confirmed; shipped");
+  await passed.waitsFor("is on its way");
   await click(passed, "Return one PASSED");
-  await passed.waitsFor("€10.00 refunded");
+  await passed.waitsFor("Refunded");
+  await passed.reads("Refunded\n€10.00");
   assert.equal((await stranger.page.request.post("/webhook", { data: { type: "unsigned" } })).status(), 401);
 
   const failed = await buy("FAILED");
   await click(failed, "Reject");
   await failed.waitsFor("Your order is cancelled");
+  await failed.inspect("storefront-failed", "Your bank could not confirm", "No money was taken");
+  const sent = await failed.page.request.get(`/orders/${failed.order.searchParams.get("order")}`);
+  assert.doesNotMatch(await sent.text(), /stage|message|sagaId|3-D Secure/);
+  await failed.press("Back to your basket");
+  await failed.waitsFor("2 × FAILED");
+  assert.ok(await failed.page.getByLabel("SOLD-OUT").isDisabled());
 
   // The bank gets the answer, and the browser never returns to the shop.
   const closed = await buy("TAB-CLOSED");
@@ -65,6 +73,8 @@ Operator.run(async (stranger, scene, open) => {
   await twice.waitsFor("Your order is confirmed");
 
   await stranger.inspect("storefront-basket", "Pay €24.90");
-  await passed.inspect("storefront-order", "2 × PASSED; €24.90");
+  await passed.inspect("storefront-order", "2 × PASSED", "Total\n€24.90");
+  await passed.press("Back to the shop");
+  await passed.waitsFor("Pay €4.90");
   await abandoned.waitsFor("Your order is cancelled");
 });

@@ -1,9 +1,11 @@
 """A shop's backend. It adds shipping and identifies the visitor; Tercet does the rest."""
 
 import hashlib
+import json
 import logging
 import os
 import secrets
+from collections.abc import Iterator
 from contextlib import suppress
 from typing import Any, TypeVar
 
@@ -51,7 +53,9 @@ class Checkout(BaseModel):
 
 def ok(answer: T | models.ErrorResponse | None) -> T:
     if isinstance(answer, models.ErrorResponse):
-        abort(make_response(answer.to_dict(), answer.error.code))
+        # The message is for you. The page has its own words for the reason.
+        app.logger.warning("order-service refused a call: %s", answer.error.message)
+        abort(make_response({"error": {"reason": answer.error.reason or ""}}, answer.error.code))
     return answer or abort(502)
 
 
@@ -70,6 +74,19 @@ def own_order_id(reference: str) -> str:
     return str(found.orders[0].order_id) if found.orders else abort(404)
 
 
+def for_customer(order: dict[str, Any]) -> dict[str, Any]:
+    """Without the stage, the messages and the ids, which are for operators."""
+    shown = ["reference", "state", "version", "challengeRequired", "lines"]
+    shown += ["currency", "totalMinor", "refundedMinor"]
+    cancelled = order.get("cancelReason", {})
+    return {name: order.get(name) for name in shown} | {
+        "reason": cancelled.get("reason"),
+        "missingLines": cancelled.get("missingLines", []),
+        "parcels": order.get("shipments", []),
+        "returnCount": len(order.get("returns", [])),
+    }
+
+
 @app.get("/")
 def page() -> Response:
     response = send_file("index.html")
@@ -79,9 +96,9 @@ def page() -> Response:
     return response
 
 
-@app.get("/stripe-card.js")
-def script() -> Response:
-    return send_file("stripe-card.js", mimetype="text/javascript")
+@app.get("/<any('shop.css', 'shop.js', 'stripe-card.js'):name>")
+def asset(name: str) -> Response:
+    return send_file(name, mimetype="text/css" if name.endswith(".css") else "text/javascript")
 
 
 @app.get("/settings")
@@ -133,7 +150,15 @@ def events(reference: str) -> Response:
     http = client.get_httpx_client()
     watch = http.build_request("GET", f"/v1/orders/{own_order_id(reference)}:watch")
     stream = http.send(watch, stream=True)
-    response = Response(stream.iter_bytes(), stream.status_code, mimetype="text/event-stream")
+
+    def lines() -> Iterator[str]:
+        for line in stream.iter_lines():
+            if line.startswith("data:"):
+                order = json.loads(line.removeprefix("data:")).get("order")
+                line = "data: " + json.dumps(for_customer(order) if order else {})
+            yield line + "\n"
+
+    response = Response(lines(), stream.status_code, mimetype="text/event-stream")
     response.call_on_close(stream.close)
     return response
 
@@ -192,7 +217,8 @@ def webhook() -> str:
 
 @app.get("/orders/<reference>")
 def show(reference: str) -> dict[str, Any]:
-    return ok(get_order.sync(own_order_id(reference), client=client)).to_dict()
+    answer = ok(get_order.sync(own_order_id(reference), client=client))
+    return for_customer(answer.to_dict()["order"])
 
 
 @app.post("/orders/<reference>/returns/<sku>/<int:number>")
@@ -201,18 +227,19 @@ def take_back(reference: str, sku: str, number: int) -> dict[str, Any]:
     one = models.Units(sku=sku, quantity="1")
     body, key = models.ReturnLinesRequest(lines=[one]), f"web-{number}"
     order_id = own_order_id(reference)
-    return ok(return_lines.sync(order_id, client=client, body=body, idempotency_key=key)).to_dict()
+    ok(return_lines.sync(order_id, client=client, body=body, idempotency_key=key))
+    return {}
 
 
 @app.errorhandler(ValidationError)
 def invalid(_: ValidationError) -> Response:
-    return make_response({"error": {"message": "The basket is invalid."}}, 400)
+    return make_response({"error": {"reason": "INVALID_REQUEST"}}, 400)
 
 
 @app.errorhandler(httpx.TransportError)
 def unreachable(error: httpx.TransportError) -> Response:
     app.logger.error("cannot reach order-service at %s: %s; check ORDER_HTTP_ADDR", ADDRESS, error)
-    return make_response({"error": {"message": "The shop is unavailable. Try again."}}, 503)
+    return make_response({"error": {"reason": "TEMPORARILY_UNAVAILABLE"}}, 503)
 
 
 if __name__ == "__main__":

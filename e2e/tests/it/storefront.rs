@@ -60,6 +60,8 @@ async fn visit(script: &str, publishable_key: &str, purchases: &[Purchase]) {
     for (sku, _) in purchases {
         fixture.api.offer(sku, 10).await;
     }
+    fixture.api.offer("SOLD-OUT", 1).await;
+    fixture.api.adjust("SOLD-OUT", -1).await;
     let log = fixture.stack.directory().join("storefront.log");
     let mut shop = Process::start(ProcessOptions {
         name: "storefront".to_owned(),
