@@ -13,6 +13,6 @@ Operator.run(async (me, { count }) => {
   await me.confirm("Start the job");
   await me.waitsFor("All accepted sagas have finished");
   await me.screenshot("drill-job");
-  await me.press("Sagas", "nav");
+  await me.go("Sagas");
   await me.reads("No saga is stuck");
 });

@@ -67,8 +67,22 @@ class Operator {
     await Promise.all([this.page.waitForEvent("load"), this.page.keyboard.press("Enter")]);
   }
 
+  /** Opens a page of the navigation, by way of the other group if this one does not have it. */
+  async go(name) {
+    if (!await this.page.locator("nav").getByRole("link", { name, exact: true }).count()) {
+      await this.press(await this.page.locator(".groups a:not([aria-current])").textContent(), "nav");
+    }
+    await this.press(name, "nav");
+  }
+
+  /** Opens a panel, or ticks a box. */
+  async toggle(name) {
+    await this.focus(name);
+    await this.page.keyboard.press("Space");
+  }
+
   async search(id) {
-    await this.type("Any id", id, "header");
+    await this.type("Search", id, "header");
     await this.press("Find", "header");
   }
 
@@ -132,4 +146,7 @@ class Operator {
   }
 }
 
-module.exports = { Operator };
+/** What the console calls an order without a reference. */
+const nameOf = (orderId) => `…${orderId.slice(-8)}`;
+
+module.exports = { Operator, nameOf };

@@ -1,6 +1,6 @@
 // Every page and every action. tests/it/console/pages.rs makes the scene, and checks the audit log afterwards.
 const assert = require("node:assert/strict");
-const { Operator } = require("./operator");
+const { Operator, nameOf } = require("./operator");
 
 const DONE = "Accepted, and recorded";
 
@@ -14,13 +14,13 @@ Operator.run(async (me, scene, open) => {
   await bulkJobs(me, scene);
   await withoutJavaScript(await open({ javaScriptEnabled: false }));
 
-  await me.press("Orders", "nav");
+  await me.go("Orders");
   await me.press("Rebuild the order history");
   await me.confirm("Rebuild the order history", "yes");
   await me.inspect("rebuild-not-confirmed", "the confirmation does not match");
   await me.confirm("Rebuild the order history", "rebuild");
   await me.reads(DONE);
-  await me.press("Audit log", "nav");
+  await me.go("Audit log");
   await me.inspect("audit-log", scene.hostile, "on hand: 500 → 498");
   await pagesThroughTheAuditLog(me);
 });
@@ -28,20 +28,16 @@ Operator.run(async (me, scene, open) => {
 async function lists(me, { hostile, confirmed, ids }) {
   await me.visit("/");
   await me.waitsFor("Consumer lag");
-  await me.inspect("overview", "Stuck sagas\n5", "Dead letters\n3", "Quarantined events\n2");
+  await me.inspect("overview", "44.50 EUR\n5 confirmed orders", "Stuck sagas\n5", "Dead letters\n3", "Quarantined events\n2");
   await me.press("Unknown payments");
   await me.inspect("payments", "OUTCOME_UNKNOWN");
   assert.doesNotMatch(await me.text(), /CHARGED/);
-  await me.press("Orders", "nav");
+  await me.go("Orders");
   await me.inspect("orders", "CARD_DECLINED");
   await me.type("Customer", hostile);
   await me.press("Filter");
-  await me.reads(confirmed);
-  await me.press(confirmed);
-  assert.ok(!(await me.page.content()).includes("onerror"), "the customer is masked");
-  await me.inspect("order", "CONFIRMED", "PaymentCharged", "saga completed", "Trace");
-  await me.press("Show the whole id");
-  await me.inspect("order-customer", hostile);
+  await me.press(nameOf(confirmed));
+  await me.inspect("order", hostile, "CONFIRMED", "Green tea, 100 g", "PaymentCharged", "saga completed", "Trace");
   await me.visit("/playground", 404);
   for (const [id, shown] of ids) {
     await me.search(id);
@@ -56,7 +52,7 @@ async function lists(me, { hostile, confirmed, ids }) {
 }
 
 async function sagas(me, { hostile, stuck, waiting }, other) {
-  await me.press("Sagas", "nav");
+  await me.go("Sagas");
   await me.type("Older than", hostile);
   await me.press("Filter");
   await me.reads("write a whole number and its unit");
@@ -89,33 +85,36 @@ async function sagas(me, { hostile, stuck, waiting }, other) {
 }
 
 async function afterTheSale(me, { hostile, confirmed }) {
-  await me.press("Shipping", "nav");
-  await me.inspect("shipping", "1 × TEA-GREEN-100G");
-  await me.press(confirmed);
+  await me.go("Shipping");
+  await me.inspect("shipping", "1 × Green tea, 100 g");
+  await me.press(nameOf(confirmed));
   // The operator's refund reaches the order as an event.
   for (const end = Date.now() + 60_000; Date.now() < end; await me.page.reload()) {
     if ((await me.text()).includes("Claim the order anyway")) break;
   }
-  await me.reads("Withdrawn\n2.50 EUR");
+  await me.reads("2.50 EUR withdrawn");
   for (const action of ["Claim the order", "Give the claim back"]) {
     await me.press(action);
     await me.confirm(action);
   }
+  await me.toggle("Ship");
   await me.type("Tracking number", "<b>JD1</b>");
-  await me.press("Report a parcel");
+  await me.press("Review the parcel");
   await me.confirm("Report the parcel");
-  await me.type("Lines that come back", "TEA-GREEN-100G=1");
-  await me.page.getByLabel("Unsellable").selectOption("yes");
-  await me.press("Take a return");
+  await me.toggle("Take a return");
+  await me.type("Green tea", "1");
+  await me.toggle("Unsellable");
+  await me.press("Review the refund");
   await me.inspect("return", "Refunds 8.90 EUR");
   await me.confirm("Take the return");
-  await me.waitsFor("unsellable, 6.40 EUR of 8.90 EUR, COMPLETED");
-  await me.inspect("order-returned", "<b>JD1</b>", "Saga return-lines");
-  await me.type("Lines to send for free", "TEA-GREEN-100G=1");
-  await me.press("Send a replacement");
-  await me.inspect("replace", "Places a free order of 1 × TEA-GREEN-100G");
+  await me.waitsFor("6.40 EUR of 8.90 EUR");
+  await me.inspect("order-returned", "<b>JD1</b>", "unsellable", "Saga return-lines");
+  await me.toggle("Send a replacement");
+  await me.type("Green tea", "1");
+  await me.press("Review the replacement");
+  await me.inspect("replace", "Places a free order of 1 × Green tea, 100 g");
 
-  await me.press("Webhooks", "nav");
+  await me.go("Webhooks");
   await me.inspect("webhooks", hostile, "given up");
   await me.press("Send again");
   await me.confirm("Send again");
@@ -159,7 +158,7 @@ async function moneyAndStock(me, { confirmed, cancellable, declined, owed, dispu
   await me.confirm("Cancel the order");
   await me.reads(DONE, "Saga cancel-order");
 
-  await me.press("Stock", "nav");
+  await me.go("Stock");
   await me.inspect("stock", "TEAPOT-CLAY");
   await me.press("MUG-STONE");
   await me.type("Change", "-2");
@@ -174,7 +173,7 @@ async function moneyAndStock(me, { confirmed, cancellable, declined, owed, dispu
 }
 
 async function products(me, { hostile }, other) {
-  await me.press("Products", "nav");
+  await me.go("Products");
   await me.inspect("products", "MUG-STONE", "19.00 EUR");
   await me.type("New SKU", "CUP-BLUE");
   await me.type("Name", hostile);
@@ -207,7 +206,7 @@ async function products(me, { hostile }, other) {
 }
 
 async function messages(me, { hostile }) {
-  await me.press("Dead letters", "nav");
+  await me.go("Dead letters");
   await me.inspect("dead-letters", hostile);
   await me.press("No. 1");
   await me.inspect("dead-letter", hostile);
@@ -216,7 +215,7 @@ async function messages(me, { hostile }) {
   await me.confirm("Redrive the dead letter");
   await me.reads(DONE, "REDRIVEN");
 
-  await me.press("Quarantined events", "nav");
+  await me.go("Quarantined events");
   await me.inspect("quarantined-events", hostile);
   await me.press("Requeue");
   await me.inspect("requeue", "payment-service");
@@ -258,7 +257,7 @@ async function bulkJobs(me, { url, stuck }) {
   await me.inspect("cancel-job", "0 of 4 processed");
   await me.confirm("Cancel the job");
   await me.reads(DONE, "SKIPPED");
-  await me.press("Bulk jobs", "nav");
+  await me.go("Bulk jobs");
   await me.inspect("bulk-jobs", "CANCELLED", "FINISHED");
 }
 

@@ -1,18 +1,18 @@
 // The demo's playground, and the pictures of the orders that it makes.
 const assert = require("node:assert/strict");
 const { execFileSync } = require("node:child_process");
-const { Operator } = require("./operator");
+const { Operator, nameOf } = require("./operator");
 
 Operator.run(async (me, { inventoryPid }) => {
   await me.visit("/");
   await me.inspect("picture-overview", "7 confirmed, 6 cancelled, 0 unfinished", "0 unfinished now");
-  await me.press("Playground", "nav");
+  await me.go("Playground");
   await me.inspect("playground", "inventory-service");
   await confirmed(me);
   await stuck(me);
   await compensating(me, inventoryPid);
 
-  await me.press("Playground", "nav");
+  await me.go("Playground");
   await me.press("Pause for 10 s: inventory-service");
   assert.match(execFileSync("ps", ["-o", "stat=", "-p", String(inventoryPid)]).toString(), /^T/);
   await me.press("Kill order-service-1");
@@ -21,7 +21,7 @@ Operator.run(async (me, { inventoryPid }) => {
 });
 
 async function place(me, card) {
-  await me.press("Playground", "nav");
+  await me.go("Playground");
   await me.page.getByLabel("Test card").selectOption(card);
   await me.press("Place the order");
 }
@@ -41,17 +41,17 @@ async function confirmed(me) {
 }
 
 async function stuck(me) {
-  await me.press("Playground", "nav");
+  await me.go("Playground");
   await me.press("Make a saga stuck");
   const page = me.page.url();
   await drawn(me, "reserve-stock: done; its undo: to come. charge-payment: done; its undo: stuck");
   await me.waitsFor("RefundRefused");
   await me.inspect("picture-stuck", "What to do", "Settle it with the card processor");
   await me.visit("/orders?state=pending");
-  assert.deepEqual(await me.page.locator("tbody a").allTextContents(), [page.split("/").pop()]);
+  assert.deepEqual(await me.page.locator("tbody a").allTextContents(), [nameOf(page)]);
   await me.inspect("orders-pending", "tercet order list --state");
 
-  await me.press("Playground", "nav");
+  await me.go("Playground");
   await me.press("Allow the refunds");
   await me.visit(page);
   await drawn(me, "reserve-stock: done; its undo: done. charge-payment: done; its undo: done");
@@ -71,5 +71,5 @@ async function compensating(me, inventoryPid) {
     process.kill(inventoryPid, "SIGCONT");
   }
   await me.waitsFor("OrderCancelled");
-  await me.reads('"customerId": "de…"');
+  await me.reads('"customerId": "demo"');
 }

@@ -14,6 +14,7 @@ pub mod id_forms;
 pub mod ids;
 pub mod probe;
 pub mod products;
+pub mod references;
 pub mod remote;
 pub mod screen;
 pub mod service;

@@ -3,7 +3,7 @@
 use tercet_contracts::current::{
     bulk::v1::{bulk_item::Result as Item, bulk_job::State as Job},
     inventory::v1::reservation::State as Reservation,
-    order::v1::order::State as Order,
+    order::v1::{order::State as Order, shipment::State as Parcel},
     payment::v1::{dispute::State as Dispute, payment::State as Payment, refund::State as Refund},
     saga::v1::saga::Status as Saga,
 };
@@ -23,12 +23,14 @@ pub(crate) fn tone(state: &str) -> &'static str {
         Reservation::Committed.as_str_name(),
         Job::Finished.as_str_name(),
         Item::Accepted.as_str_name(),
+        Parcel::Delivered.as_str_name(),
     ];
     let bad = [
         Saga::Failed.as_str_name(),
         Payment::OutcomeUnknown.as_str_name(),
         Dispute::Lost.as_str_name(),
         Reservation::Refused.as_str_name(),
+        Parcel::Undeliverable.as_str_name(),
     ];
     let unfinished = [
         Order::Pending.as_str_name(),

@@ -22,6 +22,7 @@ mod sessions;
 mod state;
 mod templates;
 mod visit;
+mod wording;
 
 pub use playground::{Play, Playground, Reply};
 pub use run::Arguments;

@@ -10,6 +10,7 @@ mod playground;
 mod proxy;
 mod released_admin;
 mod search;
+mod staff;
 
 use std::{
     fs,

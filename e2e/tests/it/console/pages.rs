@@ -197,10 +197,10 @@ async fn searches(fixture: &Fixture, order: &Order, quarantined: String) -> Vec<
         KEY.to_owned(),
     ];
     let mut searches = to_order
-        .map(|id| (id, format!("Order {}", order.order_id)))
+        .map(|id| (id, format!("Order id\n{}", order.order_id)))
         .to_vec();
     searches.extend([
-        (intent, format!("Payment {}", order.payment_id)),
+        (intent, format!("Payment id\n{}", order.payment_id)),
         (
             "MUG-STONE".to_owned(),
             "Earlier changes of this SKU".to_owned(),

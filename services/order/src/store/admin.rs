@@ -3,8 +3,19 @@
 use tercet_admin::Queries;
 use tercet_order_model::MODEL;
 
+/// A condition on a row of `sagas`. A customer's time at the bank says nothing about the system, so latencies leave such
+/// orders out. Only a saga with a hold can have a challenge, which spares the others the lookup.
+macro_rules! was_challenged {
+    () => {
+        "CASE WHEN kind = 'place-order-with-hold' THEN (
+              SELECT count(*) > 0 FROM saga_log WHERE saga_id = sagas.id AND entry = 'WAITING' AND detail = 'CHALLENGE_OPEN')
+         ELSE false END"
+    };
+}
+pub(crate) use was_challenged;
+
 /// Latencies are those of the latest 2,000 orders of the last five minutes, as far as they have finished.
-const FIGURES: &str = "
+const FIGURES: &str = concat!("
     SELECT (SELECT count(*) / 60.0 FROM orders WHERE created_at > now() - interval '1 minute') AS orders_per_second,
            (SELECT count(*) FROM dead_letters WHERE redriven_at IS NULL) AS dead_letters,
            (SELECT count(*) FROM bulk_jobs WHERE state = 'RUNNING') AS running_bulk_jobs,
@@ -15,10 +26,11 @@ const FIGURES: &str = "
               FROM sagas WHERE status IN ('RUNNING', 'COMPENSATING')) AS live,
            (SELECT percentile_disc(0.5) WITHIN GROUP (ORDER BY seconds) AS latency_p50_seconds,
                    percentile_disc(0.99) WITHIN GROUP (ORDER BY seconds) AS latency_p99_seconds
-              FROM (SELECT status, extract(epoch FROM updated_at - started_at) AS seconds FROM sagas
+              FROM (SELECT status, extract(epoch FROM updated_at - started_at) AS seconds,
+                           ", was_challenged!(), " AS was_challenged FROM sagas
                      WHERE started_at > now() - interval '5 minutes' AND kind LIKE 'place-%'
                      ORDER BY started_at DESC LIMIT 2000) AS latest
-             WHERE status IN ('COMPLETED', 'COMPENSATED')) AS latency";
+             WHERE status IN ('COMPLETED', 'COMPENSATED') AND NOT was_challenged) AS latency");
 
 const AUDIT_LOG: &str = "
     SELECT at, actor, action, target, reason, detail FROM audit_entries

@@ -43,8 +43,8 @@ pub struct SagaFilter {
 pub struct SagaSearch {
     #[command(flatten)]
     pub filter: SagaFilter,
-    /// Only those about this subject
-    #[arg(long, value_name = "ID", value_parser = subject)]
+    /// Only those about this subject: its id, or an order's reference
+    #[arg(long, value_name = "ID")]
     pub subject: Option<String>,
     /// Only those of this version of their kind
     #[arg(long, value_name = "VERSION", value_parser = clap::value_parser!(i32).range(0..))]
@@ -185,11 +185,6 @@ impl DisputeFilter {
 }
 
 /// An empty text, as from a shell variable that is not set, would select all sagas.
-fn subject(text: &str) -> Result<String, &'static str> {
-    let id = uuid::Uuid::try_parse(text).map_err(|_| "must be a UUID")?;
-    Ok(id.to_string())
-}
-
 fn age(text: &str) -> Result<pbjson_types::Duration, &'static str> {
     let in_unit = |(unit, seconds): (char, i64)| {
         let count: u32 = text.strip_suffix(unit)?.trim().parse().ok()?;

@@ -8,12 +8,14 @@ use tercet_contracts::{
     },
     message,
 };
+use uuid::Uuid;
 
 use super::{Remote, required};
 use crate::{
     admin::{End, SagaSearch},
     call,
     failure::{Exit, Failure},
+    references,
     view::{ClosedSagaView, LiveVersionView, SagaView, WholeSagaView},
 };
 
@@ -34,12 +36,22 @@ impl Remote {
         page_size: i32,
         page_token: String,
     ) -> Result<(Vec<SagaView>, String), Failure> {
+        let subject_id = match &search.subject {
+            Some(text) => {
+                let id = references::order_id_or_itself(self, text).await?;
+                let what = format!("--subject: {text:?} is no UUID, and no order's reference");
+                Uuid::try_parse(&id)
+                    .map_err(|_| Failure::usage(what))?
+                    .to_string()
+            }
+            None => String::new(),
+        };
         let request = message!(pb::SearchSagasRequest {
             page_size,
             page_token,
             filter: Some(search.filter.clone().into()),
             oldest_first,
-            subject_id: search.subject.clone().unwrap_or_default(),
+            subject_id,
             definition_version: search.definition_version,
         });
         let page = call!(self, saga_admin_service.search_sagas, request).await?;

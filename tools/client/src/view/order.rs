@@ -1,6 +1,6 @@
 //! Orders and products.
 
-use std::fmt::Write as _;
+use std::{collections::BTreeMap, fmt::Write as _};
 
 use tercet_contracts::{
     current::order::v1::{self as pb, order::State},
@@ -66,7 +66,17 @@ view! {
         /// Money that has left by a dispute, or by a refund that belongs to no return.
         withdrawn_minor: i64,
         replaces_order_id: String,
+        /// The products' names when it was placed, by SKU. Orders of the first releases have none.
+        #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+        names: BTreeMap<String, String> = names(&order),
     }
+}
+
+fn names(order: &pb::Order) -> BTreeMap<String, String> {
+    let lines = order.lines.iter().filter(|line| !line.name.is_empty());
+    lines
+        .map(|line| (line.sku.clone(), line.name.clone()))
+        .collect()
 }
 
 fn units(order: &pb::Order, quantity: fn(&pb::OrderLine) -> i64) -> Units {

@@ -1,5 +1,4 @@
-//! Claim an order, give it back, report a parcel, take a return, and send a replacement. The form's value has
-//! the lines.
+//! Claim an order, give it back, report a parcel, take a return, and send a replacement.
 
 use tercet_client::{
     after_sale::{ParcelOptions, ReturnAmount, ReturnOptions, parse_units, replacement},
@@ -7,17 +6,20 @@ use tercet_client::{
     failure::Failure,
     remote::{required, with_operator},
     send,
-    view::{ReturnView, WholeOrderView, money, state},
+    view::{WholeOrderView, money, state},
 };
 use tercet_contracts::{current::order::v1 as pb, message};
 use tonic::Request;
 
 use super::{Form, Plan};
-use crate::command::Command;
+use crate::{command::Command, pages::orders, visit::number, wording};
+
+/// The start of the name of a line's number field. Its SKU follows.
+const UNITS: &str = "units.";
 
 pub(super) async fn claim<'a>(form: &'a Form<'a>) -> Result<Plan<'a>, Failure> {
     let remote = &form.visit.remotes.order;
-    let order = WholeOrderView::fetch(remote, form.id.to_owned()).await?;
+    let order = orders::fetch(form.visit, form.id).await?;
     let accept_withdrawn = !form.visit.get("accept-withdrawn").is_empty();
     let message = message!(pb::ClaimOrderRequest {
         order_id: form.id.to_owned(),
@@ -28,6 +30,9 @@ pub(super) async fn claim<'a>(form: &'a Form<'a>) -> Result<Plan<'a>, Failure> {
     let effect = "Takes the order for packing. It can no longer be cancelled.";
     let command = Command::new("order claim").argument(form.id);
     let mut plan = plan_for(&order, ("Claim the order", effect), command, call);
+    plan.facts
+        .push(("To ship", wording::goods(&order, &order.open)));
+    plan.needs_reason = accept_withdrawn;
     if accept_withdrawn {
         plan.command = plan.command.flag("accept-withdrawn");
         // The operator accepts the amount that the preview has shown, and no other.
@@ -50,86 +55,138 @@ pub(super) async fn release<'a>(form: &'a Form<'a>) -> Result<Plan<'a>, Failure>
     );
     let call = async move { send!(remote, order_service.release_claim, request).await };
     let effect = "What is not shipped waits for the warehouse again, and the customer can drop it.";
-    plan(
-        form,
-        ("Give the claim back", effect),
-        Command::new("order release").argument(form.id),
-        call,
-    )
-    .await
+    let command = Command::new("order release").argument(form.id);
+    let order = orders::fetch(form.visit, form.id).await?;
+    Ok(Plan {
+        needs_reason: false,
+        ..plan_for(&order, ("Give the claim back", effect), command, call)
+    })
 }
 
 pub(super) async fn ship<'a>(form: &'a Form<'a>) -> Result<Plan<'a>, Failure> {
     let (remote, (mut command, lines)) = (&form.visit.remotes.order, lines(form, "order ship")?);
-    let message = form
+    // Without lines, the service would take all that is left.
+    if lines.is_empty() && !form.visit.get("by-line").is_empty() {
+        return Err(Failure::usage(
+            "the parcel is empty: go back, and enter how many units it has",
+        ));
+    }
+    let order = orders::fetch(form.visit, form.id).await?;
+    let mut message = form
         .visit
         .options::<ParcelOptions>(&mut command)?
         .request(form.id.to_owned(), lines);
+    // One form has both kinds of further parcel.
+    if !form.visit.get("further").is_empty() && message.replaces_tracking_number.is_empty() {
+        (message.extra, command) = (true, command.flag("extra"));
+    }
+    let is_known = order
+        .shipments
+        .iter()
+        .any(|it| it.tracking_number == message.tracking_number);
+    let (effect, content) = if message.extra || !message.replaces_tracking_number.is_empty() {
+        (
+            "Records a further parcel, which takes none of the units that are left.",
+            String::new(),
+        )
+    } else if !message.lines.is_empty() {
+        ("Records the parcel.", goods(&order, &message.lines))
+    } else if is_known {
+        ("Records the parcel's new state.", String::new())
+    } else {
+        (
+            "Records a parcel with all that is left.",
+            wording::goods(&order, &order.open),
+        )
+    };
     let facts = [
+        ("In the parcel", content),
         ("Tracking number", message.tracking_number.clone()),
-        ("Lines", form.value.to_owned()),
         ("Replaces", message.replaces_tracking_number.clone()),
         (
             "Reported as",
             state(message.state().as_str_name(), "STATE_"),
         ),
     ];
-    let effect = if message.extra || !message.replaces_tracking_number.is_empty() {
-        "Records a further parcel, which takes none of the units that are left. This cannot be undone."
-    } else {
-        "Records the parcel. Without lines, a new one has all that is left. This cannot be undone."
-    };
     let request = signed(form, remote.request(message));
     let call = async move { send!(remote, order_service.report_shipment, request).await };
-    let mut plan = plan(form, ("Report the parcel", effect), command, call).await?;
-    plan.facts.extend(facts);
+    let effect = format!("{effect} This cannot be undone.");
+    let mut plan = plan_for(&order, ("Report the parcel", &effect), command, call);
+    plan.facts.splice(..0, facts);
+    plan.needs_reason = false;
     Ok(plan)
 }
 
 pub(super) async fn take_back<'a>(form: &'a Form<'a>) -> Result<Plan<'a>, Failure> {
     let (remote, (mut command, lines)) = (&form.visit.remotes.order, lines(form, "order return")?);
+    let order = orders::fetch(form.visit, form.id).await?;
     let mut message = form
         .visit
         .options::<ReturnOptions>(&mut command)?
         .request(form.id.to_owned(), lines);
+    if message.lines.is_empty() && !message.refund_shipping {
+        return Err(Failure::usage(
+            "the return is empty: go back, and enter how many units come back",
+        ));
+    }
     let amount = form.visit.options::<ReturnAmount>(&mut command)?;
     message.amount_minor = amount.minor(remote, form.id).await?;
     let mut quote = message.clone();
     quote.validate_only = true;
-    let effect = match call!(remote, order_service.return_lines, quote).await {
-        Ok(quote) => {
-            let planned = ReturnView::from(required(quote.order_return, "return")?);
-            let amount = money(
-                planned.amount_minor,
-                &required(quote.order, "order")?.currency,
-            );
-            format!(
-                "Refunds {amount} for {}, or what is left of the charge if that is less. This cannot be undone.",
-                planned.content()
-            )
-        }
+    let amount = match call!(remote, order_service.return_lines, quote).await {
+        Ok(quote) => money(
+            required(quote.order_return, "return")?.amount_minor,
+            &order.currency,
+        ),
         Err(failure) if form.request_id.is_empty() => return Err(failure),
         // The form may be sent a second time, and then its key decides.
-        Err(_) => String::new(),
+        Err(_) => "the amount that was shown".to_owned(),
     };
+    let effect = format!(
+        "Refunds {amount}, or what is left of the charge if that is less. This cannot be undone."
+    );
+    let if_set = |is_set: bool, text: &str| {
+        if is_set {
+            text.to_owned()
+        } else {
+            String::new()
+        }
+    };
+    let facts = [
+        ("Refund", amount),
+        ("Comes back", goods(&order, &message.lines)),
+        (
+            "Stock",
+            if_set(
+                message.unsellable,
+                "stays as it is: the goods are unsellable",
+            ),
+        ),
+        (
+            "Shipping costs",
+            if_set(message.refund_shipping, "included"),
+        ),
+    ];
     let call = async move {
         let request = signed(form, remote.keyed(message, &form.request_id)?);
         send!(remote, order_service.return_lines, request).await
     };
-    plan(form, ("Take the return", &effect), command, call).await
+    let mut plan = plan_for(&order, ("Take the return", &effect), command, call);
+    plan.facts.splice(..0, facts);
+    Ok(plan)
 }
 
 pub(super) async fn replace<'a>(form: &'a Form<'a>) -> Result<Plan<'a>, Failure> {
     let remote = &form.visit.remotes.order;
     let (command, lines) = lines(form, "order replace")?;
-    let order = WholeOrderView::fetch(remote, form.id.to_owned()).await?;
+    let order = orders::fetch(form.visit, form.id).await?;
     let message = replacement(&order, lines);
     let mut quote = message.clone();
     quote.validate_only = true;
     let effect = match call!(remote, order_service.place_order, quote).await {
         Ok(quote) => format!(
             "Places a free order of {} for the same customer. It takes stock, and waits for the warehouse.",
-            WholeOrderView::of(quote.order)?.basket()
+            wording::all_goods(&WholeOrderView::of(quote.order)?)
         ),
         Err(failure) if form.request_id.is_empty() => return Err(failure),
         // The form may be sent a second time, and then its key decides.
@@ -151,21 +208,27 @@ fn signed<T>(form: &Form<'_>, request: Request<T>) -> Request<T> {
     with_operator(request, &form.actor, &form.reason)
 }
 
+/// From the form's number fields, and from a value such as `MUG=1 TEA=2`.
 fn lines(form: &Form<'_>, name: &'static str) -> Result<(Command, Vec<pb::Units>), Failure> {
     let words = form.value.split(',').flat_map(str::split_whitespace);
-    let lines: Result<_, _> = words.clone().map(parse_units).collect();
-    let command = words.fold(Command::new(name).argument(form.id), Command::argument);
+    let mut words: Vec<String> = words.map(str::to_owned).collect();
+    for (field, count) in &form.visit.parameters {
+        if let Some(sku) = field.strip_prefix(UNITS)
+            && number::<u64>(count, &format!("the number of {sku}"))? > 0
+        {
+            words.push(format!("{sku}={}", count.trim()));
+        }
+    }
+    let lines: Result<_, _> = words.iter().map(|it| parse_units(it)).collect();
+    let command = Command::new(name).argument(form.id);
+    let command = words
+        .iter()
+        .fold(command, |command, word| command.argument(word));
     Ok((command, lines.map_err(Failure::usage)?))
 }
 
-async fn plan<'a, T>(
-    form: &Form<'_>,
-    title_and_effect: (&'static str, &str),
-    command: Command,
-    call: impl Future<Output = Result<T, Failure>> + Send + 'a,
-) -> Result<Plan<'a>, Failure> {
-    let order = WholeOrderView::fetch(&form.visit.remotes.order, form.id.to_owned()).await?;
-    Ok(plan_for(&order, title_and_effect, command, call))
+fn goods(order: &WholeOrderView, lines: &[pb::Units]) -> String {
+    wording::goods(order, lines.iter().map(|it| (&it.sku, &it.quantity)))
 }
 
 fn plan_for<'a, T>(
@@ -177,9 +240,9 @@ fn plan_for<'a, T>(
     Plan {
         effect: effect.to_owned(),
         facts: vec![
-            ("Order", order.order_id.clone()),
-            ("Basket", order.basket()),
-            ("Stage", order.stage.clone()),
+            ("Order", wording::name(order)),
+            ("Customer", order.customer_id.clone()),
+            ("Total", money(order.total_minor, &order.currency)),
         ],
         ..Plan::new(title, command, format!("/orders/{}", order.order_id), call)
     }

@@ -13,7 +13,7 @@ use tercet_contracts::{
 };
 
 use super::{Form, Plan};
-use crate::command::Command;
+use crate::{command::Command, wording};
 
 pub(super) async fn cancel<'a>(form: &'a Form<'a>) -> Result<Plan<'a>, Failure> {
     let remote = &form.visit.remotes.order;
@@ -44,10 +44,11 @@ pub(super) async fn cancel<'a>(form: &'a Form<'a>) -> Result<Plan<'a>, Failure> 
     Ok(Plan {
         effect: "Cancels the order in the name of the shop: any charge is refunded, and the stock is returned.".into(),
         facts: vec![
-            ("Order", order.order_id.clone()),
-            ("State", format!("{}: {}", order.state, order.stage)),
-            ("Basket", order.basket()),
+            ("Order", wording::name(&order)),
+            ("Customer", order.customer_id.clone()),
             ("Total", money(order.total_minor, &order.currency)),
+            ("Goods", wording::all_goods(&order)),
+            ("State", order.state.clone()),
         ],
         refusal: cancelled.or(claimed),
         seen: order.state,

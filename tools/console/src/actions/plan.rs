@@ -19,6 +19,8 @@ pub(super) struct Plan<'a> {
     pub seen: String,
     /// The text that the operator must type, for an action that cannot be undone.
     pub confirmation: Option<String>,
+    /// Packing and shipping are routine, and need no explanation.
+    pub needs_reason: bool,
     pub command: Command,
     /// The page that shows the result.
     pub back: String,
@@ -41,6 +43,7 @@ impl<'a> Plan<'a> {
             refusal: None,
             seen: String::new(),
             confirmation: None,
+            needs_reason: true,
             command,
             back,
             call: call.map(|answer| answer.map(drop)).boxed(),
@@ -51,14 +54,14 @@ impl<'a> Plan<'a> {
         let data = json!({
             "action": name, "title": self.title, "effect": self.effect, "facts": self.facts,
             "warning": self.warning, "refusal": self.refusal, "seen": self.seen,
-            "confirmation": self.confirmation, "back": self.back,
+            "confirmation": self.confirmation, "back": self.back, "needs_reason": self.needs_reason,
         });
         Page::new("action.html", data).command(&self.command.clone().option("reason", "WHY"))
     }
 
     pub(super) fn check(&self, form: &Form<'_>) -> Result<(), Failure> {
         let typed = form.visit.get("confirmation").trim();
-        if form.reason.is_empty() {
+        if self.needs_reason && form.reason.is_empty() {
             Err(Failure::usage("nothing was done: enter a reason"))
         } else if form.actor.is_empty() {
             Err(Failure::usage("nothing was done: enter your name"))

@@ -64,8 +64,7 @@ pub(super) async fn fetch_headers(
 }
 
 impl Records<'_> {
-    /// `customer` replaces the customer's id in payloads.
-    pub(super) fn rows(&self, customer: &str) -> Vec<Value> {
+    pub(super) fn rows(&self) -> Vec<Value> {
         let timeline = self.timeline();
         let millis = |moment: &Moment| moment.at.unix_timestamp_nanos() / 1_000_000;
         let start = timeline.moments().first().map_or(0, millis);
@@ -85,7 +84,7 @@ impl Records<'_> {
                 "who": moment.who.name(),
                 "tone": format!("{:?}", moment.tone).to_lowercase(),
                 "what": moment.what,
-                "event": events.get(&(moment.at, moment.who)).map(|it| self.event(it, customer)),
+                "event": events.get(&(moment.at, moment.who)).map(|it| self.event(it)),
             })
         };
         let fold = |run: &[Moment]| match run {
@@ -132,11 +131,8 @@ impl Records<'_> {
         timeline.build()
     }
 
-    fn event(&self, event: &HistoryEvent, customer: &str) -> Value {
-        let mut payload: Value = serde_json::from_str(&event.payload).unwrap_or_default();
-        if let Some(id) = payload.get_mut("customerId") {
-            *id = customer.into();
-        }
+    fn event(&self, event: &HistoryEvent) -> Value {
+        let payload: Value = serde_json::from_str(&event.payload).unwrap_or_default();
         let stored = self
             .headers
             .iter()

@@ -30,16 +30,14 @@ use time::{OffsetDateTime, format_description::well_known::Rfc3339};
 use super::{
     keep, optional,
     order_timeline::{Records, fetch_headers},
-    saga_card, views,
+    saga_card,
 };
 use crate::{
     command::Command,
     page::{Answer, Page},
     visit::Visit,
+    wording,
 };
-
-/// Of a customer's id, which may be a name or an e-mail address, until the operator asks for all of it.
-const CUSTOMER_CHARS_SHOWN: usize = 2;
 
 pub(crate) async fn list(visit: Visit) -> Answer {
     let mut command = Command::new("order list");
@@ -49,7 +47,7 @@ pub(crate) async fn list(visit: Visit) -> Answer {
         .await?;
     let data = json!({
         "states": OrderFilter::STATES,
-        "orders": views::<WholeOrderView, _>(orders),
+        "orders": shown(orders),
         "next": visit.link_with("page", &next),
     });
     Ok(Page::new("orders.html", data).command(&command))
@@ -62,7 +60,7 @@ pub(crate) async fn waiting(visit: Visit) -> Answer {
         .list(&visit.remotes.order, 0, visit.get("page").to_owned())
         .await?;
     let data = json!({
-        "orders": views::<WholeOrderView, _>(orders),
+        "orders": shown(orders),
         "next": visit.link_with("page", &next),
     });
     Ok(Page::new("shipping.html", data).command(&command))
@@ -116,20 +114,16 @@ pub(crate) async fn show(visit: Visit, Path(id): Path<String>) -> Answer {
             .map_or(&[], |it| &it.gateway_calls),
         actions: &actions.concat(),
     };
-    let customer = customer(&visit, &order.customer_id);
     let is_captured = payment
         .as_ref()
         .is_none_or(|it| it.iter().any(has_captured));
     let data = json!({
-        "order": order,
-        "after_sale": order.after_sale(),
+        "order": wording::shown(&order),
         "is_live": is_changing(&order) || order.returns.iter().any(ReturnView::is_pending),
-        "customer": customer,
-        "basket": order.basket(),
         "because": order.cancel_reason.as_ref().map(CancelView::sentence),
         "sagas": sagas.iter().rev().map(|whole| saga_card::of(&visit, whole, Some(records.calls))).collect::<Vec<_>>(),
         "remedies": sagas.iter().rev().filter_map(|whole| remedy(&whole.saga, is_captured)).collect::<Vec<_>>(),
-        "timeline": records.rows(&customer),
+        "timeline": records.rows(),
         "shown_calls": (records.calls.len() >= SHOWN_CALLS_MAX.into()).then_some(SHOWN_CALLS_MAX),
         "payment": payment.map(|it| json!({ "found": it.map(PaymentDetails::from) })),
         "reservation": keep(reservation, &mut failures).map(|it| json!({ "found": it.map(reservation_name) })),
@@ -162,11 +156,9 @@ fn is_changing(order: &WholeOrderView) -> bool {
     !order.has_ended() || changed.is_some_and(|it| SystemClock.now() - it < time::Duration::MINUTE)
 }
 
-fn customer(visit: &Visit, id: &str) -> String {
-    match visit.get("customer") {
-        "" => id.chars().take(CUSTOMER_CHARS_SHOWN).chain(['…']).collect(),
-        _ => id.to_owned(),
-    }
+fn shown(orders: Vec<pb::Order>) -> Vec<Value> {
+    let shown = |order| wording::shown(&WholeOrderView::from(order));
+    orders.into_iter().map(shown).collect()
 }
 
 /// `None` unless the saga is stuck.

@@ -8,7 +8,9 @@ use tercet_client::{
     call,
     failure::{Exit, Failure},
     id_forms::{self, Id},
+    references,
     service::Service,
+    view::money,
 };
 use tercet_contracts::{
     current::{
@@ -34,8 +36,12 @@ pub(crate) async fn show(visit: Visit) -> Page {
     );
     let ((overviews, mut failures), last_hour) = tokio::join!(visit.remotes.overview(), last_hour);
     let last_hour = keep(last_hour, &mut failures);
-    let last_hour =
-        last_hour.map(|it| json!({ "charts": charts::of(&it.minutes), "is_cut": it.is_cut }));
+    let last_hour = last_hour.map(|it| {
+        let sales = it.last_day.iter().map(|it| {
+            json!({ "total": money(it.total_minor, &it.currency), "orders": it.order_count, "is_cut": it.is_cut })
+        });
+        json!({ "charts": charts::of(&it.minutes), "is_cut": it.is_cut, "sales": sales.collect::<Vec<_>>() })
+    });
     let services = Service::ALL.map(|service| {
         let overview = overviews.iter().find(|it| it.service == service);
         json!({ "name": service, "overview": overview })
@@ -51,7 +57,7 @@ pub(crate) async fn search(visit: Visit) -> Answer<Response> {
     let id = match id_forms::parse(visit.get("q")) {
         (Id::Uuid(id, _) | Id::Command(id), _) if !is_trace_id(visit.get("q")) => id.to_string(),
         (Id::Gateway(path), _) => path.rsplit('/').next().unwrap_or_default().to_owned(),
-        (_, "") => return Err(Failure::usage("enter an id to search for").into()),
+        (_, "") => return Err(Failure::usage("enter something to search for").into()),
         (_, text) => text.to_owned(),
     };
     let request = &FindIdRequest { id };
@@ -66,6 +72,10 @@ pub(crate) async fn search(visit: Visit) -> Answer<Response> {
             continue;
         };
         let prefix = match found.kind.as_str() {
+            "ORDER" if is_shared_reference(&visit, &request.id).await => {
+                let list = format!("/orders?reference={}", encode(&request.id));
+                return Ok(Redirect::to(&list).into_response());
+            }
             "ORDER" => "/orders/",
             "PAYMENT" => "/payments/",
             "SKU" => "/stock?sku=",
@@ -93,6 +103,11 @@ pub(crate) async fn search(visit: Visit) -> Answer<Response> {
     let unknown = || Failure::new(Exit::NotFound, "no service has this id");
     let first = failures.pop().unwrap_or_else(unknown);
     Ok(page.failed(first).failures(failures).into_response())
+}
+
+async fn is_shared_reference(visit: &Visit, text: &str) -> bool {
+    let id = references::order_id_or_itself(&visit.remotes.order, text);
+    id.await.is_err()
 }
 
 /// It would also parse as a UUID without hyphens.

@@ -3,6 +3,7 @@
 pub(crate) mod charts;
 pub(crate) mod lanes;
 pub(crate) mod outline;
+mod ruler;
 pub(crate) mod steps;
 
 use tercet_client::view::SagaLogView;

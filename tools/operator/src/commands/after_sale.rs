@@ -89,7 +89,7 @@ The new order is the record of it: the audit log gets no row.")]
 
 #[derive(Debug, Args)]
 pub struct Target {
-    /// The order's id
+    /// The order's id or reference
     #[arg(value_name = "ORDER_ID")]
     order_id: String,
     /// Why you do it, for the audit log
@@ -130,6 +130,17 @@ impl Target {
 }
 
 impl AfterSale {
+    pub(super) fn order_id(&mut self) -> Option<&mut String> {
+        match self {
+            Self::Waiting { .. } => None,
+            Self::Claim { target, .. }
+            | Self::Release(target)
+            | Self::Ship { target, .. }
+            | Self::Return(Return { target, .. })
+            | Self::Replace { target, .. } => Some(&mut target.order_id),
+        }
+    }
+
     pub(super) async fn run(self, remote: &Remote, screen: &Screen) -> Result<(), Failure> {
         let order = match self {
             Self::Return(it) => return it.run(remote, screen).await,

@@ -7,6 +7,7 @@ use tercet_client::{
     admin::End,
     call,
     failure::Failure,
+    references,
     remote::{Remote, required},
     screen::Screen,
     view::{ClosedSagaView, SagaView, WholeSagaView},
@@ -17,7 +18,7 @@ const REPEATS_MAX: usize = 5;
 
 #[derive(Debug, Args)]
 pub struct Intervention {
-    /// The saga's id, or its subject's
+    /// The saga's id, its subject's, or an order's reference
     #[arg(value_name = "SAGA_ID")]
     saga_id: String,
     /// Why you do it; stored permanently, and never shown to customers
@@ -168,8 +169,10 @@ fn position(saga: &SagaView) -> (&str, &str, i64) {
     (&saga.command_id, &saga.stuck_reason, saga.epoch)
 }
 
-/// By its own id or its subject's.
+/// By its own id, its subject's, or an order's reference.
 pub(super) async fn fetch(remote: &Remote, id: &str) -> Result<WholeSagaView, Failure> {
-    let saga = remote.saga(id).await;
+    let saga = remote
+        .saga(&references::order_id_or_itself(remote, id).await?)
+        .await;
     saga.map_err(|failure| failure.advise("tercet saga list"))
 }

@@ -7,6 +7,7 @@ use tercet_client::{
     admin::OrderFilter,
     after_sale::parse_units,
     failure::{Exit, Failure},
+    references,
     remote::{Remote, with_operator},
     screen::{Screen, TextStyle},
     settings::Global,
@@ -91,7 +92,7 @@ pub struct Place {
 
 #[derive(Debug, Args)]
 pub struct OrderId {
-    /// The order's id
+    /// The order's id or reference
     #[arg(value_name = "ORDER_ID")]
     order_id: String,
 }
@@ -106,7 +107,7 @@ pub struct List {
 
 #[derive(Debug, Args)]
 pub struct Cancel {
-    /// The order's id
+    /// The order's id or reference
     #[arg(value_name = "ORDER_ID")]
     order_id: String,
     /// Why an operator does it; with it or with an operator's credential, the cancellation is recorded as an operator's
@@ -124,8 +125,20 @@ pub struct Cancel {
 }
 
 impl Order {
-    pub async fn run(self, global: &Global, screen: &Screen) -> Result<(), Failure> {
+    fn order_id(&mut self) -> Option<&mut String> {
+        match self {
+            Self::Get(it) | Self::Watch(it) | Self::History(it) => Some(&mut it.order_id),
+            Self::Cancel(it) => Some(&mut it.order_id),
+            Self::AfterSale(command) => command.order_id(),
+            Self::Place(_) | Self::List(_) | Self::RebuildHistory(_) => None,
+        }
+    }
+
+    pub async fn run(mut self, global: &Global, screen: &Screen) -> Result<(), Failure> {
         let remote = Remote::order(global)?;
+        if let Some(id) = self.order_id() {
+            *id = references::order_id(&remote, id).await?;
+        }
         match self {
             Self::Place(args) => args.run(&remote, screen).await,
             Self::Get(OrderId { order_id }) => get(&remote, screen, order_id).await,

@@ -6,20 +6,33 @@ use serde::Serialize;
 use tercet_client::{
     admin::{AuditLog, Remotes, end_of_full_page},
     failure::Failure,
+    references,
     remote::Remote,
     screen::{Record, Screen, Tone},
     service::Service,
     settings::Global,
     view::{LiveVersionView, OverviewView},
 };
+use tercet_contracts::current::admin::v1::ListAuditEntriesRequest;
 
 pub(super) async fn audit_log(
     options: AuditLog,
     global: &Global,
     screen: &Screen,
 ) -> Result<(), Failure> {
-    let request = options.into();
-    let (entries, failures) = Remotes::connect(global)?.audit_log(&request).await;
+    let (mut request, remotes) = (
+        ListAuditEntriesRequest::from(options),
+        Remotes::connect(global)?,
+    );
+    let (mut entries, mut failures) = remotes.audit_log(&request).await;
+    // Only now, because a SKU or a dead letter's number may equal a reference.
+    if entries.is_empty() && failures.is_empty() {
+        let id = references::order_id_or_itself(&remotes.order, &request.target).await?;
+        if id != request.target {
+            request.target = id;
+            (entries, failures) = remotes.audit_log(&request).await;
+        }
+    }
     screen.list(&entries);
     if let Some(time) = end_of_full_page(&request, &entries) {
         let warning = format!("there may be earlier entries: add --before {time}");

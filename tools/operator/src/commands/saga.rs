@@ -27,7 +27,7 @@ pub enum Saga {
     Versions,
     /// Show one saga with its data, steps and timeline
     Show {
-        /// The saga's id, or its subject's
+        /// The saga's id, its subject's, or an order's reference
         #[arg(value_name = "SAGA_ID")]
         saga_id: String,
     },

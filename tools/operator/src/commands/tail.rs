@@ -6,6 +6,7 @@ use clap::Args;
 use serde::Serialize;
 use tercet_client::{
     failure::{Exit, Failure},
+    references,
     remote::{Remote, required},
     screen::{Screen, TextStyle},
     settings::Global,
@@ -18,7 +19,7 @@ const POLL_EVERY: Duration = Duration::from_millis(300);
 
 #[derive(Debug, Args)]
 pub struct Tail {
-    /// Only of this order
+    /// Only of the order with this id or reference
     #[arg(long, value_name = "ORDER_ID")]
     order: Option<String>,
     /// Begin so far in the past, at most an hour
@@ -30,8 +31,11 @@ pub struct Tail {
 }
 
 impl Tail {
-    pub async fn run(self, global: &Global, screen: &Screen) -> Result<(), Failure> {
+    pub async fn run(mut self, global: &Global, screen: &Screen) -> Result<(), Failure> {
         let remote = Remote::order(global)?;
+        if let Some(id) = &mut self.order {
+            *id = references::order_id(&remote, id).await?;
+        }
         tokio::select! {
             result = self.follow(&remote, screen) => result,
             Ok(()) = ctrl_c() => Ok(()),

@@ -6,6 +6,7 @@ use clap::Args;
 use serde::Serialize;
 use tercet_client::{
     failure::{Exit, Failure},
+    references,
     remote::Remote,
     screen::Screen,
     settings::Global,
@@ -37,7 +38,7 @@ Examples:
   tercet trace 01a22e25-74f5-764f-9d7f-74b1eeaa7d93
   xdg-open $(tercet trace 01a22e25-74f5-764f-9d7f-74b1eeaa7d93)")]
 pub struct Trace {
-    /// The order's id
+    /// The order's id or reference
     #[arg(value_name = "ID")]
     id: String,
     /// Where Jaeger's web page is
@@ -58,7 +59,7 @@ struct Address {
 impl Trace {
     pub async fn run(self, global: &Global, screen: &Screen) -> Result<(), Failure> {
         let remote = Remote::order(global)?;
-        let saga = match id::parse(&self.id).0 {
+        let saga = match id::parse(&references::order_id_or_itself(&remote, &self.id).await?).0 {
             Id::Uuid(id, None | Some(Kind::Order | Kind::Saga)) | Id::Command(id) => {
                 saga(&remote, id).await?
             }

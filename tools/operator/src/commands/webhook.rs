@@ -2,7 +2,8 @@
 
 use clap::Subcommand;
 use tercet_client::{
-    call, failure::Failure, remote::Remote, screen::Screen, settings::Global, view::DeliveryView,
+    call, failure::Failure, references, remote::Remote, screen::Screen, settings::Global,
+    view::DeliveryView,
 };
 use tercet_contracts::{current::order::v1 as pb, message};
 
@@ -21,7 +22,7 @@ pub enum Webhook {
     Resend {
         /// Its name in the list; with --from, the endpoint that gets the deliveries
         endpoint: String,
-        /// Only those of this order
+        /// Only those of the order with this id or reference
         #[arg(long, value_name = "ORDER_ID")]
         order: Option<String>,
         #[command(flatten)]
@@ -54,9 +55,13 @@ impl Webhook {
                 action,
                 from,
             } => {
+                let order_id = match order {
+                    Some(id) => references::order_id(&remote, &id).await?,
+                    None => String::new(),
+                };
                 let request = message!(pb::ResendDeliveriesRequest {
                     endpoint,
-                    order_id: order.unwrap_or_default(),
+                    order_id,
                     from_endpoint: from.unwrap_or_default(),
                     actor: action.actor,
                     reason: action.reason

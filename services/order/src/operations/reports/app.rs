@@ -2,18 +2,20 @@
 
 use tokio::{sync::Mutex, time::Instant};
 
-use super::store::{self, Minute};
+use super::store::{self, Minute, Sales};
 use crate::layers::{app::App, error::Error};
 
 /// A result is reused for so many times its query's duration. So any number of open overviews take at most a
 /// twentieth of one database session.
 const REUSED_FOR: u32 = 20;
 
+type Recent = (Vec<Minute>, Vec<Sales>);
+
 #[derive(Debug)]
 pub(super) struct Reports {
     pub(super) app: App,
     /// With the time at which it is too old.
-    last_hour: Mutex<Option<(Vec<Minute>, Instant)>>,
+    last_hour: Mutex<Option<(Recent, Instant)>>,
 }
 
 impl Reports {
@@ -24,17 +26,21 @@ impl Reports {
         }
     }
 
-    pub(super) async fn last_hour(&self) -> Result<Vec<Minute>, Error> {
+    pub(super) async fn last_hour(&self) -> Result<Recent, Error> {
         let mut latest = self.last_hour.lock().await;
         let began = Instant::now();
-        if let Some((minutes, _)) = latest.as_ref().filter(|(_, until)| began < *until) {
-            return Ok(minutes.clone());
+        if let Some((recent, _)) = latest.as_ref().filter(|(_, until)| began < *until) {
+            return Ok(recent.clone());
         }
         let read = self.app.run_to_completion(|app| async move {
-            Ok(store::last_hour(&mut *app.pool.acquire().await?).await?)
+            let mut conn = app.pool.acquire().await?;
+            Ok((
+                store::last_hour(&mut conn).await?,
+                store::last_day(&mut conn).await?,
+            ))
         });
-        let minutes = read.await?;
-        *latest = Some((minutes.clone(), began + began.elapsed() * REUSED_FOR));
-        Ok(minutes)
+        let recent = read.await?;
+        *latest = Some((recent.clone(), began + began.elapsed() * REUSED_FOR));
+        Ok(recent)
     }
 }

@@ -8,7 +8,7 @@ use tonic::{Request, Response, Status};
 
 use super::{
     app::Reports,
-    store::{Minute, ORDERS_MAX},
+    store::{Minute, ORDERS_MAX, Sales},
 };
 use crate::layers::{
     app::{App, ListOrders},
@@ -75,10 +75,11 @@ impl OrderReportService for OrderReports {
         &self,
         _: Request<pb::GetLastHourRequest>,
     ) -> Result<Response<pb::GetLastHourResponse>, Status> {
-        let minutes = self.0.last_hour().await?;
+        let (minutes, last_day) = self.0.last_hour().await?;
         Ok(Response::new(message!(pb::GetLastHourResponse {
             is_cut: minutes.iter().map(|minute| minute.placed).sum::<i32>() >= ORDERS_MAX,
             minutes: minutes.iter().map(minute).collect(),
+            last_day: last_day.into_iter().map(sales).collect(),
         })))
     }
 }
@@ -92,5 +93,14 @@ fn minute(minute: &Minute) -> pb::Minute {
         latency_p50_seconds: minute.latency_p50,
         latency_p99_seconds: minute.latency_p99,
         backlog_count: minute.backlog,
+    })
+}
+
+fn sales(sales: Sales) -> pb::Sales {
+    message!(pb::Sales {
+        currency: sales.currency,
+        order_count: sales.orders,
+        total_minor: sales.total_minor,
+        is_cut: sales.is_cut,
     })
 }

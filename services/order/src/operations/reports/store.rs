@@ -1,7 +1,9 @@
-//! The last hour, from the sagas that place orders.
+//! The last hour, from the sagas that place orders, and the sales of the last day.
 
 use sqlx::{PgConnection, Row as _, postgres::PgRow};
 use time::OffsetDateTime;
+
+use crate::layers::store::admin::was_challenged;
 
 /// Bounds the time of the query.
 pub(super) const ORDERS_MAX: i32 = 100_000;
@@ -18,15 +20,33 @@ pub(super) struct Minute {
     pub(super) backlog: i32,
 }
 
-const LAST_HOUR: &str = "
+/// The fields are those of `tercet.order.v1.Sales`.
+#[derive(Debug, Clone)]
+pub(super) struct Sales {
+    pub(super) currency: String,
+    pub(super) orders: i32,
+    pub(super) total_minor: i64,
+    pub(super) is_cut: bool,
+}
+
+const LAST_DAY: &str = "
     WITH latest AS MATERIALIZED (
-        SELECT status, started_at, CASE WHEN status NOT IN ('RUNNING', 'COMPENSATING') THEN updated_at END AS ended_at
+        SELECT state, currency, total_minor FROM orders WHERE created_at > now() - interval '24 hours'
+         ORDER BY created_at DESC LIMIT $1)
+    SELECT currency::text, count(*)::int, least(sum(total_minor), 9e18)::bigint, (SELECT count(*) FROM latest) = $1
+      FROM latest WHERE state = 'CONFIRMED' GROUP BY 1 ORDER BY 2 DESC, 1";
+
+const LAST_HOUR: &str = concat!("
+    WITH latest AS MATERIALIZED (
+        SELECT status, started_at, CASE WHEN status NOT IN ('RUNNING', 'COMPENSATING') THEN updated_at END AS ended_at,
+               ", was_challenged!(), " AS was_challenged
           FROM sagas WHERE kind LIKE 'place-%' AND started_at >= date_trunc('minute', now()) - interval '59 minutes'
          ORDER BY started_at DESC LIMIT $1
     ), placed AS (
         SELECT date_trunc('minute', started_at) AS start, count(*) AS placed, count(*) - count(ended_at) AS unfinished,
                count(*) FILTER (WHERE status = 'COMPLETED') AS confirmed,
-               percentile_disc(ARRAY[0.5, 0.99]) WITHIN GROUP (ORDER BY date_part('epoch', ended_at - started_at)) AS latency
+               percentile_disc(ARRAY[0.5, 0.99]) WITHIN GROUP (ORDER BY date_part('epoch', ended_at - started_at))
+                   FILTER (WHERE NOT was_challenged) AS latency
           FROM latest GROUP BY 1
     ), ended AS (
         SELECT date_trunc('minute', ended_at) AS start, count(*) AS ended FROM latest GROUP BY 1
@@ -40,7 +60,18 @@ const LAST_HOUR: &str = "
            (earlier + sum(coalesce(placed, 0) - coalesce(ended, 0)) OVER (ORDER BY start))::int AS backlog
       FROM generate_series(date_trunc('minute', now()) - interval '59 minutes', now(), interval '1 minute') AS start
       LEFT JOIN placed USING (start) LEFT JOIN ended USING (start) CROSS JOIN earlier
-     ORDER BY start";
+     ORDER BY start");
+
+pub(super) async fn last_day(conn: &mut PgConnection) -> sqlx::Result<Vec<Sales>> {
+    let rows = sqlx::query_as(LAST_DAY).bind(ORDERS_MAX).fetch_all(conn);
+    let sales = |(currency, orders, total_minor, is_cut)| Sales {
+        currency,
+        orders,
+        total_minor,
+        is_cut,
+    };
+    Ok(rows.await?.into_iter().map(sales).collect())
+}
 
 pub(super) async fn last_hour(conn: &mut PgConnection) -> sqlx::Result<Vec<Minute>> {
     let minute = |row: &PgRow| {

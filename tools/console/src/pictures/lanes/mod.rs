@@ -7,11 +7,12 @@ use tercet_client::{
     view::{SagaLogView, SagaView, figure, timestamp},
 };
 use tercet_contracts::current::payment::v1::GatewayCall;
+use tercet_order_model::saga::steps::CHALLENGE_OPEN;
 use tercet_payment_model::{CallFailure, SHOWN_CALLS_MAX};
-use tercet_saga::{Entry, STEP_SKIPPED};
+use tercet_saga::{Entry, STEP_SKIPPED, Wait};
 use time::{OffsetDateTime, format_description::well_known::Rfc3339};
 
-use super::{outline::Outline, percent, shortened, step_lines};
+use super::{outline::Outline, percent, ruler, shortened, step_lines};
 
 const CARD_PROCESSOR: &str = "card processor";
 /// The payment database has another clock.
@@ -33,6 +34,12 @@ struct Bar<'a> {
     is_cut: bool,
     /// Its result, unless that is success.
     problem: Option<String>,
+    /// Since when it has waited for someone else, and the words for that. It lasts until the bar's end.
+    wait: Option<(f64, String)>,
+    /// How often the result was asked for during the wait. Nothing has failed, so these are no retries.
+    checks: usize,
+    /// An undo, or a saga that was undone: it has worked, but the saga has not succeeded.
+    is_undone: bool,
 }
 
 /// `calls` is `None` for a saga that has nothing to do with the card processor.
@@ -59,12 +66,8 @@ pub(crate) fn of(
     names.extend(calls.map(|_| CARD_PROCESSOR));
     let calls = calls.unwrap_or_default();
 
-    let mut bars = vec![Bar::new(
-        outline.orchestrator,
-        format!("saga {}", shortened(&saga.kind)),
-        0.0,
-    )];
-    bars.extend(commands(log, outline, offset));
+    let mut bars = commands(log, outline, offset);
+    let waits: Vec<_> = bars.iter().filter_map(|it| it.waited(total)).collect();
     let is_during = |it: &&GatewayCall| {
         (-CLOCK_SKEW_SECONDS..=total + CLOCK_SKEW_SECONDS).contains(&call_offset(it))
     };
@@ -72,14 +75,22 @@ pub(crate) fn of(
     let operations = operations(calls.iter().filter(is_during), call_offset);
     bars.extend(operations.into_iter().map(|it| Bar { is_cut, ..it }));
 
+    let whole = Bar {
+        is_undone: saga.status == "COMPENSATED",
+        problem: (saga.status == "FAILED").then(|| "closed".to_owned()),
+        ..Bar::new(
+            outline.orchestrator,
+            format!("saga {}", shortened(&saga.kind)),
+            0.0,
+        )
+    };
     let lanes = names.into_iter().map(|name| {
+        let whole = (name == whole.lane).then(|| whole.shown(saga, total, &waits));
         let bars = bars.iter().filter(|it| it.lane == name);
-        json!({ "name": name, "bars": bars.map(|it| it.shown(saga, total)).collect::<Vec<_>>() })
+        let bars = bars.map(|it| it.shown(saga, total, it.waited(total).as_slice()));
+        json!({ "name": name, "bars": whole.into_iter().chain(bars).collect::<Vec<_>>() })
     });
-    let ticks = [0.0, 25.0, 50.0, 75.0, 100.0].map(|x| {
-        json!({ "x": x, "label": if x > 0.0 { duration(total * x / 100.0) } else { "0".to_owned() } })
-    });
-    json!({ "total": duration(total), "ticks": ticks, "lanes": lanes.collect::<Vec<_>>() })
+    json!({ "total": duration(total), "ticks": ruler::ticks(total), "lanes": lanes.collect::<Vec<_>>() })
 }
 
 /// From the first send of each command until the saga has its outcome.
@@ -98,18 +109,19 @@ fn commands<'a>(
             continue;
         };
         if matches!(entry, Entry::StepStarted | Entry::UndoStarted) {
-            let undo = if entry == Entry::UndoStarted {
-                "undo "
-            } else {
-                ""
-            };
-            bars.push(Bar::new(
-                step.lane,
-                format!("{undo}{}", shortened(step.name)),
-                at,
-            ));
+            let is_undone = entry == Entry::UndoStarted;
+            let undo = if is_undone { "undo " } else { "" };
+            let name = format!("{undo}{}", shortened(step.name));
+            bars.push(Bar {
+                is_undone,
+                ..Bar::new(step.lane, name, at)
+            });
         } else if let Some(bar) = bars.last_mut().filter(|it| it.end.is_none()) {
             match entry {
+                Entry::Waiting if bar.wait.is_none() => {
+                    bar.wait = wait(&it.detail).map(|words| (at, words));
+                }
+                Entry::AskedAgain if bar.wait.is_some() => bar.checks += 1,
                 Entry::AskedAgain | Entry::Retried => {
                     bar.retries.push(at);
                     bar.resends = resend_count(&it.detail).or(bar.resends);
@@ -127,6 +139,16 @@ fn commands<'a>(
     bars
 }
 
+/// The words for a participant's reason to wait. `None` for an entry that only says how the command's send went.
+fn wait(reason: &str) -> Option<String> {
+    let is_of_the_send = reason.parse::<Wait>().is_ok() || reason == "OUTCOME_PENDING";
+    match reason {
+        CHALLENGE_OPEN => Some("the customer at the bank".to_owned()),
+        _ if is_of_the_send || reason.contains(' ') => None,
+        _ => Some(shortened(reason)),
+    }
+}
+
 /// From the first call of each operation to its last. Only the end of a call is recorded.
 fn operations<'a>(
     calls: impl Iterator<Item = &'a GatewayCall>,
@@ -136,10 +158,18 @@ fn operations<'a>(
     let mut bars = Vec::<Bar<'_>>::new();
     for call in calls {
         let (name, at) = (words(&call.operation), offset(call));
-        let is_failure = CallFailure::ALL.iter().any(|it| it.as_str() == call.result);
+        let is_it = |it: &CallFailure| *it != CallFailure::Pending && it.as_str() == call.result;
+        let is_failure = CallFailure::ALL.iter().any(is_it);
         let problem = is_failure.then(|| words(&call.result));
         if let Some(bar) = bars.iter_mut().find(|it| it.name == name) {
-            bar.retries.push(at);
+            if bar.problem.is_some() {
+                bar.retries.push(at);
+            } else {
+                // The last call was answered, so this one polls.
+                bar.checks += 1;
+                bar.wait
+                    .get_or_insert((bar.end.unwrap_or(at), String::new()));
+            }
             (bar.end, bar.problem) = (Some(at), problem);
         } else {
             bars.push(Bar {
@@ -163,6 +193,9 @@ impl<'a> Bar<'a> {
             resends: None,
             is_cut: false,
             problem: None,
+            wait: None,
+            checks: 0,
+            is_undone: false,
         }
     }
 
@@ -170,7 +203,13 @@ impl<'a> Bar<'a> {
         (self.end, self.problem) = (Some(at), problem.map(str::to_owned));
     }
 
-    fn shown(&self, saga: &SagaView, total: f64) -> Value {
+    fn waited(&self, total: f64) -> Option<(f64, f64)> {
+        let (since, _) = self.wait.as_ref()?;
+        Some((*since, self.end.unwrap_or(total)))
+    }
+
+    /// The bar is interrupted during `waits`, which are in order.
+    fn shown(&self, saga: &SagaView, total: f64, waits: &[(f64, f64)]) -> Value {
         let (took, is_running) = (
             self.end.unwrap_or(total) - self.start,
             self.end.is_none() && saga.is_live(),
@@ -190,17 +229,47 @@ impl<'a> Bar<'a> {
             1 => words.push("1 retry".to_owned()),
             count => words.push(format!("{count} retries")),
         }
+        if let Some((_, what)) = self.wait.as_ref().filter(|(_, what)| !what.is_empty()) {
+            words.push(format!(
+                "{} for {what}",
+                if is_running { "waits" } else { "waited" }
+            ));
+        } else if self.checks > 0 {
+            words.push(format!(
+                "asked {}{} times",
+                self.checks + 1,
+                if self.is_cut { "+" } else { "" }
+            ));
+        }
+        words.extend(
+            (self.is_undone && self.end.is_none() && !is_running).then(|| "compensated".to_owned()),
+        );
         words.extend(
             self.problem
                 .clone()
-                .or(is_running.then(|| "running".to_owned())),
+                .or((is_running && self.wait.is_none()).then(|| "running".to_owned())),
         );
+        let tone = match self {
+            Self {
+                problem: Some(_), ..
+            } => "bad",
+            _ if is_running => "warn",
+            Self {
+                is_undone: true, ..
+            } => "plain",
+            _ => "good",
+        };
+        let part = |from, to, tone| json!({ "from": percent(from, total), "to": percent(to, total), "tone": tone });
+        let (mut parts, mut at) = (Vec::new(), self.start);
+        for &(from, to) in waits {
+            parts.extend([part(at, from, tone), part(from, to, "waits")]);
+            at = to;
+        }
+        parts.push(part(at, self.start + took, tone));
         json!({
             "label": words.join(" · "),
-            "x": percent(self.start, total),
-            "width": percent(took, total),
+            "parts": parts,
             "retries": self.retries.iter().map(|it| percent(*it, total)).collect::<Vec<_>>(),
-            "tone": if self.problem.is_some() { "bad" } else if is_running { "warn" } else { "good" },
         })
     }
 }
@@ -210,91 +279,4 @@ fn duration(seconds: f64) -> String {
 }
 
 #[cfg(test)]
-mod tests {
-    use tercet_contracts::{
-        message,
-        saga::v1::{Saga, SagaLogEntry, saga::Status},
-    };
-
-    use super::*;
-
-    fn at(ms: i64) -> OffsetDateTime {
-        OffsetDateTime::UNIX_EPOCH + time::Duration::milliseconds(ms)
-    }
-
-    #[test]
-    fn retries_are_counted_as_the_saga_counts_them() {
-        let saga = SagaView::from(Saga {
-            kind: "place-order".to_owned(),
-            definition_version: 1,
-            status: Status::Running.into(),
-            ..Saga::default()
-        });
-        let entry = |entry: &str, count| {
-            SagaLogView::from(SagaLogEntry {
-                entry: entry.to_owned(),
-                step: "charge-payment".to_owned(),
-                detail: format!("command of charge-payment sent again ({count})"),
-                ..SagaLogEntry::default()
-            })
-        };
-        let mut log = vec![entry("STEP_STARTED", 0)];
-        log.extend([1, 2, 4, 7].map(|it| entry("ASKED_AGAIN", it)));
-        let label = |log: &[SagaLogView]| {
-            of(&saga, log, &Outline::of_order(&saga), None, at(0))["lanes"][2]["bars"][0]["label"]
-                .clone()
-        };
-        assert_eq!(label(&log), "charge-payment · 7 retries · running");
-        log[4] = entry("STEP_SUCCEEDED", 0);
-        assert_eq!(label(&log), "charge-payment · 4+ retries");
-    }
-
-    #[test]
-    fn each_lane_has_its_durations_and_retries() {
-        let saga = SagaView::from(Saga {
-            kind: "place-order".to_owned(),
-            definition_version: 1,
-            status: Status::Running.into(),
-            create_time: Some(at(0).into()),
-            ..Saga::default()
-        });
-        let log = [
-            (0, "STEP_STARTED", "reserve-stock"),
-            (500, "STEP_SUCCEEDED", "reserve-stock"),
-            (500, "STEP_STARTED", "charge-payment"),
-            (1_500, "ASKED_AGAIN", "charge-payment"),
-        ];
-        let log = log.map(|(ms, entry, step)| {
-            SagaLogView::from(SagaLogEntry {
-                time: Some(at(ms).into()),
-                entry: entry.to_owned(),
-                step: step.to_owned(),
-                ..SagaLogEntry::default()
-            })
-        });
-        // The last one belongs to another saga.
-        let calls = [1_000, 1_600, 9_000].map(|ms| {
-            message!(GatewayCall {
-                operation: "CONFIRM".to_owned(),
-                result: "TIMED_OUT".to_owned(),
-                record_time: Some(at(ms).into()),
-            })
-        });
-        let bar = |label, x: f64, width: f64, retries: &[f64], tone| json!([{ "label": label, "x": x, "width": width, "retries": retries, "tone": tone }]);
-        assert_eq!(
-            of(
-                &saga,
-                &log,
-                &Outline::of_order(&saga),
-                Some(&calls),
-                at(2_000)
-            )["lanes"],
-            json!([
-                { "name": "order-service", "bars": bar("saga place-order · 2.0 s · running", 0.0, 100.0, &[], "warn") },
-                { "name": "inventory-service", "bars": bar("reserve-stock · 500 ms", 0.0, 25.0, &[], "good") },
-                { "name": "payment-service", "bars": bar("charge-payment · 1.5 s · 1 retry · running", 25.0, 75.0, &[75.0], "warn") },
-                { "name": "card processor", "bars": bar("confirm · 600 ms · 1 retry · timed out", 50.0, 30.0, &[80.0], "bad") },
-            ])
-        );
-    }
-}
+mod tests;

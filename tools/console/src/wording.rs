@@ -1,0 +1,63 @@
+//! An order in the words of the people who pack it or answer its customer.
+
+use std::collections::BTreeMap;
+
+use serde_json::{Value, json};
+use tercet_client::view::{WholeOrderView, basket};
+
+/// Ids begin with their time, so only their ends differ.
+const ID_CHARS_SHOWN: usize = 8;
+
+/// Its reference, or else the end of its id.
+pub(crate) fn name(order: &WholeOrderView) -> String {
+    if !order.reference.is_empty() {
+        return order.reference.clone();
+    }
+    let start = order.order_id.len().saturating_sub(ID_CHARS_SHOWN);
+    format!("…{}", order.order_id.get(start..).unwrap_or_default())
+}
+
+/// `2 × Green tea, 1 × Mug`.
+pub(crate) fn goods<'a>(
+    order: &'a WholeOrderView,
+    units: impl IntoIterator<Item = (&'a String, &'a i64)>,
+) -> String {
+    let named = |(sku, quantity)| (order.names.get(sku).unwrap_or(sku), quantity);
+    basket(units.into_iter().map(named))
+}
+
+pub(crate) fn all_goods(order: &WholeOrderView) -> String {
+    goods(order, order.lines.iter().map(|it| (&it.sku, &it.quantity)))
+}
+
+/// What its stage adds to its state: `shipped` of `confirmed; shipped`.
+fn progress(order: &WholeOrderView) -> &str {
+    let added = order.stage.strip_prefix(&order.state.to_lowercase());
+    added.map_or(&order.stage, |it| {
+        it.trim_start_matches([';', ':', ',', ' '])
+    })
+}
+
+/// The order for a template: its fields, and those of this module.
+pub(crate) fn shown(order: &WholeOrderView) -> Value {
+    let mut fields: BTreeMap<String, Value> =
+        serde_json::from_value(json!(order)).unwrap_or_default();
+    let line = |it: &tercet_client::view::LineView| {
+        let count = |units: &BTreeMap<String, i64>| units.get(&it.sku).copied().unwrap_or_default();
+        json!({
+            "sku": it.sku, "name": order.names.get(&it.sku).unwrap_or(&it.sku), "quantity": it.quantity,
+            "price_minor": it.unit_price_minor, "total_minor": it.unit_price_minor.saturating_mul(it.quantity),
+            "open": count(&order.open), "shipped": count(&order.shipped), "returned": count(&order.returned),
+        })
+    };
+    let added = [
+        ("name", json!(name(order))),
+        ("progress", json!(progress(order))),
+        ("goods", json!(all_goods(order))),
+        ("open_goods", json!(goods(order, &order.open))),
+        ("lines", order.lines.iter().map(line).collect()),
+        ("names", json!(order.names)),
+    ];
+    fields.extend(added.map(|(name, value)| (name.to_owned(), value)));
+    json!(fields)
+}
