@@ -144,7 +144,14 @@ mod tests {
             (WINDOWS_1252, ["Cuillère", "Thé vert", "Théière à café"]),
             (WINDOWS_1252, ["Té verde", "Taza pequeña", "Azúcar"]),
             (SHIFT_JIS, ["緑茶のセット", "湯のみ", "スプーン"]),
-            (GBK, ["绿茶礼盒", "陶瓷茶杯", "联通"]),
+            (
+                GBK,
+                [
+                    "我们的中国绿茶，一个大礼盒",
+                    "这是一个白色的陶瓷茶杯",
+                    "联通",
+                ],
+            ),
         ] {
             let (read, notes) = read(&saved(encoding, &names), None).unwrap();
             assert_eq!(read, names);

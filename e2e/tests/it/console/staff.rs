@@ -70,11 +70,8 @@ fn commands_take_a_reference_and_name_several_candidates() {
             "tail --order REF --since 600 --no-follow",
             "order replace REF MUG-STONE=1",
         ] {
-            let (exit, output) = run(&fixture, &line.replace("REF", "A-1001")).await;
-            assert!(
-                exit == 0 && output.to_string().contains(ada),
-                "{line}: {output}"
-            );
+            let (exit, output) = tercet(&(line.replace("REF", "A-1001") + " --json")).await;
+            assert!(exit == 0 && output.contains(ada), "{line}: {output}");
             let (exit, output) = tercet(&line.replace("REF", "A-1002")).await;
             assert!(
                 exit == 2 && output.contains(grace) && output.contains(alan),
