@@ -170,7 +170,7 @@ impl Sender {
             self.gate.window().rescued(Instant::now());
         }
         // The timer is set as if it had been acked: a first ack is not worth a commit.
-        if matches!(answer, Ok(Ack::Accepted | Ack::InProgress)) && !again {
+        if is_only_an_ack(&answer) && !again {
             let Some(later) = self.ask_while_events_are_late(&command).await else {
                 return;
             };
@@ -195,8 +195,8 @@ impl Sender {
     }
 
     /// Repeats an acknowledged command until the answer is an outcome or an error. The saga gets that like any other
-    /// answer, because a participant may report an error only once. When other commands need the place, the saga's timer
-    /// asks instead.
+    /// answer, because a participant may report an error only once. The acks in between are not saved, and count as no
+    /// attempts. When other commands need the place, the saga's timer asks instead.
     async fn ask_while_events_are_late(&self, command: &Command) -> Option<Result<Ack, SendError>> {
         for pause in ASK_AFTER_MS.map(Duration::from_millis) {
             let are_late = self.gate.window().events_are_late(Instant::now());
@@ -205,7 +205,7 @@ impl Sender {
             }
             sleep(pause).await;
             let answer = self.call(command).await;
-            if !matches!(answer, Ok(Ack::Accepted | Ack::InProgress)) {
+            if !is_only_an_ack(&answer) {
                 return Some(answer);
             }
         }
@@ -271,6 +271,11 @@ fn input_of(command_id: String, error: SendError) -> Input<&'static OutcomeEvent
         SendError::Rejected(why) => SendFailure::Rejected(redact(&why)),
     };
     Input::SendFailed { command_id, kind }
+}
+
+/// The participant has the command, and no outcome yet.
+fn is_only_an_ack(answer: &Result<Ack, SendError>) -> bool {
+    matches!(answer, Ok(Ack::Accepted | Ack::InProgress))
 }
 
 /// The metric's `result`.
