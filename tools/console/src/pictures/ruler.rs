@@ -27,12 +27,19 @@ pub(super) fn ticks(total: f64) -> Vec<Value> {
         let seconds = move |count: u32| length * f64::from(count);
         counts
             .filter(move |count| seconds(*count) <= total)
-            .map(move |count| json!({ "x": percent(seconds(count), total), "label": format!("{count} {unit}") }))
+            .map(move |count| json!({ "x": percent(seconds(count), total), "label": label(count, unit) }))
     });
     [json!({ "x": 0.0, "label": "0" })]
         .into_iter()
         .chain(later)
         .collect()
+}
+
+fn label(count: u32, unit: &str) -> String {
+    match unit {
+        "ms" if count >= 1_000 => format!("{} s", f64::from(count) / 1_000.0),
+        _ => format!("{count} {unit}"),
+    }
 }
 
 #[cfg(test)]
@@ -44,6 +51,7 @@ mod tests {
         for (total, expected) in [
             (0.0, "0"),
             (0.037, "0, 10 ms, 20 ms, 30 ms"),
+            (1.6, "0, 500 ms, 1 s, 1.5 s"),
             (32.8, "0, 10 s, 20 s, 30 s"),
             (200.0, "0, 1 min, 2 min, 3 min"),
             (700_000.0, "0, 2 days, 4 days, 6 days, 8 days"),
