@@ -63,12 +63,27 @@ pub(crate) fn orders(record: &Record, orders: &[Order]) -> String {
     }
     format!(
         "orders: {} sent; {acknowledged} acknowledged; {refused} refused, none exists; \
-         {unknown} without an answer, {} of them exist; {excused} met a restore, which lost {lost}\nendings: {}\nfailed calls: {}",
+         {unknown} without an answer, {} of them exist; {excused} met a restore, which lost {lost}\nendings: {}\nfailed calls: {}{}",
         entries.len(),
         orders.len().saturating_sub(acknowledged - lost),
         counts(&endings),
         counts(&record.failed_calls()),
+        latencies(&entries).unwrap_or_default(),
     )
+}
+
+/// Of the orders that wait for nobody when there is no fault.
+fn latencies(entries: &[Entry]) -> Option<String> {
+    let quick = entries.iter().filter(|it| it.kind.is_quick);
+    let mut times: Vec<_> = quick
+        .filter_map(|it| Some(it.finished? - it.arrived))
+        .collect();
+    times.sort();
+    let last = times.len().checked_sub(1)?;
+    let [p50, p99, worst] = [50, 99, 100].map(|it| times[last * it / 100].as_secs_f64());
+    Some(format!(
+        "\nlatency: p50 {p50:.2} s, p99 {p99:.2} s, worst {worst:.2} s"
+    ))
 }
 
 fn counts(counts: &BTreeMap<&str, usize>) -> String {
