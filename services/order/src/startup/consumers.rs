@@ -113,7 +113,7 @@ impl<H: Handler + Clone> Subscription<H> {
             &settings.instance_id,
         );
         options.concurrency_max = self.concurrency_max;
-        options.fetch_wait = Duration::from_millis(500);
+        options.fetch_wait = Duration::from_millis(600);
         options.keep = startup.retention.inbox;
         options.kafka = startup.security.kafka.clone();
         if let Some(timeout) = options.kafka.session_timeout() {

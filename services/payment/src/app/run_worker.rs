@@ -43,7 +43,7 @@ use crate::{
 /// Payments in progress at the same time. Most only wait for the processor, and those that hang must not block
 /// the others.
 const TASKS_MAX: usize = 256;
-const POLL: Duration = Duration::from_millis(250);
+const POLL: Duration = Duration::from_millis(300);
 const MEASURE: Duration = Duration::from_secs(10);
 
 /// The payments in progress.
