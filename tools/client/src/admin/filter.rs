@@ -184,7 +184,6 @@ impl DisputeFilter {
     }
 }
 
-/// An empty text, as from a shell variable that is not set, would select all sagas.
 fn age(text: &str) -> Result<pbjson_types::Duration, &'static str> {
     let in_unit = |(unit, seconds): (char, i64)| {
         let count: u32 = text.strip_suffix(unit)?.trim().parse().ok()?;
