@@ -5,10 +5,11 @@ set -euo pipefail
 cd "$(dirname "$0")/.."
 
 first=6f4737d second=d52e932 third=37db3641 fourth=39093485 fifth=0d5ed937 sixth=d2a13e26 seventh=72b33789
+eighth=7cf22f56
 published_by_first=(crash-point grpc-status idempotency inbox money outbox saga saga-postgres)
 
 fail() { printf 'api-check: %s\n' "$*" >&2; exit 1; }
-for commit in $first $second $third $fourth $fifth $sixth $seventh; do
+for commit in $first $second $third $fourth $fifth $sixth $seventh $eighth; do
   git cat-file -e "$commit^{commit}" 2>/dev/null ||
     fail "the released commit $commit is not in this clone. If the clone is shallow, run: git fetch --unshallow"
 done
@@ -82,8 +83,8 @@ compare() {
 document . "$work/current"
 key=$({ rustc --version; cat e2e/api-check.sh e2e/api-inline/src/main.rs; } | cksum | cut -d' ' -f1)
 # Each release passed this check against the earlier ones, so a sample compares only with the last.
-releases=("$seventh")
-[ -n "${TERCET_SAMPLE:-}" ] || releases+=("$sixth" "$fifth" "$fourth" "$third" "$second" "$first")
+releases=("$eighth")
+[ -n "${TERCET_SAMPLE:-}" ] || releases+=("$seventh" "$sixth" "$fifth" "$fourth" "$third" "$second" "$first")
 for commit in "${releases[@]}"; do
   baseline=$work/$commit-$key
   if [ ! -d "$baseline" ]; then

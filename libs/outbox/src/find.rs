@@ -23,7 +23,8 @@ pub struct StoredEvent {
 /// Finds an event whose id is a `UUIDv7` that was created with it. `None` for any other id.
 ///
 /// No index leads from an event's id to its row. But the id contains its time, and rows are sorted by time: so the
-/// first row of that time is found by bisection, and a few seconds of events are read.
+/// first row of that time is found by bisection, and a few seconds of events are read. An event that was stored more than
+/// ten minutes after its id was made is not found.
 pub async fn find_event(conn: &mut PgConnection, id: Uuid) -> Result<Option<StoredEvent>, Error> {
     let Some((seconds, _)) = id.get_timestamp().map(|timestamp| timestamp.to_unix()) else {
         return Ok(None);
