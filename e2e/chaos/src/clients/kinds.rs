@@ -28,7 +28,7 @@ pub(crate) struct Kind {
     /// `None`: it must be refused.
     pub(crate) ending: Option<&'static str>,
     /// Whether it finishes within a second without a fault. Only these measure the recovery.
-    pub(super) is_quick: bool,
+    pub(crate) is_quick: bool,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
