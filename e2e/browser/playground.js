@@ -71,5 +71,5 @@ async function compensating(me, inventoryPid) {
     process.kill(inventoryPid, "SIGCONT");
   }
   await me.waitsFor("OrderCancelled");
-  await me.reads('"customerId": "demo"');
+  await me.reads('"customerId": "demo-playground"');
 }

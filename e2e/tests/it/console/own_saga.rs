@@ -202,7 +202,7 @@ async fn shows_pictures(console: &Console, scene: &Scene) {
     page.lane("crm")
         .has(&["create-contact"])
         .lacks(&["approve"]);
-    page.lane("office").has(&["approve", "running"]);
+    page.lane("office").has(&["approve", "waits for APPROVAL"]);
 
     let page = console.saga(scene.compensated).await;
     page.has(&[

@@ -81,6 +81,9 @@ impl TimelineBuilder {
         let action = words(&action_name(action));
         let what = match self.form {
             Form::SagaLog => format!("{action} · {actor} · {reason}"),
+            Form::EventTypes | Form::Sentences if reason.is_empty() => {
+                format!("{action} by {actor}")
+            }
             Form::EventTypes | Form::Sentences => format!("{action} by {actor}: {reason}"),
         };
         self.add(at, Who::Operator, Tone::Warn, what);
