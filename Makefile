@@ -57,7 +57,7 @@ up: ## Run the system in Docker, with Kafka and Jaeger; returns when it is ready
 	$(if $(and $(WITH_TLS),$(WITH_DEBEZIUM)),$(error RELAY=debezium has no Compose file for TLS: leave one of the two out))
 	$(if $(WITH_TLS),tools/local-credentials.sh)
 	docker compose $(if $(OVERLAY),-f docker-compose.yml -f docker-compose.$(OVERLAY).yml) $(if $(WITH_OBSERVABILITY),--profile observability) up -d --build --wait --remove-orphans
-	@echo "orders: localhost:$${ORDER_GRPC_PORT:-50051}, as JSON: localhost:$${ORDER_HTTP_PORT:-8081}, console: http://localhost:$${CONSOLE_PORT:-8080}, traces: http://localhost:$${JAEGER_PORT:-16686}; first steps: $(if $(WITH_TLS),docs/access.md,README.md (With Docker))"
+	@echo "orders: localhost:$${ORDER_GRPC_PORT:-50051}, as JSON: localhost:$${ORDER_HTTP_PORT:-8081}, console: http://localhost:$${CONSOLE_PORT:-8080}, traces: http://localhost:$${JAEGER_PORT:-16686}; first steps: $(if $(WITH_TLS),docs/operate/access.md,README.md (With Docker))"
 	$(if $(WITH_OBSERVABILITY),@echo "dashboard: http://localhost:$${GRAFANA_PORT:-3000}; alerts: http://localhost:$${PROMETHEUS_PORT:-9090}/alerts")
 
 down: ## Stop the system in Docker [DATA=drop: also delete its data]
@@ -264,7 +264,7 @@ fmt: ## Format everything
 samples: ## Rewrite the golden samples of the events
 	UPDATE_SAMPLES=1 $(CARGO) test -q -p tercet-contracts --test samples
 
-settings: build-tests ## Rewrite docs/settings.md from the programs' help
+settings: build-tests ## Rewrite docs/reference/settings.md from the programs' help
 	UPDATE_SAMPLES=1 $(CARGO) test -q --workspace --test e2e settings_page::page_is
 
 # One build for everything that is run afterwards, to use all cores. Every call covers the whole

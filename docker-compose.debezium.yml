@@ -1,4 +1,4 @@
-# Lets Debezium publish the outboxes of docker-compose.yml: `make up RELAY=debezium`. See docs/cdc.md.
+# Lets Debezium publish the outboxes of docker-compose.yml: `make up RELAY=debezium`. See docs/operate/cdc.md.
 
 x-postgres: &postgres
   command: [postgres, -c, wal_compression=lz4, -c, wal_level=logical]

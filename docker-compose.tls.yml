@@ -1,4 +1,4 @@
-# Adds TLS and JWTs to docker-compose.yml: `make up TLS=1`. See docs/access.md.
+# Adds TLS and JWTs to docker-compose.yml: `make up TLS=1`. See docs/operate/access.md.
 
 x-files: &files [./.run/tls/files:/tls:ro]
 

@@ -26,7 +26,7 @@ spec:
   entityOperator:
     userOperator: {}
 ---
-# One user for all programs. docs/connect.md lists the ACLs that each needs.
+# One user for all programs. docs/operate/connect.md lists the ACLs that each needs.
 apiVersion: kafka.strimzi.io/v1
 kind: KafkaUser
 metadata:

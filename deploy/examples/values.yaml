@@ -12,7 +12,7 @@ env:
   KAFKA_SASL_MECHANISM: SCRAM-SHA-512
   KAFKA_SASL_USERNAME: tercet
   AUTH_OIDC_ISSUER: https://login.example.com/realms/shop
-  # A customer owns the orders with this name, so it must be theirs alone: see docs/access.md.
+  # A customer owns the orders with this name, so it must be theirs alone: see docs/operate/access.md.
   AUTH_JWT_NAME_CLAIM: preferred_username
   AUTH_JWT_ROLES_CLAIM: realm_access.roles
   AUTH_ORCHESTRATOR: service-account-order-service

@@ -48,7 +48,7 @@ if render --values deploy/examples/values.yaml --api-versions security.openshift
   fail "OpenShift would refuse a fixed id"
 fi
 for host in $(render "${required[@]}" --set grpcScheme=https | grep -o 'https://tercet-[a-z-]*' | sort -u); do
-  grep -q "\`${host#https://}\`" docs/deploy.md || fail "docs/deploy.md does not say that a certificate needs the name $host"
+  grep -q "\`${host#https://}\`" docs/operate/deploy.md || fail "docs/operate/deploy.md does not say that a certificate needs the name $host"
 done
 
 render --values deploy/examples/values.yaml --namespace production --show-only templates/prometheus.yaml |

@@ -1,4 +1,4 @@
-"""Decides each command once: "Context", "The guard" and "Epochs" of docs/protocol.md."""
+"""Decides each command once: "Context", "The guard" and "Epochs" of docs/reference/protocol.md."""
 
 import re
 from collections.abc import Callable

@@ -1,4 +1,4 @@
-"""The participant of examples/onboarding: "A participant of your own saga" of docs/protocol.md."""
+"""The participant of examples/onboarding: "A participant of your own saga" of docs/reference/protocol.md."""
 
 import argparse
 import json

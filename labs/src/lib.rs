@@ -1,7 +1,7 @@
 //! `tercet lab`: each lab runs naive code and protected code under the same fault, on a real PostgreSQL.
 //!
 //! `labs` has one file for each lab. `kit` has what they share: forced races and crashes, a broker, a card processor,
-//! and a small saga. docs/learn.md leads through them.
+//! and a small saga. docs/learn/README.md leads through them.
 
 #![warn(missing_docs)]
 

@@ -126,7 +126,7 @@ mod tests {
     #[test]
     fn every_lab_names_files_that_exist_and_is_in_the_guide() {
         let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
-        let guide = std::fs::read_to_string(root.join("docs/learn.md")).unwrap();
+        let guide = std::fs::read_to_string(root.join("docs/learn/README.md")).unwrap();
         for lab in ALL {
             for file in lab.files.iter().copied().chain([&*lab.source()]) {
                 assert!(root.join(file).exists(), "{}: {file}", lab.name);

@@ -2,14 +2,19 @@
 
 use std::{env, error::Error, fmt::Write as _, fs, path::PathBuf};
 
+#[rustfmt::skip]
+const FOLDERS: [&str; 7] = ["", "learn", "guides", "operate", "reference", "errors", "runbooks"];
+
 fn main() -> Result<(), Box<dyn Error>> {
     let docs = env::current_dir()?.join("../../docs");
     println!("cargo:rerun-if-changed=../../docs");
     let mut pages = String::new();
-    for folder in ["", "errors", "runbooks"] {
+    for folder in FOLDERS {
         let files = fs::read_dir(docs.join(folder))?.map(|it| it.map(|file| file.path()));
         let mut files = files.collect::<Result<Vec<_>, _>>()?;
         files.retain(|file| file.extension().is_some_and(|it| it == "md"));
+        // The two indexes of the whole manual: the program lists the pages itself.
+        files.retain(|file| *file != docs.join("README.md") && *file != docs.join("SUMMARY.md"));
         files.sort();
         for file in files {
             let stem = file.file_stem().unwrap_or_default().to_string_lossy();

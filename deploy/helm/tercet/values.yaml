@@ -1,4 +1,4 @@
-# docs/deploy.md explains how to install. The chart creates no Secret: it names existing ones as {secret, key}.
+# docs/operate/deploy.md explains how to install. The chart creates no Secret: it names existing ones as {secret, key}.
 
 image:
   # Built from the Dockerfile's target `tercet`, and pushed to a registry of yours.
@@ -21,7 +21,7 @@ kafka:
     replicas: 0
     minInSyncReplicas: 0
 
-# Variables for every program, by name; docs/connect.md and docs/access.md list them.
+# Variables for every program, by name; docs/operate/connect.md and docs/operate/access.md list them.
 env: {}
 # Keys of Secrets, mounted as files for every program. Each variable gets its file's path:
 #   KAFKA_SASL_PASSWORD_FILE: {secret: kafka-user, key: password}
@@ -36,7 +36,7 @@ dnsCacheSeconds: 30
 
 order:
   replicas: 2
-  # Who publishes its outbox: relay, or debezium with a connector in your Kafka Connect. See docs/cdc.md.
+  # Who publishes its outbox: relay, or debezium with a connector in your Kafka Connect. See docs/operate/cdc.md.
   outboxPublisher: relay
   database:
     # The URL with the restricted role. The service gets only this one.

@@ -1,5 +1,5 @@
 //! The program of `make chaos`: a cluster under load, a seeded schedule of faults, and a check against the clients'
-//! own record. See docs/chaos.md.
+//! own record. See docs/reference/testing.md.
 #![expect(clippy::print_stdout, reason = "a command")]
 
 mod clients;

@@ -1,4 +1,4 @@
-//! Restores a database from a backup while orders arrive, and then does what docs/recovery.md tells an operator.
+//! Restores a database from a backup while orders arrive, and then does what docs/operate/recovery.md tells an operator.
 
 use std::time::Duration;
 

@@ -2,7 +2,7 @@
 //!
 //! The decisions are the services' own: see [`sources`]. Rows, messages, time and the card processor are values in a
 //! [`World`](world::World). [`outside`] is a second model, of a saga that calls a third party.
-//! docs/interleavings.md has the faults, the rules and the limits.
+//! docs/reference/testing.md has the faults, the rules and the limits.
 
 mod app;
 mod guard;

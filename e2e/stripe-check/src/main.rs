@@ -1,5 +1,5 @@
 //! The program of `make stripe-check`. All other tests use a simulator, which knows Stripe only from its documentation.
-//! This one shows with a sandbox of yours whether that holds. See docs/card-processor.md.
+//! This one shows with a sandbox of yours whether that holds. See docs/guides/card-processor.md.
 #![expect(clippy::print_stdout, reason = "a command")]
 
 mod assumptions;

@@ -38,7 +38,7 @@
 //! * [`own_saga`]: the command and the console on an orchestrator without the shop.
 //! * [`participant_check`]: the check on our participants and on the one in Python, which also serves real orders.
 //! * [`paused_service`]: an order service is paused while its orders continue, and resumes.
-//! * [`protocol`]: docs/protocol.md against the descriptors, real records and real acks.
+//! * [`protocol`]: docs/reference/protocol.md against the descriptors, real records and real acks.
 //! * [`recover`]: `tercet recover` after the restore of each database, the restore matrix, and `tercet outbox republish`.
 //! * [`recovery`]: how soon every order advances after `kill -9`.
 //! * [`refund_crash`]: the payment service crashes between a refund and saving or publishing it.

@@ -1,4 +1,4 @@
-//! docs/settings.md is made from the programs' `--help`, and has every variable that their code reads.
+//! docs/reference/settings.md is made from the programs' `--help`, and has every variable that their code reads.
 
 use std::{collections::BTreeSet, fmt::Write as _, fs, process::Command};
 
@@ -13,8 +13,8 @@ const INTRODUCTION: &str = "# Settings
 
 `make settings` writes this page from the programs' `--help`, which also has their flags. A flag overrides its variable.
 
-The text below a table names the settings that are only variables. [Connect](connect.md), [access](access.md) and \
-[retention](retention.md) explain them. A name that begins with `_` replaces the end of the one before it, and \
+The text below a table names the settings that are only variables. [Connect](../operate/connect.md), [access](../operate/access.md) and \
+[retention](../operate/retention.md) explain them. A name that begins with `_` replaces the end of the one before it, and \
 `OTEL_EXPORTER_OTLP_TRACES_…` works like `OTEL_EXPORTER_OTLP_…`.
 
 Three settings also work under their former names, as variables and as flags: \
@@ -61,7 +61,7 @@ fn page_is_what_the_programs_say() {
     for name in ["tercet", "gateway-sim"] {
         page += &Section::of(name).draw(name);
     }
-    let path = root().join("docs/settings.md");
+    let path = root().join("docs/reference/settings.md");
     if std::env::var_os("UPDATE_SAMPLES").is_some() {
         fs::write(&path, &page).unwrap();
     }
@@ -71,7 +71,7 @@ fn page_is_what_the_programs_say() {
 /// A name that the code puts together is found by its prefix.
 #[test]
 fn page_has_every_variable_of_the_code() {
-    let page = fs::read_to_string(root().join("docs/settings.md")).unwrap();
+    let page = fs::read_to_string(root().join("docs/reference/settings.md")).unwrap();
     let packages = ["libs", "services", "tools"].map(|it| folders_in(&root().join(it)));
     let sources = packages.iter().flatten().map(|it| it.join("src"));
     let code = sources

@@ -23,7 +23,7 @@ mod write_skew;
 
 use crate::lab::Lab;
 
-/// In the order of docs/learn.md.
+/// In the order of docs/learn/README.md.
 pub(crate) const ALL: [&Lab; 20] = [
     &dual_write::LAB,
     &lost_ack::LAB,

@@ -108,11 +108,11 @@ tercet_service_kit::service_settings! {
     #[arg(long, env = CANCEL_HOURS_VARIABLE, value_parser = number::<0, { u32::MAX }>)]
     pub customer_cancel_hours: Option<Number>,
 
-    /// Customers may only read, watch, authenticate and cancel; the shop places their orders. See docs/access.md.
+    /// Customers may only read, watch, authenticate and cancel; the shop places their orders. See docs/operate/access.md.
     #[arg(long, env = RESTRICT_CUSTOMERS_VARIABLE, value_parser = BoolishValueParser::new())]
     pub restrict_customers: bool,
 
-    /// New orders are refused while those in progress need longer than this, in milliseconds; see docs/overload.md.
+    /// New orders are refused while those in progress need longer than this, in milliseconds; see docs/operate/overload.md.
     #[arg(long, env = "ORDER_WAIT_MAX_MS", default_value = "1000", value_parser = number::<1, { u32::MAX }>)]
     pub wait_max_ms: Number,
 
@@ -120,7 +120,7 @@ tercet_service_kit::service_settings! {
     #[arg(long, env = "ORDER_BACKLOG_MAX", default_value = "100000", value_parser = number::<1, { u32::MAX }>)]
     pub backlog_max: Number,
 
-    /// Address at which the orders are also served as JSON; see docs/http.md.
+    /// Address at which the orders are also served as JSON; see docs/guides/http.md.
     #[arg(long, env = "ORDER_HTTP_ADDR")]
     pub http_addr: Option<String>,
 
@@ -136,7 +136,7 @@ tercet_service_kit::service_settings! {
     #[arg(long, env = "ORDER_HTTP_CORS_ORIGINS")]
     pub http_cors_origins: Option<String>,
 
-    /// Names of the endpoints that get the events of orders, separated by commas; see docs/webhooks.md. Each has the
+    /// Names of the endpoints that get the events of orders, separated by commas; see docs/guides/webhooks.md. Each has the
     /// variables ORDER_WEBHOOK_{NAME}_URL, _SECRET and _EVENTS, and all share ORDER_WEBHOOKS_CA_FILE,
     /// ORDER_WEBHOOKS_CLIENT_CERT_FILE and ORDER_WEBHOOKS_CLIENT_KEY_FILE.
     #[arg(long, env = "ORDER_WEBHOOKS")]

@@ -1,4 +1,4 @@
-//! The connector of a service's outbox, and Kafka Connect's REST API. See docs/cdc.md.
+//! The connector of a service's outbox, and Kafka Connect's REST API. See docs/operate/cdc.md.
 
 use std::{collections::BTreeMap, time::Duration};
 

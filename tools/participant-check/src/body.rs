@@ -1,4 +1,4 @@
-//! The rules for an event's body: "Events" of docs/protocol.md.
+//! The rules for an event's body: "Events" of docs/reference/protocol.md.
 
 use std::mem::discriminant;
 

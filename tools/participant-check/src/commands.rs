@@ -1,4 +1,4 @@
-//! The commands of each role: the table "Commands" of docs/protocol.md, and what must precede each.
+//! The commands of each role: the table "Commands" of docs/reference/protocol.md, and what must precede each.
 
 use tercet_contracts::current::saga::v1::Direction;
 use tercet_order_model::saga::steps::{
@@ -157,7 +157,7 @@ mod tests {
 
     #[test]
     fn tables_match_the_protocol_page() {
-        let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/protocol.md");
+        let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/reference/protocol.md");
         let page = fs::read_to_string(path).unwrap();
         let rows = page.lines().filter_map(|line| line.split_once("Service/"));
         let rows = rows.filter(|(start, _)| start.starts_with("| `tercet."));

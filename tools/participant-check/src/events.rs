@@ -1,4 +1,4 @@
-//! The rules for events: "Stored outcome", "Topics" and "Headers" of docs/protocol.md. Each is applied to the replies
+//! The rules for events: "Stored outcome", "Topics" and "Headers" of docs/reference/protocol.md. Each is applied to the replies
 //! to each command that a trial has sent.
 
 use std::collections::BTreeSet;

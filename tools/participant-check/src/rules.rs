@@ -1,4 +1,4 @@
-//! The rules for acks: "Context", "Acks", "The guard" and "Epochs" of docs/protocol.md. Each is tested for each
+//! The rules for acks: "Context", "Acks", "The guard" and "Epochs" of docs/reference/protocol.md. Each is tested for each
 //! command in a trial of its own.
 
 use std::iter;

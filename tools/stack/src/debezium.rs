@@ -1,4 +1,4 @@
-//! Kafka Connect with a connector for each service, set up as docs/cdc.md describes it.
+//! Kafka Connect with a connector for each service, set up as docs/operate/cdc.md describes it.
 
 use anyhow::{Context as _, ensure};
 use sqlx::{AssertSqlSafe, Connection as _, PgConnection};

@@ -126,11 +126,13 @@ fn is_code(word: &str) -> bool {
     !word.is_empty() && word.chars().all(|it| it.is_ascii_uppercase() || it == '_')
 }
 
-/// Of a name, or of a path such as `docs/connect.md#kafka`.
+/// Of a name, or of a path such as `docs/operate/connect.md#kafka`. A page that was merged into another leads there.
 fn page_name(path: &str) -> &str {
     let path = path.split('#').next().unwrap_or_default().trim();
     let path = path.trim_end_matches("/README.md").trim_end_matches(".md");
-    path.rsplit('/').next().unwrap_or_default()
+    let name = path.rsplit('/').next().unwrap_or_default();
+    let is_merged = ["chaos", "interleavings"].map(|former| name.eq_ignore_ascii_case(former));
+    if is_merged.contains(&true) { "testing" } else { name }
 }
 
 fn comparable(name: &str) -> String {

@@ -31,7 +31,7 @@ spec:
 {{- range $service, $_ := include "tercet.services" $ | fromYaml }}
 {{- $own := get $.Values $service }}
 {{- if not (keys $.Values.env $.Values.files $own.env $own.files | join " " | regexMatch `\bAUTH_(JWKS|OIDC)_`) }}
-{{- fail (printf "console.ingress would make every visitor an operator: %s-service has no authentication. Set AUTH_OIDC_ISSUER in env; see docs/access.md" $service) }}
+{{- fail (printf "console.ingress would make every visitor an operator: %s-service has no authentication. Set AUTH_OIDC_ISSUER in env; see docs/operate/access.md" $service) }}
 {{- end }}
 {{- end }}
 {{- include "tercet.ingress" (list $ .ingress "console" "http" (.pathPrefix | default "/")) }}

@@ -38,7 +38,7 @@ impl Debezium {
         Ok(Self { worker, connectors })
     }
 
-    /// Waits until Debezium publishes every outbox. Restarts a failed task, as docs/cdc.md advises.
+    /// Waits until Debezium publishes every outbox. Restarts a failed task, as docs/operate/cdc.md advises.
     pub(super) async fn restore(
         &self,
         network: &Network,

@@ -297,12 +297,12 @@ fn logs_are_archived_and_every_table_is_documented() {
         }
         assert_eq!(count(&archived, "order_history_rebuilds"), 601);
 
-        let page = include_str!("../../../../docs/retention.md");
+        let page = include_str!("../../../../docs/operate/retention.md");
         for (_, pool) in fixture.pools.iter() {
             for table in scene::tables(pool).await {
                 assert!(
                     page.contains(&format!("`{table}`")),
-                    "add {table} to docs/retention.md"
+                    "add {table} to docs/operate/retention.md"
                 );
             }
         }

@@ -57,7 +57,7 @@ fn providers() -> [(&'static str, Value, Value); 7] {
 /// From the files that users copy them from.
 fn settings_of(provider: &str) -> Settings {
     let read = |path| std::fs::read_to_string(root().join(path)).unwrap();
-    let page = read("docs/access.md");
+    let page = read("docs/operate/access.md");
     let lines: Vec<String> = match provider {
         "the chart" => read("deploy/examples/values.yaml")
             .lines()

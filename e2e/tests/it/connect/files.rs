@@ -67,13 +67,13 @@ impl Files {
         self.folder.path().join(name).display().to_string()
     }
 
-    /// The variables of the example below a heading of docs/connect.md, with these files and a local server.
+    /// The variables of the example below a heading of docs/operate/connect.md, with these files and a local server.
     pub(crate) fn example(
         &self,
         heading: &str,
         replacements: &[(&str, &str)],
     ) -> Vec<(String, String)> {
-        self.example_in("connect.md", heading, replacements)
+        self.example_in("operate/connect.md", heading, replacements)
     }
 
     /// The same of another page.

@@ -1,4 +1,4 @@
-//! OAUTHBEARER and the ACLs of docs/connect.md, on a broker that verifies tokens and denies all else.
+//! OAUTHBEARER and the ACLs of docs/operate/connect.md, on a broker that verifies tokens and denies all else.
 
 use std::time::Duration;
 
@@ -129,7 +129,7 @@ async fn order_reaches_every_reader(fixture: &Fixture, kafka: &LocalKafka) {
 }
 
 async fn add_acls(kafka: &LocalKafka, prefix: &str) {
-    let page = std::fs::read_to_string(root().join("docs/connect.md")).unwrap();
+    let page = std::fs::read_to_string(root().join("docs/operate/connect.md")).unwrap();
     for line in page.lines().filter_map(|it| it.strip_prefix("allow User:")) {
         let arguments = format!("User:{}", line.replace("tercet.", &format!("{prefix}.")));
         let mut command = tokio::process::Command::from(kafka.program());

@@ -1,4 +1,4 @@
-//! The example of docs/access.md, with a real Keycloak.
+//! The example of docs/operate/access.md, with a real Keycloak.
 
 use serde_json::{Value, json};
 use tercet_testbed::local::LocalKeycloak;
@@ -16,7 +16,7 @@ fn keycloak_provides_keys_and_tokens_across_a_key_rotation() {
         let files = Files::new();
         files.write("client-secret", "sesame");
         let example = files.example_in(
-            "access.md",
+            "operate/access.md",
             "An identity provider",
             &[("https://id.example.com", keycloak.url())],
         );

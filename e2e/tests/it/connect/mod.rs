@@ -1,5 +1,5 @@
 //! TLS, credentials and roles, against real servers on the loopback. Each wrong certificate or credential must be
-//! named with the variable to check. The right settings are the examples of docs/connect.md.
+//! named with the variable to check. The right settings are the examples of docs/operate/connect.md.
 
 mod access;
 mod collector;

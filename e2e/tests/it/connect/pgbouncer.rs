@@ -50,7 +50,7 @@ struct PgBouncer {
 }
 
 impl PgBouncer {
-    /// With the settings of docs/connect.md. Round robin sends consecutive transactions to different sessions.
+    /// With the settings of docs/operate/connect.md. Round robin sends consecutive transactions to different sessions.
     async fn start(server: &LocalPostgres) -> Self {
         let folder = tempfile::tempdir().unwrap();
         fs::set_permissions(&folder, fs::Permissions::from_mode(0o755)).unwrap();
@@ -59,7 +59,7 @@ impl PgBouncer {
         fs::write(path.join("users"), roles.concat()).unwrap();
         let is_root = path.metadata().unwrap().uid() == 0;
         let user = if is_root { "user = postgres" } else { "" };
-        let page = include_str!("../../../../docs/connect.md");
+        let page = include_str!("../../../../docs/operate/connect.md");
         let (_, documented) = page.split_once("[pgbouncer]\n").unwrap();
         let (documented, _) = documented.split_once("```").unwrap();
         let settings = format!(

@@ -106,7 +106,7 @@ fn documented_pipe_creates_the_connectors_role_or_fails() {
             .await
             .unwrap();
         assert!(setup(&address, "order", PASSWORDS).await.status.success());
-        let page = std::fs::read_to_string(root().join("docs/cdc.md")).unwrap();
+        let page = std::fs::read_to_string(root().join("docs/operate/cdc.md")).unwrap();
         let line = page.lines().find(|it| it.contains("--only sql |")).unwrap();
         let psql = postgres_bin().unwrap().join("psql");
         let line = line

@@ -137,7 +137,7 @@ impl Logical {
         .await;
     }
 
-    /// As docs/cdc.md describes it.
+    /// As docs/operate/cdc.md describes it.
     async fn reset_connector(&self, service: Service) {
         self.call_connector(service, Method::PUT, "stop").await;
         self.call_connector(service, Method::DELETE, "offsets")

@@ -11,7 +11,7 @@ use super::{entries, root};
 /// The names of columns and fields that hold a state.
 const STATE_FIELDS: [&str; 3] = ["state", "status", "direction"];
 
-/// The sections of docs/retention.md about tables that `tercet archive` leaves alone.
+/// The sections of docs/operate/retention.md about tables that `tercet archive` leaves alone.
 const NOT_ARCHIVED: [&str; 3] = [
     "Deleted by the services",
     "Rows that are kept",
@@ -53,7 +53,7 @@ fn every_table_of_a_participant_is_archived_or_kept_deliberately() {
             assert!(
                 archived.contains(&*table) || kept.contains(&table),
                 "add {table} to the archive rules or logs of {service}'s model, or to one of {NOT_ARCHIVED:?} in \
-                 docs/retention.md"
+                 docs/operate/retention.md"
             );
         }
     }
@@ -137,7 +137,7 @@ fn archived(service: Service) -> impl Iterator<Item = &'static str> {
 
 /// The code spans in the first column of each section's table, or in its text if it has no table.
 fn documented_as_not_archived() -> BTreeSet<String> {
-    let page = fs::read_to_string(root().join("docs/retention.md")).unwrap();
+    let page = fs::read_to_string(root().join("docs/operate/retention.md")).unwrap();
     let mut tables = BTreeSet::new();
     for heading in NOT_ARCHIVED {
         let (_, rest) = page.split_once(&format!("# {heading}\n")).expect(heading);

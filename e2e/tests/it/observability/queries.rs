@@ -129,7 +129,7 @@ async fn check_dashboard(prometheus: &Prometheus) {
 }
 
 async fn check_documented(fixture: &Fixture) {
-    let page = read("docs/observability.md");
+    let page = read("docs/operate/observability.md");
     for part in Service::ALL.map(Part::of) {
         let (_, metrics) = fixture.admin(part, "/metrics").await;
         canaries::assert_none_in("/metrics", &metrics);
@@ -140,7 +140,7 @@ async fn check_documented(fixture: &Fixture) {
             let (name, _) = line.split_once(' ').unwrap();
             assert!(
                 page.split(['`', '{']).any(|it| it == name),
-                "docs/observability.md lacks {name}"
+                "docs/operate/observability.md lacks {name}"
             );
         }
     }

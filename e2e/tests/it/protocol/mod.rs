@@ -1,4 +1,4 @@
-//! docs/protocol.md is true and complete: its tables are compared with the descriptors, with the records of running
+//! docs/reference/protocol.md is true and complete: its tables are compared with the descriptors, with the records of running
 //! services, and with a participant's answers.
 
 mod answers;

@@ -1,4 +1,4 @@
-//! The tables of docs/protocol.md.
+//! The tables of docs/reference/protocol.md.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -9,7 +9,7 @@ use std::{
 use crate::layers::root;
 
 static PAGE: LazyLock<String> =
-    LazyLock::new(|| fs::read_to_string(root().join("docs/protocol.md")).unwrap());
+    LazyLock::new(|| fs::read_to_string(root().join("docs/reference/protocol.md")).unwrap());
 
 /// The cells of a row, by the titles of their columns.
 #[derive(Debug)]
@@ -56,5 +56,5 @@ pub(super) fn column(heading: &str, column: &str) -> BTreeSet<String> {
 pub(super) fn row(heading: &str, column: &str, name: &str) -> Row {
     let mut rows = table(heading).into_iter();
     let row = rows.find(|row| row.names(column) == [name]);
-    row.unwrap_or_else(|| panic!("docs/protocol.md, {heading}: no row with the {column} {name}"))
+    row.unwrap_or_else(|| panic!("docs/reference/protocol.md, {heading}: no row with the {column} {name}"))
 }

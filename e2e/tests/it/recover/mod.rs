@@ -1,4 +1,4 @@
-//! A database is restored from an older dump, or Kafka loses a topic. After the commands of docs/recovery.md the audit
+//! A database is restored from an older dump, or Kafka loses a topic. After the commands of docs/operate/recovery.md the audit
 //! is clean, also with the topics, and no money has moved twice.
 
 mod guards;

@@ -214,7 +214,7 @@ pub(crate) async fn as_owner(fixture: &Fixture, service: Service, sql: &str) {
         .unwrap();
 }
 
-/// As docs/recovery.md runs it: as the database's owner, with the dump's file last.
+/// As docs/operate/recovery.md runs it: as the database's owner, with the dump's file last.
 async fn postgres_tool(fixture: &Fixture, service: Service, tool: &str, options: &[&str]) {
     let file: PathBuf = fixture.stack.directory().join(format!("{service}.dump"));
     let url = &fixture.stack.databases()[service].owner_url;

@@ -34,7 +34,7 @@ pub(super) const DEBEZIUM: Jars = Jars {
     other_version: None,
 };
 
-/// The oldest that docs/cdc.md names.
+/// The oldest that docs/operate/cdc.md names.
 pub(super) const OLDEST_DEBEZIUM: Jars = Jars {
     folder: "debezium-3.5.2/libs",
     main_jar: "debezium-connector-postgres-3.5.2.Final.jar",

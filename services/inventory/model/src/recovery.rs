@@ -1,4 +1,4 @@
-//! What `tercet recover` reads of reservations and stock. See docs/recovery.md.
+//! What `tercet recover` reads of reservations and stock. See docs/operate/recovery.md.
 
 use std::collections::BTreeMap;
 

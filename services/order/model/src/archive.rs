@@ -1,4 +1,4 @@
-//! Which orders can be archived, which rows belong to them, and the tombstones that stay. See docs/retention.md.
+//! Which orders can be archived, which rows belong to them, and the tombstones that stay. See docs/operate/retention.md.
 
 use std::time::Duration;
 

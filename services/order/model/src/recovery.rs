@@ -1,4 +1,4 @@
-//! What `tercet recover` reads of orders, and its record of the cases. See docs/recovery.md.
+//! What `tercet recover` reads of orders, and its record of the cases. See docs/operate/recovery.md.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,6 +1,6 @@
 //! The commands of all sagas. Each has the steps that send it, its RPC, and the events that reply to it.
 //!
-//! docs/protocol.md has the same table for people who write a participant.
+//! docs/reference/protocol.md has the same table for people who write a participant.
 
 use std::time::Duration;
 

@@ -1,4 +1,4 @@
-//! The tables of docs/follow-one-order.md match the code.
+//! The tables of docs/learn/follow-one-order.md match the code.
 
 use std::{fs, path::Path};
 
@@ -7,7 +7,7 @@ const FILES_MAX: usize = 25;
 
 #[test]
 fn guide_names_few_files_and_functions_that_exist() {
-    let docs = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../docs");
+    let docs = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../docs/learn");
     let guide = fs::read_to_string(docs.join("follow-one-order.md")).unwrap();
     let rows = guide.lines().map(|line| line.split(" | ").collect());
     let rows: Vec<Vec<&str>> = rows

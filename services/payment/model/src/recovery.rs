@@ -1,5 +1,5 @@
 //! What `tercet recover` reads of payments, and how it hands a lost charge to the service's worker. The worker asks
-//! the card processor, and writes the amounts, the ledger and the events. See docs/recovery.md.
+//! the card processor, and writes the amounts, the ledger and the events. See docs/operate/recovery.md.
 
 use sqlx::PgConnection;
 use tercet_model::row;

@@ -1,4 +1,4 @@
-//! The form of a service's rules for archiving, and the statements that apply them. See docs/retention.md.
+//! The form of a service's rules for archiving, and the statements that apply them. See docs/operate/retention.md.
 //!
 //! All functions run in the caller's transaction. The SQL that is put together here comes from constants.
 

@@ -1,4 +1,4 @@
-//! The identity of a service's database, and whether it has been restored. See docs/recovery.md.
+//! The identity of a service's database, and whether it has been restored. See docs/operate/recovery.md.
 
 use sqlx::PgConnection;
 use time::OffsetDateTime;

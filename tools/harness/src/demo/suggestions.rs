@@ -178,7 +178,7 @@ pub(super) fn next_steps(style: TextStyle) -> String {
         ]
     };
     let purposes = [
-        "what happens without the outbox; docs/learn.md has all labs",
+        "what happens without the outbox; docs/learn/README.md has all labs",
         "the timeline of another order",
         "keeps it running, with a web console and a playground",
     ];

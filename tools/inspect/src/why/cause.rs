@@ -1,4 +1,4 @@
-//! The causes: one code each, for programs and for the table in docs/why.md.
+//! The causes: one code each, for programs and for the table in docs/operate/why.md.
 
 use clap::ValueEnum;
 use serde::Serialize;
@@ -88,7 +88,7 @@ impl Cause {
 mod tests {
     use super::*;
 
-    const PAGE: &str = include_str!("../../../../docs/why.md");
+    const PAGE: &str = include_str!("../../../../docs/operate/why.md");
 
     #[test]
     fn page_lists_every_cause_in_order() {

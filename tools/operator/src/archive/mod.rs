@@ -1,7 +1,7 @@
 //! Moves old rows from the services' databases into files, while the services run.
 //!
 //! A batch locks its rows in all databases, deletes them, flushes them to one file, and only then commits. So a
-//! crash can write a row to two files, and never loses one. See docs/retention.md.
+//! crash can write a row to two files, and never loses one. See docs/operate/retention.md.
 
 mod batch;
 mod folder;

@@ -1,4 +1,4 @@
-//! Runs `tercet recover` as docs/recovery.md describes it, with the options that the warehouse's records call for.
+//! Runs `tercet recover` as docs/operate/recovery.md describes it, with the options that the warehouse's records call for.
 
 use serde_json::Value;
 use tercet_contracts::order::v1::Order;
