@@ -13,7 +13,7 @@ jobs:
     uses: ./.github/workflows/ci.yml
 
   # A program needs the glibc that it was linked against. So it is built on a rebuild of RHEL 9, the oldest system that
-  # the README names, and not on the runner's own.
+  # the manual names, and not on the runner's own.
   archive:
     runs-on: ubuntu-24.04
     container: almalinux:9

@@ -1,4 +1,4 @@
-//! `make release` refuses a program that would not start on the oldest system that the README names.
+//! `make release` refuses a program that would not start on the oldest system that the manual names.
 
 use std::process::Command;
 

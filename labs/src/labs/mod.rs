@@ -23,7 +23,7 @@ mod write_skew;
 
 use crate::lab::Lab;
 
-/// In the order of docs/learn/README.md.
+/// By subject: events, money, stock, sagas, and other designs.
 pub(crate) const ALL: [&Lab; 20] = [
     &dual_write::LAB,
     &lost_ack::LAB,

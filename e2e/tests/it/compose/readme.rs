@@ -1,4 +1,4 @@
-//! README.md, "With Docker" and "Your own products": each command runs as written and prints the output shown below it.
+//! docs/getting-started.md, "With Docker" and "Your own products": each command runs as written and prints the output shown below it.
 
 use std::fs;
 
@@ -23,7 +23,7 @@ pub(crate) fn products_section_runs(system: &str, exports: &str) {
 }
 
 fn section(heading: &str) -> String {
-    let readme = fs::read_to_string(root().join("README.md")).unwrap();
+    let readme = fs::read_to_string(root().join("docs/getting-started.md")).unwrap();
     let mut sections = readme.split("\n## ");
     sections
         .find(|section| section.starts_with(heading))

@@ -143,7 +143,7 @@ async fn errors_name_fields_as_they_were_sent(api: &Api) {
 
 /// The service also takes a number for a quantity, but a generated client or a validating proxy does not.
 async fn readmes_order_is_valid_by_the_schema(api: &Api) {
-    let readme = std::fs::read_to_string(root().join("README.md")).unwrap();
+    let readme = std::fs::read_to_string(root().join("docs/getting-started.md")).unwrap();
     let (_, command) = readme.split_once("/v1/orders").unwrap();
     let body = command.split_once("-d '").unwrap().1.split('\'').next();
     let body: Value = serde_json::from_str(body.unwrap()).unwrap();
