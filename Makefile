@@ -2,7 +2,7 @@
 SHELL := /bin/bash
 .SHELLFLAGS := -euo pipefail -c
 .DEFAULT_GOAL := help
-.PHONY: help setup build demo lab storefront up down test test-all check-all e2e compose-e2e chart k8s-e2e bench bench-relays bench-audit bench-reconcile bench-import bench-services bench-console drill kill mixed chaos stripe-check crash-matrix restore-matrix histories interleavings fuzz mutants soak dist release package lint api fmt proto samples settings
+.PHONY: help setup build demo lab storefront up down test test-all check-all e2e compose-e2e chart k8s-e2e bench bench-relays bench-audit bench-reconcile bench-import bench-services bench-console drill kill mixed chaos stripe-check crash-matrix restore-matrix histories interleavings fuzz mutants soak dist release package lint api book fmt proto samples settings
 
 CARGO ?= cargo
 TARGET := $(or $(CARGO_TARGET_DIR),target)/debug
@@ -57,7 +57,7 @@ up: ## Run the system in Docker, with Kafka and Jaeger; returns when it is ready
 	$(if $(and $(WITH_TLS),$(WITH_DEBEZIUM)),$(error RELAY=debezium has no Compose file for TLS: leave one of the two out))
 	$(if $(WITH_TLS),tools/local-credentials.sh)
 	docker compose $(if $(OVERLAY),-f docker-compose.yml -f docker-compose.$(OVERLAY).yml) $(if $(WITH_OBSERVABILITY),--profile observability) up -d --build --wait --remove-orphans
-	@echo "orders: localhost:$${ORDER_GRPC_PORT:-50051}, as JSON: localhost:$${ORDER_HTTP_PORT:-8081}, console: http://localhost:$${CONSOLE_PORT:-8080}, traces: http://localhost:$${JAEGER_PORT:-16686}; first steps: $(if $(WITH_TLS),docs/operate/access.md,README.md (With Docker))"
+	@echo "orders: localhost:$${ORDER_GRPC_PORT:-50051}, as JSON: localhost:$${ORDER_HTTP_PORT:-8081}, console: http://localhost:$${CONSOLE_PORT:-8080}, traces: http://localhost:$${JAEGER_PORT:-16686}; first steps: $(if $(WITH_TLS),docs/operate/access.md,docs/getting-started.md)"
 	$(if $(WITH_OBSERVABILITY),@echo "dashboard: http://localhost:$${GRAFANA_PORT:-3000}; alerts: http://localhost:$${PROMETHEUS_PORT:-9090}/alerts")
 
 down: ## Stop the system in Docker [DATA=drop: also delete its data]
@@ -77,7 +77,7 @@ e2e: build-tests ## Only the main end-to-end tests, with their output
 	$(TESTBED) $(CARGO) test --workspace --test e2e -- --nocapture
 
 # The services' variables contain the addresses. The defaults are docker-compose.yml's.
-compose-e2e: up ## Test the system in Docker: README examples, and end-to-end tests that only place orders
+compose-e2e: up ## Test the system in Docker: the examples of getting started, and end-to-end tests that only place orders
 	@tools/setup.sh grpcurl
 	docker compose up -d prometheus
 	TERCET_E2E_OUTSIDE=yes PATH="$$PATH:$(TOOLS)" $(CARGO) test --workspace --test e2e -- --include-ignored \
@@ -209,7 +209,7 @@ dist: setup ## Write an archive with the release build of `tercet`; unpacked any
 
 VERSION = $(shell sed -n 's/^version = "\(.*\)"/\1/p' Cargo.toml)
 ARTIFACTS := $(dir $(RELEASE))dist
-# The libraries of RHEL 9, the oldest system that the README names for the archive.
+# The libraries of RHEL 9, the oldest system that the manual names for the archive.
 SYMBOLS_MAX := GLIBC_2.34 OPENSSL_3.0.0
 release: ## Write the program's archive, the image and the chart, with their checksums, to target/dist; needs Docker [TAG=v0.1.1: must be the version] [ARCHIVE=file: from `make dist` on RHEL 9]
 	$(if $(filter-out v$(VERSION),$(TAG)),$(error TAG is $(TAG), but Cargo.toml has the version $(VERSION)))
@@ -245,6 +245,7 @@ lint: setup ## rustfmt, clippy and rustdoc with warnings denied, shellcheck, go 
 	@tools/setup.sh storefront
 	cd examples/storefront && for tool in "ruff format --check" "ruff check" mypy; do $(TOOLS)/storefront-python -m $$tool; done
 	for tool in "format --check" check; do $(TOOLS)/storefront-python -m ruff $$tool --no-cache e2e/clients/python; done
+	for tool in "ruff format --check --no-cache" "ruff check --no-cache" "mypy --strict --cache-dir /dev/null"; do $(TOOLS)/storefront-python -m $$tool docs/book; done
 	if command -v npm >/dev/null; then cd examples/storefront && npm install --silent --no-audit --no-package-lock --ignore-scripts && npm run --silent check; fi
 	$(CARGO) clippy --workspace --all-targets -- -D warnings
 	RUSTDOCFLAGS="-D warnings" $(CARGO) doc --workspace --no-deps --quiet
@@ -252,6 +253,12 @@ lint: setup ## rustfmt, clippy and rustdoc with warnings denied, shellcheck, go 
 
 api: setup ## Compare the public API of every package with the releases
 	@e2e/api-check.sh
+
+# With the options of `make lint`, so that either build of the rustdoc serves the other.
+book: setup ## Build the manual and the libraries' rustdoc as a site, in target/book/html [SOURCE_URL=https://HOST/OWNER/NAME/blob/main: where links to the code lead]
+	@tools/setup.sh mdbook
+	RUSTDOCFLAGS="-D warnings" $(CARGO) doc --workspace --no-deps --quiet
+	@PATH="$$PATH:$(TOOLS)" python3 docs/book/build.py $(dir $(TARGET)) $(SOURCE_URL)
 
 proto: ## buf lint, and buf breaking against the committed baseline
 	@tools/setup.sh buf

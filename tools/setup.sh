@@ -18,6 +18,7 @@
 #   setup.sh keycloak  Keycloak, fetched once by Maven into Tercet's cache
 #   setup.sh debezium  Java and Maven, for Kafka Connect (Debezium's jars are fetched once, outside the checkout)
 #   setup.sh helm    Helm, for `make chart`: conda-forge's build, in Tercet's cache
+#   setup.sh mdbook  mdBook and its Mermaid plugin, for `make book`: conda-forge's builds, or built by cargo, in Tercet's cache
 #   setup.sh python  the packages of the participant in Python, with ruff and mypy, in Tercet's cache
 #   setup.sh storefront  the same for the example shop, and its generated client; storefront-browser adds `browser`
 #   setup.sh schemathesis  Schemathesis, for the tests of the JSON API, in Tercet's cache
@@ -38,6 +39,8 @@ grpcurl_version=v1.9.4
 helm_version=4.2.0
 jaeger_version=v1.76.0
 keycloak_version=26.7.3
+mdbook_version=0.5.2
+mdbook_mermaid_version=0.17.0
 semver_checks_version=0.51.0
 stripe_mock_version=v0.203.0
 toxiproxy_version=v2.11.0
@@ -270,6 +273,23 @@ helm_tool() {
   ln -sf "$root/bin/helm" "$cache/bin/"
 }
 
+mdbook_tools() {
+  have python3 || fail "Python 3.11 or newer is missing."
+  local root=$cache/mdbook-$mdbook_version
+  if [ ! -x "$root/bin/mdbook" ] || [ ! -x "$root/bin/mdbook-mermaid" ]; then
+    echo "setup: installing mdBook $mdbook_version, once"
+    if have micromamba; then
+      micromamba create --quiet --yes --prefix "$root" --channel conda-forge \
+        "mdbook=$mdbook_version" "mdbook-mermaid=$mdbook_mermaid_version" >/dev/null
+    else
+      env -u CARGO_TARGET_DIR cargo install --quiet --locked --debug --root "$root" \
+        "mdbook@$mdbook_version" "mdbook-mermaid@$mdbook_mermaid_version"
+    fi
+  fi
+  mkdir -p "$cache/bin"
+  ln -sf "$root/bin/mdbook" "$root/bin/mdbook-mermaid" "$cache/bin/"
+}
+
 # Without optimisation, which would cost more time than it saves. It must read the rustdoc of rust-toolchain.toml.
 semver_tool() {
   local root=$cache/semver-checks-$semver_checks_version
@@ -352,7 +372,8 @@ case "${1:-base}" in
   keycloak) keycloak_tool ;;
   debezium) debezium_tool ;;
   helm) helm_tool ;;
+  mdbook) mdbook_tools ;;
   semver) semver_tool ;;
   shellcheck) have shellcheck || install ShellCheck "Install it: https://www.shellcheck.net." shellcheck ;;
-  *) fail "unknown part: $1 (base, openssl, kafka, buf, jaeger, stripe, prometheus, pgbouncer, chaos, keycloak, debezium, helm, python, storefront, schemathesis, clients, containers, semver, shellcheck, actionlint, browser or grpcurl)" ;;
+  *) fail "unknown part: $1 (base, openssl, kafka, buf, jaeger, stripe, prometheus, pgbouncer, chaos, keycloak, debezium, helm, python, storefront, schemathesis, clients, containers, mdbook, semver, shellcheck, actionlint, browser or grpcurl)" ;;
 esac
