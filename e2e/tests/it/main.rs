@@ -53,7 +53,7 @@
 //! * [`why`]: `tercet why` names whatever delays an order.
 //!
 //! Beside them: [`compose`], the system in Docker; [`chart`], the Helm chart; [`examples`], those of the
-//! libraries; [`layers`], the dependency rules; [`released_api`] and [`released_commands`], programs and scripts
+//! libraries; [`manual`], its quotations; [`layers`], the dependency rules; [`released_api`] and [`released_commands`], programs and scripts
 //! that were written for the first release.
 #![allow(
     clippy::unwrap_used,
@@ -101,6 +101,7 @@ mod layers;
 mod load;
 mod logs_and_metrics;
 mod lost_replies;
+mod manual;
 mod mixed;
 mod observability;
 mod onboarding;

@@ -132,7 +132,11 @@ fn page_name(path: &str) -> &str {
     let path = path.trim_end_matches("/README.md").trim_end_matches(".md");
     let name = path.rsplit('/').next().unwrap_or_default();
     let is_merged = ["chaos", "interleavings"].map(|former| name.eq_ignore_ascii_case(former));
-    if is_merged.contains(&true) { "testing" } else { name }
+    if is_merged.contains(&true) {
+        "testing"
+    } else {
+        name
+    }
 }
 
 fn comparable(name: &str) -> String {

@@ -66,6 +66,15 @@ fn name_is_understood_as_people_type_it() {
 }
 
 #[test]
+fn moved_and_merged_pages_keep_their_names() {
+    for (former, present) in [("docs/connect.md", "connect"), ("chaos", "testing")] {
+        let page = explain(&[present]);
+        assert_eq!(page.0, 0, "{present}");
+        assert_eq!(explain(&[former]), page);
+    }
+}
+
+#[test]
 fn code_with_two_meanings_says_where_each_stands() {
     let (_, text) = explain(&["INSUFFICIENT_FUNDS"]);
     let places = ["a cancelled order", "a pending refund"].map(|it| text.find(it));

@@ -1,0 +1,140 @@
+//! The manual's quotations match their sources, and its install lines work.
+
+use std::{fs, path::PathBuf, process::Command};
+
+use crate::layers::{entries, folders_in, root};
+
+/// What a reader of a chapter can keep in mind.
+const CODE_LINES_MAX: usize = 25;
+
+/// A fenced block. A quotation follows a line `<!-- from: PATH -->`.
+struct Block<'a> {
+    source: Option<&'a str>,
+    language: &'a str,
+    text: &'a str,
+}
+
+#[test]
+fn quoted_blocks_match_their_sources() {
+    let mut count = 0;
+    for (page, text) in pages() {
+        for block in blocks(&text) {
+            let Some(source) = block.source else { continue };
+            let code = fs::read_to_string(root().join(source)).expect(source);
+            let (page, quoted) = (page.display(), block.text);
+            assert!(
+                is_quoted(&code, quoted),
+                "{page}: {source} no longer has\n{quoted}"
+            );
+            count += 1;
+        }
+    }
+    assert!(count > 30, "only {count} quotations were found");
+}
+
+#[test]
+fn chapters_have_a_diagram_and_only_short_quoted_code() {
+    let mut chapters = pages();
+    chapters
+        .retain(|(page, text)| page.to_string_lossy().contains("docs/learn/") && is_chapter(text));
+    assert_eq!(chapters.len(), 7);
+    for (page, text) in chapters {
+        let page = page.display();
+        assert!(text.contains("```mermaid\nsequenceDiagram"), "{page}");
+        let (lesson, _) = text.split_once("\n## Exercises").unwrap();
+        for block in blocks(lesson) {
+            let is_own = matches!(block.language, "sh" | "mermaid");
+            assert!(is_own || block.source.is_some(), "{page}: {}", block.text);
+            let is_long = block.language == "rust" && block.text.lines().count() > CODE_LINES_MAX;
+            assert!(!is_long, "{page}: {}", block.text);
+        }
+    }
+}
+
+#[test]
+fn changed_or_reordered_quotation_is_detected() {
+    let code = "begin();\n    insert(1);\n    commit();";
+    assert!(is_quoted(code, "begin();\n// …\ncommit();"));
+    for wrong in [
+        "insert(2);",
+        "begin();\ncommit();",
+        "commit();\n…\nbegin();",
+    ] {
+        assert!(!is_quoted(code, wrong), "{wrong}");
+    }
+}
+
+/// Each line is run in a new project, which must then resolve. The commit is the clone's last one.
+#[test]
+#[ignore = "slow: make test-all"]
+fn install_lines_work_from_a_git_url() {
+    let libraries = folders_in(&root().join("libs")).into_iter();
+    let readmes = libraries.chain([root().join("libs")]);
+    let texts: String = readmes
+        .map(|folder| fs::read_to_string(folder.join("README.md")).unwrap())
+        .collect();
+    assert!(!texts.contains("docs.rs/tercet") && !texts.contains("= \"0.1\""));
+    let lines: Vec<_> = texts
+        .lines()
+        .filter(|line| line.starts_with("cargo add "))
+        .collect();
+    assert!(lines.len() >= 3, "{lines:?}");
+
+    let project = tempfile::tempdir().unwrap();
+    let script = format!(
+        "cargo init --lib --vcs none --name reader\n{}\ncargo generate-lockfile",
+        lines.join("\n")
+    );
+    let clone = root().canonicalize().unwrap();
+    let output = Command::new("bash")
+        .args(["-euc", &script])
+        .current_dir(&project)
+        .env("TERCET", format!("file://{}", clone.display()))
+        .output()
+        .unwrap();
+    let errors = String::from_utf8_lossy(&output.stderr);
+    assert!(output.status.success(), "{errors}");
+}
+
+fn pages() -> Vec<(PathBuf, String)> {
+    let folders = folders_in(&root().join("docs"));
+    let files = folders.iter().flat_map(|folder| entries(folder));
+    files
+        .filter(|file| file.extension().is_some_and(|it| it == "md"))
+        .map(|file| (file.clone(), fs::read_to_string(file).unwrap()))
+        .collect()
+}
+
+fn is_chapter(text: &str) -> bool {
+    text.trim_start_matches("# ").starts_with(char::is_numeric)
+}
+
+fn blocks(page: &str) -> Vec<Block<'_>> {
+    // Every other part is within a fence, and begins with its language.
+    let parts: Vec<_> = page.split("```").collect();
+    let pairs = parts.chunks_exact(2).map(|pair| {
+        let before = pair[0].trim_end().lines().next_back().unwrap_or_default();
+        let marker = before.trim().strip_prefix("<!-- from: ");
+        let (language, text) = pair[1].split_once('\n').unwrap();
+        Block {
+            source: marker.and_then(|it| it.strip_suffix(" -->")),
+            language,
+            text: text.trim_end(),
+        }
+    });
+    pairs.collect()
+}
+
+/// White space may differ, and a line with only `…`, also as a comment, leaves something out.
+fn is_quoted(source: &str, quoted: &str) -> bool {
+    let words = |text: &str| text.split_whitespace().collect::<Vec<_>>().join(" ");
+    let source = words(source);
+    let mut rest = source.as_str();
+    let lines: Vec<_> = quoted.lines().collect();
+    let mut parts = lines.split(|line| line.trim_matches([' ', '/', '-']) == "…");
+    parts.all(|part| {
+        let found = rest.split_once(&words(&part.join(" ")));
+        rest = found.map_or("", |(_, after)| after);
+        found.is_some()
+    })
+}
