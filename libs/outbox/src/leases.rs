@@ -193,7 +193,8 @@ impl Leases {
         if self.owned.is_empty() || self.is_releasing() || self.cannot_publish_since.is_some() {
             return Ok(false);
         }
-        let (others, standing) = durable("outbox.lease", self.register(conn, self.length)).await?;
+        // No crash point: it only moves one time forward, so a crash here is like one between two renewals.
+        let (others, standing) = self.register(conn, self.length).await?;
         // The statement read the partitions before it had the lock on this relay's row. That is enough only if the row
         // has never expired, because no other relay can then have claimed them in between.
         let now = Instant::now();
