@@ -55,7 +55,11 @@ proptest! {
         let _ = read(noise.as_slice());
         let file = [&b"a,b\n"[..], &pieces.concat(), &noise].concat();
         let (mut numbers, mut dates) = (Numbers::new(None, b','), Dates::new(None));
-        for bytes in read(file.as_slice()).unwrap().iter().flatten() {
+        let rows = read(file.as_slice());
+        if let Err(problem) = &rows {
+            prop_assert!(problem.what.starts_with("row ") && problem.what.contains(" is not in "), "{problem}");
+        }
+        for bytes in rows.iter().flatten().flatten() {
             let text = text::cell(bytes);
             let cell = Cell::new(7, "b", &text);
             let problems = [numbers.amount(cell, euro()).err(), numbers.count(cell).err(), dates.moment(cell).err()];
@@ -115,7 +119,8 @@ fn endless_row_is_refused_at_the_limit() {
             problem.starts_with("row 2 has more than 1 MiB"),
             "{problem}"
         );
-        assert!(u64::MAX - endless.limit() < 2 * ROW_BYTES_MAX as u64);
+        // The row, and the buffer in which the guess of an encoding looks ahead.
+        assert!(u64::MAX - endless.limit() < 3 * ROW_BYTES_MAX as u64);
     }
 }
 
