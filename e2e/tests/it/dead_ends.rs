@@ -153,7 +153,10 @@ async fn further_parcels_are_recorded(staff: &Staff<'_>) {
     assert_eq!(parcels.collect::<Vec<_>>(), expected, "{staff}");
     assert_eq!(sale.lines[0].shipped_quantity, BOUGHT, "{staff}");
     assert!(!sale.stage.contains("undeliverable"), "{staff}: {sale:?}");
-    let shown = ("replaces_tracking_number BOX-A", "BOX-C, replaces BOX-A");
+    let shown = (
+        "replaces_tracking_number BOX-A",
+        staff.words("BOX-C, replaces BOX-A", "instead of BOX-A"),
+    );
     staff.reads(&order, shown).await;
     staff.counts(&order, 0, LEFT).await;
 }
@@ -204,7 +207,10 @@ async fn disputed_order_is_claimed_only_knowingly(staff: &Staff<'_>) {
     let order = staff.sell("DISPUTED", VISA).await;
     fixture.dispute(&order, "needs_response").await;
     staff.withdrawn_becomes(&order, 3_000).await;
-    let shown = ("withdrawn_minor 3000", "withdrawn 30.00 EUR");
+    let shown = (
+        "withdrawn_minor 3000",
+        staff.words("withdrawn 30.00 EUR", "30.00 EUR withdrawn"),
+    );
     staff.reads(&order, shown).await;
 
     let refusal = staff.tries(Claim, &order, &[]).await.unwrap_err();

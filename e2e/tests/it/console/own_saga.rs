@@ -278,10 +278,13 @@ async fn lists_by_subject_kind_and_version(console: &Console, scene: &Scene) {
         .page("/sagas?kind=other")
         .await
         .has(&["No saga matches"]);
-    for query in ["subject=%3Cimg", "definition-version=%3Cimg"] {
+    for (query, problem) in [
+        ("subject=%3Cimg", "must be a UUID"),
+        ("definition-version=%3Cimg", "invalid value"),
+    ] {
         let path = format!("/sagas?{query}");
         let page = console.answer(&path, StatusCode::BAD_REQUEST).await;
-        page.has(&["invalid value", "aria-label=\"Filter\""]);
+        page.has(&[problem, "aria-label=\"Filter\""]);
     }
 }
 

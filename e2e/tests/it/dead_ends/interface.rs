@@ -309,6 +309,13 @@ impl Staff<'_> {
         self.assert_has(&shown.unwrap(), expected);
     }
 
+    pub(super) fn words<'a>(&self, of_command: &'a str, of_console: &'a str) -> &'a str {
+        match self.interface {
+            Interface::Console => of_console,
+            _ => of_command,
+        }
+    }
+
     fn assert_has(&self, shown: &str, (field, text): (&str, &str)) {
         let expected = match self.interface {
             Interface::Grpc | Interface::Http => field,

@@ -5,6 +5,7 @@ use std::{collections::BTreeSet, fs, sync::LazyLock};
 use tercet_inspect::models::model;
 use tercet_model::archive::{GUARDS, Log};
 use tercet_order_model::Service;
+use tercet_order_model::domain::ShipmentState;
 
 use super::{entries, root};
 
@@ -175,6 +176,8 @@ fn can_have(field: &str, value: &str) -> bool {
     match field {
         // Any other reason is a participant's own text.
         "waiting_reason" => value == tercet_saga::OUTCOME_PENDING,
+        // A parcel is stored as JSON, so no constraint lists its states.
+        "state" if serde_json::from_value::<ShipmentState>(value.into()).is_ok() => true,
         _ if STATE_FIELDS.contains(&field) => is_state(value),
         _ => is_allowed(field, value),
     }

@@ -6,7 +6,7 @@ use tercet_client::{
     timeline::resend_count,
     view::{SagaLogView, SagaView, figure, timestamp},
 };
-use tercet_contracts::current::payment::v1::GatewayCall;
+use tercet_contracts::current::{payment::v1::GatewayCall, saga::v1::saga::Status};
 use tercet_order_model::saga::steps::CHALLENGE_OPEN;
 use tercet_payment_model::{CallFailure, SHOWN_CALLS_MAX};
 use tercet_saga::{Entry, STEP_SKIPPED, Wait};
@@ -76,8 +76,8 @@ pub(crate) fn of(
     bars.extend(operations.into_iter().map(|it| Bar { is_cut, ..it }));
 
     let whole = Bar {
-        is_undone: saga.status == "COMPENSATED",
-        problem: (saga.status == "FAILED").then(|| "closed".to_owned()),
+        is_undone: saga.saga_status() == Status::Compensated,
+        problem: (saga.saga_status() == Status::Failed).then(|| "closed".to_owned()),
         ..Bar::new(
             outline.orchestrator,
             format!("saga {}", shortened(&saga.kind)),
