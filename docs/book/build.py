@@ -82,8 +82,12 @@ class Book:
 
     def render(self) -> None:
         shutil.copy(Path(__file__).with_name("book.toml"), self.folder)
-        for command in (["mdbook-mermaid", "install"], ["mdbook", "build"]):
-            subprocess.run([*command, str(self.folder)], check=True)
+        subprocess.run(["mdbook-mermaid", "install", self.folder], check=True)
+        # The plugin looks for the themes' buttons under the ids of mdBook 0.4.
+        script = self.folder / "mermaid-init.js"
+        mended = read(script).replace("ById(", "ById('mdbook-theme-' + ")
+        script.write_text(mended, "utf-8")
+        subprocess.run(["mdbook", "build", self.folder], check=True)
         shutil.copytree(self.rustdoc, self.folder / "html/api")
         # mdBook copies the first page there, where its relative links would be wrong.
         redirect = '<meta http-equiv="refresh" content="0; url=docs/README.html">'
