@@ -174,7 +174,8 @@ async fn replacement_takes_stock_and_no_money(staff: &Staff<'_>) {
     let text = format!("replaces {}", order.order_id);
     staff.reads(&replacement, (&field, &text)).await;
     let id = replacement.order_id.as_str();
-    staff.reads_in_the_list((id, id)).await;
+    let shown = (id, staff.words(id, &id[id.len() - 8..]));
+    staff.reads_in_the_list(shown).await;
     staff.does(Ship, &replacement, &[]).await;
     staff.counts(&order, 0, LEFT - 1).await;
     let records = books(staff.fixture).await;

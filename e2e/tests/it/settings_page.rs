@@ -22,8 +22,8 @@ Three settings also work under their former names, as variables and as flags: \
 `ORDER_ALLOW_SHORT_RESERVATION`, and `INVENTORY_HOLD_MAX_SECONDS` is `INVENTORY_RESERVATION_MAX_SECONDS`. \
 A service does not start if the two variables of a setting have different values.
 
-The chart's settings are in [values.yaml](../deploy/helm/tercet/values.yaml), and \
-Compose's ports in [docker-compose.yml](../docker-compose.yml).
+The chart's settings are in [values.yaml](../../deploy/helm/tercet/values.yaml), and \
+Compose's ports in [docker-compose.yml](../../docker-compose.yml).
 ";
 const PREFIXES: &str =
     "AUTH CONSOLE GATEWAY GRPC INVENTORY KAFKA ORDER OTEL OUTBOX PAYMENT RETENTION TERCET";

@@ -157,7 +157,10 @@ mod tests {
 
     #[test]
     fn tables_match_the_protocol_page() {
-        let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/reference/protocol.md");
+        let path = concat!(
+            env!("CARGO_MANIFEST_DIR"),
+            "/../../docs/reference/protocol.md"
+        );
         let page = fs::read_to_string(path).unwrap();
         let rows = page.lines().filter_map(|line| line.split_once("Service/"));
         let rows = rows.filter(|(start, _)| start.starts_with("| `tercet."));

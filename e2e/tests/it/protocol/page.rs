@@ -56,5 +56,7 @@ pub(super) fn column(heading: &str, column: &str) -> BTreeSet<String> {
 pub(super) fn row(heading: &str, column: &str, name: &str) -> Row {
     let mut rows = table(heading).into_iter();
     let row = rows.find(|row| row.names(column) == [name]);
-    row.unwrap_or_else(|| panic!("docs/reference/protocol.md, {heading}: no row with the {column} {name}"))
+    row.unwrap_or_else(|| {
+        panic!("docs/reference/protocol.md, {heading}: no row with the {column} {name}")
+    })
 }

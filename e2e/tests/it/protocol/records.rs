@@ -88,7 +88,8 @@ fn check(record: &Record, topic: &Row) -> Option<String> {
     let step = headers.get("ce_commandid").map(|id| {
         let mut commands = page::table("Commands").into_iter();
         let command = commands.find(|it| id.ends_with(&format!(":{}", step_of(it))));
-        let command = command.unwrap_or_else(|| panic!("docs/reference/protocol.md has no command {id}"));
+        let command =
+            command.unwrap_or_else(|| panic!("docs/reference/protocol.md has no command {id}"));
         assert!(command.names("replies").contains(&event), "{id}: {event}");
         step_of(&command)
     });

@@ -145,7 +145,10 @@ fn every_code_in_the_sources_is_explained() {
         "{codes:?}"
     );
     codes.retain(|code| !NO_CODES.contains(&code.as_str()) && explain(&[code]).0 != 0);
-    assert!(codes.is_empty(), "add them to docs/reference/codes.md: {codes:?}");
+    assert!(
+        codes.is_empty(),
+        "add them to docs/reference/codes.md: {codes:?}"
+    );
 }
 
 #[test]
