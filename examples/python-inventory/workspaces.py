@@ -1,4 +1,7 @@
-"""The participant of examples/onboarding: "A participant of your own saga" of docs/reference/protocol.md."""
+"""The participant of examples/onboarding.
+
+See "A participant of your own saga" of docs/reference/protocol.md.
+"""
 
 import argparse
 import json
