@@ -80,7 +80,8 @@ fn latencies(entries: &[Entry]) -> Option<String> {
         .collect();
     times.sort();
     let last = times.len().checked_sub(1)?;
-    let [p50, p99, worst] = [50, 99, 100].map(|it| times[last * it / 100].as_secs_f64());
+    let at = |percent: usize| times.get(last * percent / 100).map(Duration::as_secs_f64);
+    let (p50, p99, worst) = (at(50)?, at(99)?, at(100)?);
     Some(format!(
         "\nlatency: p50 {p50:.2} s, p99 {p99:.2} s, worst {worst:.2} s"
     ))
