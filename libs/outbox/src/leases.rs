@@ -31,6 +31,8 @@ use crate::{Error, wake};
 
 /// Fixed by the schema.
 pub(crate) const PARTITIONS: usize = 32;
+/// Of a renewal, whether it is one statement or a transaction.
+const CRASH_POINT: &str = "outbox.lease";
 
 /// The end of a lease of `$2` seconds, which is a standing one if `$5`. That names six times its length, rounded to a full
 /// second. The schema has no column for the kind, so the rounding tells it from a plain lease.
@@ -176,7 +178,7 @@ impl Leases {
         for (partition, epoch) in self.claim(&mut tx, wanted, &known, can_publish).await? {
             owned.insert(partition, Lease { epoch, until });
         }
-        durable("outbox.lease", tx.commit()).await?;
+        durable(CRASH_POINT, tx.commit()).await?;
         self.owned = owned;
         self.releasing = releasing;
         self.relays = relays;
@@ -193,8 +195,7 @@ impl Leases {
         if self.owned.is_empty() || self.is_releasing() || self.cannot_publish_since.is_some() {
             return Ok(false);
         }
-        // No crash point: it only moves one time forward, so a crash here is like one between two renewals.
-        let (others, standing) = self.register(conn, self.length).await?;
+        let (others, standing) = durable(CRASH_POINT, self.register(conn, self.length)).await?;
         // The statement read the partitions before it had the lock on this relay's row. That is enough only if the row
         // has never expired, because no other relay can then have claimed them in between.
         let now = Instant::now();
