@@ -54,8 +54,8 @@ pub fn open_as<H, R: Read>(
         ));
     }
     let (header, delimiter) = find(&start, parse, missing)?;
-    // The guess of an encoding looks ahead in this buffer.
-    let text = BufReader::with_capacity(ROW_BYTES_MAX, Cursor::new(start).chain(file));
+    // The guess of an encoding looks ahead in `start`, and later in this buffer.
+    let text = Cursor::new(start).chain(BufReader::with_capacity(ROW_BYTES_MAX / 2, file));
     let mut records = Records::new(text, delimiter);
     (records.fallback, records.sheet_notes) = (Fallback::new(encoding), sheet_notes);
     Ok((header, records))

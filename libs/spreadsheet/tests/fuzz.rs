@@ -119,8 +119,7 @@ fn endless_row_is_refused_at_the_limit() {
             problem.starts_with("row 2 has more than 1 MiB"),
             "{problem}"
         );
-        // The row, and the buffer in which the guess of an encoding looks ahead.
-        assert!(u64::MAX - endless.limit() < 3 * ROW_BYTES_MAX as u64);
+        assert!(u64::MAX - endless.limit() < 2 * ROW_BYTES_MAX as u64);
     }
 }
 
