@@ -155,7 +155,7 @@ async fn further_parcels_are_recorded(staff: &Staff<'_>) {
     assert!(!sale.stage.contains("undeliverable"), "{staff}: {sale:?}");
     let shown = (
         "replaces_tracking_number BOX-A",
-        staff.words("BOX-C, replaces BOX-A", "instead of BOX-A"),
+        staff.words("BOX-C, replaces BOX-A", "BOX-C DELIVERED instead of BOX-A"),
     );
     staff.reads(&order, shown).await;
     staff.counts(&order, 0, LEFT).await;
