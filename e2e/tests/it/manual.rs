@@ -2,7 +2,10 @@
 
 use std::{fs, path::PathBuf, process::Command};
 
-use crate::layers::{entries, folders_in, root};
+use crate::{
+    layers::{entries, folders_in, root},
+    readme::has_in_order,
+};
 
 /// What a reader of a chapter can keep in mind.
 const CODE_LINES_MAX: usize = 25;
@@ -64,16 +67,17 @@ fn changed_or_reordered_quotation_is_detected() {
     }
 }
 
+#[test]
+fn no_library_claims_to_be_in_a_registry() {
+    let texts = library_readmes();
+    assert!(!texts.contains("docs.rs/tercet") && !texts.contains("= \"0.1\""));
+}
+
 /// Each line is run in a new project, which must then resolve. The commit is the clone's last one.
 #[test]
 #[ignore = "slow: make test-all"]
 fn install_lines_work_from_a_git_url() {
-    let libraries = folders_in(&root().join("libs")).into_iter();
-    let readmes = libraries.chain([root().join("libs")]);
-    let texts: String = readmes
-        .map(|folder| fs::read_to_string(folder.join("README.md")).unwrap())
-        .collect();
-    assert!(!texts.contains("docs.rs/tercet") && !texts.contains("= \"0.1\""));
+    let texts = library_readmes();
     let lines: Vec<_> = texts
         .lines()
         .filter(|line| line.starts_with("cargo add "))
@@ -94,6 +98,14 @@ fn install_lines_work_from_a_git_url() {
         .unwrap();
     let errors = String::from_utf8_lossy(&output.stderr);
     assert!(output.status.success(), "{errors}");
+}
+
+fn library_readmes() -> String {
+    let libraries = folders_in(&root().join("libs")).into_iter();
+    let folders = libraries.chain([root().join("libs")]);
+    folders
+        .map(|folder| fs::read_to_string(folder.join("README.md")).unwrap())
+        .collect()
 }
 
 fn pages() -> Vec<(PathBuf, String)> {
@@ -127,14 +139,7 @@ fn blocks(page: &str) -> Vec<Block<'_>> {
 
 /// White space may differ, and a line with only `…`, also as a comment, leaves something out.
 fn is_quoted(source: &str, quoted: &str) -> bool {
-    let words = |text: &str| text.split_whitespace().collect::<Vec<_>>().join(" ");
-    let source = words(source);
-    let mut rest = source.as_str();
     let lines: Vec<_> = quoted.lines().collect();
-    let mut parts = lines.split(|line| line.trim_matches([' ', '/', '-']) == "…");
-    parts.all(|part| {
-        let found = rest.split_once(&words(&part.join(" ")));
-        rest = found.map_or("", |(_, after)| after);
-        found.is_some()
-    })
+    let parts = lines.split(|line| line.trim_matches([' ', '/', '-']) == "…");
+    has_in_order(source, parts.map(|part| part.join(" ")))
 }

@@ -48,10 +48,15 @@ fn shown(text: &str) -> Vec<(&str, &str)> {
 
 /// Whether `answer` contains `shown`, in which `…` stands for any text.
 pub(crate) fn is_shown(answer: &str, shown: &str) -> bool {
-    let answer = words(answer);
-    let mut rest = answer.as_str();
-    words(shown).split(ANYTHING).all(|piece| {
-        let found = rest.split_once(piece.trim());
+    has_in_order(answer, shown.split(ANYTHING))
+}
+
+/// Whether `text` contains the pieces one after the other. White space may differ.
+pub(crate) fn has_in_order(text: &str, pieces: impl IntoIterator<Item: AsRef<str>>) -> bool {
+    let text = words(text);
+    let mut rest = text.as_str();
+    pieces.into_iter().all(|piece| {
+        let found = rest.split_once(&words(piece.as_ref()));
         rest = found.map_or("", |(_, after)| after);
         found.is_some()
     })
