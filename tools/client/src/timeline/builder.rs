@@ -167,6 +167,13 @@ mod tests {
     }
 
     #[test]
+    fn action_without_a_reason_has_no_colon() {
+        let mut builder = TimelineBuilder::new(Form::Sentences);
+        builder.add_operator_action(OffsetDateTime::UNIX_EPOCH, "REPORT_SHIPMENT", "ada", "");
+        assert_eq!(builder.build().moments()[0].what, "report shipment by ada");
+    }
+
+    #[test]
     fn order_is_placed_before_its_saga_starts() {
         assert_eq!(
             texts(Form::Sentences),

@@ -67,7 +67,11 @@ fn name_is_understood_as_people_type_it() {
 
 #[test]
 fn moved_and_merged_pages_keep_their_names() {
-    for (former, present) in [("docs/connect.md", "connect"), ("chaos", "testing")] {
+    for (former, present) in [
+        ("docs/connect.md", "connect"),
+        ("chaos", "testing"),
+        ("interleavings", "testing"),
+    ] {
         let page = explain(&[present]);
         assert_eq!(page.0, 0, "{present}");
         assert_eq!(explain(&[former]), page);
