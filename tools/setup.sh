@@ -273,8 +273,12 @@ helm_tool() {
   ln -sf "$root/bin/helm" "$cache/bin/"
 }
 
+need_python() {
+  have python3 && python3 -c 'import sys; sys.exit(sys.version_info < (3, 11))' || fail "Python 3.11 or newer is missing."
+}
+
 mdbook_tools() {
-  have python3 || fail "Python 3.11 or newer is missing."
+  need_python
   local root=$cache/mdbook-$mdbook_version
   if [ ! -x "$root/bin/mdbook" ] || [ ! -x "$root/bin/mdbook-mermaid" ]; then
     echo "setup: installing mdBook $mdbook_version, once"
@@ -305,7 +309,7 @@ semver_tool() {
 
 # python_tools NAME FOLDER: NAME-python is Python with the folder's requirements.
 python_tools() {
-  have python3 && python3 -c 'import sys; sys.exit(sys.version_info < (3, 11))' || fail "Python 3.11 or newer is missing."
+  need_python
   local example root file requirements=() program=$cache/bin/$1-python
   example=$(dirname "$0")/../$2
   root=$cache/python-$(cat "$example"/requirements*.txt | cksum | cut -d ' ' -f 1)

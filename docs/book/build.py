@@ -50,8 +50,7 @@ class Book:
             page.read_text("utf-8"),
         )
         if page.parent.parent == ROOT / "libs":
-            crate = "tercet_" + page.parent.name.replace("-", "_")
-            api = f"[API reference](../../api/{crate}/index.html)"
+            api = f"[API reference]({rustdoc_of(page)})"
             text = text.replace("\n", f"\n\n{api}\n", 1)
         self.place_of(page).write_text(text, "utf-8")
 
@@ -61,8 +60,7 @@ class Book:
             return link
         if "::" in link:
             # A path of Rust, which only rustdoc resolves.
-            crate = "tercet_" + page.parent.name.replace("-", "_")
-            return f"../../api/{crate}/index.html?search={link}"
+            return f"{rustdoc_of(page)}?search={link}"
         name, mark, anchor = link.partition("#")
         file = (page.parent / name).resolve()
         if file / "README.md" in self.pages:
@@ -106,6 +104,11 @@ class Book:
                 file = html.parent / path.partition("?")[0] if path else html
                 if not file.exists() or (anchor and f'id="{anchor}"' not in read(file)):
                     self.problems.append(f"{name}: {link} leads nowhere")
+
+
+def rustdoc_of(readme: Path) -> str:
+    crate = "tercet_" + readme.parent.name.replace("-", "_")
+    return f"../../api/{crate}/index.html"
 
 
 @cache

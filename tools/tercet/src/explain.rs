@@ -131,11 +131,9 @@ fn page_name(path: &str) -> &str {
     let path = path.split('#').next().unwrap_or_default().trim();
     let path = path.trim_end_matches("/README.md").trim_end_matches(".md");
     let name = path.rsplit('/').next().unwrap_or_default();
-    let is_merged = ["chaos", "interleavings"].map(|former| name.eq_ignore_ascii_case(former));
-    if is_merged.contains(&true) {
-        "testing"
-    } else {
-        name
+    match name.to_ascii_lowercase().as_str() {
+        "chaos" | "interleavings" => "testing",
+        _ => name,
     }
 }
 
