@@ -4,12 +4,13 @@
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
-first=6f4737d second=d52e932 third=37db3641 fourth=39093485 fifth=0d5ed937 sixth=d2a13e26 seventh=72b33789
-eighth=7cf22f56
+first=6f4737d second=d52e932
+# The latest comes first.
+releases=(86d1d43b 7cf22f56 72b33789 d2a13e26 0d5ed937 39093485 37db3641 "$second" "$first")
 published_by_first=(crash-point grpc-status idempotency inbox money outbox saga saga-postgres)
 
 fail() { printf 'api-check: %s\n' "$*" >&2; exit 1; }
-for commit in $first $second $third $fourth $fifth $sixth $seventh $eighth; do
+for commit in "${releases[@]}"; do
   git cat-file -e "$commit^{commit}" 2>/dev/null ||
     fail "the released commit $commit is not in this clone. If the clone is shallow, run: git fetch --unshallow"
 done
@@ -83,8 +84,7 @@ compare() {
 document . "$work/current"
 key=$({ rustc --version; cat e2e/api-check.sh e2e/api-inline/src/main.rs; } | cksum | cut -d' ' -f1)
 # Each release passed this check against the earlier ones, so a sample compares only with the last.
-releases=("$eighth")
-[ -n "${TERCET_SAMPLE:-}" ] || releases+=("$seventh" "$sixth" "$fifth" "$fourth" "$third" "$second" "$first")
+[ -z "${TERCET_SAMPLE:-}" ] || releases=("${releases[0]}")
 for commit in "${releases[@]}"; do
   baseline=$work/$commit-$key
   if [ ! -d "$baseline" ]; then
