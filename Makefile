@@ -32,8 +32,8 @@ build: setup ## Build every binary (debug)
 RELAY ?= relay
 WITH_DEBEZIUM := $(if $(filter-out relay debezium,$(RELAY)),$(error RELAY must be relay or debezium),$(filter debezium,$(RELAY)))
 BROKER ?= $(if $(WITH_DEBEZIUM),kafka,embedded)
-# The first build is shorter without debug assertions.
-FIRST_BUILD := CARGO_PROFILE_DEV_DEBUG_ASSERTIONS=false
+# The first build is shorter without the checks that a release leaves out too.
+FIRST_BUILD := CARGO_PROFILE_DEV_DEBUG_ASSERTIONS=false CARGO_PROFILE_DEV_OVERFLOW_CHECKS=false
 demo: ## Place thirteen orders that finish in different ways, then audit [KEEP=1: keeps running; ONLY=expired: one order; FULL=1: prints everything; BROKER=kafka; RELAY=debezium]
 	@tools/setup.sh base
 	@if [ "$(BROKER)" = kafka ]; then tools/setup.sh $(or $(WITH_DEBEZIUM),kafka); fi
