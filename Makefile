@@ -15,6 +15,10 @@ TOOLS := $(or $(TERCET_CACHE),$(or $(XDG_CACHE_HOME),$(HOME)/.cache)/tercet)/bin
 
 # Data for incremental builds slows down the first build, and takes gigabytes.
 export CARGO_INCREMENTAL ?= 0
+# With huge pages for its allocator, rustc needs about a tenth less time. Only Linux has them.
+ifeq ($(shell uname -s),Linux)
+export MALLOC_CONF ?= thp:always,metadata_thp:always
+endif
 # Cargo shows its progress on a terminal only.
 QUIET := $(if $(MAKE_TERMERR),,--quiet)
 
@@ -233,6 +237,10 @@ package: ## Build each library from its package, and with each feature alone
 	for feature in testing tls; do $(CARGO) check --package tercet-sdk --features $$feature; done
 	$(CARGO) check --package tercet-testbed --features containers
 
+# With the features of the tests, so that it shares the dependencies of clippy and of `make api`.
+RUSTDOC_BUILD = RUSTDOCFLAGS="-D warnings" $(CARGO) doc --workspace --no-deps --quiet \
+  --features tercet-saga/testing,tercet-sdk/testing,tokio/test-util
+
 lint: setup ## rustfmt, clippy and rustdoc with warnings denied, shellcheck, go vet, actionlint, ruff, mypy, tsc, buf lint and breaking
 	$(CARGO) fmt --all --check
 	@tools/setup.sh shellcheck
@@ -248,16 +256,15 @@ lint: setup ## rustfmt, clippy and rustdoc with warnings denied, shellcheck, go 
 	for tool in "ruff format --check --no-cache" "ruff check --no-cache" "mypy --strict --cache-dir /dev/null"; do $(TOOLS)/storefront-python -m $$tool docs/book; done
 	if command -v npm >/dev/null; then cd examples/storefront && npm install --silent --no-audit --no-package-lock --ignore-scripts && npm run --silent check; fi
 	$(CARGO) clippy --workspace --all-targets -- -D warnings
-	RUSTDOCFLAGS="-D warnings" $(CARGO) doc --workspace --no-deps --quiet
+	$(RUSTDOC_BUILD)
 	@$(MAKE) --no-print-directory proto
 
 api: setup ## Compare the public API of every package with the releases
 	@e2e/api-check.sh
 
-# With the options of `make lint`, so that either build of the rustdoc serves the other.
 book: setup ## Build the manual and the libraries' rustdoc as a site, in target/book/html [SOURCE_URL=https://HOST/OWNER/NAME/blob/main: where links to the code lead]
 	@tools/setup.sh mdbook
-	RUSTDOCFLAGS="-D warnings" $(CARGO) doc --workspace --no-deps --quiet
+	$(RUSTDOC_BUILD)
 	@PATH="$$PATH:$(TOOLS)" python3 docs/book/build.py $(dir $(TARGET)) $(SOURCE_URL)
 
 proto: ## buf lint, and buf breaking against the committed baseline

@@ -16,9 +16,10 @@ for commit in "${releases[@]}"; do
 done
 tools/setup.sh semver
 home=~ # also where HOME is not set
-tool=${TERCET_CACHE:-${XDG_CACHE_HOME:-$home/.cache}/tercet}/bin/cargo-semver-checks
+cache=${TERCET_CACHE:-${XDG_CACHE_HOME:-$home/.cache}/tercet}
+tool=$cache/bin/cargo-semver-checks
 
-mkdir -p "${CARGO_TARGET_DIR:=target}/api"
+mkdir -p "${CARGO_TARGET_DIR:=target}/api" "$cache/api"
 build=$(cd "$CARGO_TARGET_DIR" && pwd)
 work=$build/api
 # rustdoc's JSON is unstable. If cargo saw this variable, it would build the dependencies again.
@@ -26,13 +27,15 @@ printf '#!/bin/sh\nRUSTC_BOOTSTRAP=1 exec rustdoc "$@"\n' >"$work/rustdoc"
 chmod +x "$work/rustdoc"
 
 # document TREE FOLDER: writes the JSON of all libraries, each with what it re-exports from the others.
-# The dependencies are shared with `make lint`.
-# `testing` is the only feature with public items that the workspace does not enable.
+# `testing` is the only feature with public items that the workspace does not enable. With tokio's `test-util`,
+# the dependencies are those of `make lint`.
 document() {
+  local features=tokio/test-util,tercet-saga/testing
+  if grep -qs '^testing = ' "$1/libs/sdk/Cargo.toml"; then features+=,tercet-sdk/testing; fi
   rm -rf "$2" "$work/doc"
   RUSTDOC=$work/rustdoc CARGO_BUILD_BUILD_DIR=$build CARGO_TARGET_DIR=$work \
     RUSTDOCFLAGS="-Zunstable-options --output-format json --document-private-items --document-hidden-items --cap-lints warn" \
-    cargo doc --manifest-path "$1/Cargo.toml" --workspace --lib --no-deps --features tercet-saga/testing \
+    cargo doc --manifest-path "$1/Cargo.toml" --workspace --lib --no-deps --features $features \
     >"$work/cargo.log" 2>&1 || { cat "$work/cargo.log" >&2; fail "cannot document $1"; }
   cargo run --quiet --package tercet-api-inline -- "$work/doc"
   mv "$work/doc" "$2"
@@ -82,15 +85,17 @@ compare() {
 }
 
 document . "$work/current"
-key=$({ rustc --version; cat e2e/api-check.sh e2e/api-inline/src/main.rs; } | cksum | cut -d' ' -f1)
+# A release never changes, so all checkouts share its JSON, for as long as it is made in the same way.
+key=$({ rustc --version; grep -hv '^releases=' e2e/api-check.sh e2e/api-inline/src/main.rs; } | cksum | cut -d' ' -f1)
 # Each release passed this check against the earlier ones, so a sample compares only with the last.
 [ -z "${TERCET_SAMPLE:-}" ] || releases=("${releases[0]}")
 for commit in "${releases[@]}"; do
-  baseline=$work/$commit-$key
+  baseline=$cache/api/$commit-$key
   if [ ! -d "$baseline" ]; then
-    rm -rf "${work:?}/$commit"*
+    rm -rf "${work:?}/$commit" "$cache/api/$commit"*
     unpack "$commit" "$work/$commit"
-    CARGO_INCREMENTAL=0 document "$work/$commit" "$baseline"
+    CARGO_INCREMENTAL=0 document "$work/$commit" "$baseline.part"
+    mv "$baseline.part" "$baseline"
     rm -r "${work:?}/$commit"
   fi
   if [ "$commit" != $first ]; then

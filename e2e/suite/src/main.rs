@@ -5,7 +5,7 @@
 //!
 //! A test belongs to `make test-all` by its attribute: `#[ignore = "slow: make test-all"]`, or
 //! `#[ignore = "needs PART: make test-all"]` with a part of `tools/setup.sh`. If `TERCET_SAMPLE` has a commit, that
-//! chooses a quarter of them.
+//! chooses one in twelve of them.
 #![expect(clippy::print_stdout, reason = "a command")]
 
 mod capacity;
@@ -35,7 +35,7 @@ use job::Job;
 use results::Results;
 
 const LATER: &str = ": make test-all";
-const SAMPLE_RATIO: u64 = 4;
+const SAMPLE_RATIO: u64 = 12;
 
 fn main() -> anyhow::Result<ExitCode> {
     let (has_first, has_later) = match std::env::args().nth(1).as_deref() {
