@@ -1,6 +1,6 @@
 //! The program `gateway-sim`: from its arguments to its exit code.
 
-use std::{ffi::OsString, process::ExitCode};
+use std::{ffi::OsString, pin::Pin, process::ExitCode};
 
 use anyhow::Context as _;
 use clap::Parser as _;
@@ -33,6 +33,15 @@ struct Arguments {
 /// `arguments` are as from [`std::env::args_os`]. The first one is the program's name as the user
 /// typed it, for example `tercet serve gateway-sim`; `--help` and wrong settings show it.
 pub async fn run(arguments: impl IntoIterator<Item = OsString>) -> ExitCode {
+    boxed(arguments.into_iter().collect()).await
+}
+
+/// Boxed and not generic, so that the simulator is compiled once, in this crate and at its level of optimisation.
+fn boxed(arguments: Vec<OsString>) -> Pin<Box<dyn Future<Output = ExitCode> + Send>> {
+    Box::pin(parse_and_run(arguments))
+}
+
+async fn parse_and_run(arguments: Vec<OsString>) -> ExitCode {
     let Arguments { settings, webhooks } = match Arguments::try_parse_from(arguments) {
         Ok(arguments) => arguments,
         Err(answer) => {
