@@ -6,8 +6,8 @@
 //! services' metrics and renders them for Prometheus, together with those that libraries define.
 //!
 //! The settings are the `OTEL_*` variables of the OpenTelemetry specification. Without
-//! `OTEL_EXPORTER_OTLP_ENDPOINT` nothing is exported, but spans still have ids, which every log line and every
-//! stored context contains.
+//! `OTEL_EXPORTER_OTLP_ENDPOINT` or `OTEL_EXPORTER_OTLP_TRACES_ENDPOINT` nothing is exported. Spans still have ids
+//! then, so log lines and stored contexts contain the trace's id.
 
 #![warn(missing_docs)]
 

@@ -2,7 +2,7 @@
 //!
 //! | Guarantee | Where |
 //! |---|---|
-//! | a basket is reserved completely or not at all; nothing is oversold | one statement in `store/reservations/reserve.rs`, and a CHECK of the table |
+//! | a basket is reserved completely or not at all; nothing is oversold | a conditional update of locked rows in `store/reservations/reserve.rs`, and a CHECK of the table |
 //! | a command is decided once; a repeated command returns the same outcome | `tercet-participant`, which runs each command of `app/` |
 //! | a command that arrives after its undo is rejected | `tercet-participant`; `app/release_reservation.rs` inserts the tombstone |
 //! | `stock` equals the sums of its journal | each statement that changes stock writes to the journal |

@@ -9,7 +9,7 @@
 //! for operators are in `operations`, which none of these uses. A copy of this service needs nothing of `compat`.
 //!
 //! Rules: the client never sends a price. The ids of everything that a step creates are saved before its
-//! command is sent. Each call commits its changes together with its idempotency key.
+//! command is sent. A call that has an idempotency key commits its changes together with that key.
 
 use std::sync::LazyLock;
 

@@ -1,4 +1,4 @@
-//! The payment service: each order is charged at most once, and refunded at most once.
+//! The payment service: each order is charged at most once, and each of its refunds is paid at most once.
 //!
 //! | Rule | Where |
 //! |---|---|
@@ -9,7 +9,7 @@
 //! | one pure function decides what a result changes | `domain/verdict.rs` |
 //! | a challenge cannot move money: only a capture does | `app/attempt/hold.rs`, `app/capture_payment.rs` |
 //! | an undo is decided together with the outcome of its charge | `domain/payment.rs`, saved by `app/record_attempt.rs` in one transaction |
-//! | a refund is repeated only after reading the processor's list, and under the same idempotency key | `domain/refund.rs` |
+//! | a refund is repeated only after reading the processor's list, and under the same idempotency key unless that has a stored error or may have expired | `domain/refund.rs` |
 //! | a webhook decides nothing: it only leads to the check that polling leads to | `app/processor_events.rs`, `app/check_payment.rs`, `domain/check.rs` |
 //! | an outcome is published if and only if it happened | `tercet-participant` stores it in the same transaction |
 //!

@@ -1,7 +1,8 @@
 //! `tercet recover`: finds what a restored or failed-over database has lost, and ends each case.
 //!
-//! It keeps no state of its own. It reads the topics, the card processor and the databases into the `facts` of each
-//! order, makes a `plan` of the next steps, has the services `execute` them, and reads again until no step is left.
+//! It reads the topics, the card processor and the databases into the `facts` of each order, and makes a `plan` of the
+//! next steps. `record` logs them in the order database, and does those that change only that database. It then has
+//! the services `execute` the others, and reads again until no step is left. Its only state is in their databases.
 //! Every step has one effect however often it runs, so a run can be interrupted and repeated.
 
 mod command;

@@ -1,6 +1,6 @@
 //! Converts domain events to messages of `tercet.events.v1`, as ProtoJSON.
 //!
-//! No message sets `occurred_at`: `outbox_append` does that, from the database's clock.
+//! No message sets `occurred_at`: the outbox does that, from the database's clock.
 
 use tercet_contracts::{current::events::v1 as pb, message};
 use tercet_inventory_model::MODEL;

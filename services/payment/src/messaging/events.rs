@@ -1,6 +1,6 @@
 //! Converts a payment event to a message of `tercet.events.v1`, as ProtoJSON.
 //!
-//! `occurred_at` is left empty: `outbox_append` sets it from the database's clock.
+//! `occurred_at` is left empty: the outbox sets it from the database's clock.
 
 use tercet_contracts::{current::events::v1 as pb, message};
 use tercet_participant::{Error, Event};
