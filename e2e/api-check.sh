@@ -6,7 +6,7 @@ cd "$(dirname "$0")/.."
 
 first=6f4737d second=d52e932
 # The latest comes first.
-releases=(86d1d43b 7cf22f56 72b33789 d2a13e26 0d5ed937 39093485 37db3641 "$second" "$first")
+releases=(fb7181c6 86d1d43b 7cf22f56 72b33789 d2a13e26 0d5ed937 39093485 37db3641 "$second" "$first")
 published_by_first=(crash-point grpc-status idempotency inbox money outbox saga saga-postgres)
 
 fail() { printf 'api-check: %s\n' "$*" >&2; exit 1; }
@@ -85,8 +85,9 @@ compare() {
 }
 
 document . "$work/current"
-# A release never changes, so all checkouts share its JSON, for as long as it is made in the same way.
-key=$({ rustc --version; grep -hv '^releases=' e2e/api-check.sh e2e/api-inline/src/main.rs; } | cksum | cut -d' ' -f1)
+# A release never changes, so all checkouts share its JSON, for as long as it is made in the same way and with the
+# same dependencies.
+key=$({ rustc --version; grep '^checksum' Cargo.lock; grep -hv '^releases=' e2e/api-check.sh e2e/api-inline/src/main.rs; } | cksum | cut -d' ' -f1)
 # Each release passed this check against the earlier ones, so a sample compares only with the last.
 [ -z "${TERCET_SAMPLE:-}" ] || releases=("${releases[0]}")
 for commit in "${releases[@]}"; do
