@@ -1,4 +1,5 @@
 //! `tercet lab`: each lab runs naive code and protected code under the same fault, on a real PostgreSQL.
+//! The exceptions are `choreography` and `event-sourcing`, which each compare two designs that both work.
 //!
 //! `labs` has one file for each lab. `kit` has what they share: forced races and crashes, a broker, a card processor,
 //! and a small saga. docs/learn/README.md leads through them.

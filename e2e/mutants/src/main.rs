@@ -3,8 +3,8 @@
 //! The bugs are likely mistakes, in Rust or in SQL, that break one of the guarantees. Tools that generate
 //! mutants do not find them. If the test still passes, the guarantee is not tested.
 //!
-//! The bugs are listed in `bugs/`, with a file for each crate. To add one, append an entry there. A unit test
-//! checks that the code and the test of every entry exist.
+//! The bugs are listed in `bugs/`, with a file for each crate, and `outside_calls.rs` for rules that span two crates.
+//! To add one, append an entry there. A unit test checks that the code and the test of every entry exist.
 
 mod bug;
 mod bugs;

@@ -1,5 +1,6 @@
-//! The program of `make stripe-check`. All other tests use a simulator, which knows Stripe only from its documentation.
-//! This one shows with a sandbox of yours whether that holds. See docs/guides/card-processor.md.
+//! The program of `make stripe-check`. No other test calls Stripe: they use a simulator, which knows Stripe only from
+//! its documentation, or Stripe's own mock. This one shows with a sandbox of yours whether the simulator's assumptions
+//! hold. See docs/guides/card-processor.md.
 #![expect(clippy::print_stdout, reason = "a command")]
 
 mod assumptions;
