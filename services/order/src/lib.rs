@@ -1,4 +1,4 @@
-//! order-service: products, orders, and the sagas that place and cancel orders.
+//! order-service: products, orders, and the sagas that place orders, cancel them and take returns.
 //!
 //! An order passes through these files: `grpc/server.rs` → `grpc/convert.rs` → `app/place_order.rs` (one
 //! transaction for idempotency key, order, saga and event) → `saga/place.rs` (the steps) → `saga/commands.rs` and
