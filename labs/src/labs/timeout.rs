@@ -42,7 +42,7 @@ async fn timeout_is_failure(db: &Db) -> Result<()> {
     loop {
         let payment = Uuid::now_v7();
         save(db, payment, "CHARGING").await?;
-        match charge(db, &payment.to_string(), 50).await? {
+        match charge(db, &format!("charge:{payment}"), 50).await? {
             Answer::Succeeded => return save(db, payment, "CHARGED").await,
             Answer::TimedOut => save(db, payment, "FAILED").await?,
         }
@@ -54,7 +54,7 @@ async fn timeout_is_unknown(db: &Db) -> Result<()> {
     let payment = Uuid::now_v7();
     save(db, payment, "CHARGING").await?;
     loop {
-        match charge(db, &payment.to_string(), 50).await? {
+        match charge(db, &format!("charge:{payment}"), 50).await? {
             Answer::Succeeded => return save(db, payment, "CHARGED").await,
             Answer::TimedOut => save(db, payment, "OUTCOME_UNKNOWN").await?,
         }
