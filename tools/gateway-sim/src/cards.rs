@@ -98,7 +98,7 @@ pub(crate) const CAPTURE_FAILS_ONCE: &str = "pm_sim_capture_500_stored_once";
 /// Separates the token of a saved card from the name of its customer.
 const SAVED_FOR: &str = "_of_";
 
-/// All cards, in the order of the README.
+/// All cards.
 pub const CARDS: &[Card] = &[
     confirming("pm_card_visa", OnConfirm::Approve),
     confirming(

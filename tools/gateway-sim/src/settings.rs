@@ -1,4 +1,4 @@
-//! The settings. No other module reads arguments or the environment.
+//! The settings, except for those of `https` and the browser's URL in `http/confirm`.
 
 use std::{net::SocketAddr, path::PathBuf, time::Duration};
 
@@ -58,7 +58,7 @@ pub struct Settings {
 /// Where events are sent.
 #[derive(Debug, Clone, Default, clap::Args)]
 pub struct WebhookSettings {
-    /// The http:// URL to which the events of refunds and disputes are sent. Without it, none are sent.
+    /// The http:// URL to which the events of holds, refunds and disputes are sent. Without it, none are sent.
     #[arg(long, env = "GATEWAY_WEBHOOK_URL", value_parser = clear_text_url)]
     pub webhook_url: Option<String>,
 

@@ -1,4 +1,4 @@
-//! Executes steps, through the services' own commands.
+//! Executes steps: through the services' own commands, and for what a payment has lost, in its database.
 
 use std::time::Duration;
 

@@ -35,7 +35,7 @@ pub struct Timings {
 }
 
 impl Default for Timings {
-    // Ten times shorter than the services' defaults, so that an order that must wait finishes in seconds.
+    // Shorter than the services' defaults, so that an order that must wait finishes in seconds.
     fn default() -> Self {
         Self {
             hold_ttl: Duration::from_mins(2),

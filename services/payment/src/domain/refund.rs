@@ -1,8 +1,9 @@
 //! How money is refunded exactly once, although answers get lost and idempotency keys expire.
 //!
-//! A refund requested by a saga has the payment's ID as its `Idempotency-Key`; an operator's refund has
-//! its own ID. The next key is used only after the processor's list shows none of our refunds and the
-//! key before it is spent: the processor stored a refusal or a 500 under it, or may have forgotten it.
+//! The refund of an undo or a cancellation has the payment's ID as its `Idempotency-Key`; that of an operator
+//! or a return has its own ID. The next key is used only if the processor's list does not show the refund as
+//! pending or succeeded, and the key before it is spent: the processor stored a refusal, a 500 or a failed
+//! refund under it, got it with another request, or may have forgotten it.
 
 use std::collections::HashMap;
 
@@ -107,7 +108,7 @@ pub enum NextStep {
 }
 
 impl Refund {
-    /// The payment's ID, or `refund:{refund_id}` for an operator's; later keys end in `:r{n}`.
+    /// The payment's ID, or `refund:{refund_id}` for an operator's or a return's; later keys end in `:r{n}`.
     pub fn idempotency_key(&self, payment_id: PaymentId) -> String {
         let first = match self.origin {
             Origin::Undo | Origin::Cancel => payment_id.to_string(),
@@ -119,7 +120,7 @@ impl Refund {
         }
     }
 
-    /// Decides every attempt after the first.
+    /// Decides an attempt, from the processor's list of refunds.
     pub fn next_step(&self, listed: &[ListedRefund]) -> NextStep {
         let has = |state| {
             let mut listed = listed.iter();

@@ -81,7 +81,6 @@ pub(super) enum NotPlaced {
 impl Shop {
     /// Adds the products and their stock. Orders are paid with `card`.
     pub(super) async fn open(stack: &Stack, card: &'static str) -> anyhow::Result<Self> {
-        // There is no RPC that adds products.
         let mut database = PgConnection::connect(&stack.databases().order.admin_url).await?;
         let skus: Vec<String> = (0..PRODUCTS).map(sku).collect();
         sqlx::query(
