@@ -6,7 +6,7 @@ cd "$(dirname "$0")/.."
 
 first=6f4737d second=d52e932
 # The latest comes first.
-releases=(fb7181c6 86d1d43b 7cf22f56 72b33789 d2a13e26 0d5ed937 39093485 37db3641 "$second" "$first")
+releases=(289cc002 fb7181c6 86d1d43b 7cf22f56 72b33789 d2a13e26 0d5ed937 39093485 37db3641 "$second" "$first")
 published_by_first=(crash-point grpc-status idempotency inbox money outbox saga saga-postgres)
 
 fail() { printf 'api-check: %s\n' "$*" >&2; exit 1; }
