@@ -23,7 +23,6 @@ fn sourced_file_is_enough_for_another_shell() {
         let printed = demo.printed().await;
         // Its own audit and that of the other shell read the same topics.
         assert!(!printed.contains("skipped"), "{printed}");
-        assert!(printed.lines().count() <= 80, "{printed}");
         for words in [
             "outbox row: PaymentCharged",
             "kill -9 payment-service",

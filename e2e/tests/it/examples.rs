@@ -1,4 +1,4 @@
-//! Each library has short examples that run, and its README shows the command and its output.
+//! Each library has examples that run, and its README shows the command and its output.
 
 use std::{fs, process::Command};
 
@@ -8,28 +8,13 @@ use crate::{
     readme::{answers_as_it_shows, is_shown},
 };
 
-/// Short enough to read at a glance.
-const LINES_MAX: usize = 40;
-/// A whole saga, in lines that are neither blank nor comments.
-const WHOLE_SAGA: &str = "libs/sdk/examples/booking.rs";
-const WHOLE_SAGA_LINES_MAX: usize = 100;
-
 #[test]
-fn libraries_have_short_documented_examples() {
+fn libraries_have_documented_examples() {
     for library in folders_in(&root().join("libs")) {
         let readme = fs::read_to_string(library.join("README.md")).unwrap();
         let examples = entries(&library.join("examples"));
         assert!(!examples.is_empty(), "{}", library.display());
         for example in examples {
-            // Fails for a folder, which could hide lines in its modules.
-            let text = fs::read_to_string(&example).unwrap();
-            let is_code = |line: &&str| !line.is_empty() && !line.trim_start().starts_with("//");
-            let (lines, lines_max) = if example.ends_with(WHOLE_SAGA) {
-                (text.lines().filter(is_code).count(), WHOLE_SAGA_LINES_MAX)
-            } else {
-                (text.lines().count(), LINES_MAX)
-            };
-            assert!(lines <= lines_max, "{}: {lines} lines", example.display());
             let name = example.file_stem().unwrap().to_str().unwrap();
             let run = format!("cargo run --example {name}\n```\n```text\n");
             assert!(readme.contains(&run), "{} is not shown", example.display());

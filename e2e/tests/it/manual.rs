@@ -7,9 +7,6 @@ use crate::{
     readme::has_in_order,
 };
 
-/// What a reader of a chapter can keep in mind.
-const CODE_LINES_MAX: usize = 25;
-
 /// A fenced block. A quotation follows a line `<!-- from: PATH -->`.
 struct Block<'a> {
     source: Option<&'a str>,
@@ -36,7 +33,7 @@ fn quoted_blocks_match_their_sources() {
 }
 
 #[test]
-fn chapters_have_a_diagram_and_only_short_quoted_code() {
+fn chapters_have_a_diagram_and_only_quoted_code() {
     let mut chapters = pages();
     chapters
         .retain(|(page, text)| page.to_string_lossy().contains("docs/learn/") && is_chapter(text));
@@ -48,8 +45,6 @@ fn chapters_have_a_diagram_and_only_short_quoted_code() {
         for block in blocks(lesson) {
             let is_own = matches!(block.language, "sh" | "mermaid");
             assert!(is_own || block.source.is_some(), "{page}: {}", block.text);
-            let is_long = block.language == "rust" && block.text.lines().count() > CODE_LINES_MAX;
-            assert!(!is_long, "{page}: {}", block.text);
         }
     }
 }

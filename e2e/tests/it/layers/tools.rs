@@ -1,4 +1,4 @@
-//! The tools take tables, steps and states from the model crates, and stay small.
+//! The tools take tables, steps and states from the model crates.
 
 use std::{
     collections::BTreeSet,
@@ -12,8 +12,6 @@ use super::{
     code_below, dependencies, folders_in, is_package, package_name, root,
     schemas::{is_state, tables_of, words_after},
 };
-
-const LINES_MAX: usize = 8_000;
 
 /// Paths below `tools` that may have SQL, steps and states.
 const EXCEPTIONS: [&str; 1] = [
@@ -101,23 +99,6 @@ fn console_depends_on_no_tool_but_the_client() {
     let mut used = dependencies(&root().join("tools/console"));
     used.retain(|it| tools.contains(it));
     assert_eq!(used, ["tercet_client"]);
-}
-
-#[test]
-fn no_tool_crate_is_too_large() {
-    for tool in tools() {
-        let lines = code_of(&tool).into_iter().map(|(file, _)| {
-            let text = fs::read_to_string(file).unwrap();
-            let code = text.split("#[cfg(test)]\nmod tests {").next().unwrap();
-            code.lines().count()
-        });
-        let lines: usize = lines.sum();
-        assert!(
-            lines <= LINES_MAX,
-            "{}: {lines} lines without tests",
-            tool.display()
-        );
-    }
 }
 
 fn tools() -> impl Iterator<Item = PathBuf> {

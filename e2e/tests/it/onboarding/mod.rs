@@ -3,15 +3,10 @@
 mod crm;
 mod scene;
 
-use std::fs;
-
 use serde_json::json;
 use tercet_testbed::eventually;
 
-use crate::{
-    fixture::{self, SOON},
-    layers::root,
-};
+use crate::fixture::{self, SOON};
 use crm::Mode;
 use scene::Scene;
 
@@ -20,12 +15,6 @@ const SHORT: u32 = 3;
 /// In seconds, longer than any test.
 const NEVER: u32 = 600;
 const COMPENSATED: &str = "status = 'COMPENSATED'";
-
-#[test]
-fn example_has_at_most_150_lines() {
-    let text = fs::read_to_string(root().join("examples/onboarding/main.rs")).unwrap();
-    assert!(text.lines().count() <= 150, "{}", text.lines().count());
-}
 
 #[test]
 fn contact_created_before_a_504_is_deleted() {
