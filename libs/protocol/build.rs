@@ -24,11 +24,14 @@ const SHARED: [&str; 5] = [
 ];
 
 fn main() -> Result<(), Box<dyn Error>> {
-    println!("cargo:rerun-if-changed=proto/tercet/saga/v1");
+    // The link puts the files into the crate's package. Git for Windows writes it as a text file.
+    let has_link = Path::new("proto/tercet/saga").is_dir();
+    let root = if has_link { "proto" } else { "../../proto" };
+    println!("cargo:rerun-if-changed={root}/tercet/saga/v1");
     println!("cargo:rerun-if-changed=released.binpb");
     let names = ["command", "participant", "saga_admin"];
     let files = names.map(|name| format!("tercet/saga/v1/{name}.proto"));
-    let mut current = protox::compile(files, ["proto"])?;
+    let mut current = protox::compile(files, [root])?;
     let out = PathBuf::from(env::var_os("OUT_DIR").ok_or("cargo sets OUT_DIR")?);
     fs::write(out.join("saga.binpb"), current.encode_to_vec())?;
 

@@ -42,7 +42,7 @@ pub use compat::root::*;
 
 /// The schema of this service's database.
 pub static MIGRATOR: LazyLock<Migrator> =
-    LazyLock::new(|| embedded_migrations(&include_dir!("$CARGO_MANIFEST_DIR/migrations")));
+    LazyLock::new(|| embedded_migrations(&include_dir!("$CARGO_MANIFEST_DIR/$MIGRATIONS")));
 
 #[cfg(doctest)]
 #[doc = include_str!("../README.md")]

@@ -34,7 +34,7 @@ use crate::{
 
 /// The schema of the service's own database.
 pub static MIGRATIONS: LazyLock<Migrator> =
-    LazyLock::new(|| embedded_migrations(&include_dir!("$CARGO_MANIFEST_DIR/migrations")));
+    LazyLock::new(|| embedded_migrations(&include_dir!("$CARGO_MANIFEST_DIR/$MIGRATIONS")));
 
 const SOURCE: &str = "//tercet/payment";
 /// How long the payments of a process that died wait for another worker.

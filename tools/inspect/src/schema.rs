@@ -32,7 +32,7 @@ pub(crate) async fn read(
 
 /// The migrations of the services that were built with this program.
 pub(crate) fn files(service: Service) -> impl Iterator<Item = &'static File<'static>> {
-    static ALL: Dir<'_> = include_dir!("$CARGO_MANIFEST_DIR/migrations");
+    static ALL: Dir<'_> = include_dir!("$CARGO_MANIFEST_DIR/$MIGRATIONS");
     let folder = ALL.get_dir(service.to_string());
     folder.into_iter().flat_map(Dir::files)
 }

@@ -160,7 +160,7 @@ fn each_service_has_its_database_roles() {
 #[test]
 fn each_service_is_scraped_and_alerted_on() {
     let config = read("observability/prometheus/prometheus.yml");
-    let alerts = read("observability/prometheus/alerts.yml");
+    let alerts = read("deploy/helm/tercet/files/alerts.yml");
     for service in Service::ALL {
         let target = inside(service.facts().admin_addr, service);
         assert!(config.contains(&target), "prometheus.yml lacks {target}");

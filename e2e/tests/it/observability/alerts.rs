@@ -11,11 +11,11 @@ use crate::{
 };
 
 fn yaml(file: &str) -> Value {
-    serde_yaml_ng::from_str(&read(&format!("observability/prometheus/{file}"))).unwrap()
+    serde_yaml_ng::from_str(&read(file)).unwrap()
 }
 
 pub(super) fn rules() -> Vec<Value> {
-    let file = yaml("alerts.yml");
+    let file = yaml("deploy/helm/tercet/files/alerts.yml");
     let groups = file["groups"].as_array().unwrap().iter();
     groups
         .flat_map(|group| group["rules"].as_array().unwrap().clone())
@@ -50,7 +50,12 @@ fn alerts_rule_tests_and_runbooks_are_the_same_set() {
     let alerts = names(&rules(), "alert");
     assert_eq!(
         alerts,
-        names(yaml("alerts.test.yml")["tests"].as_array().unwrap(), "name")
+        names(
+            yaml("observability/prometheus/alerts.test.yml")["tests"]
+                .as_array()
+                .unwrap(),
+            "name"
+        )
     );
     let pages = fs::read_dir(root().join("docs/runbooks")).unwrap();
     let pages = pages.map(|it| {

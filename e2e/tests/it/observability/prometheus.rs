@@ -55,7 +55,7 @@ impl Prometheus {
         fs::write(folder.join("prometheus.yml"), config).unwrap();
         fs::write(
             folder.join("alerts.yml"),
-            read("observability/prometheus/alerts.yml"),
+            read("deploy/helm/tercet/files/alerts.yml"),
         )
         .unwrap();
         let (config, data) = (

@@ -239,7 +239,8 @@ async fn repeat_that_meets_the_refusal_opens_no_refund() {
 
 #[tokio::test]
 async fn migration_closes_a_refund_that_was_opened_after_its_outcome() {
-    const MIGRATION: &str = include_str!("../../migrations/0022_close_reopened_refunds.sql");
+    const MIGRATION: &str =
+        include_str!("../../../../migrations/payment/0022_close_reopened_refunds.sql");
     let scene = Scene::with("pm_card_visa").await;
     scene.begin_return(500).await;
     let migrate = async || {
