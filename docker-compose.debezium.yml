@@ -80,13 +80,12 @@ services:
     build: { context: ., dockerfile: deploy/debezium/Dockerfile }
     init: true
     restart: unless-stopped
-    logging: { driver: local, options: { max-size: 10m, max-file: "3" } }
+    logging: { driver: json-file, options: { max-size: 10m, max-file: "3" } }
     environment:
       KAFKA_HEAP_OPTS: -Xms64m -Xmx512m
       ORDER_DEBEZIUM_PASSWORD: order_debezium
       PAYMENT_DEBEZIUM_PASSWORD: payment_debezium
       INVENTORY_DEBEZIUM_PASSWORD: inventory_debezium
-    configs: [{ source: worker, target: /etc/connect.properties }]
     ports:
       - 127.0.0.1:${CONNECT_PORT:-8083}:8083
     healthcheck:
@@ -99,9 +98,6 @@ services:
     mem_limit: 1g
     depends_on:
       topics: { condition: service_completed_successfully }
-
-configs:
-  worker: { file: deploy/debezium/worker.properties }
 
 volumes:
   connector-sql:

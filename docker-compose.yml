@@ -7,7 +7,8 @@ name: tercet
 x-any: &any
   init: true
   restart: unless-stopped
-  logging: { driver: local, options: { max-size: 10m, max-file: "3" } }
+  # Podman has this driver too.
+  logging: { driver: json-file, options: { max-size: 10m, max-file: "3" } }
 
 # The services and the operators' command are in one image, which `topics` builds.
 x-ours: &ours
@@ -30,14 +31,16 @@ x-health: &health
 
 x-postgres: &postgres
   <<: *any
-  image: postgres:17
+  build: { context: ., dockerfile: deploy/compose/Dockerfile, target: postgres }
   # After a checkpoint, the log has a copy of each page that is changed.
   command: [postgres, -c, wal_compression=lz4]
-  configs:
-    - { source: roles, target: /docker-entrypoint-initdb.d/1-roles.sql }
-    - { source: own, target: /docker-entrypoint-initdb.d/2-own.sql }
-  # Over TCP: while the init scripts run, the server only listens on its Unix socket.
-  healthcheck: { <<: *health, test: [CMD, pg_isready, --host=127.0.0.1, --username=postgres] }
+  # Over TCP: while the init scripts run, the server only listens on its Unix socket. With the service's role: if a
+  # script fails, the image skips all of them at its next start.
+  healthcheck:
+    <<: *health
+    test:
+      - CMD-SHELL
+      - pg_isready --host=127.0.0.1 --username=postgres && psql "$$POSTGRES_DB" "$$POSTGRES_DB"_service --command=
   mem_limit: 384m
   stop_grace_period: 30s
 
@@ -220,13 +223,11 @@ services:
   prometheus:
     <<: *any
     profiles: [observability]
-    image: prom/prometheus:v3.5.0
+    build: { context: ., dockerfile: deploy/compose/Dockerfile, target: prometheus }
     command: [--config.file=/etc/prometheus/prometheus.yml, --storage.tsdb.path=/prometheus, --storage.tsdb.retention.size=1GB]
     ports:
       - 127.0.0.1:${PROMETHEUS_PORT:-9090}:9090
     volumes:
-      - ./observability/prometheus/prometheus.yml:/etc/prometheus/prometheus.yml:ro
-      - ./observability/prometheus/alerts.yml:/etc/prometheus/alerts.yml:ro
       - prometheus:/prometheus
     mem_limit: 512m
 
@@ -234,17 +235,13 @@ services:
   grafana:
     <<: *any
     profiles: [observability]
-    image: grafana/grafana:12.2.1
+    build: { context: ., dockerfile: deploy/compose/Dockerfile, target: grafana }
     environment:
       GF_AUTH_ANONYMOUS_ENABLED: "true"
       GF_DASHBOARDS_DEFAULT_HOME_DASHBOARD_PATH: /etc/grafana/dashboards/tercet.json
       GF_ANALYTICS_REPORTING_ENABLED: "false"
     ports:
       - 127.0.0.1:${GRAFANA_PORT:-3000}:3000
-    volumes:
-      - ./observability/grafana/datasources.yml:/etc/grafana/provisioning/datasources/tercet.yml:ro
-      - ./observability/grafana/dashboards.yml:/etc/grafana/provisioning/dashboards/tercet.yml:ro
-      - ./observability/grafana/tercet.json:/etc/grafana/dashboards/tercet.json:ro
     mem_limit: 512m
     depends_on: [prometheus]
 
@@ -268,10 +265,6 @@ services:
       PAYMENT_GATEWAY_URL: http://gateway-sim:8090
       KAFKA_BROKERS: kafka:9092
     restart: "no"
-
-configs:
-  roles: { file: migrations/roles.sql }
-  own: { file: migrations/own.sql }
 
 volumes:
   order-db:

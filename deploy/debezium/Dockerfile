@@ -6,4 +6,5 @@ RUN mvn --quiet --batch-mode --file /pom.xml dependency:copy-dependencies -Dincl
 
 FROM apache/kafka:4.3.1
 COPY --from=plugin /debezium /opt/plugins/debezium
+COPY --chmod=644 deploy/debezium/worker.properties /etc/connect.properties
 CMD ["/opt/kafka/bin/kafka-run-class.sh", "org.apache.kafka.connect.cli.ConnectDistributed", "/etc/connect.properties"]

@@ -5,6 +5,8 @@ use std::{collections::BTreeSet, fs};
 use serde_yaml_ng::Value;
 use tercet_operator::service::Service;
 
+use crate::layers::root;
+
 /// Its services, with anchors merged.
 pub(super) fn services() -> Vec<(String, Value)> {
     let mut file: Value = serde_yaml_ng::from_str(&text()).unwrap();
@@ -16,6 +18,15 @@ pub(super) fn services() -> Vec<(String, Value)> {
         .iter()
         .map(|(name, service)| (name.as_str().unwrap().to_owned(), service.clone()))
         .collect()
+}
+
+/// The stage of a Dockerfile that builds the service's image, from the name of its base image on.
+pub(super) fn stage_of(service: &Value) -> String {
+    let build = |key: &str| service["build"][key].as_str().unwrap();
+    let file = fs::read_to_string(root().join(build("dockerfile"))).unwrap();
+    let name = format!(" AS {}\n", build("target"));
+    let stage = file.split("\nFROM ").find(|stage| stage.contains(&name));
+    stage.expect(&name).to_owned()
 }
 
 fn text() -> String {
@@ -98,7 +109,11 @@ fn no_variable_is_required() {
 #[test]
 fn images_are_pinned_and_containers_are_limited() {
     for (name, service) in services() {
-        let image = service["image"].as_str().unwrap();
+        let stage = service["image"].is_null().then(|| stage_of(&service));
+        let image = match &stage {
+            Some(stage) => stage.split(' ').next().unwrap(),
+            None => service["image"].as_str().unwrap(),
+        };
         let tag = image
             .split_once(':')
             .map(|(_, tag)| tag.trim_start_matches('v'));
@@ -111,5 +126,16 @@ fn images_are_pinned_and_containers_are_limited() {
             service["logging"]["options"]["max-size"].is_string(),
             "{name}: logs"
         );
+    }
+}
+
+/// A container's user may be unable to read it: its mode depends on the umask of the clone.
+#[test]
+fn no_file_of_the_clone_is_mounted() {
+    for (name, service) in services() {
+        assert!(service["configs"].is_null(), "{name}");
+        for volume in service["volumes"].as_sequence().into_iter().flatten() {
+            assert!(!volume.as_str().unwrap().starts_with('.'), "{name}");
+        }
     }
 }

@@ -6,7 +6,7 @@ use serde_yaml_ng::Value;
 use tercet_operator::service::Service;
 use tercet_testbed::eventually;
 
-use super::file::services;
+use super::file::{services, stage_of};
 use crate::{
     fixture::{self, FINISHES_WITHIN},
     layers::root,
@@ -22,9 +22,12 @@ fn service(name: &str) -> Value {
 }
 
 /// The file of this checkout that a container finds at `path`.
-fn mounted(service: &Value, path: &str) -> Value {
-    let mut volumes = service["volumes"].as_sequence().unwrap().iter();
-    let source = volumes.find_map(|it| it.as_str()?.strip_suffix(&format!(":{path}:ro")));
+fn copied(service: &Value, path: &str) -> Value {
+    let stage = stage_of(service);
+    let copy = stage
+        .lines()
+        .find(|line| line.ends_with(&format!(" {path}")));
+    let source = copy.and_then(|line| line.rsplit(' ').nth(1));
     let text = fs::read_to_string(root().join(source.expect(path))).unwrap();
     serde_yaml_ng::from_str(&text).unwrap()
 }
@@ -32,12 +35,12 @@ fn mounted(service: &Value, path: &str) -> Value {
 #[test]
 fn prometheus_finds_its_rules_and_the_admin_ports() {
     let (prometheus, services) = (service("prometheus"), services());
-    let config = mounted(&prometheus, "/etc/prometheus/prometheus.yml");
+    let config = copied(&prometheus, "/etc/prometheus/prometheus.yml");
     let rules = format!(
         "/etc/prometheus/{}",
         config["rule_files"][0].as_str().unwrap()
     );
-    assert!(mounted(&prometheus, &rules)["groups"].is_sequence());
+    assert!(copied(&prometheus, &rules)["groups"].is_sequence());
     for job in config["scrape_configs"].as_sequence().unwrap() {
         let target = job["static_configs"][0]["targets"][0].as_str().unwrap();
         let (host, port) = target.split_once(':').unwrap();
@@ -50,14 +53,14 @@ fn prometheus_finds_its_rules_and_the_admin_ports() {
 #[test]
 fn grafana_finds_prometheus_and_the_dashboard() {
     let grafana = service("grafana");
-    let sources = mounted(&grafana, "/etc/grafana/provisioning/datasources/tercet.yml");
+    let sources = copied(&grafana, "/etc/grafana/provisioning/datasources/tercet.yml");
     assert_eq!(sources["datasources"][0]["url"], "http://prometheus:9090");
-    let providers = mounted(&grafana, "/etc/grafana/provisioning/dashboards/tercet.yml");
+    let providers = copied(&grafana, "/etc/grafana/provisioning/dashboards/tercet.yml");
     let folder = providers["providers"][0]["options"]["path"]
         .as_str()
         .unwrap();
     let dashboard = format!("{folder}/tercet.json");
-    assert_eq!(mounted(&grafana, &dashboard)["uid"], "tercet");
+    assert_eq!(copied(&grafana, &dashboard)["uid"], "tercet");
     assert_eq!(
         grafana["environment"]["GF_DASHBOARDS_DEFAULT_HOME_DASHBOARD_PATH"],
         dashboard
