@@ -29,6 +29,11 @@ x-health: &health
   start_period: 90s
   start_interval: 1s
 
+x-traces: &traces
+  OTEL_EXPORTER_OTLP_ENDPOINT: http://jaeger:4317
+  # In milliseconds. With the default of five seconds, a new order's trace would at first lack some services.
+  OTEL_BSP_SCHEDULE_DELAY: 500
+
 x-postgres: &postgres
   <<: *any
   build: { context: ., dockerfile: deploy/compose/Dockerfile, target: postgres }
@@ -59,7 +64,7 @@ services:
       ORDER_INVENTORY_URL: http://inventory-service:50053
       ORDER_SEED_DEMO: "true"
       KAFKA_BROKERS: kafka:9092
-      OTEL_EXPORTER_OTLP_ENDPOINT: http://jaeger:4317
+      <<: *traces
     ports:
       - 127.0.0.1:${ORDER_GRPC_PORT:-50051}:50051
       - 127.0.0.1:${ORDER_ADMIN_PORT:-9101}:9101
@@ -81,7 +86,7 @@ services:
       PAYMENT_WEBHOOK_ADDR: 0.0.0.0:8091
       PAYMENT_WEBHOOK_SECRET: whsec_tercet
       KAFKA_BROKERS: kafka:9092
-      OTEL_EXPORTER_OTLP_ENDPOINT: http://jaeger:4317
+      <<: *traces
     ports:
       - 127.0.0.1:${PAYMENT_GRPC_PORT:-50052}:50052
       - 127.0.0.1:${PAYMENT_ADMIN_PORT:-9102}:9102
@@ -100,7 +105,7 @@ services:
       INVENTORY_MIGRATE_URL: postgres://inventory_owner:inventory_owner@inventory-db/inventory
       INVENTORY_SEED_DEMO: "true"
       KAFKA_BROKERS: kafka:9092
-      OTEL_EXPORTER_OTLP_ENDPOINT: http://jaeger:4317
+      <<: *traces
     ports:
       - 127.0.0.1:${INVENTORY_GRPC_PORT:-50053}:50053
       - 127.0.0.1:${INVENTORY_ADMIN_PORT:-9103}:9103
@@ -135,7 +140,7 @@ services:
       GATEWAY_DATA_DIR: /var/lib/gateway-sim
       GATEWAY_WEBHOOK_URL: http://payment-service:8091/webhooks/card-processor
       GATEWAY_WEBHOOK_SECRET: whsec_tercet
-      OTEL_EXPORTER_OTLP_ENDPOINT: http://jaeger:4317
+      <<: *traces
     ports:
       - 127.0.0.1:${PAYMENT_GATEWAY_PORT:-8090}:8090
     volumes:

@@ -1,5 +1,7 @@
-//! Traces of batches: a `send` span with a link to the trace of each message. It is not a child of any,
-//! because each message has a trace of its own.
+//! Traces of batches: a `send` span with a link to the trace of each message.
+//!
+//! A span has only one parent, which here is the first message. As traces of their own, the batches would outnumber
+//! the traces that people look for.
 
 use std::collections::HashMap;
 
@@ -35,30 +37,34 @@ impl Spans {
     pub(crate) fn add(&self, batch: &mut Option<Batch>, row: &Row) -> Context {
         let batch = match batch {
             Some(batch) if batch.topic == row.topic => batch,
-            other => other.insert(self.start(&row.topic)),
+            other => other.insert(self.start(row)),
         };
         batch.messages += 1;
         let span = batch.span.span();
         if span.is_recording() {
-            let headers: HashMap<String, String> = row.headers.0.clone().into_iter().collect();
-            let written = global::get_text_map_propagator(|propagator| {
-                propagator.extract_with_context(&Context::new(), &headers)
-            });
             let id = KeyValue::new("messaging.message.id", row.event_id.to_string());
-            span.add_link(written.span().span_context().clone(), vec![id]);
+            span.add_link(context_of(row).span().span_context().clone(), vec![id]);
         }
         batch.span.clone()
     }
 
-    fn start(&self, topic: &str) -> Batch {
+    fn start(&self, first: &Row) -> Batch {
         let builder = self.tracer.span_builder("send").with_kind(SpanKind::Client);
-        let span = builder.start_with_context(&self.tracer, &Context::new());
+        let span = builder.start_with_context(&self.tracer, &context_of(first));
         Batch {
-            topic: topic.to_owned(),
+            topic: first.topic.clone(),
             span: Context::new().with_span(span),
             messages: 0,
         }
     }
+}
+
+/// The trace context with which the message was written.
+fn context_of(row: &Row) -> Context {
+    let headers: HashMap<String, String> = row.headers.0.clone().into_iter().collect();
+    global::get_text_map_propagator(|propagator| {
+        propagator.extract_with_context(&Context::new(), &headers)
+    })
 }
 
 impl Drop for Batch {

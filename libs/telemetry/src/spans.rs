@@ -30,6 +30,18 @@ pub fn describe(span: &Span, describe: impl FnOnce(SpanRef<'_>)) {
     }
 }
 
+/// In the parent context of a span that [`mark_as_poll`] has marked.
+pub(crate) struct Poll;
+
+/// Exports `span` only as a part of another trace, unless `OTEL_TRACES_SAMPLER` is set. Otherwise a call that is
+/// repeated all day would fill the list of traces. Call it before the span gets a parent or is described.
+pub fn mark_as_poll(span: &Span) {
+    if TRACER.get().is_some() {
+        // Fails only if tracing is off.
+        let _ = span.set_parent(Span::current().context().with_value(Poll));
+    }
+}
+
 /// Marks `span` as failed. `reason` is a constant: a status code or a kind of error.
 pub fn failed(span: &Span, reason: &str) {
     describe(span, |span| {

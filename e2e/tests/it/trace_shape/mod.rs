@@ -177,7 +177,9 @@ async fn address(fixture: &Fixture, jaeger: &LocalJaeger, order: &Order) -> Stri
 async fn becomes(fixture: &Fixture, jaeger: &LocalJaeger, id: &str, shape: &str) -> Vec<Span> {
     let deadline = Instant::now() + SOON;
     loop {
-        let spans = jaeger::trace(jaeger, id).await;
+        let mut spans = jaeger::trace(jaeger, id).await;
+        // Which events share a batch depends on the machine. `sends_link_to` checks the batches.
+        spans.retain(|span| !span.name.starts_with("send "));
         let seen = shape::draw(&spans, fixture.stack.topic_prefix());
         if seen == shape {
             return spans;
@@ -199,7 +201,11 @@ async fn sends_link_to(jaeger: &LocalJaeger, id: &str, spans: &[Span]) {
         let sent = eventually(&what, SOON, async || {
             let batches = jaeger::with_span(jaeger, &written.service, &name).await;
             let mut batches = batches.into_iter().flatten();
-            batches.find(|batch| batch.links.contains(&link))
+            // Jaeger shows a link to the parent only as the parent.
+            batches.find(|batch| {
+                batch.name == name
+                    && (batch.links.contains(&link) || batch.parent.as_ref() == Some(&written.id))
+            })
         })
         .await;
         names::check(std::slice::from_ref(&sent));

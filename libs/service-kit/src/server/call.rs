@@ -179,12 +179,22 @@ async fn unresponsive(database: Option<DatabaseHealth>) {
 /// Its fields are part of the call's log lines.
 fn span(method: &str, headers: &HeaderMap) -> Span {
     let span = tracing::info_span!("rpc", otel.kind = "server", rpc.method = method);
+    if is_read(method) {
+        spans::mark_as_poll(&span);
+    }
     propagation::set_parent_from_http(&span, headers);
     spans::describe(&span, |span| {
         span.update_name(method.to_owned());
         span.set_attribute(KeyValue::new("rpc.system.name", "grpc"));
     });
     span
+}
+
+/// By the usual names of methods that change nothing. Clients and consoles poll those.
+fn is_read(method: &str) -> bool {
+    let name = method.rsplit('/').next().unwrap_or_default();
+    let verbs = ["BatchGet", "Find", "Get", "List", "Search", "Watch"];
+    verbs.iter().any(|verb| name.starts_with(verb))
 }
 
 fn record(method: &str, code: Code, started: Instant) {

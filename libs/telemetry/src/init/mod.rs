@@ -4,6 +4,7 @@ mod collector;
 mod exporter;
 mod lines;
 mod resource;
+mod sampler;
 
 use std::time::Duration;
 
@@ -118,6 +119,9 @@ pub fn init(
     let exports = collector.is_some();
     // Without an exporter, spans still have ids for logs and stored contexts.
     let mut provider = SdkTracerProvider::builder().with_resource(resource.clone());
+    if variable("OTEL_TRACES_SAMPLER").is_none() {
+        provider = provider.with_sampler(sampler::WithoutPolls);
+    }
     if let Some(collector) = collector {
         provider = provider.with_batch_exporter(Exporter::new(collector, resource)?);
     }

@@ -65,6 +65,7 @@ impl App {
         let compensating = self.compensate(&mut tx, id, asker).await?;
         // The state may have changed since it was read; from here on the row is locked.
         let mut order = orders::lock(&mut tx, id).await?;
+        saga::link_to_placing(&mut tx, &order).await?;
         let detail = format!("the order was {}", order.state.as_str());
         asker.record(&mut tx, "CANCEL_ORDER", id, &detail).await?;
         let mut started = None;

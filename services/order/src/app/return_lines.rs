@@ -52,6 +52,7 @@ impl App {
                 planned
             }
         };
+        saga::link_to_placing(&mut tx, &order).await?;
         let saga = saga::in_current_trace(planned.id, id);
         let data = Returning::new(&order, &planned);
         let started = self

@@ -1,17 +1,22 @@
 //! The saga engine with this service's kinds of sagas.
 
-use sqlx::PgPool;
+use sqlx::{PgConnection, PgPool};
 use tercet_order_model::saga::{
     StepInfo, is_placing, is_returning, kinds,
     steps::{CHARGE_PAYMENT, HOLD_PAYMENT},
 };
 use tercet_saga::{Definition, DefinitionError, Saga, Timing};
-use tercet_saga_postgres::{Engine, EngineBuilder, EngineOptions, Participants, SagaRef};
+use tercet_saga_postgres::{Engine, EngineBuilder, EngineOptions, Participants, SagaRef, admin};
 use tercet_telemetry::propagation;
+use tracing::Span;
 use uuid::Uuid;
 
 use super::{cancel::CancelOrder, participants::Services, place::PlaceOrder, returns::ReturnLines};
-use crate::layers::{domain::OrderId, store::BATCH_CONNECTIONS};
+use crate::layers::{
+    domain::{Order, OrderId},
+    error::Error,
+    store::BATCH_CONNECTIONS,
+};
 
 /// `timing` has the budgets of the steps of an order that is charged at once. A hold gets that of the charge.
 pub(crate) fn engine_builder(
@@ -65,4 +70,14 @@ pub(crate) fn in_current_trace(saga_id: Uuid, order_id: OrderId) -> SagaRef {
         subject_id: order_id.uuid(),
         traceparent: propagation::current_headers().remove("traceparent"),
     }
+}
+
+/// Links the current trace, that of a cancel or a return, to the one in which the order was placed.
+pub(crate) async fn link_to_placing(conn: &mut PgConnection, order: &Order) -> Result<(), Error> {
+    let placing = admin::find(conn, order.saga_id.uuid()).await?;
+    if let Some(traceparent) = placing.and_then(|saga| saga.traceparent) {
+        let headers = [("traceparent".to_owned(), traceparent)].into();
+        propagation::add_link(&Span::current(), &headers);
+    }
+    Ok(())
 }

@@ -21,6 +21,6 @@ mod withdrawals;
 
 pub use consumer::Outcomes;
 pub(crate) use data::{Lifetimes, Local, Placing, Purchase, Returning};
-pub(crate) use engine::{engine_builder, in_current_trace};
+pub(crate) use engine::{engine_builder, in_current_trace, link_to_placing};
 pub use failed_refunds::FailedRefunds;
 pub(crate) use participants::Services;

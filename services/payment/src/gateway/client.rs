@@ -169,6 +169,8 @@ impl HttpClient {
         let request = request.bearer_auth(self.key.get().expose_secret()).build();
         let request = request.map_err(|error| CallError::Http(error).into_failure())?;
         let span = tracing::info_span!("gateway", otel.kind = "client");
+        // A call for a payment is in that payment's trace. The others poll for events.
+        spans::mark_as_poll(&span);
         spans::describe(&span, |span| {
             let url = request.url();
             span.update_name(call);

@@ -13,6 +13,7 @@ use tracing::Instrument as _;
 
 pub(super) async fn trace(route: MatchedPath, request: Request, next: Next) -> Response {
     let span = tracing::info_span!("http", otel.kind = "server");
+    spans::mark_as_poll(&span);
     propagation::set_parent_from_http(&span, request.headers());
     spans::describe(&span, |span| {
         let (method, route) = (request.method().to_string(), route.as_str().to_owned());
