@@ -31,7 +31,7 @@ pub struct LocalKafka {
 impl LocalKafka {
     /// Whether Java is installed, and Kafka's jars are in the cache or can be downloaded.
     pub fn is_installed() -> bool {
-        programs::java().is_ok() && (Self::is_fetched() || programs::maven().is_ok())
+        programs::has_java() && (Self::is_fetched() || programs::maven().is_ok())
     }
 
     /// Whether Kafka's jars are in Tercet's cache. Otherwise [`start`](Self::start) downloads them (44 MB).

@@ -191,6 +191,8 @@ impl Cluster {
         let mut command = Command::new(self.bin.join(name));
         // That user may have no access to the current folder.
         command.current_dir(self.folder.path());
+        // On macOS the server exits without a valid locale, and a shell over SSH may name one that is not installed.
+        command.env("LC_ALL", "C");
         if let Some(user) = &self.user {
             command.uid(user.uid.as_raw()).gid(user.gid.as_raw());
         }

@@ -1,6 +1,7 @@
 use std::env;
 use std::ffi::OsString;
 use std::path::{Path, PathBuf};
+use std::process::Command;
 
 use anyhow::{Context, ensure};
 
@@ -11,12 +12,14 @@ const POSTGRES_FOLDERS: [(&str, &str, &str); 4] = [
     ("/opt/homebrew/opt", "postgresql@", "bin"), // macOS on ARM
     ("/usr/local/opt", "postgresql@", "bin"),    // macOS on Intel
 ];
+const POSTGRES_MIN: u32 = 15;
+const JAVA_MIN: u32 = 17;
 const POSTGRES_BIN: &str = "TERCET_POSTGRES_BIN";
 const NO_POSTGRES: &str = "PostgreSQL's server programs were not found: install PostgreSQL 15 or \
     newer (Debian: postgresql, macOS: brew install postgresql@17), or set TERCET_POSTGRES_BIN to \
     the folder of initdb";
 const NO_JAVA: &str = "Java was not found: install a Java runtime, 17 or newer (Debian: \
-    openjdk-17-jre-headless)";
+    default-jre-headless, macOS: brew install temurin)";
 const NO_MAVEN: &str = "Maven was not found: it downloads Kafka's jars, once (Debian: maven)";
 const NO_JAEGER: &str = "Jaeger was not found, neither on PATH nor in Tercet's cache: \
     tools/setup.sh jaeger builds it there, once, with Go";
@@ -42,16 +45,38 @@ pub fn postgres_bin() -> anyhow::Result<PathBuf> {
     // Links are resolved: PATH may contain a link to initdb only.
     let initdb = on_path("initdb").and_then(|it| it.canonicalize().ok());
     let folder = initdb.and_then(|it| Some(it.parent()?.to_owned()));
-    folder.context(NO_POSTGRES)
+    // Homebrew's libpq has an initdb, but no server.
+    let has_server =
+        |folder: &PathBuf| major_version(&folder.join("postgres")) >= Some(POSTGRES_MIN);
+    folder.filter(has_server).context(NO_POSTGRES)
+}
+
+/// Whether PostgreSQL is not installed. A wrong `TERCET_POSTGRES_BIN` is an error instead.
+pub(super) fn lacks_postgres() -> bool {
+    variable(POSTGRES_BIN).is_none() && postgres_bin().is_err()
+}
+
+/// Whether Java runs and is new enough. Every Mac has a program `java`, which may only say that there is none.
+pub(super) fn has_java() -> bool {
+    java().is_ok_and(|java| major_version(&java) >= Some(JAVA_MIN))
+}
+
+/// The first number that `program --version` prints, if it succeeds.
+fn major_version(program: &Path) -> Option<u32> {
+    let output = Command::new(program).arg("--version").output().ok()?;
+    let text = String::from_utf8_lossy(&output.stdout);
+    let mut numbers = text.split(|character: char| !character.is_ascii_digit());
+    let first = numbers.find_map(|number| number.parse().ok());
+    first.filter(|_| output.status.success())
 }
 
 /// Whether `pg_stat_statements` is installed. Otherwise a server with that setting would not start.
 pub(super) fn has_statement_counter(bin: &Path) -> bool {
-    let libraries = ["../lib", "../lib/postgresql"].map(|folder| bin.join(folder));
-    let mut files = libraries
+    let folders = ["../lib", "../lib/postgresql", "../lib64/pgsql"].map(|folder| bin.join(folder));
+    let names = ["pg_stat_statements.so", "pg_stat_statements.dylib"];
+    folders
         .iter()
-        .map(|folder| folder.join("pg_stat_statements.so"));
-    files.any(|file| file.is_file())
+        .any(|folder| names.iter().any(|name| folder.join(name).is_file()))
 }
 
 fn installed_in((folder, prefix, rest): &(&str, &str, &str)) -> Vec<(u32, PathBuf)> {
@@ -62,7 +87,7 @@ fn installed_in((folder, prefix, rest): &(&str, &str, &str)) -> Vec<(u32, PathBu
         let name = entry.ok()?.file_name().into_string().ok()?;
         let version = name.strip_prefix(prefix)?.parse().ok()?;
         let bin = Path::new(folder).join(name).join(rest);
-        bin.join("initdb").is_file().then_some((version, bin))
+        (version >= POSTGRES_MIN && bin.join("initdb").is_file()).then_some((version, bin))
     };
     entries.filter_map(candidate).collect()
 }
@@ -110,7 +135,7 @@ pub(super) fn cache() -> anyhow::Result<PathBuf> {
     Ok(base.join("tercet"))
 }
 
-fn on_path(program: &str) -> Option<PathBuf> {
+pub(super) fn on_path(program: &str) -> Option<PathBuf> {
     env::split_paths(&variable("PATH")?)
         .map(|folder| folder.join(program))
         .find(|path| path.is_file())
