@@ -30,7 +30,7 @@ async function place(me, card) {
 const drawn = (me, words) => me.page.locator(`svg.steps[aria-label*="${words}"]`).first().waitFor();
 
 async function confirmed(me) {
-  await place(me, "pm_sim_confirm_acts_then_times_out");
+  await place(me, "Charged, but the response is lost");
   await me.waitsFor("OrderConfirmed");
   await drawn(me, "commit-stock, the pivot: done. confirm-order: done");
   await me.waitsFor("PaymentCharged");
@@ -61,7 +61,7 @@ async function stuck(me) {
 async function compensating(me, inventoryPid) {
   process.kill(inventoryPid, "SIGSTOP");
   try {
-    await place(me, "pm_card_visa");
+    await place(me, "Approved");
     await drawn(me, "reserve-stock: unknown; its undo: running. charge-payment: not run");
     await me.inspect("picture-compensating", "COMPENSATING", "retries");
     await me.waitsFor("OrderPlaced");

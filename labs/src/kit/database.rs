@@ -7,7 +7,7 @@ use sqlx::{
     AssertSqlSafe, ConnectOptions as _, PgPool,
     postgres::{PgConnectOptions, PgPoolOptions},
 };
-use tercet_testbed::local::{LocalPostgres, PostgresOptions};
+use tercet_testbed::local::{DockerPostgres, LocalPostgres, PostgresOptions};
 use uuid::Uuid;
 
 use crate::lab::{Found, Side};
@@ -16,7 +16,10 @@ use crate::lab::{Found, Side};
 const FINISHES_WITHIN: Duration = Duration::from_mins(1);
 
 #[derive(Debug)]
-pub(crate) struct Server(LocalPostgres);
+pub(crate) enum Server {
+    Local(Box<LocalPostgres>),
+    Docker(DockerPostgres),
+}
 
 /// A pool, with short forms for queries without parameters.
 #[derive(Debug, Clone)]
@@ -26,12 +29,18 @@ impl Server {
     pub(crate) async fn start() -> Result<Self> {
         // No lab crashes the server itself.
         let settings = &["max_prepared_transactions=10", "fsync=off"];
+        if DockerPostgres::is_needed().await {
+            return Ok(Self::Docker(DockerPostgres::start(settings).await?));
+        }
         let server = LocalPostgres::start_with(PostgresOptions::default(), settings);
-        Ok(Self(server.await?))
+        Ok(Self::Local(Box::new(server.await?)))
     }
 
     pub(crate) async fn run(&self, schema: &[&'static str], side: Side) -> Result<Found> {
-        let server: PgConnectOptions = self.0.url().parse()?;
+        let server: PgConnectOptions = match self {
+            Self::Local(server) => server.url().parse()?,
+            Self::Docker(server) => server.url().parse()?,
+        };
         let name = format!("lab_{}", Uuid::now_v7().simple());
         let create = sqlx::raw_sql(AssertSqlSafe(format!("CREATE DATABASE {name}")));
         create.execute(&mut server.connect().await?).await?;

@@ -27,7 +27,7 @@ pub struct Settings {
     pub(crate) hosts: Vec<String>,
     /// Where Jaeger's web page is, for the links to traces
     #[arg(long, value_name = "URL", env = "TERCET_JAEGER_URL", default_value = JAEGER_URL, value_parser = http_url)]
-    pub(crate) jaeger_url: String,
+    pub(crate) jaeger_url: Option<String>,
     /// The remotes are an orchestrator of other sagas than the shop's.
     #[arg(skip)]
     pub(crate) has_only_sagas: bool,
@@ -36,10 +36,16 @@ pub struct Settings {
 impl Settings {
     /// On a free port of the loopback interface.
     pub fn local() -> Self {
+        Self::of_demo(0, Some(JAEGER_URL.to_owned()))
+    }
+
+    /// On this port of the loopback interface. Without a Jaeger, the link to a trace leads to the playground, which says
+    /// how to start one.
+    pub fn of_demo(port: u16, jaeger_url: Option<String>) -> Self {
         Self {
-            addr: ([127, 0, 0, 1], 0).into(),
+            addr: ([127, 0, 0, 1], port).into(),
             hosts: Vec::new(),
-            jaeger_url: JAEGER_URL.to_owned(),
+            jaeger_url,
             has_only_sagas: false,
         }
     }

@@ -58,6 +58,9 @@ async fn postgres() -> Check {
     let (purpose, name) = (Purpose::Demo, "PostgreSQL's server");
     let folder = match local::postgres_bin() {
         Ok(folder) => folder,
+        Err(_) if local::DockerPostgres::is_needed().await => {
+            return Check::ok(purpose, name, "not installed: the demo runs it in Docker");
+        }
         Err(why) => return Check::problem(purpose, name, "not usable", why.to_string()),
     };
     match first_line_of(&folder.join("postgres"), &["--version"]).await {

@@ -5,7 +5,7 @@ use std::{
     net::{Ipv4Addr, SocketAddr},
 };
 
-use super::Part;
+use super::{Part, StackOptions};
 
 /// The ports of a stack, all on loopback.
 #[derive(Debug, Clone)]
@@ -17,11 +17,14 @@ pub(crate) struct Ports {
 }
 
 impl Ports {
-    pub(crate) fn choose(order_instances: usize, mut free: impl FnMut() -> u16) -> Self {
-        let services = || Part::services(order_instances);
+    /// Free ones, except where the options set a service's `GRPC_ADDR`.
+    pub(crate) fn choose(options: &StackOptions, mut free: impl FnMut() -> u16) -> Self {
+        let services = || Part::services(options.order_instances);
         let all = services().chain([Part::Broker, Part::Gateway]);
         Self {
-            main: all.map(|part| (part, free())).collect(),
+            main: all
+                .map(|part| (part, given(options, part).unwrap_or_else(&mut free)))
+                .collect(),
             admin: services().map(|part| (part, free())).collect(),
             webhooks: free(),
         }
@@ -48,6 +51,13 @@ impl Ports {
     pub(crate) fn url(&self, part: Part) -> String {
         format!("http://{}", self.address(part))
     }
+}
+
+fn given(options: &StackOptions, part: Part) -> Option<u16> {
+    let variable = part.service()?.variable("GRPC_ADDR");
+    let mut variables = options.extra.get(&part)?.iter();
+    let (_, address) = variables.rfind(|(name, _)| *name == variable)?;
+    Some(address.parse::<SocketAddr>().ok()?.port())
 }
 
 fn loopback(port: u16) -> SocketAddr {

@@ -79,7 +79,7 @@ impl Stack {
         let databases = Databases::create(&options.postgres_url, &options.name).await?;
         watch(Stage::Done("databases"));
 
-        let ports = Ports::choose(options.order_instances, free_port);
+        let ports = Ports::choose(&options, free_port);
         let mut stack = Self {
             programs,
             brokers: match &options.broker {

@@ -1,14 +1,20 @@
+use std::path::Path;
 use std::process::Command;
 use std::time::Duration;
 
+use anyhow::ensure;
 use nix::sys::signal::Signal;
 use tempfile::TempDir;
 use tokio::net::TcpStream;
 
 use super::daemon::Daemon;
-use super::{free_port, programs};
+use super::{docker, free_port, programs};
 use crate::process::Ready;
 
+/// As in docker-compose.yml.
+const IMAGE: &str = "jaegertracing/jaeger:2.13.0";
+const NO_JAEGER_WITH_PAGE: &str = "Jaeger is not on PATH, and Docker is not running: start Docker, or put \
+    jaeger 2 on PATH (https://www.jaegertracing.io/download)";
 const READY_WITHIN: Duration = Duration::from_secs(30);
 /// Kept in memory. More than any test or demo has.
 const TRACES_MAX: u32 = 20_000;
@@ -43,19 +49,47 @@ impl LocalJaeger {
 
     /// The same with a changed configuration file.
     pub async fn start_with(adjust: impl FnOnce(String) -> String) -> anyhow::Result<Self> {
-        let program = programs::jaeger()?;
-        let folder = tempfile::Builder::new()
-            .prefix("tercet-jaeger-")
-            .tempdir()?;
-        let (otlp, query, query_grpc) = (free_port(), free_port(), free_port());
-        let config = folder.path().join("jaeger.yaml");
-        std::fs::write(&config, adjust(settings(otlp, query, query_grpc)))?;
+        Self::start_program(&programs::jaeger()?, free_port(), adjust).await
+    }
 
-        let mut command = Command::new(&program);
+    /// Starts it with its web page on `port`: the one on PATH, or else in Docker. The one in Tercet's cache has no page.
+    ///
+    /// # Errors
+    /// There is neither, or it does not start.
+    pub async fn start_with_page(port: u16) -> anyhow::Result<Self> {
+        if let Some(program) = programs::on_path("jaeger") {
+            return Self::start_program(&program, port, |settings| settings).await;
+        }
+        ensure!(docker::is_running().await, NO_JAEGER_WITH_PAGE);
+        let (folder, otlp) = (TempDir::with_prefix("tercet-jaeger-")?, free_port());
+        let ports = [docker::publish(otlp, 4317), docker::publish(port, 16_686)];
+        let server = docker::start(IMAGE, &ports, &[], folder.path()).await?;
+        Self::when_ready(server, folder, otlp, port).await
+    }
+
+    async fn start_program(
+        program: &Path,
+        query: u16,
+        adjust: impl FnOnce(String) -> String,
+    ) -> anyhow::Result<Self> {
+        let (folder, otlp) = (TempDir::with_prefix("tercet-jaeger-")?, free_port());
+        let config = folder.path().join("jaeger.yaml");
+        std::fs::write(&config, adjust(settings(otlp, query, free_port())))?;
+
+        let mut command = Command::new(program);
         command.arg("--config").arg(&config);
         command.current_dir(folder.path());
         // SIGKILL: it has no data to save, and its graceful shutdown takes ten seconds.
-        let mut server = Daemon::start("Jaeger", command, folder.path(), Signal::SIGKILL)?;
+        let server = Daemon::start("Jaeger", command, folder.path(), Signal::SIGKILL)?;
+        Self::when_ready(server, folder, otlp, query).await
+    }
+
+    async fn when_ready(
+        mut server: Daemon,
+        folder: TempDir,
+        otlp: u16,
+        query: u16,
+    ) -> anyhow::Result<Self> {
         let query_api = Ready::Http {
             address: ([127, 0, 0, 1], query).into(),
             path: "/api/services".to_owned(),

@@ -6,6 +6,7 @@
 
 mod connect;
 mod daemon;
+mod docker;
 mod frozen;
 mod jaeger;
 mod jars;
@@ -16,6 +17,7 @@ mod postgres;
 mod programs;
 
 pub use connect::LocalConnect;
+pub use docker::DockerPostgres;
 pub use frozen::Frozen;
 pub use jaeger::LocalJaeger;
 pub use jars::{debezium_jars, kafka_jars};

@@ -15,8 +15,12 @@ use crate::{
 pub(crate) async fn show(visit: Visit) -> Answer {
     let Playground { cards, parts, .. } =
         visit.console.playground.as_ref().ok_or_else(not_found)?;
-    let data =
-        json!({ "cards": cards, "parts": parts, "pause_seconds": Playground::PAUSE.as_secs() });
+    let data = json!({
+        "cards": cards,
+        "parts": parts,
+        "pause_seconds": Playground::PAUSE.as_secs(),
+        "has_traces": visit.console.settings.jaeger_url.is_some(),
+    });
     Ok(Page::new("playground.html", data))
 }
 

@@ -19,7 +19,7 @@ pub(super) fn of(visit: &Visit, whole: &WholeSagaView, calls: Option<&[GatewayCa
     } else {
         Outline::of(whole)
     };
-    let jaeger = visit.console.settings.jaeger_url.trim_end_matches('/');
+    let jaeger = visit.console.settings.jaeger_url.as_ref();
     json!({
         "saga": saga,
         "stuck_cause": whole.stuck_cause,
@@ -27,7 +27,7 @@ pub(super) fn of(visit: &Visit, whole: &WholeSagaView, calls: Option<&[GatewayCa
         "compensate_refusal": compensate_refusal(whole),
         "skip_refusal": skip_refusal(whole),
         "close_refusal": close_refusal(whole),
-        "trace_url": (!saga.trace_id.is_empty()).then(|| format!("{jaeger}/trace/{}", saga.trace_id)),
+        "trace_url": jaeger.map(|url| format!("{}/trace/{}", url.trim_end_matches('/'), saga.trace_id)),
         "steps": steps::of(saga, log, &outline),
         "is_partial": outline.is_partial(),
         "lanes": lanes::of(saga, log, &outline, calls, SystemClock.now()),

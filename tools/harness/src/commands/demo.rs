@@ -13,7 +13,7 @@ use crate::{
 #[command(after_help = "\
 This starts the three services (the order service twice), a card processor simulator and a broker as
 separate processes, with their databases on a private PostgreSQL server. You may kill any of them: it is
-restarted. Everything is stopped and removed at the end.
+restarted. Everything is stopped and removed at the end. If PostgreSQL is not installed, it runs in Docker.
 
 Exit code 1 if an order did not finish as expected, or the audit found an error.
 
@@ -21,6 +21,7 @@ Examples:
   tercet demo
   tercet demo --scenario expired
   tercet demo --keep
+  tercet demo --jaeger
   tercet demo --relay debezium
   tercet demo --broker kafka --output json")]
 pub struct Demo {
@@ -51,6 +52,9 @@ pub struct Demo {
     /// Stay up until Ctrl-C, and print commands to try
     #[arg(long)]
     keep: bool,
+    /// Also start Jaeger, from the PATH or in Docker, to show each order's trace. Implies --keep
+    #[arg(long)]
+    jaeger: bool,
 }
 
 impl Demo {
@@ -69,7 +73,8 @@ impl Demo {
         };
         let options = demo::Options {
             relay: self.relay,
-            keep: self.keep,
+            keep: self.keep || self.jaeger,
+            starts_jaeger: self.jaeger,
             scenario: self.scenario,
             is_full: self.full,
         };

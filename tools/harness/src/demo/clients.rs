@@ -1,16 +1,20 @@
 //! The scenarios' connections to the running system.
 
-use std::time::Duration;
+use std::{net::SocketAddr, time::Duration};
 
 use anyhow::Context as _;
 use sqlx::{
     PgPool,
     postgres::{PgConnectOptions, PgPoolOptions},
 };
-use tercet_client::remote::Remote;
+use tercet_client::{remote::Remote, service::Service};
 use tercet_connect::Variables;
 use time::OffsetDateTime;
 
+use super::{
+    ports::{self, Reservations},
+    traces::Traces,
+};
 use crate::stack::{Databases, HTTP_ADDR, Part, Stack, StackOptions, Timings};
 
 const LONG_RESERVATION: Part = Part::Order(0);
@@ -36,6 +40,7 @@ pub(super) enum OrderService {
 #[derive(Debug)]
 pub(super) struct Clients<'a> {
     stack: &'a Stack,
+    traces: &'a Traces,
     long_reservation: Remote,
     short_reservation: Remote,
     payments: Remote,
@@ -46,7 +51,15 @@ pub(super) struct Clients<'a> {
 }
 
 /// The options of the demo's stack.
-pub(super) fn options(options: StackOptions, http_port: u16) -> StackOptions {
+pub(super) fn options(mut options: StackOptions, reservations: &mut Reservations) -> StackOptions {
+    for service in Service::ALL {
+        if let Ok(mut address) = service.facts().grpc_addr.parse::<SocketAddr>() {
+            address.set_port(reservations.reserve(address.port()));
+            let name = service.variable("GRPC_ADDR");
+            options = options.with_variable(Part::of(service), &name, &address.to_string());
+        }
+    }
+    let http_port = reservations.reserve(ports::HTTP);
     // The demo has no tokens, so without a list any web page could read its orders by DNS rebinding.
     let variables = Variables::from_env();
     let hosts = variables.get(HTTP_HOSTS).unwrap_or("localhost");
@@ -76,7 +89,7 @@ pub(super) fn options(options: StackOptions, http_port: u16) -> StackOptions {
 }
 
 impl<'a> Clients<'a> {
-    pub(super) fn new(stack: &'a Stack) -> anyhow::Result<Self> {
+    pub(super) fn new(stack: &'a Stack, traces: &'a Traces) -> anyhow::Result<Self> {
         let Databases {
             order, inventory, ..
         } = stack.databases();
@@ -89,11 +102,16 @@ impl<'a> Clients<'a> {
             inventory_database: pool(&inventory.admin_url)?,
             http: tercet_connect::http::clear_text().no_proxy().build()?,
             stack,
+            traces,
         })
     }
 
     pub(super) fn stack(&self) -> &'a Stack {
         self.stack
+    }
+
+    pub(super) fn traces(&self) -> &'a Traces {
+        self.traces
     }
 
     /// Closes the database connections.

@@ -7,7 +7,11 @@ use tercet_client::{failure::Failure, service::PerService};
 use tercet_console::{Server, Settings};
 use tokio_util::sync::CancellationToken;
 
-use super::{clients::Clients, playground::Player};
+use super::{
+    clients::Clients,
+    playground::Player,
+    ports::{self, Reservations},
+};
 use crate::stack::Part;
 
 /// Of the console's actions.
@@ -21,7 +25,12 @@ pub(super) async fn serve_during<T>(
     let (stack, player) = (clients.stack(), Player::new(clients));
     let (playground, requests) = player.playground();
     let remotes = PerService::from_fn(|service| stack.remote(Part::of(service))).transpose()?;
-    let console = Server::bind(Settings::local(), remotes, CALL_TIMEOUT).await?;
+    let mut reservations = Reservations::default();
+    let settings = Settings::of_demo(
+        reservations.reserve(ports::CONSOLE),
+        clients.traces().page(),
+    );
+    let console = Server::bind(settings, remotes, CALL_TIMEOUT).await?;
     let console = console.with_playground(playground);
     let (url, stop) = (console.url().to_owned(), CancellationToken::new());
     let demo = async {

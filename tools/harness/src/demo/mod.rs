@@ -9,15 +9,16 @@ mod clients;
 #[cfg(feature = "console")]
 mod console;
 mod facts;
-mod http_port;
 #[cfg(feature = "console")]
 mod playground;
+mod ports;
 pub(crate) mod report;
 mod retry;
 mod run;
 mod scenario_run;
 mod scenarios;
 mod suggestions;
+mod traces;
 
 pub use report::Addresses;
 pub use run::run;

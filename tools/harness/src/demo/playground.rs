@@ -7,7 +7,6 @@ use futures::StreamExt as _;
 use tercet_client::{call, ids};
 use tercet_console::{Play, Playground, Reply};
 use tercet_contracts::{current::saga::v1::GetSagaRequest, message};
-use tercet_gateway_sim::cards::CARDS;
 use tercet_inventory_model::State;
 use tercet_testbed::until;
 use tokio::{
@@ -21,9 +20,33 @@ use super::{
     scenario_run::ScenarioRun,
     scenarios::{GREEN_TEA, KETTLE},
 };
-use crate::stack::{Broker, Part, Paused};
+use crate::{
+    challenge,
+    stack::{Broker, Part, Paused},
+};
 
 const STUCK_WITHIN: Duration = Duration::from_mins(1);
+
+/// How an order must be placed for its card to do what the playground says.
+#[derive(Debug, Clone, Copy)]
+enum Checkout {
+    Charge,
+    /// With `customer_present`. Only such an order has a capture.
+    Hold,
+    /// The same, and the demo passes the challenge for the customer.
+    Challenge,
+}
+
+/// What the card does, its token, and its checkout.
+#[rustfmt::skip]
+const CARDS: [(&str, &str, Checkout); 6] = [
+    ("Approved", "pm_card_visa", Checkout::Charge),
+    ("Declined: the stock is released", "pm_card_chargeDeclined", Checkout::Charge),
+    ("Charged, but the response is lost", "pm_sim_confirm_acts_then_times_out", Checkout::Charge),
+    ("Times out, and is charged by the retry", "pm_sim_confirm_times_out", Checkout::Charge),
+    ("3-D Secure, which the customer passes", challenge::CARD, Checkout::Challenge),
+    ("Held, but the capture is refused", "pm_sim_capture_refused", Checkout::Hold),
+];
 
 pub(super) struct Player<'a> {
     clients: &'a Clients<'a>,
@@ -48,7 +71,7 @@ impl<'a> Player<'a> {
     }
 
     pub(super) fn playground(&self) -> (Playground, Receiver<(Play, Reply)>) {
-        let cards = CARDS.iter().map(|it| it.token.to_owned());
+        let cards = CARDS.iter().map(|&(label, ..)| label.to_owned());
         Playground::new(
             cards.collect(),
             self.parts.iter().map(Part::to_string).collect(),
@@ -83,9 +106,7 @@ impl<'a> Player<'a> {
         );
         let part = |position: usize| self.parts.get(position).copied().context("no such part");
         match play {
-            Play::Order(card) => {
-                return Ok(Some(run.place(&[(GREEN_TEA, 1)], &card).await?.order_id));
-            }
+            Play::Order(label) => return place(&run, &label).await.map(Some),
             Play::MakeStuck => return self.make_stuck(&run).await.map(Some),
             Play::Kill(position) => stack.kill_supervised(part(position)?)?,
             Play::Pause(position) => *paused = Some(stack.pause_supervised(part(position)?)?),
@@ -136,4 +157,19 @@ impl<'a> Player<'a> {
             .await?;
         stuck.map(|_| order.order_id)
     }
+}
+
+/// Returns the order's id.
+async fn place(run: &ScenarioRun<'_>, chosen: &str) -> anyhow::Result<String> {
+    let card = CARDS.into_iter().find(|(label, ..)| *label == chosen);
+    let (_, token, checkout) = card.context("no such card")?;
+    let (service, basket) = (OrderService::LongReservation, &[(GREEN_TEA, 1)]);
+    let order = match checkout {
+        Checkout::Charge => run.place(basket, token).await?,
+        Checkout::Hold | Checkout::Challenge => run.place_with_hold(service, basket, token).await?,
+    };
+    if let Checkout::Challenge = checkout {
+        run.pass_challenge(&order).await?;
+    }
+    Ok(order.order_id)
 }

@@ -14,16 +14,18 @@ use tercet_client::{
     timeline::Timeline,
 };
 use tercet_contracts::current::order::v1::order::State;
+use tercet_testbed::local::{DockerPostgres, LocalJaeger};
 
 use super::{
     clients::{self, Clients},
     facts::Facts,
-    http_port,
+    ports::{self, Reservations},
     report::{Addresses, Report, ScenarioReport},
     retry::retry,
     scenario_run::{Record, ScenarioRun},
     scenarios::{self, Outcome, Scenario},
     suggestions::{Suggestions, next_steps},
+    traces::Traces,
 };
 use crate::{
     history,
@@ -38,6 +40,7 @@ const SCENARIO_TIMEOUT: Duration = Duration::from_secs(45);
 pub(crate) struct Options {
     pub(crate) relay: Relay,
     pub(crate) keep: bool,
+    pub(crate) starts_jaeger: bool,
     /// The name of the only scenario to run.
     pub(crate) scenario: Option<String>,
     /// Whether to print every timeline and every invariant.
@@ -49,6 +52,7 @@ pub async fn run(servers: ServerOptions, keep: bool, screen: &Screen) -> Result<
     let options = Options {
         relay: Relay::Own,
         keep,
+        starts_jaeger: false,
         scenario: None,
         is_full: true,
     };
@@ -56,23 +60,39 @@ pub async fn run(servers: ServerOptions, keep: bool, screen: &Screen) -> Result<
 }
 
 pub(crate) async fn run_with(
-    servers: ServerOptions,
+    mut servers: ServerOptions,
     options: &Options,
     screen: &Screen,
 ) -> Result<(), Failure> {
     let (relay, keep) = (options.relay, options.keep);
     let started = Instant::now();
-    let (http_port, _reservation) = http_port::reserve(http_port::PREFERRED);
+    let mut reservations = Reservations::default();
+    let traces = if options.starts_jaeger {
+        let start = LocalJaeger::start_with_page(reservations.reserve(ports::JAEGER));
+        let start = system::show_start("Jaeger", start, LocalJaeger::query_url, screen);
+        Traces::Jaeger(signals::unless_stopped(Box::pin(start)).await??)
+    } else {
+        Traces::from_env()
+    };
+    let _container = if servers.postgres_url.is_none() && DockerPostgres::is_needed().await {
+        let start = DockerPostgres::start(relay.postgres_settings());
+        let start = system::show_start("PostgreSQL in Docker", start, DockerPostgres::url, screen);
+        let container = signals::unless_stopped(Box::pin(start)).await??;
+        servers.postgres_url = Some(container.url().to_owned());
+        Some(container)
+    } else {
+        None
+    };
     let plan = Plan {
         name: "demo",
         servers,
         relay,
         database_delay: Duration::ZERO,
-        adjust: |it| clients::options(it, http_port),
+        adjust: |it| traces.configure(clients::options(it, &mut reservations)),
     };
     let result = system::run(plan, screen, async |system| {
         let result = system.supervised(screen, async |stack| {
-            let clients = Clients::new(stack)?;
+            let clients = Clients::new(stack, &traces)?;
             let demo = async |console: Option<String>| {
                 if let Some(url) = &console {
                     let note = if keep {
@@ -86,7 +106,7 @@ pub(crate) async fn run_with(
                     signals::unless_stopped(run_all(&clients, options, started, screen)).await?;
                 show(&report, options, started, screen);
                 if keep {
-                    stay_up(&report, stack, console, options, screen).await?;
+                    stay_up(&report, &clients, console, options, screen).await?;
                 }
                 Ok::<_, Failure>(report)
             };
@@ -219,14 +239,15 @@ fn show(report: &Report, options: &Options, started: Instant, screen: &Screen) {
 /// Prints commands to try, and waits for a signal.
 async fn stay_up(
     report: &Report,
-    stack: &Stack,
+    clients: &Clients<'_>,
     console: Option<String>,
     options: &Options,
     screen: &Screen,
 ) -> anyhow::Result<()> {
     let orders = &mut report.scenarios.iter().flat_map(|report| &report.order);
     let order_id = orders.next().map(|order| order.order_id.as_str());
-    let suggestions = Suggestions::new(stack, order_id);
+    let (stack, jaeger) = (clients.stack(), clients.traces().page());
+    let suggestions = Suggestions::new(stack, jaeger.clone(), order_id);
     suggestions.write_shell_file()?;
     screen.message(&suggestions.draw(options.is_full, screen.message_style()));
     let console = console.map_or_else(String::new, |url| {
@@ -235,7 +256,14 @@ async fn stay_up(
     let http = http_address(stack).map_or_else(String::new, |address| {
         format!("HTTP/JSON:   http://{address}/v1/products\n")
     });
-    screen.message(&format!("\n{http}{console}Stays up until Ctrl-C."));
+    let grpc = stack.address(Part::Order(0));
+    let traces = jaeger.map_or_else(
+        || "off; JAEGER=1 or --jaeger starts the demo with Jaeger".to_owned(),
+        |url| format!("{url}/search?service=order-service"),
+    );
+    screen.message(&format!(
+        "\ngRPC:        {grpc}\n{http}{console}Traces:      {traces}\nStays up until Ctrl-C."
+    ));
     signals::stop_requested().await;
     Ok(())
 }

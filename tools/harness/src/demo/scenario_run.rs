@@ -95,7 +95,17 @@ impl<'a> ScenarioRun<'a> {
         service: OrderService,
         basket: &[(&str, i64)],
     ) -> anyhow::Result<WholeOrderView> {
-        let mut message = self.place_order_request(basket, challenge::CARD);
+        self.place_with_hold(service, basket, challenge::CARD).await
+    }
+
+    /// Places the order of a customer who is present: its amount is held first, and captured last.
+    pub(super) async fn place_with_hold(
+        &self,
+        service: OrderService,
+        basket: &[(&str, i64)],
+        card: &str,
+    ) -> anyhow::Result<WholeOrderView> {
+        let mut message = self.place_order_request(basket, card);
         message.customer_present = true;
         self.send(service, message, &ids::fresh_key()).await
     }

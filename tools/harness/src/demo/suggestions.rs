@@ -8,6 +8,7 @@ use tercet_client::{
     service::{PerService, Service},
 };
 
+use super::traces::JAEGER_URL;
 use crate::stack::{HTTP_ADDR, Part, Stack, http_address};
 
 const SERVICE: &str = "tercet.order.v1.OrderService";
@@ -30,9 +31,10 @@ pub(super) struct Suggestions {
 }
 
 impl Suggestions {
-    pub(super) fn new(stack: &Stack, order_id: Option<&str>) -> Self {
+    pub(super) fn new(stack: &Stack, jaeger: Option<String>, order_id: Option<&str>) -> Self {
         let http = http_address(stack).map(|it| (HTTP_ADDR.to_owned(), it.to_owned()));
-        let endpoints = stack.endpoints().into_iter().chain(http);
+        let jaeger = jaeger.map(|url| (JAEGER_URL.to_owned(), url));
+        let endpoints = stack.endpoints().into_iter().chain(http).chain(jaeger);
         let order = Part::Order(0);
         Self {
             tercet: std::env::current_exe()

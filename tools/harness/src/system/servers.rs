@@ -34,6 +34,15 @@ pub(crate) enum Relay {
     Debezium,
 }
 
+impl Relay {
+    pub(crate) fn postgres_settings(self) -> &'static [&'static str] {
+        match self {
+            Self::Own => &[],
+            Self::Debezium => &["wal_level=logical"],
+        }
+    }
+}
+
 /// The servers to use.
 #[derive(Debug, Clone)]
 pub struct ServerOptions {
@@ -82,16 +91,12 @@ impl Servers {
         // Concurrently: initdb and the JVM take seconds.
         let (postgres, kafka) = tokio::join!(
             OptionFuture::from((!has_postgres).then(|| {
-                let settings: &[&str] = match relay {
-                    Relay::Own => &[],
-                    Relay::Debezium => &["wal_level=logical"],
-                };
-                let server = LocalPostgres::start_with(postgres, settings);
-                show("private PostgreSQL", server, LocalPostgres::url, screen)
+                let server = LocalPostgres::start_with(postgres, relay.postgres_settings());
+                show_start("private PostgreSQL", server, LocalPostgres::url, screen)
             })),
             OptionFuture::from((!has_kafka).then(|| {
                 let server = LocalKafka::start();
-                show("private Kafka", server, LocalKafka::brokers, screen)
+                show_start("private Kafka", server, LocalKafka::brokers, screen)
             }))
         );
         let (postgres, kafka) = (postgres.transpose()?, kafka.transpose()?);
@@ -114,7 +119,7 @@ impl Servers {
 }
 
 /// Shows the start of a server, and its address.
-async fn show<S>(
+pub(crate) async fn show_start<S>(
     name: &str,
     start: impl Future<Output = anyhow::Result<S>>,
     address: fn(&S) -> &str,

@@ -84,7 +84,7 @@ impl Trace {
         if health::connect(&jaeger, TIMEOUT).await.is_err() {
             screen.message(&format!(
                 "no Jaeger answers at {base}: run one there, and start the services with \
-                 OTEL_EXPORTER_OTLP_ENDPOINT=http://localhost:4317; `make up` has both"
+                 OTEL_EXPORTER_OTLP_ENDPOINT=http://localhost:4317; `make up` has both, and so has `make demo JAEGER=1`"
             ));
         }
         Ok(())

@@ -54,9 +54,11 @@ async fn scenario(run: &ScenarioRun<'_>) -> anyhow::Result<Outcome> {
         let is_blocked: bool = sqlx::query_scalar(IS_BLOCKED)
             .fetch_one(&mut payments)
             .await?;
-        Ok(is_blocked
-            .then(|| stack.pause_supervised(Part::Payment).ok())
-            .flatten())
+        if !is_blocked {
+            return Ok(None);
+        }
+        run.clients().traces().wait_for_export().await;
+        Ok(stack.pause_supervised(Part::Payment).ok())
     });
     let paused = paused.await?;
     sqlx::raw_sql(RELEASE_THE_COMMIT)

@@ -1,0 +1,118 @@
+//! Servers in containers, for a machine that has Docker but not their programs.
+//!
+//! They are started by the `docker` command. testcontainers would lengthen the demo's first build, and leave the
+//! container behind if the demo is killed.
+
+use std::path::Path;
+use std::process::{Command, Stdio};
+use std::time::Duration;
+
+use anyhow::{Context, ensure};
+use nix::sys::signal::Signal;
+use sqlx::{Connection, PgConnection};
+use tempfile::TempDir;
+use uuid::Uuid;
+
+use super::daemon::Daemon;
+use super::{PostgresOptions, free_port, programs};
+
+/// As in the Compose files.
+const POSTGRES_IMAGE: &str = "postgres:17";
+const READY_WITHIN: Duration = Duration::from_mins(2);
+
+/// Arguments: the container's name, then those of `docker create`. SIGTERM removes the container. The shell handles a
+/// signal only after `docker create` has ended, so no container appears after its removal.
+const RUN: &str = r#"
+name=$1; shift
+trap 'docker rm --force --volumes "$name"' EXIT
+trap exit TERM
+docker create --name "$name" "$@" || exit
+docker start --attach "$name" &
+wait $!
+"#;
+
+/// A private PostgreSQL server in a container. The drop removes it with its data.
+#[derive(Debug)]
+#[non_exhaustive]
+pub struct DockerPostgres {
+    url: String,
+    // Dropped in this order: the container is removed before its log.
+    _container: Daemon,
+    _folder: TempDir,
+}
+
+impl DockerPostgres {
+    /// Whether PostgreSQL is not installed, and Docker is running.
+    pub async fn is_needed() -> bool {
+        programs::lacks_postgres() && is_running().await
+    }
+
+    /// Starts it with these settings, such as `wal_level=logical`, and waits until it accepts connections.
+    ///
+    /// # Errors
+    /// The image cannot be downloaded, or the server does not start; the error shows the end of its log.
+    pub async fn start(settings: &[&str]) -> anyhow::Result<Self> {
+        let folder = tempfile::Builder::new()
+            .prefix("tercet-postgres-")
+            .tempdir()?;
+        let (port, connections) = (free_port(), PostgresOptions::default().connections_max);
+        let options = [
+            publish(port, 5432),
+            "--env=POSTGRES_HOST_AUTH_METHOD=trust".to_owned(),
+        ];
+        let mut arguments = vec![format!("--max_connections={connections}")];
+        arguments.extend(settings.iter().map(|setting| format!("--{setting}")));
+        let mut container = start(POSTGRES_IMAGE, &options, &arguments, folder.path()).await?;
+        let url = format!("postgres://postgres@127.0.0.1:{port}/postgres");
+        let probe = async || PgConnection::connect(&url).await?.close().await;
+        container.wait_ready(READY_WITHIN, probe).await?;
+        Ok(Self {
+            url,
+            _container: container,
+            _folder: folder,
+        })
+    }
+
+    /// Its URL, with the role of a superuser.
+    pub fn url(&self) -> &str {
+        &self.url
+    }
+}
+
+pub(super) async fn is_running() -> bool {
+    docker(&["version"]).await.is_ok()
+}
+
+/// The option that makes a container's port available on the loopback.
+pub(super) fn publish(port: u16, container_port: u16) -> String {
+    format!("--publish=127.0.0.1:{port}:{container_port}")
+}
+
+/// Downloads a missing image first, so that a slow network does not count as a slow start.
+pub(super) async fn start(
+    image: &'static str,
+    options: &[String],
+    arguments: &[String],
+    folder: &Path,
+) -> anyhow::Result<Daemon> {
+    if docker(&["image", "inspect", image]).await.is_err() {
+        docker(&["pull", image]).await?;
+    }
+    let name = format!("tercet-{}", Uuid::now_v7().simple());
+    let mut shell = Command::new("/bin/sh");
+    shell.args(["-c", RUN, "container", &name]);
+    shell.args(options).arg(image).args(arguments);
+    Daemon::start(image, shell, folder, Signal::SIGTERM)
+}
+
+async fn docker(arguments: &[&str]) -> anyhow::Result<()> {
+    let mut docker = tokio::process::Command::new("docker");
+    docker
+        .args(arguments)
+        .stdin(Stdio::null())
+        .kill_on_drop(true);
+    let output = docker.output().await.context("cannot start docker")?;
+    let (line, error) = (arguments.join(" "), String::from_utf8_lossy(&output.stderr));
+    ensure!(output.status.success(), "docker {line}: {}", error.trim());
+    Ok(())
+}
