@@ -120,7 +120,8 @@ impl Postgres {
     /// Shrinks the primary's file system to a little more than its contents, and fills the rest.
     pub(crate) async fn fill_disk(&self) -> anyhow::Result<()> {
         let usage = statvfs(&disk(self.primary))?;
-        let used = (usage.blocks() - usage.blocks_free()) * usage.fragment_size();
+        #[allow(clippy::useless_conversion, reason = "32 bits on macOS")]
+        let used = u64::from(usage.blocks() - usage.blocks_free()) * usage.fragment_size();
         mount(self.primary, &format!("remount,size={}", used + FREE_BYTES)).await?;
         let mut ballast = File::create(self.ballast())?;
         match spawn_blocking(move || io::copy(&mut io::repeat(0), &mut ballast)).await? {

@@ -17,6 +17,11 @@ pub(super) fn checks(setup: &Setup) -> Vec<Check> {
         .collect()
 }
 
+/// A number of blocks has 64 bits on Linux, and 32 on macOS.
+fn mebibytes(blocks: impl Into<u64>, block_bytes: u64) -> u64 {
+    blocks.into().saturating_mul(block_bytes) / (1024 * 1024)
+}
+
 fn check(purpose: Purpose, folder: &Path, min_mib: u64) -> Check {
     let name = format!("disk of {}", folder.display());
     let stat = match statvfs(folder) {
@@ -26,9 +31,9 @@ fn check(purpose: Purpose, folder: &Path, min_mib: u64) -> Check {
             return Check::problem(purpose, name, found, "name a folder that exists (--folder)");
         }
     };
-    let mib = |blocks: u64| blocks.saturating_mul(stat.fragment_size()) / (1024 * 1024);
     // Space that is reserved for root does not count.
-    let (free, total) = (mib(stat.blocks_available()), mib(stat.blocks()));
+    let free = mebibytes(stat.blocks_available(), stat.fragment_size());
+    let total = mebibytes(stat.blocks(), stat.fragment_size());
     let found = format!("{free} MiB of {total} MiB are free");
     let remedy = format!("free some space: {min_mib} MiB are needed (--disk-min-mib)");
     if free < min_mib {
