@@ -1,7 +1,7 @@
 //! Kafka is killed while orders are placed, and comes back later. Orders continue with the outcomes
 //! in the acks; events wait as rows only.
 
-use std::{collections::BTreeMap, fs, time::Duration};
+use std::{collections::BTreeMap, process::Command, time::Duration};
 
 use sqlx::PgPool;
 use tercet_harness::stack::Broker;
@@ -135,8 +135,9 @@ async fn count(pool: &PgPool, query: &'static str) -> Option<i64> {
 }
 
 fn resident_kib(pid: u32) -> u64 {
-    let status = fs::read_to_string(format!("/proc/{pid}/status")).unwrap();
-    let mut lines = status.lines();
-    let line = lines.find_map(|line| line.strip_prefix("VmRSS:")).unwrap();
-    line.trim().trim_end_matches(" kB").parse().unwrap()
+    let output = Command::new("ps")
+        .args(["-o", "rss=", "-p", &pid.to_string()])
+        .output();
+    let text = String::from_utf8(output.unwrap().stdout).unwrap();
+    text.trim().parse().unwrap()
 }

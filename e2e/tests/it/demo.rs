@@ -42,7 +42,7 @@ fn killed_services_restart_and_every_order_finishes() {
         demo.lines.clear();
         demo.kill9("payment-service").await;
         demo.tells_of("payment-service").await;
-        let children = demo.children("").await;
+        let children = demo.children(".").await;
         let report = demo.ends_by_ctrl_c().await;
 
         let endings = report["scenarios"].as_array().unwrap();
@@ -113,10 +113,10 @@ impl Demo {
         shell(&format!("kill -9 {victim}")).await;
     }
 
-    /// The IDs of the demo's processes whose command line contains `name`.
-    async fn children(&self, name: &str) -> String {
+    /// The IDs of the demo's processes whose command line matches `pattern`.
+    async fn children(&self, pattern: &str) -> String {
         let demo = self.process.id().unwrap();
-        shell(&format!("pgrep -P {demo} -f '{name}'")).await
+        shell(&format!("pgrep -P {demo} -f '{pattern}'")).await
     }
 
     /// The demo's JSON report.

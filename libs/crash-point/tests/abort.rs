@@ -109,7 +109,6 @@ fn each_line_is_one_write() {
     }
 }
 
-#[cfg(target_os = "linux")]
 #[test]
 fn process_stops_and_continues_after_sigcont() {
     let mut child = Command::new(std::env::current_exe().unwrap())
@@ -123,13 +122,17 @@ fn process_stops_and_continues_after_sigcont() {
     let mut stderr = BufReader::new(child.stderr.take().unwrap());
     stderr.read_line(&mut line).unwrap();
     assert!(line.contains("first.before reached"), "{line}");
-    let stat = format!("/proc/{}/stat", child.id());
-    let is_stopped = || std::fs::read_to_string(&stat).unwrap().contains(") T ");
+    let pid = child.id().to_string();
+    let is_stopped = || {
+        let state = Command::new("ps")
+            .args(["-o", "stat=", "-p", &pid])
+            .output();
+        state.unwrap().stdout.contains(&b'T')
+    };
     while !is_stopped() {
         std::thread::yield_now();
     }
     assert_eq!(child.try_wait().unwrap(), None);
-    let pid = child.id().to_string();
     assert!(
         Command::new("kill")
             .args(["-CONT", &pid])

@@ -116,14 +116,15 @@ impl Process {
     }
 
     pub(crate) async fn is_suspended(&self) {
-        let stat = format!("/proc/{}/stat", self.0.id());
+        let pid = self.0.id().to_string();
         eventually(
             "the process is suspended",
             Duration::from_secs(20),
             async || {
-                let stat = std::fs::read_to_string(&stat).unwrap();
-                let (_, state) = stat.rsplit_once(") ")?;
-                state.starts_with('T').then_some(())
+                let state = Command::new("ps")
+                    .args(["-o", "stat=", "-p", &pid])
+                    .output();
+                state.unwrap().stdout.contains(&b'T').then_some(())
             },
         )
         .await;
