@@ -1,8 +1,13 @@
-//! The CPU time of processes, as Linux counts it.
+//! The CPU time of processes: from /proc on Linux, whose `ps` prints only whole seconds, and from `ps` on macOS.
 
-use std::{collections::BTreeMap, fs, time::Duration};
+use std::{
+    collections::BTreeMap,
+    fs,
+    process::{Command, Stdio},
+    time::Duration,
+};
 
-/// The unit of times in /proc on Linux.
+/// The unit of times in /proc on Linux, and of `ps` on macOS.
 const TICKS_A_SECOND: u32 = 100;
 
 /// The CPU time that a process and its descendants have used.
@@ -23,6 +28,9 @@ pub(super) fn cpu_time(pid: u32) -> Option<Duration> {
 
 /// The CPU time of this process alone. Its descendants include the private servers.
 pub(super) fn own_cpu_time() -> Option<Duration> {
+    if cfg!(target_os = "macos") {
+        return duration(processes().get(&std::process::id())?.own_ticks);
+    }
     let stat = fs::read_to_string("/proc/self/stat").ok()?;
     duration(parse(&stat)?.own_ticks)
 }
@@ -34,12 +42,15 @@ fn duration(ticks: u64) -> Option<Duration> {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 struct Process {
     parent: u32,
-    /// Its own CPU time, and that of its children that have exited.
+    /// Its own CPU time, and on Linux that of its children that have exited.
     ticks: u64,
     own_ticks: u64,
 }
 
 fn processes() -> BTreeMap<u32, Process> {
+    if cfg!(target_os = "macos") {
+        return processes_from_ps().unwrap_or_default();
+    }
     let entries = fs::read_dir("/proc").into_iter().flatten().flatten();
     entries
         .filter_map(|entry| {
@@ -68,6 +79,32 @@ fn parse(stat: &str) -> Option<Process> {
     })
 }
 
+fn processes_from_ps() -> Option<BTreeMap<u32, Process>> {
+    let mut command = Command::new("ps");
+    command.args(["-A", "-o", "pid=,ppid=,time="]);
+    let ps = command.stdout(Stdio::piped()).spawn().ok()?;
+    // It lists itself as a child of this process.
+    let ps_pid = ps.id();
+    let text = String::from_utf8(ps.wait_with_output().ok()?.stdout).ok()?;
+    let listed = text.lines().filter_map(parse_ps_line);
+    Some(listed.filter(|(pid, _)| *pid != ps_pid).collect())
+}
+
+/// `pid ppid minutes:seconds.hundredths`
+fn parse_ps_line(line: &str) -> Option<(u32, Process)> {
+    let mut fields = line.split([' ', ':', '.']).filter(|it| !it.is_empty());
+    let mut next = || fields.next()?.parse::<u32>().ok();
+    let (pid, parent) = (next()?, next()?);
+    let [minutes, seconds, hundredths] = [next()?, next()?, next()?].map(u64::from);
+    let ticks = (minutes * 60 + seconds) * u64::from(TICKS_A_SECOND) + hundredths;
+    let process = Process {
+        parent,
+        ticks,
+        own_ticks: ticks,
+    };
+    Some((pid, process))
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -83,6 +120,13 @@ mod tests {
     fn own_time_excludes_children() {
         let stat = "42 (tercet) S 7 42 42 0 -1 4194560 1 2 3 4 10 20 30 40 20 0 1 0 5";
         assert_eq!(parse(stat).unwrap().own_ticks, 30);
+    }
+
+    #[test]
+    fn time_of_ps_is_read_in_hundredths() {
+        let (pid, process) = parse_ps_line("   42     7 100:05.09").unwrap();
+        assert_eq!((pid, process.parent, process.ticks), (42, 7, 600_509));
+        assert_eq!(parse_ps_line("   42     7"), None);
     }
 
     #[test]

@@ -1,6 +1,6 @@
 //! The CPU time and the memory of a system's processes.
 
-use std::{collections::BTreeMap, fs, time::Duration};
+use std::{collections::BTreeMap, fs, process::Command, time::Duration};
 
 use serde::Serialize;
 
@@ -24,7 +24,7 @@ pub(super) struct Usage {
 pub(super) struct Memory {
     pub(super) start: f64,
     pub(super) end: f64,
-    /// Since the process was started.
+    /// Since the process was started. On macOS, only the larger of `start` and `end`.
     pub(super) peak: f64,
 }
 
@@ -64,15 +64,12 @@ impl Snapshot {
             .chain(servers)
             .chain(connect)
             .map(|(name, pid, is_service)| {
-                let status = pid
-                    .filter(|_| is_service)
-                    .and_then(|pid| fs::read_to_string(format!("/proc/{pid}/status")).ok());
                 (
                     name,
                     Process {
                         pid,
                         cpu: pid.and_then(cpu_time),
-                        memory: status.as_deref().and_then(memory),
+                        memory: pid.filter(|_| is_service).and_then(read_memory),
                     },
                 )
             });
@@ -125,6 +122,19 @@ impl Snapshot {
             .map(usage)
             .collect()
     }
+}
+
+/// Now and at its peak, in MB. On macOS both are the present size, because `ps` reports no peak.
+fn read_memory(pid: u32) -> Option<(f64, f64)> {
+    if cfg!(target_os = "macos") {
+        let output = Command::new("ps")
+            .args(["-o", "rss=", "-p", &pid.to_string()])
+            .output();
+        let text = String::from_utf8(output.ok()?.stdout).ok()?;
+        let megabytes = text.trim().parse::<f64>().ok()? * 1_024.0 / 1e6;
+        return Some((megabytes, megabytes));
+    }
+    memory(&fs::read_to_string(format!("/proc/{pid}/status")).ok()?)
 }
 
 /// From the text of `/proc/PID/status`, whose kB are 1,024 bytes.
