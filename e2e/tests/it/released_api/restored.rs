@@ -320,10 +320,8 @@ async fn call_and_send_work_from_the_operator_crate() {
     use tercet_contracts::saga::v1::GetSagaRequest;
     use tercet_operator::{call, client::Remote, failure::Exit, send};
 
-    // Bound, so that nobody else has the port, but not listening.
-    let closed = tokio::net::TcpSocket::new_v4().unwrap();
-    closed.bind("127.0.0.1:0".parse().unwrap()).unwrap();
-    let url = format!("http://{}", closed.local_addr().unwrap());
+    let closed = tercet_testbed::local::free_port();
+    let url = format!("http://127.0.0.1:{closed}");
     let remote = Remote::new("order-service", &url, Duration::from_secs(5)).unwrap();
 
     let called = call!(remote, sagas.get_saga, GetSagaRequest::default()).await;

@@ -70,7 +70,7 @@ pub async fn bind(address: SocketAddr) -> std::io::Result<(TcpListener, SocketAd
 }
 
 /// An address that is bound, but does not listen yet: connections are refused instead of waiting for a server that
-/// is still starting.
+/// is still starting. On macOS they get no answer until it listens.
 #[derive(Debug)]
 pub(crate) struct Reserved {
     socket: TcpSocket,

@@ -37,7 +37,7 @@ async fn charge_that_timed_out_before_its_effect_is_repeated() {
 #[tokio::test]
 async fn outage_of_the_processor_delays_the_payment() {
     let mut fixture = Fixture::new().await;
-    let closed = ClosedPort::bind();
+    let closed = ClosedPort::reserve();
     let disconnected = fixture.instance_at("a", &closed.url());
     let saga = Saga::new();
     saga.send_charge(&disconnected.app, "pm_card_visa").await;
@@ -225,7 +225,7 @@ async fn unreadable_payment_does_not_block_the_others() {
 async fn old_refund_key_is_replaced_after_reading_the_list() {
     let fixture = Fixture::new().await;
     let instance = fixture.instance("a");
-    let closed = ClosedPort::bind();
+    let closed = ClosedPort::reserve();
     let disconnected = fixture.instance_at("disconnected", &closed.url());
     let saga = Saga::new();
     saga.send_charge(&instance.app, "pm_card_visa").await;

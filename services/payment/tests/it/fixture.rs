@@ -14,8 +14,8 @@ use tercet_payment::{
     startup::MIGRATIONS,
     worker_queue,
 };
-use tercet_testbed::{eventually, postgres::TestDatabase};
-use tokio::{net::TcpSocket, task::JoinSet};
+use tercet_testbed::{eventually, local::free_port, postgres::TestDatabase};
+use tokio::task::JoinSet;
 use tokio_util::sync::{CancellationToken, DropGuard};
 use uuid::Uuid;
 
@@ -363,17 +363,16 @@ pub(crate) fn assert_accepted(ack: Result<Ack, Error>) {
     assert_eq!(ack.unwrap(), Ack::Accepted);
 }
 
-/// A port that is bound but not listening: connections are refused.
-pub(crate) struct ClosedPort(TcpSocket);
+/// A port that refuses connections. It is not bound, because on macOS a connection to a bound port that does not
+/// listen times out instead.
+pub(crate) struct ClosedPort(u16);
 
 impl ClosedPort {
-    pub(crate) fn bind() -> Self {
-        let socket = TcpSocket::new_v4().unwrap();
-        socket.bind("127.0.0.1:0".parse().unwrap()).unwrap();
-        Self(socket)
+    pub(crate) fn reserve() -> Self {
+        Self(free_port())
     }
 
     pub(crate) fn url(&self) -> String {
-        format!("http://{}", self.0.local_addr().unwrap())
+        format!("http://127.0.0.1:{}", self.0)
     }
 }

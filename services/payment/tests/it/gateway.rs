@@ -109,7 +109,7 @@ async fn not_found_and_refused_connections_are_unknown_outcomes() {
         };
         assert_eq!(cause, UnknownCause::Inconclusive);
     }
-    let closed = ClosedPort::bind();
+    let closed = ClosedPort::reserve();
     let disconnected = gateway(&closed.url(), TIMEOUT);
     let answer = disconnected.retrieve_intent(&missing).await;
     assert!(matches!(

@@ -91,7 +91,7 @@ async fn pending_refund_that_fails_is_made_again_under_the_next_key() {
 #[tokio::test]
 async fn failed_read_of_a_pending_refund_reports_no_other_reason() {
     let scene = pending_for_days().await;
-    let port = ClosedPort::bind();
+    let port = ClosedPort::reserve();
     let cut_off = scene.instance_at("b", &port.url());
     scene.advance(&cut_off, scene.saga).await;
     let events = scene.events(scene.saga).await;

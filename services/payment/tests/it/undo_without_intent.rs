@@ -12,7 +12,7 @@ const CARD: &str = "pm_card_visa";
 
 /// A charge whose attempts so far have all failed at the create, and were saved. No worker runs.
 async fn never_created() -> (Fixture, Saga) {
-    let (mut fixture, saga, closed) = (Fixture::new().await, Saga::new(), ClosedPort::bind());
+    let (mut fixture, saga, closed) = (Fixture::new().await, Saga::new(), ClosedPort::reserve());
     let disconnected = fixture.instance_at("a", &closed.url());
     saga.send_charge(&disconnected.app, CARD).await;
     // Its first attempt is in the queue of this instance.
