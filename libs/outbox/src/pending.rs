@@ -329,7 +329,8 @@ mod tests {
         .fetch_all(session)
         .await
         .unwrap();
-        let plan = plan.join("\n");
+        // PostgreSQL 18 prints numbers of rows with two decimals.
+        let plan = plan.join("\n").replace(".00 loops=", " loops=");
         for index in [
             "Index Scan using outbox_pending_ready on outbox_pending q (actual rows=64 loops=8)",
             "Index Scan using outbox_events_pkey on outbox_events e (actual rows=1 loops=512)",
