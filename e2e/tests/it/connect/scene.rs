@@ -92,9 +92,13 @@ impl Fixture {
         arguments: &str,
         variables: &[(impl AsRef<str>, impl AsRef<str>)],
     ) -> (i32, String) {
+        // A space in the path of the run directory does not end an argument.
+        let directory = self.stack.directory().to_str().unwrap();
+        let arguments = arguments.replace(directory, "<directory>");
+        let words = arguments.split(' ');
         let mut command = Command::new(program("tercet"));
         command
-            .args(arguments.split(' '))
+            .args(words.map(|word| word.replace("<directory>", directory)))
             .env_remove("USER")
             .envs(self.operator_variables());
         command.envs(

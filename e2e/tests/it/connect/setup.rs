@@ -111,11 +111,13 @@ fn documented_pipe_creates_the_connectors_role_or_fails() {
         let psql = postgres_bin().unwrap().join("psql");
         let line = line
             .replace("HOST", &address)
-            .replace("psql", psql.to_str().unwrap());
-        let line = line.replacen("tercet", program("tercet").to_str().unwrap(), 1);
+            .replace("psql", r#""$PSQL""#)
+            .replacen("tercet", r#""$TERCET""#, 1);
         let pipe = async || {
             Command::new("sh")
                 .args(["-c", &line])
+                .env("PSQL", &psql)
+                .env("TERCET", program("tercet"))
                 .output()
                 .await
                 .unwrap()
