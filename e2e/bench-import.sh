@@ -6,7 +6,8 @@
 set -euo pipefail
 tercet=$1
 shift
-[ -x /usr/bin/time ] || { echo "GNU time is missing (Debian: time)" >&2; exit 1; }
+gnu_time=$(type -P gtime || echo /usr/bin/time)
+"$gnu_time" --version >/dev/null 2>&1 || { echo "GNU time is missing (Debian: time, Homebrew: gnu-time)" >&2; exit 1; }
 work=$(mktemp -d)
 "$tercet" demo --keep --postgres-url "$TERCET_TEST_POSTGRES_URL" >"$work/demo.log" 2>&1 &
 demo=$!
@@ -19,7 +20,7 @@ eval "$(grep '^ *source ' "$work/demo.log")"
 
 # measure WHAT COMMAND…
 measure() {
-  /usr/bin/time -o "$work/time" -f '%e %M' "${@:2}" >"$work/log" 2>&1 || grep -q "has changed meanwhile" "$work/log" || { cat "$work/log"; exit 1; }
+  "$gnu_time" -o "$work/time" -f '%e %M' "${@:2}" >"$work/log" 2>&1 || grep -q "has changed meanwhile" "$work/log" || { cat "$work/log"; exit 1; }
   awk -v what="$1" 'END { printf "  %-28s %6.2f s %4d MB\n", what, $1, $2 / 1024 }' "$work/time"
 }
 
@@ -31,6 +32,7 @@ write() {
   }' >"$work/products.csv"
 }
 
+TIMEFORMAT=%3R
 for rows in "$@"; do
   echo "$rows products"
   import=("$tercet" product import "$work/products.csv" --yes)
@@ -46,10 +48,9 @@ for rows in "$@"; do
   measure "import, all changed" "${import[@]}" &
   importing=$! orders=0 slowest=0
   while kill -0 $importing 2>/dev/null; do
-    began=${EPOCHREALTIME/[.,]/}
-    "$tercet" order place --customer bench --watch "P$rows-$((RANDOM % rows))=1" >"$work/order" 2>&1
+    { time "$tercet" order place --customer bench --watch "P$rows-$((RANDOM % rows))=1" >"$work/order" 2>&1; } 2>"$work/seconds"
     grep -q CONFIRMED "$work/order" || { cat "$work/order"; exit 1; }
-    took=$(((${EPOCHREALTIME/[.,]/} - began) / 1000))
+    took=$((10#$(tr -d ., <"$work/seconds")))
     orders=$((orders + 1)) slowest=$((took > slowest ? took : slowest))
   done
   wait $importing

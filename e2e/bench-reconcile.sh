@@ -6,13 +6,16 @@ set -euo pipefail
 tercet=${1:?the tercet program}
 rows=${2:?the number of rows}
 server=${TERCET_TEST_POSTGRES_URL:?run this with: testbed exec --}
+gnu_time=$(type -P gtime || echo /usr/bin/time)
+"$gnu_time" --version >/dev/null 2>&1 || { echo "GNU time is missing (Debian: time, Homebrew: gnu-time)" >&2; exit 1; }
 migrations=$(dirname "$0")/../migrations
 database=bench_reconcile_$$
 report=$(mktemp)
 export PAYMENT_DATABASE_URL=${server%/*}/$database
 
 sql() { psql -qX -v ON_ERROR_STOP=1 "$@"; }
-measure() { command time -q -f "$rows rows, $1: %e s, %U s of user CPU time, %M KiB" "$tercet" reconcile --dry-run --report "$report" "${@:2}"; }
+edit_report() { sed "$1" "$report" >"$report.new"; mv "$report.new" "$report"; }
+measure() { "$gnu_time" -q -f "$rows rows, $1: %e s, %U s of user CPU time, %M KiB" "$tercet" reconcile --dry-run --report "$report" "${@:2}"; }
 
 trap 'rm "$report"; sql "$server" -c "DROP DATABASE IF EXISTS $database"' EXIT
 sql "$server" -f "$migrations/roles.sql" -c "CREATE DATABASE $database"
@@ -35,7 +38,7 @@ COPY (SELECT 'txn_' || md5(payment_id::text) AS balance_transaction_id,
 SQL
 
 measure "all match" --from 2000-01-01 --until 2999-01-01
-sed -i '1s/payment_metadata/ignored/' "$report"
+edit_report '1s/payment_metadata/ignored/'
 measure "all match, without metadata" --from 2000-01-01 --until 2999-01-01
-sed -i '1s/ignored/payment_metadata/; s/,EUR,/,EUR,1/' "$report"
+edit_report '1s/ignored/payment_metadata/; s/,EUR,/,EUR,1/'
 measure "all differ, as JSON" --json >/dev/null || [ $? = 1 ]

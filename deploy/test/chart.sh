@@ -53,7 +53,8 @@ done
 
 render --values deploy/examples/values.yaml --namespace production --show-only templates/prometheus.yaml |
   sed -n '/^  groups:/,$s/^  //p' >"$work/rules.yml"
-if grep -P '\b(up|tercet_\w+|rpc_server_\w+)\b(?!\{helm_release="tercet",namespace="production",)' "$work/rules.yml"; then
+if sed -E 's/[[:alnum:]_]+[{]helm_release="tercet",namespace="production",/{/g' "$work/rules.yml" |
+  grep -wE 'up|(tercet|rpc_server)_[[:alnum:]_]+'; then
   fail "a rule sees the metrics of other releases"
 fi
 cp deploy/test/rules.test.yml "$work"

@@ -30,7 +30,7 @@ build tercet tercet:current
 build gateway-sim tercet-gateway-sim:current
 for folder in "$source"/migrations/*/; do
   files=("$folder"*.sql)
-  last=$((10#$(basename "${files[-1]}" | cut -d_ -f1)))
+  last=$((10#$(basename "${files[${#files[@]} - 1]}" | cut -d_ -f1)))
   printf -- '-- Oldest program: schema %d\nCREATE TABLE of_the_next_version (id int);\n' "$last" \
     >"$folder$(printf %04d $((last + 1)))_next_version.sql"
 done

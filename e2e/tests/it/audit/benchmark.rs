@@ -89,7 +89,9 @@ fn time_and_memory_of_the_audit() {
                 began.elapsed(),
                 bytes / 1_000_000
             ));
-            let mut audit = Command::new("time");
+            // GNU time. On macOS, it is in Homebrew's gnu-time.
+            let is_macos = cfg!(target_os = "macos");
+            let mut audit = Command::new(if is_macos { "gtime" } else { "time" });
             audit.args([
                 "-f",
                 &format!("{orders} orders, audit: %e s, %U s of user CPU time, %M KiB"),
