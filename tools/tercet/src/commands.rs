@@ -43,7 +43,7 @@ pub enum Command {
     /// Print a script that completes commands and options in a shell
     #[command(after_help = "\
 Examples:
-  source <(tercet completions bash)    # in ~/.bashrc
+  eval \"$(tercet completions bash)\"    # in ~/.bashrc
   source <(tercet completions zsh)     # in ~/.zshrc, after compinit
   tercet completions fish > ~/.config/fish/completions/tercet.fish")]
     Completions {
