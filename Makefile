@@ -1,6 +1,6 @@
 # The only entry point: developers and CI use the same targets.
-SHELL := /bin/bash
-.SHELLFLAGS := -euo pipefail -c
+# macOS has make 3.81, which ignores .SHELLFLAGS.
+SHELL := /usr/bin/env bash -euo pipefail
 .DEFAULT_GOAL := help
 .PHONY: help setup build demo lab storefront up down test test-all check-all e2e compose-e2e chart k8s-e2e bench bench-relays bench-audit bench-reconcile bench-import bench-services bench-console drill kill mixed chaos stripe-check crash-matrix restore-matrix histories interleavings fuzz mutants soak dist release package lint api book fmt proto samples settings
 
@@ -19,17 +19,21 @@ export CARGO_INCREMENTAL ?= 0
 ifeq ($(shell uname -s),Linux)
 export MALLOC_CONF ?= thp:always,metadata_thp:always
 endif
-# Cargo shows its progress on a terminal only.
-QUIET := $(if $(MAKE_TERMERR),,--quiet)
+# If the setup has just installed Rust, the shell does not know it yet.
+RUST_BIN := $(or $(CARGO_HOME),$(HOME)/.cargo)/bin
+export PATH := $(if $(findstring $(RUST_BIN),$(PATH)),,$(RUST_BIN):)$(PATH)
 
 help: ## This list
 	@grep -hE '^[a-z0-9-]+:.*## ' $(MAKEFILE_LIST) | awk -F ':.*## ' '{ printf "  make %-12s %s\n", $$1, $$2 }'
 
-setup: ## Check the required programs, and install them on Debian and Ubuntu
-	@tools/setup.sh base
-	@tools/setup.sh openssl
+setup: ## Check the programs that the demo and the tests need, and offer to install the missing ones
+	@tools/setup.sh test
 
-build: setup ## Build every binary (debug)
+.PHONY: setup-build
+setup-build:
+	@tools/setup.sh build
+
+build: setup-build ## Build every binary (debug)
 	$(CARGO) build --workspace --bins
 
 # make demo BROKER=kafka KEEP=1
@@ -38,15 +42,14 @@ WITH_DEBEZIUM := $(if $(filter-out relay debezium,$(RELAY)),$(error RELAY must b
 BROKER ?= $(if $(WITH_DEBEZIUM),kafka,embedded)
 # The first build is shorter without the checks that a release leaves out too.
 FIRST_BUILD := CARGO_PROFILE_DEV_DEBUG_ASSERTIONS=false CARGO_PROFILE_DEV_OVERFLOW_CHECKS=false
-demo: ## Place thirteen orders that finish in different ways, then audit [KEEP=1: keeps running; ONLY=expired: one order; FULL=1: prints everything; BROKER=kafka; RELAY=debezium]
-	@tools/setup.sh base
-	@if [ "$(BROKER)" = kafka ]; then tools/setup.sh $(or $(WITH_DEBEZIUM),kafka); fi
-	$(FIRST_BUILD) $(CARGO) build --package tercet-cli --no-default-features --features harness $(if $(KEEP),--features console --features labs --features workbooks)
-	@$(TARGET)/tercet demo --broker $(BROKER) --relay $(RELAY) $(if $(KEEP),--keep) $(if $(FULL),--full) $(if $(ONLY),--scenario $(ONLY))
+demo: ## Place thirteen orders that finish in different ways, then audit [KEEP=1: keeps running; JAEGER=1: the same, with traces; ONLY=expired: one order; FULL=1: prints everything; BROKER=kafka; RELAY=debezium]
+	@tools/setup.sh demo $(or $(WITH_DEBEZIUM),$(BROKER)) $(if $(JAEGER),jaeger)
+	$(FIRST_BUILD) $(CARGO) build --package tercet-cli --no-default-features --features harness $(if $(KEEP)$(JAEGER),--features console --features labs --features workbooks)
+	@$(TARGET)/tercet demo --broker $(BROKER) --relay $(RELAY) $(if $(KEEP),--keep) $(if $(JAEGER),--jaeger) $(if $(FULL),--full) $(if $(ONLY),--scenario $(ONLY))
 
 # With the demo's settings, so that either build serves the other.
 lab: ## List the labs, which show why each protection is needed [NAME=oversell: runs one; NAME=--all]
-	@tools/setup.sh base
+	@tools/setup.sh demo
 	$(FIRST_BUILD) $(CARGO) build --package tercet-cli --no-default-features --features harness,labs
 	@$(TARGET)/tercet lab $(if $(filter command line,$(origin NAME)),$(NAME))
 
@@ -108,15 +111,14 @@ PEER_PROGRAM = $(if $(filter dbos,$(PEER)),$(abspath $(RELEASE))/dbos-peer,$(PEE
 BASE_COMMIT = $(or $(shell git rev-parse --verify --quiet --short=7 '$(BASE)^{commit}'),$(error BASE=$(BASE) is not a commit))
 BASE_SOURCE = $(dir $(RELEASE))base/$(BASE_COMMIT)
 bench: setup $(if $(BASE),bench-base) $(if $(filter dbos,$(PEER)),bench-dbos) ## Measure capacity, overload, outages and latency, in release [PEER=dbos or PROGRAM; BASE=COMMIT; SCENARIO=capacity,drain; ORDERS=3000; OLD_ORDERS=5000000; BACKLOG=1000000]
-	@tools/setup.sh kafka
 	$(CARGO) build --release --package tercet-cli
 	$(RELEASE)/tercet load --scenario $(SCENARIO) --orders $(ORDERS) --results $(dir $(RELEASE))bench $(strip \
-	  $(if $(PEER),--peer $(PEER_PROGRAM)) $(if $(BASE),--base $(BASE_SOURCE)/target/release) \
+	  $(if $(PEER),--peer "$(PEER_PROGRAM)") $(if $(BASE),--base $(BASE_SOURCE)/target/release) \
 	  $(if $(OLD_ORDERS),--old-orders $(OLD_ORDERS)) $(if $(BACKLOG),--backlog $(BACKLOG)))
 
 .PHONY: bench-base bench-dbos
 # The services of another commit, from the git history.
-bench-base: setup
+bench-base: setup-build
 	@[ -d $(BASE_SOURCE) ] || { mkdir -p $(BASE_SOURCE).part && git archive $(BASE_COMMIT) | tar -x -C $(BASE_SOURCE).part \
 	  && mv $(BASE_SOURCE).part $(BASE_SOURCE); }
 	cd $(BASE_SOURCE) && env -u CARGO_TARGET_DIR \
@@ -124,7 +126,7 @@ bench-base: setup
 
 bench-dbos:
 	@command -v go >/dev/null || { echo "PEER=dbos needs Go 1.26 or newer: https://go.dev/dl" >&2; exit 1; }
-	nice -n 19 go build -C tools/harness/dbos -o $(PEER_PROGRAM) .
+	nice -n 19 go build -C tools/harness/dbos -o "$(PEER_PROGRAM)" .
 
 bench-relays: setup ## Measure latency and CPU time with the relay and with Debezium, in release; about 4 minutes
 	@tools/setup.sh debezium
@@ -134,17 +136,15 @@ bench-relays: setup ## Measure latency and CPU time with the relay and with Debe
 
 bench-audit: build-tests ## Measure the time and peak memory of `tercet audit`, in release; needs 15 GB of disk [SIZES="10000 100000 1000000"]
 	$(CARGO) build --release --package tercet-cli
-	TERCET_BENCH_PROGRAM=$(abspath $(RELEASE))/tercet TERCET_BENCH_ORDERS="$(or $(SIZES),10000 100000 1000000)" \
+	TERCET_BENCH_PROGRAM="$(abspath $(RELEASE))/tercet" TERCET_BENCH_ORDERS="$(or $(SIZES),10000 100000 1000000)" \
 	  $(TESTBED) $(CARGO) test --workspace --test e2e audit::benchmark -- --include-ignored --nocapture
 
 ROWS ?= 1000000
-bench-reconcile: build ## Measure the time and peak memory of `tercet reconcile`, in release [ROWS=1000000]
-	@tools/setup.sh kafka
+bench-reconcile: setup build ## Measure the time and peak memory of `tercet reconcile`, in release [ROWS=1000000]
 	$(CARGO) build --release --package tercet-cli
 	$(TESTBED) e2e/bench-reconcile.sh $(RELEASE)/tercet $(ROWS)
 
-bench-import: build ## Measure the time and peak memory of `tercet product import` and `export`, in release [PRODUCTS="10000 100000"]
-	@tools/setup.sh kafka
+bench-import: setup build ## Measure the time and peak memory of `tercet product import` and `export`, in release [PRODUCTS="10000 100000"]
 	$(CARGO) build --release --package tercet-cli
 	$(TESTBED) e2e/bench-import.sh $(RELEASE)/tercet $(or $(PRODUCTS),10000 100000)
 
@@ -166,13 +166,14 @@ mixed: build-tests ## 5,000 orders of all kinds while payment-service is killed 
 
 CHAOS_SHORT := --seed 1 --skip-without-namespaces
 CHAOS_LONG := --faults 300 --orders 50000 --rate 25 --programs $(RELEASE)
-chaos: $(if $(SHORT),build-tests,build) $(if $(BASE),bench-base) ## 300 faults in a cluster under 50,000 orders, in release; about 35 minutes [SHORT=1: each kind once; SEED=N; BASE=COMMIT: beside that release; RELAY=debezium; ARGS="--bug asynchronous-standby"]
+chaos: $(if $(SHORT),build-tests,setup build) $(if $(BASE),bench-base) ## 300 faults in a cluster under 50,000 orders, in release; about 35 minutes [SHORT=1: each kind once; SEED=N; BASE=COMMIT: beside that release; RELAY=debezium; ARGS="--bug asynchronous-standby"]
 	@tools/setup.sh $(or $(WITH_DEBEZIUM),kafka)
 	@tools/setup.sh chaos
 	$(if $(SHORT),,$(CARGO) build --release --package tercet-cli)
 	$(TARGET)/chaos $(if $(SHORT),$(CHAOS_SHORT),$(CHAOS_LONG)) $(if $(SEED),--seed $(SEED)) $(if $(BASE),--base $(BASE_SOURCE)/target/release) $(addprefix --,$(WITH_DEBEZIUM)) $(ARGS)
 
 stripe-check: build ## Place orders with Stripe's test cards, and check what the simulator assumes; needs PAYMENT_GATEWAY_URL and a sandbox's PAYMENT_GATEWAY_KEY
+	@tools/setup.sh base
 	@$(TARGET)/stripe-check
 
 crash-matrix: build-tests ## Crash a process at every crash point [TERCET_CRASH_ONLY=outbox.mark: only at these]
@@ -192,8 +193,7 @@ fuzz: export TERCET_FUZZ_SEED ?= $(shell date +%s)
 fuzz: build-tests ## Send 100,000 malformed calls to real services [TERCET_FUZZ_INPUTS=N; TERCET_FUZZ_SEED=N: repeats a run]
 	$(TESTBED) $(CARGO) test --workspace --test e2e fuzz:: -- --include-ignored --nocapture
 
-mutants: build ## Insert known bugs, one at a time: the test for each must fail [ONLY=outbox: only bugs with this in their file or name]
-	@tools/setup.sh kafka
+mutants: setup build ## Insert known bugs, one at a time: the test for each must fail [ONLY=outbox: only bugs with this in their file or name]
 	$(TESTBED) $(TARGET)/mutants "$(ONLY)"
 
 soak: build-tests ## Long tests: 200,000 random saga runs and simulations [TERCET_WORLD_SEED=N: repeats one], restarting consumers and relays, hot SKUs, a long outage
@@ -204,7 +204,7 @@ soak: build-tests ## Long tests: 200,000 random saga runs and simulations [TERCE
 
 # One program: it also runs the services, so the demo works wherever PostgreSQL is installed.
 DIST := tercet-$(shell uname -s | tr A-Z a-z)-$(shell uname -m)
-dist: setup ## Write an archive with the release build of `tercet`; unpacked anywhere, it runs the demo
+dist: setup-build ## Write an archive with the release build of `tercet`; unpacked anywhere, it runs the demo
 	$(CARGO) build --release --locked --package tercet-cli
 	@rm -rf $(RELEASE)/$(DIST) && mkdir $(RELEASE)/$(DIST)
 	@cp $(RELEASE)/tercet README.md LICENSE-APACHE LICENSE-MIT $(RELEASE)/$(DIST)/
@@ -226,7 +226,7 @@ release: ## Write the program's archive, the image and the chart, with their che
 	docker build --target tercet --tag tercet:$(VERSION) $(or $(TERCET_BUILD_CONTEXT),.)
 	docker save --output $(ARTIFACTS)/tercet-image-$(VERSION).tar tercet:$(VERSION) && gzip $(ARTIFACTS)/*.tar
 	PATH="$$PATH:$(TOOLS)" helm package deploy/helm/tercet --version $(VERSION) --app-version $(VERSION) --destination $(ARTIFACTS)
-	cd $(ARTIFACTS) && sha256sum tercet-* >SHA256SUMS
+	cd $(ARTIFACTS) && $$(command -v sha256sum || echo shasum -a 256) tercet-* >SHA256SUMS
 
 package: ## Build each library from its package, and with each feature alone
 	$(CARGO) publish --dry-run --allow-dirty --workspace --target-dir $(dir $(TARGET))
@@ -241,10 +241,10 @@ package: ## Build each library from its package, and with each feature alone
 RUSTDOC_BUILD = RUSTDOCFLAGS="-D warnings" $(CARGO) doc --workspace --no-deps --quiet \
   --features tercet-saga/testing,tercet-sdk/testing,tokio/test-util
 
-lint: setup ## rustfmt, clippy and rustdoc with warnings denied, shellcheck, go vet, actionlint, ruff, mypy, tsc, buf lint and breaking
+lint: setup-build ## rustfmt, clippy and rustdoc with warnings denied, shellcheck, go vet, actionlint, ruff, mypy, tsc, buf lint and breaking
 	$(CARGO) fmt --all --check
 	@tools/setup.sh shellcheck
-	shellcheck .ci/run deploy/test/*.sh e2e/api-check.sh e2e/bench-import.sh e2e/clients/run.sh tools/check-symbols.sh
+	shellcheck .ci/run deploy/test/*.sh e2e/api-check.sh e2e/bench-import.sh e2e/clients/run.sh tools/check-symbols.sh tools/requirements.sh
 	if command -v go >/dev/null; then cd tools/harness/dbos && diff -u main.go <(gofmt main.go) && nice -n 19 go vet .; fi
 	if command -v go >/dev/null; then cd e2e/clients/go && diff -u main.go <(gofmt main.go); fi
 	if command -v go >/dev/null; then tools/setup.sh actionlint && $(TOOLS)/actionlint; fi
@@ -259,10 +259,10 @@ lint: setup ## rustfmt, clippy and rustdoc with warnings denied, shellcheck, go 
 	$(RUSTDOC_BUILD)
 	@$(MAKE) --no-print-directory proto
 
-api: setup ## Compare the public API of every package with the releases
+api: setup-build ## Compare the public API of every package with the releases
 	@e2e/api-check.sh
 
-book: setup ## Build the manual and the libraries' rustdoc as a site, in target/book/html [SOURCE_URL=https://HOST/OWNER/NAME/blob/main: where links to the code lead]
+book: setup-build ## Build the manual and the libraries' rustdoc as a site, in target/book/html [SOURCE_URL=https://HOST/OWNER/NAME/blob/main: where links to the code lead]
 	@tools/setup.sh mdbook
 	$(RUSTDOC_BUILD)
 	@PATH="$$PATH:$(TOOLS)" python3 docs/book/build.py $(dir $(TARGET)) $(SOURCE_URL)
@@ -285,6 +285,5 @@ settings: build-tests ## Rewrite docs/reference/settings.md from the programs' h
 # workspace: `-p` would resolve features differently, and build dependencies again.
 .PHONY: build-tests
 build-tests: setup
-	@tools/setup.sh kafka
 	@[ -x $(TARGET)/suite ] || echo "building the programs and their tests; the first time takes some minutes"
-	@$(CARGO) build $(QUIET) --workspace --bins --examples --tests
+	@$(CARGO) build --workspace --bins --examples --tests

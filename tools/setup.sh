@@ -1,8 +1,10 @@
 #!/usr/bin/env bash
-# Checks the programs that Tercet needs, and reports what is missing. On Debian and Ubuntu, as root, it
-# installs them.
+# Provides the programs that Tercet needs. requirements.sh checks and installs those that are packages of the system.
 #
-#   setup.sh base    a Rust toolchain, a C compiler, PostgreSQL's server programs (15 or newer)
+#   setup.sh demo    all that `make demo` needs; further arguments add `kafka`, `debezium` or `jaeger`
+#   setup.sh test    all that `make test` needs
+#   setup.sh build   Rust, the C and C++ compilers and OpenSSL
+#   setup.sh base    Rust, the compilers, and PostgreSQL's server programs (15 or newer)
 #   setup.sh openssl OpenSSL's headers, for TLS to Kafka; the demo is built without
 #   setup.sh kafka   Java and Maven, for a real Kafka (its jars are fetched once, outside the checkout)
 #   setup.sh buf     buf, for `make proto`: its makers' build from npm, in Tercet's cache
@@ -27,6 +29,7 @@
 #   setup.sh semver  cargo-semver-checks, for `make api`, built once by cargo into Tercet's cache (minutes)
 set -euo pipefail
 
+tools=$(dirname "$0")
 home=~ # also where HOME is not set
 cache=${TERCET_CACHE:-${XDG_CACHE_HOME:-$home/.cache}/tercet}
 actionlint_version=v1.7.12
@@ -48,45 +51,55 @@ toxiproxy_version=v2.11.0
 have() { command -v "$1" >/dev/null 2>&1; }
 fail() { printf 'setup: %s\n' "$*" >&2; exit 1; }
 
-# install WHAT HINT PACKAGE…: with apt-get if possible; otherwise prints HINT
-install() {
-  local what=$1 hint=$2; shift 2
-  if have apt-get && [ "$(id -u)" = 0 ]; then
-    echo "setup: installing $what ($*)"
-    export DEBIAN_FRONTEND=noninteractive
-    apt-get install -y -qq --no-install-recommends "$@" >/dev/null 2>&1 && return
-    apt-get update -qq && apt-get install -y -qq --no-install-recommends "$@" >/dev/null && return
+# need NAME…: an argument may have several names, or none.
+need() {
+  local names
+  read -ra names <<<"$*"
+  [ ${#names[@]} = 0 ] || "$tools/requirements.sh" "${names[@]}"
+}
+has_docker() { docker version >/dev/null 2>&1; }
+unless_in_containers() { [ -n "${TERCET_CONTAINERS:-}" ] || echo "$*"; }
+
+kafka_needs() {
+  if [ -f "$cache/kafka-4.3.1/libs/kafka_2.13-4.3.1.jar" ]; then echo java; else echo java maven; fi
+}
+
+# need_for_build NAME…: these, and what every build needs.
+need_for_build() {
+  need rust cc c++ make "$@"
+  avoid_blank
+}
+
+# librdkafka's configure script splits the path of the build folder at a blank, and then reports that libcrypto is
+# missing. So cargo gets another name for the folder `target`, by a file that .cargo/config.toml includes.
+avoid_blank() {
+  local target link
+  target=$(cd "$tools/.." && pwd -P)/target
+  link=$cache/target-$(cksum <<<"$target" | cut -d ' ' -f 1)
+  [[ ${CARGO_TARGET_DIR:-} != *' '* ]] || fail "librdkafka cannot be built in a path with a blank. Change CARGO_TARGET_DIR."
+  if [[ $target != *' '* ]]; then
+    rm -f "$target/config.toml" # the clone may have been moved
+    return
   fi
-  fail "$what is missing. $hint"
+  [[ $link != *' '* ]] || fail "librdkafka cannot be built in a path with a blank. Set TERCET_CACHE to a folder without one."
+  mkdir -p "$target" "$cache"
+  # `cargo clean` removes the link, and the next build makes a folder in its place.
+  [ -L "$link" ] || { rm -rf "$link" && ln -s "$target" "$link"; }
+  printf 'build.target-dir = "%s"\n' "$link" >"$target/config.toml"
 }
 
-postgres_dir() {
-  local dir
-  for dir in "${TERCET_POSTGRES_BIN:-}" /usr/lib/postgresql/*/bin /opt/homebrew/opt/postgresql*/bin /usr/local/opt/postgresql*/bin /usr/pgsql-*/bin; do
-    if [ -x "$dir/initdb" ]; then echo "$dir"; return; fi
+demo() {
+  local option names=''
+  if [ -n "${TERCET_POSTGRES_BIN:-}" ] || ! has_docker; then names=postgres; fi
+  [ -z "${TERCET_DEMO_POSTGRES_URL:-}" ] || names=''
+  for option in "$@"; do
+    case $option in
+      kafka) [ -n "${TERCET_DEMO_KAFKA_BROKERS:-}" ] || names="$names $(kafka_needs)" ;;
+      debezium) names="$names java maven" ;;
+      jaeger) names="$names jaeger" ;;
+    esac
   done
-  if have initdb; then dirname "$(command -v initdb)"; fi
-}
-
-base() {
-  have cargo || fail "Rust is missing. Install it from https://rustup.rs, then run this again."
-  have cc || install "a C compiler" "librdkafka is built from source: install gcc or clang, and make." gcc g++ make libc6-dev
-  have make || install make "Install GNU make." make
-  [ -n "$(postgres_dir)${TERCET_CONTAINERS:-}" ] || install "PostgreSQL's server" \
-    "Install PostgreSQL 15 or newer (Debian: postgresql, macOS: brew install postgresql@17), or set TERCET_POSTGRES_BIN to the folder of initdb." postgresql
-}
-
-# On macOS the build finds Homebrew's OpenSSL without pkg-config.
-openssl_headers() {
-  if pkg-config --exists openssl 2>/dev/null || [ -n "${OPENSSL_DIR:-}" ] || [ "$(uname)" = Darwin ]; then return; fi
-  install "OpenSSL with its headers" "Install it and pkg-config (Debian: libssl-dev, Fedora: openssl-devel)." libssl-dev pkg-config
-}
-
-kafka() {
-  [ -z "${TERCET_CONTAINERS:-}" ] || return 0
-  have java || install Java "Install a Java runtime, 17 or newer." openjdk-17-jre-headless
-  ls "$cache"/kafka-4.3.1/libs/kafka_2.13-4.3.1.jar >/dev/null 2>&1 && return
-  have mvn || install Maven "Install Maven: it fetches Kafka's jars." maven
+  need_for_build "$names"
 }
 
 # Not called `buf`: command -v would find the function.
@@ -147,7 +160,7 @@ stripe_tools() {
     echo "setup: building stripe-mock $stripe_mock_version, once"
     GOBIN="$cache/bin" go install "github.com/stripe/stripe-mock@$stripe_mock_version"
   fi
-  go build -C "$(dirname "$0")/gateway-sim/tests/stripe" -o "$cache/bin/stripe-client" .
+  go build -C "$tools/gateway-sim/tests/stripe" -o "$cache/bin/stripe-client" .
 }
 
 # Unpacked and not installed: an installation would start their servers.
@@ -208,7 +221,7 @@ browser_tools() {
   local chromium modules=$cache/browser-$playwright_version-$axe_version
   have node && have npm && [ "$(node -p 'parseInt(process.versions.node)')" -ge 20 ] ||
     fail "Node.js 20 or newer, with npm, is missing. Install it from https://nodejs.org."
-  have chromium || have chromium-browser || have google-chrome || install Chromium "Put chromium or google-chrome on PATH." chromium
+  need chromium
   chromium=$(command -v chromium || command -v chromium-browser || command -v google-chrome)
   if [ ! -f "$modules/installed" ]; then
     echo "setup: installing playwright-core $playwright_version and axe-core $axe_version, once"
@@ -224,11 +237,7 @@ browser_tools() {
 
 # Go names a program after its folder, here `server`.
 chaos_tools() {
-  PATH=$PATH:/usr/sbin:/sbin
-  have nft || install nftables "Install it (Debian: nftables). It needs Linux." nftables
-  have ip || install iproute2 "Install it (Debian: iproute2)." iproute2
-  compgen -G '/usr/lib*/faketime' >/dev/null || compgen -G '/usr/*/*/faketime/' >/dev/null ||
-    install libfaketime "Install it (Debian: libfaketime)." libfaketime
+  need nft ip faketime
   [ -x "$cache/bin/toxiproxy-server" ] && return
   have go || fail "Toxiproxy is missing. Install Go (https://go.dev/dl), which can build it, or put toxiproxy-server into $cache/bin."
   echo "setup: building Toxiproxy $toxiproxy_version, once"
@@ -239,10 +248,10 @@ chaos_tools() {
 }
 
 keycloak_tool() {
-  have java || install Java "Install a Java runtime, 17 or newer." openjdk-17-jre-headless
+  need java
   local root=$cache/keycloak-$keycloak_version
   if [ ! -d "$root" ]; then
-    have mvn || install Maven "Install Maven: it fetches Keycloak." maven
+    need maven
     echo "setup: fetching Keycloak $keycloak_version, once"
     mkdir -p "$cache"
     (
@@ -256,11 +265,6 @@ keycloak_tool() {
     )
   fi
   ln -sfn "$root" "$cache/keycloak"
-}
-
-debezium_tool() {
-  kafka
-  have mvn || install Maven "Install Maven: it fetches Debezium's jars." maven
 }
 
 helm_tool() {
@@ -311,11 +315,11 @@ semver_tool() {
 python_tools() {
   need_python
   local example root file requirements=() program=$cache/bin/$1-python
-  example=$(dirname "$0")/../$2
+  example=$tools/../$2
   root=$cache/python-$(cat "$example"/requirements*.txt | cksum | cut -d ' ' -f 1)
   if [ ! -f "$root/installed" ]; then
     echo "setup: installing the Python packages of $2, once"
-    python3 -c 'import ensurepip' 2>/dev/null || install "Python's venv" "Install it (Debian: python3-venv)." python3-venv
+    need venv
     python3 -m venv "$root"
     for file in "$example"/requirements*.txt; do requirements+=(-r "$file"); done
     "$root/bin/pip" install --quiet --disable-pip-version-check "${requirements[@]}" ||
@@ -331,7 +335,7 @@ python_tools() {
 storefront() {
   python_tools storefront examples/storefront
   local python=$cache/bin/storefront-python shop
-  shop=$(dirname "$0")/../examples/storefront
+  shop=$tools/../examples/storefront
   if [ "$shop/tercet/client.py" -nt "$shop/openapi.json" ]; then return; fi
   # The generator formats its output with ruff.
   PATH=$("$python" -c 'import sys; print(sys.prefix)')/bin:$PATH openapi-python-client generate \
@@ -352,7 +356,7 @@ client_generators() {
 }
 
 containers() {
-  if { [ -z "$(postgres_dir)" ] || ! have java; } && docker version >/dev/null 2>&1; then echo yes; fi
+  if has_docker && ! need --quiet postgres "$(kafka_needs)"; then echo yes; fi
 }
 
 case "${1:-base}" in
@@ -362,8 +366,12 @@ case "${1:-base}" in
   schemathesis) python_tools schemathesis e2e/schemathesis ;;
   clients) client_generators ;;
   containers) containers ;;
-  base | kafka) "${1:-base}" ;;
-  openssl) openssl_headers ;;
+  demo) demo "$@" ;;
+  test) need_for_build openssl ps curl "$(unless_in_containers postgres "$(kafka_needs)")" ;;
+  build) need_for_build openssl ;;
+  base) need_for_build "$(unless_in_containers postgres)" ;;
+  kafka) need "$(unless_in_containers "$(kafka_needs)")" ;;
+  openssl) need openssl ;;
   actionlint) actionlint_tool ;;
   buf) buf_tool ;;
   jaeger) jaeger_tool ;;
@@ -374,10 +382,10 @@ case "${1:-base}" in
   grpcurl) grpcurl_tool ;;
   chaos) chaos_tools ;;
   keycloak) keycloak_tool ;;
-  debezium) debezium_tool ;;
+  debezium) need java maven ;;
   helm) helm_tool ;;
   mdbook) mdbook_tools ;;
   semver) semver_tool ;;
-  shellcheck) have shellcheck || install ShellCheck "Install it: https://www.shellcheck.net." shellcheck ;;
-  *) fail "unknown part: $1 (base, openssl, kafka, buf, jaeger, stripe, prometheus, pgbouncer, chaos, keycloak, debezium, helm, python, storefront, schemathesis, clients, containers, mdbook, semver, shellcheck, actionlint, browser or grpcurl)" ;;
+  shellcheck) need shellcheck ;;
+  *) fail "unknown part: $1 (demo, test, build, base, openssl, kafka, buf, jaeger, stripe, prometheus, pgbouncer, chaos, keycloak, debezium, helm, python, storefront, schemathesis, clients, containers, mdbook, semver, shellcheck, actionlint, browser or grpcurl)" ;;
 esac

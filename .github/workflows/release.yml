@@ -30,8 +30,6 @@ jobs:
           echo "$HOME/.cargo/bin" >>"$GITHUB_PATH"
           "$HOME/.cargo/bin/rustup" toolchain install
       - run: make dist
-        env:
-          TERCET_CONTAINERS: "yes" # the build needs no PostgreSQL, so the setup must not ask for one
       - uses: actions/upload-artifact@v4
         with:
           name: archive
