@@ -26,7 +26,7 @@ fn libraries_have_documented_examples() {
 #[ignore = "slow: make test-all"]
 fn examples_print_the_output_shown_in_the_readme() {
     // Cargo may build into another folder.
-    let testbed = program("testbed").display().to_string();
+    let testbed = format!("'{}'", program("testbed").display());
     for library in folders_in(&root().join("libs")) {
         let readme = fs::read_to_string(library.join("README.md")).unwrap();
         answers_as_it_shows(&readme.replace("target/debug/testbed", &testbed));

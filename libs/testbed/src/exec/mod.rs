@@ -7,9 +7,13 @@ use std::io::Write as _;
 use std::process::ExitCode;
 
 use anyhow::Context;
+use nix::sys::resource::{Resource, getrlimit, setrlimit};
 use tokio::signal::unix::{Signal, SignalKind, signal};
 
 use crate::backends::{Backends, Step};
+
+/// A shell on macOS allows 256, and one test program has more connections than that. macOS refuses a higher limit.
+const OPEN_FILES: u16 = 10_240;
 
 /// The signals that stop this program.
 pub(crate) struct Signals {
@@ -27,12 +31,22 @@ pub(crate) struct Signals {
 /// A backend or the command cannot be started.
 pub async fn run(command: &[OsString]) -> anyhow::Result<ExitCode> {
     let mut signals = Signals::listen().context("cannot install signal handlers")?;
+    allow_more_open_files().context("cannot raise the limit of open files")?;
     let backends = tokio::select! {
         backends = Backends::start(|step| print(&step)) => backends?,
         // The drop stops the backends that were started.
         signal = signals.next() => return Ok(child::code_of_signal(signal)),
     };
     child::run(command, &backends, &mut signals).await
+}
+
+fn allow_more_open_files() -> nix::Result<()> {
+    let (soft, hard) = getrlimit(Resource::RLIMIT_NOFILE)?;
+    let wanted = hard.min(OPEN_FILES.into());
+    if soft < wanted {
+        setrlimit(Resource::RLIMIT_NOFILE, wanted, hard)?;
+    }
+    Ok(())
 }
 
 impl Signals {

@@ -69,7 +69,6 @@ impl Block {
 #[cfg(test)]
 mod tests {
     use std::net::TcpListener;
-    use std::process::Command;
 
     use super::*;
 
@@ -85,7 +84,7 @@ mod tests {
         let port = free_port();
         let starting = std::thread::spawn(|| {
             for _ in 0..100 {
-                Command::new("true").status().unwrap();
+                std::process::Command::new("true").status().unwrap();
             }
         });
         while !starting.is_finished() {
