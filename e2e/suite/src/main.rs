@@ -17,7 +17,6 @@ use std::{
     collections::{BTreeMap, VecDeque},
     fs,
     hash::{DefaultHasher, Hash as _, Hasher as _},
-    io::{IsTerminal as _, stderr},
     path::Path,
     process::{Command, ExitCode},
     sync::{
@@ -89,7 +88,7 @@ fn later_jobs(programs: &[Job]) -> anyhow::Result<(VecDeque<Job>, BTreeMap<Strin
                         .entry(part.to_owned())
                         .or_insert_with(|| install(part)) =>
                 {
-                    let reason = format!("tools/setup.sh {part} failed: make test-all");
+                    let reason = format!("needs {part}, which tools/setup.sh could not install");
                     *unavailable.entry(reason).or_default() += 1;
                 }
                 _ => names.push(name),
@@ -117,31 +116,37 @@ fn install(part: &str) -> bool {
 }
 
 fn run(jobs: VecDeque<Job>, logs: &Path, capacity: Capacity) -> anyhow::Result<Results> {
+    let count = jobs.len();
+    println!(
+        "running {count} test programs; their output is in {}",
+        logs.display()
+    );
     let queue = Mutex::new(jobs);
-    let running = AtomicUsize::new(0);
+    let (running, finished) = (AtomicUsize::new(0), AtomicUsize::new(0));
     let next = || {
         let mut queue = queue.lock().unwrap_or_else(PoisonError::into_inner);
         let job = queue.pop_front()?;
         // With the lock held, so that one free moment starts one program.
         while running.load(Ordering::SeqCst) > 0 && !capacity.has_free_cpu() {}
         running.fetch_add(1, Ordering::SeqCst);
-        show_progress(&format!(
-            "testing {}; {} programs wait",
-            job.name,
-            queue.len()
-        ));
         Some(job)
     };
     let work = || {
         let mut total = Results::default();
         while let Some(job) = next() {
             let log = logs.join(format!("{}.log", job.name));
+            let began = Instant::now();
             let ended = job.run(&log);
             running.fetch_sub(1, Ordering::SeqCst);
             let (is_success, output) = ended?;
             let results = Results::parse(&output, is_success);
+            let number = finished.fetch_add(1, Ordering::SeqCst) + 1;
+            println!(
+                "[{number}/{count}] {}: {}",
+                job.name,
+                results.totals(began.elapsed())
+            );
             if results.failed > 0 {
-                show_progress("");
                 println!(
                     "FAILED {}: {}\n{}",
                     job.name,
@@ -160,17 +165,9 @@ fn run(jobs: VecDeque<Job>, logs: &Path, capacity: Capacity) -> anyhow::Result<R
             .map(|result| result.unwrap_or_else(|_| bail!("a worker panicked")))
             .collect()
     });
-    show_progress("");
     let mut total = Results::default();
     for results in results {
         total.add(results?);
     }
     Ok(total)
-}
-
-/// Replaces the last such line, on a terminal.
-fn show_progress(line: &str) {
-    if stderr().is_terminal() {
-        eprint!("\r\x1b[K{line}");
-    }
 }

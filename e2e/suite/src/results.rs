@@ -2,6 +2,8 @@
 
 use std::{collections::BTreeMap, time::Duration};
 
+use crate::LATER;
+
 /// Of a program that ended without a list of failures.
 const LAST_LINES: usize = 30;
 
@@ -47,25 +49,46 @@ impl Results {
         }
     }
 
-    /// A line for each target that runs skipped tests, then the totals. The other skipped ones are processes that
-    /// tests start.
+    /// A line with the targets that run the skipped tests, then the totals.
     pub(crate) fn describe(&self, took: Duration) -> String {
-        let with_target = self
-            .skipped
-            .iter()
-            .filter(|(reason, _)| reason.contains(": make "));
-        let mut lines: Vec<String> = with_target
-            .map(|(reason, count)| format!("{count:>4} skipped, {reason}"))
-            .collect();
+        let (mut later, mut own_target) = (0, 0);
+        let mut others = Vec::new();
+        for (reason, count) in &self.skipped {
+            if reason.ends_with(LATER) {
+                later += count;
+            } else if reason.contains(": make ") {
+                own_target += count;
+            } else if reason.starts_with("needs ") {
+                others.push(format!("{count} {}", reason.replacen("needs", "need", 1)));
+            }
+            // The rest are no tests, but processes that tests start.
+        }
+        let targets = [
+            (later, "make test-all"),
+            (own_target, "other targets of make"),
+        ];
+        let targets = targets.iter().filter(|(count, _)| *count > 0);
+        let targets = targets.map(|(count, target)| format!("{count} run in {target}"));
+        let skipped: Vec<_> = targets.chain(others).collect();
+        if skipped.is_empty() {
+            return self.totals(took);
+        }
+        format!(
+            "of the skipped tests, {}\n{}",
+            skipped.join("; "),
+            self.totals(took)
+        )
+    }
+
+    pub(crate) fn totals(&self, took: Duration) -> String {
         let (skipped, seconds) = (self.skipped.values().sum::<usize>(), took.as_secs());
-        lines.push(format!(
+        format!(
             "{} passed, {} failed, {skipped} skipped in {} min {} s",
             self.passed,
             self.failed,
             seconds / 60,
             seconds % 60
-        ));
-        lines.join("\n")
+        )
     }
 }
 
@@ -109,7 +132,25 @@ test result: ok. 2 passed; 0 failed; 2 ignored; 0 measured; 0 filtered out; fini
         total.add(Results::parse(OUTPUT, true));
         assert_eq!(
             total.describe(Duration::from_secs(75)),
-            "   2 skipped, needs jaeger: make test-all\n4 passed, 0 failed, 4 skipped in 1 min 15 s"
+            "of the skipped tests, 2 run in make test-all\n4 passed, 0 failed, 4 skipped in 1 min 15 s"
+        );
+    }
+
+    #[test]
+    fn all_reasons_to_skip_share_one_line() {
+        let reasons = [
+            "slow: make test-all",
+            "needs buf: make test-all",
+            "a benchmark: make bench",
+            "needs Linux",
+        ];
+        let total = Results {
+            skipped: reasons.map(|reason| (reason.to_owned(), 2)).into(),
+            ..Results::default()
+        };
+        assert_eq!(
+            total.describe(Duration::ZERO).lines().next().unwrap(),
+            "of the skipped tests, 4 run in make test-all; 2 run in other targets of make; 2 need Linux"
         );
     }
 
