@@ -244,7 +244,7 @@ RUSTDOC_BUILD = RUSTDOCFLAGS="-D warnings" $(CARGO) doc --workspace --no-deps --
 lint: setup-build ## rustfmt, clippy and rustdoc with warnings denied, shellcheck, go vet, actionlint, ruff, mypy, tsc, buf lint and breaking
 	$(CARGO) fmt --all --check
 	@tools/setup.sh shellcheck
-	shellcheck .ci/run deploy/test/*.sh e2e/api-check.sh e2e/bench-import.sh e2e/clients/run.sh tools/check-symbols.sh tools/requirements.sh
+	shellcheck .ci/run deploy/test/*.sh e2e/api-check.sh e2e/bench-import.sh e2e/clients/run.sh e2e/releases.sh tools/check-symbols.sh tools/requirements.sh
 	if command -v go >/dev/null; then cd tools/harness/dbos && diff -u main.go <(gofmt main.go) && nice -n 19 go vet .; fi
 	if command -v go >/dev/null; then cd e2e/clients/go && diff -u main.go <(gofmt main.go); fi
 	if command -v go >/dev/null; then tools/setup.sh actionlint && $(TOOLS)/actionlint; fi
@@ -259,7 +259,7 @@ lint: setup-build ## rustfmt, clippy and rustdoc with warnings denied, shellchec
 	$(RUSTDOC_BUILD)
 	@$(MAKE) --no-print-directory proto
 
-api: setup-build ## Compare the public API of every package with the releases
+api: setup-build ## Compare the public API of every package, and the migrations, with the releases
 	@e2e/api-check.sh
 
 book: setup-build ## Build the manual and the libraries' rustdoc as a site, in target/book/html [SOURCE_URL=https://HOST/OWNER/NAME/blob/main: where links to the code lead]
@@ -267,10 +267,10 @@ book: setup-build ## Build the manual and the libraries' rustdoc as a site, in t
 	$(RUSTDOC_BUILD)
 	@PATH="$$PATH:$(TOOLS)" python3 docs/book/build.py $(dir $(TARGET)) $(SOURCE_URL)
 
-proto: ## buf lint, and buf breaking against the committed baseline
+proto: ## buf lint, and buf breaking against the last release
 	@tools/setup.sh buf
 	@e2e/buf.sh lint proto
-	@e2e/buf.sh breaking proto --against proto/baseline.binpb
+	@releases=$$(e2e/releases.sh); git archive "$${releases%% *}:proto" | e2e/buf.sh breaking proto --against '-#format=tar'
 
 fmt: ## Format everything
 	$(CARGO) fmt --all

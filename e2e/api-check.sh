@@ -1,19 +1,19 @@
 #!/usr/bin/env bash
-# Compares the public Rust API with the releases, with cargo-semver-checks. Prints nothing if it is compatible.
-# What it cannot see: CONTRIBUTING.md, "Rename something public".
+# Compares the public Rust API with the releases, with cargo-semver-checks, and the migrations with the last release.
+# Prints nothing if they are compatible. What it cannot see: CONTRIBUTING.md, "Rename something public".
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
 first=6f4737d second=d52e932
-# The latest comes first.
-releases=(289cc002 fb7181c6 86d1d43b 7cf22f56 72b33789 d2a13e26 0d5ed937 39093485 37db3641 "$second" "$first")
+commits=$(e2e/releases.sh)
+read -ra releases <<<"$commits"
 published_by_first=(crash-point grpc-status idempotency inbox money outbox saga saga-postgres)
 
 fail() { printf 'api-check: %s\n' "$*" >&2; exit 1; }
-for commit in "${releases[@]}"; do
-  git cat-file -e "$commit^{commit}" 2>/dev/null ||
-    fail "the released commit $commit is not in this clone. If the clone is shallow, run: git fetch --unshallow"
-done
+# A service refuses a database whose applied migration has another checksum, even if only a comment differs.
+edited=$(git diff --name-only --no-renames --diff-filter=DM "${releases[0]}" -- 'migrations/*/*.sql')
+[ -z "$edited" ] || fail "a released migration cannot change; add a new one instead: $edited"
+
 tools/setup.sh semver
 home=~ # also where HOME is not set
 cache=${TERCET_CACHE:-${XDG_CACHE_HOME:-$home/.cache}/tercet}
@@ -87,7 +87,7 @@ compare() {
 document . "$work/current"
 # A release never changes, so all checkouts share its JSON, for as long as it is made in the same way and with the
 # same dependencies.
-key=$({ rustc --version; grep '^checksum' Cargo.lock; grep -hv '^releases=' e2e/api-check.sh e2e/api-inline/src/main.rs; } | cksum | cut -d' ' -f1)
+key=$({ rustc --version; grep '^checksum' Cargo.lock; cat e2e/api-check.sh e2e/api-inline/src/main.rs; } | cksum | cut -d' ' -f1)
 # Each release passed this check against the earlier ones, so a sample compares only with the last.
 [ -z "${TERCET_SAMPLE:-}" ] || releases=("${releases[0]}")
 for commit in "${releases[@]}"; do
