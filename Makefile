@@ -77,7 +77,7 @@ test: build-tests ## Unit, integration and the main end-to-end tests, on real Po
 test-all: build-tests ## Also the slow tests, and those that need Jaeger, Stripe's mock, Prometheus or a browser [REST=1: only these]
 	@$(TESTBED) $(TARGET)/suite $(if $(REST),--rest,--all)
 
-check-all: ## All that CI runs, and the whole of each sweep of which CI runs a sample
+check-all: ## All that CI runs, the whole of each sweep of which CI runs a sample, a bare Debian, and a type check for macOS
 	.ci/run --all
 
 e2e: build-tests ## Only the main end-to-end tests, with their output
@@ -244,7 +244,7 @@ RUSTDOC_BUILD = RUSTDOCFLAGS="-D warnings" $(CARGO) doc --workspace --no-deps --
 lint: setup-build ## rustfmt, clippy and rustdoc with warnings denied, shellcheck, go vet, actionlint, ruff, mypy, tsc, buf lint and breaking
 	$(CARGO) fmt --all --check
 	@tools/setup.sh shellcheck
-	shellcheck .ci/run deploy/test/*.sh e2e/api-check.sh e2e/bench-import.sh e2e/clients/run.sh e2e/releases.sh tools/check-symbols.sh tools/requirements.sh
+	shellcheck .ci/bare-debian .ci/macos .ci/run deploy/test/*.sh e2e/api-check.sh e2e/bench-import.sh e2e/clients/run.sh e2e/releases.sh tools/check-symbols.sh tools/requirements.sh
 	if command -v go >/dev/null; then cd tools/harness/dbos && diff -u main.go <(gofmt main.go) && nice -n 19 go vet .; fi
 	if command -v go >/dev/null; then cd e2e/clients/go && diff -u main.go <(gofmt main.go); fi
 	if command -v go >/dev/null; then tools/setup.sh actionlint && $(TOOLS)/actionlint; fi

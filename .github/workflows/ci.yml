@@ -1,4 +1,4 @@
-# The runner has PostgreSQL, Java, Maven, Node.js, Python, Helm and rustup. The Makefile fetches the rest.
+# The Linux runner has PostgreSQL, Java, Maven, Node.js, Python, Helm and rustup. The Makefile installs the rest.
 name: CI
 
 on:
@@ -9,6 +9,9 @@ on:
 
 permissions:
   contents: read
+
+env:
+  TERCET_INSTALL: "yes"
 
 jobs:
   make:
@@ -29,3 +32,17 @@ jobs:
           go-version-file: tools/harness/dbos/go.mod
           cache: false
       - run: make ${{ matrix.targets }}
+
+  macos:
+    name: make ${{ matrix.target }} on macOS
+    runs-on: macos-15
+    timeout-minutes: 90
+    strategy:
+      fail-fast: false
+      matrix:
+        target: [test, demo]
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - run: make ${{ matrix.target }}
