@@ -120,6 +120,7 @@ mod refused_calls;
 mod release;
 mod released_api;
 mod released_commands;
+mod requirements;
 mod restored_database;
 mod retention;
 mod rollback;

@@ -1,0 +1,124 @@
+//! `tools/requirements.sh` on other systems. The whole `PATH` is a folder of the test, so a program that is not in it
+//! is not installed.
+
+use std::{fs, os::unix::fs::symlink, process::Command};
+
+use tempfile::TempDir;
+
+use crate::layers::root;
+
+struct Machine(TempDir);
+
+impl Machine {
+    /// Of an ordinary user, with a package manager that runs `script`.
+    fn with(manager: &str, script: &str) -> Self {
+        let machine = Self(TempDir::new().unwrap());
+        symlink("/bin/bash", machine.0.path().join("bash")).unwrap();
+        machine.program("id", "echo 1000");
+        machine.program("uname", "echo Linux");
+        machine.program("sudo", r#""$@""#);
+        machine.program(manager, script);
+        machine
+    }
+
+    /// Written by another process. A file that this one had open could be inherited by the child of another test, and
+    /// Linux would then refuse to run it.
+    fn program(&self, name: &str, script: &str) {
+        let write = r#"printf '#!/bin/sh\n%s\n' "$2" >"$1" && chmod +x "$1""#;
+        let mut shell = Command::new("sh");
+        shell.args(["-c", write, "-", name, script]);
+        assert!(shell.current_dir(&self.0).status().unwrap().success());
+    }
+
+    /// Whether all of these work in the end, and the message.
+    fn check(&self, names: &str, install: &str) -> (bool, String) {
+        let output = Command::new(root().join("tools/requirements.sh"))
+            .args(names.split(' '))
+            .env_clear()
+            .env("PATH", self.0.path())
+            .env("TERCET_POSTGRES_BIN", self.0.path())
+            .env("TERCET_INSTALL", install)
+            .current_dir(&self.0)
+            .output()
+            .unwrap();
+        (
+            output.status.success(),
+            String::from_utf8(output.stderr).unwrap(),
+        )
+    }
+}
+
+#[test]
+fn one_line_installs_all_that_is_missing() {
+    for (manager, line) in [
+        (
+            "apt-get",
+            "sudo apt-get update && sudo apt-get install -y --no-install-recommends gcc libc6-dev g++ postgresql maven",
+        ),
+        (
+            "dnf",
+            "sudo dnf install -y gcc gcc-c++ postgresql-server postgresql-contrib maven",
+        ),
+        (
+            "pacman",
+            "sudo pacman -S --needed --noconfirm gcc postgresql maven",
+        ),
+        ("brew", "brew install postgresql@17 maven"),
+    ] {
+        let machine = Machine::with(manager, ": >installed");
+        machine.program("curl", "");
+        let (works, message) = machine.check("cc c++ curl postgres maven", "");
+        assert!(
+            !works && message.contains(&format!("\n  {line}\n")),
+            "{message}"
+        );
+        let has_installed = fs::exists(machine.0.path().join("installed")).unwrap();
+        assert!(!has_installed, "{manager} ran without consent");
+    }
+}
+
+#[test]
+fn placeholder_or_old_version_counts_as_missing() {
+    let machine = Machine::with("brew", "");
+    for (name, program, script, expected) in [
+        (
+            "java",
+            "java",
+            "echo 'Unable to locate a Java Runtime.' >&2; exit 1",
+            false,
+        ),
+        ("java", "java", "echo openjdk 11.0.2 2019-01-15", false),
+        ("java", "java", "echo openjdk 25 2025-09-16", true),
+        (
+            "postgres",
+            "postgres",
+            "echo 'postgres (PostgreSQL) 14.9'",
+            false,
+        ),
+        (
+            "postgres",
+            "postgres",
+            "echo 'postgres (PostgreSQL) 17.2 (Homebrew)'",
+            true,
+        ),
+        ("rust", "cargo", "echo cargo 1.85.0", false),
+        ("rust", "cargo", "echo cargo 1.200.0", true),
+    ] {
+        machine.program(program, script);
+        let (works, message) = machine.check(name, "no");
+        assert_eq!(works, expected, "{script}: {message}");
+    }
+}
+
+#[test]
+fn installed_programs_are_tried_again() {
+    for (version, expected) in [(21, true), (11, false)] {
+        let machine = Machine::with("dnf", ": >installed");
+        machine.program(
+            "java",
+            &format!("[ -f installed ] && echo openjdk {version}"),
+        );
+        let (works, message) = machine.check("java", "yes");
+        assert_eq!(works, expected, "{message}");
+    }
+}
