@@ -81,6 +81,74 @@ fn readme_commands_sell_own_products_on_the_demo() {
     });
 }
 
+#[test]
+#[ignore = "slow: make test-all"]
+fn each_card_of_the_playground_does_what_it_says() {
+    // With the order's end, and a word on its page.
+    let cards = [
+        ("Approved", "CONFIRMED", "PaymentCharged"),
+        (
+            "Declined: the stock is released",
+            "CANCELLED",
+            "CARD_DECLINED",
+        ),
+        (
+            "Charged, but the response is lost",
+            "CONFIRMED",
+            "PaymentOutcomeUnknown",
+        ),
+        (
+            "Times out, and is charged by the retry",
+            "CONFIRMED",
+            "PaymentOutcomeUnknown",
+        ),
+        (
+            "3-D Secure, which the customer passes",
+            "CONFIRMED",
+            "PaymentChallenged",
+        ),
+        (
+            "Held, but the capture is refused",
+            "CANCELLED",
+            "PaymentHeld",
+        ),
+    ];
+    fixture::run(async {
+        let demo = Demo::start();
+        let printed = demo.printed().await;
+        let url = printed
+            .lines()
+            .find_map(|it| it.strip_prefix("Playground:  "));
+        let (url, exports) = (url.expect(&printed), exports(&printed));
+        let page = async |url: &str| reqwest::get(url).await.unwrap().text().await.unwrap();
+        let playground = page(url).await;
+        assert_eq!(playground.matches("<option>").count(), cards.len());
+        assert!(playground.contains("make demo JAEGER=1"));
+
+        for (card, state, words) in cards {
+            let form = [("play", "order"), ("card", card)];
+            let request = reqwest::Client::new().post(url).form(&form);
+            let placed = request.header("sec-fetch-site", "same-origin").send().await;
+            let order_url = placed
+                .unwrap()
+                .error_for_status()
+                .unwrap()
+                .url()
+                .to_string();
+            let get = format!("order get {}", order_url.rsplit('/').next().unwrap());
+            eventually(card, FINISHES_WITHIN, async || {
+                let has_ended = ask(&exports, &get).await["state"] == state;
+                (has_ended && page(&order_url).await.contains(words)).then_some(())
+            })
+            .await;
+            assert!(page(&order_url).await.contains("/playground#traces"));
+        }
+        // It compares each order with the card processor's records.
+        let audit = ask(&exports, "audit --settle 30").await;
+        assert_eq!(audit["clean"], true, "{audit:#}");
+    });
+}
+
 /// The line that the demo prints for another terminal.
 fn exports(printed: &str) -> String {
     let mut lines = printed.lines().map(str::trim);
@@ -98,10 +166,15 @@ pub(crate) struct Demo {
 
 impl Demo {
     pub(crate) fn start() -> Self {
+        Self::start_with("--keep", &[])
+    }
+
+    pub(crate) fn start_with(option: &str, variables: &[(&str, String)]) -> Self {
         let log = Path::new(env!("CARGO_TARGET_TMPDIR")).join(unique("kept-demo.log"));
         let file = File::create(&log).unwrap();
         let process = std::process::Command::new(program("tercet"))
-            .args(["demo", "--keep", "--postgres-url", &postgres::server_url()])
+            .args(["demo", option, "--postgres-url", &postgres::server_url()])
+            .envs(variables.iter().cloned())
             .stdout(file.try_clone().unwrap())
             .stderr(file)
             .spawn();

@@ -36,7 +36,7 @@ pub(super) async fn with_span(jaeger: &LocalJaeger, service: &str, name: &str) -
     ask(url.as_str()).await
 }
 
-async fn ask(url: &str) -> Vec<Vec<Span>> {
+pub(super) async fn ask(url: &str) -> Vec<Vec<Span>> {
     let answer: Value = reqwest::get(url).await.unwrap().json().await.unwrap();
     let traces = answer["data"].as_array().cloned().unwrap_or_default();
     traces.iter().map(spans).collect()

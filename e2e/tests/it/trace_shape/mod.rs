@@ -3,6 +3,7 @@
 //!
 //! The test reads the traces from Jaeger and compares the whole tree.
 
+mod demo;
 mod hold;
 mod jaeger;
 mod names;
