@@ -92,15 +92,11 @@ fn each_card_of_the_playground_does_what_it_says() {
             "CANCELLED",
             "CARD_DECLINED",
         ),
-        (
-            "Charged, but the response is lost",
-            "CONFIRMED",
-            "PaymentOutcomeUnknown",
-        ),
+        ("Charged, but the response is lost", "CONFIRMED", "TIMEOUT"),
         (
             "Times out, and is charged by the retry",
             "CONFIRMED",
-            "PaymentOutcomeUnknown",
+            "TIMEOUT",
         ),
         (
             "3-D Secure, which the customer passes",

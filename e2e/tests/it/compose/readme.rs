@@ -1,12 +1,22 @@
-//! docs/getting-started.md, "With Docker" and "Your own products": each command runs as written and prints the output shown below it.
+//! The README's order, and docs/getting-started.md, "With Docker" and "Your own products": each command runs as written and prints the output shown below it.
 
 use std::fs;
 
-use crate::{layers::root, readme::answers_as_it_shows};
+use serde_json::Value;
+use tercet_operator::service::Service;
+use tercet_testbed::eventually;
+
+use crate::{
+    fixture::{self, SOON},
+    layers::root,
+    readme::answers_as_it_shows,
+};
+
+const GETTING_STARTED: &str = "docs/getting-started.md";
 
 /// Runs the section on products, with the shell function that its table gives for this kind of system.
 pub(crate) fn products_section_runs(system: &str, exports: &str) {
-    let section = section("Your own products\n");
+    let section = section(GETTING_STARTED, "Your own products\n");
     let row = section
         .lines()
         .find(|it| it.starts_with(&format!("| `{system}`")));
@@ -22,8 +32,8 @@ pub(crate) fn products_section_runs(system: &str, exports: &str) {
     ));
 }
 
-fn section(heading: &str) -> String {
-    let readme = fs::read_to_string(root().join("docs/getting-started.md")).unwrap();
+fn section(page: &str, heading: &str) -> String {
+    let readme = fs::read_to_string(root().join(page)).unwrap();
     let mut sections = readme.split("\n## ");
     sections
         .find(|section| section.starts_with(heading))
@@ -34,6 +44,33 @@ fn section(heading: &str) -> String {
 #[test]
 #[ignore = "needs the system in Docker: make compose-e2e"]
 fn readme_commands_print_the_shown_output() {
-    answers_as_it_shows(&section("With Docker\n"));
+    answers_as_it_shows(&section(GETTING_STARTED, "With Docker\n"));
     products_section_runs("make up", "");
+}
+
+#[test]
+#[ignore = "needs the system in Docker: make compose-e2e"]
+fn order_of_the_readme_has_a_trace_with_all_services() {
+    let section = section("README.md", "One order, and its trace\n");
+    answers_as_it_shows(&section);
+    let page = section.split(' ').find(|word| word.contains("/search?"));
+    let page = page.unwrap().trim_end_matches('.');
+    let json = async |url: &str| reqwest::get(url).await.ok()?.json::<Value>().await.ok();
+    fixture::run(async {
+        let orders = json("http://localhost:8081/v1/orders?customerId=ada")
+            .await
+            .unwrap();
+        let id = &orders["orders"][0]["orderId"];
+        assert!(id.is_string(), "{orders}");
+        let query = page.replace(
+            "/search?",
+            &format!(r#"/api/traces?tags={{"tercet.order.id":{id}}}&"#),
+        );
+        eventually("the trace has all services", SOON, async || {
+            let processes = json(&query).await?["data"][0]["processes"].to_string();
+            let has = |service: &Service| processes.contains(service.facts().program);
+            Service::ALL.iter().all(has).then_some(())
+        })
+        .await;
+    });
 }
