@@ -40,17 +40,14 @@ build: setup-build ## Build every binary (debug)
 RELAY ?= relay
 WITH_DEBEZIUM := $(if $(filter-out relay debezium,$(RELAY)),$(error RELAY must be relay or debezium),$(filter debezium,$(RELAY)))
 BROKER ?= $(if $(WITH_DEBEZIUM),kafka,embedded)
-# The first build is shorter without the checks that a release leaves out too.
-FIRST_BUILD := CARGO_PROFILE_DEV_DEBUG_ASSERTIONS=false CARGO_PROFILE_DEV_OVERFLOW_CHECKS=false
 demo: ## Place thirteen orders that finish in different ways, then audit [KEEP=1: keeps running; JAEGER=1: the same, with traces; ONLY=expired: one order; FULL=1: prints everything; BROKER=kafka; RELAY=debezium]
 	@tools/setup.sh demo $(or $(WITH_DEBEZIUM),$(BROKER)) $(if $(JAEGER),jaeger)
-	$(FIRST_BUILD) $(CARGO) build --package tercet-cli --no-default-features --features harness $(if $(KEEP)$(JAEGER),--features console --features labs --features workbooks)
+	$(CARGO) build --package tercet-cli --no-default-features --features harness $(if $(KEEP)$(JAEGER),--features console --features labs --features workbooks)
 	@$(TARGET)/tercet demo --broker $(BROKER) --relay $(RELAY) $(if $(KEEP),--keep) $(if $(JAEGER),--jaeger) $(if $(FULL),--full) $(if $(ONLY),--scenario $(ONLY))
 
-# With the demo's settings, so that either build serves the other.
 lab: ## List the labs, which show why each protection is needed [NAME=oversell: runs one; NAME=--all]
 	@tools/setup.sh demo
-	$(FIRST_BUILD) $(CARGO) build --package tercet-cli --no-default-features --features harness,labs
+	$(CARGO) build --package tercet-cli --no-default-features --features harness,labs
 	@$(TARGET)/tercet lab $(if $(filter command line,$(origin NAME)),$(NAME))
 
 storefront: ## Start the example shop at http://127.0.0.1:8000, on a running system [ORDER_HTTP_ADDR=127.0.0.1:8081; STOREFRONT_PORT=8000; STRIPE_PUBLISHABLE_KEY=pk_…]
