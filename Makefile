@@ -67,9 +67,14 @@ up: ## Run the system in Docker, with Kafka and Jaeger; returns when it is ready
 down: ## Stop the system in Docker [DATA=drop: also delete its data]
 	docker compose -f docker-compose.yml -f docker-compose.debezium.yml --profile observability down $(if $(filter drop,$(DATA)),--volumes)
 
+# The tests create and drop about a thousand databases, so their servers keep the files in memory if 4 GB are free there.
+# Only the servers: tests also run programs from their temporary folder, which /dev/shm may forbid.
+TEMPORARY := $(or $(TMPDIR),/tmp)
+SERVER_FILES = $(or $(shell df -Pk /dev/shm 2>/dev/null | awk 'NR == 2 && $$4 > 4000000 { print "/dev/shm" }'),$(TEMPORARY))
 test: export TERCET_CONTAINERS = $(shell tools/setup.sh containers)
 test: build-tests ## Unit, integration and the main end-to-end tests, on real PostgreSQL and Kafka: local ones, or else in Docker
-	@$(if $(TERCET_CONTAINERS),$(CARGO) run --quiet --package tercet-testbed --features containers -- exec --,$(TESTBED)) $(TARGET)/suite
+	@$(if $(TERCET_CONTAINERS),$(CARGO) run --quiet --package tercet-testbed --features containers -- exec --,TMPDIR="$(SERVER_FILES)" $(TESTBED)) \
+	  env TMPDIR="$(TEMPORARY)" $(TARGET)/suite
 
 test-all: build-tests ## Also the slow tests, and those that need Jaeger, Stripe's mock, Prometheus or a browser [REST=1: only these]
 	@$(TESTBED) $(TARGET)/suite $(if $(REST),--rest,--all)

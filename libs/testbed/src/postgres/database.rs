@@ -3,11 +3,11 @@ use std::str::FromStr as _;
 use std::time::Duration;
 
 use sqlx::migrate::Migrator;
-use sqlx::postgres::{PgConnectOptions, PgPool, PgPoolOptions};
+use sqlx::postgres::{PgConnectOptions, PgConnection, PgPool, PgPoolOptions};
 use sqlx::{AssertSqlSafe, Connection};
 use uuid::Uuid;
 
-use super::service_database::{connect, create_roles, restrict, url_of};
+use super::service_database::{ROLES, connect, restrict, url_of};
 use super::template::Template;
 
 /// The variable that names the test server: a URL that connects as a superuser.
@@ -55,17 +55,25 @@ impl TestDatabase {
     pub async fn from_sql(name: &str, scripts: &[&str]) -> Self {
         let server_url = server_url();
         let content = scripts.join("\n-- next script\n");
-        let template = Template::ensure(&server_url, name, &content, None, async |connection| {
-            for script in scripts {
-                sqlx::raw_sql(AssertSqlSafe(*script))
-                    .execute(&mut *connection)
-                    .await?;
-            }
-            Ok(())
-        })
+        let mut admin = connect(&server_url).await.unwrap();
+        let template = Template::ensure(
+            &server_url,
+            &mut admin,
+            name,
+            &content,
+            None,
+            async |connection| {
+                for script in scripts {
+                    sqlx::raw_sql(AssertSqlSafe(*script))
+                        .execute(&mut *connection)
+                        .await?;
+                }
+                Ok(())
+            },
+        )
         .await
         .unwrap_or_else(|error| panic!("template for {name}: {error:#}"));
-        Self::clone_of(&template, server_url, name).await
+        Self::clone_of(&template, server_url, admin, name).await
     }
 
     /// The database of service `name` (`order`, `payment`, `inventory`), migrated by its owner.
@@ -76,10 +84,13 @@ impl TestDatabase {
         let server_url = server_url();
         let owner = format!("{name}_owner");
         let content = fingerprint(migrator);
+        // One connection for all steps: each new one costs the server more than they do.
+        let mut admin = connect(&server_url).await.unwrap();
         let ensured = async {
-            create_roles(&server_url).await?;
+            sqlx::raw_sql(ROLES).execute(&mut admin).await?;
             Template::ensure(
                 &server_url,
+                &mut admin,
                 name,
                 &content,
                 Some(&owner),
@@ -90,7 +101,7 @@ impl TestDatabase {
         let template = ensured
             .await
             .unwrap_or_else(|error| panic!("template for {name}: {error:#}"));
-        let database = Self::clone_of(&template, server_url, name).await;
+        let database = Self::clone_of(&template, server_url, admin, name).await;
 
         let mut connection = database.pool.acquire().await.unwrap();
         restrict(&mut connection, name, &database.database)
@@ -129,7 +140,12 @@ impl TestDatabase {
         connect_pool(options.options(LONG_TIMEOUTS)).await
     }
 
-    async fn clone_of(template: &Template, server_url: String, label: &str) -> Self {
+    async fn clone_of(
+        template: &Template,
+        server_url: String,
+        mut admin: PgConnection,
+        label: &str,
+    ) -> Self {
         // The end of a v7 id is random. Its beginning is the time.
         let id = Uuid::now_v7().simple().to_string();
         let database = format!("test_{label}_{}", &id[16..]);
@@ -138,7 +154,6 @@ impl TestDatabase {
             template.name
         );
 
-        let mut admin = connect(&server_url).await.unwrap();
         sqlx::query(AssertSqlSafe(sql))
             .execute(&mut admin)
             .await

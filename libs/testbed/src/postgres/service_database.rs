@@ -6,7 +6,7 @@ use sqlx::postgres::{PgConnectOptions, PgConnection};
 use sqlx::{AssertSqlSafe, ConnectOptions, Connection};
 
 /// The file that deployments use, too.
-const ROLES: &str = include_str!(concat!("../../", env!("ROLES")));
+pub(super) const ROLES: &str = include_str!(concat!("../../", env!("ROLES")));
 
 /// The URLs of one service's database.
 #[derive(Debug, Clone)]

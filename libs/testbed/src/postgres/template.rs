@@ -14,33 +14,35 @@ impl Template {
     ///
     /// Concurrent test processes need it at the same time, so one builds it under an advisory lock, and the others wait.
     /// It is built with another name and renamed at the end, so that an existing template is always complete.
+    ///
+    /// After an error, drop `admin`: it may still have the lock.
     pub(super) async fn ensure(
         server_url: &str,
+        admin: &mut PgConnection,
         label: &str,
         content: &str,
         owner: Option<&str>,
         fill: impl AsyncFnOnce(&mut PgConnection) -> anyhow::Result<()>,
     ) -> anyhow::Result<Self> {
-        let mut admin = connect(server_url).await?;
         let hash: String = sqlx::query_scalar("SELECT md5($1)")
             .bind(content)
-            .fetch_one(&mut admin)
+            .fetch_one(&mut *admin)
             .await?;
         let name = format!("template_{label}_{}", &hash[..12]);
 
         sqlx::query("SELECT pg_advisory_lock(hashtext($1))")
             .bind(&name)
-            .execute(&mut admin)
+            .execute(&mut *admin)
             .await?;
         let exists: bool =
             sqlx::query_scalar("SELECT EXISTS (SELECT FROM pg_database WHERE datname = $1)")
                 .bind(&name)
-                .fetch_one(&mut admin)
+                .fetch_one(&mut *admin)
                 .await?;
         if !exists {
-            build(server_url, &mut admin, &name, owner, fill).await?;
+            build(server_url, admin, &name, owner, fill).await?;
         }
-        admin.close().await?; // releases the lock; an early return above does the same
+        run(admin, "SELECT pg_advisory_unlock_all()".to_owned()).await?;
         Ok(Self { name })
     }
 }
