@@ -57,7 +57,8 @@ has_openssl() {
 
 # Where libs/testbed/src/local/programs.rs looks.
 has_postgres() {
-  local server servers=(/usr/lib/postgresql/*/bin/postgres /usr/pgsql-*/bin/postgres {/opt/homebrew,/usr/local}/opt/postgresql@*/bin/postgres postgres)
+  local server servers # bash 3.2 misreads braces in an array that `local` assigns
+  servers=(/usr/lib/postgresql/*/bin/postgres /usr/pgsql-*/bin/postgres {/opt/homebrew,/usr/local}/opt/postgresql@*/bin/postgres postgres)
   [ -z "${TERCET_POSTGRES_BIN:-}" ] || servers=("$TERCET_POSTGRES_BIN/postgres")
   for server in "${servers[@]}"; do
     if at_least 15 '([0-9]+)' "$server" --version; then return 0; fi
