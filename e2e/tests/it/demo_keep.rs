@@ -92,11 +92,11 @@ fn each_card_of_the_playground_does_what_it_says() {
             "CANCELLED",
             "CARD_DECLINED",
         ),
-        ("Charged, but the response is lost", "CONFIRMED", "TIMEOUT"),
+        ("Charged, but the response is lost", "CONFIRMED", " retry<"),
         (
             "Times out, and is charged by the retry",
             "CONFIRMED",
-            "TIMEOUT",
+            " retry<",
         ),
         (
             "3-D Secure, which the customer passes",
@@ -106,7 +106,7 @@ fn each_card_of_the_playground_does_what_it_says() {
         (
             "Held, but the capture is refused",
             "CANCELLED",
-            "PaymentHeld",
+            "capture · refused",
         ),
     ];
     fixture::run(async {
@@ -134,7 +134,8 @@ fn each_card_of_the_playground_does_what_it_says() {
             let get = format!("order get {}", order_url.rsplit('/').next().unwrap());
             eventually(card, FINISHES_WITHIN, async || {
                 let has_ended = ask(&exports, &get).await["state"] == state;
-                (has_ended && page(&order_url).await.contains(words)).then_some(())
+                let text = page(&order_url).await.replace(" retries", " retry");
+                (has_ended && text.contains(words)).then_some(())
             })
             .await;
             assert!(page(&order_url).await.contains("/playground#traces"));

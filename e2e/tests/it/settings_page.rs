@@ -15,7 +15,7 @@ const INTRODUCTION: &str = "# Settings
 
 The text below a table names the settings that are only variables. [Connect](../operate/connect.md), [access](../operate/access.md) and \
 [retention](../operate/retention.md) explain them. A name that begins with `_` replaces the end of the one before it, and \
-`OTEL_EXPORTER_OTLP_TRACES_…` works like `OTEL_EXPORTER_OTLP_…`.
+`OTEL_EXPORTER_OTLP_TRACES_…`, such as `OTEL_EXPORTER_OTLP_TRACES_ENDPOINT`, works like `OTEL_EXPORTER_OTLP_…`.
 
 Three settings also work under their former names, as variables and as flags: \
 `ORDER_HOLD_TTL_SECONDS` is `ORDER_RESERVATION_TTL_SECONDS`, `ORDER_ALLOW_SHORT_HOLD` is \

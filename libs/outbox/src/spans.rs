@@ -1,7 +1,6 @@
-//! Traces of batches: a `send` span with a link to the trace of each message.
+//! Traces of batches: a `send` span is a child of its first message, and links to the trace of each other one.
 //!
-//! A span has only one parent, which here is the first message. As traces of their own, the batches would outnumber
-//! the traces that people look for.
+//! As traces of their own, the batches would outnumber the traces that people look for.
 
 use std::collections::HashMap;
 
@@ -41,7 +40,8 @@ impl Spans {
         };
         batch.messages += 1;
         let span = batch.span.span();
-        if span.is_recording() {
+        // The first message is the parent. With a link to it as well, Jaeger would show the span without a parent.
+        if span.is_recording() && batch.messages > 1 {
             let id = KeyValue::new("messaging.message.id", row.event_id.to_string());
             span.add_link(context_of(row).span().span_context().clone(), vec![id]);
         }

@@ -72,7 +72,7 @@ pub fn server(host: &str, port: u16) -> [KeyValue; 2] {
 
 /// Returns the trace context for a message that is being created for `topic`; its consumers continue this trace.
 /// If spans are exported, it is the context of a new `create` span, because the batch that sends the message
-/// later belongs to no single trace. Otherwise it is that of the current span.
+/// later may be in another trace. Otherwise it is that of the current span.
 pub fn created(
     topic: &str,
     message_id: &dyn Display,

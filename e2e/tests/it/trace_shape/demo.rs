@@ -28,7 +28,7 @@ fn demo_keeps_the_trace_of_every_order_and_of_no_poll() {
         let query = page
             .expect(&printed)
             .trim()
-            .replace("/search?", "/api/traces?limit=2000&");
+            .replace("/search?", "/api/traces?");
 
         // One of the thirteen orders is sold out, and never reaches payment-service.
         let traces = eventually("twelve orders with all services", SOON, async || {

@@ -1,5 +1,6 @@
 //! An order with a challenge is one trace too, and its secret is stored nowhere.
 
+use tercet_harness::stack::Part;
 use tercet_order_model::Service;
 use tercet_testbed::{eventually, kafka, local::LocalJaeger};
 
@@ -14,7 +15,15 @@ use crate::{
 fn challenge_stays_in_its_trace_and_its_secret_is_stored_nowhere() {
     fixture::run(async {
         let jaeger = LocalJaeger::start().await.unwrap();
-        let fixture = Fixture::start("trace-hold", |it| traced(it, jaeger.otlp_url())).await;
+        // The secret passes through reads, which by default have no trace.
+        let with_reads = |options| {
+            traced(options, jaeger.otlp_url()).with_variable(
+                Part::Order(0),
+                "OTEL_TRACES_SAMPLER",
+                "parentbased_always_on",
+            )
+        };
+        let fixture = Fixture::start("trace-hold", with_reads).await;
         fixture.api.offer(SKU, 10).await;
         for result in ["failed", "succeeded"] {
             let mut request = checkout::request(checkout::CHALLENGED, &[(SKU, 1)]);

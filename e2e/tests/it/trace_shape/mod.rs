@@ -193,7 +193,7 @@ async fn becomes(fixture: &Fixture, jaeger: &LocalJaeger, id: &str, shape: &str)
     }
 }
 
-/// Each event was sent in a batch whose span links to the event's creation.
+/// Each event was sent in a batch whose span links to the event's creation, or is its child.
 async fn sends_link_to(jaeger: &LocalJaeger, id: &str, spans: &[Span]) {
     for written in spans.iter().filter(|span| span.kind == "producer") {
         let name = written.name.replace("create", "send");
@@ -202,7 +202,6 @@ async fn sends_link_to(jaeger: &LocalJaeger, id: &str, spans: &[Span]) {
         let sent = eventually(&what, SOON, async || {
             let batches = jaeger::with_span(jaeger, &written.service, &name).await;
             let mut batches = batches.into_iter().flatten();
-            // Jaeger shows a link to the parent only as the parent.
             batches.find(|batch| {
                 batch.name == name
                     && (batch.links.contains(&link) || batch.parent.as_ref() == Some(&written.id))

@@ -259,7 +259,7 @@ async fn stay_up(
     let grpc = stack.address(Part::Order(0));
     let traces = jaeger.map_or_else(
         || "off; JAEGER=1 or --jaeger starts the demo with Jaeger".to_owned(),
-        |url| format!("{url}/search?service=order-service"),
+        |url| format!("{url}/search?service=order-service&limit=100"),
     );
     screen.message(&format!(
         "\ngRPC:        {grpc}\n{http}{console}Traces:      {traces}\nStays up until Ctrl-C."
