@@ -17,9 +17,9 @@ use rdkafka::{
     producer::{FutureProducer, FutureRecord, Producer as _, PurgeConfig},
     util::get_rdkafka_version,
 };
-use tercet_connect::kafka::{KafkaSettings, Tokens, Version};
+use tercet_connect::kafka::{KafkaSettings, LogLimit, Tokens, Version};
 
-use crate::{Error, PublishError, Publisher, Record, log_limit::LogLimit};
+use crate::{Error, PublishError, Publisher, Record};
 
 /// Before 1.9, librdkafka could drop an acknowledged record as a duplicate.
 const LIBRARY_MIN: i32 = 0x0109_0000;

@@ -10,7 +10,6 @@ mod find;
 mod kafka;
 mod last_published;
 mod leases;
-mod log_limit;
 mod metrics;
 mod options;
 mod pending;

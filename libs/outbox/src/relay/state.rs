@@ -4,6 +4,7 @@ use std::{sync::Arc, time::Duration};
 
 use futures::{future::BoxFuture, stream::FuturesUnordered};
 use sqlx::{PgPool, Postgres, pool::PoolConnection};
+use tercet_connect::kafka::LogLimit;
 use tokio::{sync::watch, time::Instant};
 
 use super::health::Health;
@@ -11,7 +12,6 @@ use crate::{
     Error, PublishError, Publisher, RelayOptions, Wake,
     debezium::watch::Activation,
     leases::Leases,
-    log_limit::LogLimit,
     metrics::Metrics,
     pending::{Blocked, Failure},
     pool::own_pool,

@@ -7,13 +7,14 @@ use std::{
 
 const EVERY: Duration = Duration::from_mins(1);
 
-/// Shared by its clones.
+/// Lets a log line through once a minute, such as the failure to connect to a broker. Shared by its clones.
 #[derive(Debug, Clone, Default)]
-pub(crate) struct LogLimit(Arc<Mutex<Option<Instant>>>);
+#[non_exhaustive]
+pub struct LogLimit(Arc<Mutex<Option<Instant>>>);
 
 impl LogLimit {
     /// Whether to log the line now. If so, the minute starts.
-    pub(crate) fn is_due(&self) -> bool {
+    pub fn is_due(&self) -> bool {
         let mut logged_at = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         let is_due = logged_at.is_none_or(|at| at.elapsed() >= EVERY);
         if is_due {
