@@ -16,7 +16,7 @@ use rdkafka::{
     consumer::{BaseConsumer, CommitMode, Consumer, ConsumerContext, Rebalance},
     error::{KafkaError, KafkaResult, RDKafkaErrorCode},
 };
-use tercet_connect::kafka::Tokens;
+use tercet_connect::kafka::{LogLimit, Tokens};
 use tokio::{
     runtime::Handle,
     sync::{mpsc, watch},
@@ -69,6 +69,8 @@ pub(crate) struct Context {
     revoke_timeout: Duration,
     queue_max: usize,
     commit_failed: AtomicBool,
+    /// For connection failures, which librdkafka logs many times a second.
+    failures: LogLimit,
     tokens: Tokens,
     health: watch::Sender<Health>,
     rewind: Option<Rewind>,
@@ -91,6 +93,7 @@ impl Context {
             revoke_timeout,
             queue_max: queue_max.max(1),
             commit_failed: AtomicBool::new(false),
+            failures: LogLimit::default(),
             tokens,
             health,
             rewind,
@@ -255,6 +258,9 @@ impl ClientContext for Context {
     fn log(&self, level: RDKafkaLogLevel, facility: &str, message: &str) {
         match level {
             RDKafkaLogLevel::Info | RDKafkaLogLevel::Notice | RDKafkaLogLevel::Debug => {
+                tracing::debug!(facility, "kafka consumer: {message}");
+            }
+            _ if facility == "FAIL" && !self.failures.is_due() => {
                 tracing::debug!(facility, "kafka consumer: {message}");
             }
             _ => tracing::warn!(facility, "kafka consumer: {message}"),
