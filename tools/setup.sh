@@ -70,22 +70,20 @@ need_for_build() {
   avoid_blank
 }
 
-# librdkafka's configure script splits the path of the build folder at a blank, and then reports that libcrypto is
-# missing. So cargo gets another name for the folder `target`, by a file that .cargo/config.toml includes.
+# librdkafka's configure script fails in a folder whose path has a blank. So such a clone is built in the cache. `target`
+# becomes a link to that folder, and cargo gets its real path by a file that .cargo/config.toml includes.
 avoid_blank() {
-  local target link
+  local target folder problem='librdkafka cannot be built in a path with a blank.'
+  [[ ${CARGO_TARGET_DIR:-} != *' '* ]] || fail "$problem Change CARGO_TARGET_DIR."
   target=$(cd "$tools/.." && pwd -P)/target
-  link=$cache/target-$(cksum <<<"$target" | cut -d ' ' -f 1)
-  [[ ${CARGO_TARGET_DIR:-} != *' '* ]] || fail "librdkafka cannot be built in a path with a blank. Change CARGO_TARGET_DIR."
-  if [[ $target != *' '* ]]; then
-    rm -f "$target/config.toml" # the clone may have been moved
-    return
-  fi
-  [[ $link != *' '* ]] || fail "librdkafka cannot be built in a path with a blank. Set TERCET_CACHE to a folder without one."
-  mkdir -p "$target" "$cache"
-  # `cargo clean` removes the link, and the next build makes a folder in its place.
-  [ -L "$link" ] || { rm -rf "$link" && ln -s "$target" "$link"; }
-  printf 'build.target-dir = "%s"\n' "$link" >"$target/config.toml"
+  if [[ $target != *' '* || -n ${CARGO_TARGET_DIR:-} || -f $target/config.toml ]]; then return; fi
+  folder=$cache/target-$(cksum <<<"$target" | cut -d ' ' -f 1)
+  [[ $folder != *' '* ]] || fail "$problem Set TERCET_CACHE to a folder without one."
+  echo "setup: $problem Building in $folder, to which target is a link."
+  mkdir -p "$folder"
+  rm -rf "$target"
+  ln -s "$folder" "$target"
+  printf 'build.target-dir = "%s"\n' "$folder" >"$target/config.toml"
 }
 
 demo() {
