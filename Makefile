@@ -67,7 +67,7 @@ up: ## Run the system in Docker, with Kafka and Jaeger; returns when it is ready
 down: ## Stop the system in Docker [DATA=drop: also delete its data]
 	docker compose -f docker-compose.yml -f docker-compose.debezium.yml --profile observability down $(if $(filter drop,$(DATA)),--volumes)
 
-# The tests create and drop about a thousand databases, so their servers keep the files in memory if 4 GB are free there.
+# The tests create and drop hundreds of databases, so their servers keep the files in memory if 4 GB are free there.
 # Only the servers: tests also run programs from their temporary folder, which /dev/shm may forbid.
 TEMPORARY := $(or $(TMPDIR),/tmp)
 SERVER_FILES = $(or $(shell df -Pk /dev/shm 2>/dev/null | awk 'NR == 2 && $$4 > 4000000 { print "/dev/shm" }'),$(TEMPORARY))
