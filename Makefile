@@ -26,7 +26,7 @@ export PATH := $(if $(findstring $(RUST_BIN),$(PATH)),,$(RUST_BIN):)$(PATH)
 help: ## This list
 	@grep -hE '^[a-z0-9-]+:.*## ' $(MAKEFILE_LIST) | awk -F ':.*## ' '{ printf "  make %-12s %s\n", $$1, $$2 }'
 
-setup: ## Check the programs that the demo and the tests need, and offer to install the missing ones
+setup: ## Check the programs that the demo and the tests need without Docker, and offer to install the missing ones
 	@tools/setup.sh test
 
 .PHONY: setup-build
@@ -40,10 +40,11 @@ build: setup-build ## Build every binary (debug)
 RELAY ?= relay
 WITH_DEBEZIUM := $(if $(filter-out relay debezium,$(RELAY)),$(error RELAY must be relay or debezium),$(filter debezium,$(RELAY)))
 BROKER ?= $(if $(WITH_DEBEZIUM),kafka,embedded)
+WITH_JAEGER := $(filter-out 0 no false,$(JAEGER))
 demo: ## Place thirteen orders that finish in different ways, then audit [KEEP=1: keeps running; JAEGER=1: the same, with traces; ONLY=expired: one order; FULL=1: prints everything; BROKER=kafka; RELAY=debezium]
-	@tools/setup.sh demo $(or $(WITH_DEBEZIUM),$(BROKER)) $(if $(JAEGER),jaeger)
-	$(CARGO) build --package tercet-cli --no-default-features --features harness $(if $(KEEP)$(JAEGER),--features console --features labs --features workbooks)
-	@$(TARGET)/tercet demo --broker $(BROKER) --relay $(RELAY) $(if $(KEEP),--keep) $(if $(JAEGER),--jaeger) $(if $(FULL),--full) $(if $(ONLY),--scenario $(ONLY))
+	@tools/setup.sh demo $(or $(WITH_DEBEZIUM),$(BROKER)) $(if $(WITH_JAEGER),jaeger)
+	$(CARGO) build --package tercet-cli --no-default-features --features harness $(if $(KEEP)$(WITH_JAEGER),--features console --features labs --features workbooks)
+	@$(TARGET)/tercet demo --broker $(BROKER) --relay $(RELAY) $(if $(KEEP),--keep) $(if $(WITH_JAEGER),--jaeger) $(if $(FULL),--full) $(if $(ONLY),--scenario $(ONLY))
 
 lab: ## List the labs, which show why each protection is needed [NAME=oversell: runs one; NAME=--all]
 	@tools/setup.sh demo
@@ -231,7 +232,7 @@ release: ## Write the program's archive, the image and the chart, with their che
 	cd $(ARTIFACTS) && $$(command -v sha256sum || echo shasum -a 256) tercet-* >SHA256SUMS
 
 package: ## Build each library from its package, and with each feature alone
-	$(CARGO) publish --dry-run --allow-dirty --workspace --target-dir $(dir $(TARGET))
+	$(CARGO) publish --dry-run --allow-dirty --workspace --target-dir $(or $(realpath $(dir $(TARGET))),$(dir $(TARGET)))
 	$(CARGO) check --package tercet-crash-point --features enabled
 	for feature in clap grpc http kafka postgres rustls tls; do $(CARGO) check --package tercet-connect --features $$feature; done
 	$(CARGO) check --package tercet-saga --features testing

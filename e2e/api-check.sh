@@ -20,7 +20,7 @@ cache=${TERCET_CACHE:-${XDG_CACHE_HOME:-$home/.cache}/tercet}
 tool=$cache/bin/cargo-semver-checks
 
 mkdir -p "${CARGO_TARGET_DIR:=target}/api" "$cache/api"
-build=$(cd "$CARGO_TARGET_DIR" && pwd)
+build=$(cd "$CARGO_TARGET_DIR" && pwd -P)
 work=$build/api
 # rustdoc's JSON is unstable. If cargo saw this variable, it would build the dependencies again.
 printf '#!/bin/sh\nRUSTC_BOOTSTRAP=1 exec rustdoc "$@"\n' >"$work/rustdoc"

@@ -14,7 +14,7 @@ cc         | a C compiler (macOS: xcode-select --install)             | gcc libc
 c++        | a C++ compiler, which the build of librdkafka looks for  | g++                  | gcc-c++              | gcc                  |
 make       | GNU make                                                 | make                 | make                 | make                 |
 openssl    | OpenSSL with its headers, for TLS to Kafka               | libssl-dev pkg-config | openssl-devel pkgconf-pkg-config | openssl pkgconf | openssl@3
-postgres   | the server of PostgreSQL 15 or newer (TERCET_POSTGRES_BIN can name its folder) | postgresql | postgresql-server postgresql-contrib | postgresql | postgresql@17
+postgres   | the server of PostgreSQL 15 or newer (TERCET_POSTGRES_BIN can name the folder of initdb) | postgresql | postgresql-server postgresql-contrib | postgresql | postgresql@17
 java       | Java 17 or newer, for Kafka (JAVA_HOME can name it)      | default-jre-headless | java-latest-openjdk-headless | jdk-openjdk  | temurin
 maven      | Maven, which downloads Kafka                             | maven                | maven                | maven                | maven
 ps         | ps and pgrep                                             | procps               | procps-ng            | procps-ng            |
@@ -112,6 +112,14 @@ report() {
   for name in $missing; do echo "  - $(cell "$name" 1)"; done
 } >&2
 
+# blame_variable NAME VARIABLE: no installation helps while the variable names a program that does not work.
+blame_variable() {
+  if [[ "$missing " == *" $1 "* && -n ${!2:-} ]]; then
+    echo "setup: $2 is ${!2}, which does not work. Correct it, or unset it." >&2
+    has_wrong_variable=yes
+  fi
+}
+
 # Prints nothing if it knows no way to install any of the missing programs.
 install_line() {
   local sudo='sudo ' command='' column names=$missing name package packages='' line=''
@@ -147,6 +155,10 @@ fi
 find_missing "$@"
 [ -n "$missing" ] || exit 0
 report 'this machine lacks'
+blame_variable cc CC
+blame_variable c++ CXX
+blame_variable java JAVA_HOME
+blame_variable postgres TERCET_POSTGRES_BIN
 line=$(install_line)
 [ -n "$line" ] || exit 1
 printf 'To install:\n\n  %s\n\n' "$line" >&2
@@ -154,7 +166,7 @@ if [[ $line == brew* ]] && ! have brew; then
   echo 'Install Homebrew first: https://brew.sh' >&2
   exit 1
 fi
-may_install || exit 1
+if [ -n "${has_wrong_variable:-}" ] || ! may_install; then exit 1; fi
 DEBIAN_FRONTEND=noninteractive bash -o pipefail -c "$line"
 hash -r
 find_missing "$@"

@@ -74,17 +74,24 @@ need_for_build() {
 # becomes a link to that folder, and cargo gets its real path by a file that .cargo/config.toml includes.
 avoid_blank() {
   local target folder problem='librdkafka cannot be built in a path with a blank.'
-  [[ ${CARGO_TARGET_DIR:-} != *' '* ]] || fail "$problem Change CARGO_TARGET_DIR."
-  target=$(cd "$tools/.." && pwd -P)/target
-  if [[ $target != *' '* || -n ${CARGO_TARGET_DIR:-} || -f $target/config.toml ]]; then return; fi
-  folder=$cache/target-$(cksum <<<"$target" | cut -d ' ' -f 1)
+  if [ -n "${CARGO_TARGET_DIR:-}" ]; then
+    [[ $CARGO_TARGET_DIR == /* ]] && target=$CARGO_TARGET_DIR || target=$PWD/$CARGO_TARGET_DIR
+    [[ $target != *' '* ]] || fail "$problem Set CARGO_TARGET_DIR to an absolute path without one."
+    return
+  fi
+  target=$(real_path "$tools/..")/target
+  [[ $target == *' '* ]] || return 0
+  folder=$(real_path "$cache")/target-$(cksum <<<"$target" | cut -d ' ' -f 1)
   [[ $folder != *' '* ]] || fail "$problem Set TERCET_CACHE to a folder without one."
-  echo "setup: $problem Building in $folder, to which target is a link."
+  if [ "$target/config.toml" -ef "$folder/config.toml" ]; then return; fi
+  echo "setup: $problem So target becomes a link to $folder."
   mkdir -p "$folder"
+  if [ -d "$target" ] && [ ! -L "$target" ]; then cp -Rp "$target/." "$folder"; fi # it may have a benchmark's results
   rm -rf "$target"
   ln -s "$folder" "$target"
-  printf 'build.target-dir = "%s"\n' "$folder" >"$target/config.toml"
+  printf 'build.target-dir = "%s"\n' "$folder" >"$folder/config.toml"
 }
+real_path() { mkdir -p "$1" && (cd "$1" && pwd -P); }
 
 demo() {
   local option names=''
