@@ -23,6 +23,7 @@ mod retention;
 mod retries;
 mod row;
 mod scan_start;
+mod select;
 mod spans;
 mod stored_records;
 mod wake;

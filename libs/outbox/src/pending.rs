@@ -1,5 +1,5 @@
-//! The relay's statements on `outbox_pending`. Each is a transaction of its own, so none is open while a
-//! record is in flight.
+//! The relay's statements that change or count `outbox_pending`. Each is a transaction of its own, so none waits for
+//! the broker.
 
 use std::{collections::BTreeMap, time::Duration};
 
@@ -7,114 +7,65 @@ use sqlx::{PgConnection, Row as _};
 use tercet_crash_point::durable;
 use uuid::Uuid;
 
-use crate::{
-    Error,
-    publish_order::QUEUE_MAX,
-    row::{Aggregate, Row},
-};
+use crate::{Error, row::Aggregate, select::previous};
 
-/// Rows of one blocked aggregate that one statement marks as blocked. Bounds its time, in which other events
-/// wait.
-const MARK_MAX: i64 = 2_000;
+/// Rows that one statement marks as blocked. Bounds its time, in which other events wait.
+const MARK_MAX: usize = 512;
+/// Aggregates that one statement checks for a needless mark.
+const CHECK_MAX: i64 = 1_000;
 
-/// Rows that one partition may contribute to a read beyond its share. More than [`QUEUE_MAX`], so that the read
-/// shows when an aggregate has more events than its queue takes, and the others can be marked as blocked.
-const BEYOND_SHARE_MAX: i64 = 128;
+/// Aggregates, each with the version after which work on it continues.
+pub(crate) type Positions = BTreeMap<Aggregate, i64>;
 
-/// `NOT IN` makes a hash table of the ids. `<> ALL` would compare each row with each of them.
-const READ: &str = r#"
-    SELECT p.id, p.partition, p.attempts, p.last_error IS NOT NULL AS is_retry,
-           p.aggregate_type, p.aggregate_id, p.aggregate_version,
-           (SELECT max(lower.aggregate_version) FROM outbox_pending AS lower
-             WHERE lower.aggregate_type = p.aggregate_type
-               AND lower.aggregate_id = p.aggregate_id
-               AND lower.aggregate_version < p.aggregate_version) AS previous,
-           e.topic, to_char(e.created_at AT TIME ZONE 'UTC', 'YYYY-MM-DD"T"HH24:MI:SS.US"Z"')
-               AS created_at,
-           coalesce((p.stand_in->>'event_id')::uuid, e.event_id) AS event_id,
-           coalesce(p.stand_in->>'event_type', e.event_type) AS event_type,
-           coalesce(p.stand_in->'payload', e.payload)::text AS payload,
-           CASE WHEN p.stand_in IS NULL THEN e.headers ELSE e.headers - 'ce_outcome' END AS headers
-      FROM (SELECT ready.*
-              FROM unnest($1::smallint[]) AS mine (partition)
-             CROSS JOIN LATERAL (
-                   SELECT * FROM outbox_pending AS q
-                    WHERE q.partition = mine.partition AND q.id >= $6
-                      AND NOT q.held AND q.quarantined_at IS NULL
-                      AND q.next_attempt_at <= now() AND q.id NOT IN (SELECT unnest($2::bigint[]))
-                      AND q.aggregate_id <> ALL ($3) AND (q.last_error IS NULL OR q.id > $7)
-                    ORDER BY q.id LIMIT $4) AS ready
-             ORDER BY ready.id LIMIT $5) AS p
-      JOIN outbox_events AS e ON e.id = p.id
-     ORDER BY p.id"#;
-
-/// Aggregates with events that must not be sent yet, and the lowest version of those.
-pub(crate) type Blocked = BTreeMap<Aggregate, i64>;
-
-/// Returns the oldest events of `partitions` that may be sent, and whether these are all.
-///
-/// Reads row numbers from `from`. Events that have failed before are only included above `retries_after`.
-///
-/// The rows are not locked: the partition's lease protects them. `previous` includes waiting, blocked and
-/// quarantined rows of the same snapshot. A version that is not in the snapshot was not committed, and then
-/// no later version of its aggregate was, either.
-pub(crate) async fn read(
-    conn: &mut PgConnection,
-    partitions: &[i16],
-    except: &[i64],
-    except_aggregates: &Blocked,
-    limit: usize,
-    (from, retries_after): (i64, i64),
-) -> Result<(Vec<Row>, bool), Error> {
-    let limit = i64::try_from(limit).unwrap_or(i64::MAX);
-    // Bounds the rows that are read and not returned when all partitions have a backlog.
-    let share = limit / i64::try_from(partitions.len()).unwrap_or(1).max(1);
-    let partition_limit = (share + (share * 3).min(BEYOND_SHARE_MAX))
-        .max(16)
-        .min(limit);
-    let rows: Vec<Row> = sqlx::query_as(READ)
-        .bind(partitions)
-        .bind(except)
-        .bind(
-            except_aggregates
-                .keys()
-                .map(|a| a.id.as_str())
-                .collect::<Vec<_>>(),
-        )
-        .bind(partition_limit)
-        .bind(limit)
-        .bind(from)
-        .bind(retries_after)
-        .fetch_all(conn)
-        .await?;
-    let is_all = i64::try_from(rows.len()).is_ok_and(|found| found < partition_limit);
-    Ok((rows, is_all))
+/// An aggregate whose next event was marked as blocked. More may follow it.
+#[derive(Debug)]
+pub(crate) struct Unblocked {
+    pub(crate) aggregate: Aggregate,
+    /// The row number of that event.
+    pub(crate) id: i64,
+    pub(crate) published_version: i64,
 }
 
-/// Deletes acknowledged rows, whichever relay has their partition now. Unblocks the next versions of
-/// their aggregates, as many as fit into a queue. Returns the lowest unblocked id.
+/// Deletes acknowledged rows, whichever relay has their partition now. Unblocks the next event of each aggregate, so
+/// that any relay finds it.
 pub(crate) async fn mark_published(
     conn: &mut PgConnection,
     ids: &[i64],
-) -> Result<Option<i64>, Error> {
-    let mark = sqlx::query_scalar(
+) -> Result<Vec<Unblocked>, Error> {
+    let mark = sqlx::query_as(
         "WITH gone AS (
              DELETE FROM outbox_pending WHERE id = ANY ($1)
              RETURNING aggregate_type, aggregate_id, aggregate_version
+         ), blocked AS (
+             SELECT last.*, next.id
+               FROM (SELECT aggregate_type, aggregate_id, max(aggregate_version) AS version
+                       FROM gone GROUP BY aggregate_type, aggregate_id) AS last
+              CROSS JOIN LATERAL (
+                    SELECT q.id, q.held FROM outbox_pending AS q
+                     WHERE q.aggregate_type = last.aggregate_type AND q.aggregate_id = last.aggregate_id
+                       AND q.aggregate_version > last.version
+                     ORDER BY q.aggregate_version LIMIT 1) AS next
+              WHERE next.held
+         ), unblocked AS (
+             UPDATE outbox_pending SET held = false WHERE id = ANY (ARRAY(SELECT id FROM blocked))
          )
-         UPDATE outbox_pending AS next SET held = false FROM gone
-          WHERE next.aggregate_type = gone.aggregate_type
-            AND next.aggregate_id = gone.aggregate_id
-            AND next.aggregate_version > gone.aggregate_version
-            AND next.aggregate_version <= gone.aggregate_version + $2
-            AND next.held AND next.id <> ALL ($1) -- not one that this statement deletes
-         RETURNING next.id",
+         SELECT * FROM blocked ORDER BY id",
     )
     .bind(ids)
-    .bind(i64::try_from(QUEUE_MAX).unwrap_or(i64::MAX))
     .fetch_all(conn);
-    let released: Vec<i64> = durable("outbox.mark", mark).await?;
-    Ok(released.into_iter().min())
+    let unblocked = |(kind, aggregate_id, published_version, id)| Unblocked {
+        aggregate: Aggregate {
+            kind,
+            id: aggregate_id,
+        },
+        id,
+        published_version,
+    };
+    Ok(durable("outbox.mark", mark)
+        .await?
+        .into_iter()
+        .map(unblocked)
+        .collect())
 }
 
 /// A failed attempt.
@@ -145,7 +96,7 @@ pub(crate) async fn mark_failed(
            FROM unnest($3::bigint[], $4::bigint[], $5::int[], $6::float8[], $7::text[])
                     AS f (id, epoch, counted, delay, error),
                 outbox_partitions AS lease
-          WHERE p.id = f.id AND lease.partition = p.partition
+          WHERE p.id = ANY ($3) AND p.id = f.id AND lease.partition = p.partition
             AND lease.owner = $1 AND lease.epoch = f.epoch
         RETURNING p.id, p.quarantined_at IS NOT NULL AS quarantined,
                   (SELECT event_id FROM outbox_events AS e WHERE e.id = p.id) AS event_id",
@@ -183,79 +134,81 @@ pub(crate) async fn mark_failed(
     Ok(quarantined)
 }
 
-/// Excludes the blocked events of these aggregates from the next reads: all but the lowest version. Returns
-/// the aggregates that have more than [`MARK_MAX`], with the version to continue from.
+/// Excludes the events after these versions from the next scans, but never the lowest pending one of an aggregate.
+/// Returns the aggregates that may have more.
 ///
 /// The mark is the column `held`.
 pub(crate) async fn mark_blocked(
     conn: &mut PgConnection,
-    blocked: &Blocked,
-) -> Result<Blocked, Error> {
-    let mark = sqlx::query(
+    blocked: &Positions,
+) -> Result<Positions, Error> {
+    let share = (MARK_MAX / blocked.len().max(1)).max(8);
+    let mark = sqlx::query_as(
         "WITH marked AS (
-             UPDATE outbox_pending AS p SET held = true
-               FROM unnest($1::text[], $2::text[], $3::bigint[]) AS a (kind, id, version)
-              CROSS JOIN LATERAL (
-                    SELECT q.id FROM outbox_pending AS q
-                     WHERE q.aggregate_type = a.kind AND q.aggregate_id = a.id
-                       AND q.aggregate_version >= a.version
-                       AND NOT q.held AND q.quarantined_at IS NULL
-                       AND q.aggregate_version > (
-                           SELECT min(lowest.aggregate_version) FROM outbox_pending AS lowest
-                            WHERE lowest.aggregate_type = a.kind AND lowest.aggregate_id = a.id)
-                     ORDER BY q.aggregate_version LIMIT $4) AS blocked
-              WHERE p.id = blocked.id
-             RETURNING p.aggregate_type, p.aggregate_id, p.aggregate_version
+             UPDATE outbox_pending SET held = true WHERE id = ANY (ARRAY(
+                 SELECT later.id FROM unnest($1::text[], $2::text[], $3::bigint[]) AS a (kind, id, version)
+                  CROSS JOIN LATERAL (
+                        SELECT q.id, q.held, q.quarantined_at FROM outbox_pending AS q
+                         WHERE q.aggregate_type = a.kind AND q.aggregate_id = a.id
+                           AND q.aggregate_version >= a.version
+                         ORDER BY q.aggregate_version OFFSET 1 LIMIT $4) AS later
+                  WHERE NOT later.held AND later.quarantined_at IS NULL))
+             RETURNING aggregate_type, aggregate_id, aggregate_version
          )
-         SELECT aggregate_type, aggregate_id, max(aggregate_version) + 1 AS next FROM marked
-          GROUP BY aggregate_type, aggregate_id HAVING count(*) >= $4",
+         SELECT aggregate_type, aggregate_id, max(aggregate_version) FROM marked
+          GROUP BY aggregate_type, aggregate_id HAVING count(*) >= $4
+          LIMIT 64 -- a scan finds the others again",
     )
     .bind(blocked.keys().map(|a| a.kind.as_str()).collect::<Vec<_>>())
     .bind(blocked.keys().map(|a| a.id.as_str()).collect::<Vec<_>>())
     .bind(blocked.values().copied().collect::<Vec<_>>())
-    .bind(MARK_MAX)
+    .bind(i64::try_from(share).unwrap_or(i64::MAX))
     .fetch_all(conn);
-    let rows = durable("outbox.hold", mark).await?;
-    let mut more = Blocked::new();
-    for row in rows {
-        let aggregate = Aggregate {
-            kind: row.try_get("aggregate_type")?,
-            id: row.try_get("aggregate_id")?,
-        };
-        more.insert(aggregate, row.try_get("next")?);
-    }
-    Ok(more)
+    let more = durable("outbox.hold", mark).await?.into_iter();
+    Ok(more
+        .map(|(kind, id, version)| (Aggregate { kind, id }, version))
+        .collect())
 }
 
 /// Unblocks rows that are marked although no event precedes them. That happens when a late delivery report
-/// deletes a row just before its successor is marked. Reads one row per aggregate, however long its
-/// backlog is.
+/// deletes a row just before its successor is marked. Reads one row of [`CHECK_MAX`] aggregates, beginning with `from`.
+///
+/// Returns the number of unblocked rows, and where the next call begins.
 pub(crate) async fn unblock_first(
     conn: &mut PgConnection,
     partitions: &[i16],
-) -> Result<u64, Error> {
-    let release = sqlx::query(
+    from: &Aggregate,
+) -> Result<(i64, Aggregate), Error> {
+    let release = sqlx::query_as(concat!(
         "WITH RECURSIVE lowest AS (
-             (SELECT id, aggregate_type, aggregate_id, aggregate_version FROM outbox_pending
-               WHERE held ORDER BY aggregate_type, aggregate_id, aggregate_version LIMIT 1)
+             (SELECT 1 AS place, id, partition, aggregate_type, aggregate_id, aggregate_version FROM outbox_pending
+               WHERE held AND (aggregate_type, aggregate_id) >= ($2, $3)
+               ORDER BY aggregate_type, aggregate_id, aggregate_version LIMIT 1)
              UNION ALL
-             SELECT next.* FROM lowest CROSS JOIN LATERAL (
-                    SELECT p.id, p.aggregate_type, p.aggregate_id, p.aggregate_version
+             SELECT place + 1, next.* FROM lowest CROSS JOIN LATERAL (
+                    SELECT p.id, p.partition, p.aggregate_type, p.aggregate_id, p.aggregate_version
                       FROM outbox_pending AS p
                      WHERE p.held AND (p.aggregate_type, p.aggregate_id)
                                     > (lowest.aggregate_type, lowest.aggregate_id)
                      ORDER BY p.aggregate_type, p.aggregate_id, p.aggregate_version LIMIT 1) AS next
+              WHERE place < $4
+         ), unblocked AS (
+             UPDATE outbox_pending SET held = false WHERE id = ANY (ARRAY(
+                 SELECT p.id FROM lowest AS p ",
+        previous!(),
+        "         WHERE p.partition = ANY ($1) AND previous.id IS NULL))
+             RETURNING id
          )
-         UPDATE outbox_pending AS p SET held = false FROM lowest
-          WHERE p.id = lowest.id AND p.partition = ANY ($1) AND p.held
-            AND NOT EXISTS (SELECT FROM outbox_pending AS lower
-                             WHERE lower.aggregate_type = lowest.aggregate_type
-                               AND lower.aggregate_id = lowest.aggregate_id
-                               AND lower.aggregate_version < lowest.aggregate_version)",
-    )
+         SELECT counted.*, coalesce(aggregate_type, ''), coalesce(aggregate_id, '')
+           FROM (SELECT count(*) FROM unblocked) AS counted LEFT JOIN lowest ON place = $4",
+    ))
     .bind(partitions)
-    .execute(conn);
-    Ok(durable("outbox.release", release).await?.rows_affected())
+    .bind(&from.kind)
+    .bind(&from.id)
+    .bind(CHECK_MAX)
+    .fetch_one(conn);
+    let (unblocked, kind, id) = durable("outbox.release", release).await?;
+    Ok((unblocked, Aggregate { kind, id }))
 }
 
 /// The unpublished events.
@@ -278,8 +231,9 @@ pub async fn backlog(conn: &mut PgConnection) -> Result<Backlog, Error> {
                                         WHERE quarantined_at IS NOT NULL LIMIT 100000) AS counted)
                     AS quarantined,
                 coalesce((SELECT extract(epoch FROM now() - e.created_at)::float8
-                            FROM outbox_pending AS p JOIN outbox_events AS e USING (id)
-                           ORDER BY p.id LIMIT 1), 0) AS oldest_seconds",
+                            FROM outbox_events AS e
+                           WHERE e.id >= (SELECT id FROM outbox_pending ORDER BY id LIMIT 1)
+                           ORDER BY e.id LIMIT 1), 0) AS oldest_seconds",
     )
     .fetch_one(conn)
     .await?;
@@ -291,54 +245,4 @@ pub async fn backlog(conn: &mut PgConnection) -> Result<Backlog, Error> {
 }
 
 #[cfg(test)]
-mod tests {
-    use tercet_testbed::postgres::TestDatabase;
-
-    use super::*;
-    use crate::{SCHEMA, pool::own_pool};
-
-    const MILLION: &str = include_str!("../tests/it/million.sql");
-
-    /// Each table is read by an index, in the index's order, and never more rows than requested. Uses the
-    /// settings of the relay's sessions, with and without table statistics.
-    #[tokio::test]
-    async fn read_scans_only_the_rows_it_returns_among_a_million() {
-        let database = TestDatabase::from_sql("million", &[SCHEMA, MILLION]).await;
-        let mut session = own_pool(database.pool()).acquire().await.unwrap();
-        let prepare = format!(
-            "PREPARE read (smallint[], bigint[], text[], bigint, bigint, bigint, bigint) AS {READ}"
-        );
-        sqlx::raw_sql(sqlx::AssertSqlSafe(prepare))
-            .execute(&mut *session)
-            .await
-            .unwrap();
-        for statistics in ["SELECT", "ANALYZE outbox_pending, outbox_events"] {
-            sqlx::raw_sql(statistics)
-                .execute(&mut *session)
-                .await
-                .unwrap();
-            assert_reads_by_index(&mut session).await;
-        }
-    }
-
-    async fn assert_reads_by_index(session: &mut PgConnection) {
-        let plan: Vec<String> = sqlx::query_scalar(
-            "EXPLAIN (ANALYZE, COSTS OFF, TIMING OFF, SUMMARY OFF)
-             EXECUTE read ('{0,1,2,3,4,5,6,7}', '{}', '{}', 64, 512, 0, 0)",
-        )
-        .fetch_all(session)
-        .await
-        .unwrap();
-        // PostgreSQL 18 prints numbers of rows with two decimals.
-        let plan = plan.join("\n").replace(".00 loops=", " loops=");
-        for index in [
-            "Index Scan using outbox_pending_ready on outbox_pending q (actual rows=64 loops=8)",
-            "Index Scan using outbox_events_pkey on outbox_events e (actual rows=1 loops=512)",
-            "using outbox_pending_aggregate_version on outbox_pending lower",
-        ] {
-            assert!(plan.contains(index), "{index} is not in\n{plan}");
-        }
-        assert!(!plan.contains("Seq Scan"), "{plan}");
-        assert!(!plan.contains("Removed by Filter"), "{plan}");
-    }
-}
+mod tests;

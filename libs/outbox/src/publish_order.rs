@@ -18,9 +18,9 @@ use crate::{
     row::{Aggregate, Row},
 };
 
-/// Limits the memory that one aggregate with a long backlog takes. Further events stay in the table, marked
-/// as blocked.
-pub(crate) const QUEUE_MAX: usize = 32;
+/// Keeps an aggregate with a long backlog from taking the room of the others. Further events stay in the table,
+/// marked as blocked.
+const QUEUE_MAX: usize = 64;
 
 /// The result of [`AggregateQueues::push`].
 #[derive(Debug)]
@@ -39,6 +39,8 @@ pub(crate) struct AggregateQueues {
     queues: HashMap<Aggregate, Queue>,
     rows: usize,
     published: LastPublished,
+    /// A queue has run empty while its aggregate has a backlog.
+    pub(crate) needs_refill: bool,
 }
 
 #[derive(Debug)]
@@ -48,6 +50,8 @@ struct Queue {
     in_flight_version: i64,
     last_version: i64,
     waiting: VecDeque<Row>,
+    /// More events probably wait in the table.
+    has_backlog: bool,
 }
 
 /// Only the table shows what precedes an event.
@@ -57,6 +61,15 @@ pub(crate) struct MustRead;
 impl AggregateQueues {
     /// Adds a row. Rows of the same aggregate must be added in the order of their versions.
     pub(crate) fn push(&mut self, row: Row) -> Placement {
+        self.place(row, false)
+    }
+
+    /// [`push`](Self::push) for a row of an aggregate's backlog. The caller limits the queue's length.
+    pub(crate) fn refill(&mut self, row: Row) -> Placement {
+        self.place(row, true)
+    }
+
+    fn place(&mut self, row: Row, is_refill: bool) -> Placement {
         let aggregate = row.aggregate();
         let Some(queue) = self.queues.get_mut(&aggregate) else {
             if row.previous.is_some() {
@@ -68,6 +81,7 @@ impl AggregateQueues {
                 in_flight_version: row.aggregate_version,
                 last_version: row.aggregate_version,
                 waiting: VecDeque::new(),
+                has_backlog: is_refill,
             };
             self.queues.insert(aggregate, queue);
             self.rows += 1;
@@ -79,7 +93,9 @@ impl AggregateQueues {
             && row
                 .previous
                 .is_none_or(|previous| previous <= queue.last_version);
-        if !follows || queue.waiting.len() >= QUEUE_MAX {
+        let is_blocked = !follows || (!is_refill && queue.waiting.len() >= QUEUE_MAX);
+        queue.has_backlog |= is_refill || is_blocked;
+        if is_blocked {
             return Placement::Blocked(aggregate);
         }
         queue.last_version = row.aggregate_version;
@@ -117,6 +133,7 @@ impl AggregateQueues {
             Some(next)
         } else {
             let published = queue.in_flight_version;
+            self.needs_refill |= queue.has_backlog;
             self.queues.remove(aggregate);
             self.published.insert(aggregate.clone(), published);
             None
@@ -142,6 +159,12 @@ impl AggregateQueues {
             queue.waiting.clear();
             queue.last_version = queue.in_flight_version;
         }
+    }
+
+    /// The length of the aggregate's queue, and its last version.
+    pub(crate) fn queued(&self, aggregate: &Aggregate) -> Option<(usize, i64)> {
+        let queue = self.queues.get(aggregate)?;
+        Some((1 + queue.waiting.len(), queue.last_version))
     }
 
     /// Whether there is an event of this partition.
@@ -183,6 +206,7 @@ mod tests {
             aggregate_id: aggregate.to_owned(),
             aggregate_version: version,
             previous,
+            previous_id: previous,
             event_id: Uuid::nil(),
             topic: String::new(),
             event_type: String::new(),

@@ -10,7 +10,7 @@ use uuid::Uuid;
 use crate::{Appended, Record};
 
 /// The aggregate. Its events are published in order.
-#[derive(Debug, Clone, PartialEq, Eq, Hash, PartialOrd, Ord)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub(crate) struct Aggregate {
     pub(crate) kind: String,
     pub(crate) id: String,
@@ -27,8 +27,9 @@ pub(crate) struct Row {
     pub(crate) aggregate_type: String,
     pub(crate) aggregate_id: String,
     pub(crate) aggregate_version: i64,
-    /// The next lower pending version of the aggregate, in the same snapshot.
+    /// The version before it, if that is pending in the same snapshot, and its row number.
     pub(crate) previous: Option<i64>,
+    pub(crate) previous_id: Option<i64>,
     pub(crate) event_id: Uuid,
     pub(crate) topic: String,
     pub(crate) event_type: String,
@@ -49,6 +50,7 @@ impl FromRow<'_, PgRow> for Row {
             aggregate_id: row.try_get("aggregate_id")?,
             aggregate_version: row.try_get("aggregate_version")?,
             previous: row.try_get("previous")?,
+            previous_id: row.try_get("previous_id")?,
             event_id: row.try_get("event_id")?,
             topic: row.try_get("topic")?,
             event_type: row.try_get("event_type")?,
@@ -91,6 +93,7 @@ impl From<Appended> for Row {
             aggregate_id: event.aggregate_id,
             aggregate_version: event.aggregate_version,
             previous: None,
+            previous_id: None,
             event_id: event.event_id,
             topic: event.topic,
             event_type: event.event_type,

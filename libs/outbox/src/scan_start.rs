@@ -15,8 +15,6 @@ const COMMITS_WITHIN: Duration = Duration::from_secs(3);
 /// time.
 const FULL_READ_EVERY: Duration = Duration::from_secs(1);
 const FULL_READ_SHARE: u32 = 20;
-/// How long reads start at a row that must be read again. After that, full reads find it.
-const REREAD_LASTS: Duration = Duration::from_secs(10);
 const SAMPLE_EVERY: Duration = Duration::from_millis(100);
 
 #[derive(Debug)]
@@ -29,8 +27,8 @@ pub(crate) struct ScanStart {
     highest: i64,
     /// Samples of `highest`, the latest last.
     samples: VecDeque<(Instant, i64)>,
-    /// The lowest row that must be read again, and when the last such row was added.
-    reread: Option<(Instant, i64)>,
+    /// The lowest row that must be read again.
+    reread: Option<i64>,
 }
 
 impl ScanStart {
@@ -53,31 +51,23 @@ impl ScanStart {
         if is_due || self.full_read_at <= now || partitions.iter().any(is_new) {
             self.from = 0;
         }
+        self.from = self.from.min(self.reread.take().unwrap_or(i64::MAX));
         partitions.clone_into(&mut self.partitions);
         self.from
     }
 
-    /// Reports a read: the lowest and highest row number that it found, and whether it found all rows.
-    pub(crate) fn finished(
-        &mut self,
-        started: Instant,
-        now: Instant,
-        found: Option<(i64, i64)>,
-        all: bool,
-    ) {
+    /// Reports a read: how long it took, the last row number that it covered, and whether that is the table's end.
+    pub(crate) fn finished(&mut self, now: Instant, took: Duration, last: i64, is_end: bool) {
         if self.from == 0 {
-            self.full_read_at = now + ((now - started) * FULL_READ_SHARE).max(FULL_READ_EVERY);
+            self.full_read_at = now + (took * FULL_READ_SHARE).max(FULL_READ_EVERY);
         }
-        self.highest = found.map_or(self.highest, |(_, highest)| highest.max(self.highest));
+        self.highest = self.highest.max(last);
         let is_due = |(at, _): &(Instant, i64)| *at + SAMPLE_EVERY <= now;
         if self.samples.back().is_none_or(is_due) {
             self.samples.push_back((now, self.highest));
         }
-        let lowest = found.filter(|_| !all).map(|(lowest, _)| lowest);
-        self.reread.take_if(|(last, _)| *last + REREAD_LASTS <= now);
-        let reread = self.reread.map(|(_, id)| id);
-        let bounds = [Some(self.committed_up_to(now)), lowest, reread];
-        self.from = bounds.into_iter().flatten().min().unwrap_or_default();
+        let committed = self.committed_up_to(now);
+        self.from = if is_end { committed } else { last + 1 };
     }
 
     /// This row need not be read: it was handed over after its commit.
@@ -85,11 +75,9 @@ impl ScanStart {
         self.highest = self.highest.max(id);
     }
 
-    /// The next reads include this row.
-    pub(crate) fn reread(&mut self, now: Instant, id: i64) {
-        let lowest = self.reread.map_or(id, |(_, lowest)| lowest.min(id));
-        self.reread = Some((now, lowest));
-        self.from = self.from.min(id);
+    /// The next read starts at this row, or before it.
+    pub(crate) fn reread(&mut self, id: i64) {
+        self.reread = Some(self.reread.map_or(id, |lowest| lowest.min(id)));
     }
 
     /// The first read after this time is a full one, because a failed event is due for a retry.
@@ -98,8 +86,8 @@ impl ScanStart {
     }
 
     /// The next read is a full one.
-    pub(crate) fn read_all(&mut self, now: Instant) {
-        self.full_read_at = now;
+    pub(crate) fn read_all(&mut self) {
+        self.reread(0);
     }
 
     /// Up to this row number, all events are committed, except those of very slow transactions.
@@ -124,9 +112,9 @@ mod tests {
         let mut scan = ScanStart::new(start);
         let later = start + COMMITS_WITHIN;
         scan.start(start, &[1, 2]);
-        scan.finished(start, start, Some((1, 100)), true);
+        scan.finished(start, Duration::ZERO, 100, true);
         scan.start(later, &[1, 2]);
-        scan.finished(later, later, Some((101, 200)), true);
+        scan.finished(later, Duration::ZERO, 200, true);
         (scan, later)
     }
 
@@ -137,19 +125,20 @@ mod tests {
     }
 
     #[test]
-    fn read_of_a_backlog_starts_at_its_first_row() {
+    fn read_of_a_backlog_continues_after_the_last_one() {
         let (mut scan, now) = after_two_reads(Instant::now());
-        scan.finished(now, now, Some((7, 300)), false);
-        assert_eq!(scan.start(now + MOMENT, &[1, 2]), 7);
+        scan.finished(now, Duration::ZERO, 7, false);
+        assert_eq!(scan.start(now + MOMENT, &[1, 2]), 8);
     }
 
     #[test]
     fn rows_to_reread_are_included() {
         let (mut scan, now) = after_two_reads(Instant::now());
-        scan.reread(now, 40);
+        scan.reread(40);
+        scan.finished(now, Duration::ZERO, 200, true); // it had passed that row
         assert_eq!(scan.start(now + MOMENT, &[1, 2]), 40);
-        scan.finished(now, now + MOMENT, None, true);
-        assert_eq!(scan.start(now + MOMENT, &[1, 2]), 40, "it is still pending");
+        scan.finished(now + MOMENT, Duration::ZERO, 200, true);
+        assert_eq!(scan.start(now + MOMENT, &[1, 2]), 100);
     }
 
     #[test]
@@ -159,7 +148,7 @@ mod tests {
         let (mut scan, now) = after_two_reads(Instant::now());
         assert_eq!(scan.start(now + MOMENT, &[2, 3]), 0);
         let (mut scan, now) = after_two_reads(Instant::now());
-        scan.read_all(now);
+        scan.read_all();
         assert_eq!(scan.start(now, &[1, 2]), 0);
     }
 
@@ -170,7 +159,7 @@ mod tests {
         scan.retry_at(now + MOMENT);
         assert_eq!(scan.start(now, &[1, 2]), 100);
         assert_eq!(scan.start(now + MOMENT, &[1, 2]), 0);
-        scan.finished(now + MOMENT, now + MOMENT, None, true);
+        scan.finished(now + MOMENT, Duration::ZERO, 200, true);
         assert_eq!(scan.start(now + MOMENT, &[1, 2]), 100);
     }
 
@@ -179,7 +168,7 @@ mod tests {
         let (mut scan, now) = after_two_reads(Instant::now());
         let second = Duration::from_secs(1);
         assert_eq!(scan.start(now + second, &[1, 2]), 0);
-        scan.finished(now + second, now + second * 2, None, true);
+        scan.finished(now + second * 2, second, 200, true);
         assert_eq!(scan.start(now + second * 21, &[1, 2]), 100);
         assert_eq!(scan.start(now + second * 22, &[1, 2]), 0);
     }

@@ -12,7 +12,8 @@ pub async fn stored_records(
     limit: i64,
 ) -> Result<Vec<Record>, Error> {
     let rows = sqlx::query_as::<_, Row>(
-        r#"SELECT id, 0::smallint AS partition, 0 AS attempts, false AS is_retry, NULL::bigint AS previous,
+        r#"SELECT id, 0::smallint AS partition, 0 AS attempts, false AS is_retry,
+                  NULL::bigint AS previous, NULL::bigint AS previous_id,
                   aggregate_type, aggregate_id, aggregate_version, event_id, topic, event_type, payload::text, headers,
                   to_char(created_at AT TIME ZONE 'UTC', 'YYYY-MM-DD"T"HH24:MI:SS.US"Z"') AS created_at
              FROM outbox_events WHERE aggregate_type = $1 AND aggregate_id = $2

@@ -64,9 +64,11 @@ impl<P: Publisher> Relay<P> {
     /// Unblocks events that are marked as blocked without need, and measures the backlog.
     pub(super) async fn maintain(&mut self) -> Result<(), Error> {
         let mut session = self.session().await?;
-        let released = pending::unblock_first(&mut session, &self.leases.usable()).await?;
+        let (released, next) =
+            pending::unblock_first(&mut session, &self.leases.usable(), &self.check_from).await?;
+        self.check_from = next;
         if released > 0 {
-            self.read_all_next();
+            self.scan_start.read_all();
             tracing::debug!(released, "blocked events released");
         }
         self.metrics.backlog(&pending::backlog(&mut session).await?);

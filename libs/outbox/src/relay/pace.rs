@@ -12,12 +12,17 @@ pub(super) const GATHER: Duration = Duration::from_millis(5);
 /// leaves there are published again.
 pub(super) const STORE_WITHIN: Duration = Duration::from_millis(200);
 
+/// A backlog is read after this time even if there is little room, for example because many records get no report.
+const BACKLOG_READ_WITHIN: Duration = Duration::from_millis(20);
+
 pub(super) struct Pace {
     pub(super) leases_at: Instant,
     pub(super) maintenance_at: Instant,
     pub(super) read_at: Instant,
     /// When a read last found events.
-    found_at: Instant,
+    pub(super) found_at: Instant,
+    /// The last read found more events than there was room for.
+    pub(super) has_more: bool,
     /// When the processed delivery reports are stored.
     pub(super) store_at: Option<Instant>,
     poll: Duration,
@@ -33,6 +38,7 @@ impl Pace {
             maintenance_at: now,
             read_at: now,
             found_at: now,
+            has_more: false,
             store_at: None,
             poll: poll_min,
             poll_min,
@@ -40,8 +46,7 @@ impl Pace {
         }
     }
 
-    /// Sets the next read: now if there are `more` events, soon if some were found, and otherwise at a
-    /// growing interval.
+    /// Sets the next read: soon if events were found, and otherwise at a growing interval.
     pub(super) fn has_read(&mut self, found: usize, more: bool) {
         let now = Instant::now();
         self.poll = if found == 0 {
@@ -50,7 +55,8 @@ impl Pace {
             self.found_at = now;
             self.poll_min
         };
-        self.read_at = now + if more { Duration::ZERO } else { self.poll };
+        self.has_more = more;
+        self.read_at = now + if more { BACKLOG_READ_WITHIN } else { self.poll };
     }
 
     /// An event was committed.
@@ -65,14 +71,12 @@ impl Pace {
     }
 
     /// When the next work is due.
-    pub(super) fn next(&self, has_room: bool) -> Instant {
+    pub(super) fn next(&self, read_at: Option<Instant>) -> Instant {
         let next = self.leases_at.min(self.maintenance_at);
-        let next = self.store_at.map_or(next, |at| next.min(at));
-        if has_room {
-            next.min(self.read_at)
-        } else {
-            next
-        }
+        self.store_at
+            .into_iter()
+            .chain(read_at)
+            .fold(next, Instant::min)
     }
 }
 

@@ -21,16 +21,16 @@ impl<P: Publisher> Relay<P> {
         if self.producer_failed {
             self.recreate_producer().await?;
         }
-        self.read_all_next();
+        self.scan_start.read_all();
+        self.store_reports().await?; // those of a pass that failed
         self.read().await?;
-        let mut pass = Pass::default();
         while let Some(report) = self.in_flight.next().await {
-            match &report.result {
-                Ok(()) => pass.published.push(report.id),
-                Err(_) => pass.failed.push(report.id),
-            }
             self.process_report(report);
         }
+        let pass = Pass {
+            published: self.published.clone(),
+            failed: self.failures.iter().map(|failure| failure.id).collect(),
+        };
         self.store_reports().await?;
         Ok(pass)
     }

@@ -1,6 +1,6 @@
 //! Records in flight, and their delivery reports.
 
-use std::sync::Arc;
+use std::{pin::pin, sync::Arc};
 
 use futures::{FutureExt, StreamExt};
 use tercet_crash_point::around;
@@ -16,11 +16,20 @@ use crate::{
 
 const ERROR_TEXT_MAX: usize = 500;
 
+/// Which of the processed reports are stored.
+#[derive(Clone, Copy)]
+pub(super) enum Reports {
+    /// No other is processed meanwhile, so none is left.
+    All,
+    /// Sending continues meanwhile.
+    SoFar,
+}
+
 impl<P: Publisher> Relay<P> {
     /// Queues a record, if its partition's lease lasts until the delivery report.
     pub(super) fn send(&mut self, row: Row, batch: &mut Option<Batch>) {
         if self.producer_failed || !self.leases.may_queue(row.partition) {
-            self.scan_start.reread(Instant::now(), row.id);
+            self.scan_start.reread(row.id);
             self.queues.remove(&row.aggregate());
             return;
         }
@@ -72,7 +81,7 @@ impl<P: Publisher> Relay<P> {
                 self.published.push(report.id);
                 if report.is_retry {
                     // Other failed events may succeed now, too, and there is room for one more.
-                    self.read_all_next();
+                    self.scan_start.read_all();
                     self.wake.notify_local();
                 }
                 if let Some(next) = self.queues.acknowledged(&report.aggregate) {
@@ -128,6 +137,18 @@ impl<P: Publisher> Relay<P> {
         }
     }
 
+    /// Awaits a statement, and processes reports meanwhile, so that the database and the broker work at the same time.
+    pub(super) async fn while_sending<T>(&mut self, statement: impl Future<Output = T>) -> T {
+        let mut statement = pin!(statement);
+        loop {
+            tokio::select! {
+                biased;
+                result = &mut statement => return result,
+                () = self.process_next_report() => self.process_ready_reports(),
+            }
+        }
+    }
+
     /// Waits until nothing is in flight, or until `deadline`. Returns whether nothing is.
     pub(super) async fn process_all_reports(&mut self, deadline: Instant) -> bool {
         while !self.in_flight.is_empty() {
@@ -146,17 +167,24 @@ impl<P: Publisher> Relay<P> {
 
     /// Stores the results of reports. After an error they are kept, and stored with the next ones.
     pub(super) async fn store_reports(&mut self) -> Result<(), Error> {
+        self.store(Reports::All).await
+    }
+
+    pub(super) async fn store(&mut self, reports: Reports) -> Result<(), Error> {
         if !self.has_unstored_reports() {
             return Ok(());
         }
         let mut session = self.session().await?;
         if !self.published.is_empty() {
-            let released = pending::mark_published(&mut session, &self.published).await?;
-            if let Some(first) = released {
-                self.scan_start.reread(Instant::now(), first);
-            }
-            self.published.clear();
+            self.queues.needs_refill = false;
             self.broker_error = None;
+            let published = self.published.clone();
+            let mark = pending::mark_published(&mut session, &published);
+            self.unblocked = match reports {
+                Reports::All => mark.await?,
+                Reports::SoFar => self.while_sending(mark).await?,
+            };
+            self.published.drain(..published.len());
         }
         if !self.failures.is_empty() {
             let owner = &self.options.owner;

@@ -8,6 +8,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::{
     pace::{GATHER, Pace, STORE_WITHIN},
+    reports::Reports,
     state::Relay,
 };
 use crate::{Error, Publisher, pool};
@@ -70,11 +71,15 @@ impl<P: Publisher> Relay<P> {
         let now = Instant::now();
         self.process_ready_reports();
         let leases = pace.leases_at <= now;
-        let reads = pace.read_at <= now;
-        // Before partitions change their owner, and before a read could return published events again.
-        let stores = leases || reads || pace.store_at.is_some_and(|at| at <= now);
+        let reads = self.read_at(pace) <= now;
+        // Before partitions change their owner, and to make room for a read.
+        let stores = leases
+            || reads
+            || self.queues.needs_refill
+            || pace.store_at.is_some_and(|at| at <= now);
         let stored = if stores {
-            self.store_reports().await
+            self.store(if leases { Reports::All } else { Reports::SoFar })
+                .await
         } else {
             Ok(())
         };
@@ -99,27 +104,42 @@ impl<P: Publisher> Relay<P> {
             pace.maintenance_at = now + MAINTAIN_EVERY;
             self.maintain().await?;
         }
+        self.follow().await?;
         let room = self.room();
         if reads && room > 0 {
-            let found = self.read().await?;
-            pace.has_read(found, found >= room || !self.blocked.is_empty());
+            let found = self.scan().await?;
+            pace.has_read(found, found >= room);
+        }
+        if stores || self.in_flight.is_empty() {
+            self.mark_blocked().await?;
         }
         Ok(())
     }
 
+    /// When the next scan is due. A backlog is read in large parts: as soon as half of the queued events have left.
+    fn read_at(&self, pace: &Pace) -> Instant {
+        let is_half_empty = self.queues.len() <= self.options.in_flight_max / 2;
+        if self.unfinished_scan.is_some() || (pace.has_more && is_half_empty) {
+            pace.found_at
+        } else {
+            pace.read_at
+        }
+    }
+
     async fn wait(&mut self, pace: &mut Pace, shutdown: &CancellationToken) {
         self.process_ready_reports();
-        if self.producer_failed {
+        let can_mark = self.in_flight.is_empty() && !self.blocked.is_empty();
+        if self.producer_failed || self.queues.needs_refill || can_mark {
             return;
         }
         if self.has_unstored_reports() {
-            let is_urgent =
-                !self.failures.is_empty() || self.room() < self.options.in_flight_max / 2;
+            let is_urgent = !self.failures.is_empty() || self.published.len() > self.room();
             let store_at = Instant::now() + if is_urgent { GATHER } else { STORE_WITHIN };
             pace.store_at = Some(pace.store_at.map_or(store_at, |at| at.min(store_at)));
         }
         let wake = self.wake.clone();
-        let next = pace.next(self.room() > 0);
+        let has_room = self.queues.len() < self.options.in_flight_max;
+        let next = pace.next(has_room.then(|| self.read_at(pace)));
         tokio::select! {
             () = shutdown.cancelled() => {}
             () = self.process_next_report() => {}

@@ -7,13 +7,13 @@ use sqlx::{PgPool, Postgres, pool::PoolConnection};
 use tercet_connect::kafka::LogLimit;
 use tokio::{sync::watch, time::Instant};
 
-use super::health::Health;
+use super::{health::Health, read::Scan};
 use crate::{
     Error, PublishError, Publisher, RelayOptions, Wake,
     debezium::watch::Activation,
     leases::Leases,
     metrics::Metrics,
-    pending::{Blocked, Failure},
+    pending::{Failure, Positions, Unblocked},
     pool::own_pool,
     publish_order::AggregateQueues,
     retries::Retries,
@@ -40,9 +40,14 @@ pub struct Relay<P> {
     pub(super) spans: Spans,
     pub(super) health: watch::Sender<Health>,
     pub(super) queues: AggregateQueues,
-    /// Aggregates with blocked events that are not marked in the table yet. They are not read, because they
+    /// Aggregates with blocked events that are not marked in the table yet. They are not scanned, because they
     /// could fill a read and hide the events after them.
-    pub(super) blocked: Blocked,
+    pub(super) blocked: Positions,
+    /// Aggregates whose marked events can be read now.
+    pub(super) unblocked: Vec<Unblocked>,
+    /// Where the check for needless marks continues.
+    pub(super) check_from: Aggregate,
+    pub(super) unfinished_scan: Option<Scan>,
     pub(super) scan_start: ScanStart,
     pub(super) in_flight: FuturesUnordered<BoxFuture<'static, Report>>,
     /// Acknowledged events and failed attempts that are not stored yet.
@@ -88,7 +93,10 @@ impl<P: Publisher> Relay<P> {
             spans: Spans::new(),
             health: watch::Sender::new(Health::NotReady("starting".to_owned())),
             queues: AggregateQueues::default(),
-            blocked: Blocked::new(),
+            blocked: Positions::new(),
+            unblocked: Vec::new(),
+            check_from: Aggregate::default(),
+            unfinished_scan: None,
             scan_start: ScanStart::new(Instant::now()),
             in_flight: FuturesUnordered::new(),
             published: Vec::new(),
@@ -127,11 +135,6 @@ impl<P: Publisher> Relay<P> {
         self.options
             .in_flight_max
             .saturating_sub(self.queues.len() + self.published.len())
-    }
-
-    /// The next read includes all rows, because some that were read before may be sent now.
-    pub(super) fn read_all_next(&mut self) {
-        self.scan_start.read_all(Instant::now());
     }
 
     pub(super) fn publish_health(&mut self) {

@@ -2,12 +2,14 @@
 
 mod database;
 mod locks;
+mod rows_read;
 mod service_database;
 mod statement_log;
 mod template;
 
 pub use database::{SERVER_VARIABLE, TestDatabase, server_url};
 pub use locks::{wait_for_locks, waits_for_a_lock};
+pub use rows_read::rows_read;
 pub use service_database::{
     ServiceDatabase, address_of, copy_service_database, create_roles, create_service_database,
     url_at,

@@ -1,0 +1,131 @@
+//! Each statement of the relay reads about as many rows as it returns or changes, whatever the backlog's shape.
+
+use sqlx::{Acquire as _, AssertSqlSafe};
+use tercet_testbed::postgres::{TestDatabase, rows_read};
+
+use super::*;
+use crate::{
+    SCHEMA,
+    pool::own_pool,
+    select::{self, Filter, Stop, WINDOW, Wanted},
+};
+
+const EVENTS: i64 = 30_000;
+const BATCH: usize = 100;
+
+/// The first third is published. Until the transaction ends, its deleted rows stay in the indexes, as during a backup.
+fn backlog_of(aggregates: i64) -> String {
+    format!(
+        "WITH written AS (
+             INSERT INTO outbox_events (id, event_id, aggregate_type, aggregate_id, aggregate_version, topic,
+                                        event_type, payload, created_at) OVERRIDING SYSTEM VALUE
+             SELECT n, gen_random_uuid(), 'a', n % {aggregates}, 1 + n / {aggregates}, 't', 'Changed', '{{}}', now()
+               FROM generate_series(0, {EVENTS} - 1) AS n
+             RETURNING id, outbox_partition(aggregate_id), aggregate_type, aggregate_id, aggregate_version
+         )
+         INSERT INTO outbox_pending SELECT * FROM written;
+         DELETE FROM outbox_pending WHERE id < {EVENTS} / 3"
+    )
+}
+
+macro_rules! reads_at_most {
+    ($rows:expr, $conn:ident, $statement:expr) => {{
+        let before = rows_read($conn).await;
+        let result = $statement.await.unwrap();
+        let read = rows_read($conn).await - before;
+        assert!(read <= $rows, "{} read {read} rows", stringify!($statement));
+        result
+    }};
+}
+
+/// Returns the number of events that a scan has found.
+async fn run_each_statement(conn: &mut PgConnection) -> usize {
+    let filter = Filter {
+        partitions: (0..32).collect(),
+        known: Vec::new(),
+    };
+    let (from, none) = ((EVENTS / 3, 0), Positions::new());
+    let (rows, _) = reads_at_most!(500, conn, select::scan(conn, &filter, &none, from, BATCH));
+    let ids: Vec<i64> = rows.iter().map(|row| row.id).collect();
+    let blocked: Positions = rows
+        .iter()
+        .map(|row| (row.aggregate(), row.aggregate_version))
+        .collect();
+    let (_, stop) = reads_at_most!(
+        WINDOW + 500,
+        conn,
+        select::scan(conn, &filter, &blocked, from, BATCH)
+    );
+    assert_eq!(matches!(stop, Stop::End(_)), rows.is_empty());
+    let failure = |id: &i64| Failure {
+        id: *id,
+        epoch: 0,
+        counted: false,
+        delay: Duration::ZERO,
+        error: String::new(),
+    };
+    let failures: Vec<Failure> = ids.iter().map(failure).collect();
+    reads_at_most!(4_000, conn, mark_failed(conn, "r", 10, &failures));
+    reads_at_most!(2_000, conn, mark_blocked(conn, &blocked));
+    reads_at_most!(
+        1_000,
+        conn,
+        unblock_first(conn, &filter.partitions, &Aggregate::default())
+    );
+    let unblocked = reads_at_most!(1_000, conn, mark_published(conn, &ids));
+    let wanted = |it: Unblocked| Wanted {
+        aggregate: it.aggregate,
+        after_version: it.published_version,
+        events: 2,
+    };
+    let wanted: Vec<Wanted> = unblocked.into_iter().map(wanted).collect();
+    let next = reads_at_most!(2_000, conn, select::follow(conn, &filter, &wanted));
+    assert_eq!(next.len(), wanted.len() * 2);
+    rows.len()
+}
+
+#[tokio::test]
+async fn statements_read_few_rows_of_any_backlog() {
+    for aggregates in [1, 100, EVENTS] {
+        let database = TestDatabase::from_sql("outbox", &[SCHEMA]).await;
+        let mut session = own_pool(database.pool()).acquire().await.unwrap();
+        let mut tx = session.begin().await.unwrap();
+        // The first plans are made for empty tables, as in a relay that was idle before an outage.
+        let idle =
+            "UPDATE outbox_partitions SET owner = 'r'; ANALYZE outbox_pending, outbox_events";
+        sqlx::raw_sql(idle).execute(&mut *tx).await.unwrap();
+        assert_eq!(run_each_statement(&mut tx).await, 0);
+        sqlx::raw_sql(AssertSqlSafe(backlog_of(aggregates)))
+            .execute(&mut *tx)
+            .await
+            .unwrap();
+        for plans in [
+            "SELECT",
+            "DISCARD PLANS",
+            "ANALYZE outbox_pending, outbox_events",
+        ] {
+            eprintln!("{aggregates} aggregates, after {plans}");
+            let mut undone = tx.begin().await.unwrap();
+            sqlx::raw_sql(plans).execute(&mut *undone).await.unwrap();
+            assert_eq!(run_each_statement(&mut undone).await, BATCH);
+            undone.rollback().await.unwrap();
+        }
+    }
+}
+
+#[tokio::test]
+async fn check_for_needless_marks_reaches_each_aggregate_in_turn() {
+    let database = TestDatabase::from_sql("outbox", &[SCHEMA]).await;
+    let mut conn = database.pool().acquire().await.unwrap();
+    let marked = "SELECT FROM generate_series(1001, 2500) AS n, generate_series(1, 2) AS version,
+                      outbox_append(gen_random_uuid(), 'a', n::text, version, 't', 'Changed', '{}', '{}');
+                  UPDATE outbox_pending SET held = aggregate_version = 2 OR aggregate_id = '2500'";
+    sqlx::raw_sql(marked).execute(&mut *conn).await.unwrap();
+    let (partitions, start): (Vec<i16>, _) = ((0..32).collect(), Aggregate::default());
+    let (unblocked, next) = unblock_first(&mut conn, &partitions, &start).await.unwrap();
+    assert_eq!((unblocked, &*next.id), (0, "2000"));
+    assert_eq!(
+        unblock_first(&mut conn, &partitions, &next).await.unwrap(),
+        (1, start)
+    );
+}
