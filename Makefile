@@ -134,13 +134,13 @@ SCENARIO ?= all
 COMMA := ,
 SCENARIOS := $(subst $(COMMA), ,$(SCENARIO))
 # These are measured by e2e/library-bench, the others by `tercet load`.
-LIBRARY_SCENARIOS := $(filter sdk,$(SCENARIOS))
+LIBRARY_SCENARIOS := $(filter sdk outbox,$(SCENARIOS))
 SHOP_SCENARIOS := $(filter-out $(LIBRARY_SCENARIOS),$(SCENARIOS))
 LIBRARY_BENCH := --manifest-path e2e/library-bench/Cargo.toml
 PEER_PROGRAM = $(if $(filter dbos,$(PEER)),$(abspath $(RELEASE))/dbos-peer,$(PEER))
 BASE_COMMIT = $(or $(shell git rev-parse --verify --quiet --short=7 '$(BASE)^{commit}'),$(error BASE=$(BASE) is not a commit))
 BASE_SOURCE = $(dir $(RELEASE))base/$(BASE_COMMIT)
-bench: setup $(if $(SHOP_SCENARIOS),$(if $(BASE),bench-base) $(if $(filter dbos,$(PEER)),bench-dbos)) $(if $(LIBRARY_SCENARIOS),build-library-bench) ## Measure capacity, overload, outages and latency, in release [PEER=dbos or PROGRAM; BASE=COMMIT; SCENARIO=capacity,drain; ORDERS=3000; OLD_ORDERS=5000000; BACKLOG=1000000] [SCENARIO=sdk: the SDK beside DBOS; ARGS="--seconds 5 --rounds 3"]
+bench: setup $(if $(SHOP_SCENARIOS),$(if $(BASE),bench-base) $(if $(filter dbos,$(PEER)),bench-dbos)) $(if $(LIBRARY_SCENARIOS),build-library-bench) ## Measure capacity, overload, outages and latency, in release [PEER=dbos or PROGRAM; BASE=COMMIT; SCENARIO=capacity,drain; ORDERS=3000; OLD_ORDERS=5000000; BACKLOG=1000000] [SCENARIO=sdk: the SDK beside DBOS; ARGS="--seconds 5 --rounds 3"] [SCENARIO=outbox: the relay beside a hand-written loop, and the inbox; ARGS="--events 20000 --shape one"]
 ifneq ($(SHOP_SCENARIOS),)
 	$(CARGO) build --release --package tercet-cli
 	$(RELEASE)/tercet load $(addprefix --scenario ,$(SHOP_SCENARIOS)) --orders $(ORDERS) --results $(dir $(RELEASE))bench $(strip \
@@ -155,11 +155,11 @@ e2e/library-bench/Cargo.lock: Cargo.lock
 
 build-library-bench: setup-build e2e/library-bench/Cargo.lock
 	$(CARGO) build --package tercet-testbed
-	$(CARGO) build --release $(LIBRARY_BENCH) --target-dir $(dir $(RELEASE))
+	$(CARGO) build --release $(LIBRARY_BENCH) $(addprefix --features ,$(filter sdk,$(SCENARIOS))) --target-dir $(dir $(RELEASE))
 
 # In check-all, not in lint: with DBOS the dependencies have other features, and are compiled again.
 lint-library-bench: setup-build e2e/library-bench/Cargo.lock
-	$(CARGO) clippy $(LIBRARY_BENCH) --target-dir $(dir $(RELEASE)) -- -D warnings
+	$(CARGO) clippy $(LIBRARY_BENCH) --all-features --target-dir $(dir $(RELEASE)) -- -D warnings
 
 # The services of another commit, from the git history.
 bench-base: setup-build

@@ -2,6 +2,7 @@
 
 mod contestants;
 mod table;
+mod wal;
 
 use std::{
     sync::Arc,
@@ -16,11 +17,9 @@ use tercet_sdk::{
 use self::{
     contestants::{Contestant, Contestants, STEPS},
     table::{Figures, Table},
+    wal::Wal,
 };
-use crate::{
-    Options, median,
-    postgres::{Postgres, Wal},
-};
+use crate::{Options, median, postgres::Postgres};
 
 const CALLERS: [usize; 3] = [1, 32, 128];
 const WARM_UP_CALLERS: usize = 8;
