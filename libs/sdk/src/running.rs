@@ -84,7 +84,8 @@ impl Running {
     /// [deleted](crate::Config::retention).
     ///
     /// # Errors
-    /// [`OtherData`](crate::OtherData), or those of [`start`](Self::start).
+    /// [`OtherData`](crate::OtherData), or those of [`start`](Self::start). An overloaded engine still answers a
+    /// repeat, if the first start has committed.
     pub async fn start_once<S: Saga>(&self, subject_id: Uuid, data: S::Data) -> Result<Started> {
         self.starts()?
             .start::<S>(None, subject_id, data, ReturnFirst)
@@ -131,7 +132,7 @@ impl Running {
     }
 
     /// An application outlives a service that has failed inside it, and must not accept sagas that nothing runs.
-    fn starts(&self) -> Result<&Starts> {
+    pub(crate) fn starts(&self) -> Result<&Starts> {
         if self.shutdown.begun().is_cancelled() {
             return Err("the service was stopped, or has failed: see its log".into());
         }

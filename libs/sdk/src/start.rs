@@ -8,6 +8,8 @@
 //! 3. Otherwise insert it, and commit.
 //!
 //! Starts that bring no transaction share one if they arrive together.
+//!
+//! A start that the engine does not admit has only step 2. It writes nothing, and waits for no admitted start.
 
 use std::{
     collections::HashMap,
@@ -18,7 +20,7 @@ use std::{
 
 use serde::Deserialize as _;
 use serde_json::Value;
-use sqlx::{PgConnection, Postgres, Transaction};
+use sqlx::{PgConnection, PgPool, Postgres, Transaction};
 use tercet_batching::{Batch, Batcher, Job, Limits};
 use tercet_crash_point::commit;
 use tercet_saga::Saga;
@@ -75,7 +77,7 @@ pub(crate) enum OnRepeat {
 pub(crate) struct Starts {
     engine: Engine,
     host: Host,
-    /// One for each type of saga.
+    /// A [`Starter`] and a [`Finder`] for each type of saga.
     batchers: Mutex<Extensions>,
 }
 
@@ -108,10 +110,27 @@ impl Starts {
             on_repeat,
             place,
         };
+        if start.place.is_err() {
+            if let Some(tx) = tx {
+                tx.rollback().await?;
+            }
+            let finder = Finder::<S> {
+                pool: self.host.pool.clone(),
+                kind: PhantomData,
+            };
+            return self.submit(finder, start).await;
+        }
         if let Some(tx) = tx {
             return owned(self.starter().commit(tx, start)).await?;
         }
-        let batcher = self.batcher();
+        self.submit(self.starter::<S>(), start).await
+    }
+
+    async fn submit<B>(&self, batch: B, start: B::Item) -> Result<Started>
+    where
+        B: Batch<Output = Result<Started>, Error = Error>,
+    {
+        let batcher = self.batcher(batch);
         match owned(async move { batcher.submit(start).await }).await? {
             Ok(started) => started,
             Err(tercet_batching::Error::Failed(error)) => Err(error),
@@ -127,10 +146,10 @@ impl Starts {
         }
     }
 
-    fn batcher<S: Saga>(&self) -> Batcher<Starter<S>> {
+    fn batcher<B: Batch>(&self, batch: B) -> Batcher<B> {
         let mut batchers = self.batchers.lock().unwrap_or_else(PoisonError::into_inner);
         batchers
-            .get_or_insert_with(|| Batcher::new(self.starter(), Limits::default()))
+            .get_or_insert_with(|| Batcher::new(batch, Limits::default()))
             .clone()
     }
 }
@@ -164,6 +183,33 @@ impl<S: Saga> Start<S> {
             // A batch whose commit got no response runs again, and finds its own sagas.
             is_new: saga_id == self.saga.saga_id,
         })
+    }
+}
+
+/// Answers the starts without a place. They share a query: with one each, they would take the pool from the sagas.
+struct Finder<S> {
+    pool: PgPool,
+    kind: PhantomData<S>,
+}
+
+impl<S: Saga> Batch for Finder<S> {
+    type Item = Start<S>;
+    type Key = Uuid;
+    type Output = Result<Started>;
+    type Error = Error;
+
+    fn key(&self, start: &Start<S>) -> Uuid {
+        start.saga.subject_id
+    }
+
+    async fn run(&self, starts: &[Job<Start<S>>]) -> Result<Vec<Result<Started>>> {
+        let (subjects, kinds) = possible_repeats(starts);
+        let mut conn = self.pool.acquire().await?;
+        let earlier = find(&mut conn, &subjects, &kinds).await?;
+        Ok(starts
+            .iter()
+            .map(|it| it.item.result(earlier.get(&it.item.saga.subject_id)))
+            .collect())
     }
 }
 
@@ -242,15 +288,20 @@ impl<S: Saga> Starter<S> {
     }
 }
 
-/// Steps 1 and 2: by subject, the id and the data of its earlier saga.
+/// Their subjects and kinds.
+fn possible_repeats<S: Saga>(starts: &[Job<Start<S>>]) -> (Vec<Uuid>, Vec<&'static str>) {
+    (starts.iter())
+        .filter(|it| it.item.on_repeat == OnRepeat::ReturnFirst)
+        .map(|it| (it.item.saga.subject_id, S::kind_of(&it.item.data)))
+        .unzip()
+}
+
+/// Steps 1 and 2.
 async fn lock_and_find<S: Saga>(
     conn: &mut PgConnection,
     starts: &[Job<Start<S>>],
 ) -> sqlx::Result<HashMap<Uuid, (Uuid, Value)>> {
-    let (subjects, kinds): (Vec<Uuid>, Vec<&str>) = (starts.iter())
-        .filter(|it| it.item.on_repeat == OnRepeat::ReturnFirst)
-        .map(|it| (it.item.saga.subject_id, S::kind_of(&it.item.data)))
-        .unzip();
+    let (subjects, kinds) = possible_repeats(starts);
     if subjects.is_empty() {
         return Ok(HashMap::new());
     }
@@ -258,9 +309,21 @@ async fn lock_and_find<S: Saga>(
         .bind(&subjects)
         .execute(&mut *conn)
         .await?;
-    let earlier = sqlx::query_as(EARLIER).bind(&subjects).bind(kinds);
+    find(conn, &subjects, &kinds).await
+}
+
+/// By subject, the id and the data of its earlier saga.
+async fn find(
+    conn: &mut PgConnection,
+    subjects: &[Uuid],
+    kinds: &[&str],
+) -> sqlx::Result<HashMap<Uuid, (Uuid, Value)>> {
+    let earlier = sqlx::query_as(EARLIER).bind(subjects).bind(kinds);
     let rows = earlier.fetch_all(conn).await?.into_iter();
     Ok(rows
         .map(|(subject, id, data)| (subject, (id, data)))
         .collect())
 }
+
+#[cfg(test)]
+mod tests;

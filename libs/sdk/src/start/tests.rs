@@ -1,0 +1,69 @@
+//! What a test cannot bring about through the public API.
+
+use tercet_saga_postgres::AdmissionLimits;
+use tercet_testbed::postgres::TestDatabase;
+use tokio_util::sync::CancellationToken;
+
+use super::*;
+use crate::{Call, Command, Config, Reply, Running, Service, Sql, Step};
+
+struct Errand;
+
+impl Saga for Errand {
+    const NAME: &str = "errand";
+    type Data = u32;
+    type Command = Command;
+    type Local = Sql;
+    type Reply = Reply;
+
+    fn steps() -> Vec<Step<Self>> {
+        vec![Step::pivot("work", |_| Command::new("desk", "work", ()))]
+    }
+}
+
+async fn work(call: Call<'_>, (): ()) -> Result<Reply> {
+    let hold = call.state::<CancellationToken>()?;
+    hold.cancelled().await;
+    Ok(Reply::done())
+}
+
+/// Its handler waits until the token is cancelled.
+async fn desk() -> (TestDatabase, Running, CancellationToken) {
+    let database = TestDatabase::from_sql("empty", &[]).await;
+    let hold = CancellationToken::new();
+    let service = Service::new(Config::new("desk", database.url(), "")).state(hold.clone());
+    let service = service.command("work", work).saga::<Errand>();
+    (database, service.start().await.unwrap(), hold)
+}
+
+#[tokio::test]
+async fn start_without_a_place_only_reads() {
+    let (_database, desk, hold) = desk().await;
+    hold.cancel();
+    let subject = Uuid::now_v7();
+    let first = desk.start_once::<Errand>(subject, 1).await.unwrap();
+    let mut limits = AdmissionLimits::default();
+    limits.backlog_max = 0;
+    desk.starts().unwrap().engine.set_admission_limits(limits);
+    // Any further write for a start fails, also one that would be rolled back.
+    let forbid = "ALTER TABLE inbox_messages ADD CHECK (consumer <> 'start') NOT VALID";
+    sqlx::query(forbid).execute(desk.db()).await.unwrap();
+
+    for has_transaction in [false, true] {
+        let start = async |subject: Uuid, data: u32| {
+            if !has_transaction {
+                return desk.start_once::<Errand>(subject, data).await;
+            }
+            let tx = desk.db().begin().await.unwrap();
+            desk.commit_and_start_once::<Errand>(tx, subject, data)
+                .await
+        };
+        let repeat = start(subject, 1).await.unwrap();
+        assert_eq!((repeat.saga_id, repeat.is_new), (first.saga_id, false));
+        let other = start(subject, 2).await.unwrap_err();
+        assert!(other.get_ref().is::<OtherData>(), "{other}");
+        let new = start(Uuid::now_v7(), 1).await.unwrap_err();
+        assert!(new.get_ref().is::<Overloaded>(), "{new}");
+    }
+    desk.stop().await.unwrap();
+}
