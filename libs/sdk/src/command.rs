@@ -6,7 +6,8 @@ use prost::Name as _;
 use serde_json::{Value, json};
 use tercet_protocol::current::v1::{StepDone, StepRefused, StepWaiting};
 use tercet_saga::{Failure, Notice, Verdict};
-use tercet_saga_postgres::BoxError;
+use tercet_saga_postgres::{BoxError, OutcomeEvent};
+use uuid::Uuid;
 
 /// In a `StepRefused` that the orchestrator makes of an error, and in the detail of its failure.
 pub(crate) const IS_RESULT_UNKNOWN: &str = "isResultUnknown";
@@ -69,6 +70,23 @@ impl Command {
 /// the last error of each step.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Sql(pub &'static str);
+
+/// A reply that reaches its saga without having been published.
+pub(crate) fn outcome_event(
+    saga_id: Uuid,
+    command_id: &str,
+    event_type: String,
+    body: &Value,
+) -> OutcomeEvent {
+    OutcomeEvent {
+        event_id: Uuid::now_v7(),
+        event_type,
+        saga_id,
+        command_id: command_id.to_owned(),
+        payload: body.to_string().into_bytes(),
+        headers: BTreeMap::new(),
+    }
+}
 
 /// A saga's `type Reply`, and the result of a handler. A refusal is a reply, not an error.
 #[derive(Clone, Debug, PartialEq)]

@@ -20,7 +20,7 @@ use tracing::Span;
 use uuid::Uuid;
 
 use crate::{
-    command::{Command, IS_RESULT_UNKNOWN, Reply, Sql},
+    command::{Command, IS_RESULT_UNKNOWN, Reply, Sql, outcome_event},
     participant::{REFUSAL, RESULT_UNKNOWN},
     protocol::{
         client::{self, in_trace},
@@ -78,14 +78,12 @@ impl Orchestrator {
 
 /// A reply that came with the response, in place of an event.
 fn as_outcome(sent: &Outgoing<Command>, event_type: String, body: &Value) -> Ack {
-    Ack::Decided(OutcomeEvent {
-        event_id: Uuid::now_v7(),
+    Ack::Decided(outcome_event(
+        sent.saga_id,
+        &sent.command_id,
         event_type,
-        saga_id: sent.saga_id,
-        command_id: sent.command_id.clone(),
-        payload: body.to_string().into_bytes(),
-        headers: BTreeMap::new(),
-    })
+        body,
+    ))
 }
 
 /// What an error means for the saga. Only the orchestrator knows whether a step with an unknown result can be undone.

@@ -3,16 +3,17 @@
 //! A reply to a saga that this process runs moves that saga in the handler's own transaction. Any other reply is an
 //! event in the outbox. Either way the guard keeps a copy, so a saga in flight can change from one way to the other.
 
-use std::collections::BTreeMap;
-
 use sqlx::{PgConnection, PgPool};
 use tercet_participant::{Direction, Event, OpenCommand, Participant, Transaction};
 use tercet_saga_postgres::{Engine, OutcomeEvent};
 use tracing::Span;
-use uuid::Uuid;
 
 use super::store;
-use crate::{command::Reply, error::Result, search_path::SearchPath};
+use crate::{
+    command::{Reply, outcome_event},
+    error::Result,
+    search_path::SearchPath,
+};
 
 /// PostgreSQL's answer to every statement after one that has failed.
 const IN_FAILED_TRANSACTION: &str = "25P02";
@@ -61,14 +62,8 @@ impl Answer {
 
     fn outcome(&self) -> (OutcomeEvent, Span) {
         let (event_type, body) = self.reply.to_event();
-        let outcome = OutcomeEvent {
-            event_id: Uuid::now_v7(),
-            event_type,
-            saga_id: self.command.saga_id,
-            command_id: self.command.command_id.clone(),
-            payload: body.to_string().into_bytes(),
-            headers: BTreeMap::new(),
-        };
+        let command = &self.command;
+        let outcome = outcome_event(command.saga_id, &command.command_id, event_type, &body);
         (outcome, self.span.clone())
     }
 }
