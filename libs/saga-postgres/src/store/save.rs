@@ -67,6 +67,9 @@ pub(crate) struct New<'a> {
 
 /// [`insert_in`] as a statement of its own.
 pub(crate) async fn insert(conn: &mut PgConnection, sagas: &[New<'_>]) -> Result<(), Error> {
+    if sagas.is_empty() {
+        return Ok(());
+    }
     let mut statement = Statement::new();
     insert_in(&mut statement, sagas);
     let Err(error) = statement.execute(conn).await else {

@@ -98,6 +98,9 @@ impl Host {
 
     /// Adds replies to different sagas to the transaction.
     pub(super) async fn reply(&self, tx: &mut Transaction, answers: Vec<Answer>) -> Result {
+        if answers.is_empty() {
+            return Ok(());
+        }
         let applied = self.apply(tx, &answers).await?;
         for (answer, is_applied) in answers.into_iter().zip(applied) {
             let (event, is_published) = (answer.event(), self.has_broker && !is_applied);
