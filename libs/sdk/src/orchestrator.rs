@@ -11,12 +11,12 @@ use tercet_outbox::{NewEvent, Wake};
 use tercet_protocol::current::v1 as pb;
 use tercet_saga::{Class, Definition, DefinitionError, Saga, Timing};
 use tercet_saga_postgres::{
-    Ack, BoxError, Engine, OnCommit, OutcomeEvent, Outgoing, Participants, ReadError, SagaRef,
-    SendError, Stuck, admin,
+    Ack, BoxError, Engine, LocalStep, OnCommit, OutcomeEvent, Outgoing, Participants, ReadError,
+    SagaRef, SendError, Stuck, admin,
 };
 use tercet_telemetry::spans;
 use tonic::Status;
-use tracing::Span;
+use tracing::{Instrument as _, Span};
 use uuid::Uuid;
 
 use crate::{
@@ -156,21 +156,47 @@ impl<S: Saga<Command = Command, Local = Sql, Reply = Reply>> Participants<S> for
         conn: &mut PgConnection,
         saga: &SagaRef,
         data: &S::Data,
-        Sql(sql): Sql,
+        local: Sql,
     ) -> Result<(), BoxError> {
-        let mut statement = sqlx::query(sql).bind(saga.subject_id).bind(Json(data));
-        if sql.contains("$4") {
-            let details = admin::details(conn, saga.saga_id).await?;
-            let failure = details.failure.map(|it| {
-                json!({ "reason": it.reason, "message": it.message, "detail": it.detail, "errors": details.last_errors })
-            });
-            statement = statement.bind(Json(details.results)).bind(failure);
-        } else if sql.contains("$3") {
-            statement = statement.bind(Json(admin::results(conn, saga.saga_id).await?));
+        let span = &Span::current();
+        let step = LocalStep::<S> {
+            saga,
+            data,
+            local,
+            span,
+        };
+        Participants::<S>::run_local_all(self, conn, vec![step])
+            .await
+            .map(drop)
+    }
+
+    /// Reads the arguments of all steps first, so that the path changes only once each way.
+    async fn run_local_all(
+        &self,
+        conn: &mut PgConnection,
+        steps: Vec<LocalStep<'_, S>>,
+    ) -> Result<OnCommit, BoxError> {
+        let mut statements = Vec::with_capacity(steps.len());
+        for step in steps {
+            let (saga, Sql(sql)) = (step.saga, step.local);
+            let mut statement = sqlx::query(sql).bind(saga.subject_id).bind(Json(step.data));
+            if sql.contains("$4") {
+                let details = admin::details(conn, saga.saga_id).await?;
+                let failure = details.failure.map(|it| {
+                    json!({ "reason": it.reason, "message": it.message, "detail": it.detail, "errors": details.last_errors })
+                });
+                statement = statement.bind(Json(details.results)).bind(failure);
+            } else if sql.contains("$3") {
+                statement = statement.bind(Json(admin::results(conn, saga.saga_id).await?));
+            }
+            statements.push((statement, step.span.clone()));
         }
         self.path.use_application(conn, "").await?;
-        statement.execute(&mut *conn).await?;
-        Ok(self.path.use_libraries(conn, "").await?)
+        for (statement, span) in statements {
+            statement.execute(&mut *conn).instrument(span).await?;
+        }
+        self.path.use_libraries(conn, "").await?;
+        Ok(OnCommit::default())
     }
 
     async fn stuck(&self, conn: &mut PgConnection, stuck: &Stuck) -> Result<OnCommit, BoxError> {
