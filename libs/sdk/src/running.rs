@@ -163,7 +163,11 @@ impl Running {
 
     /// [`saga`](Self::saga), as soon as it is finished or stuck.
     pub async fn finished(&self, id: Uuid) -> Result<SagaView> {
-        let [mut pause, pause_max] = PAUSES;
+        self.finished_with(id, PAUSES).await
+    }
+
+    pub(crate) async fn finished_with(&self, id: Uuid, pauses: [Duration; 2]) -> Result<SagaView> {
+        let [mut pause, pause_max] = pauses;
         let mut watch = self.engine.watch(id);
         loop {
             let saga = self.saga(id).await?;

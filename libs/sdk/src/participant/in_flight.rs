@@ -67,3 +67,30 @@ impl InFlight {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use futures::FutureExt as _;
+
+    use super::*;
+
+    #[tokio::test]
+    async fn waiting_repeat_gets_the_error_only_if_the_first_caller_is_gone() {
+        for (is_waiting, expected) in [(false, "first"), (true, "repeat")] {
+            let all = InFlight::default();
+            let run = |text: &'static str| {
+                let transaction = std::future::ready(Err(Status::aborted(text)));
+                let mut call = Box::pin(all.run(("book".to_owned(), 1), transaction));
+                // The runtime has one thread, so no transaction runs before the test awaits.
+                assert!(call.as_mut().now_or_never().is_none());
+                call
+            };
+            let (first, repeat) = (run("first"), run("repeat"));
+            let first = is_waiting.then_some(first);
+            assert_eq!(repeat.await.unwrap_err().message(), expected);
+            if let Some(first) = first {
+                assert_eq!(first.await.unwrap_err().message(), "first");
+            }
+        }
+    }
+}

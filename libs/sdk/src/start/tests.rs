@@ -1,7 +1,10 @@
 //! What a test cannot bring about through the public API.
 
+use std::time::Duration;
+
 use tercet_saga_postgres::AdmissionLimits;
 use tercet_testbed::postgres::TestDatabase;
+use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
 
 use super::*;
@@ -65,5 +68,38 @@ async fn start_without_a_place_only_reads() {
         let new = start(Uuid::now_v7(), 1).await.unwrap_err();
         assert!(new.get_ref().is::<Overloaded>(), "{new}");
     }
+    desk.stop().await.unwrap();
+}
+
+#[tokio::test]
+async fn start_is_still_new_when_its_committed_batch_runs_again() {
+    let (_database, desk, hold) = desk().await;
+    hold.cancel();
+    let starter = desk.starts().unwrap().starter::<Errand>();
+    let item = Start::<Errand> {
+        saga: SagaRef::new(Uuid::now_v7()),
+        data: 1,
+        on_repeat: OnRepeat::ReturnFirst,
+        place: starter.engine.admit(),
+    };
+    let (saga_id, span) = (item.saga.saga_id, Span::none());
+    let batch = [Job { item, span }];
+    for _ in 0..2 {
+        let started = starter.run(&batch).await.unwrap().remove(0).unwrap();
+        assert_eq!((started.saga_id, started.is_new), (saga_id, true));
+    }
+    desk.stop().await.unwrap();
+}
+
+#[tokio::test]
+async fn finished_returns_without_waiting_for_its_next_poll() {
+    let (_database, desk, hold) = desk().await;
+    let saga_id = desk.start::<Errand>(Uuid::now_v7(), 1).await.unwrap();
+    let mut finished = Box::pin(desk.finished_with(saga_id, [Duration::from_hours(1); 2]));
+    let early = timeout(Duration::from_millis(200), &mut finished).await;
+    assert!(early.is_err(), "{early:?}");
+    hold.cancel();
+    let saga = timeout(Duration::from_mins(3), finished).await;
+    assert_eq!(saga.expect("it is woken").unwrap().status, "COMPLETED");
     desk.stop().await.unwrap();
 }
