@@ -16,7 +16,8 @@ struct Onboarding;
 
 impl Saga for Onboarding {
     const NAME: &str = "onboarding";
-    /// `text` is in every result, refusal and error. `waits`, `fails` and `refuses` each name a step.
+    /// `text` is in every result, refusal and error. `waits`, `fails` and `refuses` each name a step. With
+    /// `bad_undo`, the undo of `approve` has a payload that its participant rejects.
     type Data = Value;
     type Command = Command;
     type Local = Sql;
@@ -27,7 +28,7 @@ impl Saga for Onboarding {
             Step::compensatable("create-contact", |data| work("crm", "create-contact", data))
                 .undo(|_| Command::new("crm", "undo", ())),
             Step::compensatable("approve", |data| work("office", "approve", data))
-                .undo(|_| Command::new("office", "undo", ()))
+                .undo(|data: &Value| Command::new("office", "undo", data["bad_undo"].clone()))
                 .may_wait(Duration::from_hours(1)),
             Step::pivot(PIVOT, |data| work("office", PIVOT, data)),
             Step::retriable("send-mail", |data| work("crm", "send-mail", data)),

@@ -187,6 +187,7 @@ fn own_saga_has_pictures_results_and_the_possible_actions() {
         offers_only_possible_actions(&console, &scene).await;
         works_with_released_orchestrator(&scene).await;
         skips_and_closes(&console, &scene).await;
+        skips_an_undo(&console, &scene).await;
         scene.services.stop().await;
     });
 }
@@ -368,6 +369,18 @@ async fn skips_and_closes(console: &Console, scene: &Scene) {
     preview.has(&["will not run: send-mail, send-gift."]);
     let page = console.saga(closed).await;
     page.has(&["send-mail: closed. send-gift: not run. activate: done."]);
+}
+
+async fn skips_an_undo(console: &Console, scene: &Scene) {
+    let data = json!({ "text": HOSTILE, "refuses": PIVOT, "bad_undo": true });
+    let subject = scene.services.onboard(data).await;
+    scene.logged(subject, "STUCK", "").await;
+    console.saga(subject).await.has(&["Skip the undo…"]);
+    let preview = console.act("skip-step", subject, "").await;
+    preview.has(&["Leaves out the undo of approve"]);
+    scene.logged(subject, "COMPENSATED", "").await;
+    let page = console.saga(subject).await;
+    page.has(&["create-contact: done; its undo: done. approve: done; its undo: skipped."]);
 }
 
 #[test]
