@@ -1,6 +1,7 @@
 #![doc = include_str!("../README.md")]
 #![warn(missing_docs)]
 
+mod by_index;
 mod compat;
 pub mod debezium;
 mod enqueue;

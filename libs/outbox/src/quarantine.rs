@@ -4,13 +4,13 @@
 //! In place of a discarded event, a stand-in with the same aggregate and version is published, so that no
 //! consumer waits for a missing version.
 
-use sqlx::{FromRow, PgConnection, Row as _, postgres::PgRow};
+use sqlx::{AssertSqlSafe, FromRow, PgConnection, Row as _, postgres::PgRow};
 use time::OffsetDateTime;
 use uuid::Uuid;
 
-use crate::Error;
 #[doc(hidden)]
 pub use crate::compat::Decision;
+use crate::{Error, by_index};
 
 /// The stand-in's id is the `UUIDv5` of this name in the namespace of the discarded event's id.
 const STAND_IN: &[u8] = b"discarded";
@@ -36,7 +36,8 @@ pub struct Quarantined {
     pub last_error: Option<String>,
     /// When it was quarantined.
     pub quarantined_at: OffsetDateTime,
-    /// The number of later events of its aggregate, which wait for it. Counted up to 100,000.
+    /// The number of later events of its aggregate, which wait for it. At most 100,000. Beyond the first 100 it is
+    /// taken from their versions, so a skipped version counts too.
     pub waiting: i64,
 }
 
@@ -71,21 +72,28 @@ pub async fn list(conn: &mut PgConnection, limit: i64) -> Result<Vec<Quarantined
     let events = sqlx::query_as(
         "SELECT e.event_id, e.event_type, e.topic, p.aggregate_type, p.aggregate_id,
                 p.aggregate_version, p.attempts, p.last_error, p.quarantined_at,
-                (SELECT count(*) FROM (
-                     SELECT FROM outbox_pending AS later
-                      WHERE later.aggregate_type = p.aggregate_type
-                        AND later.aggregate_id = p.aggregate_id
-                        AND later.aggregate_version > p.aggregate_version
-                      LIMIT 100000) AS counted) AS waiting
-           FROM outbox_pending AS p JOIN outbox_events AS e ON e.id = p.id
-          WHERE p.quarantined_at IS NOT NULL
-          ORDER BY p.quarantined_at, p.id LIMIT $1",
-    )
-    .bind(limit)
-    .fetch_all(conn)
-    .await?;
-    Ok(events)
+                (SELECT CASE WHEN count(*) < 100 THEN count(*) ELSE least(100000, 100 - max(aggregate_version) + (
+                            SELECT aggregate_version FROM outbox_pending
+                             WHERE (aggregate_type, aggregate_id) = (p.aggregate_type, p.aggregate_id)
+                             ORDER BY aggregate_version DESC LIMIT 1)) END
+                   FROM (SELECT aggregate_version FROM outbox_pending
+                          WHERE (aggregate_type, aggregate_id) = (p.aggregate_type, p.aggregate_id)
+                            AND aggregate_version > p.aggregate_version
+                          ORDER BY aggregate_version LIMIT 100) AS counted) AS waiting
+           FROM (SELECT * FROM outbox_pending WHERE quarantined_at IS NOT NULL
+                  ORDER BY quarantined_at, id LIMIT $1) AS p,
+                LATERAL (SELECT * FROM outbox_events WHERE id = p.id LIMIT 1) AS e
+          ORDER BY p.quarantined_at, p.id",
+    );
+    Ok(by_index::fetch(conn, events.bind(limit)).await?)
 }
+
+/// Locks the quarantined event with the id `$1`, and returns its row number. No index has that id, so the search reads
+/// the quarantined events that are older: few for an event that [`list`] has returned.
+const FIND: &str = "
+    SELECT id FROM outbox_pending AS q
+     WHERE quarantined_at IS NOT NULL AND (SELECT event_id FROM outbox_events WHERE id = q.id) = $1
+     ORDER BY quarantined_at LIMIT 1 FOR UPDATE";
 
 /// Retries the event, with its attempts reset. Returns false if no event with this id is quarantined.
 pub async fn requeue(
@@ -93,23 +101,21 @@ pub async fn requeue(
     event_id: Uuid,
     decision: Justification<'_>,
 ) -> Result<bool, Error> {
-    let decided = sqlx::query(
+    let decided = sqlx::query_as(AssertSqlSafe(format!(
         "WITH requeued AS (
              UPDATE outbox_pending AS p
                 SET quarantined_at = NULL, attempts = 0, next_attempt_at = now()
-               FROM outbox_events AS e
-              WHERE e.id = p.id AND e.event_id = $1 AND p.quarantined_at IS NOT NULL
+              WHERE p.id = ({FIND})
              RETURNING p.last_error
          )
          INSERT INTO outbox_decisions (event_id, decision, actor, reason, last_error)
-         SELECT $1, 'REQUEUED', $2, $3, last_error FROM requeued",
-    )
+         SELECT $1, 'REQUEUED', $2, $3, last_error FROM requeued RETURNING true"
+    )))
     .bind(event_id)
     .bind(decision.actor)
-    .bind(decision.reason)
-    .execute(conn)
-    .await?;
-    Ok(decided.rows_affected() > 0)
+    .bind(decision.reason);
+    let decided: Vec<(bool,)> = by_index::fetch(conn, decided).await?;
+    Ok(!decided.is_empty())
 }
 
 /// Discards the event. In its place an event of type `stand_in_type` is published, then the later events of
@@ -126,7 +132,7 @@ pub async fn discard(
 ) -> Result<Option<Uuid>, Error> {
     // Derived, so that consumers can deduplicate a stand-in that is published twice.
     let stand_in_id = Uuid::new_v5(&event_id, STAND_IN);
-    let decided = sqlx::query(
+    let decided = sqlx::query_as(AssertSqlSafe(format!(
         "WITH discarded AS (
              UPDATE outbox_pending AS p
                 SET quarantined_at = NULL, attempts = 0, next_attempt_at = now(),
@@ -136,18 +142,17 @@ pub async fn discard(
                             'eventId', $1::uuid, 'eventType', e.event_type, 'reason', $3::text,
                             'occurredAt', e.payload->'occurredAt'))
                FROM outbox_events AS e
-              WHERE e.id = p.id AND e.event_id = $1 AND p.quarantined_at IS NOT NULL
+              WHERE e.id = p.id AND p.id = ({FIND})
              RETURNING p.last_error
          )
          INSERT INTO outbox_decisions (event_id, decision, actor, reason, last_error, stand_in_id)
-         SELECT $1, 'DISCARDED', $2, $3, last_error, $4 FROM discarded",
-    )
+         SELECT $1, 'DISCARDED', $2, $3, last_error, $4 FROM discarded RETURNING true"
+    )))
     .bind(event_id)
     .bind(decision.actor)
     .bind(decision.reason)
     .bind(stand_in_id)
-    .bind(stand_in_type)
-    .execute(conn)
-    .await?;
-    Ok((decided.rows_affected() > 0).then_some(stand_in_id))
+    .bind(stand_in_type);
+    let decided: Vec<(bool,)> = by_index::fetch(conn, decided).await?;
+    Ok((!decided.is_empty()).then_some(stand_in_id))
 }

@@ -1,13 +1,15 @@
 //! For operators: publishes stored events again, after the broker has lost them.
 //!
-//! The events become pending again, so the running relays publish them with their ids and in order. The caller walks
-//! through the table with [`next_batch`], and for each batch repeats [`queue_batch`] and [`unpublished`] until nothing
-//! is left. That bounds the backlog in front of new events.
+//! The events become pending again, so the running relays publish them with their ids and in order. The caller first
+//! runs [`remove_purged`]. It then walks through the table with [`next_batch`], and repeats [`Batch::advance`] until
+//! each batch is done. That bounds the number of aggregates in front of new events.
 
 use sqlx::PgConnection;
 use time::OffsetDateTime;
 
-use crate::Error;
+#[doc(hidden)]
+pub use crate::compat::{Queued, queue_batch, unpublished};
+use crate::{Error, by_index};
 
 /// The stored events of a period.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -17,6 +19,8 @@ pub struct Stored {
     pub events: i64,
     /// When the first was written.
     pub oldest: Option<OffsetDateTime>,
+    /// The lowest row number.
+    pub first_row: i64,
     /// The highest row number.
     pub last_row: i64,
 }
@@ -24,106 +28,199 @@ pub struct Stored {
 /// Counts the events that were written at `since` or later.
 pub async fn count(conn: &mut PgConnection, since: OffsetDateTime) -> Result<Stored, Error> {
     let count = sqlx::query_as(
-        "SELECT count(*), min(created_at), coalesce(max(id), 0) FROM outbox_events WHERE created_at >= $1",
+        "SELECT count(*), min(created_at), coalesce(min(id), 0), coalesce(max(id), 0)
+           FROM outbox_events WHERE created_at >= $1",
     );
-    let (events, oldest, last_row) = count.bind(since).fetch_one(conn).await?;
+    let (events, oldest, first_row, last_row) = count.bind(since).fetch_one(conn).await?;
     Ok(Stored {
         events,
         oldest,
+        first_row,
         last_row,
     })
 }
 
 /// Reads up to `size` events since `since` whose row numbers are in `rows`. Returns the last row number, and those of
 /// the events that are their aggregate's first since that time. `None` at the end.
+///
+/// An event is compared only with its predecessor. So if the clock was set back across `since`, an aggregate can have
+/// two first events, and the events from the second on may be published twice.
 pub async fn next_batch(
     conn: &mut PgConnection,
     since: OffsetDateTime,
     rows: std::ops::RangeInclusive<i64>,
     size: u32,
 ) -> Result<Option<(i64, Vec<i64>)>, Error> {
-    let batch: Vec<(i64, bool)> = sqlx::query_as(
-        "SELECT id, NOT EXISTS (SELECT FROM outbox_events AS earlier
-                                WHERE (earlier.aggregate_type, earlier.aggregate_id) = (e.aggregate_type, e.aggregate_id)
-                                  AND earlier.aggregate_version < e.aggregate_version AND earlier.created_at >= $1)
-         FROM outbox_events AS e WHERE id BETWEEN $2 AND $3 AND created_at >= $1 ORDER BY id LIMIT $4",
+    let batch = sqlx::query_as(
+        "SELECT id, coalesce((SELECT created_at < $1 FROM outbox_events AS earlier
+                               WHERE (earlier.aggregate_type, earlier.aggregate_id) = (e.aggregate_type, e.aggregate_id)
+                                 AND earlier.aggregate_version < e.aggregate_version
+                               ORDER BY earlier.aggregate_version DESC LIMIT 1), true)
+           FROM outbox_events AS e WHERE id BETWEEN $2 AND $3 AND created_at >= $1 ORDER BY id LIMIT $4",
     )
     .bind(since)
     .bind(rows.start())
     .bind(rows.end())
-    .bind(i64::from(size))
-    .fetch_all(conn)
-    .await?;
+    .bind(i64::from(size));
+    let batch: Vec<(i64, bool)> = by_index::fetch(conn, batch).await?;
     let firsts = batch.iter().filter(|(_, is_first)| *is_first);
     let firsts = firsts.map(|(id, _)| *id).collect();
     Ok(batch.last().map(|(last, _)| (*last, firsts)))
 }
 
-/// The result of [`queue_batch`], as row numbers.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
+/// Removes pending rows whose event retention deleted while they were queued: they would block their aggregates. An
+/// interrupted run can leave such rows. Reads all pending rows once.
+pub async fn remove_purged(conn: &mut PgConnection) -> Result<(), Error> {
+    let remove = sqlx::query_as(
+        "DELETE FROM outbox_pending AS p WHERE (SELECT id FROM outbox_events AS e WHERE e.id = p.id) IS NULL",
+    );
+    by_index::fetch::<()>(conn, remove).await?;
+    Ok(())
+}
+
+/// All events of an aggregate are queued in one statement, because a new event could be published between two parts.
+/// Returns one row for each aggregate. `outbox_decisions` has no index on `event_id`, so it is read once, into a map.
+const QUEUE: &str = "
+    WITH first AS MATERIALIZED (
+        SELECT DISTINCT ON (aggregate_type, aggregate_id) e.*,
+               (SELECT quarantined_at IS NOT NULL FROM outbox_pending AS p
+                 WHERE (p.aggregate_type, p.aggregate_id) = (e.aggregate_type, e.aggregate_id)
+                 ORDER BY p.aggregate_version LIMIT 1) AS is_blocked
+          FROM unnest($1::bigint[]) AS given (id),
+               LATERAL (SELECT id, aggregate_type, aggregate_id, aggregate_version FROM outbox_events
+                         WHERE id = given.id LIMIT 1) AS e
+         ORDER BY aggregate_type, aggregate_id, aggregate_version
+    ), chosen AS MATERIALIZED (
+        SELECT first.id AS first_id, e.*
+          FROM first, LATERAL (
+               SELECT id, aggregate_type, aggregate_id, aggregate_version,
+                      (SELECT jsonb_object_agg(event_id, id ORDER BY id) FROM outbox_decisions
+                        WHERE stand_in_id IS NOT NULL) ->> event_id::text AS decision_id
+                 FROM outbox_events
+                WHERE (aggregate_type, aggregate_id) = (first.aggregate_type, first.aggregate_id)
+                  AND aggregate_version >= first.aggregate_version ORDER BY aggregate_version) AS e
+         WHERE is_blocked IS NULL
+    ), queued AS (
+        INSERT INTO outbox_pending (id, partition, aggregate_type, aggregate_id, aggregate_version, stand_in)
+        SELECT id, outbox_partition(aggregate_id), aggregate_type, aggregate_id, aggregate_version,
+               CASE WHEN decision_id IS NOT NULL THEN (
+                   SELECT jsonb_build_object(
+                              'event_id', d.stand_in_id, 'event_type', $2::text,
+                              'payload', jsonb_build_object('eventId', e.event_id, 'eventType', e.event_type,
+                                                            'reason', d.reason, 'occurredAt', e.payload->'occurredAt'))
+                     FROM outbox_decisions AS d, outbox_events AS e
+                    WHERE d.id = decision_id::bigint AND e.id = chosen.id) END
+          FROM chosen ORDER BY id ON CONFLICT DO NOTHING
+    )
+    SELECT first_id, NULL::boolean, count(*), aggregate_type, aggregate_id, min(aggregate_version), max(aggregate_version)
+      FROM chosen GROUP BY first_id, aggregate_type, aggregate_id
+    UNION ALL
+    SELECT id, is_blocked, 0, aggregate_type, aggregate_id, 0, 0 FROM first WHERE is_blocked IS NOT NULL";
+
+/// Reads the lowest pending version of each range. If that is quarantined, counts the events that are left.
+const POLL: &str = "
+    SELECT a.kind, a.id, lowest.aggregate_version, a.high,
+           (SELECT id FROM outbox_events WHERE id = lowest.id) IS NULL,
+           CASE WHEN lowest.quarantined_at IS NOT NULL THEN (
+               SELECT count(*) FROM outbox_pending
+                WHERE (aggregate_type, aggregate_id) = (a.kind, a.id) AND aggregate_version BETWEEN a.low AND a.high) END
+      FROM unnest($1::text[], $2::text[], $3::bigint[], $4::bigint[]) AS a (kind, id, low, high),
+           LATERAL (SELECT id, aggregate_version, quarantined_at FROM outbox_pending
+                     WHERE (aggregate_type, aggregate_id) = (a.kind, a.id) AND aggregate_version BETWEEN a.low AND a.high
+                     ORDER BY aggregate_version LIMIT 1) AS lowest";
+
+/// Ranges of versions, as columns: the aggregate's type and id, the lowest version and the highest.
+type Ranges = (Vec<String>, Vec<String>, Vec<i64>, Vec<i64>);
+
+/// Aggregates that are being published again. Its size does not depend on the number of their events.
+#[derive(Debug, Default)]
 #[non_exhaustive]
-pub struct Queued {
-    /// The events that are pending again, or in the log for Debezium.
-    pub events: Vec<i64>,
-    /// First events whose aggregates have a pending one, which could overtake them. Queue them later.
-    pub busy: Vec<i64>,
-    /// First events whose aggregates have a quarantined one.
-    pub blocked: Vec<i64>,
+pub struct Batch {
+    /// First events that are not queued yet, because a pending event of their aggregate could overtake them.
+    pub(crate) busy: Vec<i64>,
+    /// First events whose aggregates wait for a quarantined one.
+    pub(crate) blocked: Vec<i64>,
+    pub(crate) unpublished: Ranges,
+    queued: i64,
+    /// Queued events that were quarantined, or wait for one that was.
+    left_out: i64,
 }
 
-/// Makes each of the events `firsts` pending again, together with all later ones of its aggregate. A discarded event
-/// is replaced by its stand-in again, whose type is `stand_in_type`.
-pub async fn queue_batch(
-    conn: &mut PgConnection,
-    firsts: &[i64],
-    stand_in_type: &str,
-) -> Result<Queued, Error> {
-    let queue = sqlx::query_as(
-        "WITH first AS (
-             SELECT id, aggregate_type, aggregate_id, aggregate_version,
-                    (SELECT bool_or(quarantined_at IS NOT NULL) FROM outbox_pending AS p
-                     WHERE (p.aggregate_type, p.aggregate_id) = (e.aggregate_type, e.aggregate_id)) AS is_blocked
-             FROM outbox_events AS e WHERE id = ANY ($1)
-         ), chosen AS (
-             SELECT e.id, outbox_partition(e.aggregate_id), e.aggregate_type, e.aggregate_id, e.aggregate_version,
-                    CASE WHEN d.stand_in_id IS NOT NULL THEN jsonb_build_object(
-                        'event_id', d.stand_in_id, 'event_type', $2::text,
-                        'payload', jsonb_build_object('eventId', e.event_id, 'eventType', e.event_type,
-                                                      'reason', d.reason, 'occurredAt', e.payload->'occurredAt')) END
-             FROM first
-             JOIN outbox_events AS e USING (aggregate_type, aggregate_id)
-             LEFT JOIN (SELECT DISTINCT ON (event_id) event_id, stand_in_id, reason FROM outbox_decisions
-                        WHERE stand_in_id IS NOT NULL ORDER BY event_id, id DESC) AS d USING (event_id)
-             WHERE is_blocked IS NULL AND e.aggregate_version >= first.aggregate_version
-         ), queued AS (
-             INSERT INTO outbox_pending (id, partition, aggregate_type, aggregate_id, aggregate_version, stand_in)
-             SELECT * FROM chosen ORDER BY id ON CONFLICT DO NOTHING
-         )
-         SELECT ARRAY(SELECT id FROM chosen), ARRAY(SELECT id FROM first WHERE NOT is_blocked),
-                ARRAY(SELECT id FROM first WHERE is_blocked)",
-    );
-    let queue = queue.bind(firsts).bind(stand_in_type);
-    let (events, busy, blocked) = queue.fetch_one(conn).await?;
-    Ok(Queued {
-        events,
-        busy,
-        blocked,
-    })
-}
+impl Batch {
+    /// The events `firsts` of [`next_batch`], each with all later ones of its aggregate.
+    pub fn new(firsts: Vec<i64>) -> Self {
+        Self {
+            busy: firsts,
+            ..Self::default()
+        }
+    }
 
-/// How many of the queued `events` are still to be published, and how many wait for a quarantined one or are.
-///
-/// Also removes pending rows whose event retention deleted while they were queued: they would block their aggregates.
-pub async fn unpublished(conn: &mut PgConnection, events: &[i64]) -> Result<(i64, i64), Error> {
-    let count = sqlx::query_as(
-        "WITH purged AS (
-             DELETE FROM outbox_pending AS p WHERE NOT EXISTS (SELECT FROM outbox_events AS e WHERE e.id = p.id)
-         )
-         SELECT count(*) FILTER (WHERE NOT is_blocked), count(*) FILTER (WHERE is_blocked)
-         FROM (SELECT EXISTS (SELECT FROM outbox_pending AS q
-                              WHERE (q.aggregate_type, q.aggregate_id) = (p.aggregate_type, p.aggregate_id)
-                                AND q.quarantined_at IS NOT NULL) AS is_blocked
-               FROM outbox_pending AS p WHERE id = ANY ($1)) AS pending",
-    );
-    Ok(count.bind(events).fetch_one(conn).await?)
+    /// Queues the aggregates that have no pending event, and checks how far the relays are. Returns whether anything
+    /// has changed. A discarded event is replaced by its stand-in again, whose type is `stand_in_type`.
+    pub async fn advance(
+        &mut self,
+        conn: &mut PgConnection,
+        stand_in_type: &str,
+    ) -> Result<bool, Error> {
+        let busy = self.busy.len();
+        if busy > 0 {
+            self.queue(conn, stand_in_type).await?;
+        }
+        Ok(self.poll(conn).await? || self.busy.len() < busy)
+    }
+
+    /// Whether each event is published, in the log for Debezium, or left out.
+    pub fn is_done(&self) -> bool {
+        self.busy.is_empty() && self.unpublished.0.is_empty()
+    }
+
+    /// Whether events were left out because their aggregates have a quarantined one.
+    pub fn is_blocked(&self) -> bool {
+        !self.blocked.is_empty() || self.left_out > 0
+    }
+
+    /// The number of events that were published again, once the batch is done.
+    pub fn republished(&self) -> i64 {
+        self.queued - self.left_out
+    }
+
+    pub(crate) async fn queue(
+        &mut self,
+        conn: &mut PgConnection,
+        stand_in_type: &str,
+    ) -> Result<(), Error> {
+        type Row = (i64, Option<bool>, i64, String, String, i64, i64);
+        let queue = sqlx::query_as(QUEUE).bind(&self.busy).bind(stand_in_type);
+        let rows: Vec<Row> = by_index::fetch(conn, queue).await?;
+        self.busy.clear();
+        for (first, is_blocked, events, kind, id, low, high) in rows {
+            self.queued += events;
+            match is_blocked {
+                Some(true) => self.blocked.push(first),
+                Some(false) => self.busy.push(first),
+                None => self.unpublished.extend([(kind, id, low, high)]),
+            }
+        }
+        Ok(())
+    }
+
+    async fn poll(&mut self, conn: &mut PgConnection) -> Result<bool, Error> {
+        type Row = (String, String, i64, i64, bool, Option<i64>);
+        let (kinds, ids, lows, highs) = &self.unpublished;
+        let poll = sqlx::query_as(POLL).bind(kinds).bind(ids);
+        let rows: Vec<Row> = by_index::fetch(conn, poll.bind(lows).bind(highs)).await?;
+        let before = std::mem::take(&mut self.unpublished);
+        let mut has_purged = false;
+        for (kind, id, low, high, is_purged, left_out) in rows {
+            has_purged |= is_purged;
+            match left_out {
+                Some(events) => self.left_out += events,
+                None => self.unpublished.extend([(kind, id, low, high)]),
+            }
+        }
+        if has_purged {
+            remove_purged(conn).await?;
+        }
+        Ok(self.unpublished != before)
+    }
 }

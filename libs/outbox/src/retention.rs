@@ -31,9 +31,10 @@ pub async fn purge(pool: &PgPool, keep: Duration) -> Result<u64, Error> {
                             AND id <= coalesce(({confirmed_id}), id) AS old
                    FROM outbox_events WHERE id > $1 ORDER BY id LIMIT $3
              ), gone AS (
-                 DELETE FROM outbox_events AS e USING batch
-                  WHERE e.id = batch.id AND batch.old
-                    AND NOT EXISTS (SELECT FROM outbox_pending AS p WHERE p.id = batch.id)
+                 -- Without joins, for which the planner may read a whole table for each batch.
+                 DELETE FROM outbox_events WHERE id = ANY (ARRAY(
+                     SELECT id FROM batch
+                      WHERE batch.old AND (SELECT id FROM outbox_pending AS p WHERE p.id = batch.id) IS NULL))
                  RETURNING 1
              )
              SELECT (SELECT count(*) FROM gone) AS gone, (SELECT max(id) FROM batch) AS last,

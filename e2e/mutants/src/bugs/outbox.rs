@@ -104,7 +104,7 @@ pub(super) const BUGS: &[Bug] = &[
     Bug {
         name: "a pending event is purged",
         file: "libs/outbox/src/retention.rs",
-        before: "AND NOT EXISTS (SELECT FROM outbox_pending AS p WHERE p.id = batch.id)",
+        before: "AND (SELECT id FROM outbox_pending AS p WHERE p.id = batch.id) IS NULL",
         after: "",
         test: It("retention::purge_deletes_only_old_published_events"),
     },

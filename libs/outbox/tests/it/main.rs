@@ -17,6 +17,7 @@ mod enqueue;
 mod kafka;
 mod leases;
 mod leaving;
+mod operator_reads;
 mod partial_outage;
 mod passes;
 mod process;

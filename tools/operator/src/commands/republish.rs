@@ -16,7 +16,7 @@ use tercet_contracts::current::events::v1::EventDiscarded;
 use tercet_inspect::{connect, endpoints::Databases, health::bounded, schema};
 use tercet_outbox::{
     debezium::{self, Status},
-    republish::{self, Stored},
+    republish::{self, Batch, Stored},
 };
 use time::{OffsetDateTime, format_description::well_known::Rfc3339};
 use tokio::time::{Instant, sleep};
@@ -92,7 +92,7 @@ impl Republish {
         for (service, url) in self.databases.urls().iter() {
             if self.services.is_empty() || self.services.contains(&service) {
                 let (outbox, stored) = self.open(service, url).await?;
-                outboxes.push((outbox, stored.last_row));
+                outboxes.push((outbox, stored));
                 summaries.push(Summary {
                     service,
                     selected: stored.events,
@@ -112,10 +112,10 @@ impl Republish {
                 return Err(Failure::usage("nothing was published").advise("add --yes to do it"));
             }
         }
-        for ((outbox, last_row), summary) in outboxes.iter_mut().zip(&mut summaries) {
+        for ((outbox, stored), summary) in outboxes.iter_mut().zip(&mut summaries) {
             let total = usize::try_from(summary.selected).unwrap_or_default();
             let progress = screen.progress_of(&format!("{} events", summary.service), total);
-            match self.republish(outbox, *last_row, summary, &progress).await {
+            match self.republish(outbox, *stored, summary, &progress).await {
                 Ok(()) => progress.done(&summary.republished.to_string()),
                 Err(failure) => {
                     progress.failed();
@@ -153,18 +153,24 @@ impl Republish {
     async fn republish(
         &self,
         outbox: &mut PgConnection,
-        last_row: i64,
+        stored: Stored,
         summary: &mut Summary,
         progress: &Progress,
     ) -> Result<(), Failure> {
-        let mut from = 0;
+        let removed = republish::remove_purged(outbox).await;
+        removed.map_err(anyhow::Error::from)?;
+        let (mut from, last_row) = (stored.first_row, stored.last_row);
         loop {
-            let is_near = |it: &Status| it.lag_bytes() < UNCONFIRMED_BYTES_MAX;
-            self.await_connector(outbox, is_near).await?;
             let batch = republish::next_batch(outbox, self.since(), from..=last_row, self.batch);
             let Some((last, firsts)) = batch.await.map_err(anyhow::Error::from)? else {
                 break;
             };
+            from = last + 1;
+            if firsts.is_empty() {
+                continue;
+            }
+            let is_near = |it: &Status| it.lag_bytes() < UNCONFIRMED_BYTES_MAX;
+            self.await_connector(outbox, is_near).await?;
             if !self.publish(outbox, firsts, summary).await? {
                 let (service, seconds) = (summary.service, self.wait_seconds);
                 let what = format!("{service}-service has published nothing for {seconds} s");
@@ -173,7 +179,6 @@ impl Republish {
                 ));
             }
             progress.at(usize::try_from(summary.republished).unwrap_or_default());
-            from = last + 1;
         }
         let status = self.await_connector(outbox, |_| true).await?;
         if status.is_debezium() {
@@ -220,26 +225,19 @@ impl Republish {
     async fn publish(
         &self,
         outbox: &mut PgConnection,
-        mut firsts: Vec<i64>,
+        firsts: Vec<i64>,
         summary: &mut Summary,
     ) -> anyhow::Result<bool> {
         let stand_in = EventDiscarded::full_name();
-        let (mut events, mut left, mut changed) = (Vec::new(), (0, 0), Instant::now());
+        let (mut batch, mut changed) = (Batch::new(firsts), Instant::now());
         while changed.elapsed() < Duration::from_secs(self.wait_seconds) {
-            if !firsts.is_empty() {
-                let queued = republish::queue_batch(outbox, &firsts, &stand_in).await?;
-                summary.is_blocked |= !queued.blocked.is_empty();
-                events.extend(queued.events);
-                firsts = queued.busy;
+            if batch.advance(outbox, &stand_in).await? {
+                changed = Instant::now();
             }
-            let (pending, blocked) = republish::unpublished(outbox, &events).await?;
-            if pending == 0 && firsts.is_empty() {
-                summary.republished += i64::try_from(events.len())? - blocked;
-                summary.is_blocked |= blocked > 0;
+            if batch.is_done() {
+                summary.republished += batch.republished();
+                summary.is_blocked |= batch.is_blocked();
                 return Ok(true);
-            }
-            if left != (pending, firsts.len()) {
-                (left, changed) = ((pending, firsts.len()), Instant::now());
             }
             sleep(POLL_EVERY).await;
         }

@@ -1,0 +1,31 @@
+//! Runs an operator's statement on the caller's connection, with a plan that does not depend on statistics.
+
+use sqlx::{
+    Connection as _, FromRow, PgConnection, Postgres,
+    postgres::{PgArguments, PgRow},
+    query::QueryAs,
+};
+
+/// Sets the values `$1`, or `off`, until the transaction ends. Returns the former ones.
+const SET: &str = "
+    SELECT current_setting(name), set_config(name, coalesce(value, 'off'), true)
+      FROM unnest(ARRAY['enable_seqscan', 'enable_bitmapscan', 'enable_sort', 'jit'], $1::text[]) AS it (name, value)";
+
+/// Each table is read by the index that has the order which `query` asks for. A queue is usually analyzed while it is
+/// empty, so the planner would otherwise expect no cost from reading all of it for each row.
+pub(crate) async fn fetch<T>(
+    conn: &mut PgConnection,
+    query: QueryAs<'_, Postgres, T, PgArguments>,
+) -> sqlx::Result<Vec<T>>
+where
+    T: for<'r> FromRow<'r, PgRow> + Send + Unpin,
+{
+    let mut tx = conn.begin().await?;
+    let set = sqlx::query_scalar(SET).bind(Vec::<String>::new());
+    let former: Vec<String> = set.fetch_all(&mut *tx).await?;
+    let rows = query.fetch_all(&mut *tx).await?;
+    // Inside a transaction of the caller, the settings would outlast this savepoint.
+    sqlx::query(SET).bind(former).execute(&mut *tx).await?;
+    tx.commit().await?;
+    Ok(rows)
+}
