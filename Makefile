@@ -285,6 +285,7 @@ package: setup-build ## Compile each crate from its package
 features: setup-build ## Compile the libraries with each feature alone
 	$(CARGO) check --package tercet-crash-point --features enabled
 	for feature in clap grpc http kafka postgres rustls tls; do $(CARGO) check --package tercet-connect --features $$feature; done
+	for library in inbox outbox; do $(CARGO) check --package tercet-$$library --features tls; done
 	$(CARGO) check --package tercet-saga --features testing
 	for feature in clap workbooks; do $(CARGO) check --package tercet-spreadsheet --features $$feature; done
 	for feature in testing tls; do $(CARGO) check --package tercet-sdk --features $$feature; done

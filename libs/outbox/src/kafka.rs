@@ -168,11 +168,29 @@ fn create(
 ) -> Result<Arc<Producer>, KafkaError> {
     let mut config = config.clone();
     settings.configure_producer(&mut config);
-    let client = FutureProducer::from_config_and_context(&config, log.clone())?;
+    let client = FutureProducer::from_config_and_context(&config, log.clone())
+        .map_err(name_missing_feature)?;
     Ok(Arc::new(Producer {
         _last: LastHandle(Some(client.clone())),
         client,
     }))
+}
+
+/// librdkafka reports a missing OpenSSL, but installing that does not help.
+fn name_missing_feature(error: KafkaError) -> KafkaError {
+    let setting = match &error {
+        KafkaError::ClientConfig(_, text, name, _) if text.contains("OpenSSL not available") => {
+            name.as_str()
+        }
+        KafkaError::ClientCreation(text)
+            if text.contains("No provider for SASL mechanism SCRAM-SHA-")
+                || text.contains("No provider for SASL mechanism OAUTHBEARER") =>
+        {
+            "sasl.mechanism"
+        }
+        _ => return error,
+    };
+    KafkaError::ClientCreation(format!("{setting}: {}", tercet_connect::NO_TLS))
 }
 
 impl Publisher for KafkaPublisher {

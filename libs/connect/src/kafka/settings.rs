@@ -197,11 +197,19 @@ fn check_sasl(config: &ClientConfig, variables: &Variables) -> Result<(), Invali
         };
         return Err(Invalid::new(name, problem));
     }
-    // librdkafka has this mechanism only with OpenSSL.
-    if mechanism == Some(OAUTHBEARER) && !cfg!(feature = "tls") {
+    // Without OpenSSL, librdkafka has only PLAIN.
+    if mechanism.is_some_and(|it| it != "PLAIN") && !has_openssl() {
         return Err(Invalid::new(MECHANISM, NO_TLS));
     }
     Ok(())
+}
+
+/// Not by the feature `tls`, because an application may turn on rdkafka's `ssl` itself.
+fn has_openssl() -> bool {
+    ClientConfig::new()
+        .set("builtin.features", "ssl")
+        .create_native_config()
+        .is_ok()
 }
 
 fn check_tls(config: &ClientConfig) -> Result<(), Invalid> {
