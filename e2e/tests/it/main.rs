@@ -109,6 +109,7 @@ mod mixed;
 mod observability;
 mod onboarding;
 mod order_history;
+mod outside_project;
 mod overload;
 mod own_saga;
 mod participant_check;

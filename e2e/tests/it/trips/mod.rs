@@ -22,10 +22,10 @@ use uuid::Uuid;
 use crate::{
     console::http,
     fixture::{self, FINISHES_WITHIN, SOON, print_line},
+    outside_project::target,
 };
 use airline::{Airline, FULL};
 use clients::Clients;
-use project::{Project, target};
 
 const TRIPS: usize = 1_000;
 const KILLS: usize = 20;
@@ -39,7 +39,7 @@ const DESK: usize = 2;
 #[ignore = "takes minutes: make trips"]
 fn example_passes_clippy() {
     fixture::run(async {
-        let project = Project::copy().await;
+        let project = project::copy().await;
         project.cargo("clippy", &["--", "-D", "warnings"]).await;
     });
 }
@@ -48,7 +48,7 @@ fn example_passes_clippy() {
 #[ignore = "takes minutes: make trips"]
 fn each_trip_is_done_or_undone_once_under_kills_and_splits() {
     fixture::run(Box::pin(async {
-        Project::copy().await.cargo("build", &[]).await;
+        project::copy().await.cargo("build", &[]).await;
         let _place = fixture::reserve_system().await;
         let mut scene = Box::pin(Scene::start()).await;
         Box::pin(scene.book_under_kills()).await;

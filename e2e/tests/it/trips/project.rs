@@ -1,68 +1,28 @@
 //! A copy of the example outside the workspace, and the guide that quotes it.
 
-use std::{
-    fs,
-    path::{Path, PathBuf},
-};
+use std::{fs, path::Path};
 
-use tempfile::TempDir;
 use tercet_testbed::postgres::TestDatabase;
-use tokio::process::Command;
 
-use crate::layers::{entries, root};
+use crate::{
+    layers::{entries, root},
+    outside_project::{Project, read},
+};
 
 const MAIN: &str = "examples/trips/src/main.rs";
 const GUIDE: &str = "docs/guides/saga-in-your-app.md";
 
-pub(super) struct Project {
-    folder: TempDir,
-    /// For `query!`.
-    database: TestDatabase,
-}
-
-impl Project {
-    /// With the workspace's versions and profiles, so that it shares the dependencies that have the same features.
-    pub(super) async fn copy() -> Self {
-        let migration = read("examples/trips/migrations/1_trips.sql");
-        let project = Self {
-            folder: tempfile::tempdir().unwrap(),
-            database: TestDatabase::from_sql("trips", &[migration.as_str()]).await,
-        };
-        let root = root().canonicalize().unwrap();
-        for name in ["src", "migrations"] {
-            copy_all(&root.join("examples/trips").join(name), &project.path(name));
-        }
-        let manifest = read("examples/trips/Cargo.toml").replace("../..", root.to_str().unwrap());
-        let workspace = read("Cargo.toml");
-        let (_, profiles) = workspace.split_once("[profile.dev]").unwrap();
-        let manifest = format!("{manifest}\n[profile.dev]{profiles}");
-        fs::write(project.path("Cargo.toml"), manifest).unwrap();
-        fs::write(project.path("Cargo.lock"), read("Cargo.lock")).unwrap();
-        fs::write(project.path("src/bin/trips-split.rs"), split_main()).unwrap();
-        project
+pub(super) async fn copy() -> Project {
+    let migration = read("examples/trips/migrations/1_trips.sql");
+    let database = TestDatabase::from_sql("trips", &[migration.as_str()]).await;
+    let root = root().canonicalize().unwrap();
+    let manifest = read("examples/trips/Cargo.toml").replace("../..", root.to_str().unwrap());
+    let project = Project::new(&manifest, database);
+    for name in ["src", "migrations"] {
+        copy_all(&root.join("examples/trips").join(name), &project.path(name));
     }
-
-    pub(super) async fn cargo(&self, command: &str, arguments: &[&str]) {
-        let mut cargo = Command::new(env!("CARGO"));
-        cargo.args([command, "--manifest-path"]);
-        cargo.arg(self.path("Cargo.toml")).args(arguments);
-        cargo.env("DATABASE_URL", self.database.url());
-        cargo.env("CARGO_TARGET_DIR", target());
-        cargo.env("CARGO_INCREMENTAL", "0").kill_on_drop(true);
-        assert!(cargo.status().await.unwrap().success(), "cargo {command}");
-    }
-
-    fn path(&self, name: &str) -> PathBuf {
-        self.folder.path().join(name)
-    }
-}
-
-pub(super) fn target() -> &'static Path {
-    Path::new(env!("CARGO_TARGET_TMPDIR")).parent().unwrap()
-}
-
-fn read(file: &str) -> String {
-    fs::read_to_string(root().join(file)).unwrap()
+    project.write("src/bin/trips-split.rs", &split_main());
+    project
 }
 
 /// Not with `fs::copy`, which may keep a file's time: cargo could then take an older build.
