@@ -2,7 +2,7 @@
 # macOS has make 3.81, which ignores .SHELLFLAGS.
 SHELL := /usr/bin/env bash -euo pipefail
 .DEFAULT_GOAL := help
-.PHONY: help setup build demo lab storefront up down test test-all check-all e2e compose-e2e chart k8s-e2e bench bench-relays bench-audit bench-reconcile bench-import bench-services bench-console drill kill trips mistakes mixed chaos stripe-check crash-matrix restore-matrix histories interleavings fuzz mutants soak dist release package features deny released-tests lint api book fmt proto samples settings
+.PHONY: help setup build demo lab storefront up down test test-all check-all e2e compose-e2e chart k8s-e2e bench bench-relays bench-audit bench-reconcile bench-import bench-services bench-console drill kill trips mistakes mixed chaos stripe-check crash-matrix restore-matrix histories interleavings fuzz mutants soak dist release package features installs deny released-tests lint api book fmt proto samples settings
 
 CARGO ?= cargo
 TARGET := $(or $(CARGO_TARGET_DIR),target)/debug
@@ -29,7 +29,7 @@ HELP_GROUPS := Every day: demo test lint fmt up down; \
   Build and run: setup build lab storefront; \
   More tests: test-all e2e released-tests compose-e2e k8s-e2e stripe-check drill mutants; \
   Faults and long runs: crash-matrix restore-matrix histories interleavings kill trips mistakes mixed chaos fuzz soak; \
-  Checks: check-all api proto chart deny package features; \
+  Checks: check-all api proto chart deny package features installs; \
   Generated files: samples settings book; \
   Benchmarks: bench bench-services bench-relays bench-audit bench-reconcile bench-import bench-console; \
   Releases: dist release
@@ -101,7 +101,7 @@ test: build-tests ## Unit, integration and the main end-to-end tests, on real Po
 test-all: build-tests ## Also the slow tests, and those that need Jaeger, Stripe's mock, Prometheus or a browser [REST=1: only these]
 	@$(TESTBED) $(TARGET)/suite $(if $(REST),--rest,--all)
 
-check-all: ## All that CI samples, in full; also deny, released-tests, mutants, package, features, trips, mistakes, a bare Debian, and a type check for macOS
+check-all: ## All that CI samples, in full; also deny, released-tests, mutants, package, features, installs, trips, mistakes, a bare Debian, and a type check for macOS
 	.ci/run --all
 
 e2e: build-tests ## Only the main end-to-end tests, with their output
@@ -281,6 +281,9 @@ release: ## Write the program's archive, the image and the chart, with their che
 
 package: setup-build ## Compile each crate from its package
 	e2e/packages.sh
+
+installs: build-tests ## Build and run each main library's example outside the workspace, with only its README's install lines [ONLY=inbox,outbox]
+	TERCET_INSTALLS=$(ONLY) $(TESTBED) $(CARGO) test --workspace --test e2e installs:: -- --ignored --nocapture
 
 features: setup-build ## Compile the libraries with each feature alone
 	$(CARGO) check --package tercet-crash-point --features enabled

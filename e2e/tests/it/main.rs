@@ -27,6 +27,7 @@
 //! * [`endings`]: every way in which an order can finish.
 //! * [`every_command`]: exit codes and JSON of the `tercet` command.
 //! * [`graceful_shutdown`]: SIGTERM while orders are placed.
+//! * [`installs`]: each main library's example runs in a project that has only its README's install lines.
 //! * [`json`]: the orders as HTTP/JSON: roles, keys, errors, limits and streams.
 //! * [`kill`]: services are killed at random while orders run.
 //! * [`load`]: the measurement under load.
@@ -98,6 +99,7 @@ mod evidence;
 mod examples;
 mod fixture;
 mod graceful_shutdown;
+mod installs;
 mod json;
 mod kill;
 mod layers;

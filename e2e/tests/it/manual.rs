@@ -1,6 +1,6 @@
 //! The manual's quotations match their sources, and its install lines work.
 
-use std::{fs, path::PathBuf, process::Command};
+use std::{collections::BTreeSet, fs, path::PathBuf, process::Command};
 
 use crate::{
     layers::{entries, folders_in, root},
@@ -8,10 +8,10 @@ use crate::{
 };
 
 /// A fenced block. A quotation follows a line `<!-- from: PATH -->`.
-struct Block<'a> {
+pub(crate) struct Block<'a> {
     source: Option<&'a str>,
-    language: &'a str,
-    text: &'a str,
+    pub(crate) language: &'a str,
+    pub(crate) text: &'a str,
 }
 
 #[test]
@@ -73,7 +73,7 @@ fn no_library_claims_to_be_in_a_registry() {
 #[ignore = "slow: make test-all"]
 fn install_lines_work_from_a_git_url() {
     let texts = library_readmes();
-    let lines: Vec<_> = texts
+    let lines: BTreeSet<_> = texts
         .lines()
         .filter(|line| line.starts_with("cargo add "))
         .collect();
@@ -82,7 +82,7 @@ fn install_lines_work_from_a_git_url() {
     let project = tempfile::tempdir().unwrap();
     let script = format!(
         "cargo init --lib --vcs none --name reader\n{}\ncargo generate-lockfile",
-        lines.join("\n")
+        Vec::from_iter(lines).join("\n")
     );
     let clone = root().canonicalize().unwrap();
     let output = Command::new("bash")
@@ -116,7 +116,7 @@ fn is_chapter(text: &str) -> bool {
     text.trim_start_matches("# ").starts_with(char::is_numeric)
 }
 
-fn blocks(page: &str) -> Vec<Block<'_>> {
+pub(crate) fn blocks(page: &str) -> Vec<Block<'_>> {
     // Every other part is within a fence, and begins with its language.
     let parts: Vec<_> = page.split("```").collect();
     let pairs = parts.chunks_exact(2).map(|pair| {

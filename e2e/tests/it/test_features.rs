@@ -10,7 +10,7 @@ use crate::layers::root;
 const EDGES: [&str; 2] = ["normal,dev,no-proc-macro", "normal,dev,build"];
 
 /// The lines of `cargo tree`: a crate's name, its version and its features.
-fn crates(arguments: &str) -> BTreeSet<String> {
+pub(crate) fn crates(arguments: &str) -> BTreeSet<String> {
     let output = Command::new(env!("CARGO"))
         .args([
             "tree",

@@ -81,7 +81,7 @@ fn certificates_and_credentials_work_or_are_named() {
 }
 
 /// A broker with a further listener for each case. Returns their addresses by name.
-async fn start(files: &Files) -> (LocalKafka, BTreeMap<&'static str, String>) {
+pub(crate) async fn start(files: &Files) -> (LocalKafka, BTreeMap<&'static str, String>) {
     let listeners = WRONG.map(|(name, _)| (name, "SSL", name)).into_iter();
     let listeners = listeners.chain([("mutual", "SSL", "server"), ("sasl", "SASL_SSL", "server")]);
     let (mut addresses, mut urls, mut protocols) = (BTreeMap::new(), String::new(), String::new());

@@ -8,7 +8,7 @@ mod environment;
 pub(crate) mod files;
 mod grpc;
 mod identity;
-mod kafka;
+pub(crate) mod kafka;
 mod kafka_access;
 mod kafka_replicas;
 mod keycloak;
