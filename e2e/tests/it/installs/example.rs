@@ -54,6 +54,10 @@ impl Example {
                 path = libs.join(name.strip_prefix("tercet-").unwrap());
                 arguments[..2].copy_from_slice(&["--path", path.to_str().unwrap()]);
             }
+            // No example uses its macros, for which each project would compile sqlx a second time.
+            if line.starts_with("sqlx@") {
+                arguments.push("--no-default-features");
+            }
             arguments.push("--quiet");
             self.project.cargo("add", &arguments).await;
         }
