@@ -30,9 +30,20 @@ impl Envelope {
         self.headers.get(name).map(String::as_str)
     }
 
-    /// `ce_id`: the event's id, by which the inbox deduplicates. `None` if it is missing or not a UUID.
+    /// The id by which the inbox deduplicates: `ce_id` if that is a UUID. Any other id is unique only within its
+    /// source, so it becomes a UUID (version 5) of `ce_source` and `ce_id`. `header("ce_id")` is the original.
+    ///
+    /// `None` if a header that it needs is missing, empty or not text.
     pub fn ce_id(&self) -> Option<Uuid> {
-        self.uuid("ce_id")
+        // Different bytes become the same replacement character, so two events could pass for duplicates.
+        let text = |name: &str| {
+            self.header(name)
+                .filter(|value| !value.is_empty() && !value.contains(['\0', '\u{fffd}']))
+        };
+        self.uuid("ce_id").or_else(|| {
+            let source = Uuid::new_v5(&Uuid::NAMESPACE_URL, text("ce_source")?.as_bytes());
+            Some(Uuid::new_v5(&source, text("ce_id")?.as_bytes()))
+        })
     }
 
     /// `ce_type`: the type of the payload.
@@ -117,6 +128,18 @@ mod tests {
         assert_eq!(invalid.ce_id(), None);
         assert_eq!(invalid.saga_id(), None);
         assert_eq!(invalid.aggregate_version(), None);
+    }
+
+    /// Inbox rows store these values, so they must never change.
+    #[test]
+    fn derived_id_is_stable_and_a_uuid_is_kept() {
+        let id = |id| envelope(&[("ce_source", "/billing"), ("ce_id", id)]).ce_id();
+        let derived = "6613862c-b8b7-5e73-b9b0-c34e6d16653e";
+        assert_eq!(id("42").unwrap().to_string(), derived);
+        assert_eq!(id(derived).unwrap().to_string(), derived);
+        for invalid in ["", "a\0", "a\u{fffd}"] {
+            assert_eq!(id(invalid), None);
+        }
     }
 
     #[test]

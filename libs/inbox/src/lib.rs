@@ -10,6 +10,7 @@ mod error;
 mod handler;
 mod retention;
 mod retention_check;
+mod structured;
 
 #[allow(deprecated, reason = "the former name keeps working")]
 #[doc(hidden)]

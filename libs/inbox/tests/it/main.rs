@@ -10,6 +10,7 @@
 
 mod abandoned;
 mod churn;
+mod cloud_events;
 mod consumer;
 mod crashes;
 mod leaving;
