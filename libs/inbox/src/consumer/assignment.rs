@@ -11,22 +11,17 @@ use std::{
 
 use rdkafka::{
     ClientContext, TopicPartitionList,
-    client::OAuthToken,
+    client::{DefaultClientContext, OAuthToken},
     config::RDKafkaLogLevel,
     consumer::{BaseConsumer, CommitMode, Consumer, ConsumerContext, Rebalance},
     error::{KafkaError, KafkaResult, RDKafkaErrorCode},
 };
 use tercet_connect::kafka::{LogLimit, Tokens};
-use tokio::{
-    runtime::Handle,
-    sync::{mpsc, watch},
-    task::JoinHandle,
-    time::timeout,
-};
+use tokio::{runtime::Handle, sync::mpsc, task::JoinHandle, time::timeout};
 use tokio_util::sync::CancellationToken;
 
 use super::{
-    health::Health,
+    health::Monitor,
     offsets::{NO_OFFSET, TopicPartition, add},
     rewind::Rewind,
 };
@@ -72,7 +67,7 @@ pub(crate) struct Context {
     /// For connection failures, which librdkafka logs many times a second.
     failures: LogLimit,
     tokens: Tokens,
-    health: watch::Sender<Health>,
+    health: Monitor,
     rewind: Option<Rewind>,
 }
 
@@ -82,7 +77,7 @@ impl Context {
         runtime: Handle,
         revoke_timeout: Duration,
         queue_max: usize,
-        health: watch::Sender<Health>,
+        health: Monitor,
         tokens: Tokens,
         rewind: Option<Rewind>,
     ) -> Self {
@@ -218,7 +213,8 @@ impl ConsumerContext for Context {
                 for element in partitions.elements() {
                     self.start((element.topic().to_owned(), element.partition()));
                 }
-                self.health.send_replace(Health::Ready);
+                self.health
+                    .record_assignment(|partition| self.assigned().contains_key(partition));
             }
             Rebalance::Revoke(_) => {}
             Rebalance::Error(error) => tracing::warn!(%error, "consumer group rebalance failed"),
@@ -253,6 +249,12 @@ impl ClientContext for Context {
         config: Option<&str>,
     ) -> Result<OAuthToken, Box<dyn std::error::Error>> {
         self.tokens.generate_oauth_token(config)
+    }
+
+    /// `poll` returns the same error, but without its text.
+    fn error(&self, error: KafkaError, reason: &str) {
+        self.health.record_error(error.rdkafka_error_code(), reason);
+        DefaultClientContext.error(error, reason);
     }
 
     fn log(&self, level: RDKafkaLogLevel, facility: &str, message: &str) {

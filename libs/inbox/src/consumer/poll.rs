@@ -12,17 +12,17 @@ use rdkafka::{
     Message, TopicPartitionList,
     config::FromClientConfigAndContext,
     consumer::{BaseConsumer, CommitMode, Consumer as _},
-    error::{KafkaError, RDKafkaErrorCode},
+    error::KafkaError,
     message::{BorrowedMessage, Headers},
 };
 use tercet_connect::kafka::Version;
 use tercet_crash_point::around_blocking;
-use tokio::sync::{mpsc::error::TrySendError, watch};
+use tokio::sync::mpsc::error::TrySendError;
 use tokio_util::sync::CancellationToken;
 
 use super::{
     assignment::Context,
-    health::Health,
+    health::Monitor,
     leave::leave_group,
     metrics::Metrics,
     options::ConsumerOptions,
@@ -43,7 +43,7 @@ pub(crate) struct Poller {
     pub(crate) options: ConsumerOptions,
     pub(crate) shutdown: CancellationToken,
     pub(crate) leaves_group: bool,
-    pub(crate) health: watch::Sender<Health>,
+    pub(crate) health: Monitor,
     pub(crate) metrics: Metrics,
     pub(crate) context: Box<dyn Fn() -> Context + Send>,
 }
@@ -66,7 +66,7 @@ impl Poller {
             };
             tracing::warn!(error = reason, "recreating Kafka consumer");
             self.metrics.recreated();
-            self.health.send_replace(Health::NotReady(reason));
+            self.health.record_recreation(reason);
             let until = Instant::now() + RECREATE_DELAY;
             while Instant::now() < until && !self.shutdown.is_cancelled() {
                 std::thread::sleep(POLL);
@@ -149,26 +149,13 @@ impl Poller {
                 Some(Err(KafkaError::MessageConsumptionFatal(code))) => {
                     return Stop::Recreate(format!("fatal client error: {code}"));
                 }
-                Some(Err(error)) => self.log(&error),
+                // The client keeps trying: it waits for a deleted topic, and an offset that is out of range becomes
+                // the earliest. Its context has passed the error to the health.
+                Some(Err(error)) => tracing::debug!(%error, "Kafka consumer error"),
                 None => {}
             }
         }
         Stop::Shutdown
-    }
-
-    /// The client recovers from all errors that are not fatal: it waits for a deleted topic, and an offset
-    /// that is out of range becomes the earliest.
-    fn log(&self, error: &KafkaError) {
-        if error.rdkafka_error_code() == Some(RDKafkaErrorCode::AllBrokersDown) {
-            // Reported at each attempt to connect, many times a second. Logged once.
-            let down = Health::NotReady("cannot connect to any Kafka broker".to_owned());
-            let changes = |health: &mut Health| std::mem::replace(health, down.clone()) != down;
-            if self.health.send_if_modified(changes) {
-                tracing::warn!(%error, "cannot connect to any Kafka broker");
-            }
-        } else {
-            tracing::debug!(%error, "Kafka consumer error");
-        }
     }
 
     /// Moves overflowing messages into queues that have room again. Returns whether some are left.
@@ -214,11 +201,7 @@ impl Poller {
             .values()
             .map(|progress| (progress.end - progress.read_to).max(0));
         self.metrics.lag(unread.sum());
-        if !watermarks.is_empty() {
-            self.health.send_if_modified(|health| {
-                std::mem::replace(health, Health::Ready) != Health::Ready
-            });
-        }
+        self.health.record_progress(watermarks);
         let (topic, partition) =
             stall_detector.stalled(Instant::now(), self.options.stalled_after, watermarks)?;
         Some(Stop::Recreate(format!(

@@ -18,7 +18,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::{
     assignment::{Context, StartWorker},
-    health::Health,
+    health::{Health, Monitor},
     metrics::Metrics,
     options::ConsumerOptions,
     poll::Poller,
@@ -40,7 +40,7 @@ const UNRESPONSIVE_AFTER: Duration = Duration::from_secs(10);
 /// Reads topics and passes their messages to a [`Handler`].
 pub struct Consumer<H> {
     shared: Arc<Shared<H>>,
-    health: watch::Sender<Health>,
+    health: Monitor,
     leaves_group: bool,
     rewind: Option<Rewind>,
 }
@@ -58,10 +58,9 @@ impl<H: Handler> Consumer<H> {
             metrics: Metrics::new(&options.group),
             options,
         });
-        let health = watch::Sender::new(Health::NotReady("joining the group".to_owned()));
         Self {
             shared,
-            health,
+            health: Monitor::new(),
             leaves_group: false,
             rewind: None,
         }

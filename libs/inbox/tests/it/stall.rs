@@ -5,8 +5,10 @@ use std::time::Duration;
 use rdkafka::{
     mocking::MockCluster, producer::DefaultProducerContext, types::RDKafkaApiKey,
     types::RDKafkaRespErr::RD_KAFKA_RESP_ERR_NOT_LEADER_FOR_PARTITION as NOT_LEADER,
+    types::RDKafkaRespErr::RD_KAFKA_RESP_ERR_UNSUPPORTED_COMPRESSION_TYPE as UNSUPPORTED_CODEC,
 };
 use tercet_inbox::Health;
+use tercet_testbed::eventually;
 
 use crate::support::{Script, database, effects_are, options, send_to, start};
 
@@ -38,5 +40,30 @@ async fn stalled_client_is_recreated() {
         effects_are(database.pool(), 2, 60).await,
         ["flows", "stalled"]
     );
+    running.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: make test-all"]
+async fn lasting_fetch_error_shows_in_health_with_its_cause() {
+    let cluster: MockCluster<'static, DefaultProducerContext> = MockCluster::new(1).unwrap();
+    cluster.create_topic("codecs", 1, 1).unwrap();
+    cluster.request_errors(RDKafkaApiKey::Fetch, &vec![UNSUPPORTED_CODEC; 10_000]);
+    let database = database().await;
+    let mut options = options("group", "codecs", "a");
+    options.brokers = cluster.bootstrap_servers();
+    send_to(&options.brokers, "codecs", "k", &["late"]).await;
+    let running = start(database.pool(), &Script::default(), options);
+    let health = || running.health.borrow().as_result();
+    let minute = Duration::from_mins(1);
+    eventually("the health has the cause", minute, async || {
+        health()
+            .err()
+            .filter(|it| it.contains("codecs/0 at offset 0") && it.contains("compression"))
+    })
+    .await;
+    cluster.clear_request_errors(RDKafkaApiKey::Fetch);
+    assert_eq!(effects_are(database.pool(), 1, 60).await, ["late"]);
+    eventually("the consumer is ready", minute, async || health().ok()).await;
     running.stop().await;
 }
