@@ -28,3 +28,9 @@ pub const INBOX_SCHEMA: &str = include_str!("../schema/inbox.sql");
 
 /// For a later migration. Without it, [`purge`] reads the whole table once the first rows have been purged.
 pub const PURGE_INDEX: &str = include_str!("../schema/purge_index.sql");
+
+/// For a later migration. Without it, counting and listing the dead letters also reads all that were redriven.
+pub const DEAD_LETTER_INDEX: &str = include_str!("../schema/dead_letter_index.sql");
+
+#[cfg(test)]
+mod tests;

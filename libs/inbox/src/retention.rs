@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use sqlx::PgPool;
+use sqlx::{AssertSqlSafe, Executor as _, PgPool};
 use tercet_crash_point::durable;
 use tercet_postgres_liveness::Liveness;
 
@@ -19,16 +19,17 @@ const BATCH_TIMEOUT: Duration = Duration::from_mins(10);
 /// [`check_retention`](crate::check_retention).
 pub async fn purge(pool: &PgPool, keep: Duration) -> Result<u64, Error> {
     let liveness = Liveness::new(pool, BATCH_TIMEOUT);
+    let seconds = keep.as_secs_f64();
     let mut purged = 0;
     loop {
-        let purge = sqlx::query(
-            "DELETE FROM inbox_messages WHERE ctid = ANY (ARRAY(
+        // With any other scan than that of the index, each batch reads the young rows or all old ones again. Statements
+        // in one text share a transaction, which cannot stay open if this future is dropped.
+        let purge = pool.execute(sqlx::raw_sql(AssertSqlSafe(format!(
+            "SET LOCAL enable_seqscan = off; SET LOCAL enable_bitmapscan = off; SET LOCAL jit = off;
+             DELETE FROM inbox_messages WHERE ctid = ANY (ARRAY(
                  SELECT ctid FROM inbox_messages
-                  WHERE received_at < now() - make_interval(secs => $1) LIMIT $2))",
-        )
-        .bind(keep.as_secs_f64())
-        .bind(BATCH)
-        .execute(pool);
+                  WHERE received_at < now() - make_interval(secs => {seconds}) LIMIT {BATCH}))"
+        ))));
         let deleted = liveness.watch(durable("inbox.purge", purge)).await?;
         let deleted = deleted.rows_affected();
         purged += deleted;

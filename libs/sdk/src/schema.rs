@@ -54,8 +54,12 @@ DO $$ DECLARE granted record; BEGIN
     END LOOP;
 END $$;";
 
+/// [`tercet_inbox::DEAD_LETTER_INDEX`], with the line that lets a former program start.
+const DEAD_LETTER_INDEX: &str = "-- Oldest program: schema 7
+CREATE INDEX IF NOT EXISTS dead_letters_open ON dead_letters (id) INCLUDE (consumer) WHERE redriven_at IS NULL;";
+
 /// Append only: the position is the version.
-pub(crate) const LIBRARIES: [&str; 10] = [
+pub(crate) const LIBRARIES: [&str; 11] = [
     tercet_outbox::SCHEMA,
     tercet_outbox::debezium::SCHEMA,
     tercet_inbox::INBOX_SCHEMA,
@@ -66,6 +70,7 @@ pub(crate) const LIBRARIES: [&str; 10] = [
     OUTSIDE_CALLS,
     INBOX_PURGE_INDEX,
     DELETED_GUARDS,
+    DEAD_LETTER_INDEX,
 ];
 pub(crate) const FIRST_OWN_VERSION: i64 = 1001;
 
@@ -87,8 +92,13 @@ pub(crate) fn migrations(first: i64, scripts: &[&'static str]) -> Vec<Migration>
 #[cfg(test)]
 mod tests {
     #[test]
-    fn purge_index_is_that_of_the_inbox() {
+    fn indexes_are_those_of_the_inbox() {
         let statements = |sql: &'static str| sql.lines().filter(|it| !it.starts_with("--"));
-        assert!(statements(super::INBOX_PURGE_INDEX).eq(statements(tercet_inbox::PURGE_INDEX)));
+        for (copy, original) in [
+            (super::INBOX_PURGE_INDEX, tercet_inbox::PURGE_INDEX),
+            (super::DEAD_LETTER_INDEX, tercet_inbox::DEAD_LETTER_INDEX),
+        ] {
+            assert!(statements(copy).eq(statements(original)));
+        }
     }
 }

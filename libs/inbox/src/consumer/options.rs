@@ -119,6 +119,8 @@ impl ConsumerOptions {
             .set("fetch.wait.max.ms", fetch_wait.as_millis().to_string())
             .set("fetch.error.backoff.ms", "200")
             .set("queued.max.messages.kbytes", "16384")
+            // A large backlog fills that queue. By default, the next fetch would then wait for a second.
+            .set("fetch.queue.backoff.ms", "50")
             .set("reconnect.backoff.max.ms", "1000")
             .set("socket.keepalive.enable", "true")
             .set_log_level(RDKafkaLogLevel::Warning);

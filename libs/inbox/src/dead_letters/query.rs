@@ -49,14 +49,13 @@ pub async fn list(
     before: Option<i64>,
     limit: i64,
 ) -> Result<Vec<DeadLetter>, Error> {
+    // No condition is switched by a parameter, because a generic plan could not use an index for it.
+    let open = if all { "" } else { "AND redriven_at IS NULL" };
     let sql = format!(
-        "SELECT {COLUMNS} FROM dead_letters
-          WHERE ($1 OR redriven_at IS NULL) AND ($2::bigint IS NULL OR id < $2)
-          ORDER BY id DESC LIMIT $3"
+        "SELECT {COLUMNS} FROM dead_letters WHERE id < $1 {open} ORDER BY id DESC LIMIT $2"
     );
     let rows = sqlx::query(sqlx::AssertSqlSafe(sql))
-        .bind(all)
-        .bind(before)
+        .bind(before.unwrap_or(i64::MAX))
         .bind(limit)
         .fetch_all(conn)
         .await?;

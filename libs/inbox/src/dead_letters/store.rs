@@ -50,9 +50,10 @@ pub(crate) async fn store(
 
 /// The number of dead letters that were not redriven, counted up to a limit.
 pub(crate) async fn count(conn: &mut PgConnection, consumer: &str) -> Result<i64, Error> {
+    // Without statistics and `IS TRUE`, PostgreSQL would read all of the consumer's entries in `dead_letters_once`.
     let counted = sqlx::query_scalar(
         "SELECT count(*) FROM (SELECT FROM dead_letters
-                                WHERE consumer = $1 AND redriven_at IS NULL LIMIT 100000) AS few",
+                                WHERE (consumer = $1) IS TRUE AND redriven_at IS NULL LIMIT 100000) AS few",
     );
     Ok(counted.bind(consumer).fetch_one(conn).await?)
 }

@@ -12,6 +12,7 @@ fn migrations_match_the_schemas_of_the_libraries() {
     assert!(sql(16).contains(tercet_outbox::debezium::SCHEMA));
     assert_eq!(sql(2), tercet_inbox::INBOX_SCHEMA);
     assert!(sql(25).contains(tercet_inbox::PURGE_INDEX));
+    assert!(sql(28).contains(tercet_inbox::DEAD_LETTER_INDEX));
     assert_eq!(sql(3), tercet_idempotency::SCHEMA);
     assert_eq!(sql(4), tercet_saga_postgres::SCHEMA);
 }
