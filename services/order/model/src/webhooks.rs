@@ -18,10 +18,11 @@ tercet_model::row! {
 }
 
 pub async fn endpoint_states(connection: &mut PgConnection) -> sqlx::Result<Vec<EndpointState>> {
+    // `-id` is the order of the endpoint's index. By `id`, it could read the backlog of all other endpoints.
     let select = "
         SELECT name, is_disabled, is_removed,
                (SELECT extract(epoch FROM now() - queued_at)::float8 FROM webhook_deliveries
-                 WHERE endpoint = name ORDER BY id LIMIT 1) AS undelivered_seconds
+                 WHERE endpoint = name ORDER BY -id DESC LIMIT 1) AS undelivered_seconds
           FROM webhook_endpoints ORDER BY name";
     sqlx::query_as(select).fetch_all(connection).await
 }

@@ -6,3 +6,5 @@ mod failure;
 pub(crate) mod gateway;
 pub(crate) mod grpc;
 mod store;
+#[cfg(test)]
+mod tests;

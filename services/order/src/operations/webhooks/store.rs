@@ -1,8 +1,9 @@
-//! Tables `webhook_endpoints` and `webhook_deliveries`.
+//! Tables `webhook_endpoints` and `webhook_deliveries`. Migration 29 has the `webhook_` functions, and explains the
+//! indexes.
 
 use std::time::Duration;
 
-use sqlx::{PgConnection, PgPool};
+use sqlx::{AssertSqlSafe, Executor as _, PgConnection, PgPool, Row as _};
 use tercet_crash_point::durable;
 use time::OffsetDateTime;
 use uuid::Uuid;
@@ -10,7 +11,10 @@ use uuid::Uuid;
 use super::failure::{Effect, Failure};
 
 /// Rows for one statement, which bounds its time.
-pub(super) const CHUNK: i64 = 5_000;
+pub(super) const CHUNK: i64 = 1_000;
+/// Without statistics, PostgreSQL would read and sort the whole backlog for each chunk.
+const IN_INDEX_ORDER: &str =
+    "SET LOCAL enable_seqscan = off; SET LOCAL enable_sort = off; SET LOCAL jit = off";
 
 tercet_model::row! {
     #[derive(Debug)]
@@ -90,30 +94,21 @@ pub(super) async fn lease(
     lease: Duration,
 ) -> sqlx::Result<Vec<Delivery>> {
     let due = sqlx::query_as(
-        "UPDATE webhook_deliveries SET attempts = attempts + 1, lease_until = now() + $3
-          WHERE id = ANY (ARRAY(
-                SELECT id FROM webhook_deliveries it
-                 WHERE endpoint = $1 AND next_attempt_at <= now() AND lease_until <= now()
-                   AND NOT EXISTS (SELECT FROM webhook_endpoints
-                                    WHERE name = $1 AND (is_disabled OR throttled_until > now()))
-                   AND id = (SELECT min(id) FILTER (WHERE next_attempt_at IS NOT NULL) FROM webhook_deliveries
-                              WHERE order_id = it.order_id AND endpoint = it.endpoint)
-                 ORDER BY next_attempt_at LIMIT $2 FOR UPDATE SKIP LOCKED))
-         RETURNING id, endpoint, order_id, event_id, event_type, body, attempts, next_attempt_at, error",
+        "SELECT id, endpoint, order_id, event_id, event_type, body, attempts, next_attempt_at, error
+           FROM webhook_lease($1, $2, $3)",
     )
     .bind(endpoint).bind(i64::try_from(limit).unwrap_or(CHUNK)).bind(lease);
     durable("webhook.lease", due.fetch_all(pool)).await
 }
 
 pub(super) async fn delete(pool: &PgPool, id: i64) -> sqlx::Result<()> {
-    let delete = sqlx::query("DELETE FROM webhook_deliveries WHERE id = $1");
+    let delete = sqlx::query("SELECT webhook_delete($1)");
     durable("webhook.mark", delete.bind(id).execute(pool))
         .await
         .map(drop)
 }
 
-/// The order's later deliveries get the same time, so that no lease reads them meanwhile. The failure's effect on the
-/// endpoint is saved too.
+/// The failure's effect on the endpoint is saved too.
 pub(super) async fn postpone(
     pool: &PgPool,
     failed: &Delivery,
@@ -128,16 +123,11 @@ pub(super) async fn postpone(
     let update = "
         WITH stopped AS (
             UPDATE webhook_endpoints
-               SET is_disabled = is_disabled OR $7, throttled_until = greatest(throttled_until, now() + $8)
-             WHERE name = $3 AND ($7 OR $8 IS NOT NULL))
-        UPDATE webhook_deliveries
-           SET next_attempt_at = CASE WHEN id > $1 OR queued_at > now() - $6 THEN now() + $5 END,
-               error = CASE WHEN id = $1 THEN $4 ELSE error END,
-               lease_until = CASE WHEN id = $1 THEN now() ELSE lease_until END
-         WHERE order_id = $2 AND endpoint = $3 AND id >= $1 AND next_attempt_at IS NOT NULL";
+               SET is_disabled = is_disabled OR $6, throttled_until = greatest(throttled_until, now() + $7)
+             WHERE name = $2 AND ($6 OR $7 IS NOT NULL))
+        SELECT webhook_postpone($1, $2, $3, $4, $5)";
     let later = sqlx::query(update)
         .bind(failed.id)
-        .bind(failed.order_id)
         .bind(&failed.endpoint)
         .bind(&failure.error)
         .bind(wait)
@@ -182,13 +172,17 @@ pub(super) async fn resend(
         WITH due AS (
             UPDATE webhook_deliveries SET endpoint = $1, next_attempt_at = now(), queued_at = now(), attempts = 0
              WHERE id = ANY (ARRAY(
-                   SELECT id FROM webhook_deliveries
-                    WHERE endpoint = $2 AND ($3::uuid IS NULL OR order_id = $3) AND id > $4
+                   SELECT id FROM webhook_deliveries it
+                    WHERE endpoint = $2 AND ($3::uuid IS NULL OR order_id = $3) AND -id < -$4::bigint
                       AND (error IS NOT NULL OR next_attempt_at > now() OR $1 <> $2
-                           OR (SELECT is_disabled FROM webhook_endpoints WHERE name = $1))
-                    ORDER BY id LIMIT $5))
+                           OR (SELECT is_disabled FROM webhook_endpoints WHERE name = $1)
+                           OR (is_waiting AND (SELECT error IS NOT NULL FROM webhook_deliveries
+                                                WHERE order_id = it.order_id AND endpoint = it.endpoint
+                                                  AND next_attempt_at IS NOT NULL ORDER BY id + 0 LIMIT 1)))
+                    ORDER BY -id DESC LIMIT $5))
             RETURNING id)
         SELECT count(*), max(id) FROM due";
+    conn.execute(IN_INDEX_ORDER).await?;
     sqlx::query_as(update)
         .bind(&which.endpoint)
         .bind(which.from_endpoint.as_ref().unwrap_or(&which.endpoint))
@@ -209,13 +203,25 @@ pub(super) async fn enable(conn: &mut PgConnection, endpoint: &str) -> sqlx::Res
 
 /// Also those of endpoints that are no longer in the settings.
 pub(super) async fn purge(pool: &PgPool, keep: Duration) -> sqlx::Result<()> {
-    let delete = "DELETE FROM webhook_deliveries WHERE id = ANY (ARRAY(
-        SELECT id FROM webhook_deliveries WHERE queued_at < now() - $1 LIMIT $2))";
+    let seconds = keep.as_secs_f64();
+    let mut after = 0_i64;
     loop {
-        let chunk = sqlx::query(delete).bind(keep).bind(CHUNK).execute(pool);
-        let count = durable("webhook.purge", chunk).await?.rows_affected();
+        // Statements in one text share a transaction, which cannot stay open if a shutdown drops this future.
+        let chunk = pool.fetch_all(sqlx::raw_sql(AssertSqlSafe(format!(
+            "{IN_INDEX_ORDER};
+             DELETE FROM webhook_deliveries WHERE id = ANY (ARRAY(
+                 SELECT id FROM webhook_deliveries
+                  WHERE id > {after} AND queued_at < now() - make_interval(secs => {seconds})
+                  ORDER BY id LIMIT {CHUNK}))
+             RETURNING id"
+        ))));
+        let deleted = durable("webhook.purge", chunk).await?;
+        let count = deleted.len();
         if count == 0 {
             return Ok(());
+        }
+        for row in deleted {
+            after = after.max(row.try_get("id")?);
         }
         tracing::warn!(count, "undelivered webhooks deleted after their retention");
     }
