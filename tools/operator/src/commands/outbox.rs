@@ -21,6 +21,7 @@ use uuid::Uuid;
 
 use super::{
     connector::Connector,
+    outbox_relay, outbox_schema,
     pages::{Limit, Rows},
     republish::Republish,
 };
@@ -54,6 +55,10 @@ Example:
     Republish(Republish),
     /// Print the configuration of a Debezium connector for a service's outbox, and its SQL
     Connector(Connector),
+    /// Publish the outbox of your own database to Kafka, until stopped
+    Relay(outbox_relay::Args),
+    /// Print the SQL that installs or upgrades the tables of the outbox
+    Schema(outbox_schema::Args),
 }
 
 #[derive(Debug, Args)]
@@ -77,6 +82,8 @@ impl Outbox {
             Self::List { databases, limit } => return list(&databases, limit, screen).await,
             Self::Republish(republish) => return republish.run(screen).await,
             Self::Connector(connector) => return connector.run(screen).await,
+            Self::Relay(args) => return outbox_relay::run(args).await,
+            Self::Schema(args) => return outbox_schema::run(args).await,
             Self::Requeue(decide) => {
                 let requeue = async |outbox: &mut PgConnection, decision: Justification<'_>| {
                     let requeued = quarantine::requeue(outbox, decide.event_id, decision).await?;
