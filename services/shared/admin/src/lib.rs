@@ -7,6 +7,7 @@
 
 mod action;
 mod batch;
+pub mod dead_letters;
 mod installation;
 mod outbox;
 mod restored;

@@ -1,9 +1,9 @@
 //! `InboxAdminService`: operators list, inspect and redrive dead letters.
 
+use tercet_admin::dead_letters::{view, whole_view};
 use tercet_contracts::current::inbox::v1::{
     self as pb, inbox_admin_service_server::InboxAdminService,
 };
-use tercet_inbox::dead_letters::{DeadLetter, Entry};
 use tercet_service_kit::access;
 use tonic::{Request, Response, Status};
 
@@ -41,13 +41,7 @@ impl InboxAdminService for InboxAdmin {
     ) -> Result<Response<pb::GetDeadLetterResponse>, Status> {
         let id = request.into_inner().dead_letter_id;
         let (letter, log) = self.app.get_dead_letter(id).await?;
-        Ok(Response::new(pb::GetDeadLetterResponse {
-            dead_letter: Some(view(&letter)),
-            key: letter.envelope.key.unwrap_or_default(),
-            payload: letter.envelope.payload,
-            headers: letter.envelope.headers.into_iter().collect(),
-            log: log.into_iter().map(entry).collect(),
-        }))
+        Ok(Response::new(whole_view(letter, log)))
     }
 
     async fn redrive_dead_letter(
@@ -93,29 +87,5 @@ fn redrive(request: &pb::RedriveDeadLetterRequest) -> Result<RedriveDeadLetter, 
             reason,
         }),
         _ => Err(status::invalid(violations)),
-    }
-}
-
-fn view(letter: &DeadLetter) -> pb::DeadLetter {
-    let header = |name| letter.envelope.header(name).unwrap_or_default().to_owned();
-    pb::DeadLetter {
-        dead_letter_id: letter.id,
-        message_id: header("ce_id"),
-        message_type: header("ce_type"),
-        topic: letter.envelope.topic.clone(),
-        partition: letter.envelope.partition,
-        offset: letter.envelope.offset,
-        error: letter.error.clone(),
-        park_time: Some(letter.parked_at.into()),
-        redrive_time: letter.redriven_at.map(Into::into),
-    }
-}
-
-fn entry(entry: Entry) -> pb::DeadLetterLogEntry {
-    pb::DeadLetterLogEntry {
-        time: Some(entry.at.into()),
-        entry: entry.entry,
-        actor: entry.actor,
-        detail: entry.detail,
     }
 }
