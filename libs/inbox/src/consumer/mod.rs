@@ -17,6 +17,7 @@ mod metrics;
 mod offsets;
 mod options;
 mod poll;
+mod redrives;
 mod rewind;
 mod run;
 mod stall_detector;

@@ -55,6 +55,9 @@ pub struct ConsumerOptions {
     pub fetch_wait: Duration,
     /// How long inbox rows are kept; see [`check_retention`](crate::check_retention). Default: 14 days.
     pub keep: Duration,
+    /// The age up to which it redrives a dead letter [on request](crate::dead_letters::request_redrive), but never
+    /// more than `keep`. Pass the same to [`check_retention`](crate::check_retention). Default: 6 days.
+    pub redrive_age_max: Duration,
 }
 
 impl ConsumerOptions {
@@ -83,6 +86,7 @@ impl ConsumerOptions {
             stalled_after: Duration::from_mins(1),
             fetch_wait: Duration::from_millis(100),
             keep: Duration::from_hours(14 * 24),
+            redrive_age_max: crate::dead_letters::AGE_MAX,
         }
     }
 

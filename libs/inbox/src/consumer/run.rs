@@ -10,7 +10,7 @@ use tercet_error_chain::chain;
 use tercet_postgres_liveness::Liveness;
 use tokio::{
     runtime::Handle,
-    sync::{Semaphore, oneshot, watch},
+    sync::{Notify, Semaphore, oneshot, watch},
     task::JoinSet,
     time::{sleep, timeout},
 };
@@ -22,6 +22,7 @@ use super::{
     metrics::Metrics,
     options::ConsumerOptions,
     poll::Poller,
+    redrives,
     rewind::Rewind,
     worker::{Shared, Worker},
 };
@@ -96,7 +97,16 @@ impl<H: Handler> Consumer<H> {
             self.shared.pool.clone(),
             self.shared.options.keep,
         ));
-        background.spawn(count_dead_letters(Arc::clone(&self.shared)));
+        let found = Arc::new(Notify::new());
+        background.spawn(count_dead_letters(
+            Arc::clone(&self.shared),
+            Arc::clone(&found),
+        ));
+        background.spawn(redrives::run(
+            Arc::clone(&self.shared),
+            found,
+            shutdown.clone(),
+        ));
         let stop = shutdown.child_token();
         // If this future is dropped, the polling thread must stop, too.
         let _stop_on_drop = stop.clone().drop_guard();
@@ -182,7 +192,7 @@ fn attempts_pool(pool: &PgPool) -> PgPool {
 
 /// Counts the dead letters regularly. If the server does not respond, closes all connections of this process
 /// to it, so that handlers and the consumer get an error instead of waiting for the kernel to notice.
-async fn count_dead_letters<H>(shared: Arc<Shared<H>>) {
+async fn count_dead_letters<H>(shared: Arc<Shared<H>>, found: Arc<Notify>) {
     let liveness = Liveness::new(&shared.pool, UNRESPONSIVE_AFTER);
     let mut connection = None;
     loop {
@@ -194,7 +204,12 @@ async fn count_dead_letters<H>(shared: Arc<Shared<H>>) {
         let options = options.options([("statement_timeout", COUNT_TIMEOUT)]);
         let count = count_once(&options, &mut connection, &shared.options.group);
         match liveness.watch(count).await {
-            Ok(messages) => shared.metrics.dead_letters(messages),
+            Ok(messages) => {
+                shared.metrics.dead_letters(messages);
+                if messages > 0 {
+                    found.notify_one();
+                }
+            }
             Err(error) => tracing::debug!(error = chain(&error), "counting dead letters failed"),
         }
         sleep(COUNT_EVERY).await;

@@ -2,10 +2,13 @@
 
 mod query;
 mod redrive;
+mod requests;
 mod store;
 
 pub use query::{DeadLetter, Entry, find, list, log};
-pub use redrive::{OperatorAction, Redriven, redrive};
+pub use redrive::{AGE_MAX, OperatorAction, Redriven, redrive};
+pub use requests::{RedriveRequest, request_redrive};
+pub(crate) use requests::{redrive_requested, requested};
 pub(crate) use store::{count, store};
 
 #[allow(deprecated, reason = "the former name keeps working")]

@@ -5,12 +5,16 @@
 
 use std::time::Duration;
 
-use sqlx::PgPool;
+use sqlx::{PgExecutor, PgPool};
 use tercet_crash_point::durable;
 use tercet_error_chain::chain;
 
 use super::query::find;
-use crate::{Error, HandleError, Handled, Handler};
+use crate::{Envelope, Error, HandleError, Handled, Handler};
+
+/// An age up to which dead letters can be redriven with the default retentions: 14 days for the inbox, and
+/// 7 for a topic.
+pub const AGE_MAX: Duration = Duration::from_hours(6 * 24);
 
 /// Who requests a redrive, and why. Both are stored in the log.
 #[derive(Debug, Clone, Copy)]
@@ -46,6 +50,16 @@ pub async fn redrive<H: Handler>(
     age_max: Duration,
     action: OperatorAction<'_>,
 ) -> Result<Redriven, Error> {
+    let envelope = read_if_recent(pool, id, age_max).await?;
+    log(pool, id, "REDRIVE", action.actor, action.reason).await?;
+    log_result(pool, id, action.actor, handler.handle(envelope).await).await
+}
+
+pub(super) async fn read_if_recent(
+    pool: &PgPool,
+    id: i64,
+    age_max: Duration,
+) -> Result<Envelope, Error> {
     let mut conn = pool.acquire().await?;
     let letter = find(&mut conn, id).await?;
     let letter = letter.ok_or(Error::NoDeadLetter { id })?;
@@ -57,9 +71,16 @@ pub async fn redrive<H: Handler>(
     if !is_recent {
         return Err(Error::DeadLetterTooOld { id, age_max });
     }
-    drop(conn); // the handler needs a connection, too
-    log(pool, id, "REDRIVE", action.actor, action.reason).await?;
-    let (entry, detail, result) = match handler.handle(letter.envelope).await {
+    Ok(letter.envelope)
+}
+
+pub(super) async fn log_result(
+    pool: &PgPool,
+    id: i64,
+    actor: &str,
+    handled: Result<Handled, HandleError>,
+) -> Result<Redriven, Error> {
+    let (entry, detail, result) = match handled {
         Ok(Handled::Done) => ("DONE", String::new(), Ok(Redriven::Done)),
         Ok(Handled::Skipped) => ("SKIPPED", String::new(), Ok(Redriven::Skipped)),
         Err(HandleError::Poison(error)) => {
@@ -71,12 +92,18 @@ pub async fn redrive<H: Handler>(
             ("FAILED", reason, Err(Error::NotRedriven { id, source }))
         }
     };
-    log(pool, id, entry, action.actor, &detail).await?;
+    log(pool, id, entry, actor, &detail).await?;
     result
 }
 
 /// Adds an entry to the log, and marks the dead letter as redriven if it was processed.
-async fn log(pool: &PgPool, id: i64, entry: &str, actor: &str, detail: &str) -> Result<(), Error> {
+pub(super) async fn log(
+    database: impl PgExecutor<'_>,
+    id: i64,
+    entry: &str,
+    actor: &str,
+    detail: &str,
+) -> Result<(), Error> {
     let log = sqlx::query(
         "WITH closed AS (
              UPDATE dead_letters SET redriven_at = now()
@@ -88,7 +115,7 @@ async fn log(pool: &PgPool, id: i64, entry: &str, actor: &str, detail: &str) -> 
     .bind(entry)
     .bind(actor)
     .bind(detail.replace('\0', "\u{fffd}"))
-    .execute(pool);
+    .execute(database);
     durable("inbox.redrive", log).await?;
     Ok(())
 }

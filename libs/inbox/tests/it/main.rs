@@ -19,6 +19,7 @@ mod outages;
 mod paused;
 mod record;
 mod redrive;
+mod redrive_requests;
 mod rewind;
 mod stall;
 mod support;

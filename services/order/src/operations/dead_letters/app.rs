@@ -11,7 +11,7 @@ use crate::layers::{
 };
 
 /// Older ones cannot be redriven: the inbox rows that detect duplicates may have been purged.
-pub const REDRIVE_AGE_MAX: Duration = Duration::from_hours(6 * 24);
+pub const REDRIVE_AGE_MAX: Duration = dead_letters::AGE_MAX;
 
 #[derive(Clone, Copy, Debug)]
 pub struct ListDeadLetters {

@@ -1,0 +1,51 @@
+//! Runs the redrives that operators have [requested](dead_letters::request_redrive).
+#![allow(
+    clippy::disallowed_methods,
+    reason = "a JoinSet would cancel the handler when it is dropped"
+)]
+
+use std::sync::Arc;
+
+use tercet_error_chain::chain;
+use tokio::sync::Notify;
+use tokio_util::sync::CancellationToken;
+
+use super::worker::Shared;
+use crate::{Envelope, HandleError, Handler, dead_letters};
+
+/// Looks for requests only when `has_dead_letters` is notified, so a consumer without any sends no statement for it.
+pub(super) async fn run<H: Handler>(
+    shared: Arc<Shared<H>>,
+    has_dead_letters: Arc<Notify>,
+    shutdown: CancellationToken,
+) {
+    loop {
+        has_dead_letters.notified().await;
+        let requested = dead_letters::requested(&shared.pool, &shared.options.group).await;
+        let requested = requested.unwrap_or_else(|error| {
+            tracing::warn!(error = chain(&error), "reading redrive requests failed");
+            Vec::new()
+        });
+        for id in requested {
+            let _permit = shared.permits.acquire().await;
+            if shutdown.is_cancelled() {
+                return;
+            }
+            // This task is aborted when the consumer stops, but an attempt must still log its result.
+            let _ = tokio::spawn(redrive(Arc::clone(&shared), id)).await;
+        }
+    }
+}
+
+async fn redrive<H: Handler>(shared: Arc<Shared<H>>, id: i64) {
+    let own = Arc::clone(&shared);
+    let handle = move |envelope: Envelope| async move {
+        let task = tokio::spawn(async move { own.handler.handle(envelope).await });
+        let joined = task.await;
+        joined.unwrap_or_else(|panic| Err(HandleError::Transient(panic.into())))
+    };
+    let redriven = dead_letters::redrive_requested(&shared.pool, &shared.options, id, handle);
+    if let Err(error) = redriven.await {
+        tracing::warn!(id, error = chain(&error), "requested redrive failed");
+    }
+}
