@@ -113,6 +113,7 @@ mod onboarding;
 mod order_history;
 mod outside_project;
 mod overload;
+mod own_database;
 mod own_saga;
 mod participant_check;
 mod paused_service;

@@ -11,9 +11,21 @@ pub async fn require_support(service: Service, connection: &mut PgConnection) ->
     let Some(Schema::Unsupported(version)) = read(service, connection).await? else {
         return Ok(());
     };
-    let refusal = format!(
-        "the {service} schema needs migration {version}, which this program does not have; run a newer tercet"
-    );
+    // A newer release has every migration of this one. `i64::MAX` leaves out which program they demand.
+    let is_newer = match compatibility::applied(connection).await? {
+        History::Applied(applied) => {
+            let schema = compatibility::compare_from(i64::MAX, &applied, &known(service));
+            matches!(schema, Schema::Newer(_))
+        }
+        _ => false,
+    };
+    let refusal = if is_newer {
+        format!(
+            "the {service} schema needs migration {version}, which this program does not have; run a newer tercet"
+        )
+    } else {
+        format!("the database has the migrations of another program than {service}-service")
+    };
     Err(sqlx::Error::Configuration(refusal.into()))
 }
 

@@ -1,4 +1,7 @@
-//! Quarantined events, and what an operator decided about one.
+//! Quarantined events, and what an operator decided about one. `S` names the outbox: a service of the shop, or
+//! another database.
+
+use std::fmt::Display;
 
 use serde::Serialize;
 use tercet_client::{
@@ -6,15 +9,15 @@ use tercet_client::{
     service::Service,
     view::{clock, short_type},
 };
-use tercet_outbox::quarantine::Quarantined;
+use tercet_outbox::{Backlog, quarantine::Quarantined};
 use time::format_description::well_known::Rfc3339;
 use uuid::Uuid;
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
-pub struct QuarantinedView {
+pub struct QuarantinedView<S = Service> {
     pub event_id: Uuid,
     /// Whose outbox it is in.
-    pub service: Service,
+    pub service: S,
     pub event_type: String,
     pub aggregate_id: String,
     pub aggregate_version: i64,
@@ -27,8 +30,8 @@ pub struct QuarantinedView {
     pub waiting: i64,
 }
 
-impl QuarantinedView {
-    pub fn new(service: Service, event: Quarantined) -> Self {
+impl<S> QuarantinedView<S> {
+    pub fn new(service: S, event: Quarantined) -> Self {
         Self {
             event_id: event.event_id,
             service,
@@ -44,7 +47,7 @@ impl QuarantinedView {
     }
 }
 
-impl Record for QuarantinedView {
+impl<S: Display + Serialize> Record for QuarantinedView<S> {
     const HEADINGS: &'static [&'static str] = &["EVENT", "SERVICE", "TYPE", "SINCE", "WAIT", "WHY"];
     const EMPTY: &'static str = "no quarantined events";
 
@@ -61,19 +64,19 @@ impl Record for QuarantinedView {
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
-pub struct DecisionView {
+pub struct DecisionView<S = Service> {
     pub event_id: Uuid,
     /// Whose outbox it is in.
-    pub service: Service,
+    pub service: S,
     /// `REQUEUED` or `DISCARDED`.
     pub decision: &'static str,
     /// The id of what is published in place of a discarded event.
     pub stand_in_id: Option<Uuid>,
 }
 
-impl DecisionView {
+impl<S: Display> DecisionView<S> {
     /// Discarded if there is a stand-in, else requeued.
-    pub fn new(event_id: Uuid, service: Service, stand_in_id: Option<Uuid>) -> Self {
+    pub fn new(event_id: Uuid, service: S, stand_in_id: Option<Uuid>) -> Self {
         Self {
             event_id,
             service,
@@ -83,12 +86,24 @@ impl DecisionView {
     }
 
     pub fn draw(&self, style: TextStyle) -> String {
-        let (event, service) = (self.event_id, self.service);
+        let (event, service) = (self.event_id, &self.service);
         let decision = style.good(&self.decision.to_lowercase());
         let what = match self.stand_in_id {
             None => "publishes it now, and the events that wait for it".to_owned(),
             Some(stand_in) => format!("publishes EventDiscarded {stand_in} in its place"),
         };
-        format!("{decision} event {event}: {service}-service {what}")
+        format!("{decision} event {event}: the relay of {service} {what}")
+    }
+}
+
+pub(crate) fn draw_backlog(backlog: &Backlog) -> String {
+    let (pending, oldest) = (backlog.pending, backlog.oldest_seconds);
+    match pending {
+        0 => "backlog: none".to_owned(),
+        // The count stops there.
+        100_000.. => {
+            format!("backlog: {pending} or more unpublished, the oldest for {oldest:.0} s")
+        }
+        _ => format!("backlog: {pending} unpublished, the oldest for {oldest:.0} s"),
     }
 }

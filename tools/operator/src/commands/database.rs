@@ -11,7 +11,11 @@ use tercet_client::failure::{Exit, Failure};
 use tercet_connect::postgres;
 use tercet_inspect::health::bounded;
 
+/// For a command that has failed on the shop's addresses.
+pub(super) const OWN_SERVICE: &str = "for a service of your own, add --database-url URL";
+
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
+const STATEMENT_TIMEOUT: Duration = Duration::from_secs(30);
 
 // No variable is read: one that is exported for another program would redirect the commands for the shop.
 #[derive(Debug, Clone, Args)]
@@ -189,4 +193,13 @@ pub(super) fn failure(error: impl Into<anyhow::Error>) -> Failure {
         .filter(|it| it.code().as_deref() == Some("42501"))
         .map(|it| Failure::new(Exit::Refused, it.message()).advise(GRANTS));
     denied.unwrap_or_else(|| error.into())
+}
+
+/// Waits for a statement that reads or changes a few rows.
+pub(super) async fn answer<T, E: Into<anyhow::Error>>(
+    statement: impl Future<Output = Result<T, E>>,
+) -> Result<T, Failure> {
+    let answer = bounded(STATEMENT_TIMEOUT, async { Ok(statement.await) }).await;
+    let unanswered = |why| Failure::new(Exit::Unreachable, format!("the database gave {why}"));
+    answer.map_err(unanswered)?.map_err(failure)
 }

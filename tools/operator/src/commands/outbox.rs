@@ -1,4 +1,4 @@
-//! `tercet outbox`: list, requeue, discard, republish, connector.
+//! `tercet outbox`: list, requeue, discard, republish, connector, relay, schema.
 //!
 //! It works on the databases, with the services' own variables and roles: who may run a service may decide
 //! about its events, and nobody else.
@@ -21,21 +21,25 @@ use uuid::Uuid;
 
 use super::{
     connector::Connector,
+    database::{Database, OWN_SERVICE, Tables, answer},
     outbox_relay, outbox_schema,
     pages::{Limit, Rows},
     republish::Republish,
 };
-use crate::outbox_views::{DecisionView, QuarantinedView};
+use crate::outbox_views::{DecisionView, QuarantinedView, draw_backlog};
 
 const TIMEOUT: Duration = Duration::from_secs(5);
 
 #[derive(Debug, Subcommand)]
+#[allow(private_interfaces, reason = "other crates only parse and run it")]
 pub enum Outbox {
     /// List the quarantined events: Kafka refused them too often, and each blocks its aggregate
     #[command(mut_arg("limit", |it| it.default_value("600")))]
     List {
         #[command(flatten)]
         databases: Databases,
+        #[command(flatten)]
+        database: Database,
         #[command(flatten)]
         limit: Limit,
     },
@@ -74,16 +78,26 @@ pub struct Decide {
     actor: String,
     #[command(flatten)]
     databases: Databases,
+    #[command(flatten)]
+    database: Database,
 }
 
 impl Outbox {
     pub async fn run(self, screen: &Screen) -> Result<(), Failure> {
         let decided = match self {
-            Self::List { databases, limit } => return list(&databases, limit, screen).await,
+            Self::List {
+                database, limit, ..
+            } if database.is_given() => return list_own(&database, limit, screen).await,
+            Self::List {
+                databases, limit, ..
+            } => return list(&databases, limit, screen).await,
             Self::Republish(republish) => return republish.run(screen).await,
             Self::Connector(connector) => return connector.run(screen).await,
             Self::Relay(args) => return outbox_relay::run(args).await,
-            Self::Schema(args) => return outbox_schema::run(args).await,
+            Self::Schema(args) => {
+                outbox_schema::run(&args, screen);
+                return Ok(());
+            }
             Self::Requeue(decide) => {
                 let requeue = async |outbox: &mut PgConnection, decision: Justification<'_>| {
                     let requeued = quarantine::requeue(outbox, decide.event_id, decision).await?;
@@ -108,30 +122,51 @@ impl Outbox {
 
 /// Lists what can be read, even if an outbox does not answer.
 async fn list(databases: &Databases, limit: Limit, screen: &Screen) -> Result<(), Failure> {
-    let one_more = i64::try_from(limit.rows()).map_or(i64::MAX, |rows| rows + 1);
     let (mut events, mut unanswered) = (Vec::new(), Vec::new());
     for (service, url) in databases.urls().iter() {
         let listed = with_outbox(service, url, async |outbox| {
-            quarantine::list(outbox, one_more).await
+            quarantine::list(outbox, limit.one_more()).await
         });
         match listed.await {
             Ok(listed) => {
                 events.extend(
                     listed
                         .into_iter()
-                        .map(|it| QuarantinedView::new(service, it)),
+                        .map(|it| QuarantinedView::new(service.to_string(), it)),
                 );
             }
             Err(error) => unanswered.push((service, error)),
         }
     }
-    let events = Rows::cut(events, limit);
+    print(&Rows::cut(events, limit), "", screen);
+    check_answers(unanswered)
+}
+
+/// Also prints the backlog, which for the shop is in `tercet overview`.
+async fn list_own(database: &Database, limit: Limit, screen: &Screen) -> Result<(), Failure> {
+    let (name, mut outbox) = database.connect(Tables::OUTBOX).await?;
+    let backlog = answer(tercet_outbox::backlog(&mut outbox)).await?;
+    let events = answer(quarantine::list(&mut outbox, limit.one_more())).await?;
+    screen.message(&draw_backlog(&backlog));
+    let events = events
+        .into_iter()
+        .map(|it| QuarantinedView::new(name.clone(), it));
+    print(
+        &Rows::cut(events.collect(), limit),
+        database.arguments(),
+        screen,
+    );
+    Ok(())
+}
+
+fn print(events: &Rows<QuarantinedView<String>>, arguments: &str, screen: &Screen) {
     events.print(screen);
     if let Some(event) = events.rows.first() {
         let id = &event.event_id;
-        screen.suggest(&format!("tercet outbox requeue {id} --reason \"…\""));
+        screen.suggest(&format!(
+            "tercet outbox requeue {id} --reason \"…\"{arguments}"
+        ));
     }
-    check_answers(unanswered)
 }
 
 impl Decide {
@@ -143,27 +178,42 @@ impl Decide {
             &mut PgConnection,
             Justification<'_>,
         ) -> Result<Option<Option<Uuid>>, tercet_outbox::Error>,
-    ) -> Result<DecisionView, Failure> {
+    ) -> Result<DecisionView<String>, Failure> {
         let decision = Justification {
             actor: &self.actor,
             reason: &self.reason,
         };
+        if self.database.is_given() {
+            let (name, mut outbox) = self.database.connect(Tables::OUTBOX).await?;
+            let decided = answer(decide(&mut outbox, decision)).await?;
+            let stand_in = decided.ok_or_else(|| self.not_found())?;
+            return Ok(DecisionView::new(self.event_id, name, stand_in));
+        }
         let mut unanswered = Vec::new();
         for (service, url) in self.databases.urls().iter() {
             let decided = with_outbox(service, url, async |outbox| decide(outbox, decision).await);
             match decided.await {
                 Ok(Some(stand_in)) => {
-                    return Ok(DecisionView::new(self.event_id, service, stand_in));
+                    return Ok(DecisionView::new(
+                        self.event_id,
+                        service.to_string(),
+                        stand_in,
+                    ));
                 }
                 Ok(None) => {}
                 Err(error) => unanswered.push((service, error)),
             }
         }
         check_answers(unanswered)?;
-        let what = format!("no quarantined event has the id {}", self.event_id);
-        Err(Failure::new(Exit::NotFound, what)
-            .advise("tercet outbox list")
+        Err(self
+            .not_found()
             .advise(format!("tercet why events/{}", self.event_id)))
+    }
+
+    fn not_found(&self) -> Failure {
+        let what = format!("no quarantined event has the id {}", self.event_id);
+        let list = format!("tercet outbox list{}", self.database.arguments());
+        Failure::new(Exit::NotFound, what).advise(list)
     }
 }
 
@@ -186,7 +236,8 @@ fn check_answers(unanswered: Vec<(Service, String)>) -> Result<(), Failure> {
         return Ok(());
     }
     let mut failure = Failure::new(Exit::Unreachable, "not every outbox could be read")
-        .advise("tercet doctor --for running");
+        .advise("tercet doctor --for running")
+        .advise(OWN_SERVICE);
     let details = unanswered.into_iter();
     failure.details = details
         .map(|(service, error)| (service.to_string(), error))

@@ -25,6 +25,11 @@ fn parse_limit(text: &str) -> Result<u32, &'static str> {
 }
 
 impl Limit {
+    /// The `LIMIT` of a statement whose rows go to [`Rows::cut`].
+    pub(super) fn one_more(self) -> i64 {
+        i64::from(self.limit) + 1
+    }
+
     pub(super) fn rows(self) -> usize {
         usize::try_from(self.limit).unwrap_or(usize::MAX)
     }

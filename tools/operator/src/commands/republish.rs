@@ -21,6 +21,8 @@ use tercet_outbox::{
 use time::{OffsetDateTime, format_description::well_known::Rfc3339};
 use tokio::time::{Instant, sleep};
 
+use super::database::{self, Database, OWN_SERVICE, Tables};
+
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
 const POLL_EVERY: Duration = Duration::from_millis(100);
 /// The log that may wait for Debezium in front of new events.
@@ -37,6 +39,7 @@ Examples:
 pub struct Republish {
     /// Only this service's events; may be repeated
     #[arg(long = "service", value_name = "SERVICE", value_parser = tercet_client::settings::parse_service)]
+    #[arg(conflicts_with = "database_url")]
     services: Vec<Service>,
     /// Only the events from this time on, for example 2026-03-01T09:00:00Z
     #[arg(long, value_name = "TIME", value_parser = parse_time)]
@@ -57,12 +60,15 @@ pub struct Republish {
     yes: bool,
     #[command(flatten)]
     databases: Databases,
+    #[command(flatten)]
+    database: Database,
 }
 
 /// One outbox, and what was done with it.
 #[derive(Debug, Serialize)]
 struct Summary {
-    service: Service,
+    /// Or the name of the database of `--database-url`.
+    service: String,
     /// Stored events of the period.
     selected: i64,
     oldest_time: Option<String>,
@@ -78,7 +84,7 @@ impl Record for Summary {
 
     fn cells(&self) -> Vec<(String, Tone)> {
         vec![
-            (self.service.to_string(), Tone::Plain),
+            (self.service.clone(), Tone::Plain),
             (self.selected.to_string(), Tone::Number),
             (self.oldest_time.clone().unwrap_or_default(), Tone::Dim),
             (self.republished.to_string(), Tone::Number),
@@ -89,18 +95,17 @@ impl Record for Summary {
 impl Republish {
     pub(super) async fn run(self, screen: &Screen) -> Result<(), Failure> {
         let (mut outboxes, mut summaries) = (Vec::new(), Vec::new());
-        for (service, url) in self.databases.urls().iter() {
-            if self.services.is_empty() || self.services.contains(&service) {
-                let (outbox, stored) = self.open(service, url).await?;
-                outboxes.push((outbox, stored));
-                summaries.push(Summary {
-                    service,
-                    selected: stored.events,
-                    oldest_time: stored.oldest.and_then(|it| it.format(&Rfc3339).ok()),
-                    republished: 0,
-                    is_blocked: false,
-                });
-            }
+        for (service, mut outbox) in self.connect().await? {
+            let stored = republish::count(&mut outbox, self.since()).await;
+            let stored = stored.map_err(database::failure)?;
+            outboxes.push((outbox, stored));
+            summaries.push(Summary {
+                service,
+                selected: stored.events,
+                oldest_time: stored.oldest.and_then(|it| it.format(&Rfc3339).ok()),
+                republished: 0,
+                is_blocked: false,
+            });
         }
         if self.dry_run {
             screen.list(&summaries);
@@ -136,7 +141,25 @@ impl Republish {
         self.since.unwrap_or(OffsetDateTime::UNIX_EPOCH)
     }
 
-    async fn open(&self, service: Service, url: &str) -> Result<(PgConnection, Stored), Failure> {
+    /// The selected outboxes, with their names.
+    async fn connect(&self) -> Result<Vec<(String, PgConnection)>, Failure> {
+        if self.database.is_given() {
+            return Ok(vec![self.database.connect(Tables::OUTBOX).await?]);
+        }
+        let mut outboxes = Vec::new();
+        for (service, url) in self.databases.urls().iter() {
+            if self.services.is_empty() || self.services.contains(&service) {
+                let opened = Self::open(service, url).await;
+                outboxes.push((
+                    service.to_string(),
+                    opened.map_err(|it| it.advise(OWN_SERVICE))?,
+                ));
+            }
+        }
+        Ok(outboxes)
+    }
+
+    async fn open(service: Service, url: &str) -> Result<PgConnection, Failure> {
         let connecting = async { connect::database(url).await.map_err(|it| it.to_string()) };
         let connected = bounded(CONNECT_TIMEOUT, connecting).await;
         let mut outbox = connected.map_err(|why| {
@@ -146,8 +169,7 @@ impl Republish {
         })?;
         let supported = schema::require_support(service, &mut outbox).await;
         supported.map_err(anyhow::Error::from)?;
-        let stored = republish::count(&mut outbox, self.since()).await;
-        Ok((outbox, stored.map_err(anyhow::Error::from)?))
+        Ok(outbox)
     }
 
     async fn republish(
@@ -172,8 +194,8 @@ impl Republish {
             let is_near = |it: &Status| it.lag_bytes() < UNCONFIRMED_BYTES_MAX;
             self.await_connector(outbox, is_near).await?;
             if !self.publish(outbox, firsts, summary).await? {
-                let (service, seconds) = (summary.service, self.wait_seconds);
-                let what = format!("{service}-service has published nothing for {seconds} s");
+                let (service, seconds) = (&summary.service, self.wait_seconds);
+                let what = format!("the relay of {service} has published nothing for {seconds} s");
                 return Err(Failure::new(Exit::Unreachable, what).advise(
                     "tercet doctor --for running checks the service, Kafka and the topic",
                 ));
