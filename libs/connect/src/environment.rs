@@ -9,13 +9,14 @@ use std::{env, process::Command};
 use crate::variables::unquote;
 
 /// The variables of this crate, of the clients that it configures, and of `tercet-service-kit`.
-const PREFIXES: [&str; 12] = [
+const PREFIXES: [&str; 13] = [
     "AUTH_",
     "GRPC_",
     "INSTANCE_ID",
     "KAFKA_",
     "LOG_FORMAT",
     "OTEL_",
+    "OUTBOX_",
     "PG",
     "RETENTION_",
     "RUST_LOG",

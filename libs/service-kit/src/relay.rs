@@ -4,8 +4,9 @@ use std::time::Duration;
 
 use sqlx::PgPool;
 use tercet_outbox::{Error, Health, KafkaPublisher, Relay, RelayOptions, Wake};
+use tokio::sync::watch;
 
-use crate::startup::Startup;
+use crate::startup::{Application, Startup};
 
 /// The name of its task, and of its check in `/readyz`.
 const OUTBOX: &str = "outbox";
@@ -33,6 +34,35 @@ impl Startup {
         instance_id: &str,
         source: &str,
     ) -> Result<Wake, Error> {
+        let (wake, health) = self.spawn_relay(pool, brokers, instance_id, source)?;
+        self.follow_optional(OUTBOX, health, Health::as_result);
+        Ok(wake)
+    }
+
+    /// Instead of [`serve`](Self::serve), for a process whose only work is the [`relay`](Self::relay). It is ready
+    /// only while it can publish.
+    ///
+    /// # Errors
+    /// The Kafka producer cannot be created from the settings.
+    pub fn serve_relay(
+        mut self,
+        pool: &PgPool,
+        brokers: &str,
+        instance_id: &str,
+        source: &str,
+    ) -> Result<Application, Error> {
+        let (_, health) = self.spawn_relay(pool, brokers, instance_id, source)?;
+        self.follow(OUTBOX, health, Health::as_result);
+        Ok(self.without_grpc())
+    }
+
+    fn spawn_relay(
+        &mut self,
+        pool: &PgPool,
+        brokers: &str,
+        instance_id: &str,
+        source: &str,
+    ) -> Result<(Wake, watch::Receiver<Health>), Error> {
         let kafka = self.security.kafka.clone();
         let timeout = kafka.delivery_timeout().unwrap_or(DELIVERY_TIMEOUT);
         let publisher = KafkaPublisher::with_settings(brokers, instance_id, timeout, kafka)?;
@@ -44,8 +74,8 @@ impl Startup {
         options.mode = Some(self.outbox_mode);
         options.in_flight_max = EVENTS_IN_FLIGHT_MAX;
         let (relay, wake) = Relay::new(pool, publisher, options)?;
-        self.follow_optional(OUTBOX, relay.health(), Health::as_result);
+        let health = relay.health();
         self.tasks.spawn(OUTBOX, relay.run(self.shutdown.workers()));
-        Ok(wake)
+        Ok((wake, health))
     }
 }

@@ -273,7 +273,7 @@ impl Startup {
         })
     }
 
-    fn without_grpc(mut self) -> Application {
+    pub(crate) fn without_grpc(mut self) -> Application {
         self.readiness.set(GRPC, Ok(()));
         let (intake, finished) = (self.shutdown.intake(), self.calls_finished.drop_guard());
         self.tasks.intake("grpc", async move {
