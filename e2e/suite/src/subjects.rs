@@ -38,6 +38,7 @@ const SUBJECTS: &[(&str, &[&str])] = &[
     ("observability", &["observability", "deploy/helm/tercet/files", "libs/telemetry"]),
     ("onboarding", &["examples/onboarding", "libs/sdk"]),
     ("order_history", &["services/order/src/operations/history", "tools/operator/src/commands/tail.rs"]),
+    ("own_outbox", &["libs/outbox", "libs/service-kit/src/relay.rs", "tools/operator/src/commands/outbox_relay.rs"]),
     ("participant_check", &["tools/participant-check", "examples/python-inventory", "libs/participant", "libs/protocol"]),
     ("paused_service", &["libs/saga-postgres", "libs/command-guard"]),
     ("recover", &["tools/recover", "services/order/model", "services/payment/src/app/restore.rs", "services/inventory/src/app/restore.rs"]),

@@ -173,6 +173,15 @@ const WITHOUT_SYSTEM: &[(&str, usize)] = &[
     ("outbox connector warehouse", 2),
     ("load --orders 0", 2),
     ("new 7up", 2),
+    ("outbox schema --grant shop --debezium", 0),
+    (
+        "outbox relay --database-url mysql://{closed} --kafka-brokers {closed} --source //shop",
+        2,
+    ),
+    (
+        "outbox relay --database-url postgres://{closed} --kafka-brokers {closed} --source <shop>",
+        2,
+    ),
     ("participant check 127.0.0.1:1 --sku CUP", 2),
     ("participant check {closed}", 2),
     ("participant check http://127.0.0.1:1 --sku CUP", 5),

@@ -114,6 +114,7 @@ mod order_history;
 mod outside_project;
 mod overload;
 mod own_database;
+mod own_outbox;
 mod own_saga;
 mod participant_check;
 mod paused_service;
