@@ -3,10 +3,7 @@
 use std::time::Duration;
 
 use clap::Args;
-use sqlx::{
-    ConnectOptions as _, Connection as _, PgConnection, PgPool,
-    postgres::{PgConnectOptions, PgPoolOptions},
-};
+use sqlx::{ConnectOptions as _, Connection as _, PgConnection, postgres::PgConnectOptions};
 use tercet_client::failure::{Exit, Failure};
 use tercet_connect::postgres;
 use tercet_inspect::health::bounded;
@@ -64,15 +61,7 @@ impl Database {
         self.database_url.is_some()
     }
 
-    /// A pool whose sessions find `tables` by their bare names.
-    pub(super) async fn open(&self, tables: Tables) -> Result<PgPool, Failure> {
-        let (options, connection) = self.locate(tables).await?;
-        connection.close().await.map_err(failure)?;
-        let pool = PgPoolOptions::new().acquire_timeout(CONNECT_TIMEOUT);
-        Ok(pool.connect_lazy_with(options))
-    }
-
-    /// One such session, and the name of its database.
+    /// A session that finds `tables` by their bare names, and the name of its database.
     pub(super) async fn connect(&self, tables: Tables) -> Result<(String, PgConnection), Failure> {
         let (options, connection) = self.locate(tables).await?;
         Ok((name(&options).to_owned(), connection))
