@@ -1,7 +1,7 @@
 //! The assigned partitions, and the task that processes each.
 
 use std::{
-    collections::{HashMap, VecDeque},
+    collections::HashMap,
     sync::{
         Arc, Mutex, MutexGuard, PoisonError,
         atomic::{AtomicBool, AtomicI64, Ordering},
@@ -23,6 +23,7 @@ use tokio_util::sync::CancellationToken;
 use super::{
     health::Monitor,
     offsets::{NO_OFFSET, TopicPartition, add},
+    overflow::Overflow,
     rewind::Rewind,
 };
 use crate::Envelope;
@@ -45,8 +46,7 @@ pub(crate) type StartWorker = Box<
 /// An assigned partition, as the polling thread sees it.
 pub(crate) struct Assigned {
     pub(crate) queue: mpsc::Sender<Envelope>,
-    /// Messages that did not fit into the queue. While there are any, the partition is paused.
-    pub(crate) overflow: VecDeque<Envelope>,
+    pub(crate) overflow: Overflow,
     /// The offset after the last message that was polled.
     pub(crate) polled: i64,
     /// The offset up to which all messages are processed.
@@ -114,7 +114,7 @@ impl Context {
             partition,
             Assigned {
                 queue,
-                overflow: VecDeque::new(),
+                overflow: Overflow::default(),
                 polled: NO_OFFSET,
                 handled,
                 committed: NO_OFFSET,

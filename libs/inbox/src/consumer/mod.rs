@@ -16,6 +16,7 @@ mod leave;
 mod metrics;
 mod offsets;
 mod options;
+mod overflow;
 mod poll;
 mod redrives;
 mod rewind;

@@ -17,7 +17,6 @@ use rdkafka::{
 };
 use tercet_connect::kafka::Version;
 use tercet_crash_point::around_blocking;
-use tokio::sync::mpsc::error::TrySendError;
 use tokio_util::sync::CancellationToken;
 
 use super::{
@@ -121,7 +120,7 @@ impl Poller {
             {
                 return Stop::Recreate("a partition task stopped unexpectedly".to_owned());
             }
-            let full = self.drain_overflow(consumer);
+            let full = drain_overflow(consumer);
             let now = Instant::now();
             if now >= commit_at {
                 commit_at = now + self.options.commit_every;
@@ -158,39 +157,6 @@ impl Poller {
         Stop::Shutdown
     }
 
-    /// Moves overflowing messages into queues that have room again. Returns whether some are left.
-    fn drain_overflow(&self, consumer: &BaseConsumer<Context>) -> bool {
-        let mut resumed = TopicPartitionList::new();
-        let mut full = false;
-        for ((topic, partition), assigned) in consumer.context().assigned().iter_mut() {
-            if assigned.overflow.is_empty() {
-                continue;
-            }
-            // Half empty: resuming a partition discards the messages that the client has prefetched.
-            if assigned.queue.capacity() < self.options.queue_max / 2 {
-                full = true;
-                continue;
-            }
-            while let Some(envelope) = assigned.overflow.pop_front() {
-                if let Err(error) = assigned.queue.try_send(envelope) {
-                    assigned.overflow.push_front(unsent(error));
-                    break;
-                }
-            }
-            if assigned.overflow.is_empty() {
-                resumed.add_partition(topic, *partition);
-            } else {
-                full = true;
-            }
-        }
-        if resumed.count() > 0
-            && let Err(error) = consumer.resume(&resumed)
-        {
-            tracing::warn!(%error, "cannot resume partitions");
-        }
-        full
-    }
-
     /// Records the lag, and returns a reason to recreate the client if a partition has stalled.
     fn check_progress(
         &self,
@@ -220,7 +186,7 @@ fn positions(consumer: &BaseConsumer<Context>) -> Positions {
     let assigned = consumer.context().assigned();
     let reading = assigned
         .iter()
-        .filter(|(_, state)| state.overflow.is_empty());
+        .filter(|(_, state)| !state.overflow.is_paused);
     reading
         .map(|(partition, state)| {
             let read_to = fetched.get(partition).copied().unwrap_or(state.polled);
@@ -229,7 +195,7 @@ fn positions(consumer: &BaseConsumer<Context>) -> Positions {
         .collect()
 }
 
-/// Passes a message to its partition's task. If the queue is full, pauses the partition.
+/// Keeps a message for its partition's task.
 fn enqueue(consumer: &BaseConsumer<Context>, message: &BorrowedMessage<'_>) {
     let partition = (message.topic().to_owned(), message.partition());
     let mut assigned = consumer.context().assigned();
@@ -237,29 +203,28 @@ fn enqueue(consumer: &BaseConsumer<Context>, message: &BorrowedMessage<'_>) {
         return; // revoked: the next owner reads it
     };
     to.polled = message.offset() + 1;
-    let envelope = envelope(message);
-    let overflow = if to.overflow.is_empty() {
-        match to.queue.try_send(envelope) {
-            Ok(()) => return,
-            Err(error) => unsent(error),
-        }
-    } else {
-        envelope
-    };
-    to.overflow.push_back(overflow);
-    if to.overflow.len() == 1 {
-        let mut list = TopicPartitionList::new();
-        list.add_partition(&partition.0, partition.1);
-        if let Err(error) = consumer.pause(&list) {
-            tracing::warn!(%error, "cannot pause a full partition");
-        }
-    }
+    to.overflow.push(envelope(message));
 }
 
-fn unsent(error: TrySendError<Envelope>) -> Envelope {
-    match error {
-        TrySendError::Full(envelope) | TrySendError::Closed(envelope) => envelope,
+/// Passes messages to the tasks that have room, and pauses and resumes partitions. Returns whether messages are left.
+fn drain_overflow(consumer: &BaseConsumer<Context>) -> bool {
+    let mut assigned = consumer.context().assigned();
+    let partitions = assigned.len();
+    for ((topic, partition), to) in assigned.iter_mut() {
+        if to.overflow.drain(&to.queue, partitions) {
+            let mut list = TopicPartitionList::new();
+            list.add_partition(topic, *partition);
+            let changed = if to.overflow.is_paused {
+                consumer.pause(&list)
+            } else {
+                consumer.resume(&list)
+            };
+            if let Err(error) = changed {
+                tracing::warn!(%error, topic, partition, "cannot pause or resume a partition");
+            }
+        }
     }
+    assigned.values().any(|to| !to.overflow.is_empty())
 }
 
 fn commit(consumer: &BaseConsumer<Context>) {

@@ -341,7 +341,7 @@ async fn full_partition_is_paused_and_resumed_without_loss() {
     let payloads: Vec<&str> = payloads.iter().map(String::as_str).collect();
     send(&topic, "one-key", &payloads).await;
     let mut small = options(&group, &topic, "a");
-    small.queue_max = 4;
+    small.queue_max = 1;
     small.batch_max = 2;
     let running = start(database.pool(), &Script::default(), small);
     assert_eq!(effects_are(database.pool(), 200, 60).await, payloads);

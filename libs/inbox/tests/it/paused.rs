@@ -10,7 +10,7 @@ use crate::support::{Act, Script, database, effects_are, options, send, start};
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: make test-all"]
 async fn paused_partition_is_read_after_it_moved_away_and_back() {
-    const KEYS: usize = 8;
+    const KEYS: usize = 24;
     const PAYLOADS: [&str; 10] = ["waits", "1", "2", "3", "4", "5", "6", "7", "8", "9"];
     let (database, topic) = (database().await, kafka::unique("inbox"));
     let group = kafka::unique("group");
@@ -20,7 +20,7 @@ async fn paused_partition_is_read_after_it_moved_away_and_back() {
     }
     let small = |instance| {
         let mut small = options(&group, &topic, instance);
-        (small.queue_max, small.batch_max) = (4, 1);
+        (small.queue_max, small.batch_max) = (1, 1);
         small.stalled_after = Duration::from_hours(1); // never recreates the client
         small
     };
