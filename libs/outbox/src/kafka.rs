@@ -151,7 +151,7 @@ fn with_guarantees(mut config: ClientConfig, delivery_timeout: Duration) -> Clie
         .set("linger.ms", "0")
         // The partitioner of the Java clients, so that all producers use the same partition for a key.
         .set("partitioner", "murmur2_random")
-        .set("queue.buffering.max.kbytes", "65536")
+        .set("queue.buffering.max.kbytes", "262144")
         // A topic may be deleted and recreated while the relay runs.
         .set("topic.metadata.refresh.interval.ms", "5000")
         .set("topic.metadata.propagation.max.ms", "5000")

@@ -22,13 +22,20 @@ pub(crate) const WINDOW: i64 = 8_192;
 macro_rules! previous {
     () => {
         "LEFT JOIN LATERAL (
-             SELECT lower.id, lower.aggregate_version FROM outbox_pending AS lower
-              WHERE p.aggregate_version > 1 AND lower.id = (
-                    SELECT earlier.id FROM outbox_events AS earlier
-                     WHERE earlier.aggregate_type = p.aggregate_type AND earlier.aggregate_id = p.aggregate_id
-                       AND earlier.aggregate_version < p.aggregate_version
-                     ORDER BY earlier.aggregate_version DESC LIMIT 1)
-             OFFSET 0) AS previous ON true "
+             SELECT * FROM (
+                 SELECT id, aggregate_version FROM outbox_pending -- a short cut for the usual case
+                  WHERE aggregate_type = p.aggregate_type AND aggregate_id = p.aggregate_id
+                    AND aggregate_version = p.aggregate_version - 1
+                 UNION ALL
+                 SELECT id, aggregate_version FROM outbox_pending WHERE id = coalesce(
+                     (SELECT id FROM outbox_events
+                       WHERE aggregate_type = p.aggregate_type AND aggregate_id = p.aggregate_id
+                         AND aggregate_version = p.aggregate_version - 1),
+                     (SELECT id FROM outbox_events -- slower, and only needed after a missing version
+                       WHERE aggregate_type = p.aggregate_type AND aggregate_id = p.aggregate_id
+                         AND aggregate_version < p.aggregate_version
+                       ORDER BY aggregate_version DESC LIMIT 1))) AS lower
+              WHERE p.aggregate_version > 1 LIMIT 1) AS previous ON true "
     };
 }
 pub(crate) use previous;

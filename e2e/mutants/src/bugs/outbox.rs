@@ -19,9 +19,9 @@ pub(super) const BUGS: &[Bug] = &[
     },
     Bug {
         name: "an event is published before a quarantined one",
-        file: "libs/outbox/src/pending.rs",
-        before: "AND lower.aggregate_version < p.aggregate_version) AS previous",
-        after: "AND lower.aggregate_version < p.aggregate_version AND lower.quarantined_at IS NULL) AS previous",
+        file: "libs/outbox/src/select.rs",
+        before: "WHERE p.aggregate_version > 1 LIMIT 1)",
+        after: "WHERE (SELECT quarantined_at FROM outbox_pending WHERE id = lower.id) IS NULL LIMIT 1)",
         test: It("passes::event_rejected_too_often_is_quarantined_and_blocks_only_its_aggregate"),
     },
     Bug {
@@ -76,8 +76,8 @@ pub(super) const BUGS: &[Bug] = &[
     Bug {
         name: "an event that commits late is skipped",
         file: "libs/outbox/src/scan_start.rs",
-        before: "[Some(self.committed_up_to(now)), lowest, reread]",
-        after: "[Some(self.highest), lowest, reread]",
+        before: "if is_end { committed }",
+        after: "if is_end { self.highest }",
         test: Unit("scan_start::tests::read_starts_where_a_transaction_may_still_commit"),
     },
     Bug {
@@ -132,15 +132,15 @@ pub(super) const BUGS: &[Bug] = &[
     Bug {
         name: "every read passes over the rows that a backup keeps",
         file: "libs/outbox/src/relay/read.rs",
-        before: "let after = (from, ",
+        before: "let after = (scan.from, ",
         after: "let after = (0, ",
         test: It("backlog::database_backup_does_not_slow_the_relay"),
     },
     Bug {
         name: "other events wait until a whole backlog is marked",
         file: "libs/outbox/src/pending.rs",
-        before: ".bind(MARK_MAX)",
-        after: ".bind(MARK_MAX * 1_000)",
+        before: "(MARK_MAX / ",
+        after: "(MARK_MAX * 1_000 / ",
         test: It("blocked::others_are_published_before_a_long_backlog_is_marked"),
     },
     Bug {

@@ -12,9 +12,6 @@ pub(super) const GATHER: Duration = Duration::from_millis(5);
 /// leaves there are published again.
 pub(super) const STORE_WITHIN: Duration = Duration::from_millis(200);
 
-/// A backlog is read after this time even if there is little room, for example because many records get no report.
-const BACKLOG_READ_WITHIN: Duration = Duration::from_millis(20);
-
 pub(super) struct Pace {
     pub(super) leases_at: Instant,
     pub(super) maintenance_at: Instant,
@@ -56,7 +53,7 @@ impl Pace {
             self.poll_min
         };
         self.has_more = more;
-        self.read_at = now + if more { BACKLOG_READ_WITHIN } else { self.poll };
+        self.read_at = now + self.poll;
     }
 
     /// An event was committed.

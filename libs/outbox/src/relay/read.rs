@@ -37,19 +37,19 @@ pub(super) struct Scan {
 impl<P: Publisher> Relay<P> {
     /// All steps, once. Returns the number of rows.
     pub(super) async fn read(&mut self) -> Result<usize, Error> {
-        let mut found = self.follow().await? + self.scan().await?;
+        let mut found = self.follow().await? + self.scan(self.room()).await?;
         while self.unfinished_scan.is_some() {
-            found += self.scan().await?;
+            found += self.scan(self.room()).await?;
         }
         self.mark_blocked().await?;
         Ok(found)
     }
 
     /// Runs one statement of a scan. Returns the number of rows.
-    pub(super) async fn scan(&mut self) -> Result<usize, Error> {
+    pub(super) async fn scan(&mut self, limit: usize) -> Result<usize, Error> {
         let unfinished = self.unfinished_scan.take();
-        let (filter, room, blocked) = (self.filter(), self.room(), self.blocked.clone());
-        if filter.partitions.is_empty() || room == 0 || self.producer_failed {
+        let (filter, blocked) = (self.filter(), self.blocked.clone());
+        if filter.partitions.is_empty() || limit == 0 || self.producer_failed {
             return Ok(0);
         }
         let mut session = self.session().await?;
@@ -64,7 +64,7 @@ impl<P: Publisher> Relay<P> {
             }
         });
         let after = (scan.from, scan.retries_after);
-        let read = select::scan(&mut session, &filter, &blocked, after, room);
+        let read = select::scan(&mut session, &filter, &blocked, after, limit);
         let (rows, stop) = self.while_sending(read).await?;
         self.session = Some(session);
         let now = Instant::now();

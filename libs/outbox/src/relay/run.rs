@@ -39,6 +39,7 @@ impl<P: Publisher> Relay<P> {
             };
             self.report_error(result.as_ref().err());
             if result.is_err() {
+                self.process_ready_reports();
                 tokio::select! {
                     () = shutdown.cancelled() => {}
                     () = sleep(ERROR_DELAY) => {}
@@ -69,9 +70,8 @@ impl<P: Publisher> Relay<P> {
     /// Does everything that is due, the most urgent first.
     async fn step(&mut self, pace: &mut Pace) -> Result<(), Error> {
         let now = Instant::now();
-        self.process_ready_reports();
         let leases = pace.leases_at <= now;
-        let reads = self.read_at(pace) <= now;
+        let reads = self.read_at(pace).is_some_and(|at| at <= now);
         // Before partitions change their owner, and to make room for a read.
         let stores = leases
             || reads
@@ -105,10 +105,10 @@ impl<P: Publisher> Relay<P> {
             self.maintain().await?;
         }
         self.follow().await?;
-        let room = self.room();
-        if reads && room > 0 {
-            let found = self.scan().await?;
-            pace.has_read(found, found >= room);
+        let limit = self.room().min(self.options.in_flight_max.div_ceil(2));
+        if reads && limit > 0 {
+            let found = self.scan(limit).await?;
+            pace.has_read(found, found >= limit);
         }
         if stores || self.in_flight.is_empty() {
             self.mark_blocked().await?;
@@ -116,33 +116,37 @@ impl<P: Publisher> Relay<P> {
         Ok(())
     }
 
-    /// When the next scan is due. A backlog is read in large parts: as soon as half of the queued events have left.
-    fn read_at(&self, pace: &Pace) -> Instant {
-        let is_half_empty = self.queues.len() <= self.options.in_flight_max / 2;
-        if self.unfinished_scan.is_some() || (pace.has_more && is_half_empty) {
+    /// When the next scan is due. A backlog is read into one half of the relay while the other half is sent.
+    fn read_at(&self, pace: &Pace) -> Option<Instant> {
+        let (queued, max) = (self.queues.len(), self.options.in_flight_max);
+        let is_urgent = self.unfinished_scan.is_some() || (pace.has_more && queued <= max / 2);
+        (queued < max).then_some(if is_urgent {
             pace.found_at
         } else {
             pace.read_at
-        }
+        })
     }
 
     async fn wait(&mut self, pace: &mut Pace, shutdown: &CancellationToken) {
+        if pace.has_more && self.read_at(pace).is_some_and(|at| at <= Instant::now()) {
+            return; // the records are sent during its statements
+        }
         self.process_ready_reports();
         let can_mark = self.in_flight.is_empty() && !self.blocked.is_empty();
         if self.producer_failed || self.queues.needs_refill || can_mark {
             return;
         }
         if self.has_unstored_reports() {
-            let is_urgent = !self.failures.is_empty() || self.published.len() > self.room();
+            let is_urgent =
+                !self.failures.is_empty() || (!pace.has_more && self.published.len() > self.room());
             let store_at = Instant::now() + if is_urgent { GATHER } else { STORE_WITHIN };
             pace.store_at = Some(pace.store_at.map_or(store_at, |at| at.min(store_at)));
         }
         let wake = self.wake.clone();
-        let has_room = self.queues.len() < self.options.in_flight_max;
-        let next = pace.next(has_room.then(|| self.read_at(pace)));
+        let next = pace.next(self.read_at(pace));
         tokio::select! {
             () = shutdown.cancelled() => {}
-            () = self.process_next_report() => {}
+            () = self.process_next_report() => self.process_ready_reports(),
             () = wake.notified() => {
                 if self.send_committed() {
                     pace.committed();

@@ -121,3 +121,47 @@ async fn event_blocked_without_need_is_released() {
     running.await.unwrap();
     assert_eq!(broker.topic().len(), 1, "row {id}");
 }
+
+#[tokio::test]
+async fn event_after_a_gap_in_the_versions_waits_for_the_one_before_the_gap() {
+    let (database, broker) = (database().await, Broker::default());
+    committed(database.pool(), "A", 10).await;
+    committed(database.pool(), "A", 500).await;
+    broker.answers("A", 10, &[refused()]);
+    let mut once = long_lease("r");
+    once.attempts_max = 1;
+    let mut relay = relay(database.pool(), &broker, once);
+    for _ in 0..2 {
+        assert!(relay.one_pass().await.unwrap().published.is_empty());
+    }
+    assert_eq!(blocked(database.pool()).await, [2]);
+}
+
+/// The backlogs are longer than the relay's room, so they are marked and followed, while reports arrive.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn long_backlogs_stay_in_order_while_sends_fail() {
+    let (database, broker) = (database().await, Broker::default());
+    let backlogs = "SELECT FROM generate_series(0, 2999) AS n, outbox_append(
+                        gen_random_uuid(), 'order', (n / 1000)::text, 1 + n % 1000, 'orders', 'Changed', '{}', '{}')";
+    sqlx::query(backlogs)
+        .execute(database.pool())
+        .await
+        .unwrap();
+    broker.flaky(400);
+    let mut small = long_lease("r");
+    small.in_flight_max = 256;
+    let stop = tokio_util::sync::CancellationToken::new();
+    let running = tokio::spawn(relay(database.pool(), &broker, small).run(stop.clone()));
+    eventually("all are published", SOON * 2, async || {
+        (pending(database.pool()).await == 0).then_some(())
+    })
+    .await;
+    stop.cancel();
+    running.await.unwrap();
+    for aggregate in ["0", "1", "2"] {
+        let records = broker.topic().into_iter().filter(|(of, _)| of == aggregate);
+        let mut versions: Vec<i32> = records.map(|(_, it)| it.parse().unwrap()).collect();
+        versions.dedup();
+        assert_eq!(versions, (1..=1_000).collect::<Vec<_>>());
+    }
+}
