@@ -23,7 +23,12 @@ pub(crate) struct Overflow {
 }
 
 fn weight(message: &Envelope) -> usize {
-    1 + message.payload.len() / BYTES
+    let texts = message
+        .headers
+        .keys()
+        .chain(message.headers.values())
+        .chain(&message.key);
+    1 + (message.payload.len() + texts.map(String::len).sum::<usize>()) / BYTES
 }
 
 impl Overflow {

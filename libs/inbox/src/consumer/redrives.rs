@@ -7,20 +7,32 @@
 use std::sync::Arc;
 
 use tercet_error_chain::chain;
-use tokio::sync::Notify;
+use tokio::{sync::Notify, task::JoinHandle};
 use tokio_util::sync::CancellationToken;
 
 use super::worker::Shared;
 use crate::{Envelope, HandleError, Handler, dead_letters};
 
+/// After `shutdown`, the task ends when its current attempt has logged its result.
+pub(super) fn start<H: Handler>(
+    shared: Arc<Shared<H>>,
+    has_dead_letters: Arc<Notify>,
+    shutdown: CancellationToken,
+) -> JoinHandle<()> {
+    tokio::spawn(run(shared, has_dead_letters, shutdown))
+}
+
 /// Looks for requests only when `has_dead_letters` is notified, so a consumer without any sends no statement for it.
-pub(super) async fn run<H: Handler>(
+async fn run<H: Handler>(
     shared: Arc<Shared<H>>,
     has_dead_letters: Arc<Notify>,
     shutdown: CancellationToken,
 ) {
-    loop {
-        has_dead_letters.notified().await;
+    while shutdown
+        .run_until_cancelled(has_dead_letters.notified())
+        .await
+        .is_some()
+    {
         let requested = dead_letters::requested(&shared.pool, &shared.options.group).await;
         let requested = requested.unwrap_or_else(|error| {
             tracing::warn!(error = chain(&error), "reading redrive requests failed");
@@ -31,8 +43,7 @@ pub(super) async fn run<H: Handler>(
             if shutdown.is_cancelled() {
                 return;
             }
-            // This task is aborted when the consumer stops, but an attempt must still log its result.
-            let _ = tokio::spawn(redrive(Arc::clone(&shared), id)).await;
+            redrive(Arc::clone(&shared), id).await;
         }
     }
 }

@@ -102,12 +102,8 @@ impl<H: Handler> Consumer<H> {
             Arc::clone(&self.shared),
             Arc::clone(&found),
         ));
-        background.spawn(redrives::run(
-            Arc::clone(&self.shared),
-            found,
-            shutdown.clone(),
-        ));
         let stop = shutdown.child_token();
+        let redrives = redrives::start(Arc::clone(&self.shared), found, stop.clone());
         // If this future is dropped, the polling thread must stop, too.
         let _stop_on_drop = stop.clone().drop_guard();
         let poller = Poller {
@@ -128,9 +124,11 @@ impl<H: Handler> Consumer<H> {
             .map_err(Error::Thread)?;
         tokio::pin!(finish);
         tokio::select! {
-            finished = &mut finish => return finished.map_err(|_| Error::ThreadDied),
+            biased;
             () = shutdown.cancelled() => {}
+            finished = &mut finish => return finished.map_err(|_| Error::ThreadDied),
         }
+        drop(timeout(self.shared.options.revoke_timeout, redrives).await);
         let stop_within = self.shared.options.revoke_timeout * 2 + STOP_MARGIN;
         timeout(stop_within, finish).await.map_or_else(
             |_| {
