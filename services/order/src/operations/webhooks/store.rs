@@ -182,7 +182,9 @@ pub(super) async fn resend(
                     ORDER BY -id DESC LIMIT $5))
             RETURNING id)
         SELECT count(*), max(id) FROM due";
-    conn.execute(IN_INDEX_ORDER).await?;
+    if which.order_id.is_none() {
+        conn.execute(IN_INDEX_ORDER).await?;
+    }
     sqlx::query_as(update)
         .bind(&which.endpoint)
         .bind(which.from_endpoint.as_ref().unwrap_or(&which.endpoint))
