@@ -111,8 +111,8 @@ pub(super) const BUGS: &[Bug] = &[
     Bug {
         name: "leases expire while storing delivery reports fails",
         file: "libs/outbox/src/relay/run.rs",
-        before: "if leases {",
-        after: "if leases && stored.is_ok() {",
+        before: "if leases {\n            self.renew_leases()",
+        after: "if leases && stored.is_ok() { self.renew_leases()",
         test: It("database_errors::relay_renews_its_leases_while_storing_reports_fails"),
     },
     Bug {

@@ -8,8 +8,7 @@
 //! 4. It deletes the pending rows of those that the broker has acknowledged (`reports`). After a crash before that, an
 //!    event is published again with the same id, by which consumers recognise it.
 //!
-//! No row is locked and no transaction is open while a record is in flight, so a slow broker blocks nothing in the
-//! database.
+//! No lock and no transaction waits for a record in flight, so a slow broker blocks nothing in the database.
 
 mod activation;
 mod handover;

@@ -24,6 +24,9 @@ impl<P: Publisher> Relay<P> {
         self.scan_start.read_all();
         self.store_reports().await?; // those of a pass that failed
         self.read().await?;
+        while self.unfinished_scan.is_some() {
+            self.read().await?;
+        }
         while let Some(report) = self.in_flight.next().await {
             self.process_report(report);
         }

@@ -37,10 +37,7 @@ pub(super) struct Scan {
 impl<P: Publisher> Relay<P> {
     /// All steps, once. Returns the number of rows.
     pub(super) async fn read(&mut self) -> Result<usize, Error> {
-        let mut found = self.follow().await? + self.scan(self.room()).await?;
-        while self.unfinished_scan.is_some() {
-            found += self.scan(self.room()).await?;
-        }
+        let found = self.follow().await? + self.scan(self.room()).await?;
         self.mark_blocked().await?;
         Ok(found)
     }

@@ -71,6 +71,10 @@ impl<P: Publisher> Relay<P> {
     async fn step(&mut self, pace: &mut Pace) -> Result<(), Error> {
         let now = Instant::now();
         let leases = pace.leases_at <= now;
+        if leases {
+            // Starts the queued sends now: after a slow renewal, their leases might have ended.
+            self.process_ready_reports();
+        }
         let reads = self.read_at(pace).is_some_and(|at| at <= now);
         // Before partitions change their owner, and to make room for a read.
         let stores = leases
@@ -164,6 +168,7 @@ impl<P: Publisher> Relay<P> {
         if let Err(error) = self.give_up_share().await {
             self.report_error(Some(&error));
         }
+        self.scan_start.read_all();
         loop {
             let found = match self.read().await {
                 Ok(found) => found,
@@ -176,7 +181,8 @@ impl<P: Publisher> Relay<P> {
             if let Err(error) = self.store_reports().await {
                 self.report_error(Some(&error));
             }
-            if found == 0 || !all_reported || Instant::now() >= deadline {
+            let is_done = found == 0 && self.unblocked.is_empty() && self.unfinished_scan.is_none();
+            if is_done || !all_reported || Instant::now() >= deadline {
                 break;
             }
         }

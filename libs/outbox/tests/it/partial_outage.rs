@@ -34,7 +34,9 @@ async fn outage(prefix: &'static str, events: i64) -> Outage {
     let write = sqlx::query(write).bind(events);
     write.execute(database.pool()).await.unwrap();
     let stop = CancellationToken::new();
-    let running = tokio::spawn(relay(database.pool(), &broker, options("r")).run(stop.clone()));
+    let mut small = options("r");
+    small.in_flight_max = 512;
+    let running = tokio::spawn(relay(database.pool(), &broker, small).run(stop.clone()));
     eventually("all were sent", SOON, async || {
         (failed(database.pool()).await == events).then_some(())
     })
