@@ -5,6 +5,11 @@ use sqlx::{
     postgres::{PgArguments, PgRow},
     query::QueryAs,
 };
+use tercet_crash_point::durable;
+
+/// The crash matrix leaves this point out: an operator's command commits here, and a service only ends a savepoint
+/// or a read.
+const OPERATOR: &str = "outbox.operator";
 
 /// Sets the values `$1`, or `off`, until the transaction ends. Returns the former ones.
 const SET: &str = "
@@ -26,6 +31,6 @@ where
     let rows = query.fetch_all(&mut *tx).await?;
     // Inside a transaction of the caller, the settings would outlast this savepoint.
     sqlx::query(SET).bind(former).execute(&mut *tx).await?;
-    tx.commit().await?;
+    durable(OPERATOR, tx.commit()).await?;
     Ok(rows)
 }

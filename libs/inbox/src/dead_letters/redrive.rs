@@ -16,6 +16,9 @@ use crate::{Envelope, Error, HandleError, Handled, Handler};
 /// 7 for a topic.
 pub const AGE_MAX: Duration = Duration::from_hours(6 * 24);
 
+/// Of every entry in the log.
+pub(super) const CRASH_POINT: &str = "inbox.redrive";
+
 /// Who requests a redrive, and why. Both are stored in the log.
 #[derive(Debug, Clone, Copy)]
 pub struct OperatorAction<'a> {
@@ -116,6 +119,6 @@ pub(super) async fn log(
     .bind(actor)
     .bind(detail.replace('\0', "\u{fffd}"))
     .execute(database);
-    durable("inbox.redrive", log).await?;
+    durable(CRASH_POINT, log).await?;
     Ok(())
 }

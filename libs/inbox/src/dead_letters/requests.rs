@@ -5,8 +5,9 @@
 //! message that crashes the process does so once, and stays a dead letter.
 
 use sqlx::{PgConnection, PgPool};
+use tercet_crash_point::durable;
 
-use super::redrive::{OperatorAction, Redriven, log, log_result, read_if_recent};
+use super::redrive::{CRASH_POINT, OperatorAction, Redriven, log, log_result, read_if_recent};
 use crate::{ConsumerOptions, Envelope, Error, HandleError, Handled};
 
 const MARK: &str = "[request to the consumer] ";
@@ -121,6 +122,6 @@ async fn claim(pool: &PgPool, id: i64, instance: &str) -> Result<Option<String>,
         let detail = format!("started by {instance}");
         log(&mut *tx, id, "REDRIVE", actor, &detail).await?;
     }
-    tx.commit().await?;
+    durable(CRASH_POINT, tx.commit()).await?;
     Ok(actor)
 }
