@@ -22,6 +22,7 @@ const TOKEN_ENDPOINT: &str = "KAFKA_SASL_OAUTHBEARER_TOKEN_ENDPOINT_URL";
 const KEY_PASSWORD: &str = "KAFKA_SSL_KEY_PASSWORD";
 const HOST_CHECK: &str = "KAFKA_SSL_ENDPOINT_IDENTIFICATION_ALGORITHM";
 const COMPRESSION: &str = "KAFKA_COMPRESSION_TYPE";
+const MESSAGE_MAX: &str = "KAFKA_MESSAGE_MAX_BYTES";
 
 const OAUTHBEARER: &str = "OAUTHBEARER";
 const FILES: [&str; 3] = [CA, CERTIFICATE, KEY];
@@ -33,6 +34,7 @@ pub struct KafkaSettings {
     pub(super) variables: Variables,
     security: Reloading<ClientConfig>,
     compression: Option<&'static str>,
+    message_max: Option<u32>,
     pub(super) tokens: Tokens,
     timeouts: Timeouts,
 }
@@ -55,6 +57,15 @@ impl KafkaSettings {
             })?,
             compression: variables
                 .choice(COMPRESSION, &["none", "gzip", "snappy", "lz4", "zstd"])?,
+            message_max: match variables.parse::<u32>(MESSAGE_MAX)? {
+                bytes @ (None | Some(1_000..=100_000_000)) => bytes,
+                Some(_) => {
+                    return Err(Invalid::new(
+                        MESSAGE_MAX,
+                        "must be between 1000 and 100000000",
+                    ));
+                }
+            },
             tokens: Tokens(client),
             timeouts: Timeouts::read(variables)?,
         })
@@ -69,7 +80,7 @@ impl KafkaSettings {
         config
     }
 
-    /// Adds the present credentials and the compression to a producer's configuration.
+    /// Adds the present credentials, the compression and the size limit to a producer's configuration.
     pub fn configure_producer(&self, config: &mut ClientConfig) {
         let security = self.security.get();
         // The map has placeholders instead of the passwords.
@@ -78,6 +89,9 @@ impl KafkaSettings {
         }
         if let Some(compression) = self.compression {
             config.set(property(COMPRESSION), compression);
+        }
+        if let Some(bytes) = self.message_max {
+            config.set(property(MESSAGE_MAX), bytes.to_string());
         }
         self.set_socket_timeouts(config);
     }
@@ -115,6 +129,7 @@ impl Default for KafkaSettings {
             variables: Variables::default(),
             security: Reloading::fixed(ClientConfig::new()),
             compression: None,
+            message_max: None,
             tokens: Tokens::default(),
             timeouts: Timeouts::default(),
         }

@@ -76,3 +76,21 @@ fn producer_has_the_settings_that_the_guarantees_need() {
         assert_eq!(native.get(setting).as_deref(), Ok(value), "{setting}");
     }
 }
+
+#[tokio::test]
+async fn record_above_a_megabyte_is_queued_only_with_a_higher_limit() {
+    let large = || Record {
+        payload: vec![0; 1_500_000],
+        ..record()
+    };
+    let refused = without_broker().publish(large()).await;
+    assert!(
+        matches!(refused, Err(PublishError::Refused(_))),
+        "{refused:?}"
+    );
+
+    let variables = tercet_connect::Variables::from_iter([("KAFKA_MESSAGE_MAX_BYTES", "2000000")]);
+    let settings = KafkaSettings::read(&variables).unwrap();
+    let publisher = KafkaPublisher::with_settings("127.0.0.1:1", "test", LONG, settings).unwrap();
+    assert!(futures::poll!(Box::pin(publisher.publish(large()))).is_pending());
+}
