@@ -7,8 +7,7 @@ use sqlx::{
 };
 use tercet_crash_point::durable;
 
-/// The crash matrix leaves this point out: an operator's command commits here, and a service only ends a savepoint
-/// or a read.
+/// Not in the crash matrix, which has a service's own point around each call that writes.
 const OPERATOR: &str = "outbox.operator";
 
 /// Sets the values `$1`, or `off`, until the transaction ends. Returns the former ones.
