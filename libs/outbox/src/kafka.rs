@@ -1,5 +1,7 @@
 //! The publisher for Kafka.
 
+mod producer;
+
 use std::{
     sync::{
         Arc, Mutex, PoisonError,
@@ -11,14 +13,15 @@ use std::{
 use rdkafka::{
     ClientConfig, ClientContext,
     client::OAuthToken,
-    config::{FromClientConfigAndContext, RDKafkaLogLevel},
+    config::RDKafkaLogLevel,
     error::{KafkaError, RDKafkaErrorCode},
     message::{Header, OwnedHeaders},
-    producer::{FutureProducer, FutureRecord, Producer as _, PurgeConfig},
+    producer::{FutureProducer, FutureRecord, Producer as _},
     util::get_rdkafka_version,
 };
 use tercet_connect::kafka::{KafkaSettings, LogLimit, Tokens, Version, is_name_character};
 
+use self::producer::Producer;
 use crate::{Error, PublishError, Publisher, Record};
 
 /// Before 1.9, librdkafka could drop an acknowledged record as a duplicate.
@@ -37,23 +40,6 @@ pub struct KafkaPublisher {
     delivery_timeout: Duration,
     producer: Mutex<Arc<Producer>>,
     log: Log,
-}
-
-/// Fields are dropped in this order, so `client` is never the last handle.
-struct Producer {
-    client: FutureProducer<Log>,
-    _last: LastHandle,
-}
-
-/// Dropping it waits for the client's threads, which may hang. That must stop neither the runtime nor the shutdown.
-struct LastHandle(Option<FutureProducer<Log>>);
-
-impl Drop for LastHandle {
-    fn drop(&mut self) {
-        let client = self.0.take();
-        // Without a thread, it is dropped here.
-        drop(std::thread::Builder::new().spawn(move || drop(client)));
-    }
 }
 
 impl KafkaPublisher {
@@ -103,7 +89,7 @@ impl KafkaPublisher {
             ..Log::default()
         };
         let version = Mutex::new(settings.version());
-        let producer = create(&config, &settings, &log).map_err(Error::Producer)?;
+        let producer = Producer::new(&config, &settings, &log).map_err(Error::Producer)?;
         Ok(Self {
             config,
             settings,
@@ -147,7 +133,7 @@ fn with_guarantees(mut config: ClientConfig, delivery_timeout: Duration) -> Clie
             "request.timeout.ms",
             (delivery_timeout / 2).as_millis().max(1).to_string(),
         )
-        // The relay queues batches. Waiting for more records would only add latency.
+        // A single event must not wait for others.
         .set("linger.ms", "0")
         // The partitioner of the Java clients, so that all producers use the same partition for a key.
         .set("partitioner", "murmur2_random")
@@ -161,42 +147,11 @@ fn with_guarantees(mut config: ClientConfig, delivery_timeout: Duration) -> Clie
     config
 }
 
-fn create(
-    config: &ClientConfig,
-    settings: &KafkaSettings,
-    log: &Log,
-) -> Result<Arc<Producer>, KafkaError> {
-    let mut config = config.clone();
-    settings.configure_producer(&mut config);
-    let client = FutureProducer::from_config_and_context(&config, log.clone())
-        .map_err(name_missing_feature)?;
-    Ok(Arc::new(Producer {
-        _last: LastHandle(Some(client.clone())),
-        client,
-    }))
-}
-
-/// librdkafka reports a missing OpenSSL, but installing that does not help.
-fn name_missing_feature(error: KafkaError) -> KafkaError {
-    let setting = match &error {
-        KafkaError::ClientConfig(_, text, name, _) if text.contains("OpenSSL not available") => {
-            name.as_str()
-        }
-        KafkaError::ClientCreation(text)
-            if text.contains("No provider for SASL mechanism SCRAM-SHA-")
-                || text.contains("No provider for SASL mechanism OAUTHBEARER") =>
-        {
-            "sasl.mechanism"
-        }
-        _ => return error,
-    };
-    KafkaError::ClientCreation(format!("{setting}: {}", tercet_connect::NO_TLS))
-}
-
 impl Publisher for KafkaPublisher {
     async fn publish(&self, record: Record) -> Result<(), PublishError> {
         check_topic(&record.topic)?;
-        let producer = &self.producer().client;
+        let in_use = self.producer();
+        let producer = in_use.for_next_record();
         let headers = record.headers.iter().fold(
             OwnedHeaders::new_with_capacity(record.headers.len()),
             |headers, (key, value)| {
@@ -234,13 +189,12 @@ impl Publisher for KafkaPublisher {
     }
 
     async fn rebuild(&self) -> Result<(), PublishError> {
-        let fresh = create(&self.config, &self.settings, &self.log)
+        let fresh = Producer::new(&self.config, &self.settings, &self.log)
             .map_err(|error| PublishError::Fatal(error.to_string()))?;
         let mut current = self.producer.lock().unwrap_or_else(PoisonError::into_inner);
         let old = std::mem::replace(&mut *current, fresh);
         drop(current);
-        let all = PurgeConfig::default().queue().inflight();
-        old.client.purge(all.non_blocking());
+        old.purge();
         Ok(())
     }
 
@@ -259,7 +213,7 @@ impl Publisher for KafkaPublisher {
         // Blocks, and connects although nothing is published.
         let connected = tokio::task::spawn_blocking(move || {
             let metadata = producer
-                .client
+                .immediate()
                 .client()
                 .fetch_metadata(None, METADATA_TIMEOUT);
             metadata.map(drop).map_err(|_| match settings.refusal(&brokers, METADATA_TIMEOUT) {

@@ -40,7 +40,7 @@ pub(super) const BUGS: &[Bug] = &[
     },
     Bug {
         name: "a replaced producer is dropped on the runtime",
-        file: "libs/outbox/src/kafka.rs",
+        file: "libs/outbox/src/kafka/producer.rs",
         before: "drop(std::thread::Builder::new().spawn(move || drop(client)));",
         after: "drop(client);",
         test: Unit("kafka::tests::last_record_of_a_replaced_producer_does_not_wait_for_its_thread"),

@@ -94,3 +94,26 @@ async fn record_above_a_megabyte_is_queued_only_with_a_higher_limit() {
     let publisher = KafkaPublisher::with_settings("127.0.0.1:1", "test", LONG, settings).unwrap();
     assert!(futures::poll!(Box::pin(publisher.publish(large()))).is_pending());
 }
+
+#[tokio::test]
+async fn records_are_collected_only_under_load_and_purged_from_both_clients() {
+    let publisher = KafkaPublisher::new("127.0.0.1:1", "test", LONG * 10).unwrap();
+    let producer = publisher.producer();
+    let is_immediate = || std::ptr::eq(producer.for_next_record(), producer.immediate());
+    assert!(is_immediate());
+    let mut sends: Vec<_> = (0..100)
+        .map(|_| Box::pin(publisher.publish(record())))
+        .collect();
+    for send in &mut sends {
+        assert!(futures::poll!(send).is_pending());
+    }
+    assert!(!is_immediate());
+
+    publisher.rebuild().await.unwrap();
+    let reports = tokio::time::timeout(LONG, futures::future::join_all(sends));
+    assert!(reports.await.unwrap().iter().all(Result::is_err));
+    tercet_testbed::eventually("it is no longer busy", LONG, async || {
+        is_immediate().then_some(())
+    })
+    .await;
+}
