@@ -26,11 +26,12 @@ pub(crate) struct Unblocked {
     pub(crate) published_version: i64,
 }
 
-/// Deletes acknowledged rows, whichever relay has their partition now. Unblocks the next event of each aggregate, so
-/// that any relay finds it.
+/// Deletes acknowledged rows, whichever relay has their partition now. If the table `has_marks`, unblocks the next
+/// event of each aggregate, so that any relay finds it.
 pub(crate) async fn mark_published(
     conn: &mut PgConnection,
     ids: &[i64],
+    has_marks: bool,
 ) -> Result<Vec<Unblocked>, Error> {
     let mark = sqlx::query_as(
         "WITH gone AS (
@@ -39,7 +40,7 @@ pub(crate) async fn mark_published(
          ), blocked AS (
              SELECT last.*, next.id
                FROM (SELECT aggregate_type, aggregate_id, max(aggregate_version) AS version
-                       FROM gone GROUP BY aggregate_type, aggregate_id) AS last
+                       FROM gone WHERE $2 GROUP BY aggregate_type, aggregate_id) AS last
               CROSS JOIN LATERAL (
                     SELECT q.id, q.held FROM outbox_pending AS q
                      WHERE q.aggregate_type = last.aggregate_type AND q.aggregate_id = last.aggregate_id
@@ -51,7 +52,7 @@ pub(crate) async fn mark_published(
          )
          SELECT * FROM blocked ORDER BY id",
     )
-    .bind(ids)
+    .bind(ids).bind(has_marks)
     .fetch_all(conn);
     let unblocked = |(kind, aggregate_id, published_version, id)| Unblocked {
         aggregate: Aggregate {
@@ -173,12 +174,12 @@ pub(crate) async fn mark_blocked(
 /// Unblocks rows that are marked although no event precedes them. That happens when a late delivery report
 /// deletes a row just before its successor is marked. Reads one row of [`CHECK_MAX`] aggregates, beginning with `from`.
 ///
-/// Returns the number of unblocked rows, and where the next call begins.
+/// Returns the number of unblocked rows, whether the table may have marks, and where the next call begins.
 pub(crate) async fn unblock_first(
     conn: &mut PgConnection,
     partitions: &[i16],
     from: &Aggregate,
-) -> Result<(i64, Aggregate), Error> {
+) -> Result<(i64, bool, Aggregate), Error> {
     let release = sqlx::query_as(concat!(
         "WITH RECURSIVE lowest AS (
              (SELECT 1 AS place, id, partition, aggregate_type, aggregate_id, aggregate_version FROM outbox_pending
@@ -199,7 +200,7 @@ pub(crate) async fn unblock_first(
         "         WHERE p.partition = ANY ($1) AND previous.id IS NULL))
              RETURNING id
          )
-         SELECT counted.*, coalesce(aggregate_type, ''), coalesce(aggregate_id, '')
+         SELECT counted.*, EXISTS (SELECT FROM lowest), coalesce(aggregate_type, ''), coalesce(aggregate_id, '')
            FROM (SELECT count(*) FROM unblocked) AS counted LEFT JOIN lowest ON place = $4",
     ))
     .bind(partitions)
@@ -207,8 +208,12 @@ pub(crate) async fn unblock_first(
     .bind(&from.id)
     .bind(CHECK_MAX)
     .fetch_one(conn);
-    let (unblocked, kind, id) = durable("outbox.release", release).await?;
-    Ok((unblocked, Aggregate { kind, id }))
+    let (unblocked, found, kind, id) = durable("outbox.release", release).await?;
+    Ok((
+        unblocked,
+        found || *from != Aggregate::default(),
+        Aggregate { kind, id },
+    ))
 }
 
 /// The unpublished events.

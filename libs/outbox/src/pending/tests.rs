@@ -78,7 +78,7 @@ async fn run_each_statement(conn: &mut PgConnection) -> usize {
         conn,
         unblock_first(conn, &filter.partitions, &Aggregate::default())
     );
-    let unblocked = reads_at_most!(1_000, conn, mark_published(conn, &ids));
+    let unblocked = reads_at_most!(1_000, conn, mark_published(conn, &ids, true));
     let wanted = |it: Unblocked| Wanted {
         aggregate: it.aggregate,
         after_version: it.published_version,
@@ -128,10 +128,10 @@ async fn check_for_needless_marks_reaches_each_aggregate_in_turn() {
                   UPDATE outbox_pending SET held = aggregate_version = 2 OR aggregate_id = '2500'";
     sqlx::raw_sql(marked).execute(&mut *conn).await.unwrap();
     let (partitions, start): (Vec<i16>, _) = ((0..32).collect(), Aggregate::default());
-    let (unblocked, next) = unblock_first(&mut conn, &partitions, &start).await.unwrap();
+    let (unblocked, _, next) = unblock_first(&mut conn, &partitions, &start).await.unwrap();
     assert_eq!((unblocked, &*next.id), (0, "2000"));
     assert_eq!(
         unblock_first(&mut conn, &partitions, &next).await.unwrap(),
-        (1, start)
+        (1, true, start)
     );
 }

@@ -24,7 +24,7 @@ impl<P: Publisher> Relay<P> {
         pool::follow(&self.pool, &self.service_pool);
         let mut session = self.session().await?;
         let can_publish = self.connection_error.borrow().is_none();
-        let queues = &self.queues;
+        let (queues, before) = (&self.queues, self.leases.usable());
         let lost = self
             .leases
             .renew(&mut session, can_publish, |partition| {
@@ -32,6 +32,7 @@ impl<P: Publisher> Relay<P> {
             })
             .await?;
         self.session = Some(session);
+        self.has_marks |= self.leases.usable() != before; // those of a former owner
         self.wake.set_alone(self.leases.is_alone());
         if lost
             .iter()
@@ -64,9 +65,9 @@ impl<P: Publisher> Relay<P> {
     /// Unblocks events that are marked as blocked without need, and measures the backlog.
     pub(super) async fn maintain(&mut self) -> Result<(), Error> {
         let mut session = self.session().await?;
-        let (released, next) =
+        let (released, has_marks, next) =
             pending::unblock_first(&mut session, &self.leases.usable(), &self.check_from).await?;
-        self.check_from = next;
+        (self.has_marks, self.check_from) = (has_marks, next);
         if released > 0 {
             self.scan_start.read_all();
             tracing::debug!(released, "blocked events released");

@@ -131,6 +131,7 @@ impl<P: Publisher> Relay<P> {
         if self.blocked.is_empty() {
             return Ok(());
         }
+        self.has_marks = true;
         let (mut session, blocked) = (self.session().await?, self.blocked.clone());
         self.blocked = self
             .while_sending(pending::mark_blocked(&mut session, &blocked))

@@ -179,7 +179,7 @@ impl<P: Publisher> Relay<P> {
             self.queues.needs_refill = false;
             self.broker_error = None;
             let published = self.published.clone();
-            let mark = pending::mark_published(&mut session, &published);
+            let mark = pending::mark_published(&mut session, &published, self.has_marks);
             self.unblocked = match reports {
                 Reports::All => mark.await?,
                 Reports::SoFar => self.while_sending(mark).await?,

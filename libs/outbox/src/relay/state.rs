@@ -45,6 +45,8 @@ pub struct Relay<P> {
     pub(super) blocked: Positions,
     /// Aggregates whose marked events can be read now.
     pub(super) unblocked: Vec<Unblocked>,
+    /// Whether rows may be marked. If this is wrongly false, they wait for the check for needless marks.
+    pub(super) has_marks: bool,
     /// Where the check for needless marks continues.
     pub(super) check_from: Aggregate,
     pub(super) unfinished_scan: Option<Scan>,
@@ -95,6 +97,7 @@ impl<P: Publisher> Relay<P> {
             queues: AggregateQueues::default(),
             blocked: Positions::new(),
             unblocked: Vec::new(),
+            has_marks: true,
             check_from: Aggregate::default(),
             unfinished_scan: None,
             scan_start: ScanStart::new(Instant::now()),
