@@ -18,20 +18,21 @@ use rdkafka::{
 use tercet_connect::kafka::KafkaSettings;
 use tokio::time::Instant;
 
-use super::Log;
+use super::{Log, METADATA_TIMEOUT};
 
 /// With more records in flight, the producer is busy.
 const BUSY_ABOVE: usize = 64;
 /// It stays busy between one batch's reports and the next batch.
 const BUSY_LASTS: Duration = Duration::from_millis(50);
+const RETRY_AFTER: Duration = Duration::from_secs(5);
 
 /// Each record in flight holds an `Arc` of it.
 pub(super) struct Producer {
     config: ClientConfig,
     log: Log,
     immediate: Client,
-    /// Created when it is first needed. `None` if that failed.
-    collecting: OnceLock<Option<Client>>,
+    /// Set when it is first needed and has connected. The thread that connects it holds a second `Arc`.
+    collecting: Arc<OnceLock<Client>>,
     busy_until: Mutex<Instant>,
 }
 
@@ -45,7 +46,7 @@ impl Producer {
         settings.configure_producer(&mut config);
         Ok(Arc::new(Self {
             immediate: Client::new(&config, log)?,
-            collecting: OnceLock::new(),
+            collecting: Arc::default(),
             busy_until: Mutex::new(Instant::now()),
             config,
             log: log.clone(),
@@ -65,18 +66,45 @@ impl Producer {
         if Arc::strong_count(self) > BUSY_ABOVE {
             *busy_until = now + BUSY_LASTS;
         }
-        let create = || Client::new(self.config.clone().set("linger.ms", "1"), &self.log).ok();
-        if now < *busy_until
-            && let Some(collecting) = self.collecting.get_or_init(create)
-        {
-            return &collecting.handle;
+        if now < *busy_until {
+            match self.collecting.get() {
+                Some(collecting) => return &collecting.handle,
+                None if Arc::strong_count(&self.collecting) == 1 => self.connect_collecting(),
+                None => {}
+            }
         }
         self.immediate()
     }
 
+    /// After a failure, the next record of a busy producer tries again.
+    fn connect_collecting(&self) {
+        let (mut config, log, slot) = (
+            self.config.clone(),
+            self.log.clone(),
+            Arc::clone(&self.collecting),
+        );
+        let connect = move || {
+            let client = Client::new(config.set("linger.ms", "1"), &log).ok();
+            // The first answer names the brokers. Without a second, the client asks for its producer id only after 500 ms.
+            let answers = |it: &Client| {
+                (0..2).all(|_| {
+                    it.handle
+                        .client()
+                        .fetch_metadata(None, METADATA_TIMEOUT)
+                        .is_ok()
+                })
+            };
+            match client.filter(answers) {
+                Some(client) => drop(slot.set(client)),
+                None => std::thread::sleep(RETRY_AFTER),
+            }
+        };
+        drop(std::thread::Builder::new().spawn(connect));
+    }
+
     /// Reports all records as failed.
     pub(super) fn purge(&self) {
-        let collecting = self.collecting.get().into_iter().flatten();
+        let collecting = self.collecting.get().into_iter();
         for client in collecting.chain([&self.immediate]) {
             client
                 .handle

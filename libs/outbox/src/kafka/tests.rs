@@ -4,6 +4,8 @@ use std::{
     task::{Context, Wake, Waker},
 };
 
+use tercet_testbed::eventually;
+
 use super::*;
 
 const LONG: Duration = Duration::from_mins(1);
@@ -96,23 +98,30 @@ async fn record_above_a_megabyte_is_queued_only_with_a_higher_limit() {
 }
 
 #[tokio::test]
-async fn records_are_collected_only_under_load_and_purged_from_both_clients() {
-    let publisher = KafkaPublisher::new("127.0.0.1:1", "test", LONG * 10).unwrap();
+async fn records_are_collected_only_under_load_and_are_purged_too() {
+    let cluster = rdkafka::mocking::MockCluster::new(1).unwrap();
+    let publisher = KafkaPublisher::new(&cluster.bootstrap_servers(), "test", LONG * 10).unwrap();
     let producer = publisher.producer();
     let is_immediate = || std::ptr::eq(producer.for_next_record(), producer.immediate());
-    assert!(is_immediate());
-    let mut sends: Vec<_> = (0..100)
-        .map(|_| Box::pin(publisher.publish(record())))
-        .collect();
-    for send in &mut sends {
-        assert!(futures::poll!(send).is_pending());
-    }
-    assert!(!is_immediate());
+    let in_flight: Vec<_> = (0..100).map(|_| publisher.producer()).collect();
+    eventually("it collects", LONG, async || {
+        (!is_immediate()).then_some(())
+    })
+    .await;
 
+    cluster.broker_round_trip_time(1, LONG * 10).unwrap();
+    let mut collected = Box::pin(publisher.publish(record()));
+    assert!(futures::poll!(&mut collected).is_pending());
     publisher.rebuild().await.unwrap();
-    let reports = tokio::time::timeout(LONG, futures::future::join_all(sends));
-    assert!(reports.await.unwrap().iter().all(Result::is_err));
-    tercet_testbed::eventually("it is no longer busy", LONG, async || {
+    assert!(
+        tokio::time::timeout(LONG, collected)
+            .await
+            .unwrap()
+            .is_err()
+    );
+
+    drop(in_flight);
+    eventually("it sends immediately", LONG, async || {
         is_immediate().then_some(())
     })
     .await;
