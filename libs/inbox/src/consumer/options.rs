@@ -32,7 +32,7 @@ pub struct ConsumerOptions {
     /// The messages that are processed concurrently, over all partitions. Keep it below the size of the
     /// handlers' connection pool, which is 10 by default in `sqlx`. Default: 8.
     pub concurrency_max: usize,
-    /// The queue of one partition. All partitions together read up to 64 times as many small messages ahead; one that has
+    /// The queue of one partition. All partitions together read up to 32 times as many small messages ahead; one that has
     /// its share is paused. Default: 256.
     pub queue_max: usize,
     /// The attempts that may crash the process or panic before a message is moved to the dead letters.

@@ -11,7 +11,7 @@ use tokio::sync::mpsc;
 use crate::Envelope;
 
 /// The overflow of all partitions together, in queues.
-const QUEUES: usize = 64;
+const QUEUES: usize = 32;
 /// A message counts once more for each of these, so that large ones take no more memory than small ones.
 const BYTES: usize = 1_024;
 
@@ -81,12 +81,12 @@ mod tests {
             let ((queue, mut task), mut overflow) = (mpsc::channel(1), Overflow::default());
             let paused = (0..100).find(|offset| {
                 overflow.push(message(*offset, bytes));
-                overflow.drain(&queue, 4)
+                overflow.drain(&queue, 2)
             });
             assert_eq!((paused, overflow.is_paused), (Some(paused_at), true));
             let resumed = (0..100).find(|offset| {
                 assert_eq!(task.try_recv().unwrap().offset, *offset);
-                overflow.drain(&queue, 4)
+                overflow.drain(&queue, 2)
             });
             assert_eq!((resumed, overflow.is_paused), (Some(resumed_at), false));
         }
