@@ -181,6 +181,10 @@ impl AggregateQueues {
         })
     }
 
+    pub(crate) fn aggregates(&self) -> usize {
+        self.queues.len()
+    }
+
     pub(crate) fn len(&self) -> usize {
         self.rows
     }

@@ -105,7 +105,8 @@ impl<P: Publisher> Relay<P> {
     fn wanted(&mut self) -> Vec<Wanted> {
         let unblocked = mem::take(&mut self.unblocked);
         let in_flight_max = self.options.in_flight_max;
-        let share = (in_flight_max / 2 / unblocked.len().max(1)).max(FOLLOW_MIN);
+        let aggregates = self.queues.aggregates() + unblocked.len();
+        let share = (in_flight_max / 2 / aggregates.max(1)).max(FOLLOW_MIN);
         let mut room = self.room().saturating_sub(in_flight_max / 4);
         let mut wanted = Vec::new();
         for it in unblocked {
