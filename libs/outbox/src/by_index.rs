@@ -7,8 +7,7 @@ use sqlx::{
 };
 use tercet_crash_point::durable;
 
-/// Not in the crash matrix, which has a service's own point around each call that writes.
-const OPERATOR: &str = "outbox.operator";
+const CRASH_POINT: &str = "outbox.operator";
 
 /// Sets the values `$1`, or `off`, until the transaction ends. Returns the former ones.
 const SET: &str = "
@@ -30,6 +29,6 @@ where
     let rows = query.fetch_all(&mut *tx).await?;
     // Inside a transaction of the caller, the settings would outlast this savepoint.
     sqlx::query(SET).bind(former).execute(&mut *tx).await?;
-    durable(OPERATOR, tx.commit()).await?;
+    durable(CRASH_POINT, tx.commit()).await?;
     Ok(rows)
 }

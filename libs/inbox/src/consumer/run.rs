@@ -128,9 +128,10 @@ impl<H: Handler> Consumer<H> {
             () = shutdown.cancelled() => {}
             finished = &mut finish => return finished.map_err(|_| Error::ThreadDied),
         }
-        drop(timeout(self.shared.options.revoke_timeout, redrives).await);
         let stop_within = self.shared.options.revoke_timeout * 2 + STOP_MARGIN;
-        timeout(stop_within, finish).await.map_or_else(
+        let redrives = timeout(self.shared.options.revoke_timeout, redrives);
+        let (finished, _) = tokio::join!(timeout(stop_within, finish), redrives);
+        finished.map_or_else(
             |_| {
                 tracing::warn!("Kafka consumer did not stop in time, abandoned");
                 Ok(())

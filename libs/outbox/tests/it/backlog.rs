@@ -19,7 +19,7 @@ const MILLION: &str = include_str!("million.sql");
 const SOON: Duration = Duration::from_mins(1);
 const WEEK: Duration = Duration::from_hours(7 * 24);
 
-/// The query plan is tested in `src/pending.rs`.
+/// The query plan is tested in `src/pending/tests.rs`.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "a benchmark: make soak"]
 async fn a_million_pending_events_are_published() {

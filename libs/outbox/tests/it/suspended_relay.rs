@@ -13,9 +13,9 @@ use crate::{
     topic::{TopicContents, all_published},
 };
 
-const AGGREGATES: i64 = 600;
+const AGGREGATES: i64 = 2_400;
 /// The limit of events in flight.
-const FULL: usize = 512;
+const FULL: usize = 2_048;
 const SOON: Duration = Duration::from_mins(1);
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
