@@ -13,9 +13,9 @@ use crate::{
     topic::{TopicContents, all_published},
 };
 
-const AGGREGATES: i64 = 2_400;
-/// The limit of events in flight.
-const FULL: usize = 2_048;
+const AGGREGATES: i64 = 800;
+/// The records in flight at which it suspends itself. More are queued, and more are not read yet.
+const IN_FLIGHT: usize = 512;
 const SOON: Duration = Duration::from_mins(1);
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -23,13 +23,12 @@ const SOON: Duration = Duration::from_mins(1);
 async fn relay_resumed_after_its_leases_expired_keeps_the_order() {
     let (database, topic) = (database().await, kafka::unique("suspended"));
     kafka::create_topic(&topic, 4).await;
-    let suspended = Process::suspending(&database, "suspended", FULL);
+    let suspended = Process::suspending(&database, "suspended", IN_FLIGHT);
     // So that it is running and has connected.
     for version in 1..=6 {
         committed_to(database.pool(), &topic, "first", version).await;
     }
     all_published(database.pool(), SOON).await;
-    // More than its limit, so that it suspends itself.
     write(database.pool(), &topic, 1..=3).await;
     suspended.is_suspended().await;
 
@@ -56,7 +55,7 @@ async fn relay_resumed_after_its_leases_expired_keeps_the_order() {
     let contents = TopicContents::read(&topic, &kafka::brokers()).await;
     contents.assert_complete(database.pool()).await;
     print_line(&format!(
-        "a relay suspended with {FULL} records in flight: {} events in order, {} duplicates",
+        "a relay suspended with {IN_FLIGHT} records in flight: {} events in order, {} duplicates",
         contents.events(),
         contents.duplicates
     ));
