@@ -121,12 +121,30 @@ struct Client {
 
 impl Client {
     fn new(config: &ClientConfig, log: &Log) -> Result<Self, KafkaError> {
-        let handle = FutureProducer::from_config_and_context(config, log.clone())?;
+        let handle = FutureProducer::from_config_and_context(config, log.clone())
+            .map_err(name_missing_feature)?;
         Ok(Self {
             _last: LastHandle(Some(handle.clone())),
             handle,
         })
     }
+}
+
+/// librdkafka reports a missing OpenSSL, but installing that does not help.
+fn name_missing_feature(error: KafkaError) -> KafkaError {
+    let setting = match &error {
+        KafkaError::ClientConfig(_, text, name, _) if text.contains("OpenSSL not available") => {
+            name.as_str()
+        }
+        KafkaError::ClientCreation(text)
+            if text.contains("No provider for SASL mechanism SCRAM-SHA-")
+                || text.contains("No provider for SASL mechanism OAUTHBEARER") =>
+        {
+            "sasl.mechanism"
+        }
+        _ => return error,
+    };
+    KafkaError::ClientCreation(format!("{setting}: {}", tercet_connect::NO_TLS))
 }
 
 /// Dropping it waits for the client's threads, which may hang. That must stop neither the runtime nor the shutdown.
