@@ -47,7 +47,9 @@ impl Publisher for SuspendsWhenFull {
     async fn publish(&self, record: Record) -> Result<(), PublishError> {
         let mut report = std::pin::pin!(self.kafka.publish(record));
         let queued = futures::poll!(&mut report); // into the producer's queue
-        if Some(self.queued.fetch_add(1, Ordering::Relaxed) + 1) == self.full_at {
+        if Some(self.queued.fetch_add(1, Ordering::Relaxed) + 1) == self.full_at
+            && !self.resumed.is_cancelled()
+        {
             raise(Signal::SIGSTOP).unwrap();
             self.resumed.cancel();
         }
