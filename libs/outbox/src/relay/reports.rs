@@ -180,10 +180,14 @@ impl<P: Publisher> Relay<P> {
             self.broker_error = None;
             let published = self.published.clone();
             let mark = pending::mark_published(&mut session, &published, self.has_marks);
-            self.unblocked = match reports {
+            let unblocked = match reports {
                 Reports::All => mark.await?,
                 Reports::SoFar => self.while_sending(mark).await?,
             };
+            // Left over if an error came between the last store and its refill.
+            for left in std::mem::replace(&mut self.unblocked, unblocked) {
+                self.scan_start.reread(left.id);
+            }
             self.published.drain(..published.len());
         }
         if !self.failures.is_empty() {
