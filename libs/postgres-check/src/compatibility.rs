@@ -148,16 +148,17 @@ impl Tables {
             (Some(true), None) => "NULL".to_owned(),
         };
         let (first, last) = (self.versions.start(), self.versions.end());
+        // As text, sqlx reads bytes only in the hex format. The server's `bytea_output` may name another.
         let select = format!(
-            "SELECT version, checksum, coalesce({oldest}, version) FROM {migrations} AS it
-              WHERE version BETWEEN {first} AND {last} ORDER BY version"
+            r"SELECT version, $$\x$$ || encode(checksum, 'hex'), coalesce({oldest}, version)
+                FROM {migrations} AS it WHERE version BETWEEN {first} AND {last} ORDER BY version"
         );
         let select = sqlx::raw_sql(AssertSqlSafe(select));
         let rows = select.fetch_all(connection).await?;
         let applied = rows.iter().map(|row| {
             Ok(Applied {
                 version: row.try_get(0)?,
-                checksum: row.try_get(1)?,
+                checksum: row.try_get_unchecked(1)?,
                 oldest_program: row.try_get(2)?,
             })
         });

@@ -26,7 +26,7 @@ const STOPPED: &str = "the service was stopped during its start";
 /// The role, and the names in its path. Unlike `current_schemas`, with those that a migrator has yet to create.
 const SESSION: &str = r#"SELECT current_user::text, ARRAY(
     SELECT CASE name WHEN '$user' THEN current_user::text ELSE name END
-      FROM regexp_matches(current_setting('search_path'), '"((?:[^"]|"")*)"|([^,\s]+)', 'g')
+      FROM regexp_matches(current_setting('search_path'), '"((?:[^"]|"")*)"|([^,[:space:]]+)', 'g')
            WITH ORDINALITY AS it (found, place), coalesce(replace(found[1], '""', '"'), lower(found[2])) AS name
      WHERE name <> '' AND (name <> '$user' OR current_user = ANY (current_schemas(false))) ORDER BY place)"#;
 /// Whether the schema is in use, whether it can be, and the database's name.

@@ -14,6 +14,10 @@ use tercet_testbed::{
     local::{LocalPostgres, PostgresOptions},
     postgres::address_of,
 };
+use tokio::{
+    io::copy_bidirectional,
+    net::{TcpListener, TcpStream},
+};
 
 use super::{
     files::{Files, WRONG},
@@ -173,20 +177,105 @@ fn other_isolation_time_zone_and_connection_limit_work() {
     });
 }
 
+/// What changes the text that a client reads, or the meaning of the text that it sends.
+const UNUSUAL_SETTINGS: &str = "array_nulls = off
+    backslash_quote = off
+    bytea_output = escape
+    client_encoding = LATIN1
+    client_min_messages = debug1
+    datestyle = 'German, DMY'
+    default_transaction_deferrable = on
+    extra_float_digits = -10
+    intervalstyle = iso_8601
+    quote_all_identifiers = on
+    row_security = off
+    standard_conforming_strings = off
+    timezone_abbreviations = 'India'
+    transform_null_equals = on
+    xmlbinary = hex\n";
+
+#[test]
+#[ignore = "slow: make test-all"]
+fn migrations_orders_and_tools_work_with_unusual_server_settings() {
+    fixture::run(async {
+        let server = Server::empty().await;
+        server.configure(UNUSUAL_SETTINGS).await;
+        assert_eq!(server.read("SHOW bytea_output").await, "escape");
+        let fixture = server.shop("pg-unusual").await;
+        fixture.confirms_an_order().await;
+        let order = fixture.api.place("pm_card_visa", &BASKET).await;
+        fixture.api.ended(&order.order_id).await;
+        fixture.api.cancel(&order.order_id).await.unwrap();
+        fixture.all_ended(SOON).await;
+        let why = format!("why {}", order.order_id);
+        for line in [
+            &why,
+            "saga list",
+            "payment list",
+            "outbox list",
+            "doctor --for running",
+        ] {
+            let (exit, output) = fixture.tercet(line, &[("", ""); 0]).await;
+            assert_eq!(exit, 0, "tercet {line}: {output}");
+        }
+        fixture.close().await;
+    });
+}
+
+#[test]
+#[ignore = "slow: make test-all"]
+fn ipv6_address_in_a_database_url_works() {
+    fixture::run(async {
+        let Ok(listener) = TcpListener::bind("[::1]:0").await else {
+            return fixture::print_line("skipped: this machine has no IPv6");
+        };
+        let (_server, mut fixture) = Server::start("pg-ipv6").await;
+        let url = &fixture.stack.databases().order.service_url;
+        let ipv4 = address_of(url);
+        let variables = [(
+            URL,
+            url.replace(&ipv4, &listener.local_addr().unwrap().to_string()),
+        )];
+        assert!(variables[0].1.contains("@[::1]:"));
+        let forwarder = tokio::spawn(async move {
+            while let Ok((mut client, _)) = listener.accept().await {
+                let mut server = TcpStream::connect(&ipv4).await.unwrap();
+                tokio::spawn(async move { copy_bidirectional(&mut client, &mut server).await });
+            }
+        });
+        fixture.restart_with(ORDER, &variables).await;
+        fixture.confirms_an_order().await;
+        let (exit, output) = fixture.tercet("doctor --for running", &variables).await;
+        assert_eq!(exit, 0, "{output}");
+        fixture.close().await;
+        forwarder.abort();
+    });
+}
+
 /// A private server: roles and TLS are settings of the whole cluster.
 struct Server(LocalPostgres);
 
 impl Server {
     async fn start(name: &str) -> (Self, Fixture) {
-        let server = LocalPostgres::start(PostgresOptions::default())
-            .await
-            .unwrap();
-        let fixture = Fixture::start(name, |mut options| {
-            server.url().clone_into(&mut options.postgres_url);
+        let server = Self::empty().await;
+        let fixture = server.shop(name).await;
+        (server, fixture)
+    }
+
+    async fn empty() -> Self {
+        Self(
+            LocalPostgres::start(PostgresOptions::default())
+                .await
+                .unwrap(),
+        )
+    }
+
+    async fn shop(&self, name: &str) -> Fixture {
+        Fixture::start(name, |mut options| {
+            self.0.url().clone_into(&mut options.postgres_url);
             options
         })
-        .await;
-        (Self(server), fixture)
+        .await
     }
 
     /// Presents this certificate, and admits `order_service` by this line of `pg_hba.conf` only.
@@ -200,8 +289,12 @@ impl Server {
         let rules = format!("{rule}\nhost all order_service all reject\nhost all all all trust\n");
         fs::write(data.join("pg_hba.conf"), rules).unwrap();
         let settings = "ssl = on\nssl_cert_file = 'server.key'\nssl_ca_file = 'ca.pem'\n";
-        fs::write(data.join("postgresql.auto.conf"), settings).unwrap();
+        self.configure(settings).await;
+    }
 
+    async fn configure(&self, settings: &str) {
+        let data = PathBuf::from(self.read("SHOW data_directory").await);
+        fs::write(data.join("postgresql.auto.conf"), settings).unwrap();
         let loaded = async || self.read("SELECT pg_conf_load_time()::text").await;
         let before = loaded().await;
         self.run("SELECT pg_reload_conf()").await;

@@ -10,8 +10,10 @@ use tercet_postgres_check::compatibility::{self, History, Schema, Tables};
 
 use super::{Error, address, connect_once, disconnect};
 
-/// What another migrator has committed during the wait for the lock must be visible.
-const BEGIN: &str = "BEGIN ISOLATION LEVEL READ COMMITTED";
+/// What another migrator has committed during the wait for the lock must be visible. A backslash in a migration's string
+/// is no escape.
+const BEGIN: &str =
+    "BEGIN ISOLATION LEVEL READ COMMITTED; SET LOCAL standard_conforming_strings = on";
 /// Takes the session's advisory locks again, for the transaction.
 const RELOCK: &str =
     "SELECT pg_advisory_xact_lock(classid::bigint << 32 | objid::bigint) FROM pg_locks

@@ -11,7 +11,13 @@ const OTHER_CONNECTIONS: u32 = 9;
 /// Those of a service's [`BatchPool`]s, which only a pool that is large enough gets.
 const BATCH_CONNECTIONS: u32 = 4;
 const POOL_SIZE_MIN: u32 = 2;
-const SETTINGS: &str = "SELECT current_setting('default_transaction_isolation') = 'read committed',
+const REQUIRED: [(&str, &str); 2] = [
+    // After an insert has waited for a conflicting row, the next statement must see that row.
+    ("default_transaction_isolation", "read committed"),
+    // Each session parses the bodies of functions again, and some have backslashes.
+    ("standard_conforming_strings", "on"),
+];
+const SETTINGS: &str = "SELECT ARRAY(SELECT current_setting(unnest($1::text[]))),
            least(nullif(rolconnlimit, -1), nullif(datconnlimit, -1))
       FROM pg_roles, pg_database WHERE rolname = session_user AND datname = current_database()";
 
@@ -20,19 +26,20 @@ pub(super) struct Session {
     connection_limit: Option<u32>,
 }
 
-/// Connects, and returns options with which transactions are READ COMMITTED: after an insert has waited for a
-/// conflicting row, the next statement must see that row.
+/// Connects, and returns options with which sessions have the [`REQUIRED`] settings.
 pub(super) async fn negotiate(mut options: PgConnectOptions) -> Result<Session, Error> {
-    let (is_read_committed, limit) = read_settings(&options).await?;
+    let (values, limit) = read_settings(&options).await?;
     // Only if needed: connection poolers refuse or ignore this option.
-    if !is_read_committed {
-        options = options.options([("default_transaction_isolation", "read committed")]);
-        if !read_settings(&options).await?.0 {
-            let reason = "the isolation level cannot be set through a connection pooler; \
-                run ALTER ROLE … SET default_transaction_isolation = 'read committed'";
+    if missing(&values).next().is_some() {
+        options = options.options(missing(&values));
+        let (values, _) = read_settings(&options).await?;
+        if let Some((name, value)) = missing(&values).next() {
+            let reason = format!(
+                "a required setting cannot be set through a connection pooler; run ALTER ROLE … SET {name} = '{value}'"
+            );
             return Err(Error::Refused {
                 address: address(&options),
-                reason: reason.to_owned(),
+                reason,
             });
         }
     }
@@ -42,10 +49,16 @@ pub(super) async fn negotiate(mut options: PgConnectOptions) -> Result<Session, 
     })
 }
 
-async fn read_settings(options: &PgConnectOptions) -> Result<(bool, Option<i32>), Error> {
+fn missing(values: &[String]) -> impl Iterator<Item = (&'static str, &'static str)> {
+    let settings = REQUIRED.into_iter().zip(values);
+    settings.filter_map(|(required, value)| (required.1 != value).then_some(required))
+}
+
+async fn read_settings(options: &PgConnectOptions) -> Result<(Vec<String>, Option<i32>), Error> {
     let mut connection = connect_once(options).await?;
     let read = timeout(CONNECT_TIMEOUT, async {
-        let settings = sqlx::query_as(SETTINGS).fetch_one(&mut connection).await;
+        let select = sqlx::query_as(SETTINGS).bind(REQUIRED.map(|(name, _)| name));
+        let settings = select.fetch_one(&mut connection).await;
         disconnect(connection).await;
         settings
     });

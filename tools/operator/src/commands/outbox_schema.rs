@@ -49,19 +49,22 @@ const DEBEZIUM: SchemaFile = SchemaFile {
 };
 
 impl SchemaFile {
-    /// One statement, so that it is atomic also without a transaction. A file may change the search path, which the
-    /// rest of the user's migration must not inherit.
+    /// One statement, so that it is atomic also without a transaction. The rest of the user's migration must not
+    /// inherit a file's settings.
     fn apply_if_missing(&self) -> String {
         let Self { sql, marker, .. } = self;
         format!(
             "DO $install$
 DECLARE
     former_path text := current_setting('search_path');
+    former_strings text := current_setting('standard_conforming_strings');
 BEGIN
     IF to_regclass('{marker}') IS NULL THEN
+        SET LOCAL standard_conforming_strings = on;
         EXECUTE $file$
 {sql}$file$;
         PERFORM set_config('search_path', former_path, true);
+        PERFORM set_config('standard_conforming_strings', former_strings, true);
     END IF;
 END $install$;"
         )
