@@ -4,6 +4,7 @@
 mod compat;
 mod halt;
 mod trigger;
+pub mod work;
 
 use std::sync::LazyLock;
 

@@ -1,0 +1,173 @@
+//! When work counts as stopped. All times are ticks of one second.
+
+use std::collections::BTreeMap;
+
+use super::Entry;
+
+/// Between the first and the latest failure of a loop. Shorter faults, such as a failover, are not reported.
+const FAILING_TICKS: u64 = 15;
+const NO_PROGRESS_TICKS: u64 = 30;
+const WRITE_FAILURES: u64 = 3;
+/// A failed write is reported only this long, because no later write may come to show the repair.
+const QUIET_TICKS: u64 = 30;
+
+#[derive(Debug, Default)]
+pub(super) struct State {
+    now: u64,
+    last_id: u64,
+    loops: BTreeMap<u64, LoopState>,
+    writes: BTreeMap<String, WriteState>,
+}
+
+impl State {
+    pub(super) fn tick(&mut self) -> Result<(), String> {
+        self.now += 1;
+        let loops = self.loops.values().map(|it| (it.name, it.fault(self.now)));
+        let writes = self.writes.iter();
+        let writes = writes.map(|(name, it)| (name.as_str(), it.fault(self.now)));
+        let mut faults: Vec<_> = loops
+            .filter_map(describe)
+            .chain(writes.filter_map(describe))
+            .collect();
+        faults.sort_unstable();
+        faults.dedup();
+        if faults.is_empty() {
+            Ok(())
+        } else {
+            Err(faults.join("; "))
+        }
+    }
+
+    pub(super) fn forgive(&mut self) {
+        for it in self.loops.values_mut() {
+            it.failing_since = None;
+            it.due_since = it.due_since.and(Some(self.now));
+        }
+        for it in self.writes.values_mut() {
+            it.failures = 0;
+            it.disk_full = None;
+        }
+    }
+
+    pub(super) fn entries(&self) -> Vec<Entry> {
+        let entry = |name: &str, latest: &Latest| Entry {
+            name: name.to_owned(),
+            seconds_since_success: latest.success_at.map(|at| self.now - at),
+            last_error: latest.failure.as_ref().map(|it| it.cause.clone()),
+        };
+        let loops = self.loops.values().map(|it| entry(it.name, &it.latest));
+        let writes = self.writes.iter().map(|(name, it)| entry(name, &it.latest));
+        let mut entries: Vec<_> = loops.chain(writes).collect();
+        entries.sort_by(|a, b| a.name.cmp(&b.name));
+        entries
+    }
+
+    pub(super) fn add_loop(&mut self, name: &'static str) -> u64 {
+        self.last_id += 1;
+        self.loops.entry(self.last_id).or_default().name = name;
+        self.last_id
+    }
+
+    pub(super) fn update_loop(&mut self, id: u64, change: impl FnOnce(&mut LoopState, u64)) {
+        if let Some(it) = self.loops.get_mut(&id) {
+            change(it, self.now);
+        }
+    }
+
+    pub(super) fn remove_loop(&mut self, id: u64) {
+        self.loops.remove(&id);
+    }
+
+    pub(super) fn wrote(&mut self, name: &str) {
+        // `entry` alone would allocate the name for each write.
+        let write = match self.writes.get_mut(name) {
+            Some(write) => write,
+            None => self.writes.entry(name.to_owned()).or_default(),
+        };
+        write.latest.success_at = Some(self.now);
+        write.failures = 0;
+    }
+
+    pub(super) fn write_failed(&mut self, name: &str, cause: String, is_disk_full: bool) {
+        let failure = Failure {
+            at: self.now,
+            cause,
+        };
+        let write = self.writes.entry(name.to_owned()).or_default();
+        if is_disk_full {
+            write.disk_full = Some(failure.clone());
+        }
+        write.latest.failure = Some(failure);
+        write.failures += 1;
+    }
+}
+
+fn describe((name, fault): (&str, Option<&str>)) -> Option<String> {
+    fault.map(|cause| format!("{name}: {cause}"))
+}
+
+#[derive(Debug, Default)]
+struct Latest {
+    success_at: Option<u64>,
+    failure: Option<Failure>,
+}
+
+#[derive(Debug, Clone)]
+struct Failure {
+    at: u64,
+    cause: String,
+}
+
+#[derive(Debug, Default)]
+pub(super) struct LoopState {
+    name: &'static str,
+    latest: Latest,
+    failing_since: Option<u64>,
+    due_since: Option<u64>,
+}
+
+impl LoopState {
+    pub(super) fn begin(&mut self, now: u64) {
+        self.due_since.get_or_insert(now);
+    }
+
+    pub(super) fn succeeded(&mut self, now: u64) {
+        self.latest.success_at = Some(now);
+        self.failing_since = None;
+        self.due_since = None;
+    }
+
+    pub(super) fn failed(&mut self, now: u64, cause: String) {
+        self.latest.failure = Some(Failure { at: now, cause });
+        self.failing_since.get_or_insert(now);
+        self.due_since = None;
+    }
+
+    fn fault(&self, now: u64) -> Option<&str> {
+        if let (Some(since), Some(failure)) = (self.failing_since, &self.latest.failure)
+            && failure.at - since >= FAILING_TICKS
+        {
+            return Some(&failure.cause);
+        }
+        (now - self.due_since? >= NO_PROGRESS_TICKS).then_some("has due work and makes no progress")
+    }
+}
+
+#[derive(Debug, Default)]
+struct WriteState {
+    latest: Latest,
+    /// Since the last success.
+    failures: u64,
+    /// A success does not clear it, because some rows still fit on a full disk.
+    disk_full: Option<Failure>,
+}
+
+impl WriteState {
+    fn fault(&self, now: u64) -> Option<&str> {
+        let latest = self.latest.failure.as_ref();
+        let repeated = latest.filter(|_| self.failures >= WRITE_FAILURES);
+        let mut failures = self.disk_full.iter().chain(repeated);
+        let recent = failures.find(|it| now - it.at < QUIET_TICKS)?;
+        Some(&recent.cause)
+    }
+}
