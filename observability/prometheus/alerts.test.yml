@@ -42,12 +42,26 @@ tests:
     input_series:
       - { series: 'tercet_readiness_check{job="order-service",check="outbox"}', values: 1x19 0x19 1x19 }
       - { series: 'tercet_readiness_check{job="payment-service",check="database"}', values: 0x59 }
+      - { series: 'tercet_readiness_check{job="payment-service",check="work"}', values: 0x59 }
     alert_rule_test: [{ alertname: DependencyUnavailable, eval_time: 24m }, { alertname: DependencyUnavailable, eval_time: 40m }]
     promql_expr_test:
       - expr: sum without (alertname, alertstate) (ALERTS{alertname="DependencyUnavailable",alertstate="firing"})
         eval_time: 25m
         exp_samples:
           - { labels: '{job="order-service",check="outbox",severity="ticket"}', value: 1 }
+
+  - name: WorkStopped
+    interval: 1m
+    input_series:
+      - { series: 'tercet_readiness_check{job="payment-service",instance="a",check="work"}', values: 1x19 0x19 1x19 }
+      - { series: 'tercet_readiness_check{job="payment-service",instance="b",check="work"}', values: 1x59 }
+      - { series: 'tercet_readiness_check{job="order-service",check="outbox"}', values: 0x59 }
+    alert_rule_test: [{ alertname: WorkStopped, eval_time: 19m }, { alertname: WorkStopped, eval_time: 40m }]
+    promql_expr_test:
+      - expr: sum without (alertname, alertstate) (ALERTS{alertname="WorkStopped",alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - { labels: '{job="payment-service",severity="ticket"}', value: 1 }
 
   - name: CredentialsRefused
     interval: 1m

@@ -18,6 +18,7 @@ use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::watch;
 
 use crate::shutdown::Shutdown;
+use crate::work::Board;
 
 const PROBE_TIMEOUT: Duration = Duration::from_secs(3);
 /// Only the status line is needed.
@@ -36,6 +37,7 @@ static READINESS_CHECK: Gauge = Gauge::new(
 pub struct Readiness {
     checks: Arc<Mutex<BTreeMap<&'static str, Check>>>,
     changed: watch::Sender<()>,
+    pub(crate) board: Board,
 }
 
 // The channel holds no value that a panic could leave inconsistent.
@@ -52,6 +54,7 @@ impl Readiness {
         Self {
             checks: Arc::new(Mutex::new(starting)),
             changed: watch::Sender::new(()),
+            board: Board::default(),
         }
     }
 
@@ -110,6 +113,20 @@ impl Readiness {
 struct Report {
     ready: bool,
     checks: Vec<Check>,
+}
+
+#[derive(Serialize)]
+struct ReadyzBody {
+    #[serde(flatten)]
+    report: Report,
+    work: Vec<WorkEntry>,
+}
+
+#[derive(Serialize)]
+struct WorkEntry {
+    name: String,
+    seconds_since_success: Option<u64>,
+    last_error: Option<String>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
@@ -175,7 +192,13 @@ async fn readyz(State(readiness): State<Readiness>, RawQuery(query): RawQuery) -
     } else {
         StatusCode::SERVICE_UNAVAILABLE
     };
-    (status, Json(report)).into_response()
+    let entries = readiness.board.entries().into_iter().map(|it| WorkEntry {
+        name: it.name,
+        seconds_since_success: it.seconds_since_success,
+        last_error: it.last_error,
+    });
+    let work = entries.collect();
+    (status, Json(ReadyzBody { report, work })).into_response()
 }
 
 async fn metrics(State(readiness): State<Readiness>) -> Response {

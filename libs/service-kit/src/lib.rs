@@ -10,6 +10,7 @@
 //! | [`client`] | channels that detect dead connections, requests with deadline and trace context |
 //! | [`breaker`] | a circuit breaker |
 //! | [`admin_http`] | `/metrics`, `/healthz`, `/readyz`, and the `healthcheck` command |
+//! | [`work`] | loops and writes report their results for `/readyz` |
 //! | [`shutdown`] | supervised tasks and graceful shutdown with a time limit |
 //! | [`owned`] | runs a transaction that a cancelled request does not cancel |
 //! | [`startup`] | starts a service and its outbox relay, and waits for its dependencies |
@@ -39,6 +40,7 @@ pub mod startup;
 #[doc(hidden)]
 pub use compat::chain;
 pub use owned::{Aborted, owned};
+pub use tercet_crash_point::work;
 
 #[cfg(doctest)]
 #[doc = include_str!("../README.md")]

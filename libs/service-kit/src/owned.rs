@@ -6,6 +6,7 @@ use tokio_util::task::TaskTracker;
 use tracing::Instrument;
 
 use crate::server::CurrentCall;
+use crate::work::inherit;
 
 /// All owned work of this process. A graceful shutdown waits for it.
 static WORK: LazyLock<TaskTracker> = LazyLock::new(TaskTracker::new);
@@ -57,7 +58,7 @@ fn spawn(work: BoxFuture<'static, ()>) -> JoinHandle<()> {
         Some(call) => call.run_transaction(work).boxed(),
         None => work,
     };
-    WORK.spawn(work.in_current_span())
+    WORK.spawn(inherit(work).in_current_span())
 }
 
 /// Makes the work that libraries detach, such as a participant's commands, owned work too.

@@ -30,6 +30,7 @@ const DATABASE: &str = "database";
 /// In errors, if the prefix of the variables is not known.
 const ANY_PREFIX: &str = "*";
 const GRPC: &str = "grpc";
+const WORK: &str = "work";
 /// Of a server that was not started.
 const NO_ADDRESS: SocketAddr = SocketAddr::new(IpAddr::V4(Ipv4Addr::LOCALHOST), 0);
 /// Between two checks while a dependency is unavailable.
@@ -125,6 +126,7 @@ impl Startup {
         let grpc = grpc.map(Reserved::new).transpose()?;
         let readiness = Readiness::new([DATABASE, GRPC]);
         let mut tasks = Tasks::new(shutdown.clone());
+        tasks.board = readiness.board.clone();
         let admin_addr = if let Some(admin) = admin {
             let (admin, address) = bind(admin).await?;
             let serving = admin_http::serve(admin, readiness.clone(), shutdown.clone());
@@ -237,6 +239,24 @@ impl Startup {
         });
     }
 
+    /// Shows in `/readyz` if a loop or a write keeps failing.
+    fn watch_work(&mut self) {
+        let readiness = self.readiness.clone();
+        self.spawn_check(async move {
+            loop {
+                // All work fails during an outage of the database, which has a check of its own.
+                if !readiness.is_ready() {
+                    readiness.board.forgive();
+                }
+                let state = readiness.board.tick();
+                let state = state.map_err(|why| format!("{why}; see tercet explain WorkStopped"));
+                readiness.set_optional(WORK, state);
+                // Not an interval, which would catch up after the process was suspended.
+                sleep(Duration::from_secs(1)).await;
+            }
+        });
+    }
+
     fn spawn_check(&mut self, check: impl Future<Output = ()> + Send + 'static) {
         let shutdown = self.shutdown.workers();
         self.tasks.spawn("readiness", async move {
@@ -255,6 +275,7 @@ impl Startup {
         };
         let grpc_addr = reserved.address;
         let listener = reserved.listen()?;
+        self.watch_work();
         let grpc = grpc.database(self.database).security(self.security);
         self.readiness.set(GRPC, Ok(()));
         let serving = grpc
@@ -274,6 +295,7 @@ impl Startup {
     }
 
     pub(crate) fn without_grpc(mut self) -> Application {
+        self.watch_work();
         self.readiness.set(GRPC, Ok(()));
         let (intake, finished) = (self.shutdown.intake(), self.calls_finished.drop_guard());
         self.tasks.intake("grpc", async move {

@@ -26,13 +26,22 @@ groups:
           runbook_url: docs/runbooks/DatabaseUnavailable.md
 
       - alert: DependencyUnavailable
-        expr: min by (job, check) (tercet_readiness_check{check!~"admission|database|grpc|shutdown|.+-service"}) == 0
+        expr: min by (job, check) (tercet_readiness_check{check!~"admission|database|grpc|shutdown|work|.+-service"}) == 0
         for: 5m
         labels: { severity: ticket }
         annotations:
           summary: A service runs without a dependency
           description: "The check {{ $labels.check }} of {{ $labels.job }} fails."
           runbook_url: docs/runbooks/DependencyUnavailable.md
+
+      # No `for`: the check itself ignores short faults.
+      - alert: WorkStopped
+        expr: min by (job) (tercet_readiness_check{check="work"}) == 0
+        labels: { severity: ticket }
+        annotations:
+          summary: A background loop or a write keeps failing
+          description: "Work of {{ $labels.job }} has stopped. Its /readyz names the cause."
+          runbook_url: docs/runbooks/WorkStopped.md
 
       - alert: CredentialsRefused
         expr: min by (job, check) (tercet_readiness_check{check=~".+-service"}) == 0

@@ -25,6 +25,7 @@ use crate::admin_http::Readiness;
 use crate::database::DatabaseHealth;
 use crate::settings::Security;
 use crate::shutdown::Shutdown;
+use crate::work::Board;
 
 const HEALTH: &str = "grpc.health.v1.Health";
 const REFLECTION: &str = "grpc.reflection.v1.ServerReflection";
@@ -237,6 +238,7 @@ impl GrpcServer {
             limits: self.limits,
             in_flight: in_flight.clone(),
             database: self.database,
+            board: Board::current(),
         };
 
         let (intake, closing) = (shutdown.intake(), TaskTracker::new());

@@ -25,6 +25,7 @@ use super::limits::Limits;
 use super::{errors, responses};
 use crate::code;
 use crate::database::DatabaseHealth;
+use crate::work::{Board, wrote};
 
 /// The name that the specification gives to unknown methods.
 const OTHER: &str = "_OTHER";
@@ -37,6 +38,7 @@ pub(super) struct CallLayer {
     pub(super) limits: Limits,
     pub(super) in_flight: InFlight,
     pub(super) database: Option<DatabaseHealth>,
+    pub(super) board: Board,
 }
 
 impl<S> Layer<S> for CallLayer {
@@ -73,7 +75,7 @@ where
     }
 
     fn call(&mut self, request: Request<Body>) -> ResponseFuture {
-        let method = request.uri().path().trim_start_matches('/').to_owned();
+        let method: Arc<str> = request.uri().path().trim_start_matches('/').into();
         // Health checks must be answered when the server is overloaded, and their streams have no end.
         if method.starts_with("grpc.health.") || method.starts_with("grpc.reflection.") {
             return Box::pin(self.inner.call(request));
@@ -99,13 +101,14 @@ where
     S: Service<Request<Body>, Response = Response<Body>, Error = Infallible>,
     S::Future: Send + 'static,
 {
-    fn begin(&mut self, method: String, mut request: Request<Body>) -> ResponseFuture {
+    fn begin(&mut self, method: Arc<str>, mut request: Request<Body>) -> ResponseFuture {
         let CallLayer {
             domain,
             admission,
             limits,
             in_flight,
             database,
+            board,
         } = self.layer.clone();
         let client: Client = request.extensions_mut().remove().unwrap_or_default();
         let caller = match admission.admit(domain, &method, request.headers(), &client) {
@@ -131,33 +134,32 @@ where
 
         let started = Instant::now();
         let work = AssertUnwindSafe(span.in_scope(|| self.inner.call(request))).catch_unwind();
-        Box::pin(
-            errors::track_logging(async move {
-                let current = CurrentCall {
-                    caller,
-                    deadline,
-                    database: database.clone(),
-                    _permit: call.permit(),
-                };
-                let work = timeout_at(deadline.respond_by(), current.run(work));
-                let response = tokio::select! {
-                    biased; // no call begins while the database is unresponsive
-                    () = unresponsive(database) => responses::database_unresponsive(domain),
-                    result = work => match result {
-                        Ok(Ok(Ok(response))) => responses::with_details(domain, response),
-                        // Logged by the panic hook. Other calls on this connection continue.
-                        Ok(Err(_panic)) => {
-                            errors::set_logged();
-                            responses::panicked(domain)
-                        }
-                        Err(_elapsed) => responses::deadline_exceeded(domain),
-                    },
-                };
-                record(&method, responses::code(response.headers()), started);
-                Ok(responses::count_until_sent(response, call.response_begun()))
-            })
-            .instrument(span),
-        )
+        let respond = errors::track_logging(async move {
+            let current = CurrentCall {
+                caller,
+                write: (!is_read(&method)).then(|| Arc::clone(&method)),
+                deadline,
+                database: database.clone(),
+                _permit: call.permit(),
+            };
+            let work = timeout_at(deadline.respond_by(), current.run(work));
+            let response = tokio::select! {
+                biased; // no call begins while the database is unresponsive
+                () = unresponsive(database) => responses::database_unresponsive(domain),
+                result = work => match result {
+                    Ok(Ok(Ok(response))) => responses::with_details(domain, response),
+                    // Logged by the panic hook. Other calls on this connection continue.
+                    Ok(Err(_panic)) => {
+                        errors::set_logged();
+                        responses::panicked(domain)
+                    }
+                    Err(_elapsed) => responses::deadline_exceeded(domain),
+                },
+            };
+            record(&method, responses::code(response.headers()), started);
+            Ok(responses::count_until_sent(response, call.response_begun()))
+        });
+        Box::pin(board.scope(respond).instrument(span))
     }
 }
 
@@ -207,6 +209,9 @@ fn record(method: &str, code: Code, started: Instant) {
     };
     let labels = [("rpc_method", metric_method), ("rpc_status_code", name)];
     RPC_SERVER_CALL_DURATION.record(elapsed.as_secs_f64(), &labels);
+    if code == Code::Ok && !is_read(method) {
+        wrote(method);
+    }
 
     let is_failure = match code {
         Code::Internal | Code::Unavailable if errors::is_logged() => true,

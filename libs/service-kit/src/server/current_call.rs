@@ -15,6 +15,8 @@ tokio::task_local! {
 #[derive(Debug, Clone)]
 pub(crate) struct CurrentCall {
     pub(crate) caller: Option<Arc<Caller>>,
+    /// Its method, unless that only reads.
+    pub(super) write: Option<Arc<str>>,
     pub(super) deadline: Deadline,
     pub(super) database: Option<DatabaseHealth>,
     /// The call counts towards the limit until its work is finished, also if the caller has gone: its transaction

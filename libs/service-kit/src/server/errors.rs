@@ -5,9 +5,11 @@ use std::{cell::Cell, error::Error, time::Duration};
 use tercet_error_chain::chain;
 use tercet_grpc_status::{Code, ErrorDomain, Problem};
 
-use super::{INTERNAL, TEMPORARILY_UNAVAILABLE};
+use super::{CurrentCall, INTERNAL, TEMPORARILY_UNAVAILABLE};
+use crate::work::{sqlstate, write_failed};
 
 const RETRY_AFTER: Duration = Duration::from_secs(1);
+const UNTRANSLATABLE_CHARACTER: &str = "22P05";
 
 tokio::task_local! {
     /// Whether the failure of the current call is in the log.
@@ -27,6 +29,12 @@ pub(super) fn set_logged() {
     let _ = IS_LOGGED.try_with(|it| it.set(true)); // fails outside a call
 }
 
+fn report_failed_write(error: &(dyn Error + 'static)) {
+    if let Some(method) = CurrentCall::get().and_then(|call| call.write) {
+        write_failed(&method, error);
+    }
+}
+
 /// `UNAVAILABLE`: the same call may succeed later.
 pub fn unavailable(domain: ErrorDomain, error: &(dyn Error + 'static)) -> Problem {
     tracing::warn!(
@@ -34,6 +42,7 @@ pub fn unavailable(domain: ErrorDomain, error: &(dyn Error + 'static)) -> Proble
         "call rejected: dependency unavailable"
     );
     set_logged();
+    report_failed_write(error);
     let message = "temporarily unavailable; retry later";
     Problem::new(domain, Code::Unavailable, TEMPORARILY_UNAVAILABLE, message)
         .retry_after(RETRY_AFTER)
@@ -43,5 +52,11 @@ pub fn unavailable(domain: ErrorDomain, error: &(dyn Error + 'static)) -> Proble
 pub fn internal(domain: ErrorDomain, error: &(dyn Error + 'static)) -> Problem {
     tracing::error!(error = chain(error), "internal error");
     set_logged();
-    Problem::new(domain, Code::Internal, INTERNAL, "internal error")
+    report_failed_write(error);
+    let message = if sqlstate(error).as_deref() == Some(UNTRANSLATABLE_CHARACTER) {
+        "the database cannot store a character of this text; it needs the encoding UTF8"
+    } else {
+        "internal error"
+    };
+    Problem::new(domain, Code::Internal, INTERNAL, message)
 }

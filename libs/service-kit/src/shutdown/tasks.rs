@@ -8,6 +8,7 @@ use tokio::time::{Instant, timeout, timeout_at};
 use tracing::Instrument;
 
 use super::Shutdown;
+use crate::work::Board;
 
 /// The time for aborted tasks to be dropped, which happens at their next await.
 const ABORT_TIMEOUT: Duration = Duration::from_secs(1);
@@ -81,6 +82,8 @@ pub struct Tasks {
     shutdown: Shutdown,
     intake: Group,
     workers: Group,
+    /// The current board of each task.
+    pub(crate) board: Board,
 }
 
 impl Tasks {
@@ -90,6 +93,7 @@ impl Tasks {
             shutdown,
             intake: Group::default(),
             workers: Group::default(),
+            board: Board::current(),
         }
     }
 
@@ -99,7 +103,7 @@ impl Tasks {
         name: &'static str,
         task: impl Future<Output = T> + Send + 'static,
     ) {
-        self.intake.spawn(name, task);
+        self.intake.spawn(name, self.board.clone(), task);
     }
 
     /// Starts a task that finishes work. It must return when [`Shutdown::workers`] is cancelled.
@@ -108,7 +112,7 @@ impl Tasks {
         name: &'static str,
         task: impl Future<Output = T> + Send + 'static,
     ) {
-        self.workers.spawn(name, task);
+        self.workers.spawn(name, self.board.clone(), task);
     }
 
     /// Runs until the shutdown, or until a task stops early, then shuts down gracefully.
@@ -184,14 +188,20 @@ impl Group {
     fn spawn<T: Outcome>(
         &mut self,
         name: &'static str,
+        board: Board,
         task: impl Future<Output = T> + Send + 'static,
     ) {
-        self.spawn_boxed(name, task.map(Outcome::into_result).boxed());
+        self.spawn_boxed(name, board, task.map(Outcome::into_result).boxed());
     }
 
     /// Not generic, so that tokio's task is compiled once.
-    fn spawn_boxed(&mut self, name: &'static str, task: BoxFuture<'static, Result<(), BoxError>>) {
-        let id = self.set.spawn(task.in_current_span()).id();
+    fn spawn_boxed(
+        &mut self,
+        name: &'static str,
+        board: Board,
+        task: BoxFuture<'static, Result<(), BoxError>>,
+    ) {
+        let id = self.set.spawn(board.scope(task).in_current_span()).id();
         self.names.insert(id, name);
     }
 

@@ -66,7 +66,7 @@ async fn readyz_reflects_checks_and_shutdown_while_healthz_stays_ok() {
     assert_eq!(healthcheck(addr).await, ExitCode::FAILURE);
 }
 
-async fn get(addr: SocketAddr, path: &str) -> String {
+pub(crate) async fn get(addr: SocketAddr, path: &str) -> String {
     let mut stream = TcpStream::connect(addr).await.unwrap();
     let request = format!("GET {path} HTTP/1.1\r\nhost: x\r\nconnection: close\r\n\r\n");
     stream.write_all(request.as_bytes()).await.unwrap();

@@ -105,8 +105,8 @@ impl UnaryService<String> for Method {
                     owned(release.cancelled_owned()).await.unwrap();
                     Ok(Response::new(request.into_inner()))
                 }
-                // Inserts the message as a row.
-                "Insert" => {
+                // Inserts the message as a row. The second name is that of a read.
+                "Insert" | "GetByInsert" => {
                     let inserted = owned(insert(pool.unwrap(), request.into_inner())).await;
                     let unavailable = |error| server::unavailable(DOMAIN, &error).into_status();
                     inserted.unwrap().map_err(unavailable)?;

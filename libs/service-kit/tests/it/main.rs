@@ -21,3 +21,4 @@ mod outage;
 mod reflection;
 mod settings;
 mod startup;
+mod work;
