@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use tercet_crash_point::work::Loop;
 use tercet_error_chain::chain;
 use tokio::time::{Instant, sleep, sleep_until, timeout};
 use tokio_util::sync::CancellationToken;
@@ -26,6 +27,7 @@ impl<P: Publisher> Relay<P> {
             .send_replace(Some("starting".to_owned()));
         let mut background = self.start_background_tasks();
         let mut pace = Pace::new(self.options.poll_min, self.options.poll_max);
+        let health = Loop::new("outbox-relay");
         while !shutdown.is_cancelled() {
             let step = timeout(self.step_timeout(), self.step(&mut pace));
             let result = if let Ok(result) = step.await {
@@ -38,7 +40,7 @@ impl<P: Publisher> Relay<P> {
                 Err(Error::unresponsive())
             };
             self.report_error(result.as_ref().err());
-            if result.is_err() {
+            if health.report(result).is_err() {
                 self.process_ready_reports();
                 tokio::select! {
                     () = shutdown.cancelled() => {}
