@@ -1,15 +1,24 @@
 //! TLS, SASL, timeouts and compression for librdkafka. A variable is a property of librdkafka in upper case, after
-//! `KAFKA_`.
+//! `KAFKA_`. It also finds out whether another installation uses a group or a topic.
 
 mod admin;
+mod last_records;
 mod log_limit;
+mod members;
+mod observer;
+#[cfg(feature = "postgres")]
+mod place;
 mod refusal;
 mod settings;
 mod timeouts;
 mod tokens;
 
 pub use log_limit::LogLimit;
+pub use members::Members;
+#[cfg(feature = "postgres")]
+pub use place::{Place, Verdict};
 pub use settings::{KafkaSettings, Version};
+pub use timeouts::DEFAULT_SESSION_TIMEOUT;
 pub use tokens::{KafkaConsumer, Tokens};
 
 /// Whether Kafka allows this character in the name of a topic or of a group's static member.

@@ -4,6 +4,9 @@ use std::{ops::RangeInclusive, time::Duration};
 
 use crate::{Invalid, Variables};
 
+/// The session timeout of a group's member without `KAFKA_SESSION_TIMEOUT_MS`.
+pub const DEFAULT_SESSION_TIMEOUT: Duration = Duration::from_secs(8);
+
 pub(super) const SOCKET: &str = "KAFKA_SOCKET_TIMEOUT_MS";
 pub(super) const SETUP: &str = "KAFKA_SOCKET_CONNECTION_SETUP_TIMEOUT_MS";
 

@@ -16,7 +16,7 @@ use secrecy::ExposeSecret as _;
 use super::KafkaSettings;
 use crate::oidc::ClientCredentials;
 
-const POLL: Duration = Duration::from_millis(10);
+pub(super) const POLL: Duration = Duration::from_millis(10);
 
 /// The context of a client, which provides its tokens. A context of your own passes the callback on to it.
 #[derive(Debug, Clone, Default)]
@@ -43,7 +43,12 @@ impl KafkaSettings {
 impl Tokens {
     /// Gives a new token to a consumer that has no partitions and is never polled otherwise, if one is due.
     pub fn renew(consumer: &KafkaConsumer) {
-        if consumer.context().0.is_some() {
+        consumer.context().provide(consumer);
+    }
+
+    /// Like [`renew`](Self::renew), for a context that passes the callback on to these tokens.
+    pub(super) fn provide<C: ConsumerContext>(&self, consumer: &BaseConsumer<C>) {
+        if self.0.is_some() {
             while consumer.poll(POLL).is_some() {}
         }
     }

@@ -18,6 +18,7 @@ mod graceful_shutdown;
 mod limits;
 mod migrations;
 mod outage;
+mod place;
 mod reflection;
 mod settings;
 mod startup;

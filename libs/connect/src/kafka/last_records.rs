@@ -1,0 +1,104 @@
+//! Finds out which installations published to a topic last. Unlike a group's members, that shows a stopped one too.
+
+use std::{
+    collections::BTreeSet,
+    time::{Duration, Instant},
+};
+
+use rdkafka::{
+    Message as _, Offset, TopicPartitionList,
+    consumer::Consumer as _,
+    error::{KafkaError, RDKafkaErrorCode},
+    message::{BorrowedMessage, Headers as _},
+    types::RDKafkaRespErr,
+};
+
+use super::{KafkaSettings, observer::Observer};
+
+const READ_TIMEOUT: Duration = Duration::from_secs(3);
+
+impl KafkaSettings {
+    /// The `ce_installation` headers of each partition's last record, sorted and distinct. A record without one adds
+    /// nothing, and a missing topic counts as empty. `None` if the topic cannot be read within three seconds.
+    pub async fn latest_installations(&self, brokers: &str, topic: &str) -> Option<Vec<String>> {
+        // librdkafka requires a group. It reads from given offsets also if ACLs forbid that group.
+        let mut config = self.observer_config(brokers, &format!("{topic}.observer"));
+        config
+            .set("enable.partition.eof", "true")
+            .set("fetch.wait.max.ms", "50");
+        let topic = topic.to_owned();
+        let deadline = Instant::now() + READ_TIMEOUT;
+        let installations = self.observe(config, move |observer| {
+            read(
+                observer,
+                &last_offsets(observer, &topic, deadline)?,
+                deadline,
+            )
+        });
+        // The deadline does not limit name resolution or the request for a token.
+        tokio::time::timeout(READ_TIMEOUT, installations)
+            .await
+            .ok()?
+    }
+}
+
+/// The last offset of each partition that has ever had a record.
+fn last_offsets(observer: &Observer, topic: &str, deadline: Instant) -> Option<TopicPartitionList> {
+    let mut last = TopicPartitionList::new();
+    let metadata = observer.fetch_metadata(Some(topic), left(deadline)?).ok()?;
+    let found = metadata.topics().first()?;
+    if let Some(error) = found.error() {
+        return (error == RDKafkaRespErr::RD_KAFKA_RESP_ERR_UNKNOWN_TOPIC_OR_PART).then_some(last);
+    }
+    let mut ends = TopicPartitionList::new();
+    for partition in found.partitions() {
+        ends.add_partition_offset(topic, partition.id(), Offset::End)
+            .ok()?;
+    }
+    // `offsets_for_times` takes the end as a special timestamp.
+    let ends = observer.offsets_for_times(ends, left(deadline)?).ok()?;
+    for element in ends.elements() {
+        let Offset::Offset(end) = element.offset() else {
+            return None;
+        };
+        if end > 0 {
+            last.add_partition_offset(topic, element.partition(), Offset::Offset(end - 1))
+                .ok()?;
+        }
+    }
+    Some(last)
+}
+
+fn read(observer: &Observer, last: &TopicPartitionList, deadline: Instant) -> Option<Vec<String>> {
+    let partitions = last.to_topic_map().into_keys();
+    let mut unread: BTreeSet<i32> = partitions.map(|(_, partition)| partition).collect();
+    let mut installations = BTreeSet::new();
+    observer.assign(last).ok()?;
+    while !unread.is_empty() {
+        match observer.poll(left(deadline)?) {
+            Some(Ok(record)) => {
+                unread.remove(&record.partition());
+                installations.extend(installation(&record));
+            }
+            // Retention has deleted the record, or it is a transaction's marker.
+            Some(Err(KafkaError::PartitionEOF(partition))) => {
+                unread.remove(&partition);
+            }
+            Some(Err(KafkaError::MessageConsumption(
+                RDKafkaErrorCode::TopicAuthorizationFailed,
+            ))) => return None,
+            _ => {}
+        }
+    }
+    Some(installations.into_iter().collect())
+}
+
+fn installation(record: &BorrowedMessage<'_>) -> Option<String> {
+    let mut headers = record.headers()?.iter();
+    let header = headers.find(|it| it.key == "ce_installation")?;
+    Some(String::from_utf8_lossy(header.value?).into_owned())
+}
+
+fn left(deadline: Instant) -> Option<Duration> {
+    deadline.checked_duration_since(Instant::now())
+}
