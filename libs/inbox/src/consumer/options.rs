@@ -3,7 +3,8 @@
 use std::time::Duration;
 
 use rdkafka::{ClientConfig, config::RDKafkaLogLevel};
-use tercet_connect::kafka::KafkaSettings;
+use tercet_connect::kafka::{DEFAULT_SESSION_TIMEOUT, KafkaSettings};
+use tokio_util::sync::CancellationToken;
 
 /// A member learns of a rebalance only from the response to a heartbeat, and partitions that move wait for all members.
 const HEARTBEAT_MAX: Duration = Duration::from_millis(200);
@@ -23,6 +24,11 @@ pub struct ConsumerOptions {
     /// This process's name in the group (static membership). Two running processes must never share one. A
     /// process that restarts with the same name gets its partitions back immediately.
     pub instance_id: String,
+    /// The `client.id` under which Kafka lists this member. Default: none, which means `instance_id`.
+    pub client_id: Option<String>,
+    /// The consumer joins its group only after this token is cancelled. Until then it is not ready, and its health
+    /// reports connection errors. Default: none, so it joins immediately.
+    pub join_after: Option<CancellationToken>,
     /// How long after a crash other members take over the partitions. Default: 8 s.
     pub session_timeout: Duration,
     /// The messages of one partition that are processed concurrently, counted from the first unfinished one. After
@@ -75,7 +81,9 @@ impl ConsumerOptions {
             group: group.into(),
             topics,
             instance_id: instance_id.into(),
-            session_timeout: Duration::from_secs(8),
+            client_id: None,
+            join_after: None,
+            session_timeout: DEFAULT_SESSION_TIMEOUT,
             batch_max: 32,
             concurrency_max: 8,
             queue_max: 256,
@@ -94,11 +102,12 @@ impl ConsumerOptions {
     /// All settings that the guarantees depend on. A test reads them back from librdkafka.
     pub(crate) fn client_config(&self) -> ClientConfig {
         let fetch_wait = self.kafka.fetch_wait().unwrap_or(self.fetch_wait);
+        let client_id = self.client_id.as_ref().unwrap_or(&self.instance_id);
         let mut config = self.kafka.client_config(&self.brokers);
         config
             .set("group.id", &self.group)
             .set("group.instance.id", &self.instance_id)
-            .set("client.id", &self.instance_id)
+            .set("client.id", client_id)
             // The consumer commits offsets itself, after the effect. librdkafka would do it before.
             .set("enable.auto.commit", "false")
             .set("enable.auto.offset.store", "false")

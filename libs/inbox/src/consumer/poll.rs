@@ -81,10 +81,6 @@ impl Poller {
             Ok(consumer) => consumer,
             Err(error) => return Stop::Recreate(format!("cannot create the client: {error}")),
         };
-        let topics: Vec<&str> = self.options.topics.iter().map(String::as_str).collect();
-        if let Err(error) = consumer.subscribe(&topics) {
-            return Stop::Recreate(format!("cannot subscribe: {error}"));
-        }
         let stop = self.poll(&consumer, &credentials, stall_detector);
         let offsets = consumer.context().stop(None);
         if offsets.count() > 0
@@ -111,7 +107,17 @@ impl Poller {
             Ok(client) => client,
             Err(error) => return Stop::Recreate(format!("stall detection cannot start: {error}")),
         };
+        let join_after = self.options.join_after.as_ref();
+        let mut is_subscribed = false;
         while !self.shutdown.is_cancelled() {
+            // It polls also before it may join, because only that delivers the client's errors to the health.
+            if !is_subscribed && join_after.is_none_or(CancellationToken::is_cancelled) {
+                let topics: Vec<&str> = self.options.topics.iter().map(String::as_str).collect();
+                if let Err(error) = consumer.subscribe(&topics) {
+                    return Stop::Recreate(format!("cannot subscribe: {error}"));
+                }
+                is_subscribed = true;
+            }
             if consumer
                 .context()
                 .assigned()

@@ -13,6 +13,7 @@ mod churn;
 mod cloud_events;
 mod consumer;
 mod crashes;
+mod joining;
 mod leaving;
 mod other_producers;
 mod outages;
