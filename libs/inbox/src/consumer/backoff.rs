@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use backon::{BackoffBuilder as _, ExponentialBuilder};
+use tercet_crash_point::work::Loop;
 use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;
 
@@ -18,11 +19,24 @@ pub(crate) fn delays(options: &ConsumerOptions) -> impl Iterator<Item = Duration
         .build()
 }
 
+/// Shows an operation in the service's health from its first failure until this is dropped. So one that succeeds
+/// takes no lock, and cannot hide another that keeps failing.
+#[derive(Default)]
+pub(crate) struct Retrying(Option<Loop>);
+
+impl Retrying {
+    pub(crate) fn failed(&mut self, cause: &str) {
+        let health = self.0.get_or_insert_with(|| Loop::new("inbox-message"));
+        health.failed(cause);
+    }
+}
+
 /// The failed attempts of one message. While there are any, it counts as one that blocks its partition.
 pub(crate) struct Failures<'a> {
     metrics: &'a Metrics,
     envelope: &'a Envelope,
     count: u32,
+    retrying: Retrying,
 }
 
 impl<'a> Failures<'a> {
@@ -31,11 +45,13 @@ impl<'a> Failures<'a> {
             metrics,
             envelope,
             count: 0,
+            retrying: Retrying::default(),
         }
     }
 
     pub(crate) fn add(&mut self, reason: &str) {
         self.count += 1;
+        self.retrying.failed(reason);
         self.metrics.failed();
         if self.count == 1 {
             self.metrics.blocked(1);

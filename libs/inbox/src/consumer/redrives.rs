@@ -6,6 +6,7 @@
 
 use std::sync::Arc;
 
+use tercet_crash_point::work::{inherit, write_failed, wrote};
 use tercet_error_chain::chain;
 use tokio::{sync::Notify, task::JoinHandle};
 use tokio_util::sync::CancellationToken;
@@ -13,13 +14,16 @@ use tokio_util::sync::CancellationToken;
 use super::worker::Shared;
 use crate::{Envelope, HandleError, Handler, dead_letters};
 
+/// The name in the service's health.
+const WORK: &str = "redrive";
+
 /// After `shutdown`, the task ends when its current attempt has logged its result.
 pub(super) fn start<H: Handler>(
     shared: Arc<Shared<H>>,
     has_dead_letters: Arc<Notify>,
     shutdown: CancellationToken,
 ) -> JoinHandle<()> {
-    tokio::spawn(run(shared, has_dead_letters, shutdown))
+    tokio::spawn(inherit(run(shared, has_dead_letters, shutdown)))
 }
 
 /// Looks for requests only when `has_dead_letters` is notified, so a consumer without any sends no statement for it.
@@ -36,6 +40,7 @@ async fn run<H: Handler>(
         let requested = dead_letters::requested(&shared.pool, &shared.options.group).await;
         let requested = requested.unwrap_or_else(|error| {
             tracing::warn!(error = chain(&error), "reading redrive requests failed");
+            write_failed(WORK, &error);
             Vec::new()
         });
         for id in requested {
@@ -51,12 +56,15 @@ async fn run<H: Handler>(
 async fn redrive<H: Handler>(shared: Arc<Shared<H>>, id: i64) {
     let own = Arc::clone(&shared);
     let handle = move |envelope: Envelope| async move {
-        let task = tokio::spawn(async move { own.handler.handle(envelope).await });
+        let task = tokio::spawn(inherit(async move { own.handler.handle(envelope).await }));
         let joined = task.await;
         joined.unwrap_or_else(|panic| Err(HandleError::Transient(panic.into())))
     };
     let redriven = dead_letters::redrive_requested(&shared.pool, &shared.options, id, handle);
     if let Err(error) = redriven.await {
         tracing::warn!(id, error = chain(&error), "requested redrive failed");
+        write_failed(WORK, &error);
+    } else {
+        wrote(WORK);
     }
 }

@@ -6,6 +6,7 @@ use sqlx::{
     Connection as _, PgConnection, PgPool,
     postgres::{PgConnectOptions, PgPoolOptions},
 };
+use tercet_crash_point::work::{Board, Loop, inherit};
 use tercet_error_chain::chain;
 use tercet_postgres_liveness::Liveness;
 use tokio::{
@@ -93,15 +94,15 @@ impl<H: Handler> Consumer<H> {
     /// [`leave_group_on_shutdown`](Self::leave_group_on_shutdown). Errors of the brokers are logged and retried.
     pub async fn run(self, shutdown: CancellationToken) -> Result<(), Error> {
         let mut background = JoinSet::new();
-        background.spawn(purge_regularly(
+        background.spawn(inherit(purge_regularly(
             self.shared.pool.clone(),
             self.shared.options.keep,
-        ));
+        )));
         let found = Arc::new(Notify::new());
-        background.spawn(count_dead_letters(
+        background.spawn(inherit(count_dead_letters(
             Arc::clone(&self.shared),
             Arc::clone(&found),
-        ));
+        )));
         let stop = shutdown.child_token();
         let redrives = redrives::start(Arc::clone(&self.shared), found, stop.clone());
         // If this future is dropped, the polling thread must stop, too.
@@ -146,13 +147,16 @@ impl<H: Handler> Consumer<H> {
         let health = self.health.clone();
         let rewind = self.rewind.clone();
         let runtime = Handle::current();
+        // Workers are started by the polling thread, which has no board.
+        let board = Board::current();
         Box::new(move || {
             let shared = Arc::clone(&shared);
             let spawner = runtime.clone();
+            let board = board.clone();
             let options = shared.options.clone();
             let start_worker: StartWorker = Box::new(move |partition, messages, handled, stop| {
                 let worker = Worker::new(Arc::clone(&shared), partition, handled, stop);
-                spawner.spawn(worker.run(messages))
+                spawner.spawn(board.clone().scope(worker.run(messages)))
             });
             let revoke_timeout = options.revoke_timeout;
             let queue_max = options.queue_max;
@@ -194,7 +198,9 @@ fn attempts_pool(pool: &PgPool) -> PgPool {
 async fn count_dead_letters<H>(shared: Arc<Shared<H>>, found: Arc<Notify>) {
     let liveness = Liveness::new(&shared.pool, UNRESPONSIVE_AFTER);
     let mut connection = None;
+    let health = Loop::new("dead-letter-count");
     loop {
+        health.begin();
         // The pool's password may have been rotated.
         shared
             .attempts_pool
@@ -202,7 +208,7 @@ async fn count_dead_letters<H>(shared: Arc<Shared<H>>, found: Arc<Notify>) {
         let options = shared.pool.connect_options().as_ref().clone();
         let options = options.options([("statement_timeout", COUNT_TIMEOUT)]);
         let count = count_once(&options, &mut connection, &shared.options.group);
-        match liveness.watch(count).await {
+        match health.report(liveness.watch(count).await) {
             Ok(messages) => {
                 shared.metrics.dead_letters(messages);
                 if messages > 0 {
@@ -232,12 +238,13 @@ async fn count_once(
 }
 
 async fn purge_regularly(pool: PgPool, keep: Duration) {
+    let health = Loop::new("inbox-purge");
     loop {
-        match purge(&pool, keep).await {
+        match health.report(purge(&pool, keep).await) {
             Ok(0) => {}
             Ok(purged) => tracing::info!(purged, "old inbox rows deleted"),
             Err(error) => tracing::warn!(error = chain(&error), "deleting old inbox rows failed"),
         }
-        sleep(PURGE_EVERY).await;
+        sleep(health.pause(PURGE_EVERY)).await;
     }
 }

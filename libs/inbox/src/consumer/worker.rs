@@ -19,7 +19,7 @@ use std::sync::{
 
 use futures::{StreamExt as _, stream::FuturesUnordered};
 use sqlx::PgPool;
-use tercet_crash_point::around;
+use tercet_crash_point::{around, work::inherit};
 use tercet_error_chain::chain;
 use tokio::{
     runtime::Handle,
@@ -30,7 +30,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::{
     attempts::{self, LastOwner},
-    backoff::{Failures, delays, pause},
+    backoff::{Failures, Retrying, delays, pause},
     metrics::Metrics,
     offsets::TopicPartition,
     options::ConsumerOptions,
@@ -256,8 +256,9 @@ impl<H: Handler> Worker<H> {
         // A task of its own, which is never cancelled. A transaction that is dropped while it begins stays
         // open on a connection that returns to its pool (transact-rs/sqlx#4385), and the next writes there
         // are lost.
-        let task = Handle::current()
-            .spawn(async move { around("inbox.handle", shared.handler.handle(message)).await });
+        let task = Handle::current().spawn(inherit(async move {
+            around("inbox.handle", shared.handler.handle(message)).await
+        }));
         let result = tokio::select! {
             result = task => result,
             () = self.revoke_timeout() => {
@@ -323,12 +324,14 @@ impl<H: Handler> Worker<H> {
         Fut: Future<Output = Result<T, Error>>,
     {
         let mut delays = delays(&self.shared.options);
+        let mut retrying = Retrying::default();
         loop {
             let error = match statement().await {
                 Ok(result) => return Ok(result),
-                Err(error) => error,
+                Err(error) => chain(&error),
             };
-            tracing::warn!(error = chain(&error), "inbox statement failed, retrying");
+            retrying.failed(&error);
+            tracing::warn!(error, "inbox statement failed, retrying");
             pause(delays.next(), &self.stop).await;
             if self.stop.is_cancelled() {
                 return Err(Stopped);

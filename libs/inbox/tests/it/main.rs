@@ -26,3 +26,4 @@ mod stall;
 mod support;
 mod topics;
 mod unresponsive_database;
+mod work;
