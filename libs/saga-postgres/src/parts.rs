@@ -10,6 +10,7 @@
 use std::{sync::Arc, time::Duration};
 
 use sqlx::PgPool;
+use tercet_crash_point::work::Loop;
 use tercet_error_chain::chain;
 use tercet_statements::BatchPool;
 use tokio::{
@@ -101,13 +102,13 @@ impl Parts {
     pub(crate) async fn run(self: &Arc<Self>, shutdown: &CancellationToken) {
         let options = &self.timers.options;
         // Scans run in tasks of their own: a shutdown ends them between two transactions, never in one.
-        let timers = repeat(shutdown, options.timer_interval, || {
+        let timers = repeat("saga-timers", shutdown, options.timer_interval, |_| {
             let parts = Arc::clone(self);
             let until = shutdown.clone();
             let fire = async move { parts.timers.fire_timers(Some(&until)).await.map(drop) };
             self.tasks.run(fire)
         });
-        let resume = repeat(shutdown, options.resume_interval, || {
+        let resume = repeat("saga-resume", shutdown, options.resume_interval, |_| {
             let parts = Arc::clone(self);
             let until = shutdown.clone();
             self.tasks.run(async move {
@@ -118,7 +119,8 @@ impl Parts {
                 Ok(())
             })
         });
-        let count = repeat(shutdown, Some(COUNT_INTERVAL), || {
+        let count = repeat("saga-count", shutdown, Some(COUNT_INTERVAL), |health| {
+            health.begin();
             let parts = Arc::clone(self);
             let count = async move {
                 parts
@@ -128,7 +130,8 @@ impl Parts {
             };
             self.tasks.transaction(count)
         });
-        let survey = repeat(shutdown, Some(SURVEY_INTERVAL), || {
+        let survey = repeat("saga-survey", shutdown, Some(SURVEY_INTERVAL), |health| {
+            health.begin();
             let parts = Arc::clone(self);
             let survey = async move { parts.gate.survey(&parts.pool).await };
             self.tasks.transaction(survey)
@@ -139,13 +142,15 @@ impl Parts {
 }
 
 async fn repeat<F>(
+    name: &'static str,
     shutdown: &CancellationToken,
     every: Option<Duration>,
-    mut work: impl FnMut() -> F,
+    mut work: impl FnMut(&Loop) -> F,
 ) where
     F: Future<Output = Result<(), Error>>,
 {
     let Some(every) = every else { return };
+    let health = Loop::new(name);
     let mut ticks = interval(every);
     ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
     loop {
@@ -154,7 +159,8 @@ async fn repeat<F>(
             () = shutdown.cancelled() => return,
             _ = ticks.tick() => {}
         }
-        if let Err(error) = work().await {
+        if let Err(error) = health.report(work(&health).await) {
+            ticks.reset_after(health.pause(every));
             tracing::warn!(error = %chain(&error), "cannot read sagas, retrying");
             tokio::select! {
                 () = shutdown.cancelled() => return,

@@ -17,7 +17,10 @@ use std::{
     time::Duration,
 };
 
-use tercet_crash_point::around;
+use tercet_crash_point::{
+    around,
+    work::{write_failed, wrote},
+};
 use tercet_error_chain::{chain, redact};
 use tercet_saga::{Input, SendFailure};
 use tokio::{
@@ -231,34 +234,45 @@ impl Sender {
         let input = match answer {
             Ok(Ack::Accepted | Ack::InProgress) => Some(Input::Acked { command_id }),
             Err(error) => Some(input_of(command_id, error)),
-            Ok(Ack::Decided(outcome)) => match self.outcomes.submit(outcome).await {
-                Ok(_) if is_open => Some(Input::Acked { command_id }),
-                Ok(_) => return,
-                // An invalid ack counts as none.
-                Err(error @ Error::Unreadable { .. }) => {
-                    not_saved(&command, &error);
-                    error_text = Some(redact(&chain(&error)));
-                    let kind = SendFailure::NoAck;
-                    Some(Input::SendFailed { command_id, kind })
+            Ok(Ack::Decided(outcome)) => {
+                match reported("saga-outcome", self.outcomes.submit(outcome).await) {
+                    Ok(_) if is_open => Some(Input::Acked { command_id }),
+                    Ok(_) => return,
+                    // An invalid ack counts as none.
+                    Err(error @ Error::Unreadable { .. }) => {
+                        not_saved(&command, &error);
+                        error_text = Some(redact(&chain(&error)));
+                        let kind = SendFailure::NoAck;
+                        Some(Input::SendFailed { command_id, kind })
+                    }
+                    // The participant has answered, so it is no failed attempt. But the saga must show why it stays.
+                    Err(error @ Error::Local { .. }) => {
+                        not_saved(&command, &error);
+                        error_text = Some(redact(&chain(&error)));
+                        None
+                    }
+                    Err(error) => return not_saved(&command, &error),
                 }
-                // The participant has answered, so it is no failed attempt. But the saga must show why it stays.
-                Err(error @ Error::Local { .. }) => {
-                    not_saved(&command, &error);
-                    error_text = Some(redact(&chain(&error)));
-                    None
-                }
-                Err(error) => return not_saved(&command, &error),
-            },
+            }
         };
         let fault = error_text.map(|text| SendFault {
             saga_id,
             command_id: command.clone(),
             text,
         });
-        if let Err(error) = self.answers.submit(saga_id, input, fault).await {
+        let saved = self.answers.submit(saga_id, input, fault).await;
+        if let Err(error) = reported("saga-answer", saved) {
             not_saved(&command, &error);
         }
     }
+}
+
+fn reported<T>(name: &str, saved: Result<T, Error>) -> Result<T, Error> {
+    match &saved {
+        Ok(_) => wrote(name),
+        Err(error) => write_failed(name, error),
+    }
+    saved
 }
 
 fn not_saved(command_id: &str, error: &Error) {

@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use futures::FutureExt as _;
 use sqlx::PgPool;
+use tercet_crash_point::work::inherit;
 use tercet_postgres_liveness::Liveness;
 use tokio_util::task::TaskTracker;
 use tracing::Instrument as _;
@@ -34,7 +35,7 @@ impl Tasks {
     ) -> impl Future<Output = Result<T, Error>> + Send {
         let task = task.boxed(); // the caller's own future stays small
         async move {
-            let task = self.tracker.spawn(task.in_current_span());
+            let task = self.tracker.spawn(inherit(task.in_current_span()));
             task.await.map_err(Error::Aborted)?
         }
     }
@@ -51,7 +52,7 @@ impl Tasks {
 
     /// Runs `task` to its end in the background.
     pub(crate) fn spawn(&self, task: impl Future<Output = ()> + Send + 'static) {
-        self.tracker.spawn(task);
+        self.tracker.spawn(inherit(task));
     }
 
     /// Waits for all that is in progress.

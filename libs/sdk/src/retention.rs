@@ -19,6 +19,7 @@ use tercet_service_kit::{
     owned,
     server::{internal, unavailable},
     startup::Startup,
+    work::Loop,
 };
 use tonic::Status;
 use uuid::Uuid;
@@ -31,7 +32,6 @@ const DAY: Duration = Duration::from_hours(24);
 /// No saga below this age can have lost guards. The rest of the shortest retention allows for clock skew.
 const UNCHECKED_AGE: Duration = Duration::from_hours(12);
 const PURGE_EVERY: Duration = Duration::from_hours(1);
-const RETRY_AFTER: Duration = Duration::from_secs(10);
 /// The most sagas in one transaction.
 const BATCH: i64 = 200;
 /// A UUID v7 has its Unix time in milliseconds above these bits, so ids sort by time.
@@ -102,13 +102,16 @@ async fn purge_regularly(
     inbox: Option<Duration>,
 ) {
     let kinds: Vec<String> = kinds.into_iter().map(str::to_owned).collect();
+    let health = Loop::new("retention");
     loop {
-        let mut pause = PURGE_EVERY;
-        if let Err(error) = purge(&pool, retention, &kinds, inbox).await {
-            tracing::warn!(%error, "deleting old rows failed, will retry");
-            pause = RETRY_AFTER;
+        match purge(&pool, retention, &kinds, inbox).await {
+            Ok(()) => health.succeeded(),
+            Err(error) => {
+                tracing::warn!(%error, "deleting old rows failed, will retry");
+                health.failed(&error.to_string());
+            }
         }
-        tokio::time::sleep(pause).await;
+        tokio::time::sleep(health.pause(PURGE_EVERY)).await;
     }
 }
 

@@ -16,6 +16,7 @@ use tercet_error_chain::chain;
 use tercet_service_kit::{
     clock::{Clock as _, SystemClock},
     server::http_listener,
+    work::{Board, write_failed, wrote},
 };
 use tercet_telemetry::metrics::definitions::PAYMENT_WEBHOOKS;
 use tokio::{net::TcpListener, time::timeout};
@@ -44,7 +45,7 @@ impl Webhooks {
     pub async fn serve(self, app: App, shutdown: CancellationToken) -> io::Result<()> {
         let router = Router::new()
             .route("/webhooks/card-processor", post(handle))
-            .with_state((app, self.secrets));
+            .with_state((app, self.secrets, Board::current()));
         let serving = axum::serve(http_listener(self.listener, self.tls)?, router)
             .with_graceful_shutdown(shutdown.clone().cancelled_owned());
         let served = shutdown.run_until_cancelled(serving.into_future()).await;
@@ -53,10 +54,11 @@ impl Webhooks {
 }
 
 async fn handle(
-    State((app, secrets)): State<(App, Secret)>,
+    State((app, secrets, board)): State<(App, Secret, Board)>,
     request: Request,
 ) -> (StatusCode, String) {
-    let (result, status, text) = match receive(&app, &secrets, request).await {
+    // axum spawns a task for each connection, which does not have the service's board.
+    let (result, status, text) = match board.scope(receive(&app, &secrets, request)).await {
         Ok(result) => (result, StatusCode::OK, result.to_owned()),
         Err(rejection) => rejection,
     };
@@ -100,9 +102,12 @@ async fn receive(
         return Ok("ignored");
     };
     match app.receive_event(event).await {
-        Ok(true) => Ok("accepted"),
-        Ok(false) => Ok("duplicate"),
+        Ok(is_new) => {
+            wrote("processor-webhook");
+            Ok(if is_new { "accepted" } else { "duplicate" })
+        }
         Err(error) => {
+            write_failed("processor-webhook", &error);
             tracing::warn!(error = chain(&error), "webhook not stored");
             let text = "the event was not stored; send it again".to_owned();
             Err(("unavailable", StatusCode::SERVICE_UNAVAILABLE, text))

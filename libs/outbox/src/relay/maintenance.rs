@@ -3,6 +3,7 @@
 use std::{sync::Arc, time::Duration};
 
 use sqlx::PgPool;
+use tercet_crash_point::work::{Loop, inherit};
 use tercet_error_chain::chain;
 use tokio::{
     sync::watch,
@@ -85,7 +86,7 @@ impl<P: Publisher> Relay<P> {
         let pool = self.pool.clone();
         tasks.spawn(wake.clone().send(pool.clone(), owner.clone()));
         tasks.spawn(wake.listen(pool.clone(), owner));
-        tasks.spawn(purge_regularly(pool, self.options.keep));
+        tasks.spawn(inherit(purge_regularly(pool, self.options.keep)));
         tasks.spawn(check_broker(
             Arc::clone(&self.publisher),
             self.connection_error.clone(),
@@ -106,14 +107,15 @@ async fn check_broker(
 }
 
 pub(super) async fn purge_regularly(pool: PgPool, keep: Duration) {
+    let health = Loop::new("outbox-purge");
     loop {
-        match purge(&pool, keep).await {
+        match health.report(purge(&pool, keep).await) {
             Ok(0) => {}
             Ok(purged) => tracing::info!(purged, "old outbox events deleted"),
             Err(error) => {
                 tracing::warn!(error = chain(&error), "deleting old outbox events failed");
             }
         }
-        sleep(PURGE_EVERY).await;
+        sleep(health.pause(PURGE_EVERY)).await;
     }
 }

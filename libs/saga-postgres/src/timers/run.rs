@@ -10,7 +10,10 @@ use std::{panic::AssertUnwindSafe, time::Duration};
 
 use futures::FutureExt as _;
 use sqlx::PgConnection;
-use tercet_crash_point::{commit, durable};
+use tercet_crash_point::{
+    commit, durable,
+    work::{write_failed, wrote},
+};
 use tercet_error_chain::chain;
 use tercet_saga::{
     Input,
@@ -54,7 +57,7 @@ impl Timers {
         trigger: Trigger,
     ) -> Result<usize, Error> {
         if saga_ids.len() > 1 {
-            match self.liveness.watch(self.run(saga_ids, trigger)).await {
+            match self.run_watched(saga_ids, trigger).await {
                 Ok(ran) => return Ok(ran),
                 Err(error) if error.is_about_the_database() => return Err(error),
                 Err(_) => tracing::debug!("batch failed, running its sagas one by one"),
@@ -62,7 +65,7 @@ impl Timers {
         }
         let mut ran = 0;
         for &saga_id in saga_ids {
-            match self.liveness.watch(self.run(&[saga_id], trigger)).await {
+            match self.run_watched(&[saga_id], trigger).await {
                 Ok(count) => ran += count,
                 Err(error) if error.is_about_the_database() => return Err(error),
                 Err(error) if error.is_about_the_row() => self.quarantine(saga_id, &error).await,
@@ -77,6 +80,15 @@ impl Timers {
             }
         }
         Ok(ran)
+    }
+
+    async fn run_watched(&self, saga_ids: &[Uuid], trigger: Trigger) -> Result<usize, Error> {
+        let ran = self.liveness.watch(self.run(saga_ids, trigger)).await;
+        match &ran {
+            Ok(_) => wrote("saga-step"),
+            Err(error) => write_failed("saga-step", error),
+        }
+        ran
     }
 
     /// One transaction for these sagas. Those that another transaction has locked, or another program runs, are left

@@ -4,7 +4,7 @@
 use std::time::Duration;
 
 use tercet_participant::Transaction;
-use tercet_service_kit::owned;
+use tercet_service_kit::{owned, work::Loop};
 use tokio_util::sync::CancellationToken;
 
 use super::{App, Error};
@@ -54,14 +54,16 @@ async fn expire_batch(tx: &mut Transaction) -> Result<usize, Error> {
 /// Expires reservations every `interval` until `shutdown`; after a full batch without a pause.
 pub(crate) async fn run_sweeper(app: App, interval: Duration, shutdown: CancellationToken) {
     let full = usize::try_from(BATCH_MAX).unwrap_or(usize::MAX);
+    let health = Loop::new("sweeper");
     loop {
-        let pause = match app.expire_reservations().await {
+        health.begin();
+        let pause = match health.report(app.expire_reservations().await) {
             Ok(expired) if expired >= full => Duration::ZERO,
             Ok(_) => interval,
             Err(error) => {
                 let error = &error as &dyn std::error::Error;
                 tracing::warn!(error, "expiring reservations failed");
-                interval
+                health.pause(interval)
             }
         };
         tokio::select! {

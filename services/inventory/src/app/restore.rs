@@ -8,7 +8,7 @@ use std::{sync::atomic::Ordering::Relaxed, time::Duration};
 use tercet_error_chain::chain;
 use tercet_inventory_model::recovery::paused_skus;
 use tercet_model::installation::Installation;
-use tercet_service_kit::owned;
+use tercet_service_kit::{owned, work::Loop};
 use tercet_telemetry::metrics::definitions::INVENTORY_AWAITS_RECOVERY;
 use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;
@@ -36,12 +36,15 @@ impl App {
     }
 
     pub(crate) async fn watch_restore(self, shutdown: CancellationToken) {
+        let health = Loop::new("restore-watch");
         while shutdown
             .run_until_cancelled(sleep(READ_EVERY))
             .await
             .is_some()
         {
-            if let Some(Err(error)) = shutdown.run_until_cancelled(self.read_paused()).await {
+            health.begin();
+            let read = shutdown.run_until_cancelled(self.read_paused()).await;
+            if let Some(Err(error)) = read.map(|read| health.report(read)) {
                 tracing::debug!(error = chain(&error), "cannot read the installation");
             }
         }

@@ -6,6 +6,7 @@ use tercet_error_chain::chain;
 use tercet_order_model::shipping;
 use tercet_service_kit::clock::{Clock as _, SystemClock};
 use tercet_service_kit::page_token::TimePosition;
+use tercet_service_kit::work::Loop;
 use tercet_telemetry::metrics::definitions::{ORDER_UNCLAIMED_OLDEST, ORDER_UNSHIPPED_OLDEST};
 use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;
@@ -39,11 +40,13 @@ impl App {
 
     pub(crate) async fn watch_waiting(self, shutdown: CancellationToken) {
         let watch = async {
+            let health = Loop::new("waiting-orders");
             loop {
-                if let Err(error) = self.measure_waiting().await {
+                health.begin();
+                if let Err(error) = health.report(self.measure_waiting().await) {
                     tracing::debug!(error = chain(&error), "cannot read the waiting orders");
                 }
-                sleep(MEASURE_EVERY).await;
+                sleep(health.pause(MEASURE_EVERY)).await;
             }
         };
         shutdown.run_until_cancelled(watch).await;

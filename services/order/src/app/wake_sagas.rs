@@ -16,6 +16,7 @@ use tercet_contracts::{
 };
 use tercet_error_chain::chain;
 use tercet_order_model::saga::{REFUND_PENDING, steps::CHALLENGE_OPEN};
+use tercet_service_kit::work::{write_failed, wrote};
 use tokio::time::{Instant, sleep};
 use tokio_util::sync::CancellationToken;
 use tracing::Span;
@@ -53,11 +54,15 @@ impl App {
             loop {
                 let began = Instant::now();
                 // `/readyz` and the sagas' own commands report an outage.
-                if let Err(error) = self.wake_sagas().await {
-                    tracing::debug!(
-                        error = chain(&error),
-                        "checking the waiting sagas failed, retrying"
-                    );
+                match self.wake_sagas().await {
+                    Ok(()) => wrote("saga-wake"),
+                    Err(error) => {
+                        write_failed("saga-wake", &error);
+                        tracing::debug!(
+                            error = chain(&error),
+                            "checking the waiting sagas failed, retrying"
+                        );
+                    }
                 }
                 sleep((began.elapsed() * PAUSE_FACTOR).clamp(PAUSE_MIN, PAUSE_MAX)).await;
             }

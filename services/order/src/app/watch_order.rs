@@ -13,6 +13,7 @@ use std::{
 use futures::{Stream, stream};
 use sqlx::PgPool;
 use tercet_error_chain::chain;
+use tercet_service_kit::work::{write_failed, wrote};
 use tokio::{
     sync::{Notify, OwnedSemaphorePermit, Semaphore, broadcast, watch},
     time::{Instant, sleep, sleep_until},
@@ -258,11 +259,15 @@ impl Watchers {
         }
         let read = store::orders::load_many(pool, &ids).await;
         let read = read.map(|orders| self.publish(orders));
-        if let Err(error) = &read {
-            tracing::warn!(
-                error = chain(error),
-                "polling watched orders failed, retrying"
-            );
+        match &read {
+            Ok(()) => wrote("watchers"),
+            Err(error) => {
+                write_failed("watchers", error);
+                tracing::warn!(
+                    error = chain(error),
+                    "polling watched orders failed, retrying"
+                );
+            }
         }
         read.is_ok()
     }

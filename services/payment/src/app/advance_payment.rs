@@ -16,7 +16,10 @@ use std::{sync::Arc, time::Duration};
 
 use tercet_crash_point::durable;
 use tercet_error_chain::chain;
-use tercet_service_kit::owned;
+use tercet_service_kit::{
+    owned,
+    work::{write_failed, wrote},
+};
 use tercet_telemetry::propagation;
 use tokio::time::{Instant, MissedTickBehavior, interval_at};
 use tracing::Instrument;
@@ -90,12 +93,14 @@ impl<G: CardProcessor> Worker<G> {
         async {
             let mut has_result = false;
             if let Err(error) = self.try_advance(record, &mut has_result).await {
+                write_failed("payment-save", &error);
                 tracing::warn!(
                     error = chain(&error),
                     "payment released, next worker will retry"
                 );
                 return false;
             }
+            wrote("payment-save");
             has_result
         }
         .instrument(span)
@@ -275,9 +280,10 @@ impl<G: CardProcessor> Worker<G> {
             Ok(durable("payment.renew", renew).await?)
         });
         match renewed.await.unwrap_or_else(|error| Err(error.into())) {
-            Ok(true) => {}
+            Ok(true) => wrote("payment-lease"),
             Ok(false) => tracing::warn!("payment lease lost, another worker has the payment"),
             Err::<_, Error>(error) => {
+                write_failed("payment-lease", &error);
                 tracing::warn!(error = chain(&error), "payment lease not renewed");
             }
         }

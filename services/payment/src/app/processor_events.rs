@@ -6,7 +6,10 @@ use std::time::Duration;
 use tercet_crash_point::durable;
 use tercet_error_chain::chain;
 use tercet_payment_model::CHALLENGE_EVENT_TYPES;
-use tercet_service_kit::owned;
+use tercet_service_kit::{
+    owned,
+    work::{Loop, inherit, write_failed, wrote},
+};
 use tercet_telemetry::metrics::definitions::PAYMENT_PROCESSOR_EVENTS_LAG;
 use tokio::{
     task::JoinSet,
@@ -27,8 +30,7 @@ use crate::{
 /// Checks in progress at the same time. The processor limits the rate of calls, and charges come first.
 const CHECKS_MAX: i64 = 8;
 const CLAIM_EVERY: Duration = Duration::from_secs(1);
-/// After the start, and after a poll that failed.
-const POLL_SOON: Duration = Duration::from_secs(30);
+const FIRST_POLL_AFTER: Duration = Duration::from_secs(30);
 /// An event may appear in the list after a newer one.
 const POLL_OVERLAP: time::Duration = time::Duration::minutes(5);
 
@@ -71,20 +73,24 @@ impl<G: CardProcessor> Worker<G> {
     }
 
     async fn keep_polling(&self, options: EventOptions) {
-        let soon = POLL_SOON.min(options.poll_every);
-        let mut pause = soon;
+        let polling = Loop::new("processor-poll");
+        let purging = Loop::new("processor-purge");
+        let mut pause = FIRST_POLL_AFTER.min(options.poll_every);
         let mut polled_at = Instant::now();
         PAYMENT_PROCESSOR_EVENTS_LAG.record(0.0, &[]);
         loop {
             sleep(pause).await;
-            (pause, polled_at) = match self.poll_events().await {
-                Ok(()) => (options.poll_every, Instant::now()),
+            match self.poll_events().await {
+                Ok(()) => {
+                    polling.succeeded();
+                    polled_at = Instant::now();
+                }
                 Err(error) => {
                     tracing::warn!(error, "polling the card processor failed, retrying");
-                    (soon, polled_at)
+                    polling.failed(&error);
                 }
-            };
-            match self.purge_events(options.keep).await {
+            }
+            match purging.report(self.purge_events(options.keep).await) {
                 Ok(oldest) => {
                     let lag = oldest.max(polled_at.elapsed().as_secs_f64());
                     PAYMENT_PROCESSOR_EVENTS_LAG.record(lag, &[]);
@@ -94,12 +100,14 @@ impl<G: CardProcessor> Worker<G> {
                     "purging the card processor's events failed, retrying"
                 ),
             }
+            pause = polling.pause(purging.pause(options.poll_every));
         }
     }
 
     async fn keep_checking(&self) {
+        let health = Loop::new("processor-checks");
         loop {
-            match self.check_due().await {
+            match health.report(self.check_due().await) {
                 Ok(0) => {}
                 Ok(_) => continue,
                 // The payment worker logs that the database is unavailable.
@@ -159,7 +167,7 @@ impl<G: CardProcessor> Worker<G> {
         let mut checks = JoinSet::new();
         for event in claimed.await?? {
             let worker = self.clone();
-            checks.spawn(async move { worker.handle_event(event).await });
+            checks.spawn(inherit(async move { worker.handle_event(event).await }));
         }
         let count = checks.len();
         // A panic is logged by its hook, and its event is claimed again.
@@ -181,8 +189,12 @@ impl<G: CardProcessor> Worker<G> {
             Ok(finished.await.map_err(Error::from)??)
         };
         match handled.await {
-            Ok(()) | Err(CheckError::Outdated) => {}
-            Err(error) => tracing::warn!(error = chain(&error), "payment not checked, will retry"),
+            Ok(()) => wrote("processor-event"),
+            Err(CheckError::Outdated) => {}
+            Err(error) => {
+                write_failed("processor-event", &error);
+                tracing::warn!(error = chain(&error), "payment not checked, will retry");
+            }
         }
     }
 

@@ -15,7 +15,10 @@ use std::{future::ready, iter, time::Duration};
 
 use tercet_crash_point::durable;
 use tercet_error_chain::chain;
-use tercet_service_kit::owned;
+use tercet_service_kit::{
+    owned,
+    work::{Loop, inherit},
+};
 use tercet_telemetry::metrics::definitions::{
     PAYMENT_DISPUTES_OPEN, PAYMENT_HOLDS, PAYMENT_OUTCOME_UNKNOWN_OLDEST,
     PAYMENT_REFUND_PENDING_OLDEST, PAYMENT_REFUNDS_FAILED,
@@ -79,6 +82,8 @@ impl<G: CardProcessor> Worker<G> {
 
     /// Runs until `shutdown`, then finishes the payments in progress.
     pub async fn run(self, mut queue: QueueReceiver, shutdown: CancellationToken) {
+        let claims = Loop::new("payment-claim");
+        let measurements = Loop::new("payment-measure");
         let mut tasks = Tasks::default();
         let mut backlog = Backlog::default();
         let mut poll = interval(POLL);
@@ -93,17 +98,17 @@ impl<G: CardProcessor> Worker<G> {
                 biased;
                 () = shutdown.cancelled() => break,
                 Some(finished) = tasks.running.join_next() => backlog.finished(has_result(finished)),
-                () = ready(()), if backlog.is_claim_due(room) => self.start_due(&mut tasks, &mut backlog).await,
+                () = ready(()), if backlog.is_claim_due(room) => self.start_due(&mut tasks, &mut backlog, &claims).await,
                 _ = poll.tick(), if has_room => {
-                    self.start_due(&mut tasks, &mut backlog).await;
+                    self.start_due(&mut tasks, &mut backlog, &claims).await;
                     poll.reset(); // after a slow claim, the queue has its turn
                 }
                 Some(first) = queue.payments.recv(), if has_room => {
                     let others = iter::from_fn(|| queue.payments.try_recv().ok());
                     self.start(&mut tasks, iter::once(first).chain(others).take(room).collect()).await;
                 }
-                () = queue.wake.notified(), if has_room => self.start_due(&mut tasks, &mut backlog).await,
-                _ = measure.tick() => self.measure().await,
+                () = queue.wake.notified(), if has_room => self.start_due(&mut tasks, &mut backlog, &claims).await,
+                _ = measure.tick() => self.measure(&measurements).await,
             }
         }
         let rest = iter::from_fn(|| queue.payments.try_recv().ok()).collect();
@@ -134,14 +139,14 @@ impl<G: CardProcessor> Worker<G> {
     fn spawn(&self, tasks: &mut Tasks, record: Record) {
         let worker = self.clone();
         let place = tasks.places.take(Phase::of(&record));
-        tasks.running.spawn(async move {
+        tasks.running.spawn(inherit(async move {
             let has_result = worker.advance(record).await;
             drop(place);
             has_result
-        });
+        }));
     }
 
-    async fn start_due(&self, tasks: &mut Tasks, backlog: &mut Backlog) {
+    async fn start_due(&self, tasks: &mut Tasks, backlog: &mut Backlog, health: &Loop) {
         let intervals = self.gateway.intervals();
         let phases: &[_] = if intervals == Intervals::default() {
             &[None]
@@ -158,7 +163,12 @@ impl<G: CardProcessor> Worker<G> {
             } else {
                 limit - found
             };
-            let claimed = self.claim(phase, free.unwrap_or(share).min(share)).await;
+            let wanted = free.unwrap_or(share).min(share);
+            if wanted == 0 {
+                continue;
+            }
+            health.begin();
+            let claimed = health.report(self.claim(phase, wanted).await);
             let claimed = claimed.unwrap_or_else(|error| {
                 tracing::warn!(error = chain(&error), "cannot claim payments, will retry");
                 Vec::new()
@@ -172,9 +182,6 @@ impl<G: CardProcessor> Worker<G> {
     }
 
     async fn claim(&self, phase: Option<Phase>, limit: usize) -> Result<Vec<Record>, Error> {
-        if limit == 0 {
-            return Ok(Vec::new());
-        }
         let limit = i64::try_from(limit).unwrap_or(i64::MAX);
         self.change_claims(ClaimChange::TakeDue { phase, limit })
             .await
@@ -212,7 +219,8 @@ impl<G: CardProcessor> Worker<G> {
         }
     }
 
-    async fn measure(&self) {
+    async fn measure(&self, health: &Loop) {
+        health.begin();
         let app = self.app.clone();
         let measured = owned(async move {
             let mut conn = app.inner.pool.acquire().await?;
@@ -221,7 +229,7 @@ impl<G: CardProcessor> Worker<G> {
             }
             Ok(payments::measure(&mut conn).await?)
         });
-        match measured.await.unwrap_or_else(|error| Err(error.into())) {
+        match health.report(measured.await.unwrap_or_else(|error| Err(error.into()))) {
             Ok((unknown_seconds, failed_refunds, open_disputes, pending_seconds)) => {
                 PAYMENT_OUTCOME_UNKNOWN_OLDEST.record(unknown_seconds, &[]);
                 PAYMENT_REFUNDS_FAILED.record(failed_refunds, &[]);

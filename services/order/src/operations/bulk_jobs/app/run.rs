@@ -10,6 +10,7 @@ use tercet_crash_point::commit;
 use tercet_error_chain::chain;
 use tercet_inbox::dead_letters;
 use tercet_saga_postgres::{Action, Error as EngineError, FollowUp, Intervention, admin};
+use tercet_service_kit::work::Loop;
 use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;
 use uuid::Uuid;
@@ -45,12 +46,13 @@ impl App {
     /// Also deletes the jobs that are older than `keep`.
     pub(crate) async fn run_bulk_jobs(self, keep: Duration, shutdown: CancellationToken) {
         let process = async {
+            let health = Loop::new("bulk-jobs");
             // An outage of the database is logged once.
             let mut is_failing = false;
             loop {
                 let next =
                     self.run_to_completion(|app| async move { app.process_due_item().await });
-                let pause = next.await;
+                let pause = health.report(next.await);
                 if let (Err(error), false) = (&pause, is_failing) {
                     tracing::warn!(error = chain(error), "cannot process bulk jobs, retrying");
                 }
@@ -59,11 +61,12 @@ impl App {
             }
         };
         let purge = async {
+            let health = Loop::new("bulk-purge");
             loop {
-                if let Err(error) = bulk_jobs::purge_jobs(&self.pool, keep).await {
+                if let Err(error) = health.report(bulk_jobs::purge_jobs(&self.pool, keep).await) {
                     tracing::warn!(error = chain(&error), "purging bulk jobs failed, retrying");
                 }
-                sleep(PURGE_EVERY).await;
+                sleep(health.pause(PURGE_EVERY)).await;
             }
         };
         shutdown

@@ -8,6 +8,7 @@ use std::time::Duration;
 use sqlx::PgPool;
 use tercet_crash_point::durable;
 use tercet_error_chain::chain;
+use tercet_service_kit::work::Loop;
 use tercet_telemetry::metrics::definitions::{ORDER_HISTORY_EVENTS, ORDER_HISTORY_GAPS};
 use tokio::time::{Instant, sleep, timeout};
 use tokio_util::sync::CancellationToken;
@@ -37,15 +38,15 @@ pub(crate) struct HistoryProjector {
 impl HistoryProjector {
     pub(crate) async fn run(self, shutdown: CancellationToken) {
         let project = async {
+            let health = Loop::new("history");
             let mut is_failing = false;
             loop {
-                if let Err(error) = self.project(&shutdown, &mut is_failing).await
-                    && !std::mem::replace(&mut is_failing, true)
-                {
-                    tracing::warn!(
-                        error = chain(&*error),
-                        "order history not updated, retrying"
-                    );
+                if let Err(error) = self.project(&shutdown, &health, &mut is_failing).await {
+                    let error = chain(&*error);
+                    health.failed(&error);
+                    if !std::mem::replace(&mut is_failing, true) {
+                        tracing::warn!(error, "order history not updated, retrying");
+                    }
                 }
                 if shutdown
                     .run_until_cancelled(sleep(RETRY_PAUSE))
@@ -57,11 +58,12 @@ impl HistoryProjector {
             }
         };
         let maintain = async {
+            let health = Loop::new("history-upkeep");
             loop {
-                if let Err(error) = self.maintain().await {
+                if let Err(error) = health.report(self.maintain().await) {
                     tracing::debug!(%error, "order history maintenance failed");
                 }
-                sleep(MAINTAIN_EVERY).await;
+                sleep(health.pause(MAINTAIN_EVERY)).await;
             }
         };
         tokio::select! {
@@ -78,9 +80,12 @@ impl HistoryProjector {
     async fn project(
         &self,
         shutdown: &CancellationToken,
+        health: &Loop,
         is_failing: &mut bool,
     ) -> Result<(), BoxError> {
         let Some(mut offsets) = self.lease().await? else {
+            // Another instance has it. Taking the lease is no success: a round that fails begins with that too.
+            health.succeeded();
             return Ok(());
         };
         let mut batches = self.reader.clone().start(offsets.clone());
@@ -97,6 +102,7 @@ impl HistoryProjector {
             if !self.save(&offsets, &batch).await? {
                 break;
             }
+            health.succeeded();
             (offsets, renewed_at, *is_failing) = (batch.offsets, Instant::now(), false);
         }
         Ok(())

@@ -9,6 +9,7 @@ use std::time::Duration;
 use futures::future::join_all;
 use tercet_crash_point::around;
 use tercet_error_chain::chain;
+use tercet_service_kit::work::{Loop, write_failed, wrote};
 use tercet_telemetry::metrics::definitions::WEBHOOK_ATTEMPTS;
 use tokio::{
     sync::Notify,
@@ -47,10 +48,12 @@ impl Webhooks {
     }
 
     async fn serve(&self, endpoint: &Endpoint, queued: &Notify, shutdown: &CancellationToken) {
+        let health = Loop::new("webhook-delivery");
         let mut attempts = JoinSet::new();
         while !shutdown.is_cancelled() {
             let room = REQUESTS_MAX - attempts.len();
-            match store::lease(&self.pool, &endpoint.name, room, LEASE).await {
+            health.begin();
+            match health.report(store::lease(&self.pool, &endpoint.name, room, LEASE).await) {
                 Ok(due) => attempts.extend(
                     due.into_iter()
                         .map(|delivery| attempt(endpoint.clone(), delivery)),
@@ -91,11 +94,15 @@ impl Webhooks {
         };
         let label = result.map_or("failed", |()| "delivered");
         WEBHOOK_ATTEMPTS.add(1, &[("endpoint", &delivery.endpoint), ("result", label)]);
-        if let Err(error) = saved {
-            tracing::warn!(
-                error = chain(&error),
-                "result of a webhook not saved; it is sent again"
-            );
+        match saved {
+            Ok(()) => wrote("webhook-result"),
+            Err(error) => {
+                write_failed("webhook-result", &error);
+                tracing::warn!(
+                    error = chain(&error),
+                    "result of a webhook not saved; it is sent again"
+                );
+            }
         }
     }
 }

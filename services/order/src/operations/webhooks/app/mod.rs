@@ -10,7 +10,7 @@ use tercet_admin::OperatorAction;
 use tercet_crash_point::durable;
 use tercet_error_chain::chain;
 use tercet_order_model::webhooks::endpoint_states;
-use tercet_service_kit::owned;
+use tercet_service_kit::{owned, work::Loop};
 use tercet_telemetry::metrics::definitions::WEBHOOK_UNDELIVERED_OLDEST;
 use tokio::{sync::Notify, time::sleep};
 use tokio_util::sync::CancellationToken;
@@ -104,15 +104,19 @@ impl Webhooks {
 
     pub(crate) async fn run_upkeep(self, keep: Duration, shutdown: CancellationToken) {
         let upkeep = async {
-            for round in 0_u64.. {
-                let purge = (round % MEASUREMENTS_PER_PURGE == 0).then_some(keep);
-                if let Err(error) = self.upkeep(purge).await {
-                    tracing::warn!(
+            let health = Loop::new("webhook-upkeep");
+            let mut round = 0_u64;
+            loop {
+                let purge = round.is_multiple_of(MEASUREMENTS_PER_PURGE).then_some(keep);
+                // A failed round is repeated, with its purge.
+                match health.report(self.upkeep(purge).await) {
+                    Ok(()) => round += 1,
+                    Err(error) => tracing::warn!(
                         error = chain(&error),
                         "measuring or purging webhooks failed, retrying"
-                    );
+                    ),
                 }
-                sleep(MEASURE_EVERY).await;
+                sleep(health.pause(MEASURE_EVERY)).await;
             }
         };
         shutdown.run_until_cancelled(upkeep).await;
