@@ -221,7 +221,7 @@ async fn order_is_confirmed(fixture: &Fixture) {
     fixture.published().await;
 }
 
-async fn run(fixture: &Fixture, service: Service, sql: &str) {
+pub(super) async fn run(fixture: &Fixture, service: Service, sql: &str) {
     let statements = sqlx::raw_sql(AssertSqlSafe(sql.to_owned()));
     statements.execute(&fixture.pools[service]).await.unwrap();
 }

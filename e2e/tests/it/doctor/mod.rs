@@ -3,6 +3,7 @@
 
 mod command;
 mod database_faults;
+mod loops;
 mod machine;
 mod old_postgres;
 mod replication;
