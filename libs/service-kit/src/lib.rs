@@ -14,6 +14,7 @@
 //! | [`shutdown`] | supervised tasks and graceful shutdown with a time limit |
 //! | [`owned`] | runs a transaction that a cancelled request does not cancel |
 //! | [`startup`] | starts a service and its outbox relay, and waits for its dependencies |
+//! | [`installation`] | refuses a second installation on the same topics |
 //! | [`database`] | PostgreSQL: connection pool, migrations, transient errors |
 //! | [`page_token`], [`clock`] | page tokens (AIP-158); a clock that tests can replace |
 
@@ -28,6 +29,7 @@ mod code;
 mod compat;
 pub mod cross_site;
 pub mod database;
+pub mod installation;
 mod owned;
 pub mod page_token;
 pub mod program;
