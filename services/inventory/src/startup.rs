@@ -63,9 +63,14 @@ pub async fn build(
     let Some(pool) = startup.database(&database, &MIGRATIONS).await? else {
         return Ok(None);
     };
-    let Some(_) = tercet_admin::open_installation(&mut startup, &pool).await else {
+    let Some(installation) = tercet_admin::open_installation(&mut startup, &pool).await else {
         return Ok(None);
     };
+    let (brokers, topic) = (&settings.kafka_brokers, settings.topic());
+    let check = tercet_admin::check_topic(&mut startup, &pool, installation, brokers, &topic);
+    if Box::pin(check).await.is_none() {
+        return Ok(None);
+    }
     let admin = tercet_admin::service(pool.clone(), QUERIES, startup.readiness());
     let aggregate_type = tercet_inventory_model::MODEL.aggregate_type;
     let outbox = tercet_admin::outbox_service(pool.clone(), SOURCE, aggregate_type);

@@ -15,9 +15,11 @@ use tercet_contracts::{
         payment_service_server::PaymentServiceServer,
     },
 };
+use tercet_model::installation::Installation;
 use tercet_payment_model::{GATEWAY_CHECK, recovery::PAUSE};
 use tercet_service_kit::{
     database::{self, MigrateMode, embedded_migrations},
+    installation::{Entry, Group},
     server::{GrpcServer, MESSAGE_BYTES_MAX, bind},
     shutdown::Shutdown,
     startup::{Application, Startup, migrate_only},
@@ -74,6 +76,10 @@ pub async fn build(
     };
     let gateway = gateway(&settings).map_err(std::io::Error::other)?;
     let gateway = gateway.for_installation(installation.id);
+    let entry = enter(&settings, &pool, installation, &mut startup);
+    if Box::pin(entry).await.is_none() {
+        return Ok(None);
+    }
     let readiness = startup.readiness();
     let admin = service_with_external_ids(pool.clone(), QUERIES, readiness, gateway.clone());
     let aggregate_type = tercet_payment_model::MODEL.aggregate_type;
@@ -84,6 +90,22 @@ pub async fn build(
         .service(admin)
         .service(outbox);
     Ok(Some(startup.serve(services)?))
+}
+
+/// This service consumes nothing, but has a group. Without it, a copy of its database beside the live order-service
+/// would look like a real restore, and would act on the processor's events.
+async fn enter(
+    settings: &Settings,
+    pool: &PgPool,
+    installation: Installation,
+    startup: &mut Startup,
+) -> Option<Entry> {
+    let (brokers, topic) = (&settings.kafka_brokers, settings.topic());
+    let role = tercet_admin::check_topic(startup, pool, installation, brokers, &topic).await?;
+    let name = format!("{}.payment-service", settings.topic_prefix);
+    let mut group = Group::new(brokers, name, &settings.instance_id, role);
+    group.presence_topic = Some(topic);
+    tercet_admin::enter_group(startup, pool, group).await
 }
 
 /// Starts the outbox relay and the payment worker. The worker stops first, so that its last events are

@@ -3,11 +3,14 @@
 use std::time::Duration;
 
 use sqlx::PgPool;
-use tercet_inbox::{Consumer, ConsumerOptions, Handler, Health, check_retention_of};
-use tercet_model::installation::Installation;
+use tercet_inbox::{
+    Consumer, ConsumerOptions, Envelope, HandleError, Handled, Handler, Health, check_retention_of,
+};
+use tercet_model::installation::{HEADER, Installation, is_foreign};
 use tercet_order_model::Service;
-use tercet_service_kit::startup::Startup;
+use tercet_service_kit::{installation::Entry, startup::Startup};
 use tokio_util::sync::CancellationToken;
+use uuid::Uuid;
 
 use crate::layers::{
     app::Consumers,
@@ -32,11 +35,32 @@ struct Subscription<H> {
     rewinds: bool,
 }
 
+/// Skips the order events of other installations. Outcomes need no such filter: one for an unknown saga has no effect.
+#[derive(Clone)]
+struct OwnEvents<H> {
+    installation: Uuid,
+    handler: H,
+}
+
+impl<H: Handler> Handler for OwnEvents<H> {
+    async fn handle(&self, envelope: Envelope) -> Result<Handled, HandleError> {
+        if is_foreign(envelope.header(HEADER), self.installation) {
+            return Ok(Handled::Skipped);
+        }
+        self.handler.handle(envelope).await
+    }
+
+    fn ordering_key(envelope: &Envelope) -> &str {
+        H::ordering_key(envelope)
+    }
+}
+
 /// Starts the consumers, and returns their handlers by topic.
 pub(super) fn start(
     settings: &Settings,
     pool: &PgPool,
     installation: Installation,
+    entry: &Entry,
     outcomes: Outcomes,
     webhooks: &Webhooks,
     startup: &mut Startup,
@@ -57,7 +81,10 @@ pub(super) fn start(
     };
     let order_events = Subscription {
         topics: vec![Service::Order],
-        handler: webhooks.clone(),
+        handler: OwnEvents {
+            installation: installation.id,
+            handler: webhooks.clone(),
+        },
         check: "webhooks",
         task: "webhook-inbox",
         group: format!("{}.webhooks", settings.consumer_group()),
@@ -72,8 +99,8 @@ pub(super) fn start(
     let options = replies.options(settings, startup);
     let check = check_retention(options, fallback, startup.shutdown.intake());
     startup.tasks.intake("retention-check", check);
-    replies.start(settings, pool, &mut consumers, startup);
-    order_events.start(settings, pool, &mut consumers, startup);
+    replies.start(settings, pool, entry, &mut consumers, startup);
+    order_events.start(settings, pool, entry, &mut consumers, startup);
     consumers
 }
 
@@ -82,10 +109,13 @@ impl<H: Handler + Clone> Subscription<H> {
         self,
         settings: &Settings,
         pool: &PgPool,
+        entry: &Entry,
         consumers: &mut Consumers,
         startup: &mut Startup,
     ) {
-        let options = self.options(settings, startup);
+        let mut options = self.options(settings, startup);
+        options.client_id = Some(entry.client_id.clone());
+        options.join_after = Some(entry.admitted.clone());
         for topic in &options.topics {
             consumers.insert(topic.clone(), self.handler.clone());
         }
@@ -136,4 +166,51 @@ async fn check_retention(options: ConsumerOptions, fallback: Duration, intake: C
         );
     }
     intake.cancelled().await;
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    struct Accept;
+
+    impl Handler for Accept {
+        fn handle(&self, _: Envelope) -> impl Future<Output = Result<Handled, HandleError>> + Send {
+            std::future::ready(Ok(Handled::Done))
+        }
+    }
+
+    fn event(header: &str, value: Uuid) -> Envelope {
+        Envelope {
+            topic: String::new(),
+            partition: 0,
+            offset: 0,
+            key: Some("order".to_owned()),
+            payload: Vec::new(),
+            headers: [(header.to_owned(), value.to_string())].into(),
+            is_redriven: false,
+        }
+    }
+
+    #[tokio::test]
+    async fn only_events_of_another_installation_are_skipped() {
+        let [ours, other] = [1, 2].map(Uuid::from_u128);
+        let filter = OwnEvents {
+            installation: ours,
+            handler: Accept,
+        };
+        for (envelope, expected) in [
+            (event(HEADER, other), Handled::Skipped),
+            (event(HEADER, ours), Handled::Done),
+            (event("ce_id", other), Handled::Done),
+        ] {
+            assert_eq!(filter.handle(envelope).await.unwrap(), expected);
+        }
+    }
+
+    #[test]
+    fn filtered_webhooks_stay_ordered_by_their_order() {
+        let envelope = event("ce_sagaid", Uuid::nil());
+        assert_eq!(OwnEvents::<Webhooks>::ordering_key(&envelope), "order");
+    }
 }

@@ -12,6 +12,7 @@ use tercet_model::installation::Installation;
 use tercet_order_model::{MODEL, Service, pause::PAUSE};
 use tercet_service_kit::{
     database::MigrateMode,
+    installation::{Entry, Group},
     shutdown::Shutdown,
     startup::{Application, Startup, migrate_only},
 };
@@ -51,7 +52,7 @@ pub(crate) async fn build(
         .begin(shutdown)
         .await?
         .with_trials(MODEL.all_trials(false));
-    let Some((pool, installation)) = open_database(settings, &mut startup).await? else {
+    let Some((pool, installation, entry)) = open_database(settings, &mut startup).await? else {
         return Ok(None);
     };
     let Some(webhooks) = workers::start_webhooks(settings, &pool, &mut startup).await? else {
@@ -86,6 +87,7 @@ pub(crate) async fn build(
             settings,
             &pool,
             installation,
+            &entry,
             Outcomes::new(engine.clone(), reports),
             &webhooks,
             &mut startup,
@@ -104,7 +106,7 @@ pub(crate) async fn build(
     });
     let waking = app.clone().keep_waking_sagas(startup.shutdown.intake());
     startup.tasks.intake("waiting-sagas", waking);
-    workers::start_upkeep(settings, &app, &mut startup);
+    workers::start_upkeep(settings, &app, installation, &mut startup);
 
     let servers = servers::all(settings, app, webhooks, SOURCE, &startup)?;
     Ok(Some(startup.serve(servers)?))
@@ -113,11 +115,14 @@ pub(crate) async fn build(
 async fn open_database(
     settings: &Settings,
     startup: &mut Startup,
-) -> Result<Option<(PgPool, Installation)>, StartError> {
+) -> Result<Option<(PgPool, Installation, Entry)>, StartError> {
     let Some(pool) = startup.database(&settings.database(), &MIGRATOR).await? else {
         return Ok(None);
     };
     let Some(installation) = tercet_admin::open_and_pause(startup, &pool, PAUSE).await else {
+        return Ok(None);
+    };
+    let Some(entry) = Box::pin(enter(settings, &pool, installation, startup)).await else {
         return Ok(None);
     };
     if settings.seed_demo {
@@ -127,5 +132,19 @@ async fn open_database(
         };
         tracing::info!(inserted, "demo products inserted");
     }
-    Ok(Some((pool, installation)))
+    Ok(Some((pool, installation, entry)))
+}
+
+/// Before any task starts, so that a second installation publishes, delivers and refunds nothing.
+async fn enter(
+    settings: &Settings,
+    pool: &PgPool,
+    installation: Installation,
+    startup: &mut Startup,
+) -> Option<Entry> {
+    let (brokers, instance) = (&settings.kafka_brokers, &settings.instance_id);
+    let topic = Service::Order.topic(&settings.topic_prefix);
+    let role = tercet_admin::check_topic(startup, pool, installation, brokers, &topic).await?;
+    let group = Group::new(brokers, settings.consumer_group(), instance, role);
+    tercet_admin::enter_group(startup, pool, group).await
 }

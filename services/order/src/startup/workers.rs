@@ -5,6 +5,7 @@ use std::{collections::BTreeMap, time::Duration};
 use sqlx::PgPool;
 use tercet_connect::{Variables, grpc::Credentials};
 use tercet_error_chain::chain;
+use tercet_model::installation::Installation;
 use tercet_order_model::{ADMISSION_CHECK, Service, pause::PAUSED};
 use tercet_saga_postgres::{Engine, EngineOptions, Overloaded};
 use tercet_service_kit::{client::Peer, startup::Startup, work::Loop};
@@ -126,7 +127,12 @@ pub(super) async fn start_webhooks(
 }
 
 /// The tasks that no order waits for.
-pub(super) fn start_upkeep(settings: &Settings, app: &App, startup: &mut Startup) {
+pub(super) fn start_upkeep(
+    settings: &Settings,
+    app: &App,
+    installation: Installation,
+    startup: &mut Startup,
+) {
     let intake = startup.shutdown.intake();
     let topics = Service::ALL.map(|service| (service, service.topic(&settings.topic_prefix)));
     let history = HistoryProjector {
@@ -136,6 +142,7 @@ pub(super) fn start_upkeep(settings: &Settings, app: &App, startup: &mut Startup
             brokers: settings.kafka_brokers.clone(),
             group: settings.consumer_group(),
             topics: topics.into(),
+            installation: installation.id,
         },
         owner: settings.instance_id.clone(),
         keep: startup.retention.history,

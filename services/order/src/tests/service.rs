@@ -10,6 +10,7 @@ use rdkafka::{
     message::{Header, OwnedHeaders},
     producer::{FutureProducer, FutureRecord},
 };
+use tercet_connect::kafka::Place;
 use tercet_contracts::{
     current::{
         events::v1 as events,
@@ -147,7 +148,7 @@ impl Outcomes {
     }
 }
 
-/// The client IDs in the consumer group of the order services.
+/// The instances in the consumer group of the order services.
 async fn members(prefix: &str) -> Vec<String> {
     let group = format!("{prefix}.order-service");
     let describe = move || {
@@ -157,7 +158,9 @@ async fn members(prefix: &str) -> Vec<String> {
             .unwrap();
         let groups = client.fetch_group_list(Some(&group), WITHIN).unwrap();
         let members = groups.groups().iter().flat_map(GroupInfo::members);
-        members.map(|it| it.client_id().to_owned()).collect()
+        members
+            .map(|it| Place::instance_of(it.client_id()).to_owned())
+            .collect()
     };
     tokio::task::spawn_blocking(describe).await.unwrap()
 }

@@ -16,7 +16,7 @@ mod store;
 
 pub use action::OperatorAction;
 pub use batch::parse_batch;
-pub use installation::{open_and_pause, open_installation};
+pub use installation::{check_topic, enter_group, open_and_pause, open_installation};
 pub use outbox::outbox_service;
 pub use restored::{accepts_restored, reason_with_override};
 pub use server::{service, service_with_external_ids};

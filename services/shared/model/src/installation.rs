@@ -9,6 +9,11 @@ use crate::row;
 /// The header of each event that has the identity.
 pub const HEADER: &str = "ce_installation";
 
+/// Whether an event with this [`HEADER`] is of another database than `ours`. Earlier releases wrote none.
+pub fn is_foreign(header: Option<&str>, ours: Uuid) -> bool {
+    header.is_some_and(|it| Uuid::parse_str(it).is_ok_and(|id| id != ours))
+}
+
 macro_rules! location {
     () => {
         "(SELECT oid || '/' || 'installation'::regclass::oid FROM pg_database WHERE datname = current_database())"

@@ -13,6 +13,7 @@ use rdkafka::{
 };
 use serde::Deserialize;
 use tercet_connect::kafka::{KafkaConsumer, KafkaSettings};
+use tercet_model::installation::{HEADER, is_foreign};
 use tercet_order_model::Service;
 use time::{OffsetDateTime, format_description::well_known::Rfc3339};
 use tokio::sync::mpsc;
@@ -46,6 +47,8 @@ pub(crate) struct TopicReader {
     /// librdkafka requires one.
     pub(crate) group: String,
     pub(crate) topics: BTreeMap<Service, String>,
+    /// Of the order database. The participants' databases have other ones.
+    pub(crate) installation: Uuid,
 }
 
 impl TopicReader {
@@ -142,7 +145,7 @@ impl TopicReader {
         Ok(batch)
     }
 
-    /// `None` unless PostgreSQL can store it: one record must not stop the history.
+    /// `None` unless it is ours and PostgreSQL can store it: one record must not stop the history.
     fn event(&self, message: &BorrowedMessage<'_>) -> Option<Event> {
         #[derive(Deserialize)]
         #[serde(rename_all = "camelCase")]
@@ -160,6 +163,9 @@ impl TopicReader {
             .topics
             .iter()
             .find(|(_, topic)| *topic == message.topic())?;
+        if *service == Service::Order && is_foreign(header(HEADER), self.installation) {
+            return None;
+        }
         let occurred_at = OffsetDateTime::parse(header("ce_time")?, &Rfc3339).ok();
         Some(Event {
             position: Position {
