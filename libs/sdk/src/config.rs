@@ -171,6 +171,10 @@ impl Config {
         self.instance_id.clone().unwrap_or_else(automatic)
     }
 
+    pub(crate) fn consumer_group(&self) -> String {
+        format!("{}.{}", self.topic_prefix, self.name)
+    }
+
     pub(crate) fn topic_of(&self, service: &str) -> String {
         format!("{}.{service}.events.v1", self.topic_prefix)
     }

@@ -21,7 +21,7 @@ use crate::{
 /// Beside `public`; beside another schema, that one's name is appended. Not `tercet`: a role of that name would create
 /// its tables here, because the default path begins with `"$user"`.
 pub(crate) const SCHEMA: &str = "tercet_sdk";
-const STOPPED: &str = "the service was stopped during its start";
+pub(crate) const STOPPED: &str = "the service was stopped during its start";
 
 /// The role, and the names in its path. Unlike `current_schemas`, with those that a migrator has yet to create.
 const SESSION: &str = r#"SELECT current_user::text, ARRAY(

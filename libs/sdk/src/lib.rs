@@ -7,6 +7,7 @@ mod config;
 mod database;
 mod error;
 mod fault_point;
+mod installation;
 mod orchestrator;
 mod participant;
 pub mod protocol;

@@ -22,6 +22,7 @@ use tercet_saga_postgres::Engine;
 use tercet_service_kit::{
     access::Methods,
     client::Peer,
+    installation::Entry,
     server::{GrpcServer, MESSAGE_BYTES_MAX},
     shutdown::Shutdown,
     startup::Startup,
@@ -32,6 +33,7 @@ use crate::{
     config::POOL_SIZES,
     database,
     error::Result,
+    installation,
     orchestrator::{Orchestrator, Outcomes},
     participant::{Commands, Host},
     retention,
@@ -82,6 +84,9 @@ pub(crate) async fn start(mut service: Service) -> Result<Running> {
     let database = database::open(&mut startup, &config, &instance, &migrations).await?;
     let (pool, path, db) = (database.pool, database.path, database.application);
 
+    let consumes = !service.sagas.is_empty() && !is_whole && config.has_broker();
+    let entry = installation::enter(&mut startup, &config, &pool, &instance, consumes);
+    let entry = Box::pin(entry).await?;
     let wake = service.relay(&mut startup, &pool, &instance).await?;
     let topic = config.topic_of(config.name);
     let routes = Arc::new(service.routes(&mut startup)?);
@@ -124,9 +129,8 @@ pub(crate) async fn start(mut service: Service) -> Result<Running> {
         let admin = SagaAdminServiceServer::new(SagaAdmin::new(pool.clone(), engine.clone()));
         grpc = grpc.service(admin.max_decoding_message_size(MESSAGE_BYTES_MAX));
     }
-    let consumes = has_sagas && !is_whole && config.has_broker();
-    if consumes {
-        service.consume_replies(&mut startup, &pool, &engine, &instance);
+    if let Some(entry) = entry {
+        service.consume_replies(&mut startup, &pool, &engine, &instance, entry);
     }
     retention::spawn(&mut startup, &pool, config.retention, kinds, !consumes);
     let application = startup.serve(grpc)?;
@@ -253,14 +257,17 @@ impl Service {
         pool: &PgPool,
         engine: &Engine,
         instance: &str,
+        entry: Entry,
     ) {
         let config = &self.config;
-        let group = format!("{}.{}", config.topic_prefix, config.name);
+        let group = config.consumer_group();
         let mut options =
             ConsumerOptions::new(&config.brokers, group, self.participants_topics(), instance);
         // Replies share transactions, so they need no connection each.
         options.concurrency_max = Limits::default().items_max;
         options.batch_max = options.concurrency_max;
+        options.client_id = Some(entry.client_id);
+        options.join_after = Some(entry.admitted);
         options.keep = startup.retention.inbox;
         options.kafka = startup.security.kafka.clone();
         let consumer = Consumer::new(options, pool.clone(), Outcomes(engine.clone()));

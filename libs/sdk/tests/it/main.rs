@@ -11,6 +11,7 @@ mod beside;
 mod commands;
 mod handlers;
 mod hotel;
+mod installations;
 mod library;
 mod mistakes;
 mod office;

@@ -49,7 +49,7 @@ pub(crate) fn quick() -> Timing {
 
 pub(crate) struct Office {
     pub(crate) participant: Running,
-    prefix: String,
+    pub(crate) prefix: String,
     pub(crate) databases: [TestDatabase; 2],
 }
 
