@@ -96,9 +96,29 @@ impl Connector {
 
     /// Creates it in the Kafka Connect at `url`, or replaces its configuration.
     pub async fn register(&self, url: &Url) -> anyhow::Result<()> {
+        let existing = request(Method::GET, url, &self.name, "config")?;
+        // An error is the 404 of a new name, or is reported by the next request.
+        if let Ok(existing) = send(existing.timeout(ANSWER_WITHIN)).await
+            && self.is_foreign(&existing)
+        {
+            bail!(
+                "the connector {} belongs to another installation, with another server and TOPIC_PREFIX; \
+                 rename this database, or use another Kafka Connect",
+                self.name
+            );
+        }
         let request = request(Method::PUT, url, &self.name, "config")?;
         send(request.json(&self.config).timeout(REGISTERED_WITHIN)).await?;
         Ok(())
+    }
+
+    /// A connector is named after its database, whose name a copy may share. A failover changes only the server.
+    fn is_foreign(&self, existing: &Value) -> bool {
+        let differs = |name: &str| {
+            existing.get(name).and_then(Value::as_str) != self.config.get(name).map(String::as_str)
+        };
+        differs("topic.heartbeat.prefix")
+            && (differs("database.hostname") || differs("database.port"))
     }
 }
 
@@ -144,4 +164,22 @@ async fn send(request: RequestBuilder) -> anyhow::Result<Value> {
         );
     }
     Ok(body)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn copy_does_not_replace_the_connector_of_its_original() {
+        let connector = |server: &str, prefix: &str| {
+            let url = format!("postgres://user@{server}/order");
+            Connector::of(Service::Order, &url, prefix, "").unwrap()
+        };
+        let live = serde_json::to_value(connector("db:5432", "live").config).unwrap();
+        assert!(connector("copy:5432", "staging").is_foreign(&live));
+        assert!(connector("db:5433", "staging").is_foreign(&live));
+        assert!(!connector("standby:5432", "live").is_foreign(&live));
+        assert!(!connector("db:5432", "renamed").is_foreign(&live));
+    }
 }
