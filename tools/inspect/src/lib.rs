@@ -14,6 +14,7 @@ pub mod ending;
 mod fixture;
 pub mod health;
 pub mod history;
+pub mod installation;
 pub mod models;
 pub mod records;
 pub mod schema;

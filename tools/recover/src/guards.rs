@@ -1,10 +1,16 @@
 //! The wrong database looks like one that has lost everything. These checks tell them apart before anything is done.
 
+use std::time::Duration;
+
 use futures::{StreamExt as _, TryStreamExt as _, stream};
 use tercet_client::{
     call,
     failure::{Exit, Failure},
     service::{PerService, Service},
+};
+use tercet_connect::{
+    Variables,
+    kafka::{KafkaSettings, Verdict},
 };
 use tercet_contracts::{
     current::{
@@ -13,9 +19,14 @@ use tercet_contracts::{
     },
     message,
 };
+use tercet_inspect::{
+    endpoints::Endpoints,
+    installation::{WITH_GROUP, verdict},
+};
 use tercet_model::{installation::Installation, outbox};
 use tercet_order_model::OrderState;
 use time::{OffsetDateTime, format_description::well_known::Rfc3339};
+use tokio::time::{Instant, sleep};
 use uuid::Uuid;
 
 use crate::{
@@ -26,6 +37,8 @@ use crate::{
     step::Step,
     topics::Latest,
 };
+
+const MEMBERS_EVERY: Duration = Duration::from_secs(1);
 
 /// The databases' own events must have gone to the topics that are read.
 pub(crate) async fn check_prefix(databases: &mut Databases, prefix: &str) -> Result<(), Failure> {
@@ -146,6 +159,44 @@ fn placed_at(order_id: Uuid) -> OffsetDateTime {
     let (seconds, nanos) = order_id.get_timestamp().map_or((0, 0), |it| it.to_unix());
     let nanos = i128::from(seconds) * 1_000_000_000 + i128::from(nanos);
     OffsetDateTime::from_unix_timestamp_nanos(nanos).unwrap_or(OffsetDateTime::UNIX_EPOCH)
+}
+
+/// To a copy, all newer orders of its original look lost. Returns whether Kafka shows that only services on these
+/// databases use the topics.
+pub(crate) async fn check_original(
+    databases: &mut Databases,
+    endpoints: &Endpoints,
+    wait: Duration,
+) -> Result<bool, Failure> {
+    let kafka = KafkaSettings::read(&Variables::from_env()).map_err(anyhow::Error::from)?;
+    // An instance that was killed stays a member until its session ends.
+    let until = Instant::now() + wait.min(kafka.dead_member_gone());
+    let mut is_certain = true;
+    for service in WITH_GROUP {
+        let mut rival = None;
+        loop {
+            let found = verdict(endpoints, service, &mut databases.0[service]).await;
+            match found.map_err(Failure::unreachable)? {
+                Verdict::Rival(instance) => rival = Some(instance),
+                // Kafka may have failed to answer, which does not show that the original has stopped.
+                Verdict::Unknown if rival.is_some() => {}
+                other => {
+                    is_certain &= other == Verdict::Ours;
+                    break;
+                }
+            }
+            if let Some(instance) = rival.as_ref().filter(|_| Instant::now() >= until) {
+                let what = format!(
+                    "the original is still running: {instance} uses another {service} database"
+                );
+                return Err(wrong_database(service, what)
+                    .advise("on a copy, run tercet detach instead; see tercet explain staging")
+                    .advise("if this database replaces the original, stop that instance"));
+            }
+            sleep(MEMBERS_EVERY).await;
+        }
+    }
+    Ok(is_certain)
 }
 
 /// The running service must lack each row that a step takes for lost. A copy of its database, or a standby that

@@ -32,6 +32,7 @@ use crate::{
 };
 
 const ROUND_EVERY: Duration = Duration::from_millis(500);
+const MAY_BE_A_COPY: &str = "Tercet cannot tell whether the original is still running. If these databases are copies, this plan moves its money.";
 
 pub(crate) struct Run<'a> {
     id: Uuid,
@@ -46,6 +47,7 @@ pub(crate) struct Run<'a> {
     corrected: HashSet<Uuid>,
     /// By order: why a step failed in the latest round.
     errors: BTreeMap<Uuid, String>,
+    is_original_checked: bool,
 }
 
 impl<'a> Run<'a> {
@@ -67,6 +69,7 @@ impl<'a> Run<'a> {
             done: BTreeMap::new(),
             corrected: HashSet::new(),
             errors: BTreeMap::new(),
+            is_original_checked: false,
         })
     }
 
@@ -115,6 +118,16 @@ impl<'a> Run<'a> {
         }
         let cases = plan::cases(facts, available);
         guards::check_ages(&cases, outside.start, &ours)?;
+        if !std::mem::replace(&mut self.is_original_checked, true) {
+            let (options, databases) = (self.options, &mut self.databases);
+            let wait = Duration::from_secs(options.wait_seconds);
+            let is_alone = guards::check_original(databases, &options.endpoints, wait).await?;
+            // Without our events, this may be another Kafka than the original's.
+            let named = &outside.topics.installations.order;
+            if !(is_alone && named.contains(&ours.order.id.to_string())) {
+                self.screen.message(MAY_BE_A_COPY);
+            }
+        }
         self.check_services(&cases).await?;
         Ok(cases)
     }

@@ -6,6 +6,7 @@
 mod catalogue;
 mod databases;
 mod disk;
+mod installation;
 mod passwords;
 mod ports;
 pub mod programs;
@@ -73,7 +74,12 @@ pub async fn doctor(setup: &Setup, programs: impl AsyncFn(Purpose) -> Vec<Check>
         checks.extend(system.checks(setup));
         if system.answers(Part::Kafka) {
             let (brokers, prefix) = (&setup.endpoints.brokers, &setup.endpoints.topic_prefix);
-            checks.extend(Box::pin(topic_replicas::checks(brokers, prefix)).await);
+            let (replicas, installations) = tokio::join!(
+                Box::pin(topic_replicas::checks(brokers, prefix)),
+                Box::pin(installation::checks(&setup.endpoints, &system)),
+            );
+            checks.extend(replicas);
+            checks.extend(installations);
         }
         checks.extend(customer_rights(&Variables::from_env()));
         checks.extend(Box::pin(system.catalogue_checks(setup)).await);
