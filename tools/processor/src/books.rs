@@ -177,6 +177,19 @@ impl Books {
         self.other_charges
     }
 
+    /// The number of a payment's charges, if all its intents name no installation and are older than `time`.
+    pub fn unnamed_charges_before(
+        &self,
+        payment_id: Uuid,
+        time: OffsetDateTime,
+    ) -> anyhow::Result<Option<usize>> {
+        let intents: Vec<Intent> = self.intents.get(&payment_id.to_string())?;
+        let is_older = intents
+            .iter()
+            .all(|it| it.is_unnamed_before(time.unix_timestamp()));
+        Ok(is_older.then(|| intents.iter().filter(|it| it.is_captured()).count()))
+    }
+
     /// The payments that have an intent.
     pub fn payment_ids(&self) -> impl Iterator<Item = anyhow::Result<Uuid>> {
         let (mut page, mut last) = (Vec::new().into_iter(), None);

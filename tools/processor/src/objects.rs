@@ -29,6 +29,11 @@ struct Metadata {
 }
 
 impl Intent {
+    pub(crate) fn is_unnamed_before(&self, time: i64) -> bool {
+        let metadata = self.metadata.as_ref();
+        self.created < time && metadata.is_none_or(|it| it.installation.is_none())
+    }
+
     /// `None` if it belongs to another program, or to another installation than the given one. An intent of an
     /// earlier release names no installation.
     pub(crate) fn payment_id(&self, installation: Option<Uuid>) -> Option<Uuid> {

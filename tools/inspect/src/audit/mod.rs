@@ -33,6 +33,9 @@ pub use topics::{Publication, Record, TopicSource, Topics};
 pub use crate::models::{Evidence, Outbox, Sources};
 use crate::{endpoints::SIMULATOR_KEY, models::Sales};
 
+/// The invariant under which the events of another installation are reported.
+const FOREIGN_EVENTS_BREAK: &str = "PUBLISHED_IS_REMEMBERED";
+
 /// What an audit reads, and how.
 #[derive(Debug, Clone)]
 #[non_exhaustive]
@@ -78,6 +81,7 @@ pub async fn run(
 ) -> anyhow::Result<Outcome> {
     let mut reader = Box::pin(reader::Reader::open(sources, options, note)).await?;
     let mut outcome = Outcome::new(judge(&reader.empty_page(), options.settle), options.since);
+    outcome.add_findings(FOREIGN_EVENTS_BREAK, reader.published.foreign_findings());
     while let Some((page, elapsed)) = reader.next_page().await? {
         let settle = options.settle.saturating_add(elapsed);
         outcome.judge(&page, &reader.sales, settle, &reader.gaps);
@@ -90,7 +94,7 @@ pub async fn run(
     Ok(outcome.finish(reader.gaps))
 }
 
-/// Applies every invariant. `evidence` has no parcels and returns: only [`run`] judges those.
+/// Applies every invariant. `evidence` has no parcels, returns or events of other installations: only [`run`] judges those.
 pub fn judge(evidence: &Evidence, settle: Duration) -> Report {
     let verdicts = invariants::ALL.iter().map(|invariant| Verdict {
         invariant: invariant.name,

@@ -84,6 +84,17 @@ impl Outcome {
         }
     }
 
+    /// Adds findings that belong to no page.
+    pub(super) fn add_findings(&mut self, invariant: &str, findings: Vec<Finding>) {
+        let mut results = self.report.verdicts.iter_mut().zip(&mut self.tallies);
+        if let Some((verdict, tally)) = results.find(|(it, _)| it.invariant == invariant) {
+            for finding in findings {
+                tally.add(&finding, &Evidence::default());
+                verdict.findings.push(finding);
+            }
+        }
+    }
+
     pub(super) fn finish(mut self, gaps: Gaps) -> Self {
         for (invariant, verdict) in invariants::ALL.iter().zip(&mut self.report.verdicts) {
             if let Some(part) = invariant.needs.iter().find(|it| gaps.has(**it)) {
@@ -190,5 +201,26 @@ impl Tally {
             let sum = self.minor.entry(currency.to_uppercase()).or_default();
             *sum = sum.saturating_add(minor);
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::audit::{FOREIGN_EVENTS_BREAK, judge};
+
+    #[test]
+    fn foreign_events_fail_the_audit_without_blaming_a_restore() {
+        let mut outcome = Outcome::new(judge(&Evidence::default(), Duration::ZERO), None);
+        let finding = Finding::about(invariants::INSTALLATION, "other", "3 events");
+        outcome.add_findings(FOREIGN_EVENTS_BREAK, vec![finding]);
+        let report = outcome.finish(Gaps(Vec::new())).report;
+        let broken = report.verdicts.iter().find(|it| !it.findings.is_empty());
+        let text = serde_json::to_string(&broken).unwrap();
+        assert!(!report.clean && text.contains("TOPIC_PREFIX"), "{text}");
+        assert!(
+            !text.contains("restore") && !text.contains("recover"),
+            "{text}"
+        );
     }
 }

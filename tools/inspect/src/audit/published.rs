@@ -8,7 +8,7 @@ use time::OffsetDateTime;
 use uuid::Uuid;
 
 use super::{
-    Evidence,
+    Evidence, Finding, invariants,
     topics::{Position, Publication, Record, TopicSource, Topics},
 };
 
@@ -18,12 +18,18 @@ const MARGIN: time::Duration = time::Duration::minutes(5);
 /// Partition, version, event, its type, and whether it was there before the databases were read.
 type Stored = (i32, i64, Uuid, String, bool);
 
+/// The number of records of each other installation.
+type Foreign = BTreeMap<(Service, String), usize>;
+
 #[derive(Debug)]
 pub(super) struct Published<'a> {
     source: &'a TopicSource,
     position: Position,
     records: PerService<Scratch>,
     has_any: bool,
+    /// The identity of each database, if it is known.
+    pub(super) ours: PerService<Option<String>>,
+    foreign: Foreign,
 }
 
 impl<'a> Published<'a> {
@@ -38,17 +44,24 @@ impl<'a> Published<'a> {
             position,
             records: PerService::from_fn(|_| Scratch::new()).transpose()?,
             has_any: false,
+            ours: PerService::default(),
+            foreign: Foreign::new(),
         })
     }
 
-    /// Reads on to the topics' ends. The first time, before the databases, it adds each aggregate to `work`.
+    /// Reads on to the topics' ends. The first time, before the databases, it adds our aggregates to `work`.
     pub(super) async fn read(&mut self, work: Option<PerService<Scratch>>) -> anyhow::Result<()> {
-        let records = self.records.clone();
-        let add = move |has_any: &mut bool, record: Record<'_>| {
+        let (records, ours) = (self.records.clone(), self.ours.clone());
+        let add = move |(has_any, foreign): &mut (bool, Foreign), record: Record<'_>| {
             let (it, is_first) = (record.publication, work.is_some());
             *has_any = true;
             if let Some(work) = &work {
-                work[it.service].add_key(&it.aggregate_id)?;
+                match record.installation.zip(ours[it.service].as_deref()) {
+                    Some((named, ours)) if named != ours => {
+                        *foreign.entry((it.service, named.to_owned())).or_default() += 1;
+                    }
+                    _ => work[it.service].add_key(&it.aggregate_id)?,
+                }
             }
             let stored: Stored = (
                 record.partition,
@@ -59,8 +72,20 @@ impl<'a> Published<'a> {
             );
             records[it.service].push(&it.aggregate_id, &stored)
         };
-        self.has_any |= self.position.read(self.source, add).await?;
+        let (has_any, foreign) = self.position.read(self.source, add).await?;
+        self.has_any |= has_any;
+        self.foreign.extend(foreign);
         Ok(())
+    }
+
+    /// One for each other installation on each topic.
+    pub(super) fn foreign_findings(&self) -> Vec<Finding> {
+        let findings = self.foreign.iter().map(|((service, id), count)| {
+            let sentence =
+                format!("the {service} topic has events of another installation: {count}");
+            Finding::about(invariants::INSTALLATION, id.escape_debug(), sentence)
+        });
+        findings.collect()
     }
 
     /// Adds the records of these aggregates. The topics must hold all that the databases call published, so they are

@@ -46,7 +46,9 @@ pub(super) struct Reader<'a> {
     options: &'a Options,
     databases: Databases<'a>,
     books: Option<Books>,
-    published: Published<'a>,
+    /// The charges that an earlier release made before the payment database was created.
+    older_charges: usize,
+    pub(super) published: Published<'a>,
     /// By service: the aggregates that are still to be read.
     work: PerService<Scratch>,
     began: (Instant, OffsetDateTime),
@@ -96,13 +98,18 @@ impl<'a> Reader<'a> {
             options,
             databases: Databases { urls, open },
             books: None,
+            older_charges: 0,
             published: Published::new(&sources.topics, options.since)?,
             work: PerService::from_fn(|_| Scratch::new()).transpose()?,
             began: (Instant::now(), tercet_client::settings::now()),
             gaps: Gaps(options.left_out.clone()),
             sales: models::Sales::default(),
         };
-        reader.copy_books(&sources.gateway_url, note).await?;
+        let ours = reader.read_installations().await?;
+        reader.published.ours = ours.map(|it| it.map(|it| it.id.to_string()));
+        reader
+            .copy_books(&sources.gateway_url, ours.payment, note)
+            .await?;
         note("topics");
         let topics = reader.published.read(Some(reader.work.clone()));
         reader.gaps.read(Part::Kafka, topics).await?;
@@ -113,23 +120,41 @@ impl<'a> Reader<'a> {
         Ok(reader)
     }
 
-    async fn copy_books(&mut self, url: &str, note: &(dyn Fn(&str) + Sync)) -> anyhow::Result<()> {
-        let installation = self.gaps.read(Part::Database(Service::Payment), async {
-            let database = self.databases.begin(Service::Payment, BEGIN_PAGE).await?;
-            let installation = Installation::find(database).await?;
-            end(database, installation).await
-        });
-        let installation = installation.await?.flatten().map(|it| it.id);
+    async fn read_installations(&mut self) -> anyhow::Result<PerService<Option<Installation>>> {
+        let mut ours = PerService::<Option<Installation>>::default();
+        for service in Service::ALL {
+            let installation = self.gaps.read(Part::Database(service), async {
+                let database = self.databases.begin(service, BEGIN_PAGE).await?;
+                let installation = Installation::find(database).await?;
+                end(database, installation).await
+            });
+            ours[service] = installation.await?.flatten();
+        }
         // The card processor may take an hour, and a connection that is idle for so long may be closed.
         self.databases.open = PerService::default();
+        Ok(ours)
+    }
+
+    async fn copy_books(
+        &mut self,
+        url: &str,
+        ours: Option<Installation>,
+        note: &(dyn Fn(&str) + Sync),
+    ) -> anyhow::Result<()> {
         let options = self.options;
+        let created_at = ours.map_or(OffsetDateTime::UNIX_EPOCH, |it| it.created_at);
         let books = self.gaps.read(Part::Gateway, async {
             let api = Api::new(url, options.gateway_key.clone(), options.gateway_rate)?;
-            let mut books = Books::new(api, installation)?;
+            let mut books = Books::new(api, ours.map(|it| it.id))?;
             let events = books.read_events(options.since, note).await;
             books.read(options.since, note).await?;
             for id in books.payment_ids() {
-                self.work.payment.add_key(&id?.to_string())?;
+                let id = id?;
+                // Those of a detached copy's original. A payment that the database has is still compared.
+                match books.unnamed_charges_before(id, created_at)? {
+                    Some(count) => self.older_charges += count,
+                    None => self.work.payment.add_key(&id.to_string())?,
+                }
             }
             Ok((books, events))
         });
@@ -167,7 +192,7 @@ impl<'a> Reader<'a> {
     }
 
     pub(super) fn other_charges(&self) -> usize {
-        self.books.as_ref().map_or(0, Books::other_charges)
+        self.books.as_ref().map_or(0, Books::other_charges) + self.older_charges
     }
 
     /// The next page, and the time from the start to it. The ages in it count to its own time.

@@ -30,6 +30,10 @@ const STOCK: Part = Part::Database(Service::Inventory);
 const PROCESSOR: Part = Part::Gateway;
 const KAFKA: Part = Part::Kafka;
 
+/// The kind of id in a finding about another installation's events. Nothing is lost then, so it has its own remedy.
+pub(super) const INSTALLATION: &str = "installation";
+const SHARED_TOPIC_REMEDY: &str = "give each installation its own TOPIC_PREFIX, and check the database URLs; see tercet explain staging";
+
 #[derive(Debug, Clone, Copy)]
 pub struct Invariant {
     /// `UPPER_SNAKE`; part of the JSON output.
@@ -49,6 +53,9 @@ pub struct Invariant {
 impl Invariant {
     /// What to do about one of its findings.
     pub fn remedy(&self, finding: &Finding) -> String {
+        if finding.ids.contains_key(INSTALLATION) {
+            return SHARED_TOPIC_REMEDY.to_owned();
+        }
         let ids = finding.ids.iter();
         ids.fold(self.remedy.to_owned(), |remedy, (kind, id)| {
             remedy.replace(&format!("{{{kind}}}"), id)
@@ -171,6 +178,6 @@ invariants! {
         "of one aggregate, each version is published after the one before it",
         "tercet outbox republish publishes its events again, in order";
     PUBLISHED_IS_REMEMBERED [ORDERS, KAFKA]: topics::is_remembered, unless topics::unread,
-        "a service knows every event that it published: no database was restored to an older state",
-        "tercet recover --since TIME ends the case and puts the lost events on record";
+        "a service knows every event on its topic",
+        "after a restore, tercet recover --since TIME ends the case and puts the lost events on record; on a copy, tercet detach";
 }
