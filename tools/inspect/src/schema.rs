@@ -49,6 +49,29 @@ pub(crate) fn files(service: Service) -> impl Iterator<Item = &'static File<'sta
     folder.into_iter().flat_map(Dir::files)
 }
 
+/// The tables that the service's migrations create. Fails on a newer schema, which may have more.
+pub async fn tables(
+    service: Service,
+    connection: &mut PgConnection,
+) -> anyhow::Result<Vec<&'static str>> {
+    let schema = read(service, connection).await?;
+    anyhow::ensure!(
+        !matches!(schema, Some(Schema::Newer(_))),
+        "the {service} schema is newer than this program; run a newer tercet"
+    );
+    Ok(created_tables(service))
+}
+
+fn created_tables(service: Service) -> Vec<&'static str> {
+    let lines = files(service)
+        .filter_map(File::contents_utf8)
+        .flat_map(str::lines);
+    let names = lines.filter_map(|line| line.strip_prefix("CREATE TABLE ")?.split_once(" ("));
+    names
+        .map(|(name, _)| name.trim_start_matches("IF NOT EXISTS "))
+        .collect()
+}
+
 /// The versions and checksums, as sqlx computes them.
 fn known(service: Service) -> Vec<(i64, Vec<u8>)> {
     let known = |file| Some((version(file)?, Sha384::digest(file.contents()).to_vec()));
@@ -68,6 +91,20 @@ mod tests {
 
     /// The last migrations without that line. They are applied, so they cannot be edited.
     const WITHOUT_THE_LINE: [(&str, i64); 3] = [("order", 14), ("payment", 15), ("inventory", 11)];
+
+    /// `tercet detach` would leave the original's rows in a table that is missed.
+    #[test]
+    fn every_table_of_the_migrations_is_found() {
+        for service in Service::ALL {
+            let sql: String = files(service).filter_map(File::contents_utf8).collect();
+            let created = sql.replace("UNLOGGED ", "").matches("CREATE TABLE").count();
+            let tables = created_tables(service);
+            assert_eq!(tables.len(), created, "{tables:?}");
+            for table in crate::models::model(service).tables {
+                assert!(tables.contains(table), "{table}");
+            }
+        }
+    }
 
     #[test]
     fn every_new_migration_states_its_oldest_program() {

@@ -80,7 +80,7 @@ fn text(text: &str) -> Result<String, String> {
 
 impl Recover {
     pub async fn run(self, global: &Global, screen: &Screen) -> Result<(), Failure> {
-        let databases = Databases::connect(self.endpoints.databases.urls()).await;
+        let databases = Databases::connect(self.endpoints.databases.urls(), "DATABASE_URL").await;
         let mut databases = databases.map_err(Failure::unreachable)?;
         let Some(since) = self.since else {
             databases

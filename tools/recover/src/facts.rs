@@ -184,7 +184,8 @@ pub(crate) struct Outside {
 pub(crate) struct Databases(pub(crate) PerService<PgConnection>);
 
 impl Databases {
-    pub(crate) async fn connect(urls: PerService<&str>) -> anyhow::Result<Self> {
+    /// `variable` is the end of the name of each URL's variable.
+    pub(crate) async fn connect(urls: PerService<&str>, variable: &str) -> anyhow::Result<Self> {
         let open = async |service: Service| {
             let connecting = async {
                 let mut database = connect::database(urls[service]).await?;
@@ -193,7 +194,7 @@ impl Databases {
             };
             let connecting = async { connecting.await.map_err(|it| it.to_string()) };
             let connected = bounded(CONNECT_TIMEOUT, connecting).await;
-            let variable = service.variable("DATABASE_URL");
+            let variable = service.variable(variable);
             let connected = connected.map_err(anyhow::Error::msg);
             connected.with_context(|| format!("cannot open the {service} database ({variable})"))
         };

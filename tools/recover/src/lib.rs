@@ -5,8 +5,11 @@
 //! does the others: it calls the services, and writes what a payment has lost directly to the payment database.
 //! The run reads again until no step is left. Its only state is in the services' databases.
 //! Every step has one effect however often it runs, so a run can be interrupted and repeated.
+//!
+//! `tercet detach` is for a copy that runs beside its original.
 
 mod command;
+mod detach;
 mod execute;
 mod facts;
 mod guards;
@@ -21,3 +24,4 @@ mod step;
 mod topics;
 
 pub use command::Recover;
+pub use detach::Detach;

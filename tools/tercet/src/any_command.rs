@@ -20,6 +20,8 @@ pub(crate) enum AnyCommand {
     Lab(tercet_labs::Arguments),
     /// Find what a restored or failed-over database has lost, and end each case
     Recover(Box<tercet_recover::Recover>),
+    /// Make copies of the databases an installation of their own, without the original's orders
+    Detach(Box<tercet_recover::Detach>),
     /// List the webhooks that have not arrived, and send them again
     #[command(subcommand)]
     Webhook(Box<tercet_operator::Webhook>),
@@ -57,6 +59,7 @@ impl AnyCommand {
             #[cfg(feature = "labs")]
             Self::Lab(lab) => Box::pin(lab.run(screen)).await?,
             Self::Recover(recover) => Box::pin(recover.run(global, screen)).await?,
+            Self::Detach(detach) => Box::pin(detach.run(screen)).await?,
             Self::Webhook(webhook) => Box::pin(webhook.run(global, screen)).await?,
             Self::New(new) => new.run(screen)?,
             Self::Participant(check) => Box::pin(check.run(global, screen)).await?,

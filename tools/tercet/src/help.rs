@@ -12,7 +12,7 @@ const GROUPS: [(&str, &[&str]); 7] = [
     ("Run the shop", &["order", "product", "stock", "payment", "console"]),
     ("Find out what happened", &["why", "explain", "overview", "tail", "trace", "audit-log"]),
     ("Repair", &["saga", "bulk", "outbox", "inbox", "webhook", "recover"]),
-    ("Check and maintain", &["doctor", "audit", "reconcile", "archive", "topic"]),
+    ("Check and maintain", &["doctor", "audit", "reconcile", "archive", "topic", "detach"]),
     ("Your own saga", &["new", "participant"]),
     ("Other", &["completions"]),
 ];

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use sqlx::PgConnection;
-use tercet_model::row;
+use tercet_model::{detach::Rules, row};
 use uuid::Uuid;
 
 use crate::State;
@@ -70,3 +70,13 @@ pub async fn pause_skus(connection: &mut PgConnection, skus: &[String]) -> sqlx:
     );
     replace.bind(skus).execute(connection).await.map(drop)
 }
+
+/// The journal begins again with one adjustment for each SKU, so that it still adds up to the stock.
+pub const DETACH: Rules = Rules::new(
+    "reservations",
+    &["stock"],
+    "UPDATE stock SET reserved = 0 WHERE reserved > 0;
+     INSERT INTO stock_journal (sku, movement, on_hand_delta, reserved_delta, adjustment_id, reason)
+     SELECT sku, 'ADJUSTED', sum(on_hand), 0, gen_random_uuid(), 'tercet detach'
+       FROM stock GROUP BY sku HAVING sum(on_hand) > 0",
+);

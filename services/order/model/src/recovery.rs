@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::Deserialize;
 use sqlx::PgConnection;
-use tercet_model::{installation::has_table, row};
+use tercet_model::{detach::Rules, installation::has_table, row};
 use tercet_saga::{Class, Direction, Status};
 use time::OffsetDateTime;
 use uuid::Uuid;
@@ -354,4 +354,22 @@ pub async fn log_recovery_steps(
     let insert = insert.bind(actor).bind(reason).bind(orders).bind(details);
     insert.execute(connection).await?;
     Ok(())
+}
+
+/// The endpoints are disabled, because settings that were copied too name the original's receivers. The epoch stands
+/// for [`is_detached`](crate::webhooks::EndpointState::is_detached), and enabling an endpoint clears it.
+pub const DETACH: Rules = Rules::new(
+    "orders",
+    &["products", "saga_definitions", "webhook_endpoints"],
+    "INSERT INTO order_history_reader DEFAULT VALUES;
+     UPDATE webhook_endpoints SET is_disabled = true, throttled_until = 'epoch', since = now()",
+);
+
+/// Whether the order history has read a record of this topic. Unlike the outbox, its offsets outlast retention.
+pub async fn has_read(connection: &mut PgConnection, topic: &str) -> sqlx::Result<bool> {
+    let exists = sqlx::query_scalar(
+        "SELECT EXISTS (SELECT FROM order_history_reader, jsonb_each_text(offsets)
+                         WHERE split_part(key, '/', 1) = $1 AND value <> '0')",
+    );
+    exists.bind(topic).fetch_one(connection).await
 }

@@ -10,6 +10,8 @@ tercet_model::row! {
         pub name: String,
         /// It has answered 410, and gets no requests until an operator enables it.
         pub is_disabled: bool,
+        /// It was disabled by `tercet detach`, and not by a 410.
+        pub is_detached: bool,
         /// The settings no longer name it, so nothing sends its deliveries.
         pub is_removed: bool,
         /// The age of its first delivery, also if that is given up. `None` if all have arrived.
@@ -20,7 +22,7 @@ tercet_model::row! {
 pub async fn endpoint_states(connection: &mut PgConnection) -> sqlx::Result<Vec<EndpointState>> {
     // `-id` is the order of the endpoint's index. By `id`, it could read the backlog of all other endpoints.
     let select = "
-        SELECT name, is_disabled, is_removed,
+        SELECT name, is_disabled, is_removed, throttled_until IS NOT DISTINCT FROM 'epoch' AS is_detached,
                (SELECT extract(epoch FROM now() - queued_at)::float8 FROM webhook_deliveries
                  WHERE endpoint = name ORDER BY -id DESC LIMIT 1) AS undelivered_seconds
           FROM webhook_endpoints ORDER BY name";

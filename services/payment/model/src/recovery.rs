@@ -2,7 +2,7 @@
 //! the card processor, and writes the amounts, the ledger and the events. See docs/operate/recovery.md.
 
 use sqlx::PgConnection;
-use tercet_model::row;
+use tercet_model::{detach::Rules, row};
 use time::OffsetDateTime;
 use uuid::Uuid;
 
@@ -391,3 +391,10 @@ pub async fn release_lost_hold(
         .bind(hold.created_at());
     reopen.execute(connection).await.map(drop)
 }
+
+/// The card processor's earlier events are the original's.
+pub const DETACH: Rules = Rules::new(
+    "payments",
+    &[],
+    "INSERT INTO processor_event_cursor (created_at) VALUES (now())",
+);

@@ -3,6 +3,7 @@
 pub mod archive;
 pub mod audit;
 mod compat;
+pub mod detach;
 pub mod guard;
 pub mod installation;
 pub mod locks;

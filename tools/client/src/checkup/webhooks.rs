@@ -19,6 +19,17 @@ pub fn webhook_problem(endpoint: &EndpointState) -> Option<Check> {
         let remedy = format!("run tercet webhook resend ENDPOINT --from {name} --reason WHY");
         return endpoint.undelivered_seconds.map(|_| problem(found, remedy));
     }
+    if endpoint.is_detached {
+        let warning = Check::warning(
+            Purpose::Running,
+            format!("webhook {name}"),
+            "tercet detach has disabled it; its events are kept",
+            format!(
+                "name the copy's own receiver in ORDER_WEBHOOKS, then run tercet webhook resend {name} --reason WHY"
+            ),
+        );
+        return endpoint.undelivered_seconds.and(Some(warning));
+    }
     if endpoint.is_disabled {
         let found = "it is disabled, because it answered 410 Gone; its events are kept";
         return Some(problem(found, resend));

@@ -150,7 +150,7 @@ pub(super) async fn list_failed(
                CASE WHEN why IS NULL THEN next_attempt_at END AS next_attempt_at, concat_ws('; ', why, error) AS error
           FROM webhook_deliveries
           LEFT JOIN (SELECT name, CASE WHEN is_removed THEN 'endpoint removed from ORDER_WEBHOOKS'
-                                       WHEN is_disabled THEN 'endpoint disabled by a 410' END AS why
+                                       WHEN is_disabled THEN 'endpoint disabled by a 410 or tercet detach' END AS why
                        FROM webhook_endpoints) AS stopped ON name = endpoint
          WHERE (error IS NOT NULL OR why IS NOT NULL) AND id > $1 ORDER BY id LIMIT $2";
     sqlx::query_as(select)
