@@ -91,6 +91,17 @@ pub(crate) fn migrations(first: i64, scripts: &[&'static str]) -> Vec<Migration>
 
 #[cfg(test)]
 mod tests {
+    use tercet_testbed::postgres::{TestDatabase, tables_without_replica_identity};
+
+    #[tokio::test]
+    async fn every_library_table_has_a_replica_identity() {
+        let database = TestDatabase::from_sql("libraries", &super::LIBRARIES).await;
+        assert_eq!(
+            tables_without_replica_identity(database.pool()).await,
+            [""; 0]
+        );
+    }
+
     #[test]
     fn indexes_are_those_of_the_inbox() {
         let statements = |sql: &'static str| sql.lines().filter(|it| !it.starts_with("--"));
