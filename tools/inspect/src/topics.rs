@@ -19,7 +19,10 @@ use tokio::{
     time::{sleep, timeout},
 };
 
-use crate::connect;
+use crate::{
+    connect,
+    health::{ANSWER_WITHIN, advertised},
+};
 
 #[doc(hidden)]
 pub use crate::compat::topics::*;
@@ -36,6 +39,8 @@ pub const EMBEDDED_CLUSTER_ID: &str = "mockCluster";
 pub(crate) const MIN_INSYNC_REPLICAS: &str = "min.insync.replicas";
 const CREATE_WITHIN: Duration = Duration::from_mins(4);
 const RETRY_PAUSE_MAX: Duration = Duration::from_secs(5);
+/// The advertised name of a broker that has just started may not resolve for some seconds.
+const UNREACHABLE_ATTEMPTS_MAX: u32 = 5;
 const OPERATION_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// How new topics are laid out. `None`: the safe value for the number of brokers.
@@ -97,10 +102,15 @@ pub async fn create_missing_as(
     let mut pauses = pauses.with_jitter().without_max_times().build();
     let mut last = anyhow!("no answer");
     let attempts = async {
+        let mut unreachable = 0;
         loop {
             match create_once(&kafka, brokers, prefix, layout).await {
                 Err(error) if !is_permanent(&error) => last = error,
                 result => return result,
+            }
+            unreachable += u32::from(advertised::split_error(&last.to_string()).is_some());
+            if unreachable == UNREACHABLE_ATTEMPTS_MAX {
+                bail!("Kafka at {last}");
             }
             sleep(pauses.next().unwrap_or(RETRY_PAUSE_MAX)).await;
         }
@@ -135,7 +145,10 @@ async fn create_once(
     layout: Layout,
 ) -> anyhow::Result<()> {
     let cluster = Cluster::query(kafka, brokers, OPERATION_TIMEOUT).await?;
-    let count = cluster.metadata.brokers().len();
+    let addresses = advertised::addresses(&cluster.metadata);
+    let reached = advertised::reach(brokers, &addresses, ANSWER_WITHIN).await;
+    reached.map_err(anyhow::Error::msg)?;
+    let count = addresses.len();
     let (replicas, in_sync) = layout.replication(count);
     let (names, in_sync) = (names(prefix), in_sync.to_string());
     let topics = names.each_ref().map(|name| {

@@ -14,7 +14,7 @@ use super::{Check, Purpose, Setup, catalogue, databases::Database};
 use crate::{
     connect,
     endpoints::{Endpoint, Endpoints, Part},
-    health::{self, ANSWER_WITHIN, Broker, Health, Parts, is_timeout},
+    health::{self, ANSWER_WITHIN, Broker, Health, Parts, advertised, is_timeout},
     topics,
 };
 
@@ -187,8 +187,13 @@ fn kafka(endpoints: &Endpoints, broker: &Result<Broker, String>) -> Vec<Check> {
     let broker = match broker {
         Ok(broker) => broker,
         Err(why) => {
-            let found = format!("does not answer: {why}");
-            let remedy = start(why, "KAFKA_BROKERS");
+            let (found, remedy) = match advertised::split_error(why) {
+                Some((found, remedy)) => (found.to_owned(), remedy.to_owned()),
+                None => (
+                    format!("does not answer: {why}"),
+                    start(why, "KAFKA_BROKERS"),
+                ),
+            };
             return vec![Check::problem(purpose, "Kafka", found, remedy)];
         }
     };

@@ -13,7 +13,7 @@ use tokio::{
     time::{Instant, timeout_at},
 };
 
-use super::connect;
+use super::{advertised, connect};
 use crate::{
     endpoints::Endpoints,
     topics::{self, service_of},
@@ -64,7 +64,7 @@ pub(super) async fn query(endpoints: &Endpoints, within: Duration) -> Result<Bro
         }
     });
     thread.map_err(|error| error.to_string())?;
-    let broker = match timeout_at(until, received.recv()).await {
+    let (broker, addresses) = match timeout_at(until, received.recv()).await {
         Ok(Some(answer)) => answer.map_err(|error| format!("{brokers}: {error}"))?,
         Ok(None) => return Err("the Kafka client failed".to_owned()),
         Err(_) => {
@@ -74,14 +74,18 @@ pub(super) async fn query(endpoints: &Endpoints, within: Duration) -> Result<Bro
             ));
         }
     };
+    // Half of the time, so that the caller's timeout does not hide the cause.
+    let left = until.saturating_duration_since(Instant::now());
+    advertised::reach(&brokers, &addresses, left / 2).await?;
     // The group matters less: a broker may be up and not know its coordinator yet, or never.
     let until = until.min(began + GROUP_WITHIN_MIN + GROUP_FACTOR * began.elapsed());
     let with_group = timeout_at(until, received.recv()).await;
     let with_group = with_group.ok().flatten().and_then(Result::ok);
-    Ok(with_group.unwrap_or(broker))
+    Ok(with_group.map_or(broker, |(it, _)| it))
 }
 
-type Answers = mpsc::Sender<anyhow::Result<Broker>>;
+/// Each with the advertised addresses.
+type Answers = mpsc::Sender<anyhow::Result<(Broker, Vec<String>)>>;
 
 struct Client {
     consumer: KafkaConsumer,
@@ -116,15 +120,16 @@ impl Client {
             topics: topics.collect(),
             group: None,
         };
+        let addresses = advertised::addresses(&metadata);
         // The receiver may have given up.
-        let _ = answers.blocking_send(Ok(broker.clone()));
+        let _ = answers.blocking_send(Ok((broker.clone(), addresses.clone())));
         // Order-service reads the events of the others, not its own.
         let read = metadata.topics().iter().filter(|topic| {
             let is_own = service_of(topic.name()) == Some(Service::Order);
             broker.topics.contains_key(topic.name()) && !is_own
         });
         broker.group = self.group(group, read);
-        let _ = answers.blocking_send(Ok(broker));
+        let _ = answers.blocking_send(Ok((broker, addresses)));
         Ok(())
     }
 
@@ -210,7 +215,7 @@ mod tests {
             client.query(&names, "g".to_owned(), &answers)
         });
         let first = tokio::time::timeout(LONG / 3, received.recv()).await;
-        let broker = first.expect("it waits for the group").unwrap().unwrap();
+        let (broker, _) = first.expect("it waits for the group").unwrap().unwrap();
         assert_eq!((broker.topics[topic], broker.group), (3, None));
     }
 }

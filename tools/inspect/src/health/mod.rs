@@ -1,5 +1,6 @@
 //! Whether the parts of a system answer: the services' `/readyz`, Kafka, and the card processor's port.
 
+pub(crate) mod advertised;
 mod kafka;
 
 use std::time::Duration;
