@@ -20,7 +20,7 @@ pub const TRIAL_VARIABLE: &str = "TERCET_TRIAL_WRITES";
 
 /// The check holds locks on tables, so it must not wait for others while a migration waits for it.
 const BEGIN: &str = "BEGIN; SET LOCAL lock_timeout = '20ms';
-    SELECT current_setting('transaction_read_only')::boolean";
+    SELECT current_setting('transaction_read_only')::boolean, current_setting('server_encoding')";
 
 /// A table, and a statement on it that the service's main work needs. `$1` stands for a UUID that no row has.
 pub type Trial = (&'static str, &'static str);
@@ -43,7 +43,7 @@ pub struct Fault {
     pub what: String,
     /// What an administrator does about it.
     pub remedy: String,
-    /// Whether the service's main work fails. Otherwise only a table without a [`Trial`] is affected.
+    /// Whether the service's main work fails. Otherwise only some texts or a table without a [`Trial`] are affected.
     pub is_blocking: bool,
 }
 
@@ -92,6 +92,14 @@ impl Requirements {
                 is_blocking: true,
             });
         }
+        let encoding: Option<String> = begun.first().map(|row| row.try_get(1)).transpose()?;
+        faults.extend(encoding.filter(|it| it != "UTF8").map(|encoding| Fault {
+            what: format!(
+                "the database has the encoding {encoding}, and needs UTF8 to handle every text"
+            ),
+            remedy: "dump it, and restore it into a database with ENCODING 'UTF8'".to_owned(),
+            is_blocking: false,
+        }));
         faults.extend(catalog::faults(self, connection).await?);
         faults.extend(sequences::faults(self, connection).await?);
         // A trial would only repeat a known fault, and advance a sequence that is behind.

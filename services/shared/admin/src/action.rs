@@ -70,16 +70,22 @@ impl OperatorAction {
         conn: &mut PgConnection,
         entries: Vec<(&str, &str, String)>,
     ) -> sqlx::Result<()> {
-        let (actions, targets, details): (Vec<_>, Vec<_>, Vec<_>) = entries.into_iter().collect();
+        let (actions, targets, details): (Vec<_>, Vec<_>, Vec<String>) =
+            entries.into_iter().collect();
+        // A database in another encoding, such as WIN1252, has no arrow, and refuses a text parameter with one.
+        let plain: Vec<String> = details.iter().map(|it| it.replace('→', "->")).collect();
+        let details: Vec<Vec<u8>> = details.into_iter().map(String::into_bytes).collect();
         sqlx::query(
             "INSERT INTO audit_entries (actor, reason, action, target, detail)
-             SELECT $1, $2, * FROM unnest($3::text[], $4::text[], $5::text[])",
+             SELECT $1, $2, action, target,
+                    CASE getdatabaseencoding() WHEN 'UTF8' THEN convert_from(detail, 'UTF8') ELSE plain END
+               FROM unnest($3::text[], $4::text[], $5::bytea[], $6::text[]) AS it (action, target, detail, plain)",
         )
         .bind(&self.actor)
         .bind(&self.reason)
         .bind(actions)
         .bind(targets)
-        .bind(details)
+        .bind(details).bind(plain)
         .execute(conn)
         .await?;
         Ok(())
