@@ -120,6 +120,11 @@ pub(super) async fn start_webhooks(
     if register.await.map_err(StartError::Webhooks)?.is_none() {
         return Ok(None);
     }
+    let (keep, readiness) = (startup.retention.inbox, startup.readiness());
+    let missed = webhooks
+        .clone()
+        .report_missed(keep, readiness, intake.clone());
+    startup.tasks.intake("webhook-events", missed);
     startup
         .tasks
         .intake("webhooks", webhooks.clone().deliver(intake));

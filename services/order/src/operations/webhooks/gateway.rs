@@ -91,6 +91,13 @@ impl Endpoint {
         })
     }
 
+    /// With their package.
+    pub(super) fn wanted_types(&self) -> impl Iterator<Item = String> {
+        self.event_types
+            .iter()
+            .map(|name| format!("{PACKAGE}{name}"))
+    }
+
     pub(super) fn wants(&self, event_type: &str) -> bool {
         event_type
             .strip_prefix(PACKAGE)

@@ -1,6 +1,8 @@
 //! Tables `webhook_endpoints` and `webhook_deliveries`. Migration 29 has the `webhook_` functions, and explains the
 //! indexes.
 
+pub(super) mod check;
+
 use std::time::Duration;
 
 use sqlx::{AssertSqlSafe, Executor as _, PgConnection, PgPool, Row as _};
@@ -10,6 +12,10 @@ use uuid::Uuid;
 
 use super::failure::{Effect, Failure};
 
+/// The consumer's name in the inbox.
+pub(super) const CONSUMER: &str = "webhooks";
+/// Shared by the writes that follow the settings, or that the next round repeats.
+const CRASH_POINT: &str = "webhook.register";
 /// Rows for one statement, which bounds its time.
 pub(super) const CHUNK: i64 = 1_000;
 /// Without statistics, PostgreSQL would read and sort the whole backlog for each chunk.
@@ -55,12 +61,13 @@ pub(super) async fn register(pool: &PgPool, endpoints: Vec<&str>) -> sqlx::Resul
     let insert = sqlx::query(
         "WITH changed AS (
              UPDATE webhook_endpoints SET is_removed = (name <> ALL ($1::text[]))
-              WHERE is_removed <> (name <> ALL ($1::text[])) RETURNING since, is_removed)
+              WHERE is_removed <> (name <> ALL ($1::text[])) RETURNING since, is_removed),
+         unchecked AS (DELETE FROM webhook_check WHERE cardinality($1::text[]) = 0)
          INSERT INTO webhook_endpoints (name, since)
          SELECT unnest($1::text[]), coalesce((SELECT min(since) FROM changed WHERE is_removed), now())
              ON CONFLICT DO NOTHING",
     );
-    durable("webhook.register", insert.bind(endpoints).execute(pool))
+    durable(CRASH_POINT, insert.bind(endpoints).execute(pool))
         .await
         .map(drop)
 }

@@ -7,13 +7,11 @@ use tercet_inbox::{BoxError, Envelope, HandleError, Handled, Handler, Seen};
 use time::{OffsetDateTime, format_description::well_known::Rfc3339};
 
 use super::Webhooks;
-use crate::layers::operations::webhooks::store::{self, Event};
-
-/// Its name in the inbox.
-const CONSUMER: &str = "webhooks";
+use crate::layers::operations::webhooks::store::{self, CONSUMER, Event};
 
 impl Handler for Webhooks {
     async fn handle(&self, envelope: Envelope) -> Result<Handled, HandleError> {
+        self.note_lag(&envelope);
         let kind = envelope.ce_type().unwrap_or_default();
         let wanting = self
             .endpoints

@@ -2,8 +2,12 @@
 
 mod consume;
 mod deliver;
+mod missed;
 
-use std::{sync::Arc, time::Duration};
+use std::{
+    sync::{Arc, atomic::AtomicBool},
+    time::Duration,
+};
 
 use sqlx::PgPool;
 use tercet_admin::OperatorAction;
@@ -31,6 +35,8 @@ pub(crate) struct Webhooks {
     pool: PgPool,
     /// Each with the signal that it has a new delivery.
     endpoints: Arc<[(Endpoint, Notify)]>,
+    /// Whether the consumer has got an old event since the last check for missed ones.
+    is_catching_up: Arc<AtomicBool>,
 }
 
 impl Webhooks {
@@ -39,7 +45,11 @@ impl Webhooks {
             .into_iter()
             .map(|endpoint| (endpoint, Notify::new()))
             .collect();
-        Self { pool, endpoints }
+        Self {
+            pool,
+            endpoints,
+            is_catching_up: Arc::default(),
+        }
     }
 
     pub(crate) fn names(&self) -> Vec<&str> {
