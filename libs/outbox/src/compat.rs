@@ -28,7 +28,7 @@ pub async fn queue_batch(
     stand_in_type: &str,
 ) -> Result<Queued, Error> {
     let mut batch = Batch::new(firsts.to_vec());
-    batch.queue(conn, stand_in_type).await?;
+    batch.queue(conn, Some(stand_in_type)).await?;
     let (kinds, ids, lows, highs) = batch.unpublished;
     let events = sqlx::query_as(
         "SELECT e.id FROM unnest($1::text[], $2::text[], $3::bigint[], $4::bigint[]) AS a (kind, id, low, high),

@@ -51,8 +51,19 @@ pub async fn next_batch(
     rows: std::ops::RangeInclusive<i64>,
     size: u32,
 ) -> Result<Option<(i64, Vec<i64>)>, Error> {
+    next_batch_after(conn, since, 0, rows, size).await
+}
+
+/// The same for a period that begins after the row number `after`.
+pub(crate) async fn next_batch_after(
+    conn: &mut PgConnection,
+    since: OffsetDateTime,
+    after: i64,
+    rows: std::ops::RangeInclusive<i64>,
+    size: u32,
+) -> Result<Option<(i64, Vec<i64>)>, Error> {
     let batch = sqlx::query_as(
-        "SELECT id, coalesce((SELECT created_at < $1 FROM outbox_events AS earlier
+        "SELECT id, coalesce((SELECT created_at < $1 OR id <= $5 FROM outbox_events AS earlier
                                WHERE (earlier.aggregate_type, earlier.aggregate_id) = (e.aggregate_type, e.aggregate_id)
                                  AND earlier.aggregate_version < e.aggregate_version
                                ORDER BY earlier.aggregate_version DESC LIMIT 1), true)
@@ -61,7 +72,7 @@ pub async fn next_batch(
     .bind(since)
     .bind(rows.start())
     .bind(rows.end())
-    .bind(i64::from(size));
+    .bind(i64::from(size)).bind(after);
     let batch: Vec<(i64, bool)> = by_index::fetch(conn, batch).await?;
     let firsts = batch.iter().filter(|(_, is_first)| *is_first);
     let firsts = firsts.map(|(id, _)| *id).collect();
@@ -110,7 +121,7 @@ const QUEUE: &str = "
                                                             'reason', d.reason, 'occurredAt', e.payload->'occurredAt'))
                      FROM outbox_decisions AS d, outbox_events AS e
                     WHERE d.id = decision_id::bigint AND e.id = chosen.id) END
-          FROM chosen ORDER BY id ON CONFLICT DO NOTHING
+          FROM chosen WHERE decision_id IS NULL OR $2::text IS NOT NULL ORDER BY id ON CONFLICT DO NOTHING
     )
     SELECT first_id, NULL::boolean, count(*), aggregate_type, aggregate_id, min(aggregate_version), max(aggregate_version)
       FROM chosen GROUP BY first_id, aggregate_type, aggregate_id
@@ -164,7 +175,7 @@ impl Batch {
     ) -> Result<bool, Error> {
         let busy = self.busy.len();
         if busy > 0 {
-            self.queue(conn, stand_in_type).await?;
+            self.queue(conn, Some(stand_in_type)).await?;
         }
         Ok(self.poll(conn).await? || self.busy.len() < busy)
     }
@@ -184,10 +195,11 @@ impl Batch {
         self.queued - self.left_out
     }
 
+    /// Without a type for their stand-ins, discarded events are left out.
     pub(crate) async fn queue(
         &mut self,
         conn: &mut PgConnection,
-        stand_in_type: &str,
+        stand_in_type: Option<&str>,
     ) -> Result<(), Error> {
         type Row = (i64, Option<bool>, i64, String, String, i64, i64);
         let queue = sqlx::query_as(QUEUE).bind(&self.busy).bind(stand_in_type);

@@ -6,7 +6,7 @@ use reqwest::Method;
 use tercet_harness::stack::{Part, StackOptions};
 use tercet_order_model::Service;
 use tercet_outbox::debezium::{SlotState, Status};
-use tercet_testbed::eventually;
+use tercet_testbed::{eventually, kafka};
 
 use super::Logical;
 use crate::fixture::{self, SOON};
@@ -66,6 +66,32 @@ fn invalidated_slot_is_found_and_repaired() {
         );
         system.why_becomes(&order, "CONFIRMED", &[]).await;
         measures(&system, "tercet_outbox_connector_failing", |it| it == 0.0).await;
+        system.close().await;
+    });
+}
+
+#[test]
+#[ignore = "needs debezium: make test-all"]
+fn slot_replaced_while_the_service_is_down_loses_no_event() {
+    fixture::run(async {
+        let mut system = Logical::start("cdc-replaced", StackOptions::with_debezium).await;
+        system.debezium_publishes(SERVICE).await;
+        system.call_connector(SERVICE, Method::PUT, "stop").await;
+        system
+            .becomes(SERVICE, "inactive", |it| {
+                it.slot.state == SlotState::Inactive
+            })
+            .await;
+        let order = system.confirmed_order().await;
+        system.stack.kill9(Part::Order(0)).await.unwrap();
+        system.reset_connector(SERVICE).await;
+        system.stack.restart(Part::Order(0)).await.unwrap();
+        system.published().await;
+
+        let records = kafka::read_all(&SERVICE.topic(system.stack.topic_prefix())).await;
+        let of_order = records.iter().filter(|it| it.key.as_ref() == Some(&order));
+        let versions = of_order.map(|it| it.headers["ce_aggregateversion"].as_str());
+        assert_eq!(versions.take(2).collect::<Vec<_>>(), ["1", "2"]);
         system.close().await;
     });
 }

@@ -9,6 +9,7 @@
 
 mod confirmation;
 mod connector;
+mod replay;
 mod status;
 mod switch;
 pub(crate) mod watch;

@@ -12,6 +12,7 @@ use tokio::{
 use super::{
     Mode, Status,
     confirmation::{self, Mark},
+    replay::Replay,
     status,
     switch::{self, Step},
 };
@@ -41,6 +42,7 @@ pub(crate) struct Watcher {
     /// The position that a connector must confirm before it gets the events: then it has written to Kafka.
     proof: Option<i64>,
     mark: Option<Mark>,
+    replay: Replay,
 }
 
 impl Watcher {
@@ -57,6 +59,7 @@ impl Watcher {
             metrics: Metrics::new(),
             proof: None,
             mark: None,
+            replay: Replay::default(),
         }
     }
 
@@ -76,7 +79,9 @@ impl Watcher {
     async fn poll(&mut self) -> Result<Duration, Error> {
         let mut conn = self.pool.acquire().await?;
         let status = status(&mut conn).await?;
-        self.mark = confirmation::advance(&mut conn, &status, self.mark.take()).await?;
+        if self.replay.advance(&mut conn, &status, self.wanted).await? {
+            self.mark = confirmation::advance(&mut conn, &status, self.mark.take()).await?;
+        }
         drop(conn);
 
         // Without a slot's name, there is no status: perhaps the server is a standby for the moment.
