@@ -226,7 +226,7 @@ pub(super) async fn run(fixture: &Fixture, service: Service, sql: &str) {
     statements.execute(&fixture.pools[service]).await.unwrap();
 }
 
-async fn readyz_becomes(fixture: &Fixture, service: Service, status: u16, words: &str) {
+pub(super) async fn readyz_becomes(fixture: &Fixture, service: Service, status: u16, words: &str) {
     let url = format!(
         "http://{}/readyz",
         fixture.stack.admin_address(Part::of(service))

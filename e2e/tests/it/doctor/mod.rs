@@ -8,3 +8,4 @@ mod machine;
 mod old_postgres;
 mod replication;
 mod running;
+mod stopped_work;
