@@ -7,7 +7,7 @@ use rdkafka::{
     metadata::MetadataTopic, topic_partition_list::Offset,
 };
 use tercet_client::service::Service;
-use tercet_connect::kafka::KafkaConsumer;
+use tercet_connect::kafka::{KafkaConsumer, Place};
 use tokio::{
     sync::mpsc,
     time::{Instant, timeout_at},
@@ -152,7 +152,7 @@ impl Client {
         let groups = list.as_ref().map(|list| list.groups().iter());
         let known = groups.and_then(|mut groups| groups.find(|group| group.name() == name));
         let members = known.into_iter().flat_map(GroupInfo::members);
-        let members = members.map(|member| member.client_id().to_owned());
+        let members = members.map(|member| Place::instance_of(member.client_id()).to_owned());
         Some(Group {
             state: match (known, &list) {
                 (Some(group), _) => group.state().to_owned(),
