@@ -56,6 +56,24 @@ pub(crate) async fn check(cluster: &Cluster, record: &Record) -> anyhow::Result<
     Ok(())
 }
 
+/// The cluster is one installation, so each refusal is false, also one that has passed.
+pub(crate) fn check_no_refusal() -> anyhow::Result<()> {
+    for instance in Instance::all() {
+        let log = fs::read(cluster::logs().join(format!("{instance}.log")))?;
+        let log = String::from_utf8_lossy(&log);
+        if let Some(line) = log.lines().find(|it| is_refusal(it)) {
+            bail!("{instance} took its own installation for another one: {line}");
+        }
+    }
+    println!("installation: no service was refused");
+    Ok(())
+}
+
+/// A service logs that check of `/readyz` only once it suspects another installation. As text or as JSON.
+fn is_refusal(line: &str) -> bool {
+    line.contains(r#"check="installation""#) || line.contains(r#""check":"installation""#)
+}
+
 async fn finished_orders(record: &Record) -> anyhow::Result<Vec<Order>> {
     until("every client has finished", async || {
         match record.oldest_waiting() {

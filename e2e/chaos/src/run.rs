@@ -74,7 +74,7 @@ impl Run<'_> {
         if checked.is_err() && !self.record.has_problem() {
             self.explain_oldest(&cluster).await;
         }
-        checked
+        checked.and_then(|()| final_checks::check_no_refusal())
     }
 
     /// Ends early if a client got a wrong response.
