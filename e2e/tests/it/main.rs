@@ -27,6 +27,7 @@
 //! * [`endings`]: every way in which an order can finish.
 //! * [`every_command`]: exit codes and JSON of the `tercet` command.
 //! * [`graceful_shutdown`]: SIGTERM while orders are placed.
+//! * [`installations`]: a second installation and a copy take nothing from the live shop.
 //! * [`installs`]: each main library's example runs in a project that has only its README's install lines.
 //! * [`json`]: the orders as HTTP/JSON: roles, keys, errors, limits and streams.
 //! * [`kill`]: services are killed at random while orders run.
@@ -99,6 +100,7 @@ mod evidence;
 mod examples;
 mod fixture;
 mod graceful_shutdown;
+mod installations;
 mod installs;
 mod json;
 mod kill;

@@ -20,6 +20,11 @@ async fn make_new(fixture: &mut Fixture, services: &[Service]) {
             "UPDATE installation SET id = gen_random_uuid(), created_at = now()",
         )
         .await;
+        // Their topics have the events of the former identities.
+        fixture
+            .stack
+            .set_variable(Part::of(*service), "TERCET_TAKE_OVER_TOPICS", Some("true"))
+            .unwrap();
         fixture.stack.restart(Part::of(*service)).await.unwrap();
     }
 }

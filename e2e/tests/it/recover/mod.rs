@@ -199,7 +199,7 @@ fn sound_system_and_wrong_database_get_no_refund() {
         let copy = (database.service_url).replace(&database.name, &fixture.name_of("order", "old"));
         let (exit, error) = recover(
             &fixture,
-            &format!("--reason x --yes --order-database {copy}"),
+            &format!("--reason x --yes --wait 1 --order-database {copy}"),
         )
         .await;
         assert_eq!(exit, 4);

@@ -244,7 +244,7 @@ pub(crate) async fn run(fixture: &Fixture, line: &str) -> (i32, Value) {
     (output.status.code().unwrap(), data.expect(&messages))
 }
 
-pub(super) fn recover_line(options: &str) -> String {
+pub(crate) fn recover_line(options: &str) -> String {
     format!("recover --since 2020-01-01T00:00:00Z {options}")
 }
 

@@ -1,0 +1,206 @@
+//! One of several installations that share a Kafka and an account at the card processor.
+
+use std::{cell::Cell, time::Duration};
+
+use serde_json::Value;
+use tercet_connect::kafka::{KafkaSettings, Members};
+use tercet_contracts::order::v1::{Order, order::State};
+use tercet_harness::stack::Part;
+use tercet_order_model::Service;
+use tercet_testbed::{eventually, postgres};
+
+use crate::fixture::{
+    FINISHES_WITHIN, Fixture, SOON, participants_then_order, print_line, receiver::Receiver,
+    services,
+};
+
+pub(super) const SKU: &str = "E2E-INSTALLATIONS";
+pub(super) const STOCK: i64 = 100_000;
+pub(super) const WITH_GROUP: [Part; 2] = [Part::Order(0), Part::Payment];
+const CUSTOMER_PAUSE: Duration = Duration::from_millis(100);
+
+pub(super) struct Shop {
+    pub(super) fixture: Fixture,
+    pub(super) receiver: Receiver,
+    /// The `TOPIC_PREFIX` of its services and commands.
+    prefix: String,
+}
+
+impl Shop {
+    /// It has stock, and is a member of its groups.
+    pub(super) async fn live(name: &str) -> Self {
+        let receiver = Receiver::start(|_| Some(200)).await;
+        let fixture = Box::pin(Fixture::start_alone(name, |it| receiver.add_to(it))).await;
+        fixture.api.offer(SKU, STOCK).await;
+        let shop = Self::new(fixture, receiver);
+        shop.assert_alone_in_groups().await;
+        shop
+    }
+
+    /// Another one with new databases and the prefix of this one. Its services are stopped.
+    pub(super) async fn neighbour(&self, name: &str) -> Self {
+        let receiver = Receiver::start(|_| Some(200)).await;
+        let fixture = Box::pin(self.fixture.start_beside(name, |it| receiver.add_to(it))).await;
+        let mut shop = Self::new(fixture, receiver);
+        shop.stop().await;
+        shop.set_prefix(self.prefix.clone());
+        shop
+    }
+
+    fn new(fixture: Fixture, receiver: Receiver) -> Self {
+        Self {
+            prefix: fixture.stack.topic_prefix().to_owned(),
+            fixture,
+            receiver,
+        }
+    }
+
+    pub(super) fn use_own_prefix(&mut self) {
+        self.set_prefix(self.fixture.stack.topic_prefix().to_owned());
+    }
+
+    fn set_prefix(&mut self, prefix: String) {
+        for part in services() {
+            self.set(part, "TOPIC_PREFIX", &prefix);
+        }
+        self.prefix = prefix;
+    }
+
+    pub(super) fn send_webhooks_to(&mut self, receiver: &Receiver) {
+        for (name, value) in receiver.variables("SHOP") {
+            self.set(Part::Order(0), &name, &value);
+        }
+    }
+
+    fn set(&mut self, part: Part, name: &str, value: &str) {
+        let stack = &mut self.fixture.stack;
+        stack.set_variable(part, name, Some(value)).unwrap();
+    }
+
+    /// Replaces its databases with copies of the original's, and takes over the settings of its webhooks.
+    pub(super) async fn copy_from(&mut self, original: &Self) {
+        original.fixture.published().await;
+        for service in Service::ALL {
+            let from = &original.fixture.stack.databases()[service].name;
+            let to = &self.fixture.stack.databases()[service].name;
+            postgres::copy_service_database(
+                &postgres::server_url(),
+                service.facts().name,
+                from,
+                to,
+            )
+            .await
+            .unwrap();
+        }
+        self.send_webhooks_to(&original.receiver);
+    }
+
+    pub(super) async fn stop(&mut self) {
+        for part in services() {
+            self.fixture.stack.terminate(part).await.unwrap();
+        }
+    }
+
+    pub(super) async fn start(&mut self) {
+        for part in participants_then_order() {
+            self.fixture.stack.restart(part).await.unwrap();
+        }
+    }
+
+    pub(super) async fn start_unready(&mut self) {
+        for part in services() {
+            self.fixture.stack.restart_unready(part).await.unwrap();
+        }
+    }
+
+    /// Waits for the final refusal of each part. A service starts if Kafka does not answer within seconds, which
+    /// happens on a busy machine, so such a start is repeated.
+    pub(super) async fn assert_refused(&mut self, parts: &[Part], words: &str) {
+        let stack = &mut self.fixture.stack;
+        for &part in parts {
+            let url = format!("http://{}/readyz", stack.admin_address(part));
+            let what = format!("{part} is refused");
+            let reason = eventually(&what, FINISHES_WITHIN, async || {
+                let report: Value = reqwest::get(&url).await.ok()?.json().await.ok()?;
+                if report["ready"] == true {
+                    print_line(&format!("{part} has started without a refusal"));
+                    stack.restart_unready(part).await.unwrap();
+                }
+                let mut checks = report["checks"].as_array()?.iter();
+                let check =
+                    checks.find(|it| it["name"] == "installation" && it["required"] == true)?;
+                check["reason"].as_str().map(str::to_owned)
+            })
+            .await;
+            assert!(reason.contains(words), "{part}: {reason}");
+        }
+    }
+
+    pub(super) async fn assert_alone_in_groups(&self) {
+        let (kafka, stack) = (KafkaSettings::default(), &self.fixture.stack);
+        for name in ["order-service", "order-service.webhooks", "payment-service"] {
+            let group = format!("{}.{name}", self.prefix);
+            let members = eventually(&format!("{group} has a member"), SOON, async || match kafka
+                .members(stack.brokers(), &group)
+                .await
+            {
+                Members::Listed(members) if !members.is_empty() => Some(members),
+                _ => None,
+            })
+            .await;
+            let own = stack.options().name.as_str();
+            assert!(
+                members.iter().all(|it| it.starts_with(own)),
+                "{group}: {members:?}"
+            );
+        }
+    }
+
+    /// Repeats a command until its exit code and output are like that, because its wait for Kafka is short too.
+    pub(super) async fn command(&self, line: &str, holds: impl Fn(i32, &str) -> bool) {
+        let variables = [("USER", "ann"), ("TOPIC_PREFIX", self.prefix.as_str())];
+        eventually(line, FINISHES_WITHIN, async || {
+            let (exit, output) = self.fixture.tercet(line, &variables).await;
+            print_line(&format!("tercet {line}: exit code {exit}: {output}"));
+            holds(exit, &output).then_some(())
+        })
+        .await;
+    }
+
+    pub(super) async fn refuses(&self, line: &str, words: &str) {
+        self.command(line, |exit, output| exit == 4 && output.contains(words))
+            .await;
+    }
+
+    /// Places orders one after the other. Each must be confirmed.
+    pub(super) async fn sell(&self, count: usize) -> Vec<Order> {
+        let (api, mut orders) = (&self.fixture.api, Vec::new());
+        for _ in 0..count {
+            let order = api.place("pm_card_visa", &[(SKU, 1)]).await;
+            let order = api.ended(&order.order_id).await;
+            assert_eq!(order.state(), State::Confirmed, "{order:?}");
+            orders.push(order);
+        }
+        orders
+    }
+
+    /// Two customers order until `work` has ended.
+    pub(super) async fn sell_during<T>(&self, work: impl Future<Output = T>) -> (Vec<Order>, T) {
+        let is_done = Cell::new(false);
+        let customer = async || {
+            let mut orders = Vec::new();
+            while !is_done.get() {
+                orders.extend(Box::pin(self.sell(1)).await);
+                tokio::time::sleep(CUSTOMER_PAUSE).await;
+            }
+            orders
+        };
+        let work = async {
+            let result = work.await;
+            is_done.set(true);
+            result
+        };
+        let (first, second, result) = tokio::join!(customer(), customer(), work);
+        ([first, second].concat(), result)
+    }
+}
