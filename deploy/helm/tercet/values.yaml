@@ -11,6 +11,7 @@ image:
 kafka:
   # host:port, separated by commas.
   brokers: ""
+  # TOPIC_PREFIX. Each release on the same Kafka needs its own; see docs/operate/staging.md.
   topicPrefix: tercet
   topics:
     # A job creates the missing topics before each install and upgrade.
