@@ -259,6 +259,7 @@ dist: setup-build ## Write an archive with the release build of `tercet`; unpack
 	$(CARGO) build --release --locked --package tercet-cli
 	@rm -rf $(RELEASE)/$(DIST) && mkdir $(RELEASE)/$(DIST)
 	@cp $(RELEASE)/tercet README.md LICENSE-APACHE LICENSE-MIT $(RELEASE)/$(DIST)/
+	@cp libs/spreadsheet/cldr/LICENSE $(RELEASE)/$(DIST)/LICENSE-UNICODE
 	@tar -czf $(DIST).tar.gz -C $(RELEASE) $(DIST)
 	@echo "$(DIST).tar.gz: unpack it and run $(DIST)/tercet demo"
 
@@ -313,7 +314,7 @@ lint: setup-build ## rustfmt, clippy and rustdoc with warnings denied, shellchec
 	@tools/setup.sh storefront
 	cd examples/storefront && for tool in "ruff format --check" "ruff check" mypy; do $(TOOLS)/storefront-python -m $$tool; done
 	for tool in "format --check" check; do $(TOOLS)/storefront-python -m ruff $$tool --no-cache e2e/clients/python; done
-	for tool in "ruff format --check --no-cache" "ruff check --no-cache" "mypy --strict --cache-dir /dev/null"; do $(TOOLS)/storefront-python -m $$tool docs/book; done
+	for tool in "ruff format --check --no-cache" "ruff check --no-cache" "mypy --strict --cache-dir /dev/null"; do $(TOOLS)/storefront-python -m $$tool docs/book libs/spreadsheet/cldr; done
 	if command -v npm >/dev/null; then cd examples/storefront && npm install --silent --no-audit --no-package-lock --ignore-scripts && npm run --silent check; fi
 	$(CARGO) clippy --workspace --all-targets -- -D warnings
 	$(RUSTDOC_BUILD)

@@ -2,7 +2,7 @@
 
 use tercet_money::Currency;
 
-use crate::notation::Notation;
+use crate::{notation::Notation, signs};
 
 /// The decimal separator.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -62,16 +62,17 @@ impl<'a> Written<'a> {
             .split(|it: char| it.is_ascii_digit())
             .next()
             .unwrap_or_default();
-        // The point of `.50` is the number's, that of `Fr.50` is not.
+        // The point of `.50` is the number's, that of `Fr.50` or `S/.50` is not.
         let shorter = before
             .strip_suffix(['.', ','])
-            .filter(|it| !it.ends_with(char::is_alphabetic));
+            .filter(|it| !it.ends_with(char::is_alphabetic) && !it.ends_with(['/', '₨']));
         let (before, number) = to_end.split_at(shorter.unwrap_or(before).len());
         let around = before.chars().chain(after.chars()).filter(|it| *it != ' ');
         let (signs, unit): (String, String) = around.partition(|it| "+-()".contains(*it));
         let sign = match signs.as_str() {
             "" | "+" => Some(""),
-            "-" => Some("-"),
+            // The dash of `Fr. 50.-` is no minus.
+            "-" if !after.starts_with(".-") => Some("-"),
             "()" if before.contains('(') && after.contains(')') => Some("-"),
             _ => None,
         };
@@ -84,24 +85,7 @@ impl<'a> Written<'a> {
 
     /// Whether it has no unit, or the code or sign of this currency.
     pub(crate) fn is_in(&self, currency: Currency) -> bool {
-        if self.has_no_unit() {
-            return true;
-        }
-        let code = currency.code();
-        let iso = iso_currency::Currency::from_code(code);
-        let symbol = iso.map(|it| it.symbol().symbol).unwrap_or_default();
-        let unit = self.unit.trim_end_matches('.');
-        // As in `US$` and `CN¥`.
-        let has_country = |sign| {
-            symbol.contains(sign)
-                && unit
-                    .strip_suffix(sign)
-                    .is_some_and(|it| code.starts_with(it))
-        };
-        unit.eq_ignore_ascii_case(code)
-            || unit == symbol.trim_end_matches('.')
-            || ['$', '¥', '£'].into_iter().any(has_country)
-            || matches!((code, unit), ("CHF", "Fr") | ("JPY", "円") | ("CNY", "元"))
+        self.has_no_unit() || signs::is_of(&self.unit, currency)
     }
 
     /// As `-1234.50`, if it is a number in this notation.

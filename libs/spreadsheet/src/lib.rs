@@ -10,6 +10,7 @@ mod numbers;
 mod problem;
 mod records;
 mod safe;
+mod signs;
 pub mod text;
 mod unusable;
 #[cfg(feature = "workbooks")]

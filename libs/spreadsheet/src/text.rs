@@ -100,10 +100,13 @@ fn usual_form(character: char) -> Option<char> {
     match character {
         '！'..='～' => char::from_u32(u32::from(character) - FULL_WIDTH_OFFSET),
         '￥' => Some('¥'),
+        '￦' => Some('₩'),
+        '￡' => Some('£'),
         '−' | '–' => Some('-'),
         '’' => Some('\''),
         // Invisible: byte order and direction marks.
         '\u{feff}'
+        | '\u{61c}'
         | '\u{200b}'..='\u{200f}'
         | '\u{202a}'..='\u{202e}'
         | '\u{2066}'..='\u{2069}' => None,

@@ -3,6 +3,8 @@
 
 use calamine::{DataRef, NumberFormat};
 
+use crate::signs;
+
 /// The formats below this are built in, and their currency is that of the reader's country.
 const FIRST_CUSTOM_FORMAT: u32 = 164;
 const CURRENCY_SIGNS: [char; 9] = ['€', '$', '£', '¥', '₹', '₽', '₺', '₩', '₴'];
@@ -86,7 +88,19 @@ fn parse(code: &str) -> (Vec<Part>, Option<String>) {
         .find_map(|(Part::Text(it) | Part::Symbol(it))| {
             CURRENCY_SIGNS.contains(it).then(|| it.to_string())
         });
-    (parts, currency.or(sign))
+    let currency = currency.or_else(|| local_sign(&parts)).or(sign);
+    (parts, currency)
+}
+
+/// The text of `#,##0"р."` or `0.00" TL"`. A format of zeros alone, such as `"TL"000`, is that of a code.
+fn local_sign(parts: &[Part]) -> Option<String> {
+    let text = parts.iter().filter_map(|part| match part {
+        Part::Text(it) if !it.is_whitespace() => Some(*it),
+        _ => None,
+    });
+    let text: String = text.collect();
+    let is_amount = parts.iter().any(|it| matches!(it, Part::Symbol('#' | '.')));
+    (is_amount && signs::is_of_any(&text)).then_some(text)
 }
 
 /// By a format such as `00000`, `000-000` or `"SKU-"0`. A unit after a single zero, as in `0" kg"`, makes no code.
