@@ -157,6 +157,8 @@ async fn each_pair_of_roles_gets_the_better_status(
             ..shop.clone()
         };
         let id = shop.challenged().await;
+        // HTTP libraries encode the colon. Each role meets each spelling in one of its pairs.
+        let colon = [":", "%3A", "%3a"][(pair[0] + pair[1]) % 3];
         for (method, path, mut statuses) in ROUTES {
             if denied_to_customers.contains(&(method, path)) {
                 statuses[OTHER_CUSTOMER..=OWNER].fill(403);
@@ -165,7 +167,8 @@ async fn each_pair_of_roles_gets_the_better_status(
             // 403 allows least. With 404 the role may call the route, but not for this order.
             let better = alone.max_by_key(|&status| (status != 403, status != 404));
             let expected = better.unwrap();
-            let answer = call(&caller, method, path, &id).await;
+            let path = path.replace(':', colon);
+            let answer = call(&caller, method, &path, &id).await;
             assert_eq!(
                 answer.status, expected,
                 "{name} as {roles:?}: {method} {path}"
@@ -182,7 +185,7 @@ async fn call(caller: &Api, method: &str, path: &str, order_id: &str) -> Answer 
     let mut request = caller.request(method.parse().unwrap(), &url);
     if (method, path) == ("POST", "/v1/orders") {
         request = request.json(&basket());
-    } else if path.ends_with(":return") {
+    } else if path.ends_with("return") {
         request = request.json(&json!({"lines": basket()["lines"]}));
     }
     send(request.header("Idempotency-Key", Uuid::now_v7().to_string())).await

@@ -62,26 +62,84 @@ impl Route {
         self.template.contains(&format!("{{{field}}}"))
     }
 
-    /// The fields and values in `path`, if it is of this route.
-    pub(super) fn capture(&self, path: &str) -> Option<Vec<(String, String)>> {
-        let (template, wanted) = self
-            .template
-            .split_once(':')
-            .unwrap_or((&self.template, ""));
-        let (path, action) = path.split_once(':').unwrap_or((path, ""));
-        let (mut segments, mut values) = (path.split('/'), Vec::new());
-        for part in template.split('/') {
-            let segment = percent_decode_str(segments.next()?).decode_utf8_lossy();
-            match variable(part) {
-                Some(field) => values.push((field.to_owned(), segment.into_owned())),
-                None if part == segment => {}
-                None => return None,
-            }
-        }
-        (action == wanted && segments.next().is_none()).then_some(values)
+    pub(super) fn has_path(&self, path: &str) -> bool {
+        readings(path).any(|it| capture(&self.template, it).is_some())
     }
+}
+
+/// The first of `routes` for `path`, with the fields and values in the path.
+pub(super) fn find<'a>(
+    routes: &'a [Route],
+    verb: &Method,
+    path: &str,
+) -> Option<(&'a Route, Vec<(String, String)>)> {
+    readings(path).find_map(|reading| {
+        let mut routes = routes.iter().filter(|it| it.verb == verb);
+        routes.find_map(|it| Some((it, capture(&it.template, reading)?)))
+    })
+}
+
+/// The ways to split `path` into a resource and an action, the preferred one first. HTTP libraries encode the colon
+/// before an action. An encoded colon that no action of a route follows is part of a value.
+fn readings(path: &str) -> impl Iterator<Item = (&str, &str)> {
+    let encoded = || {
+        let at = path.rfind("%3A").max(path.rfind("%3a"))?;
+        let action = path.get(at + "%3A".len()..).filter(|it| !it.is_empty())?;
+        Some((path.get(..at)?, action))
+    };
+    let readings = match path.split_once(':') {
+        None => [encoded(), Some((path, ""))],
+        plain => [plain, None],
+    };
+    readings.into_iter().flatten()
+}
+
+fn capture(template: &str, (path, action): (&str, &str)) -> Option<Vec<(String, String)>> {
+    let (template, wanted) = template.split_once(':').unwrap_or((template, ""));
+    let (mut segments, mut values) = (path.split('/'), Vec::new());
+    for part in template.split('/') {
+        let segment = percent_decode_str(segments.next()?).decode_utf8_lossy();
+        match variable(part) {
+            Some(field) => values.push((field.to_owned(), segment.into_owned())),
+            None if part == segment => {}
+            None => return None,
+        }
+    }
+    (percent_decode_str(action).eq(wanted.bytes()) && segments.next().is_none()).then_some(values)
 }
 
 fn variable(part: &str) -> Option<&str> {
     part.strip_prefix('{')?.strip_suffix('}')
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn encoded_colon_begins_an_action_or_stays_in_the_value() {
+        let pool = DescriptorPool::decode(tonic_health::pb::FILE_DESCRIPTOR_SET).unwrap();
+        let method = pool.services().next().unwrap().methods().next().unwrap();
+        let routes = ["/a/{id}", "/a/{id}:watch", "/a/{id}/b", "/a:waiting"].map(|it| Route {
+            verb: Method::GET,
+            template: it.to_owned(),
+            method: method.clone(),
+        });
+        for (path, template, id) in [
+            ("/a/x%3Awatch", "/a/{id}:watch", "x"),
+            ("/a/x%3Ay%3aw%61tch", "/a/{id}:watch", "x:y"),
+            ("/a/x%3Awatch:watch", "/a/{id}:watch", "x:watch"),
+            ("/a/x%3Ay", "/a/{id}", "x:y"),
+            ("/a/x%3A", "/a/{id}", "x:"),
+            ("/a/x%253Awatch", "/a/{id}", "x%3Awatch"),
+            ("/a/x%2Fb", "/a/{id}", "x/b"),
+            ("/a/x%3Awatch/b", "/a/{id}/b", "x:watch"),
+            ("/a%3awaiting", "/a:waiting", ""),
+        ] {
+            let (route, values) = find(&routes, &Method::GET, path).expect(path);
+            let value = values.first().map_or("", |(_, it)| it.as_str());
+            assert_eq!((route.template.as_str(), value), (template, id), "{path}");
+            assert!(find(&routes, &Method::POST, path).is_none(), "{path}");
+        }
+    }
 }

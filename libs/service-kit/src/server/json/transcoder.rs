@@ -27,7 +27,7 @@ use super::{
     guard::Guard,
     request,
     response::{Errors, ProtoJson},
-    routes::Route,
+    routes::{self, Route},
     spelling::Spelling,
 };
 use crate::{
@@ -73,8 +73,7 @@ impl Transcoder {
             )
                 .into_response();
         }
-        let mut routes = self.routes.iter().filter(|it| it.verb == verb);
-        let Some((route, parameters)) = routes.find_map(|it| Some((it, it.capture(path)?))) else {
+        let Some((route, parameters)) = routes::find(&self.routes, verb, path) else {
             return self.no_route(path);
         };
         let has_ended = header(request.headers(), "last-event-id") == END_ID;
@@ -105,8 +104,9 @@ impl Transcoder {
     }
 
     fn no_route(&self, path: &str) -> Response {
-        let others = self.routes.iter().filter(|it| it.capture(path).is_some());
+        let others = self.routes.iter().filter(|it| it.has_path(path));
         let mut allowed: Vec<_> = others.map(|it| it.verb.as_str()).collect();
+        allowed.dedup();
         allowed.extend(allowed.contains(&"GET").then_some("HEAD"));
         let message = format!("there is no such route; GET {OPENAPI} lists them");
         let error = Problem::new(
