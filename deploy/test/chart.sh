@@ -32,6 +32,7 @@ done
 for text in ORDER_HTTP_ADDR 'containerPort: 8081' 'port: 8081'; do
   grep -q "$text" <<<"$objects" || fail "the JSON API lacks \"$text\""
 done
+if grep -F '0.0.0.0:' <<<"$objects"; then fail "a server listens only on IPv4"; fi
 [ "$(grep -c 'expr: absent(tercet_job_finished' <<<"$objects")" = 4 ] || fail "a scheduled command that never runs has no alert"
 if render --values deploy/examples/values.yaml --show-only templates/schedules.yaml | grep api-key; then
   fail "a scheduled command gets the key that can write"

@@ -58,7 +58,7 @@ spec:
       image: PREFIX/tercet-gateway-sim:current
       command: [gateway-sim]
       env:
-        - { name: GATEWAY_ADDR, value: "0.0.0.0:8090" }
+        - { name: GATEWAY_ADDR, value: "[::]:8090" }
         - { name: GATEWAY_DATA_DIR, value: /var/lib/gateway-sim }
       resources: { requests: { cpu: 50m } }
       readinessProbe: { tcpSocket: { port: 8090 }, periodSeconds: 2 }

@@ -40,9 +40,13 @@ pub fn clear_text() -> ClientBuilder {
 
 /// Whether a host is on this machine or in a private network, judged by its name alone.
 pub fn is_internal(host: &str) -> bool {
-    match host.trim_matches(['[', ']']).parse() {
+    match host
+        .trim_matches(['[', ']'])
+        .parse()
+        .map(|ip: IpAddr| ip.to_canonical())
+    {
         Ok(IpAddr::V4(ip)) => ip.is_loopback() || ip.is_private() || ip.is_unspecified(),
-        Ok(IpAddr::V6(ip)) => ip.is_loopback() || ip.is_unique_local(),
+        Ok(IpAddr::V6(ip)) => ip.is_loopback() || ip.is_unique_local() || ip.is_unspecified(),
         Err(_) => (host.trim_end_matches('.').rsplit_once('.'))
             .is_none_or(|(_, last)| matches!(last, "svc" | "local" | "localhost" | "internal")),
     }
@@ -58,13 +62,22 @@ mod tests {
             "localhost",
             "127.0.0.1",
             "[::1]",
+            "[::]",
+            "[fd00::7]",
+            "[::ffff:a01:203]",
             "10.1.2.3",
             "gateway-sim",
             "a.b.svc.cluster.local.",
         ] {
             assert!(is_internal(host), "{host}");
         }
-        for host in ["api.example.com", "203.0.113.7", "local.example.com"] {
+        for host in [
+            "api.example.com",
+            "203.0.113.7",
+            "[::ffff:203.0.113.7]",
+            "[2001:db8::7]",
+            "local.example.com",
+        ] {
             assert!(!is_internal(host), "{host}");
         }
     }

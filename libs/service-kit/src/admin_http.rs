@@ -235,7 +235,7 @@ pub async fn healthcheck(address: SocketAddr) -> ExitCode {
 }
 
 async fn probe(address: SocketAddr) -> std::io::Result<String> {
-    let mut stream = TcpStream::connect(connectable(address)).await?;
+    let mut stream = TcpStream::connect(connectable(address).as_slice()).await?;
     let request = "GET /readyz HTTP/1.1\r\nhost: localhost\r\nconnection: close\r\n\r\n";
     stream.write_all(request.as_bytes()).await?;
     let mut answer = Vec::new();
@@ -247,11 +247,14 @@ async fn probe(address: SocketAddr) -> std::io::Result<String> {
 }
 
 /// Where to connect to a service that listens on `address`: on the loopback, if it listens on all interfaces.
-fn connectable(address: SocketAddr) -> SocketAddr {
-    let ip = match address.ip() {
-        IpAddr::V4(ip) if ip.is_unspecified() => IpAddr::V4(Ipv4Addr::LOCALHOST),
-        IpAddr::V6(ip) if ip.is_unspecified() => IpAddr::V6(Ipv6Addr::LOCALHOST),
-        ip => ip,
-    };
-    SocketAddr::new(ip, address.port())
+fn connectable(address: SocketAddr) -> Vec<SocketAddr> {
+    let ipv4 = SocketAddr::from((Ipv4Addr::LOCALHOST, address.port()));
+    match address.ip() {
+        IpAddr::V4(Ipv4Addr::UNSPECIFIED) => vec![ipv4],
+        // A container without IPv6 has no `::1`.
+        IpAddr::V6(Ipv6Addr::UNSPECIFIED) => {
+            vec![(Ipv6Addr::LOCALHOST, address.port()).into(), ipv4]
+        }
+        _ => vec![address],
+    }
 }

@@ -44,10 +44,14 @@ pub fn is_known_host(headers: &HeaderMap, names: &[String]) -> bool {
     let host = header(headers, "host").parse::<Authority>();
     host.is_ok_and(|authority| {
         let name = authority.host();
-        name.trim_matches(['[', ']']).parse::<IpAddr>().is_ok()
+        is_address(name)
             || name.eq_ignore_ascii_case("localhost")
             || names.iter().any(|known| name.eq_ignore_ascii_case(known))
     })
+}
+
+fn is_address(host: &str) -> bool {
+    host.trim_matches(['[', ']']).parse::<IpAddr>().is_ok()
 }
 
 /// Parses one name of a setting that lists the known hosts.
@@ -56,7 +60,7 @@ pub fn is_known_host(headers: &HeaderMap, names: &[String]) -> bool {
 /// It has a scheme, a port or a wildcard.
 pub fn host_name(text: &str) -> Result<String, &'static str> {
     let is_allowed = |letter: char| letter.is_ascii_alphanumeric() || "-._".contains(letter);
-    let name = Some(text.trim()).filter(|name| name.chars().all(is_allowed));
+    let name = Some(text.trim()).filter(|name| is_address(name) || name.chars().all(is_allowed));
     name.map(str::to_owned)
         .ok_or("write a host name without scheme and port, such as tercet.example.com")
 }
@@ -82,6 +86,12 @@ mod tests {
             );
         }
         headers
+    }
+
+    #[test]
+    fn listed_host_may_be_an_address_without_a_port() {
+        assert_eq!(host_name("[fd00::7]").as_deref(), Ok("[fd00::7]"));
+        host_name("[fd00::7]:8080").unwrap_err();
     }
 
     #[test]

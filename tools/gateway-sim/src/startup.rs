@@ -57,14 +57,12 @@ pub async fn build(settings: Settings) -> Result<Application, StartError> {
             folder: settings.data_dir.display().to_string(),
             source: source.into(),
         })?;
-    let listen_error = |source| StartError::Listen {
+    let bound = tercet_service_kit::server::bind(settings.addr).await;
+    let (listener, addr) = bound.map_err(|error| StartError::Listen {
         addr: settings.addr,
-        source,
-    };
-    let listener = TcpListener::bind(settings.addr)
-        .await
-        .map_err(listen_error)?;
-    let addr = listener.local_addr().map_err(listen_error)?;
+        // Its text would repeat the address.
+        source: error.kind().into(),
+    })?;
     Ok(Application {
         listener,
         addr,

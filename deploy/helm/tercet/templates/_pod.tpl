@@ -95,12 +95,12 @@ spec:
 {{- $root := first . }}{{ $service := last . }}{{ $own := get $root.Values $service }}
 {{- $all := include "tercet.services" $root | fromYaml }}{{ $prefix := upper $service }}
 env:
-  {{ $prefix }}_GRPC_ADDR: 0.0.0.0:{{ (get $all $service).grpc }}
-  {{ $prefix }}_ADMIN_ADDR: 0.0.0.0:{{ (get $all $service).admin }}
+  {{ $prefix }}_GRPC_ADDR: "[::]:{{ (get $all $service).grpc }}"
+  {{ $prefix }}_ADMIN_ADDR: "[::]:{{ (get $all $service).admin }}"
   {{ $prefix }}_MIGRATE: "off"
   OUTBOX_PUBLISHER: {{ $own.outboxPublisher }}
   {{- if eq $service "order" }}
-  ORDER_HTTP_ADDR: 0.0.0.0:8081
+  ORDER_HTTP_ADDR: "[::]:8081"
   {{- range $participant, $ports := omit $all "order" }}
   ORDER_{{ upper $participant }}_URL: {{ $root.Values.grpcScheme }}://{{ include "tercet.name" $root }}-{{ $participant }}-pods:{{ $ports.grpc }}
   {{- end }}
@@ -109,7 +109,7 @@ env:
   PAYMENT_GATEWAY_URL: {{ quote .url }}
   {{- end }}
   {{- if ($own.webhooks).enabled }}
-  PAYMENT_WEBHOOK_ADDR: 0.0.0.0:8091
+  PAYMENT_WEBHOOK_ADDR: "[::]:8091"
   {{- end }}
 files:
   {{ $prefix }}_DATABASE_URL_FILE: {{ toJson $own.database.url }}

@@ -11,7 +11,7 @@ readinessProbe: {{ toJson (set $probe "periodSeconds" 2) }}
 {{- if .enabled }}
 {{- $name := print (include "tercet.name" $) "-console" }}
 {{- $env := include "tercet.urls" $ | fromYaml }}
-{{- $_ := set $env "CONSOLE_ADDR" "0.0.0.0:8080" }}
+{{- $_ := set $env "CONSOLE_ADDR" "[::]:8080" }}
 {{- $_ = set $env "CONSOLE_HOSTS" (compact (list $name .ingress.host) | join ",") }}
 {{- with .pathPrefix }}{{ $_ = set $env "CONSOLE_PATH_PREFIX" . }}{{ end }}
 apiVersion: apps/v1

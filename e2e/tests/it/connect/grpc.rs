@@ -93,6 +93,31 @@ async fn instance_found_by_dns_needs_a_certificate_for_the_name() {
     }
 }
 
+/// The address is IPv4's loopback in the form of IPv6, because many containers have no `::1`.
+#[tokio::test]
+async fn peer_at_an_ipv6_address_needs_a_certificate_for_it() {
+    let (files, ip) = (Files::new(), "::ffff:7f00:1");
+    for (certificate, is_accepted) in [(files.client(ip), true), (files.client("::2"), false)] {
+        let variables = Variables::from_iter([
+            ("GRPC_TLS_CERT_FILE", certificate.clone()),
+            ("GRPC_TLS_KEY_FILE", certificate),
+            ("GRPC_TLS_CA_FILE", files.pem("ca")),
+        ]);
+        let (listener, address) = bind(([127, 0, 0, 1], 0).into()).await.unwrap();
+        let security = Security::read(&variables).unwrap();
+        let server = GrpcServer::new(tercet_contracts::ERRORS).security(security);
+        let credentials = Credentials::read(&variables, "the URL").unwrap();
+        let url = format!("https://[{ip}]:{}", address.port());
+        let peer = Peer::with_credentials("peer", &url, credentials).unwrap();
+        let mut health = HealthClient::new(peer.channel());
+        let answer = tokio::select! {
+            served = server.serve(listener, Shutdown::new(Duration::ZERO)) => panic!("{served:?}"),
+            answer = health.check(HealthCheckRequest::default()) => answer,
+        };
+        assert_eq!(answer.is_ok(), is_accepted, "{answer:?}");
+    }
+}
+
 async fn clients_need_a_known_certificate(fixture: &Fixture, files: &Files, address: &str) {
     let _never_begins_its_handshake = TcpStream::connect(address).await.unwrap();
     for (certificate, exit, words) in [

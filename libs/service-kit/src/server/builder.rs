@@ -1,7 +1,8 @@
-use std::net::SocketAddr;
+use std::net::{Ipv4Addr, SocketAddr};
 use std::sync::Arc;
 use std::time::Duration;
 
+use nix::sys::socket::{setsockopt, sockopt::Ipv6V6Only};
 use tercet_connect::tls::ServerTls;
 use tercet_grpc_status::ErrorDomain;
 use tokio::net::{TcpListener, TcpSocket};
@@ -55,19 +56,16 @@ impl ServeError {
 /// The number of connections that wait to be accepted; tokio's default.
 const BACKLOG: u32 = 1024;
 
-/// Listens on `address` and returns the actual address: port 0 means any free port.
+/// Listens on `address` and returns the actual address: port 0 means any free port. `[::]` means all addresses of
+/// IPv4 and, if the kernel has it, of IPv6.
 ///
 /// # Errors
 /// The address cannot be used. The error names it.
+#[allow(clippy::unused_async, reason = "the signature is released")]
 pub async fn bind(address: SocketAddr) -> std::io::Result<(TcpListener, SocketAddr)> {
-    let listening = async {
-        let listener = TcpListener::bind(address).await?;
-        let bound = listener.local_addr()?;
-        Ok((listener, bound))
-    };
-    listening
-        .await
-        .map_err(|error| with_address(address, &error))
+    let reserved = Reserved::new(address)?;
+    let bound = reserved.address;
+    Ok((reserved.listen()?, bound))
 }
 
 /// An address that is bound, but does not listen yet: connections are refused instead of waiting for a server that
@@ -82,10 +80,7 @@ pub(crate) struct Reserved {
 impl Reserved {
     pub(crate) fn new(address: SocketAddr) -> std::io::Result<Self> {
         let reserve = || {
-            let socket = match address {
-                SocketAddr::V4(_) => TcpSocket::new_v4()?,
-                SocketAddr::V6(_) => TcpSocket::new_v6()?,
-            };
+            let (socket, address) = open_socket(address, TcpSocket::new_v6)?;
             // Like tokio's listeners: connections of the previous process may still be closing.
             socket.set_reuseaddr(true)?;
             socket.bind(address)?;
@@ -98,6 +93,31 @@ impl Reserved {
     pub(crate) fn listen(self) -> std::io::Result<TcpListener> {
         let listening = self.socket.listen(BACKLOG);
         listening.map_err(|error| with_address(self.address, &error))
+    }
+}
+
+/// A socket for `address`, and the address to bind it to.
+fn open_socket(
+    address: SocketAddr,
+    new_v6: fn() -> std::io::Result<TcpSocket>,
+) -> std::io::Result<(TcpSocket, SocketAddr)> {
+    if address.is_ipv4() {
+        return Ok((TcpSocket::new_v4()?, address));
+    }
+    match new_v6() {
+        Ok(socket) => {
+            // The default depends on the system: on Linux, on `net.ipv6.bindv6only`.
+            setsockopt(&socket, Ipv6V6Only, &false)?;
+            Ok((socket, address))
+        }
+        Err(error) if address.ip().is_unspecified() => {
+            tracing::info!(%address, %error, "IPv6 unavailable, listening on IPv4 only");
+            Ok((
+                TcpSocket::new_v4()?,
+                (Ipv4Addr::UNSPECIFIED, address.port()).into(),
+            ))
+        }
+        Err(error) => Err(error),
     }
 }
 
@@ -302,4 +322,44 @@ fn server(limits: Limits) -> Server {
         // Without a grace period: with one, tonic sends no GOAWAY and aborts the calls in progress.
         .max_connection_age(limits.connection_age_max)
         .http2_max_header_list_size(limits.header_bytes_max)
+}
+
+#[cfg(test)]
+mod tests {
+    use nix::errno::Errno;
+    use tokio::net::TcpStream;
+    use tonic::transport::server::Connected as _;
+
+    use super::*;
+    use crate::server::connection::Connection;
+
+    #[tokio::test]
+    async fn ipv6_wildcard_serves_ipv4_clients_whatever_the_kernel_has() {
+        let without_ipv6: fn() -> std::io::Result<TcpSocket> = || Err(Errno::EAFNOSUPPORT.into());
+        let only_ipv6_by_default: fn() -> std::io::Result<TcpSocket> = || {
+            let socket = TcpSocket::new_v6()?;
+            setsockopt(&socket, Ipv6V6Only, &true)?;
+            Ok(socket)
+        };
+        for new_v6 in [without_ipv6, only_ipv6_by_default] {
+            let (socket, address) = open_socket("[::]:0".parse().unwrap(), new_v6).unwrap();
+            assert_eq!(address.is_ipv6(), new_v6().is_ok());
+            socket.bind(address).unwrap();
+            let listener = socket.listen(BACKLOG).unwrap();
+            let port = listener.local_addr().unwrap().port();
+            let client = TcpStream::connect((Ipv4Addr::LOCALHOST, port))
+                .await
+                .unwrap();
+            let (socket, _) = listener.accept().await.unwrap();
+            let connection = Connection::accept(socket, None, TaskTracker::new())
+                .await
+                .unwrap();
+            assert_eq!(
+                connection.connect_info().tcp.remote_addr,
+                client.local_addr().ok()
+            );
+        }
+        // A loopback address must never become all addresses.
+        open_socket("[::1]:0".parse().unwrap(), without_ipv6).unwrap_err();
+    }
 }

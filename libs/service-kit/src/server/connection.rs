@@ -67,8 +67,13 @@ impl Connection {
         tls: Option<ServerTls>,
         closing: TaskTracker,
     ) -> Option<Self> {
+        let mut tcp = socket.connect_info();
+        // A listener on `[::]` reports an IPv4 client as `::ffff:10.1.2.3`.
+        for address in tcp.remote_addr.iter_mut().chain(&mut tcp.local_addr) {
+            address.set_ip(address.ip().to_canonical());
+        }
         let client = Client {
-            tcp: socket.connect_info(),
+            tcp,
             ..Client::default()
         };
         let mut connection = Self {

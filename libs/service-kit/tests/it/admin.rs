@@ -34,8 +34,10 @@ async fn readyz_reflects_checks_and_shutdown_while_healthz_stays_ok() {
     assert!(get(addr, "/readyz").await.starts_with("HTTP/1.1 200"));
     assert_eq!(healthcheck(addr).await, ExitCode::SUCCESS);
     // A service on all interfaces is checked on the loopback.
-    let unspecified = SocketAddr::new("0.0.0.0".parse().unwrap(), addr.port());
-    assert_eq!(healthcheck(unspecified).await, ExitCode::SUCCESS);
+    for all in ["0.0.0.0", "::"] {
+        let unspecified = SocketAddr::new(all.parse().unwrap(), addr.port());
+        assert_eq!(healthcheck(unspecified).await, ExitCode::SUCCESS, "{all}");
+    }
 
     readiness.set("broker", Err("recreating Kafka producer".to_owned()));
     assert!(get(addr, "/readyz").await.contains("recreating"));

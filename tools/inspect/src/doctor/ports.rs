@@ -1,6 +1,6 @@
 //! Ports that another program uses.
 
-use std::net::TcpListener;
+use std::{io::ErrorKind, net::TcpListener};
 
 use listeners::{Process, SocketState};
 
@@ -91,11 +91,17 @@ fn is_program_of(part: Part, name: &str) -> bool {
 fn used_port(address: &str) -> Option<u16> {
     let (host, port) = address.rsplit_once(':')?;
     let port: u16 = port.parse().ok()?;
-    let is_local = matches!(
-        host,
-        "127.0.0.1" | "localhost" | "0.0.0.0" | "[::1]" | "[::]"
-    );
-    (is_local && TcpListener::bind(("127.0.0.1", port)).is_err()).then_some(port)
+    let ipv4 = || TcpListener::bind(("127.0.0.1", port)).is_err();
+    // On a machine without IPv6 it fails with another error.
+    let ipv6 =
+        || TcpListener::bind(("::1", port)).is_err_and(|it| it.kind() == ErrorKind::AddrInUse);
+    let is_used = match host {
+        "127.0.0.1" | "localhost" | "0.0.0.0" => ipv4(),
+        "[::1]" => ipv6(),
+        "[::]" => ipv4() || ipv6(),
+        _ => false,
+    };
+    is_used.then_some(port)
 }
 
 /// The program that listens on a port; nothing if this user may not see it.
@@ -121,6 +127,14 @@ mod tests {
     use std::net::TcpStream;
 
     use super::*;
+
+    #[test]
+    fn port_of_ipv4_is_free_on_the_ipv6_loopback() {
+        let server = TcpListener::bind("127.0.0.1:0").unwrap();
+        let port = server.local_addr().unwrap().port();
+        assert_eq!(used_port(&format!("[::]:{port}")), Some(port));
+        assert_eq!(used_port(&format!("[::1]:{port}")), None);
+    }
 
     #[test]
     fn only_a_listening_program_uses_a_port() {
