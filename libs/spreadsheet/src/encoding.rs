@@ -3,9 +3,9 @@
 use std::str::FromStr;
 
 use chardetng::{EncodingDetector, Iso2022JpDetection, Utf8Detection};
-use encoding_rs::{REPLACEMENT, WINDOWS_1252};
+use encoding_rs::{EUC_KR, GBK, REPLACEMENT, SHIFT_JIS, WINDOWS_1250, WINDOWS_1251, WINDOWS_1252};
 
-use crate::Problem;
+use crate::{Problem, amount::Written, text};
 
 /// Of the text after the first cell that is not UTF-8.
 const SAMPLE_BYTES_MAX: usize = 16 * 1024;
@@ -73,7 +73,7 @@ impl Fallback {
             (None, Some((guess, _))) => guess,
             // It says nothing about the language, and a guess would make `Ł8.90` of `£8.90`.
             (None, None) if cell.iter().all(is_amount) => WINDOWS_1252,
-            (None, None) => guess(rest),
+            (None, None) => guess_by_sign(cell, rest).unwrap_or_else(|| guess(rest)),
         };
         let Some(text) = encoding.decode_without_bom_handling_and_without_replacement(cell) else {
             return Err(Problem::new(
@@ -93,6 +93,25 @@ impl Fallback {
     }
 }
 
+/// For a list with English names and prices such as `1 250р.`: one sign is too little to detect a language.
+fn guess_by_sign(cell: &[u8], rest: [&[u8]; 2]) -> Option<&'static encoding_rs::Encoding> {
+    let code_pages = [
+        WINDOWS_1251,
+        WINDOWS_1252,
+        WINDOWS_1250,
+        SHIFT_JIS,
+        EUC_KR,
+        GBK,
+    ];
+    let found = code_pages.into_iter().find(|it| {
+        let decoded = it.decode_without_bom_handling(cell).0;
+        Written::split(&text::cell(decoded.as_bytes())).is_in_any_currency()
+    })?;
+    let mut sample = rest.into_iter().flatten().take(SAMPLE_BYTES_MAX);
+    let has_only_signs = sample.all(|it| it.is_ascii() || SIGNS.contains(it) || cell.contains(it));
+    has_only_signs.then_some(found)
+}
+
 fn guess([row, following]: [&[u8]; 2]) -> &'static encoding_rs::Encoding {
     let mut detector = EncodingDetector::new(Iso2022JpDetection::Deny);
     let lines = following.split_inclusive(|byte| *byte == b'\n');
@@ -110,10 +129,10 @@ fn guess([row, following]: [&[u8]; 2]) -> &'static encoding_rs::Encoding {
 
 #[cfg(test)]
 mod tests {
-    use encoding_rs::{GBK, SHIFT_JIS, WINDOWS_1250, WINDOWS_1251, WINDOWS_1253, WINDOWS_1254};
+    use encoding_rs::{WINDOWS_1253, WINDOWS_1254};
 
     use super::*;
-    use crate::{Record, text};
+    use crate::Record;
 
     fn read(file: &[u8], encoding: Option<&str>) -> Result<(Vec<String>, Vec<String>), Problem> {
         let is_header =

@@ -16,6 +16,7 @@ INR Rs ₨
 JPY 円 \
 KRW 원 \
 KZT тг
+RSD din дин
 RUB р руб
 THB บาท
 TWD 元
@@ -60,7 +61,6 @@ pub(crate) fn is_of(unit: &str, currency: Currency) -> bool {
 }
 
 /// Whether `text` is the code or a sign of any currency. A single Latin letter is more often a unit, such as litres.
-#[cfg(feature = "workbooks")]
 pub(crate) fn is_of_any(text: &str) -> bool {
     let text = text.replace('.', "");
     text.len() > 1
@@ -128,6 +128,9 @@ mod tests {
         for (encoding, row, code, expected) in [
             (SHIFT_JIS, "緑茶のセット;¥1,250", "JPY", 1_250),
             (EUC_KR, "녹차 선물 세트;￦1,250", "KRW", 1_250),
+            (WINDOWS_1251, "Tea;1 250р.", "RUB", 125_000),
+            (WINDOWS_1251, "Tea;1 250 грн", "UAH", 125_000),
+            (EUC_KR, "Tea;1250원", "KRW", 1_250),
             (WINDOWS_1251, "Зелёный чай;1 250р.", "RUB", 125_000),
         ] {
             let file = encoding
