@@ -14,6 +14,8 @@ skipped=(
   follow_one_order::
   # It expects each repeat of a refused undo to end the backoff. Now only an operator's retry does.
   refund_payment::refused_refund_is_reported_once_and_retried
+  # It takes a `client.id` for the instance id. Now the database's place follows that.
+  service::leaving_instance_keeps_no_partition_and_no_lease
 )
 
 mkdir -p "${CARGO_TARGET_DIR:=target}"

@@ -58,7 +58,8 @@ impl Place {
     async fn query(connection: &mut PgConnection, server: &str) -> sqlx::Result<Self> {
         let sql = format!(
             "SELECT left(encode(sha256(convert_to(concat_ws('/', {server}, current_database(),
-                      (SELECT relnamespace::regnamespace FROM pg_class WHERE oid = to_regclass('outbox_events'))),
+                      (SELECT nspname FROM pg_namespace AS n JOIN pg_class AS c ON n.oid = relnamespace
+                        WHERE c.oid = to_regclass('outbox_events'))),
                       'UTF8')), 'hex'), {NAME_DIGITS}),
                     extract(epoch FROM pg_postmaster_start_time())::bigint::text,
                     ARRAY(SELECT DISTINCT application_name FROM pg_stat_activity
@@ -103,8 +104,8 @@ impl Place {
         // The caller's own sessions prove nothing, because another installation may use the same instance id.
         let is_connected = instance != own && self.sessions.iter().any(|it| it == session);
         let (is_ours, is_rival) = match parse(member) {
-            // An earlier release, or another program.
-            None => (is_connected, false),
+            // An earlier release. A copy meets one when an upgrade is rehearsed.
+            None => (is_connected, is_marked),
             // `pg_upgrade` changes the name while the members keep running.
             Some((_, name, _)) if name != self.name => (is_connected && !is_marked, true),
             // Another start time means a restart, a failover or a disk snapshot. Only the mark distinguishes them.
@@ -153,8 +154,8 @@ mod tests {
         for (member, unmarked, marked) in [
             ("peer", Ours, Ours),
             (long.as_str(), Ours, Ours),
-            ("far", Unknown, Unknown),
-            ("own", Unknown, Unknown),
+            ("far", Unknown, rival("far")),
+            ("own", Unknown, rival("own")),
             ("peer.at.bbbbbbbbbbbbbbbb.1", Ours, rival("peer")),
             ("far.at.bbbbbbbbbbbbbbbb.1", rival("far"), rival("far")),
             ("own.at.bbbbbbbbbbbbbbbb.1", rival("own"), rival("own")),
