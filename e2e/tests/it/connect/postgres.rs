@@ -17,6 +17,7 @@ use tercet_testbed::{
 use tokio::{
     io::copy_bidirectional,
     net::{TcpListener, TcpStream},
+    task::JoinSet,
 };
 
 use super::{
@@ -237,10 +238,13 @@ fn ipv6_address_in_a_database_url_works() {
             url.replace(&ipv4, &listener.local_addr().unwrap().to_string()),
         )];
         assert!(variables[0].1.contains("@[::1]:"));
-        let forwarder = tokio::spawn(async move {
+        let mut forwarder = JoinSet::new();
+        forwarder.spawn(async move {
+            let mut connections = JoinSet::new();
             while let Ok((mut client, _)) = listener.accept().await {
                 let mut server = TcpStream::connect(&ipv4).await.unwrap();
-                tokio::spawn(async move { copy_bidirectional(&mut client, &mut server).await });
+                connections
+                    .spawn(async move { copy_bidirectional(&mut client, &mut server).await });
             }
         });
         fixture.restart_with(ORDER, &variables).await;
@@ -248,7 +252,6 @@ fn ipv6_address_in_a_database_url_works() {
         let (exit, output) = fixture.tercet("doctor --for running", &variables).await;
         assert_eq!(exit, 0, "{output}");
         fixture.close().await;
-        forwarder.abort();
     });
 }
 

@@ -60,12 +60,8 @@ pub(crate) async fn build(
     };
 
     let order_topic = Service::Order.topic(&settings.topic_prefix);
-    let wake = startup.relay(
-        &pool,
-        &settings.kafka_brokers,
-        &settings.instance_id,
-        SOURCE,
-    )?;
+    let (brokers, instance) = (&settings.kafka_brokers, &settings.instance_id);
+    let wake = startup.relay(&pool, brokers, instance, SOURCE)?;
     let reports = PaymentReports {
         pool: pool.clone(),
         order_topic: order_topic.clone(),

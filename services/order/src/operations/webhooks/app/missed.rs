@@ -43,8 +43,8 @@ impl Webhooks {
                     Ok(Some(Missed { id, since })) if former == Some(id) => {
                         health.failed(&format!(
                             "an event has not reached the webhooks; if Kafka has lost it: \
-                         tercet outbox republish --service order --since {since}"
-                        ))
+                             tercet outbox republish --service order --since {since}"
+                        ));
                     }
                     other => former = health.report(other).ok().flatten().map(|it| it.id),
                 }
