@@ -124,7 +124,9 @@ impl<'a> Run<'a> {
             let is_alone = guards::check_original(databases, &options.endpoints, wait).await?;
             // Without our events, this may be another Kafka than the original's.
             let named = &outside.topics.installations.order;
-            if !(is_alone && named.contains(&ours.order.id.to_string())) {
+            let has_events = named.contains(&ours.order.id.to_string())
+                && !cases.iter().any(Case::is_unpublished_charge);
+            if !(is_alone && has_events) {
                 self.screen.message(MAY_BE_A_COPY);
             }
         }

@@ -55,6 +55,15 @@ impl Case {
         (minor > 0 && self.steps.iter().any(may_refund)).then_some((minor, currency))
     }
 
+    /// Whether it is about the money of a lost order that has no event. To a copy on another Kafka, each later order
+    /// of its original looks like that.
+    pub(crate) fn is_unpublished_charge(&self) -> bool {
+        let facts = &self.facts;
+        facts.order.is_none()
+            && facts.published.is_empty()
+            && payment::refundable(facts).is_some_and(|(minor, _)| minor > 0)
+    }
+
     /// What was found for a step, and what is done about it.
     pub(crate) fn describe(&self, step: &Step) -> (String, String) {
         step.describe(&match &self.facts.order {

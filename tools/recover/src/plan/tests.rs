@@ -109,6 +109,19 @@ fn after(change: impl FnOnce(&mut Facts)) -> String {
 }
 
 #[test]
+fn lost_charge_without_events_may_be_the_originals() {
+    let mut case = Case {
+        facts: confirmed(),
+        steps: Vec::new(),
+    };
+    assert!(!case.is_unpublished_charge());
+    (case.facts.order, case.facts.payment) = (None, None);
+    assert!(case.is_unpublished_charge());
+    publish(&mut case.facts, Service::Order, 1);
+    assert!(!case.is_unpublished_charge());
+}
+
+#[test]
 fn sound_moving_and_closed_orders_need_no_step() {
     assert_eq!(after(|_| {}), "");
     assert_eq!(after(|it| it.payment = None), "RESTORE_PAYMENT");
