@@ -98,27 +98,40 @@ impl Connector {
     pub async fn register(&self, url: &Url) -> anyhow::Result<()> {
         let existing = request(Method::GET, url, &self.name, "config")?;
         // An error is the 404 of a new name, or is reported by the next request.
-        if let Ok(existing) = send(existing.timeout(ANSWER_WITHIN)).await
-            && self.is_foreign(&existing)
-        {
-            bail!(
-                "the connector {} belongs to another installation, with another server and TOPIC_PREFIX; \
-                 rename this database, or use another Kafka Connect",
-                self.name
-            );
+        if let Ok(existing) = send(existing.timeout(ANSWER_WITHIN)).await {
+            let status = request(Method::GET, url, &self.name, "status")?;
+            // A connector that was just created has no status yet.
+            let status = send(status.timeout(ANSWER_WITHIN))
+                .await
+                .unwrap_or_default();
+            self.check_replaces(&existing, &status)?;
         }
         let request = request(Method::PUT, url, &self.name, "config")?;
         send(request.json(&self.config).timeout(REGISTERED_WITHIN)).await?;
         Ok(())
     }
 
-    /// A connector is named after its database, whose name a copy may share. A failover changes only the server.
-    fn is_foreign(&self, existing: &Value) -> bool {
+    /// A connector is named after its database, whose name a copy may share. A rehearsal may share the prefix too.
+    fn check_replaces(&self, existing: &Value, status: &Value) -> anyhow::Result<()> {
         let differs = |name: &str| {
             existing.get(name).and_then(Value::as_str) != self.config.get(name).map(String::as_str)
         };
-        differs("topic.heartbeat.prefix")
-            && (differs("database.hostname") || differs("database.port"))
+        let name = &self.name;
+        let is_moved =
+            differs("database.hostname") || differs("database.port") || differs("database.dbname");
+        if is_moved && differs("topic.heartbeat.prefix") {
+            bail!(
+                "the connector {name} belongs to another installation, with another database and TOPIC_PREFIX; \
+                 rename this database, or use another Kafka Connect"
+            );
+        }
+        if is_moved && status.pointer("/tasks/0/state").and_then(Value::as_str) == Some("RUNNING") {
+            bail!(
+                "the connector {name} is running on another database. For a copy, use another Kafka Connect. If this \
+                 database replaces that one, PUT /connectors/{name}/stop, register again, and PUT /connectors/{name}/resume"
+            );
+        }
+        Ok(())
     }
 }
 
@@ -177,9 +190,16 @@ mod tests {
             Connector::of(Service::Order, &url, prefix, "").unwrap()
         };
         let live = serde_json::to_value(connector("db:5432", "live").config).unwrap();
-        assert!(connector("copy:5432", "staging").is_foreign(&live));
-        assert!(connector("db:5433", "staging").is_foreign(&live));
-        assert!(!connector("standby:5432", "live").is_foreign(&live));
-        assert!(!connector("db:5432", "renamed").is_foreign(&live));
+        for (server, prefix, state, is_allowed) in [
+            ("copy:5432", "staging", "FAILED", false),
+            ("db:5433", "staging", "FAILED", false),
+            ("copy:5432", "live", "RUNNING", false),
+            ("standby:5432", "live", "FAILED", true),
+            ("db:5432", "renamed", "RUNNING", true),
+        ] {
+            let status = serde_json::json!({"tasks": [{"state": state}]});
+            let checked = connector(server, prefix).check_replaces(&live, &status);
+            assert_eq!(checked.is_ok(), is_allowed, "{server} {prefix} {state}");
+        }
     }
 }
