@@ -36,7 +36,7 @@ const HAS_PUBLISHED: &str =
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Role {
-    /// It has worked on this Kafka before. The service starts, and joins when the other one has left.
+    /// It has worked on this Kafka before. The service starts, and joins five minutes after the other one has left.
     Established,
     /// It has not. The service is refused.
     New,
@@ -154,8 +154,13 @@ impl Startup {
         };
         let intake = self.shutdown.intake();
         self.tasks.intake(CHECK, async move {
-            let _membership = intake.run_until_cancelled(watcher.run()).await;
+            // A refusal ends the process only if its start has continued.
+            let _membership = intake
+                .run_until_cancelled(watcher.run())
+                .await
+                .transpose()?;
             intake.cancelled().await;
+            Ok::<(), String>(())
         });
         if group.role == Role::Established {
             return Some(Ok(entry));
@@ -169,9 +174,14 @@ impl Startup {
 
     /// Shows the reason in `/readyz`, and waits for the shutdown. The process does not exit, because each automatic
     /// restart would be another chance to take over while the other installation restarts.
-    pub async fn refuse(&mut self, reason: String) {
+    ///
+    /// It closes its sessions. Tools would take them for those of a rival with the same instance id.
+    pub async fn refuse(&mut self, pool: &PgPool, reason: String) {
+        self.checks.cancel();
         self.readiness().set(CHECK, Err(reason));
-        self.shutdown.begun().cancelled().await;
+        let begun = self.shutdown.begun();
+        begun.run_until_cancelled(pool.close()).await;
+        begun.cancelled().await;
     }
 }
 
@@ -204,23 +214,24 @@ struct Watcher {
 
 impl Watcher {
     /// Ends with the admission or the refusal. Returns the membership for [`Group::presence_topic`].
-    async fn run(self) -> Option<std::sync::mpsc::Sender<()>> {
+    async fn run(self) -> Result<Option<std::sync::mpsc::Sender<()>>, String> {
         let Group { brokers, name, .. } = &self.group;
-        let may_refuse = self.group.role != Role::Established;
-        let mut gate = Gate::new(may_refuse.then(|| 2 * self.kafka.dead_member_gone()));
+        let mut gate = Gate::new(self.group.role, 2 * self.kafka.dead_member_gone());
         loop {
             let members = self.kafka.members(brokers, name).await;
             let seen = self.judge(&members).await;
             let state = gate.next(seen, Instant::now());
             self.publish(&state);
             match state {
-                State::Refused(_) => return None,
+                State::Refused(rival) => return Err(self.group.refusal(&rival)),
                 State::Admitted => {
                     self.entry.admitted.cancel();
                     let topic = self.group.presence_topic.as_deref();
-                    let topic = topic.filter(|_| members != Members::Embedded)?;
+                    let topic = topic.filter(|_| members != Members::Embedded);
                     let client_id = &self.entry.client_id;
-                    return Some(self.kafka.stay_in_group(brokers, name, topic, client_id));
+                    return Ok(
+                        topic.map(|it| self.kafka.stay_in_group(brokers, name, it, client_id))
+                    );
                 }
                 _ => sleep(LIST_EVERY).await,
             }

@@ -76,6 +76,8 @@ pub struct Startup {
     runs_trials: bool,
     trials: Option<Vec<Trial>>,
     calls_finished: CancellationToken,
+    /// Ends the checks of `/readyz`, and so closes their connections.
+    pub(crate) checks: CancellationToken,
 }
 
 // A panic cannot leave its shared state inconsistent: locks and channels only hold whole values.
@@ -136,6 +138,7 @@ impl Startup {
             NO_ADDRESS
         };
         let mut startup = Self {
+            checks: shutdown.workers().child_token(),
             shutdown,
             tasks,
             security,
@@ -258,9 +261,9 @@ impl Startup {
     }
 
     fn spawn_check(&mut self, check: impl Future<Output = ()> + Send + 'static) {
-        let shutdown = self.shutdown.workers();
+        let (checks, shutdown) = (self.checks.clone(), self.shutdown.workers());
         self.tasks.spawn("readiness", async move {
-            shutdown.run_until_cancelled(check).await;
+            checks.run_until_cancelled(check).await;
             shutdown.cancelled().await;
         });
     }

@@ -126,13 +126,8 @@ impl Detach {
             let (rules, is_marked) = (RULES[service], installations[service].is_restored);
             let unreadable = |error| unreadable(service, error);
             let topic = service.topic(&self.topic_prefix);
-            let has_used_topic = match outbox::latest_topic(database).await.map_err(unreadable)? {
-                Some(used) => used == topic,
-                None if service.is_participant() => false,
-                None => order::has_read(database, &topic)
-                    .await
-                    .map_err(unreadable)?,
-            };
+            let used = outbox::used_topic(database, &topic).await;
+            let kept_topic = used.map_err(unreadable)?.filter(|it| *it == topic);
             let usage = loop {
                 let usage = rules.usage(database, &own_pids).await.map_err(unreadable)?;
                 if !is_marked || usage.clients.is_empty() || began.elapsed() > SESSIONS_END_WITHIN {
@@ -140,12 +135,7 @@ impl Detach {
                 }
                 sleep(POLL_EVERY).await;
             };
-            if needs_detach(
-                service,
-                is_marked,
-                has_used_topic.then_some(topic.as_str()),
-                &usage,
-            )? {
+            if needs_detach(service, is_marked, kept_topic.as_deref(), &usage)? {
                 let server = connect::database_options(self.databases.urls()[service])
                     .map_err(unreadable)?;
                 targets.push(Target {

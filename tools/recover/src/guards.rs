@@ -43,11 +43,9 @@ const MEMBERS_EVERY: Duration = Duration::from_secs(1);
 /// The databases' own events must have gone to the topics that are read.
 pub(crate) async fn check_prefix(databases: &mut Databases, prefix: &str) -> Result<(), Failure> {
     for service in Service::ALL {
-        let used = outbox::latest_topic(&mut databases.0[service]).await;
-        let (used, read) = (
-            used.map_err(|it| Failure::unreachable(it.into()))?,
-            service.topic(prefix),
-        );
+        let read = service.topic(prefix);
+        let used = outbox::used_topic(&mut databases.0[service], &read).await;
+        let used = used.map_err(|it| Failure::unreachable(it.into()))?;
         if let Some(used) = used.filter(|it| *it != read) {
             return Err(wrong_topic(
                 service,

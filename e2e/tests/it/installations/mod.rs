@@ -4,11 +4,12 @@ mod shop;
 
 use tercet_contracts::order::v1::Order;
 use tercet_harness::stack::Part;
+use tercet_order_model::Service;
 use tercet_testbed::eventually;
 
 use crate::{
     fixture::{self, PRICE_MINOR, SOON, print_line, services},
-    recover::scene::{books, recover_line, refunded},
+    recover::scene::{as_owner, books, recover_line, refunded},
 };
 use shop::{SKU, STOCK, Shop, WITH_GROUP};
 
@@ -35,6 +36,7 @@ fn second_installation_and_copy_take_nothing_from_the_live_shop() {
         let api = &live.fixture.api;
         let open = api.place("pm_sim_confirm_held", &[(SKU, 1)]).await;
         live.fixture.charging(&open).await;
+        history_has_an_order(&live).await;
         copy.copy_from(&live).await;
         assert!(api.release(&open.payment_id).await);
         of_live.push(api.ended(&open.order_id).await);
@@ -75,10 +77,29 @@ fn second_installation_and_copy_take_nothing_from_the_live_shop() {
     });
 }
 
+async fn history_has_an_order(shop: &Shop) {
+    eventually("the history has read the orders' topic", SOON, async || {
+        let read = sqlx::query(
+            "SELECT FROM order_history_reader WHERE offsets::text LIKE '%.order.events.v1/%'",
+        );
+        read.fetch_one(&shop.fixture.pools.order)
+            .await
+            .ok()
+            .map(drop)
+    })
+    .await;
+}
+
 async fn detach(copy: &mut Shop) {
     copy.stop().await;
+    // As after retention: only the history still names the live topic.
+    let purge = "TRUNCATE outbox_events, outbox_pending CASCADE";
+    as_owner(&copy.fixture, Service::Order, purge).await;
     copy.refuses("detach --yes", "a new prefix").await;
     copy.use_own_prefix();
+    let recover = recover_line("--reason rehearsal --yes");
+    copy.refuses(&recover, "the order database publishes to")
+        .await;
     copy.start_unready().await;
     copy.assert_refused(&services(), "tercet detach").await;
     copy.stop().await;

@@ -121,6 +121,10 @@ impl Shop {
             let url = format!("http://{}/readyz", stack.admin_address(part));
             let what = format!("{part} is refused");
             let reason = eventually(&what, FINISHES_WITHIN, async || {
+                // A late refusal ends the process.
+                if !stack.is_running(part) {
+                    stack.restart_unready(part).await.unwrap();
+                }
                 let report: Value = reqwest::get(&url).await.ok()?.json().await.ok()?;
                 if report["ready"] == true {
                     print_line(&format!("{part} has started without a refusal"));
@@ -158,18 +162,29 @@ impl Shop {
 
     /// Repeats a command until its exit code and output are like that, because its wait for Kafka is short too.
     pub(super) async fn command(&self, line: &str, holds: impl Fn(i32, &str) -> bool) {
-        let variables = [("USER", "ann"), ("TOPIC_PREFIX", self.prefix.as_str())];
         eventually(line, FINISHES_WITHIN, async || {
-            let (exit, output) = self.fixture.tercet(line, &variables).await;
-            print_line(&format!("tercet {line}: exit code {exit}: {output}"));
+            let (exit, output) = self.run(line).await;
             holds(exit, &output).then_some(())
         })
         .await;
     }
 
+    async fn run(&self, line: &str) -> (i32, String) {
+        let variables = [("USER", "ann"), ("TOPIC_PREFIX", self.prefix.as_str())];
+        let (exit, output) = self.fixture.tercet(line, &variables).await;
+        print_line(&format!("tercet {line}: exit code {exit}: {output}"));
+        (exit, output)
+    }
+
+    /// Only a dry run is repeated, because a real one that is not refused does harm.
     pub(super) async fn refuses(&self, line: &str, words: &str) {
-        self.command(line, |exit, output| exit == 4 && output.contains(words))
-            .await;
+        let is_refused = |exit: i32, output: &str| exit == 4 && output.contains(words);
+        if line.starts_with("recover") {
+            self.command(&line.replace("--yes", "--dry-run"), is_refused)
+                .await;
+        }
+        let (exit, output) = self.run(line).await;
+        assert!(is_refused(exit, &output), "{line}: {exit}: {output}");
     }
 
     /// Places orders one after the other. Each must be confirmed.

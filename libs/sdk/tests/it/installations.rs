@@ -1,5 +1,7 @@
 //! A second installation with the same Kafka and topic prefix.
 
+use std::ops::RangeBounds;
+
 use tercet_connect::kafka::{KafkaSettings, Members};
 use tercet_sdk::{Call, Config, Reply, Result, Running, Service, Step, Uuid, sqlx};
 use tercet_testbed::{eventually, kafka, postgres::TestDatabase};
@@ -18,6 +20,7 @@ async fn greet(_: Call<'_>, _: String) -> Result<Reply> {
 fn service(name: &'static str, database: &TestDatabase, prefix: &str) -> Service {
     let mut config = Config::new(name, database.url(), &kafka::brokers());
     prefix.clone_into(&mut config.topic_prefix);
+    config.instance_id = Some(kafka::unique(name));
     Service::new(config)
 }
 
@@ -40,15 +43,14 @@ async fn refusal(build: impl Fn() -> Service) -> String {
     .await
 }
 
-/// Waits until the desks' group has one member, which is not `former`.
-async fn only_member(prefix: &str, former: &str) -> String {
+/// Waits until the number of members in the desks' group is in this range.
+async fn members(prefix: &str, count: impl RangeBounds<usize>) -> Vec<String> {
     let (settings, group) = (KafkaSettings::default(), format!("{prefix}.desk"));
-    eventually("the group has one member", TIMEOUT, async || match settings
-        .members(&kafka::brokers(), &group)
-        .await
-    {
-        Members::Listed(mut all) if all.len() == 1 => all.pop().filter(|it| it != former),
-        _ => None,
+    eventually("the members are listed", TIMEOUT, async || {
+        match settings.members(&kafka::brokers(), &group).await {
+            Members::Listed(all) if count.contains(&all.len()) => Some(all),
+            _ => None,
+        }
     })
     .await
 }
@@ -58,27 +60,39 @@ async fn only_member(prefix: &str, former: &str) -> String {
 async fn second_orchestrator_stays_out_of_the_group() {
     let office = Office::open(|it| it.command("greet", greet)).await;
     let first = office.desk(Service::saga::<Errand>).await;
-    let member = only_member(&office.prefix, "").await;
-    let database = TestDatabase::from_sql("empty", &[]).await;
-    let second = |prefix: &str| {
-        let desk = service("desk", &database, prefix).saga::<Errand>();
+    let only_first = members(&office.prefix, 1..).await;
+    let new = TestDatabase::from_sql("empty", &[]).await;
+    let used = TestDatabase::from_sql("empty", &[]).await;
+    let on = |database: &TestDatabase, prefix: &str| {
+        let desk = service("desk", database, prefix).saga::<Errand>();
         desk.participant("office", office.participant.url())
     };
-
-    let error = refusal(|| second(&office.prefix)).await;
-    assert!(error.contains("uses the group"), "{error}");
-    assert!(error.contains("TOPIC_PREFIX"), "{error}");
-    complete(&first).await;
-
-    // With sagas it may be the live one. So it starts, and joins when the other has left.
-    let apart = second(&kafka::unique("staging")).start().await.unwrap();
+    let apart = on(&used, &kafka::unique("staging")).start().await.unwrap();
     complete(&apart).await;
     apart.stop().await.unwrap();
-    let waiting = second(&office.prefix).start().await.unwrap();
-    complete(&waiting).await;
+
+    // With sagas it may be the live one, so it starts. While a new one is refused, it has the time to join. It does
+    // join if Kafka's first list comes too late, so that start is repeated.
+    for attempt in 1..=3 {
+        let waiting = on(&used, &office.prefix).start().await.unwrap();
+        let error = refusal(|| on(&new, &office.prefix)).await;
+        assert!(error.contains("uses the group"), "{error}");
+        assert!(error.contains("TOPIC_PREFIX"), "{error}");
+        complete(&first).await;
+        complete(&waiting).await;
+        let listed = members(&office.prefix, 1..).await;
+        waiting.stop().await.unwrap();
+        if listed == only_first {
+            break;
+        }
+        assert!(attempt < 3, "it has joined: {listed:?}");
+    }
+
     first.stop().await.unwrap();
-    only_member(&office.prefix, &member).await;
-    office.close(waiting).await;
+    members(&office.prefix, ..1).await;
+    let restarted = on(&used, &office.prefix).start().await.unwrap();
+    assert_ne!(members(&office.prefix, 1..).await, only_first);
+    office.close(restarted).await;
 }
 
 #[tokio::test]

@@ -20,6 +20,7 @@ mod migrations;
 mod outage;
 mod place;
 mod reflection;
+mod refusal;
 mod settings;
 mod startup;
 mod work;

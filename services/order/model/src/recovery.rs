@@ -364,12 +364,3 @@ pub const DETACH: Rules = Rules::new(
     "INSERT INTO order_history_reader DEFAULT VALUES;
      UPDATE webhook_endpoints SET is_disabled = true, throttled_until = 'epoch', since = now()",
 );
-
-/// Whether the order history has read a record of this topic. Unlike the outbox, its offsets outlast retention.
-pub async fn has_read(connection: &mut PgConnection, topic: &str) -> sqlx::Result<bool> {
-    let exists = sqlx::query_scalar(
-        "SELECT EXISTS (SELECT FROM order_history_reader, jsonb_each_text(offsets)
-                         WHERE split_part(key, '/', 1) = $1 AND value <> '0')",
-    );
-    exists.bind(topic).fetch_one(connection).await
-}

@@ -4,7 +4,7 @@ use sqlx::PgPool;
 use tercet_crash_point::durable;
 use tercet_model::{
     installation::{HEADER, Installation},
-    outbox::latest_topic,
+    outbox::used_topic,
 };
 use tercet_service_kit::{
     installation::{Entry, Group, Role},
@@ -54,34 +54,38 @@ pub async fn check_topic(
     let identity = installation.id.to_string();
     let role = startup.claim_topic(pool, brokers, topic, &identity).await?;
     if !installation.is_restored {
-        return or_refuse(startup, role).await;
+        return or_refuse(startup, pool, role).await;
     }
     if role != Ok(Role::Established) {
         // Its pending events name the original's topic, whatever the prefix is now.
-        let read = || async { latest_topic(&mut *pool.acquire().await?).await };
+        let read = || async { used_topic(&mut *pool.acquire().await?, topic).await };
         let used = startup.retry(read, |_| true).await.ok()??;
         if let Some(used) = used.filter(|it| it != topic) {
             let reason = format!(
                 "this database is a copy that published to {used}; run tercet detach, or set TOPIC_PREFIX back"
             );
-            return or_refuse(startup, Err(reason)).await;
+            return or_refuse(startup, pool, Err(reason)).await;
         }
     }
-    or_refuse(startup, role.and(Ok(Role::Restored))).await
+    or_refuse(startup, pool, role.and(Ok(Role::Restored))).await
 }
 
 /// Refuses a service whose group another installation uses. Call it before the workers start. `None` as for
 /// [`check_topic`].
 pub async fn enter_group(startup: &mut Startup, pool: &PgPool, group: Group) -> Option<Entry> {
     let entry = startup.enter_group(pool, group).await?;
-    or_refuse(startup, entry).await
+    or_refuse(startup, pool, entry).await
 }
 
-async fn or_refuse<T>(startup: &mut Startup, result: Result<T, String>) -> Option<T> {
+async fn or_refuse<T>(
+    startup: &mut Startup,
+    pool: &PgPool,
+    result: Result<T, String>,
+) -> Option<T> {
     match result {
         Ok(value) => Some(value),
         Err(reason) => {
-            startup.refuse(reason).await;
+            startup.refuse(pool, reason).await;
             None
         }
     }

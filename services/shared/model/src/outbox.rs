@@ -103,6 +103,24 @@ pub async fn latest_topic(connection: &mut PgConnection) -> sqlx::Result<Option<
     topic.fetch_optional(connection).await
 }
 
+/// The topic that the database has published to: `expected`, or the same under another prefix. If the outbox is purged,
+/// only the order database knows it, from the offsets of its history.
+pub async fn used_topic(
+    connection: &mut PgConnection,
+    expected: &str,
+) -> sqlx::Result<Option<String>> {
+    let latest = latest_topic(connection).await?;
+    if latest.is_some() || !has_table(connection, "order_history_reader").await? {
+        return Ok(latest);
+    }
+    let topic = sqlx::query_scalar(
+        "SELECT topic FROM order_history_reader, jsonb_each_text(offsets), split_part(key, '/', 1) AS topic
+          WHERE value <> '0' AND topic LIKE '%' || substring($1, '(?:[.][^.]+){3}$')
+          ORDER BY topic <> $1, topic LIMIT 1",
+    );
+    topic.bind(expected).fetch_optional(connection).await
+}
+
 impl FromRow<'_, PgRow> for Event {
     fn from_row(row: &PgRow) -> sqlx::Result<Self> {
         let is_pending: bool = row.try_get("is_pending")?;
