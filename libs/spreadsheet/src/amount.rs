@@ -47,7 +47,7 @@ impl Notation for Decimal {
 /// `(€ 1.234,50)` in its parts.
 #[derive(Debug)]
 pub(crate) struct Written<'a> {
-    /// `-` or nothing; `None` if the signs contradict each other.
+    /// `-` or nothing; `None` if the signs contradict each other or are ambiguous.
     sign: Option<&'static str>,
     number: &'a str,
     /// Everything else around the number.
@@ -65,14 +65,22 @@ impl<'a> Written<'a> {
         // The point of `.50` is the number's, that of `Fr.50` or `S/.50` is not.
         let shorter = before
             .strip_suffix(['.', ','])
-            .filter(|it| !it.ends_with(char::is_alphabetic) && !it.ends_with(['/', '₨']));
+            .filter(|it| !it.ends_with(char::is_alphabetic) && !it.ends_with(['/', '₨', '₹', '৳']));
         let (before, number) = to_end.split_at(shorter.unwrap_or(before).len());
         let around = before.chars().chain(after.chars()).filter(|it| *it != ' ');
         let (signs, unit): (String, String) = around.partition(|it| "+-()".contains(*it));
         let sign = match signs.as_str() {
+            // `5K` may be five thousand, also where K is the sign of the currency.
+            _ if matches!(
+                after.trim_matches(|it: char| !it.is_alphabetic()),
+                "K" | "M"
+            ) =>
+            {
+                None
+            }
             "" | "+" => Some(""),
-            // The dash of `Fr. 50.-` is no minus.
-            "-" if !after.starts_with(".-") => Some("-"),
+            // The dash of `Fr. 50.-` or `50 kr.-` is no minus.
+            "-" if !after.replace(' ', "").contains(".-") => Some("-"),
             "()" if before.contains('(') && after.contains(')') => Some("-"),
             _ => None,
         };

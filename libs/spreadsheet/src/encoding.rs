@@ -66,13 +66,11 @@ impl Fallback {
         cell: &[u8],
         rest: [&[u8]; 2],
     ) -> Result<String, Problem> {
-        let is_amount =
-            |byte: &u8| SIGNS.contains(byte) || (byte.is_ascii() && !byte.is_ascii_alphabetic());
         let encoding = match (self.named, &self.guess) {
             (Some(Encoding(named)), _) => named,
             (None, Some((guess, _))) => guess,
             // It says nothing about the language, and a guess would make `Ł8.90` of `£8.90`.
-            (None, None) if cell.iter().all(is_amount) => WINDOWS_1252,
+            (None, None) if is_western_amount(cell) => WINDOWS_1252,
             (None, None) => guess_by_sign(cell, rest).unwrap_or_else(|| guess(rest)),
         };
         let Some(text) = encoding.decode_without_bom_handling_and_without_replacement(cell) else {
@@ -81,7 +79,7 @@ impl Fallback {
                 REMEDY,
             ));
         };
-        if self.named.is_none() && self.guess.is_none() && !cell.iter().all(is_amount) {
+        if self.named.is_none() && self.guess.is_none() && !is_western_amount(cell) {
             let (name, shown) = (encoding.name(), text.chars().take(SHOWN_CHARACTERS_MAX));
             let shown: String = shown.collect();
             let note = format!(
@@ -91,6 +89,17 @@ impl Fallback {
         }
         Ok(text.into_owned())
     }
+}
+
+/// Only ASCII and [`SIGNS`], and no letters but those of a currency.
+fn is_western_amount(cell: &[u8]) -> bool {
+    cell.iter().all(|it| it.is_ascii() || SIGNS.contains(it))
+        && (!cell.iter().any(u8::is_ascii_alphabetic) || has_currency(cell, WINDOWS_1252))
+}
+
+fn has_currency(cell: &[u8], encoding: &'static encoding_rs::Encoding) -> bool {
+    let decoded = encoding.decode_without_bom_handling(cell).0;
+    Written::split(&text::cell(decoded.as_bytes())).is_in_any_currency()
 }
 
 /// For a list with English names and prices such as `1 250р.`: one sign is too little to detect a language.
@@ -103,10 +112,7 @@ fn guess_by_sign(cell: &[u8], rest: [&[u8]; 2]) -> Option<&'static encoding_rs::
         EUC_KR,
         GBK,
     ];
-    let found = code_pages.into_iter().find(|it| {
-        let decoded = it.decode_without_bom_handling(cell).0;
-        Written::split(&text::cell(decoded.as_bytes())).is_in_any_currency()
-    })?;
+    let found = code_pages.into_iter().find(|it| has_currency(cell, it))?;
     let mut sample = rest.into_iter().flatten().take(SAMPLE_BYTES_MAX);
     let has_only_signs = sample.all(|it| it.is_ascii() || SIGNS.contains(it) || cell.contains(it));
     has_only_signs.then_some(found)
@@ -195,6 +201,17 @@ mod tests {
             (saved(WINDOWS_1252, &["£8.90"]), "£8.90"),
         ] {
             assert_eq!(read(&file, None).unwrap(), (vec![name.to_owned()], vec![]));
+        }
+    }
+
+    #[test]
+    fn amount_with_a_latin_currency_chooses_no_code_page() {
+        for amount in ["8,90\u{a0}EUR", "89\u{a0}kr", "1’250 CHF"] {
+            let mut names = vec![amount];
+            names.extend(["a plain name, to fill the sample"; 1_000]);
+            names.extend(["Cuillère", "Thé vert", "Théière à café"]);
+            let (read, _) = read(&saved(WINDOWS_1252, &names), None).unwrap();
+            assert_eq!(read.last().unwrap(), "Théière à café", "{amount}");
         }
     }
 

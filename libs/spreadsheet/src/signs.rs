@@ -93,6 +93,8 @@ mod tests {
             ("CAD", 890, "8,90 $ CA|CA$8.90"),
             ("RON", 890, "8,90 lei"),
             ("PEN", 5_000, "S/.50|S/ 50"),
+            ("INR", 50_000, "₹.500"),
+            ("ZMW", 500, "K5|5 ZK"),
             ("PKR", 5_000, "Rs.50|₨.50"),
             ("SAR", -890, "\u{61c}-8.90 ر.س.\u{200f}"),
         ] {
@@ -112,6 +114,12 @@ mod tests {
     fn text_that_resembles_a_sign_is_refused() {
         for (code, form) in [
             ("MMK", "5k"),
+            ("MMK", "5K"),
+            ("ZMW", "(5 K)"),
+            ("LSL", "5M"),
+            ("DKK", "50 kr.-"),
+            ("DKK", "50 kr. -"),
+            ("RUB", "50 р.-"),
             ("RUB", "5 тыс. руб."),
             ("RUB", "5 р. 50"),
             ("UAH", "5 р."),
