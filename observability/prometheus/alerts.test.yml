@@ -55,6 +55,16 @@ tests:
     input_series:
       - { series: 'tercet_readiness_check{job="payment-service",instance="a",check="work"}', values: 1x19 0x19 1x19 }
       - { series: 'tercet_readiness_check{job="payment-service",instance="b",check="work"}', values: 1x59 }
+      # Only an outage of Kafka or the processor at the same instance silences it.
+      - { series: 'tercet_readiness_check{job="payment-service",instance="a",check="outbox"}', values: 0x59 }
+      - { series: 'tercet_readiness_check{job="payment-service",instance="a",check="schema"}', values: 0x59 }
+      - { series: 'tercet_readiness_check{job="payment-service",instance="a",check="gateway"}', values: 1x59 }
+      - { series: 'tercet_readiness_check{job="payment-service",instance="c",check="gateway"}', values: 0x59 }
+      - { series: 'tercet_readiness_check{job="payment-service",instance="c",check="work"}', values: 0x59 }
+      - { series: 'tercet_readiness_check{job="order-service",instance="d",check="inbox"}', values: 0x59 }
+      - { series: 'tercet_readiness_check{job="order-service",instance="d",check="work"}', values: 0x59 }
+      - { series: 'tercet_readiness_check{job="order-service",instance="e",check="webhooks"}', values: 0x59 }
+      - { series: 'tercet_readiness_check{job="order-service",instance="e",check="work"}', values: 0x59 }
       - { series: 'tercet_readiness_check{job="order-service",check="outbox"}', values: 0x59 }
     alert_rule_test: [{ alertname: WorkStopped, eval_time: 19m }, { alertname: WorkStopped, eval_time: 40m }]
     promql_expr_test:

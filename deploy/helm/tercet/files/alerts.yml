@@ -35,8 +35,12 @@ groups:
           runbook_url: docs/runbooks/DependencyUnavailable.md
 
       # No `for`: the check itself ignores short faults.
+      # An outage of Kafka or the card processor raises DependencyUnavailable, and loops need a moment to notice its
+      # end. The check outbox is not listed, because faults of the database fail it too.
       - alert: WorkStopped
-        expr: min by (job) (tercet_readiness_check{check="work"}) == 0
+        expr: >-
+          min by (job) (tercet_readiness_check{check="work"} == 0 unless ignoring (check)
+          min_over_time(tercet_readiness_check{check=~"gateway|inbox|webhooks"}[1m]) == 0)
         labels: { severity: ticket }
         annotations:
           summary: A background loop or a write keeps failing
