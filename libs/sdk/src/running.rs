@@ -152,7 +152,8 @@ impl Running {
             engine.follow_up(follow_up);
             Ok(judgement == Judgement::Applied)
         };
-        owned(cancel).await?
+        let cancel = Box::pin(async { owned(cancel).await? });
+        self.host.reported("saga-cancel", cancel).await
     }
 
     /// The saga with this id, or the latest one about this subject.

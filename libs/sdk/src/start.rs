@@ -36,6 +36,7 @@ use crate::{
     participant::Host,
 };
 
+const WORK: &str = "saga-start";
 /// Rows, and not advisory locks. A REPEATABLE READ transaction would not see the saga that it has waited for. Here it
 /// gets a serialization failure instead of starting a second one.
 const LOCK_SUBJECTS: &str = "INSERT INTO inbox_messages (consumer, message_id)
@@ -121,9 +122,11 @@ impl Starts {
             return self.submit(finder, start).await;
         }
         if let Some(tx) = tx {
-            return owned(self.starter().commit(tx, start)).await?;
+            let save = Box::pin(async move { owned(self.starter().commit(tx, start)).await? });
+            return self.host.reported(WORK, save).await;
         }
-        self.submit(self.starter::<S>(), start).await
+        let save = Box::pin(self.submit(self.starter::<S>(), start));
+        self.host.reported(WORK, save).await
     }
 
     async fn submit<B>(&self, batch: B, start: B::Item) -> Result<Started>

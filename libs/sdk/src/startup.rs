@@ -107,6 +107,7 @@ pub(crate) async fn start(mut service: Service) -> Result<Running> {
     // A service that names its own URL as a participant wants its replies on Kafka.
     let replies_directly = has_sagas && !routes.remote.contains_key(config.name);
     let host = Host {
+        board: startup.board(),
         participant: Participant::new(pool.clone(), wake, topic),
         pool: pool.clone(),
         path,

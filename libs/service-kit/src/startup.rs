@@ -173,6 +173,11 @@ impl Startup {
         self.readiness.clone()
     }
 
+    /// For work that runs outside of this service's tasks.
+    pub fn board(&self) -> crate::work::Board {
+        self.readiness.board.clone()
+    }
+
     /// Cancelled when the gRPC server has answered its last call, between [`Shutdown::intake`] and
     /// [`Shutdown::workers`]. For an intake task to which calls pass their work.
     pub fn calls_finished(&self) -> CancellationToken {

@@ -16,7 +16,7 @@ use tercet_error_chain::chain;
 use tercet_service_kit::{
     clock::{Clock as _, SystemClock},
     server::http_listener,
-    work::{Board, write_failed, wrote},
+    work::{Board, call_failed, wrote},
 };
 use tercet_telemetry::metrics::definitions::PAYMENT_WEBHOOKS;
 use tokio::{net::TcpListener, time::timeout};
@@ -107,7 +107,7 @@ async fn receive(
             Ok(if is_new { "accepted" } else { "duplicate" })
         }
         Err(error) => {
-            write_failed("processor-webhook", &error);
+            call_failed("processor-webhook", &error);
             tracing::warn!(error = chain(&error), "webhook not stored");
             let text = "the event was not stored; send it again".to_owned();
             Err(("unavailable", StatusCode::SERVICE_UNAVAILABLE, text))

@@ -66,6 +66,9 @@ fn full_disk_is_named_although_the_trial_rows_fit() {
         })
         .await;
         run(&fixture, Service::Order, "DROP FUNCTION fail CASCADE").await;
+        // Only a write shows that there is room again.
+        let order = fixture.api.place("pm_card_visa", &[(TEA, 1)]).await;
+        fixture.api.ended(&order.order_id).await;
         becomes_healthy(&fixture).await;
         fixture.close().await;
     });

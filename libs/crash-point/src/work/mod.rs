@@ -33,6 +33,10 @@ const FAULTS: [&str; 10] = [
     "42703",   // undefined_column
     "42883",   // undefined_function
 ];
+/// The classes of invalid data, violated constraints and errors of triggers.
+const REFUSALS: [&str; 3] = ["22", "23", "P0"];
+/// A division by zero, with which a statement signals a saga's conflict.
+const CONFLICT: &str = "22012";
 
 tokio::task_local! {
     static CURRENT: Board;
@@ -87,6 +91,13 @@ impl Board {
         Some(action(&mut state))
     }
 
+    fn record_if_disk_full(&self, name: &str, error: &(dyn Error + 'static)) {
+        if self.is_recording() && sqlstate(error).as_deref() == Some(DISK_FULL) {
+            let cause = redact(&chain(error));
+            self.with_state(|state| state.found_disk_full(name, cause));
+        }
+    }
+
     fn is_recording(&self) -> bool {
         self.0.is_some()
     }
@@ -113,6 +124,7 @@ pub fn inherit<F: Future>(future: F) -> TaskLocalFuture<Board, F> {
 #[derive(Debug)]
 pub struct Loop {
     board: Board,
+    name: &'static str,
     id: u64,
     is_failing: AtomicBool,
 }
@@ -124,6 +136,7 @@ impl Loop {
         let id = board.with_state(|state| state.add_loop(name));
         Self {
             board,
+            name,
             id: id.unwrap_or_default(),
             is_failing: AtomicBool::new(false),
         }
@@ -147,10 +160,13 @@ impl Loop {
     }
 
     /// Reports the result of a round, and returns it.
-    pub fn report<T, E: Error>(&self, result: Result<T, E>) -> Result<T, E> {
+    pub fn report<T, E: Error + 'static>(&self, result: Result<T, E>) -> Result<T, E> {
         match &result {
             Ok(_) => self.succeeded(),
-            Err(error) => self.record_failure(|| redact(&chain(error))),
+            Err(error) => {
+                self.record_failure(|| redact(&chain(error)));
+                self.board.record_if_disk_full(self.name, error);
+            }
         }
         result
     }
@@ -189,16 +205,33 @@ pub fn wrote(name: &str) {
     Board::current().with_state(|state| state.wrote(name));
 }
 
-/// Such a write has failed. Only faults of the database count, so that no caller can make a service look broken.
+/// Like [`wrote`], for work that may only have read. So it does not show that a full disk has room again.
+pub fn polled(name: &str) {
+    Board::current().with_state(|state| state.succeeded(name));
+}
+
+/// A write in the background has failed. Every error is stored, but those that load can cause do not count.
 pub fn write_failed(name: &str, error: &(dyn Error + 'static)) {
     let board = Board::current();
-    if board.is_recording()
-        && let Some(code) = sqlstate(error)
-        && FAULTS.iter().any(|fault| code.starts_with(*fault))
-    {
+    if board.is_recording() {
+        let is_counted = has_code(error, &FAULTS)
+            || (has_code(error, &REFUSALS) && !has_code(error, &[CONFLICT]));
         let cause = redact(&chain(error));
-        board.with_state(|state| state.write_failed(name, cause, code == DISK_FULL));
+        board.with_state(|state| state.write_failed(name, cause, is_counted));
+        board.record_if_disk_full(name, error);
     }
+}
+
+/// A caller's write has failed. Only faults of the database are recorded, so that no caller can make a service look
+/// broken.
+pub fn call_failed(name: &str, error: &(dyn Error + 'static)) {
+    if Board::current().is_recording() && has_code(error, &FAULTS) {
+        write_failed(name, error);
+    }
+}
+
+fn has_code(error: &(dyn Error + 'static), prefixes: &[&str]) -> bool {
+    sqlstate(error).is_some_and(|code| prefixes.iter().any(|it| code.starts_with(*it)))
 }
 
 /// PostgreSQL's code, if the server's error is among the causes of `error`.

@@ -10,6 +10,8 @@ const NO_PROGRESS_TICKS: u64 = 30;
 const WRITE_FAILURES: u64 = 3;
 /// A failed write is reported only this long, because no later write may come to show the repair.
 const QUIET_TICKS: u64 = 30;
+/// A full disk is reported this long if no write succeeds.
+const DISK_FULL_TICKS: u64 = 15 * 60;
 
 #[derive(Debug, Default)]
 pub(super) struct State {
@@ -17,17 +19,29 @@ pub(super) struct State {
     last_id: u64,
     loops: BTreeMap<u64, LoopState>,
     writes: BTreeMap<String, WriteState>,
+    /// By loop or write. A success alone does not clear it, because some rows still fit on a full disk.
+    disk_full: BTreeMap<String, Failure>,
+    has_written_since_disk_full: bool,
 }
 
 impl State {
     pub(super) fn tick(&mut self) -> Result<(), String> {
         self.now += 1;
+        let keep = if self.has_written_since_disk_full {
+            QUIET_TICKS
+        } else {
+            DISK_FULL_TICKS
+        };
+        self.disk_full.retain(|_, it| self.now - it.at < keep);
+        let full = self.disk_full.iter();
+        let full = full.map(|(name, it)| (name.as_str(), Some(it.cause.as_str())));
         let loops = self.loops.values().map(|it| (it.name, it.fault(self.now)));
         let writes = self.writes.iter();
         let writes = writes.map(|(name, it)| (name.as_str(), it.fault(self.now)));
         let mut faults: Vec<_> = loops
             .filter_map(describe)
             .chain(writes.filter_map(describe))
+            .chain(full.filter_map(describe))
             .collect();
         faults.sort_unstable();
         faults.dedup();
@@ -45,8 +59,8 @@ impl State {
         }
         for it in self.writes.values_mut() {
             it.failures = 0;
-            it.disk_full = None;
         }
+        self.disk_full.clear();
     }
 
     pub(super) fn entries(&self) -> Vec<Entry> {
@@ -79,6 +93,11 @@ impl State {
     }
 
     pub(super) fn wrote(&mut self, name: &str) {
+        self.has_written_since_disk_full = true;
+        self.succeeded(name);
+    }
+
+    pub(super) fn succeeded(&mut self, name: &str) {
         // `entry` alone would allocate the name for each write.
         let write = match self.writes.get_mut(name) {
             Some(write) => write,
@@ -88,17 +107,24 @@ impl State {
         write.failures = 0;
     }
 
-    pub(super) fn write_failed(&mut self, name: &str, cause: String, is_disk_full: bool) {
+    pub(super) fn write_failed(&mut self, name: &str, cause: String, is_counted: bool) {
         let failure = Failure {
             at: self.now,
             cause,
         };
         let write = self.writes.entry(name.to_owned()).or_default();
-        if is_disk_full {
-            write.disk_full = Some(failure.clone());
+        if is_counted {
+            write.counted = Some(failure.clone());
+            write.failures += 1;
         }
         write.latest.failure = Some(failure);
-        write.failures += 1;
+    }
+
+    pub(super) fn found_disk_full(&mut self, name: &str, cause: String) {
+        let at = self.now;
+        self.disk_full
+            .insert(name.to_owned(), Failure { at, cause });
+        self.has_written_since_disk_full = false;
     }
 }
 
@@ -158,16 +184,14 @@ struct WriteState {
     latest: Latest,
     /// Since the last success.
     failures: u64,
-    /// A success does not clear it, because some rows still fit on a full disk.
-    disk_full: Option<Failure>,
+    /// The latest of those `failures`.
+    counted: Option<Failure>,
 }
 
 impl WriteState {
     fn fault(&self, now: u64) -> Option<&str> {
-        let latest = self.latest.failure.as_ref();
-        let repeated = latest.filter(|_| self.failures >= WRITE_FAILURES);
-        let mut failures = self.disk_full.iter().chain(repeated);
-        let recent = failures.find(|it| now - it.at < QUIET_TICKS)?;
-        Some(&recent.cause)
+        let latest = self.counted.as_ref()?;
+        (self.failures >= WRITE_FAILURES && now - latest.at < QUIET_TICKS)
+            .then_some(latest.cause.as_str())
     }
 }

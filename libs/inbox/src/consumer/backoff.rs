@@ -1,6 +1,6 @@
 //! The delays between attempts.
 
-use std::time::Duration;
+use std::{convert::Infallible, future::pending, time::Duration};
 
 use backon::{BackoffBuilder as _, ExponentialBuilder};
 use tercet_crash_point::work::Loop;
@@ -9,6 +9,9 @@ use tokio_util::sync::CancellationToken;
 
 use super::{metrics::Metrics, options::ConsumerOptions};
 use crate::Envelope;
+
+const WORK: &str = "inbox-message";
+const SLOW_AFTER: Duration = Duration::from_secs(5);
 
 /// Never ends.
 pub(crate) fn delays(options: &ConsumerOptions) -> impl Iterator<Item = Duration> + use<> {
@@ -26,9 +29,17 @@ pub(crate) struct Retrying(Option<Loop>);
 
 impl Retrying {
     pub(crate) fn failed(&mut self, cause: &str) {
-        let health = self.0.get_or_insert_with(|| Loop::new("inbox-message"));
+        let health = self.0.get_or_insert_with(|| Loop::new(WORK));
         health.failed(cause);
     }
+}
+
+/// Runs beside a handler, and shows it in the service's health once it is slow. A fast one never touches the board.
+pub(crate) async fn report_if_slow() -> Infallible {
+    sleep(SLOW_AFTER).await;
+    let health = Loop::new(WORK);
+    health.begin();
+    pending().await
 }
 
 /// The failed attempts of one message. While there are any, it counts as one that blocks its partition.

@@ -30,7 +30,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::{
     attempts::{self, LastOwner},
-    backoff::{Failures, Retrying, delays, pause},
+    backoff::{Failures, Retrying, delays, pause, report_if_slow},
     metrics::Metrics,
     offsets::TopicPartition,
     options::ConsumerOptions,
@@ -261,6 +261,7 @@ impl<H: Handler> Worker<H> {
         }));
         let result = tokio::select! {
             result = task => result,
+            never = report_if_slow() => match never {},
             () = self.revoke_timeout() => {
                 let reason = "abandoned: it was still in progress when its partition was revoked";
                 return Err(Failure::Transient(reason.to_owned()));

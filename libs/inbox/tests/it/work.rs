@@ -19,7 +19,7 @@ async fn reports(board: &Board, words: &[&str]) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn failing_message_is_reported_until_it_succeeds() {
+async fn failing_or_hanging_message_is_reported() {
     let (database, topic) = (database().await, kafka::unique("inbox"));
     kafka::create_topic(&topic, 1).await;
     let script = Script::default();
@@ -29,7 +29,8 @@ async fn failing_message_is_reported_until_it_succeeds() {
         pool: database.pool().clone(),
         script: script.clone(),
     };
-    let options = options(&kafka::unique("group"), &topic, "a");
+    let mut options = options(&kafka::unique("group"), &topic, "a");
+    options.revoke_timeout = Duration::from_millis(100);
     let consumer = Consumer::new(options, database.pool().clone(), journal);
     let (board, stop) = (Board::default(), CancellationToken::new());
     let rename = "ALTER TABLE inbox_partitions RENAME TO away";
@@ -52,6 +53,10 @@ async fn failing_message_is_reported_until_it_succeeds() {
         },
     )
     .await;
+
+    script.set("hang", Act::Hang);
+    send(&topic, "key", &["hang"]).await;
+    reports(&board, &["inbox-message: has due work"]).await;
     stop.cancel();
     task.await.unwrap().unwrap();
 }

@@ -3,6 +3,7 @@
 use std::{convert::Infallible, time::Duration};
 
 use sqlx::PgPool;
+use tercet_crash_point::work::Loop;
 use tercet_error_chain::chain;
 use tokio::{
     sync::watch,
@@ -64,10 +65,11 @@ impl Watcher {
     }
 
     pub(crate) async fn run(mut self) -> Infallible {
+        let health = Loop::new("debezium-watch");
         loop {
             let polled = timeout(POLL_TIMEOUT, self.poll()).await;
             let polled = polled.unwrap_or_else(|_| Err(Error::unresponsive()));
-            let pause = polled.unwrap_or_else(|error| {
+            let pause = health.report(polled).unwrap_or_else(|error| {
                 self.report_error(&error);
                 POLL_SLOW
             });

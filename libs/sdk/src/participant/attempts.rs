@@ -22,7 +22,10 @@ use std::{
 };
 
 use futures::FutureExt as _;
-use tercet_crash_point::around;
+use tercet_crash_point::{
+    around,
+    work::{write_failed, wrote},
+};
 use tercet_error_chain::redact;
 use tercet_participant::{Direction, OpenCommand, Transaction, lock_step};
 use tokio::time::{Instant, sleep, sleep_until};
@@ -39,6 +42,7 @@ use super::{
 };
 use crate::{command::Reply, error::Result};
 
+const WORK: &str = "outside-call";
 /// Of a lease beyond the timeout, for the clocks of process and database.
 const LEASE_MARGIN: Duration = Duration::from_secs(2);
 /// How long a shutdown lets calls run. It leaves the service time to save their ends.
@@ -169,12 +173,16 @@ impl Attempt {
     /// Runs it in the background.
     pub(super) fn start(self) {
         let tasks = self.all.tasks.clone();
+        let board = self.all.host.board.clone();
         let run = async move {
             if let Err(error) = self.all.run(&self).await {
                 tracing::warn!(%error, "attempt of an outside call not saved, will retry");
+                write_failed(WORK, error.get_ref());
+            } else {
+                wrote(WORK);
             }
         };
-        tasks.spawn(run.in_current_span());
+        tasks.spawn(board.scope(run).in_current_span());
     }
 
     async fn reply(&self, host: &Host, tx: &mut Transaction, reply: Reply) -> Result {

@@ -75,12 +75,16 @@ impl Decision {
         } = self;
         let mut answer = Answer::first(command, reply.storable()?);
         answer.version += 1;
+        let reporter = host.clone();
         let finish = async move {
             host.take_back(tx.conn(), &answer.reply).await?;
             let replied = host.reply(&mut tx, vec![answer]).await;
             tx.commit("participant.decide", replied).await
         };
-        owned(Box::pin(finish)).await?
+        let finish = Box::pin(finish);
+        reporter
+            .reported("decision", async { owned(finish).await? })
+            .await
     }
 }
 

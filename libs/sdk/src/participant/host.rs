@@ -4,6 +4,7 @@
 //! event in the outbox. Either way the guard keeps a copy, so a saga in flight can change from one way to the other.
 
 use sqlx::{PgConnection, PgPool};
+use tercet_crash_point::work::{Board, call_failed, wrote};
 use tercet_participant::{Direction, Event, OpenCommand, Participant, Transaction};
 use tercet_saga_postgres::{Engine, OutcomeEvent};
 use tracing::Span;
@@ -21,6 +22,7 @@ const IN_FAILED_TRANSACTION: &str = "25P02";
 /// Cheap to clone.
 #[derive(Clone, Debug)]
 pub(crate) struct Host {
+    pub(crate) board: Board,
     pub(crate) participant: Participant,
     pub(crate) pool: PgPool,
     pub(crate) path: SearchPath,
@@ -69,6 +71,23 @@ impl Answer {
 }
 
 impl Host {
+    /// Shows a write in the service's health, although the application's task has no board.
+    pub(crate) async fn reported<T>(
+        &self,
+        name: &str,
+        write: impl Future<Output = Result<T>>,
+    ) -> Result<T> {
+        let report = async {
+            let result = write.await;
+            match &result {
+                Ok(_) => wrote(name),
+                Err(error) => call_failed(name, error.get_ref()),
+            }
+            result
+        };
+        self.board.clone().scope(report).await
+    }
+
     /// Before the author's code gets the transaction, for one command.
     pub(super) async fn lend(&self, conn: &mut PgConnection) -> Result {
         Ok(self

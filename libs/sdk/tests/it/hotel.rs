@@ -137,7 +137,7 @@ impl Hotel {
         ]
     }
 
-    fn desk(&self, config: Config) -> Service {
+    pub(crate) fn desk(&self, config: Config) -> Service {
         Service::new(config)
             .migration(FAILURES)
             .saga_with::<Stay>(self.timing.clone())

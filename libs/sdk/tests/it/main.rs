@@ -26,6 +26,7 @@ mod sagas;
 mod start_once;
 mod sweep;
 mod versions;
+mod work;
 
 // That project's handlers import `crate::bank`.
 use released::with_bank::bank;

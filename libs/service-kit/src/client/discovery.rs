@@ -15,6 +15,7 @@ use tonic_health::pb::{HealthCheckRequest, health_client::HealthClient};
 
 use super::instances::{Health, Instance, Instances};
 use super::{configure, is_outage, was_not_processed};
+use crate::work::Loop;
 
 const LOOKUP_PAUSE: Duration = Duration::from_secs(1);
 const CHECK_PAUSE: Duration = Duration::from_millis(500);
@@ -50,11 +51,19 @@ pub(super) async fn follow_name<F: Future<Output = io::Result<Vec<SocketAddr>>>>
     }
     let connect = |address| grpc::channel_at(url, address, tls, configure).ok();
     let mut is_failing = false;
+    // Only from the first answer on: a peer that starts later may have no name yet.
+    let mut health: Option<Loop> = None;
     loop {
         let found = lookup(host.clone(), port).await;
         let was_failing = std::mem::replace(&mut is_failing, found.is_err());
+        if let (Some(health), Err(error)) = (&health, &found) {
+            health.failed(&format!("{host}: {error}"));
+        }
         match found {
             Ok(mut addresses) => {
+                health
+                    .get_or_insert_with(|| Loop::new("dns-lookup"))
+                    .succeeded();
                 addresses.sort_unstable();
                 addresses.dedup();
                 instances.set_addresses(url, &addresses, connect);

@@ -6,7 +6,7 @@ use tercet_error_chain::chain;
 use tercet_grpc_status::{Code, ErrorDomain, Problem};
 
 use super::{CurrentCall, INTERNAL, TEMPORARILY_UNAVAILABLE};
-use crate::work::{sqlstate, write_failed};
+use crate::work::{call_failed, sqlstate};
 
 const RETRY_AFTER: Duration = Duration::from_secs(1);
 const UNTRANSLATABLE_CHARACTER: &str = "22P05";
@@ -31,7 +31,7 @@ pub(super) fn set_logged() {
 
 fn report_failed_write(error: &(dyn Error + 'static)) {
     if let Some(method) = CurrentCall::get().and_then(|call| call.write) {
-        write_failed(&method, error);
+        call_failed(&method, error);
     }
 }
 

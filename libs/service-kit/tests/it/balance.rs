@@ -13,6 +13,7 @@ use tercet_service_kit::client::{self, Peer, was_not_processed};
 use tercet_service_kit::server::GrpcServer;
 use tercet_service_kit::shutdown::Shutdown;
 use tercet_service_kit::startup::Startup;
+use tercet_service_kit::work::Board;
 use tercet_testbed::eventually;
 use tercet_testbed::network_proxy::NetworkProxy;
 use tokio::sync::watch;
@@ -204,6 +205,26 @@ async fn addresses_of_a_name_are_followed_and_kept_while_dns_fails() {
         biased; // the first lookup comes before the first call
         () = peer.follow_instances_with(lookup) => panic!("it never returns"),
         () = test => {}
+    }
+}
+
+#[tokio::test]
+async fn failing_lookup_is_reported_only_after_the_first_answer() {
+    let peer = Peer::new("echo", "http://echo.invalid:1").unwrap();
+    let (board, lookups) = (Board::default(), AtomicUsize::new(0));
+    let lookup = |_, _| {
+        if lookups.fetch_add(1, Ordering::Relaxed) != 1 {
+            return ready(Err(io::Error::other("NXDOMAIN")));
+        }
+        assert!(board.entries().is_empty());
+        ready(Ok(Vec::new()))
+    };
+    let named = eventually("the lookup is named", SOON, async || {
+        (0..15).find_map(|_| board.tick().err())
+    });
+    tokio::select! {
+        () = board.clone().scope(peer.follow_instances_with(lookup)) => panic!("it never returns"),
+        reason = named => assert_eq!(reason, "dns-lookup: echo.invalid: NXDOMAIN"),
     }
 }
 

@@ -8,7 +8,7 @@ use std::{fmt, io};
 use tercet_service_kit::server::{GrpcServer, internal};
 use tercet_service_kit::shutdown::Shutdown;
 use tercet_service_kit::startup::Startup;
-use tercet_service_kit::work::{Board, Loop, inherit, write_failed, wrote};
+use tercet_service_kit::work::{Board, Loop, call_failed, inherit, polled, write_failed, wrote};
 use tercet_service_kit::{client, owned};
 use tercet_testbed::eventually;
 use tercet_testbed::postgres::TestDatabase;
@@ -135,7 +135,7 @@ async fn without_a_board_nothing_is_formatted_or_stored() {
 }
 
 #[tokio::test]
-async fn only_faults_of_the_database_count_against_a_write() {
+async fn only_faults_of_the_database_count_against_a_call() {
     let database = failing_database().await;
     let counted = "53100 58030 58P01 XX001 XX002 25006 55000 42501 42P01 42703 42883";
     let ignored = "22P05 23505 40001 40P01 53300 54000 55P03 57014 P0001";
@@ -143,7 +143,7 @@ async fn only_faults_of_the_database_count_against_a_write() {
         let board = Board::default();
         // The `Arc` hides the type, as a transparent wrapper does.
         let error = Arc::new(raise(&database, code).await);
-        on(&board, || write_failed("save", &error)).await;
+        on(&board, || call_failed("save", &error)).await;
         assert_eq!(board.entries().is_empty(), ignored.contains(code), "{code}");
     }
 }
@@ -169,6 +169,35 @@ async fn full_disk_is_named_although_some_rows_still_fit() {
     on(&board, || wrote("save")).await;
     assert!(after(&board, 29).starts_with("save: "));
     assert_eq!(after(&board, 1), "");
+}
+
+#[tokio::test]
+async fn full_disk_stays_named_until_a_write_succeeds_or_for_fifteen_minutes() {
+    let (database, board) = (failing_database().await, Board::default());
+    let error = raise(&database, "53100").await;
+    fail_write(&board, &error, 1).await;
+    assert!(after(&board, 100).starts_with("save: "));
+    on(&board, || wrote("other")).await;
+    assert_eq!(after(&board, 1), "");
+
+    let purge = on(&board, || Loop::new("purge")).await;
+    purge.report(Err::<(), _>(error)).unwrap_err();
+    purge.succeeded();
+    on(&board, || polled("watchers")).await;
+    assert!(after(&board, 899).starts_with("purge: "));
+    assert_eq!(after(&board, 1), "");
+}
+
+#[tokio::test]
+async fn background_write_stores_every_error_and_counts_refusals() {
+    let database = failing_database().await;
+    let ignored = "22012 40001 40P01 53300 55P03 57014";
+    for code in "22P05 23505 P0001".split(' ').chain(ignored.split(' ')) {
+        let board = Board::default();
+        fail_write(&board, &raise(&database, code).await, 3).await;
+        assert!(board.entries().remove(0).last_error.is_some(), "{code}");
+        assert_eq!(board.tick().is_ok(), ignored.contains(code), "{code}");
+    }
 }
 
 #[tokio::test]

@@ -16,7 +16,7 @@ use tercet_contracts::{
 };
 use tercet_error_chain::chain;
 use tercet_order_model::saga::{REFUND_PENDING, steps::CHALLENGE_OPEN};
-use tercet_service_kit::work::{write_failed, wrote};
+use tercet_service_kit::work::{polled, write_failed};
 use tokio::time::{Instant, sleep};
 use tokio_util::sync::CancellationToken;
 use tracing::Span;
@@ -55,7 +55,7 @@ impl App {
                 let began = Instant::now();
                 // `/readyz` and the sagas' own commands report an outage.
                 match self.wake_sagas().await {
-                    Ok(()) => wrote("saga-wake"),
+                    Ok(()) => polled("saga-wake"),
                     Err(error) => {
                         write_failed("saga-wake", &error);
                         tracing::debug!(

@@ -13,7 +13,7 @@ use std::{
 use futures::{Stream, stream};
 use sqlx::PgPool;
 use tercet_error_chain::chain;
-use tercet_service_kit::work::{write_failed, wrote};
+use tercet_service_kit::work::{polled, write_failed};
 use tokio::{
     sync::{Notify, OwnedSemaphorePermit, Semaphore, broadcast, watch},
     time::{Instant, sleep, sleep_until},
@@ -260,7 +260,7 @@ impl Watchers {
         let read = store::orders::load_many(pool, &ids).await;
         let read = read.map(|orders| self.publish(orders));
         match &read {
-            Ok(()) => wrote("watchers"),
+            Ok(()) => polled("watchers"),
             Err(error) => {
                 write_failed("watchers", error);
                 tracing::warn!(
