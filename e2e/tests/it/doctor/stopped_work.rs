@@ -99,7 +99,7 @@ fn unreachable_advertised_address_is_named() {
                 "PROBLEM",
                 "Kafka",
                 &[found.as_str(), "advertised.listeners"],
-            )
+            ) && it.has("OK", "ports", &[])
         })
         .await;
         let (exit, output) = fixture.tercet("topic create", &variables).await;

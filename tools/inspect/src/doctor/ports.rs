@@ -33,7 +33,7 @@ pub(super) async fn checks(setup: &Setup, system: &System) -> Vec<Check> {
         variable,
     } in needed
     {
-        let port = used_port(&address).filter(|_| !system.answers(part));
+        let port = used_port(&address).filter(|_| !system.owns_port(part));
         let Some(port) = port else { continue };
         if is_our_container(port).await {
             continue;

@@ -70,6 +70,14 @@ impl System {
         }
     }
 
+    /// Whether its port is its own. A broker that advertises a wrong address has answered there.
+    pub(super) fn owns_port(&self, part: Part) -> bool {
+        match (part, &self.parts.broker) {
+            (Part::Kafka, Err(why)) => advertised::split_error(why).is_some(),
+            _ => self.answers(part),
+        }
+    }
+
     /// Whether the query of a part ended in a timeout.
     pub(super) fn is_silent(&self, part: Part) -> bool {
         let why = match part {
