@@ -147,22 +147,28 @@ fn database_in_win1252_is_named_and_takes_a_new_price() {
 #[test]
 #[ignore = "slow: make test-all"]
 fn missed_webhook_is_named_until_it_is_republished() {
-    /// The event counts as published, and is not on the topic.
-    const LOSE: &str =
-        "CREATE FUNCTION lose() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN RETURN NULL; END $$;
-        CREATE TRIGGER lose BEFORE INSERT ON outbox_pending FOR EACH ROW EXECUTE FUNCTION lose()";
+    /// The consumer retries, and commits no offset.
+    const STALL: &str = "CREATE FUNCTION stall() RETURNS trigger LANGUAGE plpgsql
+            AS $$ BEGIN RAISE serialization_failure; END $$;
+        CREATE TRIGGER stall BEFORE INSERT ON webhook_deliveries EXECUTE FUNCTION stall()";
     fixture::run(async {
         let shop = Receiver::start(|_| Some(200)).await;
-        let fixture = Fixture::start("missed-webhook", |it| shop.add_to(it)).await;
+        let mut fixture = Fixture::start("missed-webhook", |it| shop.add_to(it)).await;
         eventually("the check has begun", SOON, async || {
             let row = sqlx::query("SELECT FROM webhook_check");
             row.fetch_optional(&fixture.pools.order).await.unwrap()
         })
         .await;
-        run(&fixture, Service::Order, LOSE).await;
+        run(&fixture, Service::Order, STALL).await;
         let order = fixture.api.place("pm_card_visa", &[(TEA, 1)]).await;
         fixture.api.ended(&order.order_id).await;
-        run(&fixture, Service::Order, "DROP FUNCTION lose CASCADE").await;
+        fixture.published().await;
+        fixture.stack.kill9(ORDER).await.unwrap();
+        fixture
+            .empty_topic(&Service::Order.topic(&fixture.stack.options().name))
+            .await;
+        run(&fixture, Service::Order, "DROP FUNCTION stall CASCADE").await;
+        fixture.stack.restart(ORDER).await.unwrap();
 
         let remedy = eventually("the remedy is named", 3 * SOON, async || {
             let reason = stopped_work(&fixture).await?;
