@@ -250,6 +250,11 @@ fn options(url: &str, application_name: &str) -> Result<PgConnectOptions, Error>
     Ok(options.application_name(application_name))
 }
 
+/// Whether the database's encoding lacks a character.
+pub(crate) fn is_untranslatable(error: &(dyn std::error::Error + 'static)) -> bool {
+    crate::work::sqlstate(error).as_deref() == Some("22P05")
+}
+
 /// Without user and password, so that it can be logged.
 fn address(options: &PgConnectOptions) -> String {
     let database = options.get_database().unwrap_or_default();

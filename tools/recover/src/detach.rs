@@ -99,6 +99,7 @@ impl Detach {
                 .advise("run the command again before you start the services")
         })?;
         screen.list(&targets);
+        screen.message("The databases are detached. Create their topics, and start the services.");
         let endpoints = endpoint_states(&mut databases.0.order).await;
         for endpoint in endpoints.iter().flatten().filter(|it| !it.is_removed) {
             let name = &endpoint.name;

@@ -8,7 +8,7 @@ use sqlx::postgres::{PgConnection, PgPool, PgTransaction};
 use sqlx::{AssertSqlSafe, Connection as _, Executor as _};
 use tercet_postgres_check::compatibility::{self, History, Schema, Tables};
 
-use super::{Error, address, connect_once, disconnect};
+use super::{Error, address, connect_once, disconnect, is_untranslatable};
 
 /// What another migrator has committed during the wait for the lock must be visible. A backslash in a migration's string
 /// is no escape.
@@ -185,6 +185,10 @@ pub(super) fn failed(error: MigrateError, address: &str) -> Error {
     let address = address.to_owned();
     match error {
         MigrateError::VersionMissing(version) => Error::SchemaNewer { address, version },
+        source if is_untranslatable(&source) => {
+            let reason = format!("{source}; the database needs the encoding UTF8");
+            Error::Unusable { address, reason }
+        }
         source => Error::Migrate { address, source },
     }
 }

@@ -6,10 +6,10 @@ use tercet_error_chain::chain;
 use tercet_grpc_status::{Code, ErrorDomain, Problem};
 
 use super::{CurrentCall, INTERNAL, TEMPORARILY_UNAVAILABLE};
-use crate::work::{call_failed, sqlstate};
+use crate::database::is_untranslatable;
+use crate::work::call_failed;
 
 const RETRY_AFTER: Duration = Duration::from_secs(1);
-const UNTRANSLATABLE_CHARACTER: &str = "22P05";
 
 tokio::task_local! {
     /// Whether the failure of the current call is in the log.
@@ -53,7 +53,7 @@ pub fn internal(domain: ErrorDomain, error: &(dyn Error + 'static)) -> Problem {
     tracing::error!(error = chain(error), "internal error");
     set_logged();
     report_failed_write(error);
-    let message = if sqlstate(error).as_deref() == Some(UNTRANSLATABLE_CHARACTER) {
+    let message = if is_untranslatable(error) {
         "the database cannot store a character of this text; it needs the encoding UTF8"
     } else {
         "internal error"

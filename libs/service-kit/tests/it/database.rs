@@ -117,6 +117,19 @@ async fn a_failed_migration_does_not_block_the_next_start() {
 }
 
 #[tokio::test]
+async fn a_migration_that_the_encoding_refuses_names_utf8() {
+    let database = database().await;
+    let migrator = migrator(&[(1, "SELECT convert_to('…', 'LATIN1')")]);
+    let error = migrate(database.url(), &migrator, MigrateMode::Auto)
+        .await
+        .unwrap_err();
+    assert!(
+        error.to_string().contains("needs the encoding UTF8"),
+        "{error}"
+    );
+}
+
+#[tokio::test]
 async fn a_schema_newer_than_the_program_is_rejected() {
     let database = database().await;
     let newer = migrator(&[(1, "CREATE TABLE a ()"), (7, "CREATE TABLE b ()")]);
