@@ -150,7 +150,7 @@ mod tests {
                 crate::open_as(file.as_slice(), None, is_header, Problem::new("", "")).unwrap();
             let mut last = None;
             while let Some(record) = records.read().unwrap() {
-                last = minor(record.cells[1], code);
+                last = record.cells.get(1).map_or(last, |price| minor(price, code));
             }
             assert_eq!(last, Some(expected), "{row}");
         }

@@ -14,9 +14,11 @@ use super::{
 };
 
 /// Paths below `tools` that may have SQL, steps and states.
-const EXCEPTIONS: [&str; 1] = [
+const EXCEPTIONS: [&str; 2] = [
     // The benchmark fills tables, and its baseline does an order's work in plain SQL.
     "harness/src/load",
+    // Kafka Connect has a state RUNNING too.
+    "inspect/src/debezium.rs",
 ];
 
 #[test]
