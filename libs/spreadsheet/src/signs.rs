@@ -145,12 +145,12 @@ mod tests {
                 .encode(&format!("name;price\n{row}\n"))
                 .0
                 .into_owned();
-            let is_header = |it: &Record<'_>| Ok((it.cells.len() == 2).then_some(()));
+            let is_header = |it: &Record<'_>| Ok((it.cells[0] == b"name").then_some(()));
             let ((), mut records) =
                 crate::open_as(file.as_slice(), None, is_header, Problem::new("", "")).unwrap();
             let mut last = None;
             while let Some(record) = records.read().unwrap() {
-                last = record.cells.get(1).map_or(last, |price| minor(price, code));
+                last = minor(record.cells[1], code);
             }
             assert_eq!(last, Some(expected), "{row}");
         }
