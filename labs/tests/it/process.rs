@@ -52,16 +52,9 @@ impl Process {
         let mut child = command.spawn().expect("make listings builds the program");
         let lines = BufReader::new(child.stdout.take().unwrap()).lines();
         let name = kafka::unique("listings");
-        let url = reqwest::Url::parse(w.database.url()).unwrap();
-        // sqlx adds this parameter, for which libpq refuses the whole URL.
-        let portable = url
-            .query_pairs()
-            .filter(|(it, _)| it != "statement-cache-capacity");
-        let mut database = url.clone();
+        let mut database = reqwest::Url::parse(w.database.url()).unwrap();
         database
             .query_pairs_mut()
-            .clear()
-            .extend_pairs(portable)
             .append_pair("application_name", &name);
         let setup = json!({
             "database": database.as_str(),

@@ -4,9 +4,9 @@ use std::ops::Index;
 
 use anyhow::Context as _;
 use futures::future;
-use sqlx::{AssertSqlSafe, Connection as _, PgConnection, postgres::PgConnectOptions};
+use sqlx::{AssertSqlSafe, Connection as _, PgConnection};
 use tercet_client::service::{Service, with_services};
-use tercet_testbed::postgres::{ServiceDatabase, create_roles, create_service_database};
+use tercet_testbed::postgres::{ServiceDatabase, create_roles, create_service_database, url_of};
 
 /// One service's database.
 #[derive(Debug, Clone)]
@@ -78,8 +78,7 @@ async fn create(server_url: &str, service: &str, stack: &str) -> anyhow::Result<
         owner_url,
         service_url,
     } = create_service_database(server_url, service, &name).await?;
-    let options: PgConnectOptions = server_url.parse().context("the PostgreSQL URL")?;
-    let admin_url = sqlx::ConnectOptions::to_url_lossy(&options.database(&name)).to_string();
+    let admin_url = url_of(server_url, &name, None).context("the PostgreSQL URL")?;
     Ok(Database {
         name,
         admin_url,

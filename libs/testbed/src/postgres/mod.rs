@@ -14,6 +14,6 @@ pub use replica_identity::tables_without_replica_identity;
 pub use rows_read::rows_read;
 pub use service_database::{
     ServiceDatabase, address_of, copy_service_database, create_roles, create_service_database,
-    url_at,
+    url_at, url_of,
 };
 pub use statement_log::StatementLog;

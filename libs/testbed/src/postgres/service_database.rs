@@ -134,18 +134,44 @@ pub fn address_of(url: &str) -> String {
 pub fn url_at(url: &str, address: SocketAddr) -> String {
     let options = PgConnectOptions::from_str(url).unwrap();
     let options = options.host(&address.ip().to_string()).port(address.port());
-    options.to_url_lossy().to_string()
+    portable_url(&options)
 }
 
 /// `server_url` with another database and optionally another role, whose password is its name.
-pub(super) fn url_of(
-    server_url: &str,
-    database: &str,
-    role: Option<&str>,
-) -> anyhow::Result<String> {
+///
+/// # Errors
+/// `server_url` is not a PostgreSQL URL.
+pub fn url_of(server_url: &str, database: &str, role: Option<&str>) -> anyhow::Result<String> {
     let mut options = PgConnectOptions::from_str(server_url)?.database(database);
     if let Some(role) = role {
         options = options.username(role).password(role);
     }
-    Ok(options.to_url_lossy().to_string())
+    Ok(portable_url(&options))
+}
+
+/// sqlx adds a parameter for which libpq, and so psql, refuses the whole URL. It stays only if it is not the default.
+fn portable_url(options: &PgConnectOptions) -> String {
+    let url = options.to_url_lossy().to_string();
+    url.split('&')
+        .filter(|it| *it != "statement-cache-capacity=100")
+        .collect::<Vec<_>>()
+        .join("&")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn url_gets_no_parameter_that_libpq_refuses() {
+        for query in [
+            "sslmode=require",
+            "sslmode=require&statement-cache-capacity=0",
+        ] {
+            let url = url_of(&format!("postgres://u:p@h:1/a?{query}"), "b", None).unwrap();
+            assert_eq!(url, format!("postgres://u:p@h:1/b?{query}"));
+            let moved = url_at(&url, "127.0.0.1:2".parse().unwrap());
+            assert_eq!(moved, format!("postgres://u:p@127.0.0.1:2/b?{query}"));
+        }
+    }
 }

@@ -207,8 +207,7 @@ fn quoted(text: &str) -> String {
 
 /// A URL without its default parameters and needless escapes. The commands have it in quotes.
 fn short_url(url: &str) -> String {
-    let defaults = "?sslmode=prefer&statement-cache-capacity=100";
-    let url = url.strip_suffix(defaults).unwrap_or(url);
+    let url = url.strip_suffix("?sslmode=prefer").unwrap_or(url);
     url.replace("%5F", "_")
 }
 
@@ -253,10 +252,8 @@ mod tests {
 
     #[test]
     fn short_url_has_no_default_parameters() {
-        let defaults = "?sslmode=prefer&statement-cache-capacity=100";
-        let url = format!("postgres://order_service:order%5Fservice@h:1/d{defaults}");
         assert_eq!(
-            short_url(&url),
+            short_url("postgres://order_service:order%5Fservice@h:1/d?sslmode=prefer"),
             "postgres://order_service:order_service@h:1/d"
         );
         let url = "postgres://h/d?sslmode=require";
