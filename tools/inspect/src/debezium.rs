@@ -21,6 +21,8 @@ use crate::{connect, health::ANSWER_WITHIN, topics};
 
 /// Kafka Connect tries the database before it answers.
 const REGISTERED_WITHIN: Duration = Duration::from_secs(100);
+/// A worker answers a read only after its rebalance.
+const FOUND_WITHIN: Duration = Duration::from_secs(30);
 /// `pg_restore --clean` drops and creates it again, as the database's owner.
 const GIVE_PUBLICATION_TO_OWNER: &str = "DO 'BEGIN EXECUTE ''ALTER PUBLICATION outbox OWNER TO '' || \
     (SELECT datdba::regrole FROM pg_database WHERE datname = current_database()); \
@@ -109,7 +111,7 @@ impl Connector {
     /// Only a 404 means that it does not exist. After any other error, the connector may be another installation's.
     async fn find(&self, url: &Url, part: &str) -> anyhow::Result<Option<Value>> {
         let request = request(Method::GET, url, &self.name, part)?;
-        let response = send(request.timeout(REGISTERED_WITHIN)).await?;
+        let response = send(request.timeout(FOUND_WITHIN)).await?;
         if response.status() == StatusCode::NOT_FOUND {
             return Ok(None);
         }
@@ -207,17 +209,21 @@ mod tests {
         };
         let config = answer(codes[0], json!(connector("db:5432", "live").config));
         let status = answer(codes[1], json!({"tasks": [{"state": state}]}));
+        let (record, puts) = std::sync::mpsc::channel();
+        let put = move || async move { record.send(()).unwrap() };
         let routes = Router::new()
-            .route("/connectors/{name}/config", config.put(StatusCode::OK))
+            .route("/connectors/{name}/config", config.put(put))
             .route("/connectors/{name}/status", status);
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let url = format!("http://{}", listener.local_addr().unwrap())
             .parse()
             .unwrap();
-        tokio::select! {
+        let is_ok = tokio::select! {
             registered = new.register(&url) => registered.is_ok(),
             ended = axum::serve(listener, routes) => panic!("{ended:?}"),
-        }
+        };
+        assert_eq!(puts.try_iter().count(), usize::from(is_ok));
+        is_ok
     }
 
     #[tokio::test]
@@ -229,6 +235,8 @@ mod tests {
             ("copy:5432", "live", "RUNNING", [409, 200], false),
             ("copy:5432", "live", "RUNNING", [200, 500], false),
             ("copy:5432", "live", "", [404, 404], true),
+            ("copy:5432", "staging", "", [200, 404], false),
+            ("db:5432", "live", "", [200, 404], true),
             ("standby:5432", "live", "FAILED", [200, 200], true),
             ("db:5432", "renamed", "RUNNING", [200, 200], true),
         ] {
