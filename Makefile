@@ -208,6 +208,9 @@ kill: build-tests ## kill -9 random services while orders run [TERCET_KILL_SEED=
 mistakes: build-tests ## Run the SDK's fault test on twenty planted mistakes, and on the correct program with both transports
 	$(TESTBED) $(CARGO) test --package tercet-sdk --test it mistakes:: -- --ignored
 
+# Not from the environment, where such common names may mean something else.
+listings: PROGRAM :=
+listings: RULES :=
 listings: export TERCET_LISTINGS_PROGRAM = $(PROGRAM)
 listings: setup ## Run the book's listings under crashes, races and faulty cards [PROGRAM="python3 /abs/driver.py": a port of them; RULES=all or NAME: without each rule, a test must fail]
 	$(if $(and $(PROGRAM),$(RULES)),$(error RULES changes the Rust listings, not a PROGRAM: leave one of the two out))

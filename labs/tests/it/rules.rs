@@ -5,6 +5,7 @@ use std::fs::{self, File};
 use std::path::{Path, PathBuf};
 use std::{env, process::Command};
 
+use tercet_payment_model::API_VERSION;
 use tercet_testbed::print_line;
 
 use crate::mutations::{BY_TEST, Mutation};
@@ -52,6 +53,12 @@ fn run_tests(arguments: &[&str]) -> String {
     tests.current_dir(build_folder().with_file_name("debug"));
     tests.env(PROGRAM_VARIABLE, "./listings-mutant");
     String::from_utf8(tests.args(arguments).output().unwrap().stdout).unwrap()
+}
+
+#[test]
+fn listings_ask_for_the_same_stripe_version_as_the_service() {
+    let header = format!(r#".header("Stripe-Version", "{API_VERSION}")"#);
+    assert!(sources().any(|(_, text)| text.contains(&header)));
 }
 
 #[test]
