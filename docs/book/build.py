@@ -54,6 +54,10 @@ class Book:
             page.read_text("utf-8"),
         )
         text = LAB.sub(lambda block: lab_as_html(block[1]), text)
+        if re.search("✗[^<\n]*✓", text):
+            self.problems.append(
+                f"{page.relative_to(ROOT)}: a lab's columns are not split"
+            )
         if page.parent.parent == ROOT / "libs":
             api = f"[API reference]({rustdoc_of(page)})"
             text = text.replace("\n", f"\n\n{api}\n", 1)
