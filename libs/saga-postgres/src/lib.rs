@@ -45,6 +45,6 @@ pub use watchers::Watch;
 /// The tables, for a migration of your own, beside [`INBOX_SCHEMA`].
 pub const SCHEMA: &str = include_str!("../schema.sql");
 
-/// For a later migration, if a step [may wait](tercet_saga::Step::may_wait). Without it, the engine reads all sleeping
-/// sagas every two seconds.
+/// For a later migration, if a step [may wait](tercet_saga::Step::may_wait). Without it, the timers' scans read each
+/// sleeping saga in the last five minutes before its limit.
 pub const SLEEP_INDEX: &str = include_str!("../sleep_index.sql");
