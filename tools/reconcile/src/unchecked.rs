@@ -68,13 +68,13 @@ impl Reconciliation {
 
     /// Nothing if every check was made and found no difference.
     pub fn problem(&self) -> Option<String> {
-        match (self.tally.differences(), self.not_checked()) {
+        let count = self.tally.differences();
+        let differences = format!("{count} difference{}", if count == 1 { "" } else { "s" });
+        match (count, self.not_checked()) {
             (0, 0) => None,
-            (differences, 0) => Some(format!("{differences} differences")),
+            (_, 0) => Some(differences),
             (0, unchecked) => Some(format!("{unchecked} not checked")),
-            (differences, unchecked) => Some(format!(
-                "{differences} differences, {unchecked} not checked"
-            )),
+            (_, unchecked) => Some(format!("{differences}, {unchecked} not checked")),
         }
     }
 
