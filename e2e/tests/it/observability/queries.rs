@@ -10,6 +10,15 @@ use crate::fixture::{self, Fixture, canaries, receiver::Receiver};
 use crate::recover::scene::as_owner;
 
 const SKU: &str = "E2E-DASHBOARD";
+/// In a query, these words are followed by a list of labels.
+const BEFORE_LABELS: [&str; 6] = [
+    "by",
+    "without",
+    "on",
+    "ignoring",
+    "group_left",
+    "group_right",
+];
 
 #[test]
 #[ignore = "needs prometheus: make test-all"]
@@ -153,9 +162,8 @@ fn selectors(expression: &str) -> Vec<&str> {
         .map(|(at, _)| expression.split_at(at + 1));
     arguments
         .filter(|(before, _)| {
-            !["by (", "on (", "\"("]
-                .iter()
-                .any(|it| before.ends_with(it))
+            let before = before.strip_suffix('(').unwrap().trim_end();
+            !before.ends_with('"') && !BEFORE_LABELS.iter().any(|it| before.ends_with(it))
         })
         .filter_map(|(_, argument)| {
             let argument = argument.trim_start();
@@ -174,4 +182,7 @@ fn selectors_are_found_with_their_matchers() {
     let rule =
         r#"time() - sum by (job) (rate(a_b{c=~"(d|e)"}[5m])) / max( f) and on (job) rate(g[1m])"#;
     assert_eq!(selectors(rule), [r#"a_b{c=~"(d|e)"}"#, "f", "g"]);
+    let rule =
+        "sum without(a) (b) / ignoring (c) group_left (d) max(e) * on (f) group_right(g) (h)";
+    assert_eq!(selectors(rule), ["b", "e", "h"]);
 }
