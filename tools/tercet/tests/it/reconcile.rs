@@ -94,6 +94,16 @@ no difference, 1 movements matched
 }
 
 #[tokio::test]
+async fn one_difference_is_written_in_the_singular() {
+    let dispute = format!("txn_1;31.01.2026;eur;5,50-;dispute;{};;", payment(1));
+    let (_, text, _) = Scene::new(0, &[dispute]).await.reconcile("");
+    assert!(
+        text.contains("1 difference") && !text.contains("1 differences"),
+        "{text}"
+    );
+}
+
+#[tokio::test]
 async fn formulas_stay_text_in_csv_and_json() {
     let dispute = format!("=1+1,@A1\x1b;31.01.2026;eur;5,50-;dispute;{};;", payment(1));
     let scene = Scene::new(0, &[dispute]).await;
