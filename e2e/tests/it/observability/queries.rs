@@ -157,17 +157,19 @@ async fn check_documented(fixture: &Fixture) {
 
 /// The metrics of a rule with their matchers. Each is the argument of a function or an aggregation.
 fn selectors(expression: &str) -> Vec<&str> {
+    let ends_name = |it: char| !it.is_ascii_lowercase() && it != '_';
     let arguments = expression
         .match_indices('(')
         .map(|(at, _)| expression.split_at(at + 1));
     arguments
         .filter(|(before, _)| {
             let before = before.strip_suffix('(').unwrap().trim_end();
-            !before.ends_with('"') && !BEFORE_LABELS.iter().any(|it| before.ends_with(it))
+            let word = before.rsplit(ends_name).next().unwrap();
+            !before.ends_with('"') && !BEFORE_LABELS.contains(&word)
         })
         .filter_map(|(_, argument)| {
             let argument = argument.trim_start();
-            let end = argument.find(|it: char| !it.is_ascii_lowercase() && it != '_')?;
+            let end = argument.find(ends_name)?;
             match argument.as_bytes()[end] {
                 b'{' => argument.split_inclusive('}').next(),
                 b')' | b'[' if end > 0 => Some(&argument[..end]),
@@ -185,4 +187,5 @@ fn selectors_are_found_with_their_matchers() {
     let rule =
         "sum without(a) (b) / ignoring (c) group_left (d) max(e) * on (f) group_right(g) (h)";
     assert_eq!(selectors(rule), ["b", "e", "h"]);
+    assert_eq!(selectors("fraction(a) / on(b) max(c)"), ["a", "c"]);
 }
