@@ -2,7 +2,7 @@
 
 use tercet_client::screen::TextStyle;
 
-use crate::{Kind, Report};
+use crate::{Kind, Report, tally::differences_in_words};
 
 /// Moved to the crate's root.
 pub mod ours {
@@ -29,7 +29,7 @@ impl Report {
         let verdict = if self.clean {
             style.good("no difference")
         } else {
-            style.bad(&format!("{} differences", self.differences.len()))
+            style.bad(&differences_in_words(self.differences.len()))
         };
         format!("{verdict}, {matched} movements matched")
     }

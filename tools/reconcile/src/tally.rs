@@ -96,3 +96,7 @@ pub(super) fn sum(minor: i128, currency: &str) -> String {
         Err(_) => format!("{minor} minor units of {currency}"),
     }
 }
+
+pub(crate) fn differences_in_words(count: usize) -> String {
+    format!("{count} difference{}", if count == 1 { "" } else { "s" })
+}

@@ -2,7 +2,7 @@
 
 use serde::Serialize;
 
-use crate::{Reconciliation, uncompared::Reason};
+use crate::{Reconciliation, tally::differences_in_words, uncompared::Reason};
 
 const ADD_METADATA: &str = "export the report \"Itemized balance change from activity\" with the columns \
                             payment_metadata[payment_id] and refund_metadata[refund_id]";
@@ -69,7 +69,7 @@ impl Reconciliation {
     /// Nothing if every check was made and found no difference.
     pub fn problem(&self) -> Option<String> {
         let count = self.tally.differences();
-        let differences = format!("{count} difference{}", if count == 1 { "" } else { "s" });
+        let differences = differences_in_words(count);
         match (count, self.not_checked()) {
             (0, 0) => None,
             (_, 0) => Some(differences),

@@ -16,7 +16,7 @@ use super::{
     finding::{Finding, LateCharge},
     recorded::{Recorded, Snapshot},
     settlement::{self, Options, Reported},
-    tally::{Tally, Total},
+    tally::{Tally, Total, differences_in_words},
 };
 use crate::sorter::Keyed;
 
@@ -219,7 +219,7 @@ impl Report {
     }
 
     pub fn draw(&self, style: TextStyle) -> String {
-        let problem = (!self.clean).then(|| format!("{} differences", self.differences.len()));
+        let problem = (!self.clean).then(|| differences_in_words(self.differences.len()));
         let tally = self.tally().draw(problem, style);
         if self.clean {
             return tally;
