@@ -106,6 +106,16 @@ fn report_must_have_only_what_certainly_moved_in_its_period() {
     assert!(!missing(0, 120), "stored after");
 }
 
+#[test]
+fn one_difference_is_drawn_in_the_singular() {
+    let here = [1, 2].map(|n| ours(charge(n), money(100, "EUR"), "CHARGED"));
+    let period = START..START + Duration::hours(1);
+    let draw = |here| compare(&Settlement::default(), here, &period).draw(TextStyle::PLAIN);
+    let (one, two) = (draw(&here[..1]), draw(&here));
+    assert!(one.contains("1 difference,"), "{one}");
+    assert!(two.contains("2 differences,"), "{two}");
+}
+
 const HEADINGS: &str = "balance_transaction_id,created_utc,currency,gross,reporting_category,\
     source_id,payment_metadata[payment_id],refund_metadata[refund_id]\n";
 
