@@ -1,13 +1,13 @@
 use std::fs::Permissions;
 use std::os::unix::fs::{PermissionsExt, chown};
 use std::os::unix::process::CommandExt;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::process::{Command, ExitStatus};
 use std::time::Duration;
 
 use anyhow::{Context, bail};
-use nix::sys::signal::Signal;
-use nix::unistd::{User, geteuid};
+use nix::sys::signal::{Signal, kill};
+use nix::unistd::{Pid, User, geteuid};
 use sqlx::{Connection, PgConnection};
 use tempfile::TempDir;
 
@@ -86,6 +86,31 @@ impl LocalPostgres {
         Self::of(cluster).await
     }
 
+    /// Another server on a base backup of this one, like a promoted standby or the snapshot of a disk.
+    ///
+    /// # Errors
+    /// The backup fails, or the server does not start.
+    pub async fn snapshot(&self) -> anyhow::Result<Self> {
+        let cluster = Cluster::empty(self.cluster.options.clone())?;
+        let arguments = ["--checkpoint=fast", "--dbname", &self.url];
+        cluster.run("pg_basebackup", &arguments).await?;
+        Self::of(cluster).await
+    }
+
+    /// Stops this server, and starts another on the result of `pg_upgrade`, which also works within one version.
+    ///
+    /// # Errors
+    /// The upgrade fails, or the server does not start.
+    pub async fn upgrade(mut self) -> anyhow::Result<Self> {
+        kill(Pid::from_raw(self.pid().try_into()?), Signal::SIGINT)?;
+        self.wait_for_exit().await?;
+        let cluster = Cluster::create(self.cluster.options.clone()).await?;
+        let bin = format!("--old-bindir={}", cluster.bin.display());
+        let data = format!("--old-datadir={}", self.cluster.data().display());
+        cluster.run("pg_upgrade", &[&bin, &data]).await?;
+        Self::of(cluster).await
+    }
+
     async fn of(cluster: Cluster) -> anyhow::Result<Self> {
         let mut postgres = Self {
             url: format!("postgres://postgres@127.0.0.1:{}/postgres", cluster.port),
@@ -146,6 +171,15 @@ impl LocalPostgres {
 
 impl Cluster {
     async fn create(options: PostgresOptions) -> anyhow::Result<Self> {
+        let cluster = Self::empty(options)?;
+        // The C locale sorts strings equally on every machine.
+        cluster
+            .run("initdb", &["-A", "trust", "-E", "UTF8", "--locale=C"])
+            .await?;
+        Ok(cluster)
+    }
+
+    fn empty(options: PostgresOptions) -> anyhow::Result<Self> {
         let bin = programs::postgres_bin()?;
         let user = unprivileged_user()?;
         let folder = tempfile::Builder::new()
@@ -159,17 +193,37 @@ impl Cluster {
                 Some(user.gid.as_raw()),
             )?;
         }
-        let cluster = Self {
+        Ok(Self {
             bin,
             user,
             port: free_port(),
             options,
             settings: &[],
             folder,
-        };
-        let log = cluster.folder.path().join("initdb.log");
-        init(cluster.program("initdb"), &cluster.data(), &log).await?;
-        Ok(cluster)
+        })
+    }
+
+    /// Runs a program that fills the data folder.
+    async fn run(&self, name: &str, arguments: &[&str]) -> anyhow::Result<()> {
+        let log = self.folder.path().join(format!("{name}.log"));
+        let output = log::open(&log)?;
+        let status = tokio::process::Command::from(self.program(name))
+            .arg("-D")
+            .arg(self.data())
+            // `--no-sync` concerns this program only: the server itself syncs its writes as usual.
+            .args(["-U", "postgres", "--no-sync"])
+            .args(arguments)
+            .stdout(output.try_clone()?)
+            .stderr(output)
+            .process_group(0)
+            .kill_on_drop(true)
+            .status()
+            .await
+            .with_context(|| format!("cannot start {name}"))?;
+        if !status.success() {
+            bail!("{name} failed ({status}){}", end_of(&log));
+        }
+        Ok(())
     }
 
     fn start_server(&self) -> anyhow::Result<Daemon> {
@@ -208,29 +262,6 @@ impl Cluster {
     fn data(&self) -> PathBuf {
         self.folder.path().join("data")
     }
-}
-
-async fn init(mut initdb: Command, data: &Path, log: &Path) -> anyhow::Result<()> {
-    let output = log::open(log)?;
-    initdb
-        .arg("-D")
-        .arg(data)
-        .args(["-U", "postgres", "-A", "trust", "-E", "UTF8"])
-        // The C locale sorts strings equally on every machine. `--no-sync` concerns initdb only: the server itself
-        // syncs its writes as usual.
-        .args(["--locale=C", "--no-sync"])
-        .stdout(output.try_clone()?)
-        .stderr(output);
-    let status = tokio::process::Command::from(initdb)
-        .process_group(0)
-        .kill_on_drop(true)
-        .status()
-        .await
-        .context("cannot start initdb")?;
-    if !status.success() {
-        bail!("initdb failed ({status}){}", end_of(log));
-    }
-    Ok(())
 }
 
 fn unprivileged_user() -> anyhow::Result<Option<User>> {

@@ -57,12 +57,20 @@ impl Process {
     /// # Errors
     /// It exited, or is not ready in time. The error shows the end of its log.
     pub async fn wait_ready(&mut self, within: Duration) -> anyhow::Result<()> {
+        self.wait_until(&self.options.ready.clone(), within).await
+    }
+
+    /// The same with another condition than that of its options.
+    ///
+    /// # Errors
+    /// Those of [`wait_ready`](Self::wait_ready).
+    pub async fn wait_until(&mut self, ready: &Ready, within: Duration) -> anyhow::Result<()> {
         let deadline = Instant::now() + within;
         loop {
             if let Some(status) = self.child.try_wait()? {
                 bail!(self.with_log(&format!("{} exited ({status})", self.options.name)));
             }
-            let Err(why) = self.options.ready.probe().await else {
+            let Err(why) = ready.probe().await else {
                 return Ok(());
             };
             if Instant::now() >= deadline {
