@@ -80,3 +80,7 @@ pub const DETACH: Rules = Rules::new(
      SELECT sku, 'ADJUSTED', sum(on_hand), 0, gen_random_uuid(), 'tercet detach'
        FROM stock GROUP BY sku HAVING sum(on_hand) > 0",
 );
+
+/// For [`pause_if_restored`](tercet_model::installation::Installation::pause_if_restored). It changes no row, because
+/// the mark itself stops reservations and their expiry.
+pub const PAUSE: &str = "SELECT";

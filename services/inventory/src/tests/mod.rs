@@ -21,6 +21,7 @@ mod duplicates;
 mod expire_reservations;
 mod hot_sku;
 mod list_stock;
+mod mark;
 mod races;
 mod release_reservation;
 mod reserve_stock;

@@ -5,14 +5,15 @@
 //! only an operator's override changes them. The recovery continues each by its plan. At its end, only the orders whose
 //! cases are still open stay paused.
 
-use sqlx::PgConnection;
+use sqlx::{PgConnection, PgPool};
 use tercet_model::installation::Installation;
+use time::OffsetDateTime;
 use uuid::Uuid;
 
-/// For [`Installation::pause_if_restored`].
+/// For [`Installation::pause_if_restored`]. Only an order that was not paused before gets exactly the time of the mark.
 pub const PAUSE: &str = "
     INSERT INTO paused_orders SELECT DISTINCT subject_id FROM sagas WHERE status IN ('RUNNING', 'COMPENSATING')
-        ON CONFLICT (order_id) DO UPDATE SET since = now()";
+        ON CONFLICT (order_id) DO UPDATE SET since = clock_timestamp()";
 
 /// The query for their ids.
 pub const PAUSED: &str = "SELECT order_id FROM paused_orders";
@@ -49,4 +50,28 @@ pub async fn end_except(connection: &mut PgConnection, open: &[Uuid]) -> sqlx::R
         Installation::set_restored(connection, false).await?;
     }
     Ok(())
+}
+
+/// An order's id is a `UUIDv7`. Any other counts as old.
+pub fn placed_at(order_id: Uuid) -> OffsetDateTime {
+    let (seconds, nanos) = order_id.get_timestamp().map_or((0, 0), |it| it.to_unix());
+    let nanos = i128::from(seconds) * 1_000_000_000 + i128::from(nanos);
+    OffsetDateTime::from_unix_timestamp_nanos(nanos).unwrap_or(OffsetDateTime::UNIX_EPOCH)
+}
+
+/// Whether the database lacks an order that is newer than its mark. It cannot have lost that, so its original has it.
+pub async fn is_placed_elsewhere(pool: &PgPool, id: Uuid) -> sqlx::Result<bool> {
+    let select = sqlx::query_scalar(
+        "SELECT marked_at < $2 IS TRUE AND NOT EXISTS (SELECT FROM orders WHERE id = $1) FROM installation",
+    );
+    select.bind(id).bind(placed_at(id)).fetch_one(pool).await
+}
+
+/// The paused orders, without those that only the present mark has paused. Also for a schema without `marked_at`.
+pub async fn paused_before_mark(connection: &mut PgConnection) -> sqlx::Result<Vec<Uuid>> {
+    let select = sqlx::query_scalar(
+        "SELECT order_id FROM paused_orders, installation AS it
+          WHERE since IS DISTINCT FROM (to_jsonb(it)->>'marked_at')::timestamptz",
+    );
+    select.fetch_all(connection).await
 }

@@ -12,7 +12,12 @@ pub struct Rules {
     reset: &'static str,
 }
 
-const KEPT: [&str; 3] = ["installation", "outbox_partitions", "outbox_debezium"];
+const KEPT: [&str; 4] = [
+    "installation",
+    "installation_stamps",
+    "outbox_partitions",
+    "outbox_debezium",
+];
 
 /// A copy has no replication slot, so its relay publishes until it has a connector of its own. Debezium's header with
 /// the identity is a literal in `outbox_to_log`.

@@ -9,6 +9,9 @@ use crate::row;
 /// The header of each event that has the identity.
 pub const HEADER: &str = "ce_installation";
 
+/// The check of `/readyz` that fails while the database has the mark.
+pub const MARK_CHECK: &str = "recovery";
+
 /// Whether an event with this [`HEADER`] is of another database than `ours`. Earlier releases wrote none.
 pub fn is_foreign(header: Option<&str>, ours: Uuid) -> bool {
     header.is_some_and(|it| Uuid::parse_str(it).is_ok_and(|id| id != ours))
@@ -25,6 +28,33 @@ macro_rules! location {
     };
 }
 
+/// `$rows` has the columns of `installation`, and `is_reloaded`. A location ends with ` restored` once its mark was
+/// noticed.
+macro_rules! select {
+    ($rows:literal) => {
+        concat!(
+            "SELECT id, created_at, took_over_at, is_restored, is_restored AND NOT is_noticed AS is_unnoticed,
+                    CASE WHEN is_noticed THEN marked_at END AS marked_at
+               FROM ", $rows, " AS stored, ", location!(), " AS found (here),
+                    LATERAL (SELECT location IS NOT NULL AND (location <> here OR is_reloaded) AS is_restored,
+                                    location = here || ' restored' AND NOT is_reloaded AS is_noticed) AS mark"
+        )
+    };
+}
+
+/// The migration that creates `installation_stamps` explains them.
+const SELECT: &str = select!(
+    "(SELECT *, EXISTS (SELECT FROM installation_stamps AS latest, installation_stamps AS earlier
+                         WHERE latest.is_latest AND NOT earlier.is_latest
+                           AND (latest.xmin = earlier.xmin OR latest.xmin::text <> latest.written_by)) AS is_reloaded
+        FROM installation)"
+);
+/// The tools also mark a backup that is not migrated yet.
+const SELECT_UNMIGRATED: &str = select!(
+    "(SELECT id, created_at, location, NULL::timestamptz AS marked_at, NULL::timestamptz AS took_over_at,
+             false AS is_reloaded FROM installation)"
+);
+
 row! {
     #[derive(Debug, Clone, Copy, PartialEq, Eq)]
     #[non_exhaustive]
@@ -34,16 +64,23 @@ row! {
         pub created_at: OffsetDateTime,
         /// From a restore or a copy until `tercet recover` has ended.
         pub is_restored: bool,
+        /// It has the mark, and its open work is not paused yet.
+        pub is_unnoticed: bool,
+        /// When its work was paused. The database has lost nothing that happened later.
+        pub marked_at: Option<OffsetDateTime>,
+        /// Until then, its topic may have belonged to other installations.
+        pub took_over_at: Option<OffsetDateTime>,
     }
 }
 
 impl Installation {
     pub async fn read(connection: &mut PgConnection) -> sqlx::Result<Self> {
-        let select = concat!(
-            "SELECT id, created_at, location <> ",
-            location!(),
-            " IS TRUE AS is_restored FROM installation"
-        );
+        let is_migrated = has_table(connection, "installation_stamps").await?;
+        let select = if is_migrated {
+            SELECT
+        } else {
+            SELECT_UNMIGRATED
+        };
         sqlx::query_as(select).fetch_one(connection).await
     }
 
@@ -65,22 +102,24 @@ impl Installation {
     }
 
     /// Runs `pause` once after each restore. It is the service's statement that pauses the work which the backup has
-    /// left open. The suffix of the location shows that this was done, and the mark stays. Call it in a transaction.
+    /// left open. The mark stays. Call it in a transaction.
     pub async fn pause_if_restored(
         connection: &mut PgConnection,
         pause: &'static str,
     ) -> sqlx::Result<()> {
         const NOTICE: &str = concat!(
-            "UPDATE installation SET location = here || ' restored' FROM ",
+            "UPDATE installation SET location = ",
             location!(),
-            " AS found (here) WHERE location NOT IN (here, here || ' restored')"
+            " || ' restored'"
         );
-        if sqlx::query(NOTICE)
-            .execute(&mut *connection)
-            .await?
-            .rows_affected()
-            > 0
-        {
+        if !Self::read(connection).await?.is_unnoticed {
+            return Ok(());
+        }
+        // Another instance may notice it at the same time.
+        let lock = sqlx::query("SELECT FROM installation FOR UPDATE");
+        lock.execute(&mut *connection).await?;
+        if Self::read(connection).await?.is_unnoticed {
+            sqlx::query(NOTICE).execute(&mut *connection).await?;
             sqlx::query(pause).execute(&mut *connection).await?;
         }
         Ok(())

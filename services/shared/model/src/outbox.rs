@@ -104,12 +104,16 @@ pub async fn latest_topic(connection: &mut PgConnection) -> sqlx::Result<Option<
 }
 
 /// The topic that the database has published to: `expected`, or the same under another prefix. If the outbox is purged,
-/// only the order database knows it, from the offsets of its history.
+/// the installation's row has it. Before that row had a topic, only the offsets of the order history did.
 pub async fn used_topic(
     connection: &mut PgConnection,
     expected: &str,
 ) -> sqlx::Result<Option<String>> {
-    let latest = latest_topic(connection).await?;
+    let mut latest = latest_topic(connection).await?;
+    if latest.is_none() && has_table(connection, "installation_stamps").await? {
+        let stored = sqlx::query_scalar("SELECT topic FROM installation");
+        latest = stored.fetch_one(&mut *connection).await?;
+    }
     if latest.is_some() || !has_table(connection, "order_history_reader").await? {
         return Ok(latest);
     }
