@@ -3,6 +3,8 @@
 
 #[cfg(feature = "clap")]
 pub mod arguments;
+#[cfg(feature = "kafka")]
+mod compat;
 pub mod environment;
 #[cfg(feature = "grpc")]
 pub mod grpc;

@@ -10,37 +10,29 @@ use rdkafka::{
     consumer::Consumer as _,
     error::{KafkaError, RDKafkaErrorCode},
     message::{BorrowedMessage, Headers as _},
-    types::RDKafkaRespErr,
 };
 
-use super::{KafkaSettings, observer::Observer};
+use super::{KafkaSettings, Members, observer::Observer};
 
 /// The header of an event that has the identity of its database.
 pub const INSTALLATION_HEADER: &str = "ce_installation";
-const READ_TIMEOUT: Duration = Duration::from_secs(3);
 
 impl KafkaSettings {
     /// The `ce_installation` headers of each partition's last record, sorted and distinct. A record without one adds
-    /// nothing, and a missing topic counts as empty. `None` if the topic cannot be read within three seconds.
-    pub async fn latest_installations(&self, brokers: &str, topic: &str) -> Option<Vec<String>> {
+    /// nothing.
+    pub async fn last_publishers(&self, brokers: &str, topic: &str) -> Members {
         // librdkafka requires a group. It reads from given offsets also if ACLs forbid that group.
         let mut config = self.observer_config(brokers, &format!("{topic}.observer"));
         config
             .set("enable.partition.eof", "true")
             .set("fetch.wait.max.ms", "50");
         let topic = topic.to_owned();
-        let deadline = Instant::now() + READ_TIMEOUT;
-        let installations = self.observe(config, move |observer| {
-            read(
-                observer,
-                &last_offsets(observer, &topic, deadline)?,
-                deadline,
-            )
-        });
-        // The deadline does not limit name resolution or the request for a token.
-        tokio::time::timeout(READ_TIMEOUT, installations)
-            .await
-            .ok()?
+        self.list(config, Some(topic.clone()), move |observer, timeout| {
+            let deadline = Instant::now() + timeout;
+            let last = last_offsets(observer, &topic, deadline)?;
+            read(observer, &last, deadline)
+        })
+        .await
     }
 }
 
@@ -50,7 +42,11 @@ fn last_offsets(observer: &Observer, topic: &str, deadline: Instant) -> Option<T
     let metadata = observer.fetch_metadata(Some(topic), left(deadline)?).ok()?;
     let found = metadata.topics().first()?;
     if let Some(error) = found.error() {
-        return (error == RDKafkaRespErr::RD_KAFKA_RESP_ERR_UNKNOWN_TOPIC_OR_PART).then_some(last);
+        let is_final = matches!(
+            error.into(),
+            RDKafkaErrorCode::UnknownTopicOrPartition | RDKafkaErrorCode::TopicAuthorizationFailed
+        );
+        return is_final.then_some(last);
     }
     let mut ends = TopicPartitionList::new();
     for partition in found.partitions() {
@@ -88,7 +84,7 @@ fn read(observer: &Observer, last: &TopicPartitionList, deadline: Instant) -> Op
             }
             Some(Err(KafkaError::MessageConsumption(
                 RDKafkaErrorCode::TopicAuthorizationFailed,
-            ))) => return None,
+            ))) => break,
             _ => {}
         }
     }

@@ -3,7 +3,7 @@
 use std::{
     ops::ControlFlow,
     sync::mpsc::{self, RecvTimeoutError},
-    time::Duration,
+    time::{Duration, Instant},
 };
 
 use rdkafka::{
@@ -15,16 +15,17 @@ use rdkafka::{
 
 use super::{DEFAULT_SESSION_TIMEOUT, KafkaSettings, observer::Observer, tokens::POLL};
 
-const METADATA_TIMEOUT: Duration = Duration::from_secs(5);
+/// As long as librdkafka itself waits for a connection.
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(30);
 const LIST_TIMEOUT: Duration = Duration::from_secs(3);
 const REMOVAL_MARGIN: Duration = Duration::from_secs(4);
 const POLL_EVERY: Duration = Duration::from_millis(500);
 
-/// The result of [`KafkaSettings::members`].
+/// The result of [`KafkaSettings::members`] and [`KafkaSettings::last_publishers`].
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Members {
-    /// Each member's `client.id`. Empty also if the group does not exist, or if ACLs forbid describing it.
+    /// Their ids. Empty also if the group or the topic does not exist, or if ACLs forbid it.
     Listed(Vec<String>),
     /// No broker responds.
     Unreachable,
@@ -34,13 +35,54 @@ pub enum Members {
     Embedded,
 }
 
+/// How a process takes part in its consumer groups at present.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Membership {
+    /// Its `client.id`.
+    pub client_id: String,
+    /// Its `group.instance.id`.
+    pub instance_id: String,
+    /// Otherwise it stays out of its groups, or leaves them.
+    pub may_join: bool,
+    /// Its database may be a copy. So it commits no offset, and the original still gets every message.
+    pub is_provisional: bool,
+}
+
 impl KafkaSettings {
-    /// Lists the members of `group` without joining it.
+    /// Lists the `client.id` of each member of `group` without joining it.
     pub async fn members(&self, brokers: &str, group: &str) -> Members {
         let config = self.observer_config(brokers, group);
         let group = group.to_owned();
-        let members = self.observe(config, move |observer| list(observer, &group));
-        members.await.unwrap_or(Members::Unreachable)
+        self.list(config, None, move |observer, timeout| {
+            let listed = observer.fetch_group_list(Some(&group), timeout).ok()?;
+            let members = listed.groups().iter().flat_map(GroupInfo::members);
+            Some(members.map(|it| it.client_id().to_owned()).collect())
+        })
+        .await
+    }
+
+    /// Connects, and then runs `query` with its time limit. A query about one `topic` needs only that one's metadata.
+    pub(super) async fn list(
+        &self,
+        config: ClientConfig,
+        topic: Option<String>,
+        query: impl FnOnce(&Observer, Duration) -> Option<Vec<String>> + Send + 'static,
+    ) -> Members {
+        let list = self.observe(config, move |observer| {
+            let began = Instant::now();
+            observer
+                .fetch_metadata(topic.as_deref(), CONNECT_TIMEOUT)
+                .ok()?;
+            // The query connects to further brokers, which are as slow as the first.
+            let timeout = LIST_TIMEOUT + 4 * began.elapsed();
+            let cluster = observer.client().fetch_cluster_id(timeout);
+            if cluster.is_some_and(|id| id.starts_with("mockCluster")) {
+                return Some(Members::Embedded);
+            }
+            Some(query(observer, timeout).map_or(Members::Hidden, Members::Listed))
+        });
+        list.await.unwrap_or(Members::Unreachable)
     }
 
     /// The time after which a killed member is no longer listed: its session timeout and a margin.
@@ -73,20 +115,6 @@ impl KafkaSettings {
         }
         sender
     }
-}
-
-fn list(observer: &Observer, group: &str) -> Option<Members> {
-    observer.fetch_metadata(None, METADATA_TIMEOUT).ok()?;
-    let cluster = observer.client().fetch_cluster_id(LIST_TIMEOUT);
-    if cluster.is_some_and(|id| id.starts_with("mockCluster")) {
-        return Some(Members::Embedded);
-    }
-    let Ok(listed) = observer.fetch_group_list(Some(group), LIST_TIMEOUT) else {
-        return Some(Members::Hidden);
-    };
-    let members = listed.groups().iter().flat_map(GroupInfo::members);
-    let ids = members.map(|member| member.client_id().to_owned());
-    Some(Members::Listed(ids.collect()))
 }
 
 struct IdleMember {

@@ -15,7 +15,7 @@ mod tokens;
 
 pub use last_records::INSTALLATION_HEADER;
 pub use log_limit::LogLimit;
-pub use members::Members;
+pub use members::{Members, Membership};
 #[cfg(feature = "postgres")]
 pub use place::{Place, Verdict};
 pub use settings::{KafkaSettings, Version};

@@ -1,11 +1,16 @@
-//! Decides whether the members of a consumer group work on this database or on another.
+//! Shows whether the members of a consumer group work on this database or on another.
 //!
 //! A copy of a database has the same rows, so no stored identity distinguishes it from its original. Its *place* does:
-//! the server, the database's name and the outbox's schema. Each member has its place in its `client.id`.
+//! the running server, the database's name and the outbox's schema. Each member states its place and its mark in its
+//! `client.id`, and joins again when one of them changes.
 
 use sqlx::{AssertSqlSafe, PgConnection};
 
+use super::Membership;
+
 const SEPARATOR: &str = ".at.";
+const MARKED: &str = ".marked";
+const UNMARKED: &str = ".unmarked";
 const NAME_DIGITS: usize = 16;
 /// PostgreSQL truncates a longer `application_name`.
 const APPLICATION_NAME_BYTES: usize = 63;
@@ -76,7 +81,25 @@ impl Place {
         })
     }
 
-    /// The `client.id` of an instance that works on this database.
+    /// For an instance that works on this database. The place is also in its static id, because a member that replaces
+    /// another of the same id would fence it, and could be listed with that one's `client.id`.
+    pub fn membership(&self, instance: &str, is_marked: bool) -> Membership {
+        let instance_id = self.client_id(instance);
+        let mark = if is_marked { MARKED } else { UNMARKED };
+        Membership {
+            client_id: format!("{instance_id}{mark}"),
+            instance_id,
+            may_join: false,
+            is_provisional: is_marked,
+        }
+    }
+
+    /// Whether a member states that its database has the mark. It then leaves when another installation joins.
+    pub fn is_marked(client_id: &str) -> bool {
+        client_id.ends_with(MARKED)
+    }
+
+    /// The `client.id` of an instance that has started on this database, and does not follow its changes.
     pub fn client_id(&self, instance: &str) -> String {
         format!("{instance}{SEPARATOR}{}.{}", self.name, self.started)
     }
@@ -100,6 +123,17 @@ impl Place {
 
     fn judge_one(&self, member: &str, own: &str, is_marked: bool) -> Verdict {
         let instance = Self::instance_of(member);
+        if let Some(stated) = member
+            .strip_suffix(MARKED)
+            .or(member.strip_suffix(UNMARKED))
+        {
+            return if stated == self.client_id(instance) {
+                Verdict::Ours
+            } else {
+                Verdict::Rival(instance.to_owned())
+            };
+        }
+        // Up to 0.1.10, a member states at most where it has started. Its sessions show where it works now.
         let session = instance.get(..APPLICATION_NAME_BYTES).unwrap_or(instance);
         // The caller's own sessions prove nothing, because another installation may use the same instance id.
         let is_connected = instance != own && self.sessions.iter().any(|it| it == session);
@@ -152,6 +186,18 @@ mod tests {
     fn member_is_judged_by_place_session_and_mark() {
         let long = "x".repeat(70);
         for (member, unmarked, marked) in [
+            ("far.at.aaaaaaaaaaaaaaaa.1.unmarked", Ours, Ours),
+            ("far.at.aaaaaaaaaaaaaaaa.1.marked", Ours, Ours),
+            (
+                "peer.at.aaaaaaaaaaaaaaaa.2.unmarked",
+                rival("peer"),
+                rival("peer"),
+            ),
+            (
+                "peer.at.bbbbbbbbbbbbbbbb.1.marked",
+                rival("peer"),
+                rival("peer"),
+            ),
             ("peer", Ours, Ours),
             (long.as_str(), Ours, Ours),
             ("far", Unknown, rival("far")),

@@ -64,6 +64,8 @@ pub(crate) struct Context {
     revoke_timeout: Duration,
     queue_max: usize,
     commit_failed: AtomicBool,
+    /// Then there are no offsets to commit.
+    is_provisional: AtomicBool,
     /// For connection failures, which librdkafka logs many times a second.
     failures: LogLimit,
     tokens: Tokens,
@@ -88,11 +90,23 @@ impl Context {
             revoke_timeout,
             queue_max: queue_max.max(1),
             commit_failed: AtomicBool::new(false),
+            is_provisional: AtomicBool::new(false),
             failures: LogLimit::default(),
             tokens,
             health,
             rewind,
         }
+    }
+
+    pub(crate) fn set_provisional(&self, is_provisional: bool) {
+        self.is_provisional.store(is_provisional, Ordering::Relaxed);
+        if let Some(rewind) = self.rewind.as_ref().filter(|_| is_provisional) {
+            rewind.begin();
+        }
+    }
+
+    fn may_commit(&self, handled: i64) -> bool {
+        handled != NO_OFFSET && !self.is_provisional.load(Ordering::Relaxed)
     }
 
     /// Never contended: only the polling thread locks it, and not during a poll.
@@ -161,7 +175,7 @@ impl Context {
                     drop(timeout(self.revoke_timeout, &mut stopped.task).await);
                 }
                 let handled = stopped.handled.load(Ordering::Acquire);
-                if handled != NO_OFFSET && handled != stopped.committed {
+                if self.may_commit(handled) && handled != stopped.committed {
                     add(&mut offsets, &topic, partition, handled);
                 }
             }
@@ -176,7 +190,7 @@ impl Context {
         for ((topic, partition), assigned) in self.assigned().iter_mut() {
             let handled = assigned.handled.load(Ordering::Acquire);
             // Not "greater": in a recreated topic, offsets start again.
-            if handled != NO_OFFSET && (retry || handled != assigned.committed) {
+            if self.may_commit(handled) && (retry || handled != assigned.committed) {
                 assigned.committed = handled;
                 add(&mut offsets, topic, *partition, handled);
             }

@@ -3,7 +3,8 @@
 use std::time::Duration;
 
 use rdkafka::{ClientConfig, config::RDKafkaLogLevel};
-use tercet_connect::kafka::{DEFAULT_SESSION_TIMEOUT, KafkaSettings};
+use tercet_connect::kafka::{DEFAULT_SESSION_TIMEOUT, KafkaSettings, Membership};
+use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
 /// A member learns of a rebalance only from the response to a heartbeat, and partitions that move wait for all members.
@@ -29,6 +30,9 @@ pub struct ConsumerOptions {
     /// The consumer joins its group only after this token is cancelled. Until then it is not ready, and its health
     /// reports connection errors. Default: none, so it joins immediately.
     pub join_after: Option<CancellationToken>,
+    /// Replaces the three settings above. The consumer leaves its group when it changes, and joins again if it may.
+    /// Default: none.
+    pub membership: Option<watch::Receiver<Membership>>,
     /// How long after a crash other members take over the partitions. Default: 8 s.
     pub session_timeout: Duration,
     /// The messages of one partition that are processed concurrently, counted from the first unfinished one. After
@@ -83,6 +87,7 @@ impl ConsumerOptions {
             instance_id: instance_id.into(),
             client_id: None,
             join_after: None,
+            membership: None,
             session_timeout: DEFAULT_SESSION_TIMEOUT,
             batch_max: 32,
             concurrency_max: 8,
@@ -99,15 +104,32 @@ impl ConsumerOptions {
         }
     }
 
+    /// Its present value.
+    pub(crate) fn membership(&self) -> Membership {
+        if let Some(membership) = &self.membership {
+            return membership.borrow().clone();
+        }
+        let mut fixed = Membership::default();
+        fixed.instance_id.clone_from(&self.instance_id);
+        fixed
+            .client_id
+            .clone_from(self.client_id.as_ref().unwrap_or(&self.instance_id));
+        fixed.may_join = self
+            .join_after
+            .as_ref()
+            .is_none_or(CancellationToken::is_cancelled);
+        fixed
+    }
+
     /// All settings that the guarantees depend on. A test reads them back from librdkafka.
     pub(crate) fn client_config(&self) -> ClientConfig {
         let fetch_wait = self.kafka.fetch_wait().unwrap_or(self.fetch_wait);
-        let client_id = self.client_id.as_ref().unwrap_or(&self.instance_id);
+        let membership = self.membership();
         let mut config = self.kafka.client_config(&self.brokers);
         config
             .set("group.id", &self.group)
-            .set("group.instance.id", &self.instance_id)
-            .set("client.id", client_id)
+            .set("group.instance.id", membership.instance_id)
+            .set("client.id", membership.client_id)
             // The consumer commits offsets itself, after the effect. librdkafka would do it before.
             .set("enable.auto.commit", "false")
             .set("enable.auto.offset.store", "false")

@@ -11,11 +11,11 @@ use std::{
 use rdkafka::{
     Message, TopicPartitionList,
     config::FromClientConfigAndContext,
-    consumer::{BaseConsumer, CommitMode, Consumer as _},
+    consumer::{BaseConsumer, CommitMode, Consumer as _, ConsumerContext as _},
     error::KafkaError,
     message::{BorrowedMessage, Headers},
 };
-use tercet_connect::kafka::Version;
+use tercet_connect::kafka::{Membership, Version};
 use tercet_crash_point::around_blocking;
 use tokio_util::sync::CancellationToken;
 
@@ -50,6 +50,8 @@ pub(crate) struct Poller {
 /// Why polling with one client stopped.
 enum Stop {
     Shutdown,
+    /// The membership has changed.
+    Leave,
     /// The client must be recreated, for this reason.
     Recreate(String),
 }
@@ -61,6 +63,7 @@ impl Poller {
         while !self.shutdown.is_cancelled() {
             let reason = match self.run_client(&mut stall_detector) {
                 Stop::Shutdown => break,
+                Stop::Leave => continue,
                 Stop::Recreate(reason) => reason,
             };
             tracing::warn!(error = reason, "recreating Kafka consumer");
@@ -75,20 +78,28 @@ impl Poller {
 
     fn run_client(&self, stall_detector: &mut StallDetector) -> Stop {
         let credentials = self.options.kafka.version();
+        // Before the settings, so that a change in between is noticed.
+        let membership = self.options.membership();
         let config = self.options.client_config();
         let context = (self.context)();
+        context.set_provisional(membership.is_provisional);
         let consumer = match BaseConsumer::from_config_and_context(&config, context) {
             Ok(consumer) => consumer,
             Err(error) => return Stop::Recreate(format!("cannot create the client: {error}")),
         };
-        let stop = self.poll(&consumer, &credentials, stall_detector);
-        let offsets = consumer.context().stop(None);
-        if offsets.count() > 0
-            && let Err(error) = consumer.commit(&offsets, CommitMode::Sync)
-        {
-            tracing::debug!(%error, "last offset commit failed");
+        let stop = self.poll(&consumer, membership, &credentials, stall_detector);
+        if !self.options.membership().is_provisional {
+            consumer.context().set_provisional(false);
         }
-        if self.leaves_group && matches!(stop, Stop::Shutdown) {
+        let offsets = consumer.context().stop(None);
+        if offsets.count() > 0 {
+            let committed = consumer.commit(&offsets, CommitMode::Sync);
+            consumer.context().commit_callback(committed, &offsets);
+        }
+        if matches!(
+            (&stop, self.leaves_group),
+            (Stop::Leave, _) | (Stop::Shutdown, true)
+        ) {
             leave_group(&consumer);
         }
         close(consumer);
@@ -98,6 +109,7 @@ impl Poller {
     fn poll(
         &self,
         consumer: &BaseConsumer<Context>,
+        mut membership: Membership,
         credentials: &Version,
         stall_detector: &mut StallDetector,
     ) -> Stop {
@@ -107,16 +119,16 @@ impl Poller {
             Ok(client) => client,
             Err(error) => return Stop::Recreate(format!("stall detection cannot start: {error}")),
         };
-        let join_after = self.options.join_after.as_ref();
-        let mut is_subscribed = false;
+        membership.may_join = false;
+        let mut follow_at = Instant::now();
         while !self.shutdown.is_cancelled() {
             // It polls also before it may join, because only that delivers the client's errors to the health.
-            if !is_subscribed && join_after.is_none_or(CancellationToken::is_cancelled) {
-                let topics: Vec<&str> = self.options.topics.iter().map(String::as_str).collect();
-                if let Err(error) = consumer.subscribe(&topics) {
-                    return Stop::Recreate(format!("cannot subscribe: {error}"));
+            let now = Instant::now();
+            if now >= follow_at {
+                follow_at = now + POLL;
+                if let Some(stop) = self.follow(consumer, &mut membership) {
+                    return stop;
                 }
-                is_subscribed = true;
             }
             if consumer
                 .context()
@@ -127,7 +139,6 @@ impl Poller {
                 return Stop::Recreate("a partition task stopped unexpectedly".to_owned());
             }
             let full = drain_overflow(consumer);
-            let now = Instant::now();
             if now >= commit_at {
                 commit_at = now + self.options.commit_every;
                 commit(consumer);
@@ -161,6 +172,19 @@ impl Poller {
             }
         }
         Stop::Shutdown
+    }
+
+    /// Subscribes as soon as it may. Any other change of the membership that is `in_use` needs a new client.
+    fn follow(&self, consumer: &BaseConsumer<Context>, in_use: &mut Membership) -> Option<Stop> {
+        let wanted = self.options.membership();
+        let joins = wanted.may_join && !in_use.may_join;
+        in_use.may_join |= joins;
+        if wanted != *in_use {
+            return Some(Stop::Leave);
+        }
+        let topics: Vec<&str> = self.options.topics.iter().map(String::as_str).collect();
+        let error = joins.then(|| consumer.subscribe(&topics))?.err()?;
+        Some(Stop::Recreate(format!("cannot subscribe: {error}")))
     }
 
     /// Records the lag, and returns a reason to recreate the client if a partition has stalled.

@@ -13,14 +13,18 @@ use rdkafka::{Offset, TopicPartitionList};
 
 use super::offsets::TopicPartition;
 
-/// The partitions that were read again. It outlasts the Kafka client, which is recreated after a failure.
+/// The partitions that were read again, once it has begun. It outlasts the Kafka client, which may be recreated.
 #[derive(Clone, Default)]
-pub(crate) struct Rewind(Arc<Mutex<HashSet<TopicPartition>>>);
+pub(crate) struct Rewind(Arc<Mutex<Option<HashSet<TopicPartition>>>>);
 
 impl Rewind {
+    pub(crate) fn begin(&self) {
+        *self.done() = Some(HashSet::new());
+    }
+
     /// Changes the list that the client is about to assign.
     pub(crate) fn apply(&self, partitions: &TopicPartitionList) {
-        let done = self.done();
+        let Some(done) = &*self.done() else { return };
         for mut element in partitions.elements() {
             if !done.contains(&(element.topic().to_owned(), element.partition()))
                 && let Err(error) = element.set_offset(Offset::Beginning)
@@ -32,13 +36,15 @@ impl Rewind {
 
     /// From its first commit on, the group's offset of a partition belongs to the restored database.
     pub(crate) fn committed(&self, offsets: &TopicPartitionList) {
-        let mut done = self.done();
+        let Some(done) = &mut *self.done() else {
+            return;
+        };
         for element in offsets.elements() {
             done.insert((element.topic().to_owned(), element.partition()));
         }
     }
 
-    fn done(&self) -> MutexGuard<'_, HashSet<TopicPartition>> {
+    fn done(&self) -> MutexGuard<'_, Option<HashSet<TopicPartition>>> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

@@ -80,7 +80,14 @@ impl<H: Handler> Consumer<H> {
     /// restored from a backup: the offsets are then ahead of it. The inbox recognises the messages that the backup has.
     #[must_use]
     pub fn rewind(mut self) -> Self {
-        self.rewind = Some(Rewind::default());
+        self.rewind.get_or_insert_default().begin();
+        self
+    }
+
+    /// Does a [`rewind`](Self::rewind) whenever its [membership](ConsumerOptions::membership) is provisional.
+    #[must_use]
+    pub fn rewind_if_provisional(mut self) -> Self {
+        self.rewind.get_or_insert_default();
         self
     }
 

@@ -3,13 +3,13 @@
 use std::{collections::BTreeMap, time::Duration};
 
 use rdkafka::mocking::MockCluster;
-use tercet_connect::kafka::{KafkaSettings, Members};
-use tercet_inbox::Health;
+use tercet_connect::kafka::{KafkaSettings, Members, Membership};
+use tercet_inbox::{Consumer, Health};
 use tercet_testbed::{eventually, kafka};
-use tokio::net::TcpSocket;
+use tokio::{net::TcpSocket, sync::watch};
 use tokio_util::sync::CancellationToken;
 
-use crate::support::{Script, database, effects_are, options, send, send_one, start};
+use crate::support::{Journal, Script, database, effects_are, options, run, send, send_one, start};
 
 const SOON: Duration = Duration::from_mins(1);
 
@@ -28,7 +28,10 @@ async fn members_are(group: &str, expected: &[&str]) {
 async fn installations(topic: &str) -> Vec<String> {
     let (settings, brokers) = (KafkaSettings::default(), kafka::brokers());
     eventually("the topic's last records", SOON, async || {
-        settings.latest_installations(&brokers, topic).await
+        match settings.last_publishers(&brokers, topic).await {
+            Members::Listed(ids) => Some(ids),
+            _ => None,
+        }
     })
     .await
 }
@@ -65,7 +68,10 @@ async fn unreachable_kafka_is_reported_before_joining() {
     let brokers = socket.local_addr().unwrap().to_string();
     let settings = KafkaSettings::default();
     assert_eq!(settings.members(&brokers, "g").await, Members::Unreachable);
-    assert_eq!(settings.latest_installations(&brokers, "t").await, None);
+    assert_eq!(
+        settings.last_publishers(&brokers, "t").await,
+        Members::Unreachable
+    );
 
     let database = database().await;
     let mut waiting = options("g", "t", "a");
@@ -119,4 +125,61 @@ async fn only_each_partitions_last_record_names_an_installation() {
     }
     send(&topic, "a", &["without the header"]).await;
     assert_eq!(installations(&topic).await, ["staging"]);
+}
+
+fn membership(name: &str, is_provisional: bool) -> Membership {
+    let mut membership = Membership::default();
+    (membership.client_id, membership.instance_id) = (name.to_owned(), name.to_owned());
+    (membership.may_join, membership.is_provisional) = (true, is_provisional);
+    membership
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn provisional_member_leaves_every_message_to_the_original() {
+    let (copy, original) = (database().await, database().await);
+    let (topic, group) = (kafka::unique("inbox"), kafka::unique("group"));
+    kafka::create_topic(&topic, 1).await;
+    send(&topic, "a", &["first", "second"]).await;
+    let changes = watch::Sender::new(membership("copy", true));
+    let mut following = options(&group, &topic, "a");
+    following.membership = Some(changes.subscribe());
+    let first = start(copy.pool(), &Script::default(), following);
+    effects_are(copy.pool(), 2, 60).await;
+
+    changes.send_modify(|it| it.may_join = false);
+    members_are(&group, &[]).await;
+    let second = start(
+        original.pool(),
+        &Script::default(),
+        options(&group, &topic, "b"),
+    );
+    effects_are(original.pool(), 2, 60).await;
+    tokio::join!(first.stop(), second.stop());
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn running_consumer_reads_again_what_a_restore_has_lost() {
+    let (database, script) = (database().await, Script::default());
+    let (topic, group) = (kafka::unique("inbox"), kafka::unique("group"));
+    kafka::create_topic(&topic, 1).await;
+    let changes = watch::Sender::new(membership("blue", false));
+    let mut following = options(&group, &topic, "a");
+    following.membership = Some(changes.subscribe());
+    let pool = database.pool().clone();
+    let handler = Journal {
+        pool: pool.clone(),
+        script: script.clone(),
+    };
+    let consumer = run(Consumer::new(following, pool.clone(), handler).rewind_if_provisional());
+    send(&topic, "a", &["lost"]).await;
+    effects_are(&pool, 1, 60).await;
+
+    sqlx::query("DELETE FROM inbox_messages")
+        .execute(&pool)
+        .await
+        .unwrap();
+    changes.send_replace(membership("green", true));
+    members_are(&group, &["green"]).await;
+    effects_are(&pool, 2, 60).await;
+    consumer.stop().await;
 }
