@@ -4,9 +4,10 @@ use sqlx::{AssertSqlSafe, PgPool};
 use tercet_connect::kafka::INSTALLATION_HEADER;
 use tercet_service_kit::{
     database::is_transient,
-    installation::{Entry, Group, Role},
+    installation::{Claim, Membership},
     startup::Startup,
 };
+use tokio::sync::watch;
 
 use crate::{config::Config, database::STOPPED, error::Result};
 
@@ -20,35 +21,28 @@ pub(crate) async fn enter(
     pool: &PgPool,
     instance: &str,
     consumes: bool,
-) -> Result<Option<Entry>> {
+) -> Result<Option<watch::Receiver<Membership>>> {
     if !config.has_broker() {
         return Ok(None);
     }
-    let role = claim_topic(startup, config, pool).await?;
-    if !consumes {
-        return Ok(None);
-    }
-    let group = Group::new(&config.brokers, config.consumer_group(), instance, role);
-    let entry = startup.enter_group(pool, group).await.ok_or(STOPPED)??;
-    Ok(Some(entry))
-}
-
-async fn claim_topic(startup: &mut Startup, config: &Config, pool: &PgPool) -> Result<Role> {
-    let (identity, has_sagas) = match startup.retry(|| read(pool), is_transient).await {
-        Ok(found) => found.ok_or(STOPPED)?,
+    // An orchestrator may work for years without an event of its own, so its sagas count too.
+    let (identity, is_established) = match startup.retry(|| read(pool), is_transient).await {
+        Ok(found) => {
+            let (identity, has_sagas) = found.ok_or(STOPPED)?;
+            startup.add_event_header(INSTALLATION_HEADER, identity.clone());
+            (identity, has_sagas)
+        }
         Err(error) => {
             tracing::warn!(%error, "cannot read the database's identity: events get no ce_installation");
-            return Ok(Role::Established);
+            (String::new(), true)
         }
     };
-    startup.add_event_header(INSTALLATION_HEADER, identity.clone());
-    // An orchestrator may work for years without an event of its own.
-    if has_sagas {
-        return Ok(Role::Established);
-    }
     let topic = config.topic_of(config.name);
-    let role = startup.claim_topic(pool, &config.brokers, &topic, &identity);
-    Ok(role.await.ok_or(STOPPED)??)
+    let mut claim = Claim::new(&config.brokers, instance, identity, topic);
+    claim.is_established = is_established;
+    claim.group = consumes.then(|| config.consumer_group());
+    let membership = startup.enter(pool, claim).await.ok_or(STOPPED)??;
+    Ok(consumes.then_some(membership))
 }
 
 /// The identity is derived from the time of the first migration, so that every backup has the same one.

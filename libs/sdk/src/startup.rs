@@ -22,7 +22,7 @@ use tercet_saga_postgres::Engine;
 use tercet_service_kit::{
     access::Methods,
     client::Peer,
-    installation::Entry,
+    installation::Membership,
     server::{GrpcServer, MESSAGE_BYTES_MAX},
     shutdown::Shutdown,
     startup::Startup,
@@ -85,8 +85,8 @@ pub(crate) async fn start(mut service: Service) -> Result<Running> {
     let (pool, path, db) = (database.pool, database.path, database.application);
 
     let consumes = !service.sagas.is_empty() && !is_whole && config.has_broker();
-    let entry = installation::enter(&mut startup, &config, &pool, &instance, consumes);
-    let entry = Box::pin(entry).await?;
+    let membership = installation::enter(&mut startup, &config, &pool, &instance, consumes);
+    let membership = Box::pin(membership).await?;
     let wake = service.relay(&mut startup, &pool, &instance).await?;
     let topic = config.topic_of(config.name);
     let routes = Arc::new(service.routes(&mut startup)?);
@@ -130,8 +130,8 @@ pub(crate) async fn start(mut service: Service) -> Result<Running> {
         let admin = SagaAdminServiceServer::new(SagaAdmin::new(pool.clone(), engine.clone()));
         grpc = grpc.service(admin.max_decoding_message_size(MESSAGE_BYTES_MAX));
     }
-    if let Some(entry) = entry {
-        service.consume_replies(&mut startup, &pool, &engine, &instance, entry);
+    if let Some(membership) = membership {
+        service.consume_replies(&mut startup, &pool, &engine, &instance, membership);
     }
     retention::spawn(&mut startup, &pool, config.retention, kinds, !consumes);
     let application = startup.serve(grpc)?;
@@ -191,7 +191,7 @@ impl Service {
         Ok(startup.relay(pool, &config.brokers, instance, &source)?)
     }
 
-    /// Each other service has its own channels, circuit breaker and entry in `/readyz`.
+    /// Each other service has its own channels, circuit breaker and membership in `/readyz`.
     fn routes(&self, startup: &mut Startup) -> Result<Routes> {
         let mut remote = HashMap::new();
         for (name, url) in &self.participants {
@@ -258,7 +258,7 @@ impl Service {
         pool: &PgPool,
         engine: &Engine,
         instance: &str,
-        entry: Entry,
+        membership: tokio::sync::watch::Receiver<Membership>,
     ) {
         let config = &self.config;
         let group = config.consumer_group();
@@ -267,8 +267,7 @@ impl Service {
         // Replies share transactions, so they need no connection each.
         options.concurrency_max = Limits::default().items_max;
         options.batch_max = options.concurrency_max;
-        options.client_id = Some(entry.client_id);
-        options.join_after = Some(entry.admitted);
+        options.membership = Some(membership);
         options.keep = startup.retention.inbox;
         options.kafka = startup.security.kafka.clone();
         let consumer = Consumer::new(options, pool.clone(), Outcomes(engine.clone()));

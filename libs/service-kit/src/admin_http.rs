@@ -183,11 +183,18 @@ pub async fn serve(
     }
 }
 
-/// `/readyz?all` also fails for an optional check.
+/// `/readyz?all` also fails for an optional check, except for each that `&exclude=NAME` names.
 async fn readyz(State(readiness): State<Readiness>, RawQuery(query): RawQuery) -> Response {
     let report = readiness.report();
-    let is_degraded = report.checks.iter().any(|check| !check.ready);
-    let status = if report.ready && !(is_degraded && query.as_deref() == Some("all")) {
+    let has = |part: &str| {
+        query
+            .iter()
+            .flat_map(|it| it.split('&'))
+            .any(|it| it == part)
+    };
+    let counts = |check: &Check| !check.ready && !has(&format!("exclude={}", check.name));
+    let is_degraded = report.checks.iter().any(counts);
+    let status = if report.ready && !(is_degraded && has("all")) {
         StatusCode::OK
     } else {
         StatusCode::SERVICE_UNAVAILABLE

@@ -1,5 +1,7 @@
 //! Former names, for programs that were written for an earlier release.
 
+pub(crate) mod installation;
+
 use std::time::Duration;
 
 pub use tercet_error_chain::chain;

@@ -3,9 +3,12 @@
 use std::time::Duration;
 
 use sqlx::PgPool;
-use tercet_outbox::{Error, Health, KafkaPublisher, Relay, RelayOptions, Wake};
+use tercet_outbox::{
+    Error, Health, KafkaPublisher, PublishError, Publisher, Record, Relay, RelayOptions, Wake,
+};
 use tokio::sync::watch;
 
+use crate::installation::Decision;
 use crate::startup::{Application, Startup};
 
 /// The name of its task, and of its check in `/readyz`.
@@ -66,6 +69,11 @@ impl Startup {
         let kafka = self.security.kafka.clone();
         let timeout = kafka.delivery_timeout().unwrap_or(DELIVERY_TIMEOUT);
         let publisher = KafkaPublisher::with_settings(brokers, instance_id, timeout, kafka)?;
+        let decision = self.decision.clone();
+        let publisher = Guarded {
+            publisher,
+            decision,
+        };
         let mut options = RelayOptions::new(instance_id, source);
         // More than two timeouts, so that each delivery is reported before the lease expires.
         options.lease = options.lease.max(timeout * 5 / 2);
@@ -77,5 +85,43 @@ impl Startup {
         let health = relay.health();
         self.tasks.spawn(OUTBOX, relay.run(self.shutdown.workers()));
         Ok((wake, health))
+    }
+}
+
+/// Publishes nothing while the topic may belong to another installation. To the relay that is an outage.
+struct Guarded {
+    publisher: KafkaPublisher,
+    decision: watch::Receiver<Decision>,
+}
+
+impl Guarded {
+    fn check(&self) -> Result<(), PublishError> {
+        let reason = match &*self.decision.borrow() {
+            Decision::Work | Decision::StayOut(_) => return Ok(()),
+            Decision::Wait(None) => "Kafka has not answered yet who else uses the topic",
+            Decision::Wait(_) | Decision::Refuse(_) => "another installation uses the topic",
+        };
+        Err(PublishError::Unavailable(reason.to_owned()))
+    }
+}
+
+impl Publisher for Guarded {
+    async fn publish(&self, record: Record) -> Result<(), PublishError> {
+        self.check()?;
+        self.publisher.publish(record).await
+    }
+
+    async fn rebuild(&self) -> Result<(), PublishError> {
+        self.publisher.rebuild().await
+    }
+
+    async fn reach(&self) -> Result<(), PublishError> {
+        // Its own error first, because that names the cause.
+        self.publisher.reach().await?;
+        self.check()
+    }
+
+    fn delivery_timeout(&self) -> Duration {
+        self.publisher.delivery_timeout()
     }
 }

@@ -20,6 +20,7 @@ use tokio_util::sync::CancellationToken;
 use crate::admin_http::{self, Readiness};
 use crate::client::Peer;
 use crate::database::{self, DatabaseHealth};
+use crate::installation::Decision;
 use crate::server::{GrpcServer, Reserved, bind};
 use crate::settings::{Retention, Security};
 use crate::shutdown::{Ended, Shutdown, Tasks};
@@ -68,6 +69,8 @@ pub struct Startup {
     pub retention: Retention,
     pub(crate) outbox_mode: tercet_outbox::debezium::Mode,
     pub(crate) event_headers: BTreeMap<String, String>,
+    /// Whether the relay may publish.
+    pub(crate) decision: watch::Receiver<Decision>,
     prefix: &'static str,
     readiness: Readiness,
     grpc: Option<Reserved>,
@@ -145,6 +148,7 @@ impl Startup {
             retention,
             outbox_mode,
             event_headers: BTreeMap::new(),
+            decision: watch::channel(Decision::Work).1,
             prefix: ANY_PREFIX,
             readiness,
             grpc,

@@ -14,8 +14,10 @@ use tercet_contracts::{
         stock_count_service_server::StockCountServiceServer,
     },
 };
+use tercet_inventory_model::recovery::PAUSE;
 use tercet_service_kit::{
     database::{self, MigrateMode, embedded_migrations},
+    installation::Claim,
     server::{GrpcServer, MESSAGE_BYTES_MAX},
     shutdown::Shutdown,
     startup::{Application, Startup, migrate_only},
@@ -63,12 +65,18 @@ pub async fn build(
     let Some(pool) = startup.database(&database, &MIGRATIONS).await? else {
         return Ok(None);
     };
-    let Some(installation) = tercet_admin::open_installation(&mut startup, &pool).await else {
-        return Ok(None);
+    let claim = |id| {
+        Claim::new(
+            &settings.kafka_brokers,
+            &settings.instance_id,
+            id,
+            settings.topic(),
+        )
     };
-    let (brokers, topic) = (&settings.kafka_brokers, settings.topic());
-    let check = tercet_admin::check_topic(&mut startup, &pool, installation, brokers, &topic);
-    if Box::pin(check).await.is_none() {
+    if Box::pin(tercet_admin::enter(&mut startup, &pool, PAUSE, claim))
+        .await
+        .is_none()
+    {
         return Ok(None);
     }
     let admin = tercet_admin::service(pool.clone(), QUERIES, startup.readiness());

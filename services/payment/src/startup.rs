@@ -15,11 +15,11 @@ use tercet_contracts::{
         payment_service_server::PaymentServiceServer,
     },
 };
-use tercet_model::installation::{Installation, group_name};
+use tercet_model::installation::group_name;
 use tercet_payment_model::{GATEWAY_CHECK, recovery::PAUSE};
 use tercet_service_kit::{
     database::{self, MigrateMode, embedded_migrations},
-    installation::{Entry, Group},
+    installation::Claim,
     server::{GrpcServer, MESSAGE_BYTES_MAX, bind},
     shutdown::Shutdown,
     startup::{Application, Startup, migrate_only},
@@ -71,15 +71,12 @@ pub async fn build(
     let Some(pool) = startup.database(&database, &MIGRATIONS).await? else {
         return Ok(None);
     };
-    let Some(installation) = tercet_admin::open_and_pause(&mut startup, &pool, PAUSE).await else {
+    let gateway = gateway(&settings).map_err(std::io::Error::other)?;
+    let entered = tercet_admin::enter(&mut startup, &pool, PAUSE, |id| claim(&settings, id));
+    let Some((installation, _)) = Box::pin(entered).await else {
         return Ok(None);
     };
-    let gateway = gateway(&settings).map_err(std::io::Error::other)?;
     let gateway = gateway.for_installation(installation.id);
-    let entry = enter(&settings, &pool, installation, &mut startup);
-    if Box::pin(entry).await.is_none() {
-        return Ok(None);
-    }
     let readiness = startup.readiness();
     let admin = service_with_external_ids(pool.clone(), QUERIES, readiness, gateway.clone());
     let aggregate_type = tercet_payment_model::MODEL.aggregate_type;
@@ -94,18 +91,12 @@ pub async fn build(
 
 /// This service consumes nothing, but has a group. Without it, a copy of its database beside the live order-service
 /// would look like a real restore, and would act on the processor's events.
-async fn enter(
-    settings: &Settings,
-    pool: &PgPool,
-    installation: Installation,
-    startup: &mut Startup,
-) -> Option<Entry> {
-    let (brokers, topic) = (&settings.kafka_brokers, settings.topic());
-    let role = tercet_admin::check_topic(startup, pool, installation, brokers, &topic).await?;
-    let name = group_name(&settings.topic_prefix, "payment");
-    let mut group = Group::new(brokers, name, &settings.instance_id, role);
-    group.presence_topic = Some(topic);
-    tercet_admin::enter_group(startup, pool, group).await
+fn claim(settings: &Settings, identity: String) -> Claim {
+    let (brokers, instance) = (&settings.kafka_brokers, &settings.instance_id);
+    let mut claim = Claim::new(brokers, instance, identity, settings.topic());
+    claim.group = Some(group_name(&settings.topic_prefix, "payment"));
+    claim.needs_idle_member = true;
+    claim
 }
 
 /// Starts the outbox relay and the payment worker. The worker stops first, so that its last events are

@@ -186,7 +186,15 @@ impl Stack {
     /// Restarts a part and waits until it is ready. If it is running, it is killed first.
     pub async fn restart(&mut self, part: Part) -> anyhow::Result<()> {
         self.restart_unready(part).await?;
-        self.process(part)?.wait_ready(READY_WITHIN).await
+        if part.service().is_none() {
+            return self.process(part)?.wait_ready(READY_WITHIN).await;
+        }
+        // Its database may have been restored, and the recovery needs the running service.
+        let ready = Ready::Http {
+            address: self.ports.admin_address(part),
+            path: "/readyz?all&exclude=recovery".to_owned(),
+        };
+        self.process(part)?.wait_until(&ready, READY_WITHIN).await
     }
 
     /// As [`restart`](Self::restart), without waiting: it may lack a server that it needs.

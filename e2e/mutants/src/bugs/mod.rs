@@ -3,6 +3,7 @@
 mod command_guard;
 mod idempotency;
 mod inbox;
+mod installation;
 mod inventory;
 mod money;
 mod order;
@@ -24,6 +25,7 @@ pub(crate) const ALL: &[&[Bug]] = &[
     inbox::BUGS,
     outbox::BUGS,
     saga_postgres::BUGS,
+    installation::BUGS,
     participant::BUGS,
     sdk::BUGS,
     inventory::BUGS,

@@ -37,6 +37,8 @@ const AT_ITS_END: [&str; 6] = [
     "outbox.give_back.before",
     "outbox.give_back.after",
 ];
+/// Passed once in the life of a database, so no journey can be repeated with a crash there.
+const ONLY_ONCE: &str = "installation.topic";
 /// The start of the points that need a connector. `debezium::switching` crashes at them.
 const WITH_DEBEZIUM: &str = "debezium.";
 
@@ -67,7 +69,9 @@ fn every_crash_point_is_survived() {
         fixture.remove().await;
         print_line(&matrix.table.to_string());
         let never = matrix.points.difference(&matrix.passed);
-        let never: Vec<&String> = never.filter(|it| !it.starts_with(WITH_DEBEZIUM)).collect();
+        let never: Vec<&String> = never
+            .filter(|it| !it.starts_with(WITH_DEBEZIUM) && !it.starts_with(ONLY_ONCE))
+            .collect();
         assert!(never.is_empty(), "no journey passes {never:?}");
     });
 }

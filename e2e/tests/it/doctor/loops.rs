@@ -80,6 +80,7 @@ cases! {
     inventory_loops_are_named_until_repaired: [
         (Inventory, "reservations", Everything, &["sweeper"]),
         (Inventory, "paused_skus", Everything, &["restore-watch"]),
+        (Inventory, "installation_stamps", Everything, &["mark-watch"]),
         (Inventory, "outbox_debezium", Everything, &["debezium-watch"]),
     ]
 }
@@ -117,7 +118,12 @@ fn registered_loops_are_those_of_the_cases() {
             let cases = CASES.iter().filter(|case| case.0 == service);
             let expected = cases.flat_map(|case| case.3).chain(without_case).copied();
             let mut expected: BTreeSet<&str> = expected.filter(is_regular).collect();
-            expected.extend(["outbox-relay", "outbox-purge", "debezium-watch"]);
+            expected.extend([
+                "outbox-relay",
+                "outbox-purge",
+                "debezium-watch",
+                "mark-watch",
+            ]);
             health_becomes(&fixture, service, 200, |report| {
                 let work = report["work"].as_array().into_iter().flatten();
                 let names = work.filter_map(|entry| entry["name"].as_str());

@@ -29,18 +29,11 @@ async fn complete(desk: &Running) {
     until_status(desk, saga_id.unwrap(), "COMPLETED").await;
 }
 
-/// Repeats the start, because a service is not refused if Kafka answers too late.
-async fn refusal(build: impl Fn() -> Service) -> String {
-    eventually("it is refused", 3 * TIMEOUT, async || {
-        match build().start().await {
-            Ok(running) => {
-                running.stop().await.unwrap();
-                None
-            }
-            Err(error) => Some(error.to_string()),
-        }
-    })
-    .await
+/// If Kafka answers late, the service starts, and then ends with the reason.
+async fn refusal(service: Service) -> String {
+    let ended = async { service.start().await?.until_signal().await };
+    let ended = tokio::time::timeout(3 * TIMEOUT, ended).await;
+    format!("{:?}", ended.unwrap().unwrap_err())
 }
 
 /// Waits until the number of members in the desks' group is in this range.
@@ -71,22 +64,15 @@ async fn second_orchestrator_stays_out_of_the_group() {
     complete(&apart).await;
     apart.stop().await.unwrap();
 
-    // With sagas it may be the live one, so it starts. While a new one is refused, it has the time to join. It does
-    // join if Kafka's first list comes too late, so that start is repeated.
-    for attempt in 1..=3 {
-        let waiting = on(&used, &office.prefix).start().await.unwrap();
-        let error = refusal(|| on(&new, &office.prefix)).await;
-        assert!(error.contains("uses the group"), "{error}");
-        assert!(error.contains("TOPIC_PREFIX"), "{error}");
-        complete(&first).await;
-        complete(&waiting).await;
-        let listed = members(&office.prefix, 1..).await;
-        waiting.stop().await.unwrap();
-        if listed == only_first {
-            break;
-        }
-        assert!(attempt < 3, "it has joined: {listed:?}");
-    }
+    // With sagas it may be the live one, so it starts. While a new one is refused, it has the time to join.
+    let waiting = on(&used, &office.prefix).start().await.unwrap();
+    let error = refusal(on(&new, &office.prefix)).await;
+    assert!(error.contains("uses the group"), "{error}");
+    assert!(error.contains("TOPIC_PREFIX"), "{error}");
+    complete(&first).await;
+    complete(&waiting).await;
+    assert_eq!(members(&office.prefix, 1..).await, only_first);
+    waiting.stop().await.unwrap();
 
     first.stop().await.unwrap();
     members(&office.prefix, ..1).await;
@@ -112,7 +98,7 @@ async fn stopped_participant_keeps_its_topic_without_outbox_rows() {
 
     let on = |it: &TestDatabase| service("office", it, &office.prefix).command("greet", greet);
     let other = TestDatabase::from_sql("empty", &[]).await;
-    let error = refusal(|| on(&other)).await;
+    let error = refusal(on(&other)).await;
     assert!(error.contains(&topic), "{error}");
     assert!(error.contains("TERCET_TAKE_OVER_TOPICS"), "{error}");
 

@@ -6,10 +6,7 @@ use sqlx::PgPool;
 use tercet_connect::kafka::{KafkaSettings, Members, Place, Verdict};
 use tercet_error_chain::chain;
 use tercet_service_kit::{
-    database::PoolSettings,
-    installation::{Group, Role},
-    shutdown::Shutdown,
-    startup::Startup,
+    database::PoolSettings, installation::Claim, shutdown::Shutdown, startup::Startup,
 };
 use tercet_testbed::{eventually, kafka, network_proxy::NetworkProxy, postgres::TestDatabase};
 
@@ -79,12 +76,19 @@ async fn refusal_after_a_start_without_kafka_ends_the_service() {
     proxy.cut();
     let database = TestDatabase::from_sql("empty", &[]).await;
     let (mut startup, pool) = begin(&database).await;
-    let group = Group::new(&proxy.address().to_string(), name, INSTANCE, Role::Restored);
-    let entry = startup.enter_group(&pool, group).await.unwrap().unwrap();
+    let mut claim = Claim::new(
+        &proxy.address().to_string(),
+        INSTANCE,
+        String::new(),
+        name.clone(),
+    );
+    claim.group = Some(name);
+    claim.is_marked = tokio::sync::watch::channel(true).1;
+    let membership = startup.enter(&pool, claim).await.unwrap().unwrap();
 
     proxy.restore();
     let ended = tokio::time::timeout(TIMEOUT, startup.tasks.run()).await;
     let error = chain(&ended.unwrap().unwrap_err());
     assert!(error.contains("uses the group"), "{error}");
-    assert!(!entry.admitted.is_cancelled());
+    assert!(!membership.borrow().may_join);
 }

@@ -7,8 +7,9 @@ use tercet_inbox::{
     Consumer, ConsumerOptions, Envelope, HandleError, Handled, Handler, Health, check_retention_of,
 };
 use tercet_model::installation::{HEADER, Installation, is_foreign};
-use tercet_order_model::Service;
-use tercet_service_kit::{installation::Entry, startup::Startup};
+use tercet_order_model::{Service, pause};
+use tercet_service_kit::{installation::Membership, startup::Startup};
+use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 use uuid::Uuid;
 
@@ -31,7 +32,7 @@ struct Subscription<H> {
     concurrency_max: usize,
     /// Otherwise it only gets the dead letters that are redriven.
     is_read: bool,
-    /// Whether it reads its topics from their beginning.
+    /// Whether it reads its topics from their beginning after a restore.
     rewinds: bool,
 }
 
@@ -55,12 +56,41 @@ impl<H: Handler> Handler for OwnEvents<H> {
     }
 }
 
+/// A copy has the identity of its original, and notices that one's return only after some seconds. Until then this
+/// holds back the original's new orders. It does not skip them, because an operator may still declare them lost.
+#[derive(Clone)]
+struct NotTheOriginals<H> {
+    pool: PgPool,
+    membership: watch::Receiver<Membership>,
+    handler: H,
+}
+
+impl<H: Handler> Handler for NotTheOriginals<H> {
+    async fn handle(&self, envelope: Envelope) -> Result<Handled, HandleError> {
+        let is_marked = self.membership.borrow().is_provisional;
+        if is_marked && let Some(Ok(id)) = envelope.aggregate_id().map(str::parse) {
+            let is_elsewhere = pause::is_placed_elsewhere(&self.pool, id).await;
+            if is_elsewhere.map_err(|error| HandleError::Transient(error.into()))? {
+                let reason = format!(
+                    "the original of this database has placed order {id}; see tercet explain staging"
+                );
+                return Err(HandleError::Transient(reason.into()));
+            }
+        }
+        self.handler.handle(envelope).await
+    }
+
+    fn ordering_key(envelope: &Envelope) -> &str {
+        H::ordering_key(envelope)
+    }
+}
+
 /// Starts the consumers, and returns their handlers by topic.
 pub(super) fn start(
     settings: &Settings,
     pool: &PgPool,
     installation: Installation,
-    entry: &Entry,
+    membership: &watch::Receiver<Membership>,
     outcomes: Outcomes,
     webhooks: &Webhooks,
     startup: &mut Startup,
@@ -83,7 +113,11 @@ pub(super) fn start(
         topics: vec![Service::Order],
         handler: OwnEvents {
             installation: installation.id,
-            handler: webhooks.clone(),
+            handler: NotTheOriginals {
+                pool: pool.clone(),
+                membership: membership.clone(),
+                handler: webhooks.clone(),
+            },
         },
         check: "webhooks",
         task: "webhook-inbox",
@@ -92,15 +126,15 @@ pub(super) fn start(
         concurrency_max: 2,
         is_read: !webhooks.names().is_empty(),
         // The deliveries that were queued after the backup are lost, also those that no endpoint has got.
-        rewinds: installation.is_restored,
+        rewinds: true,
     };
 
     let fallback = Duration::from_hours(settings.topic_retention_hours.into());
     let options = replies.options(settings, startup);
     let check = check_retention(options, fallback, startup.shutdown.intake());
     startup.tasks.intake("retention-check", check);
-    replies.start(settings, pool, entry, &mut consumers, startup);
-    order_events.start(settings, pool, entry, &mut consumers, startup);
+    replies.start(settings, pool, membership, &mut consumers, startup);
+    order_events.start(settings, pool, membership, &mut consumers, startup);
     consumers
 }
 
@@ -109,13 +143,12 @@ impl<H: Handler + Clone> Subscription<H> {
         self,
         settings: &Settings,
         pool: &PgPool,
-        entry: &Entry,
+        membership: &watch::Receiver<Membership>,
         consumers: &mut Consumers,
         startup: &mut Startup,
     ) {
         let mut options = self.options(settings, startup);
-        options.client_id = Some(entry.client_id.clone());
-        options.join_after = Some(entry.admitted.clone());
+        options.membership = Some(membership.clone());
         for topic in &options.topics {
             consumers.insert(topic.clone(), self.handler.clone());
         }
@@ -123,7 +156,7 @@ impl<H: Handler + Clone> Subscription<H> {
             let mut consumer =
                 Consumer::new(options, pool.clone(), self.handler).leave_group_on_shutdown();
             if self.rewinds {
-                consumer = consumer.rewind();
+                consumer = consumer.rewind_if_provisional();
             }
             startup.follow_optional(self.check, consumer.health(), Health::as_result);
             let run = consumer.run(startup.shutdown.intake());
@@ -211,6 +244,9 @@ mod tests {
     #[test]
     fn filtered_webhooks_stay_ordered_by_their_order() {
         let envelope = event("ce_sagaid", Uuid::nil());
-        assert_eq!(OwnEvents::<Webhooks>::ordering_key(&envelope), "order");
+        assert_eq!(
+            OwnEvents::<NotTheOriginals<Webhooks>>::ordering_key(&envelope),
+            "order"
+        );
     }
 }

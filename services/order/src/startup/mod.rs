@@ -12,10 +12,11 @@ use tercet_model::installation::Installation;
 use tercet_order_model::{MODEL, Service, pause::PAUSE};
 use tercet_service_kit::{
     database::MigrateMode,
-    installation::{Entry, Group},
+    installation::{Claim, Membership},
     shutdown::Shutdown,
     startup::{Application, Startup, migrate_only},
 };
+use tokio::sync::watch;
 
 pub(crate) use error::StartError;
 
@@ -52,7 +53,8 @@ pub(crate) async fn build(
         .begin(shutdown)
         .await?
         .with_trials(MODEL.all_trials(false));
-    let Some((pool, installation, entry)) = open_database(settings, &mut startup).await? else {
+    let Some((pool, installation, membership)) = open_database(settings, &mut startup).await?
+    else {
         return Ok(None);
     };
     let Some(webhooks) = workers::start_webhooks(settings, &pool, &mut startup).await? else {
@@ -83,7 +85,7 @@ pub(crate) async fn build(
             settings,
             &pool,
             installation,
-            &entry,
+            &membership,
             Outcomes::new(engine.clone(), reports),
             &webhooks,
             &mut startup,
@@ -111,14 +113,13 @@ pub(crate) async fn build(
 async fn open_database(
     settings: &Settings,
     startup: &mut Startup,
-) -> Result<Option<(PgPool, Installation, Entry)>, StartError> {
+) -> Result<Option<(PgPool, Installation, watch::Receiver<Membership>)>, StartError> {
     let Some(pool) = startup.database(&settings.database(), &MIGRATOR).await? else {
         return Ok(None);
     };
-    let Some(installation) = tercet_admin::open_and_pause(startup, &pool, PAUSE).await else {
-        return Ok(None);
-    };
-    let Some(entry) = Box::pin(enter(settings, &pool, installation, startup)).await else {
+    // Before any task starts, so that a second installation publishes, delivers and refunds nothing.
+    let entered = tercet_admin::enter(startup, &pool, PAUSE, |id| claim(settings, id));
+    let Some((installation, membership)) = Box::pin(entered).await else {
         return Ok(None);
     };
     if settings.seed_demo {
@@ -128,19 +129,13 @@ async fn open_database(
         };
         tracing::info!(inserted, "demo products inserted");
     }
-    Ok(Some((pool, installation, entry)))
+    Ok(Some((pool, installation, membership)))
 }
 
-/// Before any task starts, so that a second installation publishes, delivers and refunds nothing.
-async fn enter(
-    settings: &Settings,
-    pool: &PgPool,
-    installation: Installation,
-    startup: &mut Startup,
-) -> Option<Entry> {
+fn claim(settings: &Settings, identity: String) -> Claim {
     let (brokers, instance) = (&settings.kafka_brokers, &settings.instance_id);
     let topic = Service::Order.topic(&settings.topic_prefix);
-    let role = tercet_admin::check_topic(startup, pool, installation, brokers, &topic).await?;
-    let group = Group::new(brokers, settings.consumer_group(), instance, role);
-    tercet_admin::enter_group(startup, pool, group).await
+    let mut claim = Claim::new(brokers, instance, identity, topic);
+    claim.group = Some(settings.consumer_group());
+    claim
 }

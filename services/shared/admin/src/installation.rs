@@ -1,83 +1,151 @@
-//! A service's first look at the identity of its database.
+//! The facts that a service's database has about its installation: read at the start, and kept up to date.
+
+use std::time::Duration;
 
 use sqlx::PgPool;
 use tercet_crash_point::durable;
 use tercet_model::{
-    installation::{HEADER, Installation},
+    installation::{HEADER, Installation, MARK_CHECK},
     outbox::used_topic,
 };
 use tercet_service_kit::{
-    installation::{Entry, Group, Role},
+    admin_http::Readiness,
+    installation::{Claim, Membership, has_published, takes_over_topics},
     startup::Startup,
+    work::Loop,
 };
+use tokio::{sync::watch, time::sleep};
 
-/// Waits until the identity can be read, and adds it to the service's events. Call it before the relay starts. `None`
-/// if the shutdown began first.
-pub async fn open_installation(startup: &mut Startup, pool: &PgPool) -> Option<Installation> {
-    let open = || async { Installation::open(&mut *pool.acquire().await?).await };
-    let installation = startup.retry(open, |_| true).await.ok()??;
-    if installation.is_restored {
-        tracing::warn!(
-            "database was restored or copied; run tercet recover, or tercet detach on a copy"
-        );
+const READ_EVERY: Duration = Duration::from_secs(1);
+const MARKED: &str =
+    "the database was restored, moved or copied; see tercet explain DatabaseMarked";
+
+/// Opens the installation, and refuses the service beside another one. Call it before any worker starts. `claim` gets
+/// the database's identity, and `pause` is as for [`Installation::pause_if_restored`]. `None` at the shutdown, which a
+/// refused service waits for.
+pub async fn enter(
+    startup: &mut Startup,
+    pool: &PgPool,
+    pause: &'static str,
+    claim: impl FnOnce(String) -> Claim,
+) -> Option<(Installation, watch::Receiver<Membership>)> {
+    let installation = open(startup, pool, Some(pause)).await?;
+    let mut claim = claim(installation.id.to_string());
+    let topic = claim.topic.clone();
+    let read = || async {
+        let stored = sqlx::query_scalar("SELECT topic = $1 IS TRUE FROM installation");
+        let is_stored: bool = stored.bind(&topic).fetch_one(pool).await?;
+        let used = used_topic(&mut *pool.acquire().await?, &topic).await?;
+        Ok::<_, sqlx::Error>((is_stored, used.filter(|it| *it != topic)))
+    };
+    (claim.is_established, claim.former_topic) = startup.retry(read, |_| true).await.ok()??;
+    let upkeep = Upkeep {
+        pool: pool.clone(),
+        pause,
+        unstored_topic: (!claim.is_established).then(|| topic.clone()),
+        is_marked: watch::Sender::new(false),
+        readiness: startup.readiness(),
+    };
+    upkeep.show_mark(installation.is_restored);
+    claim.is_marked = upkeep.is_marked.subscribe();
+
+    let entered = startup.enter(pool, claim).await?;
+    let membership = or_refuse(startup, pool, entered).await?;
+    if takes_over_topics() == Ok(true) {
+        let topic = membership.borrow().may_join.then_some(topic.as_str());
+        let store = || store_topic(pool, topic, true);
+        startup.retry(store, |_| true).await.ok()??;
     }
+    let intake = startup.shutdown.intake();
+    startup.tasks.intake(MARK_CHECK, async move {
+        intake.run_until_cancelled(upkeep.run()).await;
+    });
+    Some((installation, membership))
+}
+
+/// Waits until the identity can be read, and adds it to the service's events.
+pub(crate) async fn open(
+    startup: &mut Startup,
+    pool: &PgPool,
+    pause: Option<&'static str>,
+) -> Option<Installation> {
+    let open = || async {
+        let installation = Installation::open(&mut *pool.acquire().await?).await?;
+        if let Some(pause) = pause {
+            pause_work(pool, pause).await?;
+        }
+        Ok::<_, sqlx::Error>(installation)
+    };
+    let installation = startup.retry(open, |_| true).await.ok()??;
     startup.add_event_header(HEADER, installation.id.to_string());
     Some(installation)
 }
 
-/// [`open_installation`] for a service whose timers could give up or refund what the backup has left open. `pause` is
-/// as for [`Installation::pause_if_restored`]. Call it before the workers start.
-pub async fn open_and_pause(
-    startup: &mut Startup,
-    pool: &PgPool,
-    pause: &'static str,
-) -> Option<Installation> {
-    let installation = open_installation(startup, pool).await?;
-    let pause = || async {
-        let mut tx = pool.begin().await?;
-        Installation::pause_if_restored(&mut tx, pause).await?;
-        durable("installation.pause", tx.commit()).await
-    };
-    startup.retry(pause, |_| true).await.ok()??;
-    Some(installation)
+async fn pause_work(pool: &PgPool, pause: &'static str) -> sqlx::Result<()> {
+    let mut tx = pool.begin().await?;
+    Installation::pause_if_restored(&mut tx, pause).await?;
+    durable("installation.pause", tx.commit()).await
 }
 
-/// Refuses a service that would publish to another installation's topic. Call it before the relay starts. `None` at
-/// the shutdown, which a refused service waits for.
-pub async fn check_topic(
-    startup: &mut Startup,
-    pool: &PgPool,
-    installation: Installation,
-    brokers: &str,
-    topic: &str,
-) -> Option<Role> {
-    let identity = installation.id.to_string();
-    let role = startup.claim_topic(pool, brokers, topic, &identity).await?;
-    if !installation.is_restored {
-        return or_refuse(startup, pool, role).await;
-    }
-    if role != Ok(Role::Established) {
-        // Its pending events name the original's topic, whatever the prefix is now.
-        let read = || async { used_topic(&mut *pool.acquire().await?, topic).await };
-        let used = startup.retry(read, |_| true).await.ok()??;
-        if let Some(used) = used.filter(|it| it != topic) {
-            let reason = format!(
-                "this database is a copy that published to {used}; run tercet detach, or set TOPIC_PREFIX back"
-            );
-            return or_refuse(startup, pool, Err(reason)).await;
+async fn store_topic(pool: &PgPool, topic: Option<&str>, takes_over: bool) -> sqlx::Result<()> {
+    let update = sqlx::query(
+        "UPDATE installation SET topic = coalesce($1, topic), took_over_at = CASE WHEN $2 THEN now() ELSE took_over_at END",
+    );
+    let update = update.bind(topic).bind(takes_over);
+    durable("installation.topic", update.execute(pool))
+        .await
+        .map(drop)
+}
+
+/// A mark can appear under a running service, when its database's address is switched, and `tercet recover` removes it.
+struct Upkeep {
+    pool: PgPool,
+    pause: &'static str,
+    unstored_topic: Option<String>,
+    is_marked: watch::Sender<bool>,
+    readiness: Readiness,
+}
+
+impl Upkeep {
+    async fn run(mut self) {
+        let health = Loop::new("mark-watch");
+        loop {
+            sleep(READ_EVERY).await;
+            health.begin();
+            if let Err(error) = health.report(self.round().await) {
+                tracing::debug!(%error, "cannot read or update the installation");
+            }
         }
     }
-    or_refuse(startup, pool, role.and(Ok(Role::Restored))).await
+
+    async fn round(&mut self) -> sqlx::Result<()> {
+        let installation = Installation::read(&mut *self.pool.acquire().await?).await?;
+        self.show_mark(installation.is_restored);
+        if installation.is_unnoticed {
+            pause_work(&self.pool, self.pause).await?;
+        }
+        if let Some(topic) = &self.unstored_topic
+            && has_published(&self.pool, topic).await?
+        {
+            store_topic(&self.pool, Some(topic), false).await?;
+            self.unstored_topic = None;
+        }
+        Ok(())
+    }
+
+    fn show_mark(&self, is_marked: bool) {
+        if self.is_marked.send_replace(is_marked) != is_marked {
+            let state = if is_marked {
+                Err(MARKED.to_owned())
+            } else {
+                Ok(())
+            };
+            self.readiness.set_optional(MARK_CHECK, state);
+        }
+    }
 }
 
-/// Refuses a service whose group another installation uses. Call it before the workers start. `None` as for
-/// [`check_topic`].
-pub async fn enter_group(startup: &mut Startup, pool: &PgPool, group: Group) -> Option<Entry> {
-    let entry = startup.enter_group(pool, group).await?;
-    or_refuse(startup, pool, entry).await
-}
-
-async fn or_refuse<T>(
+pub(crate) async fn or_refuse<T>(
     startup: &mut Startup,
     pool: &PgPool,
     result: Result<T, String>,

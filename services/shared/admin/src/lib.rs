@@ -7,6 +7,7 @@
 
 mod action;
 mod batch;
+mod compat;
 pub mod dead_letters;
 mod installation;
 mod outbox;
@@ -16,7 +17,9 @@ mod store;
 
 pub use action::OperatorAction;
 pub use batch::parse_batch;
-pub use installation::{check_topic, enter_group, open_and_pause, open_installation};
+#[doc(hidden)]
+pub use compat::{check_topic, enter_group, open_and_pause, open_installation};
+pub use installation::enter;
 pub use outbox::outbox_service;
 pub use restored::{accepts_restored, reason_with_override};
 pub use server::{service, service_with_external_ids};

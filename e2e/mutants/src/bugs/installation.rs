@@ -1,0 +1,60 @@
+//! The live shop beside a copy or a second installation.
+
+use crate::bug::{Bug, It, Unit};
+
+const DECISION: &str = "libs/service-kit/src/installation/decision.rs";
+
+pub(super) const BUGS: &[Bug] = &[
+    Bug {
+        name: "a copy that started first never yields",
+        file: DECISION,
+        before: "seen.is_working && !seen.is_marked",
+        after: "seen.is_working",
+        test: Unit(
+            "installation::decision::tests::copy_and_new_databases_yield_whoever_starts_first",
+        ),
+    },
+    Bug {
+        name: "the live shop stays out beside a marked copy",
+        file: DECISION,
+        before: "!it.is_marked || self.yields(claim)",
+        after: "!it.instance.is_empty()",
+        test: Unit(
+            "installation::decision::tests::copy_and_new_databases_yield_whoever_starts_first",
+        ),
+    },
+    Bug {
+        name: "the live shop waits for a slow Kafka",
+        file: DECISION,
+        before: "is_listed || seen.now >= ANSWER_TIMEOUT",
+        after: "is_listed",
+        test: Unit(
+            "installation::decision::tests::missing_answer_holds_up_no_established_database",
+        ),
+    },
+    Bug {
+        name: "new databases publish before Kafka has answered",
+        file: DECISION,
+        before: "None => Decision::Wait(None)",
+        after: "None => Decision::Work",
+        test: Unit(
+            "installation::decision::tests::only_installation_works_unless_its_topic_is_wrong",
+        ),
+    },
+    Bug {
+        name: "a killed instance refuses a real restore",
+        file: DECISION,
+        before: "other.last >= other.first + self.alive_after",
+        after: "other.last >= other.first",
+        test: Unit(
+            "installation::decision::tests::only_installation_works_unless_its_topic_is_wrong",
+        ),
+    },
+    Bug {
+        name: "a copy commits the offsets of its original",
+        file: "libs/inbox/src/consumer/assignment.rs",
+        before: " && !self.is_provisional.load(Ordering::Relaxed)",
+        after: "",
+        test: It("joining::provisional_member_leaves_every_message_to_the_original"),
+    },
+];
