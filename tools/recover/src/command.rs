@@ -30,12 +30,16 @@ Examples:
   tercet recover --mark inventory")]
 pub struct Recover {
     /// When the loss began: the start of the backup, or when the standby was last up to date
-    #[arg(long, value_name = "TIME", value_parser = parse_time, required_unless_present = "mark")]
+    #[arg(long, value_name = "TIME", value_parser = parse_time, required_unless_present_any = ["mark", "unmark"])]
     since: Option<OffsetDateTime>,
     /// Only mark these databases as restored, before their services start. Needed unless `pg_restore` was used
     #[arg(long, alias = "hold", value_name = "SERVICE", value_parser = parse_service)]
     #[arg(value_delimiter = ',', conflicts_with_all = ["since", "dry_run"])]
     mark: Vec<Service>,
+    /// Only remove the mark of these databases, which have lost nothing: for a planned move, or after a wrong --mark
+    #[arg(long, value_name = "SERVICE", value_parser = parse_service)]
+    #[arg(value_delimiter = ',', conflicts_with_all = ["since", "dry_run", "mark"])]
+    unmark: Vec<Service>,
     /// Leave these orders out, and end their pause. A lost one counts as sold, also in later runs
     #[arg(long, value_name = "ORDER_ID", value_delimiter = ',', num_args = 1..)]
     pub(crate) except: Vec<Uuid>,
@@ -43,7 +47,7 @@ pub struct Recover {
     #[arg(long, value_name = "ORDER_ID", value_delimiter = ',', num_args = 1..)]
     pub(crate) refund_shipped: Vec<Uuid>,
     /// Why you do it; stored with each case
-    #[arg(long, required_unless_present_any = ["dry_run", "mark"], value_parser = text)]
+    #[arg(long, required_unless_present_any = ["dry_run", "mark", "unmark"], value_parser = text)]
     pub(crate) reason: Option<String>,
     /// Who you are; stored with each case
     #[arg(long, env = "USER", default_value_t = user_name(), value_parser = text)]
@@ -82,6 +86,9 @@ impl Recover {
     pub async fn run(self, global: &Global, screen: &Screen) -> Result<(), Failure> {
         let databases = Databases::connect(self.endpoints.databases.urls(), "DATABASE_URL").await;
         let mut databases = databases.map_err(Failure::unreachable)?;
+        if !self.unmark.is_empty() {
+            return self.unmark(databases, screen).await;
+        }
         let Some(since) = self.since else {
             databases
                 .installations()
@@ -122,6 +129,22 @@ impl Recover {
             run.databases.end_recovery(&left, screen).await?;
         }
         run.report(&left)
+    }
+
+    async fn unmark(&self, mut databases: Databases, screen: &Screen) -> Result<(), Failure> {
+        if !self.yes && !screen.confirm("Do they replace their originals, with all of their rows?")
+        {
+            return Err(Failure::usage("nothing was changed").advise("add --yes to do it"));
+        }
+        let progress = screen.progress("comparing with the topics");
+        databases.check_complete(&self.unmark, self).await?;
+        progress.done("");
+        for &service in &self.unmark {
+            let unmarked = databases.unmark(service).await;
+            unmarked.map_err(|error| crate::mark::failure(service, error))?;
+            screen.message(&format!("The {service} database has no mark."));
+        }
+        Ok(())
     }
 
     fn confirm(&self, cases: &[Case], screen: &Screen) -> bool {

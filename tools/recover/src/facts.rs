@@ -236,7 +236,7 @@ impl Databases {
         Ok(Outside {
             start,
             charges: charges.context("cannot read the card processor's lists")?,
-            topics: topics::read(topics, PerService::from_fn(|it| ours[it].id.to_string())).await?,
+            ..Outside::of_topics(topics, &ours).await?
         })
     }
 
@@ -301,6 +301,18 @@ impl Databases {
 }
 
 impl Outside {
+    /// Without the card processor's records.
+    pub(crate) async fn of_topics(
+        topics: &TopicSource,
+        ours: &PerService<Installation>,
+    ) -> anyhow::Result<Self> {
+        Ok(Self {
+            start: OffsetDateTime::UNIX_EPOCH,
+            charges: Charges::default(),
+            topics: topics::read(topics, PerService::from_fn(|it| ours[it].id.to_string())).await?,
+        })
+    }
+
     fn add_to(&self, all: &mut BTreeMap<Uuid, Facts>) {
         for ((service, _), latest) in &self.topics.aggregates {
             if let Some(order_id) = latest.order_id {

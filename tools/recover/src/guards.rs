@@ -24,7 +24,7 @@ use tercet_inspect::{
     installation::{WITH_GROUP, verdict},
 };
 use tercet_model::{installation::Installation, outbox};
-use tercet_order_model::OrderState;
+use tercet_order_model::{OrderState, pause::placed_at};
 use time::{OffsetDateTime, format_description::well_known::Rfc3339};
 use tokio::time::{Instant, sleep};
 use uuid::Uuid;
@@ -38,6 +38,8 @@ use crate::{
     topics::Latest,
 };
 
+pub(crate) const ON_A_COPY: &str =
+    "on a copy, run tercet detach instead; see tercet explain staging";
 const MEMBERS_EVERY: Duration = Duration::from_secs(1);
 
 /// The databases' own events must have gone to the topics that are read.
@@ -137,6 +139,30 @@ pub(crate) fn check_ages(
     Ok(())
 }
 
+/// A database has lost nothing since its mark was noticed. So a later order that it lacks is in another database with
+/// the same identity, also if no service runs on that one now.
+pub(crate) fn check_marks(cases: &[Case], ours: &PerService<Installation>) -> Result<(), Failure> {
+    for service in Service::ALL {
+        let Some(marked_at) = ours[service].marked_at else {
+            continue;
+        };
+        let is_elsewhere = |it: &&Facts| {
+            let exists = it.published.contains_key(&service)
+                || (service == Service::Order && !it.is_foreign());
+            exists && it.version(service).is_none() && placed_at(it.id) > marked_at
+        };
+        if let Some(Facts { id, .. }) = cases.iter().map(|it| &it.facts).find(is_elsewhere) {
+            let what = format!(
+                "the original is still running, or has run since the {service} database was restored: it has placed order {id}"
+            );
+            return Err(wrong_database(service, what).advise(ON_A_COPY).advise(format!(
+                "if the original is lost for good, stop {service}-service, run tercet recover --mark {service}, and start it: such orders then count as lost"
+            )));
+        }
+    }
+    Ok(())
+}
+
 fn lacks_row(facts: &Facts, service: Service) -> bool {
     let state = facts
         .order
@@ -150,13 +176,6 @@ fn lacks_row(facts: &Facts, service: Service) -> bool {
         );
     let is_free = facts.order.as_ref().is_some_and(|it| it.total_minor == 0);
     must_exist && !(is_free && service == Service::Payment) && facts.version(service).is_none()
-}
-
-/// An order's id is a `UUIDv7`. Any other counts as old.
-fn placed_at(order_id: Uuid) -> OffsetDateTime {
-    let (seconds, nanos) = order_id.get_timestamp().map_or((0, 0), |it| it.to_unix());
-    let nanos = i128::from(seconds) * 1_000_000_000 + i128::from(nanos);
-    OffsetDateTime::from_unix_timestamp_nanos(nanos).unwrap_or(OffsetDateTime::UNIX_EPOCH)
 }
 
 /// To a copy, all newer orders of its original look lost. Returns whether Kafka shows that only services on these
@@ -188,7 +207,7 @@ pub(crate) async fn check_original(
                     "the original is still running: {instance} uses another {service} database"
                 );
                 return Err(wrong_database(service, what)
-                    .advise("on a copy, run tercet detach instead; see tercet explain staging")
+                    .advise(ON_A_COPY)
                     .advise("if this database replaces the original, stop that instance"));
             }
             sleep(MEMBERS_EVERY).await;

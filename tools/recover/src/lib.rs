@@ -22,6 +22,7 @@ mod run;
 mod services;
 mod step;
 mod topics;
+mod unmark;
 
 pub use command::Recover;
 pub use detach::Detach;

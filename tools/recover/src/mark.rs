@@ -37,6 +37,7 @@ impl Databases {
         for (service, pause) in [
             (Service::Order, pause::PAUSE),
             (Service::Payment, payment::PAUSE),
+            (Service::Inventory, inventory::PAUSE),
         ] {
             let paused = async {
                 let mut tx = self.0[service].begin().await?;
@@ -133,7 +134,7 @@ pub(crate) fn needed_skus(cases: &[Case]) -> Vec<String> {
     skus.into_iter().collect()
 }
 
-fn failure(service: Service, error: sqlx::Error) -> Failure {
+pub(crate) fn failure(service: Service, error: sqlx::Error) -> Failure {
     let context = format!("cannot change the mark of the {service} database");
     Failure::unreachable(anyhow::Error::from(error).context(context))
 }

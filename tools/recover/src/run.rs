@@ -130,6 +130,7 @@ impl<'a> Run<'a> {
                 self.screen.message(MAY_BE_A_COPY);
             }
         }
+        guards::check_marks(&cases, &ours)?;
         self.check_services(&cases).await?;
         Ok(cases)
     }

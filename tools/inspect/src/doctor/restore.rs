@@ -38,7 +38,9 @@ pub(super) async fn checks(
     let remedy = "run tercet recover; see tercet explain recovery";
     if installation.is_ok_and(|it| it.is_restored) {
         let found = "the database was restored or copied, and its recovery has not ended";
-        let remedy = format!("if it replaces the original, {remedy}. On a copy, run tercet detach");
+        let remedy = format!(
+            "if it replaces the original, {remedy}. After a move without loss, run tercet recover --unmark {service}. On a copy, run tercet detach"
+        );
         checks.push(Check::problem(purpose, name, found, remedy));
     } else if paused > 0 {
         let found =
