@@ -34,6 +34,11 @@ x-traces: &traces
   # In milliseconds. With the default of five seconds, a new order's trace would at first lack some services.
   OTEL_BSP_SCHEDULE_DELAY: 500
 
+x-kafka: &kafka
+  KAFKA_BROKERS: kafka:9092
+  TOPIC_PREFIX: ${TOPIC_PREFIX:-tercet}
+  TERCET_TAKE_OVER_TOPICS: ${TERCET_TAKE_OVER_TOPICS:-false}
+
 x-postgres: &postgres
   <<: *any
   build: { context: ., dockerfile: deploy/compose/Dockerfile, target: postgres }
@@ -63,8 +68,7 @@ services:
       ORDER_PAYMENT_URL: http://payment-service:50052
       ORDER_INVENTORY_URL: http://inventory-service:50053
       ORDER_SEED_DEMO: "true"
-      KAFKA_BROKERS: kafka:9092
-      <<: *traces
+      <<: [*kafka, *traces]
     ports:
       - 127.0.0.1:${ORDER_GRPC_PORT:-50051}:50051
       - 127.0.0.1:${ORDER_ADMIN_PORT:-9101}:9101
@@ -85,8 +89,7 @@ services:
       PAYMENT_GATEWAY_URL: http://gateway-sim:8090
       PAYMENT_WEBHOOK_ADDR: 0.0.0.0:8091
       PAYMENT_WEBHOOK_SECRET: whsec_tercet
-      KAFKA_BROKERS: kafka:9092
-      <<: *traces
+      <<: [*kafka, *traces]
     ports:
       - 127.0.0.1:${PAYMENT_GRPC_PORT:-50052}:50052
       - 127.0.0.1:${PAYMENT_ADMIN_PORT:-9102}:9102
@@ -104,8 +107,7 @@ services:
       INVENTORY_DATABASE_URL: postgres://inventory_service:inventory_service@inventory-db/inventory
       INVENTORY_MIGRATE_URL: postgres://inventory_owner:inventory_owner@inventory-db/inventory
       INVENTORY_SEED_DEMO: "true"
-      KAFKA_BROKERS: kafka:9092
-      <<: *traces
+      <<: [*kafka, *traces]
     ports:
       - 127.0.0.1:${INVENTORY_GRPC_PORT:-50053}:50053
       - 127.0.0.1:${INVENTORY_ADMIN_PORT:-9103}:9103
@@ -206,7 +208,7 @@ services:
     <<: *ours
     build: { context: "${TERCET_BUILD_CONTEXT:-.}", target: tercet }
     command: [tercet, topic, create]
-    environment: { KAFKA_BROKERS: "kafka:9092" }
+    environment: *kafka
     restart: "no"
     depends_on: [kafka]
 
@@ -268,7 +270,7 @@ services:
       PAYMENT_ADMIN_ADDR: payment-service:9102
       INVENTORY_ADMIN_ADDR: inventory-service:9103
       PAYMENT_GATEWAY_URL: http://gateway-sim:8090
-      KAFKA_BROKERS: kafka:9092
+      <<: *kafka
     restart: "no"
 
 volumes:

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use tercet_client::service::{PerService, Service};
-use tercet_model::installation::is_foreign;
+use tercet_model::installation::{Installation, is_foreign};
 use tercet_processor::Scratch;
 use time::OffsetDateTime;
 use uuid::Uuid;
@@ -19,7 +19,7 @@ const MARGIN: time::Duration = time::Duration::minutes(5);
 /// Partition, version, event, its type, and whether it was there before the databases were read.
 type Stored = (i32, i64, Uuid, String, bool);
 
-/// The number of records of each other installation.
+/// The number of records of each other installation, since the topic was taken over.
 type Foreign = BTreeMap<(Service, String), usize>;
 
 #[derive(Debug)]
@@ -29,7 +29,7 @@ pub(super) struct Published<'a> {
     records: PerService<Scratch>,
     has_any: bool,
     /// The identity of each database, if it is known.
-    pub(super) ours: PerService<Option<Uuid>>,
+    pub(super) ours: PerService<Option<Installation>>,
     foreign: Foreign,
 }
 
@@ -58,8 +58,13 @@ impl<'a> Published<'a> {
             *has_any = true;
             if let Some(work) = &work {
                 match record.installation.zip(ours[it.service]) {
-                    Some((named, ours)) if is_foreign(Some(named), ours) => {
-                        *foreign.entry((it.service, named.to_owned())).or_default() += 1;
+                    Some((named, ours)) if is_foreign(Some(named), ours.id) => {
+                        let took_over = ours
+                            .took_over_at
+                            .map(|at| at.unix_timestamp_nanos() / 1_000_000);
+                        if record.timestamp.map(i128::from) >= took_over {
+                            *foreign.entry((it.service, named.to_owned())).or_default() += 1;
+                        }
                     }
                     _ => work[it.service].add_key(&it.aggregate_id)?,
                 }

@@ -106,7 +106,7 @@ impl<'a> Reader<'a> {
             sales: models::Sales::default(),
         };
         let ours = reader.read_installations().await?;
-        reader.published.ours = ours.map(|it| it.map(|it| it.id));
+        reader.published.ours = ours;
         reader
             .copy_books(&sources.gateway_url, ours.payment, note)
             .await?;

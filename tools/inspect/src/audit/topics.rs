@@ -82,6 +82,8 @@ pub struct Record<'a> {
     /// Only of a reply to a command.
     pub command_id: Option<&'a str>,
     pub(super) partition: i32,
+    /// Milliseconds since 1970.
+    pub(super) timestamp: Option<i64>,
 }
 
 /// Where reading begins.
@@ -290,5 +292,6 @@ fn record<'a>(message: &'a BorrowedMessage<'_>) -> Option<Record<'a>> {
         saga_id: text(SAGA_ID_HEADER).and_then(|id| id.parse().ok()),
         command_id: text(COMMAND_ID_HEADER),
         partition: message.partition(),
+        timestamp: message.timestamp().to_millis(),
     })
 }

@@ -32,7 +32,7 @@ const KAFKA: Part = Part::Kafka;
 
 /// The kind of id in a finding about another installation's events. Nothing is lost then, so it has its own remedy.
 pub(super) const INSTALLATION: &str = "installation";
-const SHARED_TOPIC_REMEDY: &str = "give each installation its own TOPIC_PREFIX, and check the database URLs; see tercet explain staging";
+const SHARED_TOPIC_REMEDY: &str = "give each installation its own TOPIC_PREFIX, and check the database URLs. Once the other one has left these topics, restart the services with TERCET_TAKE_OVER_TOPICS=true; see tercet explain staging";
 
 #[derive(Debug, Clone, Copy)]
 pub struct Invariant {
