@@ -1,6 +1,8 @@
 //! A second installation and a copy beside the live shop, as in docs/operate/staging.md.
 
+mod moves;
 mod shop;
+mod starts;
 
 use tercet_contracts::order::v1::Order;
 use tercet_harness::stack::Part;
@@ -36,7 +38,7 @@ fn second_installation_and_copy_take_nothing_from_the_live_shop() {
         let api = &live.fixture.api;
         let open = api.place("pm_sim_confirm_held", &[(SKU, 1)]).await;
         live.fixture.charging(&open).await;
-        history_has_an_order(&live).await;
+        topics_are_stored(&live).await;
         copy.copy_from(&live).await;
         assert!(api.release(&open.payment_id).await);
         of_live.push(api.ended(&open.order_id).await);
@@ -77,32 +79,30 @@ fn second_installation_and_copy_take_nothing_from_the_live_shop() {
     });
 }
 
-async fn history_has_an_order(shop: &Shop) {
-    eventually("the history has read the orders' topic", SOON, async || {
-        let read = sqlx::query(
-            "SELECT FROM order_history_reader WHERE offsets::text LIKE '%.order.events.v1/%'",
-        );
-        read.fetch_one(&shop.fixture.pools.order)
-            .await
-            .ok()
-            .map(drop)
-    })
-    .await;
+async fn topics_are_stored(shop: &Shop) {
+    for (_, pool) in shop.fixture.pools.iter() {
+        eventually("the database has stored its topic", SOON, async || {
+            let read = sqlx::query("SELECT FROM installation WHERE topic IS NOT NULL");
+            read.fetch_one(pool).await.ok()
+        })
+        .await;
+    }
 }
 
 async fn detach(copy: &mut Shop) {
     copy.stop().await;
-    // As after retention: only the history still names the live topic.
+    // As after retention.
     let purge = "TRUNCATE outbox_events, outbox_pending CASCADE";
-    as_owner(&copy.fixture, Service::Order, purge).await;
+    for service in Service::ALL {
+        as_owner(&copy.fixture, service, purge).await;
+    }
     copy.refuses("detach --yes", "a new prefix").await;
     copy.use_own_prefix();
     let recover = recover_line("--reason rehearsal --yes");
     copy.refuses(&recover, "the order database publishes to")
         .await;
     copy.start_unready().await;
-    let is_first_start = copy.assert_refused(&services(), "tercet detach").await;
-    assert!(is_first_start, "this refusal needs no answer from Kafka");
+    copy.assert_refused(&services(), "tercet detach").await;
     copy.stop().await;
     copy.command("detach --yes", |exit, _| exit == 0).await;
     copy.start().await;

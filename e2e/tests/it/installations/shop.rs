@@ -29,8 +29,16 @@ pub(super) struct Shop {
 impl Shop {
     /// It has stock, and is a member of its groups.
     pub(super) async fn live(name: &str) -> Self {
+        Self::live_on(name, postgres::server_url()).await
+    }
+
+    pub(super) async fn live_on(name: &str, postgres_url: String) -> Self {
         let receiver = Receiver::start(|_| Some(200)).await;
-        let fixture = Box::pin(Fixture::start_alone(name, |it| receiver.add_to(it))).await;
+        let fixture = Box::pin(Fixture::start_alone(name, |mut options| {
+            options.postgres_url = postgres_url;
+            receiver.add_to(options)
+        }))
+        .await;
         fixture.api.offer(SKU, STOCK).await;
         let shop = Self::new(fixture, receiver);
         shop.assert_alone_in_groups().await;
@@ -60,10 +68,14 @@ impl Shop {
     }
 
     fn set_prefix(&mut self, prefix: String) {
-        for part in services() {
-            self.set(part, "TOPIC_PREFIX", &prefix);
-        }
+        self.set_all("TOPIC_PREFIX", &prefix);
         self.prefix = prefix;
+    }
+
+    pub(super) fn set_all(&mut self, name: &str, value: &str) {
+        for part in services() {
+            self.set(part, name, value);
+        }
     }
 
     pub(super) fn send_webhooks_to(&mut self, receiver: &Receiver) {
@@ -72,7 +84,7 @@ impl Shop {
         }
     }
 
-    fn set(&mut self, part: Part, name: &str, value: &str) {
+    pub(super) fn set(&mut self, part: Part, name: &str, value: &str) {
         let stack = &mut self.fixture.stack;
         stack.set_variable(part, name, Some(value)).unwrap();
     }
@@ -97,7 +109,9 @@ impl Shop {
 
     pub(super) async fn stop(&mut self) {
         for part in services() {
-            self.fixture.stack.terminate(part).await.unwrap();
+            if self.fixture.stack.is_running(part) {
+                self.fixture.stack.terminate(part).await.unwrap();
+            }
         }
     }
 
@@ -113,34 +127,37 @@ impl Shop {
         }
     }
 
-    /// Waits for the final refusal of each part. A service starts if Kafka does not answer within seconds, which
-    /// happens on a busy machine, so such a start is repeated. Returns whether none was.
-    pub(super) async fn assert_refused(&mut self, parts: &[Part], words: &str) -> bool {
-        let (stack, mut is_first_start) = (&mut self.fixture.stack, true);
+    /// Waits for the final refusal of each part. One that had started already exits with the reason.
+    pub(super) async fn assert_refused(&mut self, parts: &[Part], words: &str) {
         for &part in parts {
-            let url = format!("http://{}/readyz", stack.admin_address(part));
-            let what = format!("{part} is refused");
-            let reason = eventually(&what, FINISHES_WITHIN, async || {
-                // A late refusal ends the process.
-                if !stack.is_running(part) {
-                    is_first_start = false;
-                    stack.restart_unready(part).await.unwrap();
+            let reason = eventually(&format!("{part} is refused"), FINISHES_WITHIN, async || {
+                if !self.fixture.stack.is_running(part) {
+                    let log = std::fs::read_to_string(self.fixture.stack.log(part)).unwrap();
+                    return Some(log.rsplit_once("task installation failed")?.1.to_owned());
                 }
-                let report: Value = reqwest::get(&url).await.ok()?.json().await.ok()?;
-                if report["ready"] == true {
-                    print_line(&format!("{part} has started without a refusal"));
-                    is_first_start = false;
-                    stack.restart_unready(part).await.unwrap();
-                }
-                let mut checks = report["checks"].as_array()?.iter();
-                let check =
-                    checks.find(|it| it["name"] == "installation" && it["required"] == true)?;
-                check["reason"].as_str().map(str::to_owned)
+                let check = self.check(part, "installation").await?;
+                (check["required"] == true).then(|| check["reason"].to_string())
             })
             .await;
             assert!(reason.contains(words), "{part}: {reason}");
         }
-        is_first_start
+    }
+
+    async fn check(&self, part: Part, name: &str) -> Option<Value> {
+        let url = format!("http://{}/readyz", self.fixture.stack.admin_address(part));
+        let report: Value = reqwest::get(&url).await.ok()?.json().await.ok()?;
+        let mut checks = report["checks"].as_array()?.iter();
+        checks.find(|it| it["name"] == name).cloned()
+    }
+
+    /// Waits until a check of each part passes, or fails.
+    pub(super) async fn check_is(&self, parts: &[Part], name: &str, passes: bool) {
+        for &part in parts {
+            eventually(&format!("{name} of {part}: {passes}"), SOON, async || {
+                (self.check(part, name).await?["ready"] == passes).then_some(())
+            })
+            .await;
+        }
     }
 
     pub(super) async fn assert_alone_in_groups(&self) {
@@ -182,7 +199,7 @@ impl Shop {
     /// Only a dry run is repeated, because a real one that is not refused does harm.
     pub(super) async fn refuses(&self, line: &str, words: &str) {
         let is_refused = |exit: i32, output: &str| exit == 4 && output.contains(words);
-        if line.starts_with("recover") {
+        if line.starts_with("recover --since") {
             self.command(&line.replace("--yes", "--dry-run"), is_refused)
                 .await;
         }
