@@ -394,6 +394,20 @@ tests:
         exp_samples:
           - { labels: '{severity="ticket"}', value: 1 }
 
+  - name: DatabaseMarked
+    interval: 1m
+    input_series:
+      - { series: 'tercet_readiness_check{job="order",check="recovery"}', values: 1x19 0x19 1x19 }
+    alert_rule_test:
+      - { alertname: DatabaseMarked, eval_time: 19m }
+      - { alertname: DependencyUnavailable, eval_time: 39m }
+      - { alertname: DatabaseMarked, eval_time: 40m }
+    promql_expr_test:
+      - expr: sum without (alertname, alertstate) (ALERTS{alertname="DatabaseMarked",alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - { labels: '{job="order",severity="page"}', value: 1 }
+
   - name: StockAwaitsRecovery
     interval: 1m
     input_series:

@@ -26,7 +26,7 @@ groups:
           runbook_url: docs/runbooks/DatabaseUnavailable.md
 
       - alert: DependencyUnavailable
-        expr: min by (job, check) (tercet_readiness_check{check!~"admission|database|grpc|shutdown|work|.+-service"}) == 0
+        expr: min by (job, check) (tercet_readiness_check{check!~"admission|database|grpc|recovery|shutdown|work|.+-service"}) == 0
         for: 5m
         labels: { severity: ticket }
         annotations:
@@ -302,6 +302,14 @@ groups:
           summary: The audit cannot read a source
           description: "The audit has left out {{ $value }} sources."
           runbook_url: docs/runbooks/AuditIncomplete.md
+
+      - alert: DatabaseMarked
+        expr: min by (job) (tercet_readiness_check{check="recovery"}) == 0
+        labels: { severity: page }
+        annotations:
+          summary: A database is marked as restored
+          description: "{{ $labels.job }} has paused work until tercet recover has run."
+          runbook_url: docs/runbooks/DatabaseMarked.md
 
       - alert: StockAwaitsRecovery
         expr: max(tercet_inventory_awaits_recovery) > 0
