@@ -82,6 +82,7 @@ impl Failure {
     /// INTERNAL, so only a refusal is certain.
     pub fn is_outcome_unknown(&self) -> bool {
         matches!(self.exit, Exit::Unreachable | Exit::Failed)
+            && !self.has_reason("RECOVERY_PENDING")
     }
 
     /// Of a call with an unknown outcome: how to repeat it without a second effect.

@@ -99,6 +99,12 @@ fn staff_cannot_repeat_lost_work_without_the_override() {
         ] {
             assert_refused(&fixture, &line).await;
         }
+        // Without a reason it is no operator's call, and a script repeats it.
+        let (exit, error) = run(&fixture, &format!("order cancel {id}")).await;
+        assert!(
+            exit == 5 && error.to_string().contains("RECOVERY_PENDING"),
+            "{error}"
+        );
         let marks = async || {
             let overview = run(&fixture, "overview").await.1.to_string();
             overview.matches("is_restored").count()

@@ -38,6 +38,11 @@ impl Asker {
         )
     }
 
+    fn restored(&self) -> Error {
+        let can_override = self.is_operator();
+        Refusal::Restored { can_override }.into()
+    }
+
     /// An operator's change is written to the audit log.
     pub(super) async fn record(
         &self,
@@ -62,7 +67,7 @@ impl Asker {
         id: OrderId,
     ) -> Result<(), Error> {
         if !self.accepts_restored() && Installation::read(conn).await?.is_restored {
-            return Err(Refusal::Restored.into());
+            return Err(self.restored());
         }
         self.check_not_paused(conn, id).await
     }
@@ -73,7 +78,7 @@ impl Asker {
         id: OrderId,
     ) -> Result<(), Error> {
         if !self.accepts_restored() && pause::is_paused(conn, id.uuid()).await? {
-            return Err(Refusal::Restored.into());
+            return Err(self.restored());
         }
         Ok(())
     }

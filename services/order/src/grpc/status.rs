@@ -169,7 +169,9 @@ fn after_sale(refusal: &Refusal) -> Problem {
             refused(PAYMENT_WITHDRAWN).with("withdrawn_minor", minor.to_string())
         }
         Refusal::Returning => of(Code::Aborted, RETURN_IN_PROGRESS).retry_after(RETRY_RETURNING),
-        Refusal::Restored => of(Code::Unavailable, RECOVERY_PENDING).retry_after(RETRY_RESTORED),
+        Refusal::Restored { can_override } => of(Code::Unavailable, RECOVERY_PENDING)
+            .with("can_override", can_override.to_string())
+            .retry_after(RETRY_RESTORED),
     }
 }
 

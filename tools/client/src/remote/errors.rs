@@ -7,6 +7,14 @@ use tonic_types::{ErrorDetails, StatusExt as _};
 
 use crate::failure::{Exit, Failure};
 
+/// Scripts repeat these calls while they exit with [`Exit::Unreachable`].
+const WAIT_FOR_RECOVERY: [&str; 5] = [
+    "CancelOrder",
+    "ClaimOrder",
+    "ReleaseClaim",
+    "ReportShipment",
+    "ReturnLines",
+];
 const RECOVERY_ADVICE: [&str; 3] = [
     "run tercet recover first",
     "an operator who has checked what happened after the backup can add --accept-restored",
@@ -26,9 +34,18 @@ pub(super) fn explain(service: &str, url: &str, method: &str, status: &Status) -
     failure.endpoint = Some(format!("{service} at {url}, {method}: {answer}"));
     failure.details = parts(&details);
     failure.advice = advice(exit, service, &details);
-    // order-service returns it as UNAVAILABLE, so that programs retry. For a person it is a refusal.
-    if reason.as_deref() == Some("RECOVERY_PENDING") {
-        failure.exit = Exit::Refused;
+    if let Some(info) = details
+        .error_info()
+        .filter(|it| it.reason == "RECOVERY_PENDING")
+    {
+        // For an operator it is a refusal, which the override ends. Other callers can only wait.
+        let can_override = info
+            .metadata
+            .get("can_override")
+            .is_some_and(|it| it == "true");
+        if can_override || !WAIT_FOR_RECOVERY.contains(&method) {
+            failure.exit = Exit::Refused;
+        }
         failure.advice = RECOVERY_ADVICE.map(str::to_owned).into();
     }
     let is_sku = |field: &str| field.ends_with("].sku");
@@ -224,6 +241,24 @@ mod tests {
                 advice.len() == 1 && advice[0].contains(expected),
                 "{advice:?}"
             );
+        }
+    }
+
+    #[test]
+    fn pending_recovery_is_retried_unless_the_caller_can_override() {
+        for (method, can_override, exit) in [
+            ("CancelOrder", Some("false"), Exit::Unreachable),
+            ("ClaimOrder", None, Exit::Unreachable),
+            ("CancelOrder", Some("true"), Exit::Refused),
+            ("PlaceOrder", Some("false"), Exit::Refused),
+        ] {
+            let metadata = can_override.map(|it| ("can_override".to_owned(), it.to_owned()));
+            let metadata: HashMap<_, _> = metadata.into_iter().collect();
+            let details = ErrorDetails::with_error_info("RECOVERY_PENDING", "tercet.dev", metadata);
+            let status = Status::with_error_details(Code::Unavailable, "restored", details);
+            let failure = explain("order-service", "", method, &status);
+            assert_eq!(failure.exit, exit, "{method} {can_override:?}");
+            assert!(!failure.is_outcome_unknown());
         }
     }
 

@@ -94,7 +94,11 @@ pub(crate) async fn perform(mut visit: Visit, Path(name): Path<String>) -> Answe
             Err(failure) if failure.has_reason("SAGA_CHANGED") && attempt < ATTEMPTS_MAX => {
                 attempt += 1;
             }
-            Err(failure) => {
+            Err(mut failure) => {
+                // Its exit code may ask a script to retry, but the service is not down.
+                if failure.has_reason("RECOVERY_PENDING") {
+                    failure.exit = Exit::Refused;
+                }
                 if failure.is_outcome_unknown() {
                     let warning =
                         "The action may have taken effect. Sending this form again is safe.";

@@ -78,7 +78,7 @@ pub(crate) enum Refusal {
     #[error(
         "the order database was restored, and the order may lack changes until tercet recover has ended its case"
     )]
-    Restored,
+    Restored { can_override: bool },
 }
 
 impl Order {

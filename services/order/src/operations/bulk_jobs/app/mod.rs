@@ -222,7 +222,7 @@ async fn start(
         return Err(BulkJobError::NotStartable(id).into());
     }
     if !accepts_restored && bulk_items::has_paused_order(conn, id).await? {
-        return Err(Refusal::Restored.into());
+        return Err(Refusal::Restored { can_override: true }.into());
     }
     bulk_jobs::start_job(conn, id, by, items_per_second).await?;
     let detail = format!(

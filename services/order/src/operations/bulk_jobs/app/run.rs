@@ -144,7 +144,9 @@ impl App {
         }
         // A backup may have a running job. Its operator has not accepted that restore.
         if bulk_items::was_paused_after_start(conn, job.id, saga.subject_id).await? {
-            return Ok(ItemResult::Refused(Refusal::Restored.to_string()));
+            return Ok(ItemResult::Refused(
+                Refusal::Restored { can_override: true }.to_string(),
+            ));
         }
         let intervention = Intervention {
             saga_id,

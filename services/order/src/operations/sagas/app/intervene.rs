@@ -87,7 +87,7 @@ impl App {
         self.run_to_completion(move |app| async move {
             let mut conn = app.pool.acquire().await?;
             if pause::is_paused(&mut conn, order_id).await? {
-                return Err(Error::from(Refusal::Restored));
+                return Err(Error::from(Refusal::Restored { can_override: true }));
             }
             Ok(())
         })
