@@ -218,7 +218,9 @@ pub async fn migrate(url: &str, migrator: &Migrator, mode: MigrateMode) -> Resul
     }
     let options = options(url, "migrate")?;
     let mut connection = connect_once(&options).await?;
-    let result = migrations::run(&mut connection, migrator, &address(&options)).await;
+    let database = address(&options);
+    tracing::info!(database, "applying missing migrations");
+    let result = migrations::run(&mut connection, migrator, &database).await;
     // After a failure, too: a migration outside a transaction leaves its lock in the session.
     disconnect(connection).await;
     result

@@ -7,6 +7,7 @@
 //! To rename a setting, give it the former flag as an `alias`. That also keeps its former variable working: the same
 //! prefix, and then the alias in upper snake case.
 
+mod database_urls;
 mod gather;
 pub(crate) mod outbox;
 mod renamed;
@@ -20,7 +21,7 @@ use std::fmt;
 use std::path::Path;
 use std::process::ExitCode;
 
-use clap::{CommandFactory, Parser};
+use clap::{ArgMatches, CommandFactory, Parser};
 use tercet_connect::{Variables, arguments::read_secret_files};
 
 use renamed::FormerNames;
@@ -128,7 +129,7 @@ pub fn try_parse_from<T: Parser>(
     arguments: impl IntoIterator<Item = impl Into<OsString>>,
     check: impl FnOnce(&T) -> Vec<String>,
 ) -> Result<T, Stop> {
-    try_parse_with(arguments, check, Vec::new())
+    try_parse_with(arguments, check, |_| None, Vec::new())
 }
 
 /// Like [`parse_from`]; the problems of [`Security`] and [`Retention`] are reported with the others.
@@ -142,12 +143,14 @@ pub(crate) fn parse_service<T: Parser>(
     let trials = crate::database::runs_trials(&variables);
     problems.extend(trials.err().as_ref().map(ToString::to_string));
     problems.extend(outbox::mode(&variables).err());
-    try_parse_with(arguments, check, problems).map_err(|stop| print(&stop).into())
+    let urls = |it: &ArgMatches| database_urls::check(&T::command(), it, &variables);
+    try_parse_with(arguments, check, urls, problems).map_err(|stop| print(&stop).into())
 }
 
 fn try_parse_with<T: Parser>(
     arguments: impl IntoIterator<Item = impl Into<OsString>>,
     check: impl FnOnce(&T) -> Vec<String>,
+    check_sources: impl FnOnce(&ArgMatches) -> Option<String>,
     mut problems: Vec<String>,
 ) -> Result<T, Stop> {
     let arguments: Vec<OsString> = arguments.into_iter().map(Into::into).collect();
@@ -167,6 +170,7 @@ fn try_parse_with<T: Parser>(
         Err(gather::Failed::Shown(_)) => gather::matches(command, &arguments),
         matches => matches,
     };
+    problems.extend(matches.as_ref().ok().and_then(check_sources));
     let reword = |problem: String| former_names.reword(problem);
     let parsed = matches.and_then(|matches| {
         T::from_arg_matches(&matches)

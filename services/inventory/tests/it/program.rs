@@ -39,3 +39,26 @@ fn wrong_settings_exit_with_64_and_show_the_name() {
         assert!(text.starts_with(&format!("{name}: 2 settings ")), "{text}");
     }
 }
+
+#[test]
+fn default_database_is_not_used_beside_another_one() {
+    for (flag, address, mode, missing) in [
+        ("database", "staging", "auto", Some("MIGRATE_URL")),
+        ("database", "staging", "only", Some("MIGRATE_URL")),
+        ("database", "staging", "off", None),
+        ("database", "localhost:15434", "auto", None),
+        ("migrate", "staging", "auto", Some("DATABASE_URL")),
+        ("migrate", "staging", "only", None),
+    ] {
+        let url = format!("--{flag}-url=postgres://{address}/inventory");
+        let mut command = Command::new(env!("CARGO_BIN_EXE_inventory-service"));
+        // With another wrong setting, it never connects.
+        command.env_clear().env("OUTBOX_PUBLISHER", "nobody");
+        let output = command.args([&url, "--migrate", mode]).output().unwrap();
+        let text = String::from_utf8(output.stderr).unwrap();
+        assert_eq!(output.status.code(), Some(64), "{text}");
+        let found = text.split_once(": is missing");
+        let found = found.and_then(|(before, _)| before.rsplit("INVENTORY_").next());
+        assert_eq!(found, missing, "{url} {mode}: {text}");
+    }
+}
