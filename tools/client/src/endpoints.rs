@@ -4,13 +4,44 @@ use std::fmt;
 
 use clap::Args;
 use secrecy::SecretString;
+use tercet_connect::Variables;
 
-use crate::service::{PerService, Service, with_services};
+use crate::{
+    failure::Failure,
+    service::{PerService, Service, with_services},
+    target::{Role, Target},
+};
 
 /// The default of `PAYMENT_GATEWAY_URL`.
 pub const SIMULATOR_URL: &str = "http://127.0.0.1:8090";
 /// The default of `PAYMENT_GATEWAY_KEY`.
 pub const SIMULATOR_KEY: &str = "sk_test_tercet";
+
+/// The methods of a group of database URLs.
+macro_rules! database_urls {
+    ($group:ident, $role:expr, $($name:ident)*) => {
+        impl $group {
+            fn given(&self) -> PerService<Option<&str>> {
+                PerService::new($(self.$name.as_deref()),*)
+            }
+
+            /// For a command that only reads.
+            pub fn urls(&self) -> PerService<&str> {
+                PerService::from_fn(|it| self.given()[it].unwrap_or($role.default_url(it)))
+            }
+
+            /// For a command that changes this database. Fails if its URL is a default beside one that was set.
+            pub fn target(&self, service: Service) -> Result<Target, Failure> {
+                Target::choose(service, $role, self.given(), &Variables::from_env())
+            }
+
+            /// The same for all databases.
+            pub fn targets(&self) -> Result<PerService<Target>, Failure> {
+                PerService::from_fn(|it| self.target(it)).transpose()
+            }
+        }
+    };
+}
 
 /// Declares the groups of options that have one option for each service.
 macro_rules! option_groups {
@@ -22,16 +53,11 @@ macro_rules! option_groups {
                 #[arg(long = concat!(stringify!($name), "-database"), value_name = "URL")]
                 #[arg(help = concat!("The ", stringify!($name), " service's database"))]
                 #[arg(env = concat!($prefix, "_DATABASE_URL"), hide_env_values = true)]
-                #[arg(default_value = Service::$service.facts().database_url, hide_default_value = true)]
-                $name: String,
+                $name: Option<String>,
             )*
         }
 
-        impl Databases {
-            pub fn urls(&self) -> PerService<&str> {
-                PerService::new($(&self.$name),*)
-            }
-        }
+        database_urls!(Databases, Role::Service, $($name)*);
 
         /// The same databases, as their owners.
         #[derive(Debug, Clone, Args)]
@@ -41,16 +67,11 @@ macro_rules! option_groups {
                 #[arg(long = concat!(stringify!($name), "-migrate"), value_name = "URL")]
                 #[arg(help = concat!("The ", stringify!($name), " service's database, as its owner"))]
                 #[arg(env = concat!($prefix, "_MIGRATE_URL"), hide_env_values = true)]
-                #[arg(default_value = Service::$service.facts().owner_database_url, hide_default_value = true)]
-                $name: String,
+                $name: Option<String>,
             )*
         }
 
-        impl OwnerDatabases {
-            pub fn urls(&self) -> PerService<&str> {
-                PerService::new($(&self.$name),*)
-            }
-        }
+        database_urls!(OwnerDatabases, Role::Owner, $($name)*);
 
         /// The addresses of the services' gRPC servers.
         #[derive(Debug, Clone, Args)]

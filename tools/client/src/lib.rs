@@ -21,6 +21,7 @@ pub mod service;
 pub mod settings;
 pub mod signals;
 pub mod stuck;
+pub mod target;
 pub mod textfile;
 pub mod timeline;
 pub mod view;

@@ -5,7 +5,11 @@ use std::{ffi::OsString, time::Duration};
 use clap::{Args, Parser, Subcommand, ValueEnum};
 use time::{OffsetDateTime, format_description::well_known::Rfc3339};
 
-use crate::service::{Service, with_services};
+use crate::{
+    failure::Failure,
+    service::{Service, with_services},
+    target::default_beside,
+};
 
 /// `0.1.1 (commit)`; packagers set `TERCET_COMMIT` when they build.
 pub const VERSION: &str = match option_env!("TERCET_COMMIT") {
@@ -91,6 +95,24 @@ with_services!(global);
 impl Global {
     pub fn output(&self) -> Output {
         if self.json { Output::Json } else { self.output }
+    }
+
+    /// For a command that changes all services. Fails if the URL of one is a default beside one that was set.
+    pub fn require_all_urls_or_none(&self) -> Result<(), Failure> {
+        let variable = |it: &Service| it.facts().client_url_variable;
+        let is_elsewhere = |it: &Service| self.url(*it) != it.facts().url;
+        // The fields are public strings, which cannot show that a default's value was given on purpose.
+        let is_set = |it: &Service| {
+            let flag = format!("--{it}-url");
+            is_elsewhere(it)
+                || std::env::var_os(variable(it)).is_some()
+                || std::env::args_os().any(|word| word.to_string_lossy().starts_with(&flag))
+        };
+        let unset = Service::ALL.into_iter().find(|it| !is_set(it));
+        match unset.zip(Service::ALL.into_iter().find(is_elsewhere)) {
+            Some((unset, set)) => Err(default_beside(variable(&unset), variable(&set))),
+            None => Ok(()),
+        }
     }
 
     pub fn timeout(&self) -> Duration {

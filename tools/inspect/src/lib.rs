@@ -17,6 +17,7 @@ pub mod history;
 pub mod installation;
 pub mod models;
 pub mod records;
+pub mod same_database;
 pub mod schema;
 pub mod topics;
 pub mod why;

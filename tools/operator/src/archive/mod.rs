@@ -18,10 +18,13 @@ use uuid::Uuid;
 pub(crate) use folder::Folder;
 
 use tercet_client::{
+    failure::{Exit, Failure},
     screen::{Progress, TextStyle},
     service::{PerService, Service},
+    target::Target,
 };
 use tercet_inspect::{connect, schema};
+use tercet_model::{installation::Installation, outbox};
 
 /// Rows are locked for one batch: a fraction of a second.
 const BATCH_SIZE: i64 = 500;
@@ -68,18 +71,18 @@ pub(crate) struct Archiver {
 }
 
 impl Archiver {
-    /// `urls` connect as the databases' owners: the services' roles cannot delete from journals.
+    /// `targets` connect as the databases' owners: the services' roles cannot delete from journals.
     pub(crate) async fn connect(
-        urls: PerService<&str>,
+        targets: &PerService<Target>,
         folder: Option<Folder>,
     ) -> anyhow::Result<Self> {
         let open = async |service: Service| {
             let opened = async {
-                let mut connection = connect::database(urls[service]).await?;
+                let mut connection = connect::database(&targets[service].url).await?;
                 schema::require_support(service, &mut connection).await?;
                 Ok::<_, sqlx::Error>(connection)
             };
-            let variable = service.variable("MIGRATE_URL");
+            let variable = targets[service].variable();
             let what = format!("cannot connect to the {service} database; check {variable}");
             opened.await.context(what)
         };
@@ -92,6 +95,49 @@ impl Archiver {
             },
             folder,
         })
+    }
+
+    /// With the databases of two shops, one would lose a part of each old order. A copy differs from its original by
+    /// its mark, and any other installation by its topics.
+    pub(crate) async fn require_one_shop(&mut self) -> Result<(), Failure> {
+        let (mut marks, mut prefixes) = (Vec::new(), Vec::new());
+        for (service, database) in self.databases.as_mut() {
+            let unreadable = || format!("cannot read the {service} database");
+            let found = Installation::find(database)
+                .await
+                .with_context(unreadable)?;
+            let is_marked = found.is_some_and(|it| it.is_restored);
+            let mark = if is_marked {
+                "is marked as restored or copied"
+            } else {
+                "has no mark"
+            };
+            marks.push((service, mark.to_owned()));
+            let suffix = service.topic("");
+            let topic = outbox::latest_topic(database)
+                .await
+                .with_context(unreadable)?;
+            let prefix = topic.as_deref().and_then(|it| it.strip_suffix(&suffix));
+            prefixes.extend(
+                prefix.map(|it| (service, format!("last published under the prefix {it}"))),
+            );
+        }
+        for (facts, remedy) in [
+            (marks, "after a restore or a move, run tercet recover first"),
+            (
+                prefixes,
+                "after a change of TOPIC_PREFIX, wait for the next paid order",
+            ),
+        ] {
+            let mut pairs = facts.iter().zip(facts.iter().skip(1));
+            if let Some(((one, this), (other, that))) = pairs.find(|(a, b)| a.1 != b.1) {
+                let what = format!("the {one} database {this}, but the {other} database {that}");
+                return Err(Failure::new(Exit::Refused, what)
+                    .advise("check that each *_MIGRATE_URL names a database of the same shop")
+                    .advise(remedy));
+            }
+        }
+        Ok(())
     }
 
     /// Whether no other run is in progress. The lock ends with the connection.

@@ -8,7 +8,7 @@ use tercet_client::{
     screen::Screen,
     textfile::MetricsFile,
 };
-use tercet_inspect::endpoints::OwnerDatabases;
+use tercet_inspect::{endpoints::OwnerDatabases, same_database::refuse_different};
 
 use crate::archive::{Ages, Archiver, Folder, Summary};
 
@@ -61,10 +61,18 @@ impl Archive {
             return Err(Failure::usage("this deletes old rows from the databases")
                 .advise("add --dry-run to count them, or --yes to do it"));
         }
+        let targets = self.databases.targets()?;
+        for (_, target) in targets.iter() {
+            target.announce(screen);
+        }
         let folder = self.to.filter(|_| !self.dry_run);
         let folder = folder.map(Folder::open).transpose()?;
-        let connected = Archiver::connect(self.databases.urls(), folder).await;
+        let connected = Archiver::connect(&targets, folder).await;
         let mut archiver = connected.map_err(Failure::unreachable)?;
+        for (_, target) in targets.iter() {
+            refuse_different(target, screen).await?;
+        }
+        archiver.require_one_shop().await?;
         if !archiver.try_lock().await.map_err(anyhow::Error::from)? {
             let running = Failure::new(Exit::Refused, "another tercet archive is running");
             return Err(running.advise("wait until it has finished"));

@@ -4,7 +4,11 @@ use std::time::Duration;
 
 use clap::Args;
 use sqlx::{ConnectOptions as _, Connection as _, PgConnection, postgres::PgConnectOptions};
-use tercet_client::failure::{Exit, Failure};
+use tercet_client::{
+    failure::{Exit, Failure},
+    screen::Screen,
+    target::address,
+};
 use tercet_connect::postgres;
 use tercet_inspect::health::bounded;
 
@@ -65,6 +69,17 @@ impl Database {
     pub(super) async fn connect(&self, tables: Tables) -> Result<(String, PgConnection), Failure> {
         let (options, connection) = self.locate(tables).await?;
         Ok((name(&options).to_owned(), connection))
+    }
+
+    /// The same for a command that changes them, which first names the database.
+    pub(super) async fn connect_to_change(
+        &self,
+        tables: Tables,
+        screen: &Screen,
+    ) -> Result<(String, PgConnection), Failure> {
+        let url = self.database_url.as_deref().unwrap_or_default();
+        screen.message(&format!("database: {} (--database-url)", address(url)));
+        self.connect(tables).await
     }
 
     /// What a suggested command needs to reach the same tables. The URL may contain a password.

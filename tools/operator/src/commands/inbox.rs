@@ -199,7 +199,7 @@ async fn request_redrive(
     if actor.trim().is_empty() || reason.trim().is_empty() {
         return Err(Failure::usage("--actor and --reason must not be empty"));
     }
-    let (_, mut inbox) = database.connect(Tables::INBOX).await?;
+    let (_, mut inbox) = database.connect_to_change(Tables::INBOX, screen).await?;
     let letter = find(&mut inbox, id, database).await?;
     if letter.redriven_at.is_some() {
         return Ok(view(&letter));

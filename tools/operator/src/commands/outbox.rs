@@ -103,7 +103,7 @@ impl Outbox {
                     let requeued = quarantine::requeue(outbox, decide.event_id, decision).await?;
                     Ok(requeued.then_some(None))
                 };
-                decide.in_its_outbox(requeue).await?
+                decide.in_its_outbox(screen, requeue).await?
             }
             Self::Discard(decide) => {
                 let stand_in = EventDiscarded::full_name();
@@ -112,7 +112,7 @@ impl Outbox {
                     let stand_in = quarantine::discard(outbox, id, &stand_in, decision).await?;
                     Ok(stand_in.map(Some))
                 };
-                decide.in_its_outbox(discard).await?
+                decide.in_its_outbox(screen, discard).await?
             }
         };
         screen.one(&decided, DecisionView::draw);
@@ -174,6 +174,7 @@ impl Decide {
     /// event's stand-in, if there is one.
     async fn in_its_outbox(
         &self,
+        screen: &Screen,
         decide: impl AsyncFn(
             &mut PgConnection,
             Justification<'_>,
@@ -184,13 +185,26 @@ impl Decide {
             reason: &self.reason,
         };
         if self.database.is_given() {
-            let (name, mut outbox) = self.database.connect(Tables::OUTBOX).await?;
+            let (name, mut outbox) = self
+                .database
+                .connect_to_change(Tables::OUTBOX, screen)
+                .await?;
             let decided = answer(decide(&mut outbox, decision)).await?;
             let stand_in = decided.ok_or_else(|| self.not_found())?;
             return Ok(DecisionView::new(self.event_id, name, stand_in));
         }
         let mut unanswered = Vec::new();
-        for (service, url) in self.databases.urls().iter() {
+        for service in Service::ALL {
+            // The URL of the event's own database is enough, as in its service's container.
+            let target = match self.databases.target(service) {
+                Ok(target) => target,
+                Err(unset) => {
+                    unanswered.push((service, unset.what));
+                    continue;
+                }
+            };
+            target.announce(screen);
+            let url = &target.url;
             let decided = with_outbox(service, url, async |outbox| decide(outbox, decision).await);
             match decided.await {
                 Ok(Some(stand_in)) => {

@@ -6,7 +6,7 @@ use anyhow::Context as _;
 use clap::builder::NonEmptyStringValueParser;
 use secrecy::ExposeSecret as _;
 use sqlx::PgPool;
-use tercet_client::failure::Failure;
+use tercet_client::{failure::Failure, target::address};
 use tercet_postgres_check::{Fault, Requirements};
 use tercet_service_kit::{
     database::PoolSettings,
@@ -78,6 +78,12 @@ async fn serve(args: &Args) -> anyhow::Result<()> {
     let owner = &args.instance_id;
     let _flushed_when_dropped = tercet_telemetry::init(NAME, owner, args.log_format)?;
     tercet_telemetry::log_panics();
+    let database = address(args.database_url.expose_secret());
+    tracing::info!(
+        database,
+        brokers = args.kafka_brokers,
+        "outbox relay starting"
+    );
     let grace = Duration::from_secs(args.shutdown_grace_seconds.into());
     let shutdown = Shutdown::on_signals(grace).context("cannot listen for SIGTERM and SIGINT")?;
     let startup = Startup::begin_optional(None, Some(args.admin_addr), shutdown).await?;

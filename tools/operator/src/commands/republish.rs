@@ -95,7 +95,7 @@ impl Record for Summary {
 impl Republish {
     pub(super) async fn run(self, screen: &Screen) -> Result<(), Failure> {
         let (mut outboxes, mut summaries) = (Vec::new(), Vec::new());
-        for (service, mut outbox) in self.connect().await? {
+        for (service, mut outbox) in self.connect(screen).await? {
             let stored = republish::count(&mut outbox, self.since()).await;
             let stored = stored.map_err(database::failure)?;
             outboxes.push((outbox, stored));
@@ -142,14 +142,20 @@ impl Republish {
     }
 
     /// The selected outboxes, with their names.
-    async fn connect(&self) -> Result<Vec<(String, PgConnection)>, Failure> {
+    async fn connect(&self, screen: &Screen) -> Result<Vec<(String, PgConnection)>, Failure> {
         if self.database.is_given() {
-            return Ok(vec![self.database.connect(Tables::OUTBOX).await?]);
+            return Ok(vec![
+                self.database
+                    .connect_to_change(Tables::OUTBOX, screen)
+                    .await?,
+            ]);
         }
         let mut outboxes = Vec::new();
-        for (service, url) in self.databases.urls().iter() {
+        for service in Service::ALL {
             if self.services.is_empty() || self.services.contains(&service) {
-                let opened = Self::open(service, url).await;
+                let target = self.databases.target(service)?;
+                target.announce(screen);
+                let opened = Self::open(service, &target.url).await;
                 outboxes.push((
                     service.to_string(),
                     opened.map_err(|it| it.advise(OWN_SERVICE))?,
