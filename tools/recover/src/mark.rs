@@ -8,7 +8,7 @@
 
 use std::collections::BTreeSet;
 
-use sqlx::Connection as _;
+use sqlx::{Connection as _, PgConnection};
 use tercet_client::{failure::Failure, screen::Screen, service::Service, view::money};
 use tercet_inventory_model::recovery as inventory;
 use tercet_model::installation::Installation;
@@ -17,21 +17,25 @@ use tercet_payment_model::recovery::{self as payment, MAY_BE_REPAID};
 
 use crate::{facts::Databases, plan::Case, step::Step};
 
-impl Databases {
-    /// For a restore that its service cannot notice.
-    pub(crate) async fn mark(&mut self, service: Service) -> Result<(), Failure> {
-        let database = &mut self.0[service];
-        let marked = async {
-            Installation::set_restored(database, true).await?;
-            if service == Service::Payment {
-                payment::mark_debts(database, None).await?;
+/// For a restore that its service cannot notice.
+pub(crate) async fn mark(service: Service, database: &mut PgConnection) -> Result<(), Failure> {
+    let marked = async {
+        let mut tx = database.begin().await?;
+        Installation::set_restored(&mut tx, true).await?;
+        match service {
+            Service::Order => Installation::pause_if_restored(&mut tx, pause::PAUSE).await?,
+            Service::Payment => {
+                payment::mark_debts(&mut tx, None).await?;
+                Installation::pause_if_restored(&mut tx, payment::PAUSE).await?;
             }
-            Ok(())
-        };
-        marked.await.map_err(|error| failure(service, error))?;
-        self.pause().await
-    }
+            Service::Inventory => {}
+        }
+        tx.commit().await
+    };
+    marked.await.map_err(|error| failure(service, error))
+}
 
+impl Databases {
     /// Does what a service does at its first start under the mark, in case it has not started yet.
     pub(crate) async fn pause(&mut self) -> Result<(), Failure> {
         for (service, pause) in [
