@@ -3,17 +3,23 @@
 use clap::Args;
 use secrecy::SecretString;
 use tercet_client::{
+    endpoints::http_address,
     failure::{Exit, Failure},
     screen::{Screen, table},
     service::Service,
     settings::{Global, parse_service, parse_time, user_name},
+    target::Target,
 };
-use tercet_inspect::{audit::TopicSource, endpoints::Endpoints};
+use tercet_inspect::{audit::TopicSource, endpoints::Endpoints, same_database::refuse_different};
+use tercet_model::installation::Installation;
 use tercet_processor::Rate;
 use time::OffsetDateTime;
 use uuid::Uuid;
 
-use crate::{facts::Databases, plan::Case, report, run::Run, services::ORCHESTRATOR_TOKEN};
+use crate::{
+    facts::Databases, mark::mark, plan::Case, report, run::Run, services::ORCHESTRATOR_TOKEN,
+    sessions,
+};
 
 /// As for the services' own fields `actor` and `reason`.
 const TEXT_CHARS_MAX: usize = 500;
@@ -28,6 +34,7 @@ Examples:
   tercet recover --since 2026-03-01T09:00:00Z --dry-run
   tercet recover --since 2026-03-01T09:00:00Z --reason \"restored the backup of 09:00\" --yes
   tercet recover --mark inventory")]
+#[allow(clippy::struct_excessive_bools, reason = "flags")]
 pub struct Recover {
     /// When the loss began: the start of the backup, or when the standby was last up to date
     #[arg(long, value_name = "TIME", value_parser = parse_time, required_unless_present = "mark")]
@@ -36,6 +43,9 @@ pub struct Recover {
     #[arg(long, alias = "hold", value_name = "SERVICE", value_parser = parse_service)]
     #[arg(value_delimiter = ',', conflicts_with_all = ["since", "dry_run"])]
     mark: Vec<Service>,
+    /// Mark a database although its service is running, as after a failover
+    #[arg(long, requires = "mark", conflicts_with = "since")]
+    while_running: bool,
     /// Leave these orders out, and end their pause. A lost one counts as sold, also in later runs
     #[arg(long, value_name = "ORDER_ID", value_delimiter = ',', num_args = 1..)]
     pub(crate) except: Vec<Uuid>,
@@ -80,20 +90,13 @@ fn text(text: &str) -> Result<String, String> {
 
 impl Recover {
     pub async fn run(self, global: &Global, screen: &Screen) -> Result<(), Failure> {
-        let databases = Databases::connect(self.endpoints.databases.urls(), "DATABASE_URL").await;
-        let mut databases = databases.map_err(Failure::unreachable)?;
         let Some(since) = self.since else {
-            databases
-                .installations()
-                .await
-                .map_err(Failure::unreachable)?;
-            for service in &self.mark {
-                databases.mark(*service).await?;
-                screen.message(&format!("The {service} database is marked as restored."));
-            }
-            screen.suggest("tercet recover --since TIME --dry-run");
-            return Ok(());
+            return Box::pin(self.mark_databases(screen)).await;
         };
+        let targets = self.endpoints.databases.targets()?;
+        global.require_all_urls_or_none()?;
+        let mut databases = Databases::connect(&targets, screen).await?;
+        self.announce_servers(global, screen);
         if !self.dry_run {
             databases
                 .installations()
@@ -122,6 +125,59 @@ impl Recover {
             run.databases.end_recovery(&left, screen).await?;
         }
         run.report(&left)
+    }
+
+    /// Connects only to those of `--mark`, and checks all of them before it changes one.
+    async fn mark_databases(&self, screen: &Screen) -> Result<(), Failure> {
+        let mut targets = Vec::new();
+        for service in Service::ALL.into_iter().filter(|it| self.mark.contains(it)) {
+            let target = self.endpoints.databases.target(service)?;
+            target.announce(screen);
+            self.check_markable(&target, screen).await?;
+            targets.push(target);
+        }
+        for target in targets {
+            let service = target.service;
+            mark(service, &mut Databases::open(&target).await?).await?;
+            screen.message(&format!("The {service} database is marked as restored."));
+        }
+        screen.suggest("tercet recover --since TIME --dry-run");
+        Ok(())
+    }
+
+    async fn check_markable(&self, target: &Target, screen: &Screen) -> Result<(), Failure> {
+        let (service, mut database) = (target.service, Databases::open(target).await?);
+        refuse_different(target, screen).await?;
+        let unreadable = |error: sqlx::Error| Failure::unreachable(error.into());
+        let installation = Installation::find(&mut database).await;
+        if installation.map_err(unreadable)?.is_none() {
+            let what = format!("the {service} database has no identity yet");
+            return Err(Failure::new(Exit::Unreachable, what)
+                .advise(format!("run {service}-service --migrate only")));
+        }
+        if self.while_running {
+            return Ok(());
+        }
+        let instances = sessions::instances(service, &mut database).await;
+        let instances = instances.map_err(unreadable)?.join(", ");
+        if instances.is_empty() {
+            return Ok(());
+        }
+        let what = format!("the {service} database {target} is in use by {instances}");
+        Err(Failure::new(Exit::Refused, what)
+            .advise("check that this is the restored database: a mark pauses a live shop")
+            .advise("stop its service, or add --while-running; a pooler's idle sessions count too"))
+    }
+
+    fn announce_servers(&self, global: &Global, screen: &Screen) {
+        let (endpoints, address) = (&self.endpoints, |url| http_address(url).unwrap_or_default());
+        screen.message(&format!(
+            "services: {}; Kafka: {}, prefix {}; card processor: {}",
+            Service::ALL.map(|it| address(global.url(it))).join(", "),
+            endpoints.brokers,
+            endpoints.topic_prefix,
+            address(&endpoints.gateway_url)
+        ));
     }
 
     fn confirm(&self, cases: &[Case], screen: &Screen) -> bool {

@@ -11,7 +11,12 @@ use std::{
 
 use anyhow::Context as _;
 use sqlx::PgConnection;
-use tercet_client::service::{PerService, Service};
+use tercet_client::{
+    failure::Failure,
+    screen::Screen,
+    service::{PerService, Service},
+    target::Target,
+};
 use tercet_inspect::{audit::TopicSource, connect, endpoints::Endpoints, health::bounded, schema};
 use tercet_inventory_model::recovery::{self as inventory, Reservation};
 use tercet_model::installation::Installation;
@@ -184,32 +189,37 @@ pub(crate) struct Outside {
 pub(crate) struct Databases(pub(crate) PerService<PgConnection>);
 
 impl Databases {
-    /// `variable` is the end of the name of each URL's variable.
-    pub(crate) async fn connect(urls: PerService<&str>, variable: &str) -> anyhow::Result<Self> {
-        let open = async |service: Service| {
-            let connecting = async {
-                let mut database = connect::database(urls[service]).await?;
-                schema::require_support(service, &mut database).await?;
-                anyhow::Ok(database)
-            };
-            let connecting = async { connecting.await.map_err(|it| it.to_string()) };
-            let connected = bounded(CONNECT_TIMEOUT, connecting).await;
-            let variable = service.variable(variable);
-            let connected = connected.map_err(anyhow::Error::msg);
-            connected.with_context(|| format!("cannot open the {service} database ({variable})"))
+    /// Names all three, and then connects.
+    pub(crate) async fn connect(
+        targets: &PerService<Target>,
+        screen: &Screen,
+    ) -> Result<Self, Failure> {
+        for (_, target) in targets.iter() {
+            target.announce(screen);
+        }
+        let opened = PerService::join(|it| Self::open(&targets[it])).await;
+        Ok(Self(opened.transpose()?))
+    }
+
+    pub(crate) async fn open(target: &Target) -> Result<PgConnection, Failure> {
+        let (service, variable) = (target.service, target.variable());
+        let connecting = async {
+            let mut database = connect::database(&target.url).await?;
+            schema::require_support(service, &mut database).await?;
+            anyhow::Ok(database)
         };
-        Ok(Self(PerService::new(
-            open(Service::Order).await?,
-            open(Service::Payment).await?,
-            open(Service::Inventory).await?,
-        )))
+        let connecting = async { connecting.await.map_err(|it| it.to_string()) };
+        bounded(CONNECT_TIMEOUT, connecting).await.map_err(|why| {
+            let what = format!("cannot open the {service} database ({variable})");
+            Failure::unreachable(anyhow::Error::msg(why).context(what))
+        })
     }
 
     pub(crate) async fn installations(&mut self) -> anyhow::Result<PerService<Installation>> {
         let mut read = async |service: Service| {
             let found = Installation::find(&mut self.0[service]).await?;
             found.with_context(|| {
-                format!("the {service} database has no identity yet; run tercet migrate")
+                format!("the {service} database has no identity yet; run {service}-service --migrate only")
             })
         };
         Ok(PerService::new(

@@ -20,6 +20,7 @@ mod record;
 mod report;
 mod run;
 mod services;
+mod sessions;
 mod step;
 mod topics;
 

@@ -1,6 +1,7 @@
 //! All bugs, by crate, so that each crate's dependencies are built once.
 
 mod command_guard;
+mod commands;
 mod idempotency;
 mod inbox;
 mod inventory;
@@ -26,6 +27,7 @@ pub(crate) const ALL: &[&[Bug]] = &[
     saga_postgres::BUGS,
     participant::BUGS,
     sdk::BUGS,
+    commands::BUGS,
     inventory::BUGS,
     payment::BUGS,
     order::BUGS,

@@ -1,6 +1,13 @@
 //! How `tercet detach` makes the copy of a database an installation of its own. See docs/operate/staging.md.
 
 use sqlx::{AssertSqlSafe, PgConnection};
+use time::OffsetDateTime;
+use uuid::Uuid;
+
+use crate::{
+    installation::Installation,
+    set_aside::{copy_tables, execute, schema_before, update_debezium},
+};
 
 /// One service's part.
 #[derive(Debug, Clone, Copy)]
@@ -14,19 +21,17 @@ pub struct Rules {
 
 const KEPT: [&str; 3] = ["installation", "outbox_partitions", "outbox_debezium"];
 
-/// A copy has no replication slot, so its relay publishes until it has a connector of its own. Debezium's header with
-/// the identity is a literal in `outbox_to_log`.
+/// A copy has no replication slot, so its relay publishes until it has a connector of its own.
 const RESET: &str = "
     UPDATE outbox_partitions SET owner = NULL, lease_until = '-infinity';
-    UPDATE outbox_debezium SET confirmed_id = NULL, has_gap = false, epoch = epoch + 1;
-    SELECT outbox_apply_switch();
-    DO $$
-    DECLARE
-        fresh uuid := gen_random_uuid();
-    BEGIN
-        EXECUTE replace(pg_get_functiondef('outbox_to_log'::regproc), (SELECT id::text FROM installation), fresh::text);
-        UPDATE installation SET id = fresh, created_at = now(), location = NULL;
-    END $$";
+    UPDATE outbox_debezium SET confirmed_id = NULL, has_gap = false, epoch = epoch + 1";
+
+/// Release 0.1.10 stored no time with a mark. But when it noticed one, it wrote the database's object ids into the
+/// row, so a later transaction with an aggregate's first event is a sale. A copy of that database has other ids.
+const HAS_LATER_AGGREGATE: &str = "
+    SELECT EXISTS (SELECT FROM installation AS i, pg_database AS d, outbox_events AS e
+                    WHERE datname = current_database() AND location = d.oid || '/' || i.tableoid || ' restored'
+                      AND aggregate_version = 1 AND age(e.xmin) BETWEEN 0 AND age(i.xmin) - 1)";
 
 crate::row! {
     /// What a database holds, and who uses it.
@@ -80,22 +85,42 @@ impl Rules {
         Ok(usage)
     }
 
-    /// Deletes the original's work, and gives the database a new identity. `tables` are those of the service's
-    /// migrations. Call it as their owner, in a transaction.
+    /// Whether a marked database has got an order, a payment or a reservation since the mark was noticed in it.
+    pub async fn has_sold_under_mark(&self, connection: &mut PgConnection) -> sqlx::Result<bool> {
+        let Some(since) = marked_at(connection).await? else {
+            let sold = sqlx::query_scalar(HAS_LATER_AGGREGATE);
+            return sold.fetch_one(connection).await;
+        };
+        let table = self.table;
+        let sold = format!("SELECT EXISTS (SELECT FROM {table} WHERE created_at > $1)");
+        let sold = sqlx::query_scalar(AssertSqlSafe(sold)).bind(since);
+        sold.fetch_one(connection).await
+    }
+
+    /// [Sets the original's work aside](crate::set_aside), and gives the database a new identity. `tables` are those of
+    /// the service's migrations. Call it as their owner, in a transaction.
     pub async fn detach(&self, connection: &mut PgConnection, tables: &[&str]) -> sqlx::Result<()> {
-        let emptied: String = sqlx::query_scalar(
-            "SELECT string_agg(to_regclass(name)::text, ', ') FROM unnest($1::text[]) AS name WHERE name <> ALL ($2)",
-        )
-        .bind(tables)
-        .bind([KEPT.as_slice(), self.kept].concat())
-        .fetch_one(&mut *connection)
-        .await?;
+        let former = Installation::read(connection).await?.id;
+        let fresh = sqlx::query_scalar("SELECT gen_random_uuid()");
+        let fresh: Uuid = fresh.fetch_one(&mut *connection).await?;
+        let mut emptied = copy_tables(connection, tables, &schema_before(fresh)).await?;
+        emptied.retain(|it| !KEPT.iter().chain(self.kept).any(|kept| kept == it));
         // No CASCADE: it would empty the tables of another program that refer to ours.
         let all = format!(
-            "SET LOCAL lock_timeout = '5s'; TRUNCATE {emptied}; {RESET}; {}",
+            "TRUNCATE {}; {RESET}; UPDATE installation SET id = '{fresh}', created_at = now(), location = NULL; {}; {}",
+            emptied.join(", "),
+            update_debezium(former),
             self.reset
         );
-        let all = sqlx::raw_sql(AssertSqlSafe(all));
-        all.execute(connection).await.map(drop)
+        execute(connection, all).await
     }
+}
+
+/// When the mark was noticed in this database. A time that was copied with the original's row does not count.
+async fn marked_at(connection: &mut PgConnection) -> sqlx::Result<Option<OffsetDateTime>> {
+    let time = sqlx::query_scalar(
+        "SELECT (SELECT (to_jsonb(installation)->>'marked_at')::timestamptz FROM installation, pg_database AS d
+                  WHERE datname = current_database() AND location = d.oid || '/' || installation.tableoid || ' restored')",
+    );
+    time.fetch_one(connection).await
 }

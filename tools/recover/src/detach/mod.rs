@@ -1,54 +1,63 @@
 //! `tercet detach`: makes the copies of a shop's databases an installation of their own.
 //!
-//! It deletes the orders and payments. Every command that moves money starts from such a row, so none can reach a
-//! charge of the original afterwards.
+//! It sets the orders and payments aside. Every command that moves money starts from such a row, so none can reach a
+//! charge of the original afterwards. A stopped original that was marked by mistake cannot be told from the copy of
+//! its disk, so only `--purge` deletes anything.
 
-use std::time::Duration;
+mod decide;
 
 use anyhow::Context as _;
 use clap::{Args, builder::NonEmptyStringValueParser};
 use serde::Serialize;
-use sqlx::Connection as _;
+use sqlx::{Connection as _, PgConnection};
 use tercet_client::{
     endpoints::OwnerDatabases,
     failure::{Exit, Failure},
     screen::{Record, Screen, Tone, table},
     service::{PerService, Service},
+    target::{Target, address},
 };
-use tercet_inspect::{connect, schema};
-use tercet_model::{
-    detach::{Rules, Usage},
-    outbox,
-};
+use tercet_inspect::{same_database::require_same, schema};
+use tercet_model::{detach::Rules, installation::Installation, outbox, set_aside::SetAside};
 use tercet_order_model::{recovery as order, webhooks::endpoint_states};
-use tokio::time::{Instant, sleep};
 
-use crate::facts::Databases;
+use crate::{facts::Databases, sessions::Grace};
+use decide::{Found, Refusal};
 
 const RULES: PerService<Rules> = PerService::new(
     order::DETACH,
     tercet_payment_model::recovery::DETACH,
     tercet_inventory_model::recovery::DETACH,
 );
-const URL_VARIABLE: &str = "MIGRATE_URL";
-/// For the sessions of a service that has just been stopped.
-const SESSIONS_END_WITHIN: Duration = Duration::from_secs(5);
-const POLL_EVERY: Duration = Duration::from_millis(250);
+/// The copies must have what was committed during the wait for the tables' locks.
+const BEGIN: &str = "BEGIN ISOLATION LEVEL READ COMMITTED";
 
 #[derive(Debug, Args)]
 #[command(after_help = "\
-Run it on restored copies of all three databases, while none of their services runs. It deletes their orders,
-payments and reservations, keeps products and stock, and disables the webhook endpoints. An interrupted run can be
-repeated. Exit code 4 if a database is no copy, or is in use. More: tercet explain staging
+Run it on restored copies of all three databases, while none of their services runs. It sets their orders,
+payments and reservations aside, keeps products and stock, and disables the webhook endpoints. An interrupted run
+can be repeated or undone. Exit code 4 if a database is no copy, or is in use. More: tercet explain staging
 
 Examples:
-  tercet detach --topic-prefix staging --yes")]
+  tercet detach --topic-prefix staging --yes
+  tercet detach --undo
+  tercet detach --purge")]
 #[non_exhaustive]
+#[allow(clippy::struct_excessive_bools, reason = "flags")]
 pub struct Detach {
     /// The first part of the copy's own topics, which no other installation has used
     #[arg(long, value_name = "PREFIX", env = "TOPIC_PREFIX")]
-    #[arg(value_parser = NonEmptyStringValueParser::new())]
-    topic_prefix: String,
+    #[arg(value_parser = NonEmptyStringValueParser::new(), required_unless_present_any = ["undo", "purge"])]
+    topic_prefix: Option<String>,
+    /// Put back the rows, the stock, the identity, the webhook endpoints and the mark from before the detach
+    #[arg(long)]
+    undo: bool,
+    /// Undo it although the databases have sold since. Those orders are set aside in turn, and are not refunded
+    #[arg(long, requires = "undo")]
+    set_aside_sales: bool,
+    /// Delete the rows that were set aside. This cannot be undone
+    #[arg(long, conflicts_with_all = ["undo", "set_aside_sales"])]
+    purge: bool,
     /// Do not ask
     #[arg(long)]
     yes: bool,
@@ -56,155 +65,179 @@ pub struct Detach {
     databases: OwnerDatabases,
 }
 
-/// A database that is detached.
+/// What happens to one database.
 #[derive(Debug, Serialize)]
-struct Target {
+struct Change {
     service: Service,
     /// `host:port/name`.
     database: String,
-    /// Its orders, payments or reservations.
-    deleted: i64,
+    #[serde(flatten)]
+    rows: Rows,
+    /// What is put back or purged.
+    #[serde(skip)]
+    schemas: Vec<SetAside>,
 }
 
-impl Record for Target {
-    const HEADINGS: &'static [&'static str] = &["SERVICE", "DATABASE", "DELETES"];
-    const EMPTY: &'static str = "no database is a copy";
+/// A number of orders, payments or reservations.
+#[derive(Debug, Clone, Copy, Serialize)]
+#[serde(rename_all = "snake_case")]
+enum Rows {
+    /// They are deleted from the service's table, and scripts read that field.
+    #[serde(rename = "deleted")]
+    SetAside(i64),
+    PutBack(i64),
+    Purged(i64),
+}
+
+impl Record for Change {
+    const HEADINGS: &'static [&'static str] = &["SERVICE", "DATABASE", "CHANGE"];
+    const EMPTY: &'static str = "no rows are set aside";
 
     fn cells(&self) -> Vec<(String, Tone)> {
-        let deleted = format!("{} {}", self.deleted, RULES[self.service].table);
+        let table = RULES[self.service].table;
+        let change = match self.rows {
+            Rows::SetAside(count) => format!("sets {count} {table} aside"),
+            Rows::PutBack(count) => format!("puts {count} {table} back"),
+            Rows::Purged(count) => format!("deletes {count} {table} that were set aside"),
+        };
         vec![
             (self.service.to_string(), Tone::Plain),
             (self.database.clone(), Tone::Plain),
-            (deleted, Tone::Plain),
+            (change, Tone::Plain),
         ]
     }
 }
 
 impl Detach {
     pub async fn run(self, screen: &Screen) -> Result<(), Failure> {
-        let databases = Databases::connect(self.databases.urls(), URL_VARIABLE).await;
-        let mut databases = databases.map_err(Failure::unreachable)?;
-        if !self.yes {
-            let targets = self.find_targets(&mut databases).await?;
-            screen.message(&table(&targets, screen.message_style()));
-            if !screen.confirm("Are these databases copies, and may those rows be deleted?") {
+        let targets = self.databases.targets()?;
+        let mut databases = Databases::connect(&targets, screen).await?;
+        for (_, target) in targets.iter() {
+            require_same(target).await?;
+        }
+        let mut changes = self.plan(&targets, &mut databases).await?;
+        if !self.yes && !changes.is_empty() {
+            screen.message(&table(&changes, screen.message_style()));
+            if !screen.confirm("Are these the right databases, and may they be changed like that?")
+            {
                 return Err(Failure::usage("nothing was changed").advise("add --yes to do it"));
             }
+            // The question may have been open for hours.
+            changes = self.plan(&targets, &mut databases).await?;
         }
-        // Also after the question, which may have been open for hours.
-        let targets = self.find_targets(&mut databases).await?;
-        detach(&mut databases, &targets).await.map_err(|error| {
+        if self.undo && changes.is_empty() {
+            let what = "none of these databases has a detach that can be undone";
+            return Err(Failure::new(Exit::NotFound, what)
+                .advise("set each *_MIGRATE_URL as it was for tercet detach"));
+        }
+        apply(&mut databases, &changes).await.map_err(|error| {
             Failure::from(error)
                 .advise("check that each *_MIGRATE_URL names the owner of a migrated database")
                 .advise("run the command again before you start the services")
         })?;
-        screen.list(&targets);
+        screen.list(&changes);
+        if self.undo {
+            screen.message("These databases are as before the detach, with their marks. If one is live, see tercet explain recovery.");
+        } else if !self.purge {
+            self.print_next_steps(&mut databases.0.order, screen).await;
+        }
+        Ok(())
+    }
+
+    async fn print_next_steps(&self, orders: &mut PgConnection, screen: &Screen) {
         screen.message("The databases are detached. Create their topics, and start the services.");
-        let endpoints = endpoint_states(&mut databases.0.order).await;
+        screen.message("tercet detach --undo puts the rows back, and --purge deletes them.");
+        let endpoints = endpoint_states(orders).await;
         for endpoint in endpoints.iter().flatten().filter(|it| !it.is_removed) {
             let name = &endpoint.name;
             screen.message(&format!(
                 "The webhook endpoint {name} is disabled. Once ORDER_WEBHOOKS names the copy's own receiver, enable it: tercet webhook resend {name} --reason WHY"
             ));
         }
-        screen.suggest(&format!(
-            "TOPIC_PREFIX={} tercet topic create",
-            self.topic_prefix
-        ));
-        Ok(())
+        if let Some(prefix) = &self.topic_prefix {
+            screen.suggest(&format!("TOPIC_PREFIX={prefix} tercet topic create"));
+        }
     }
 
-    /// Fails unless all three are unused copies. Those that an interrupted run has detached are left out.
-    async fn find_targets(&self, databases: &mut Databases) -> Result<Vec<Target>, Failure> {
-        let installations = databases.installations().await?;
+    /// Fails if any of the databases is refused.
+    async fn plan(
+        &self,
+        targets: &PerService<Target>,
+        databases: &mut Databases,
+    ) -> Result<Vec<Change>, Failure> {
+        databases.installations().await?;
         let mut own_pids: Vec<i32> = Vec::new();
         for (service, database) in databases.0.as_mut() {
             let pid = sqlx::query_scalar("SELECT pg_backend_pid()").fetch_one(database);
             own_pids.push(pid.await.map_err(|error| unreadable(service, error))?);
         }
-        let (mut targets, began) = (Vec::new(), Instant::now());
+        let (mut changes, grace) = (Vec::new(), Grace::begin());
         for (service, database) in databases.0.as_mut() {
-            let (rules, is_marked) = (RULES[service], installations[service].is_restored);
-            let unreadable = |error| unreadable(service, error);
-            let topic = service.topic(&self.topic_prefix);
-            let used = outbox::used_topic(database, &topic).await;
-            let kept_topic = used.map_err(unreadable)?.filter(|it| *it == topic);
-            let usage = loop {
-                let usage = rules.usage(database, &own_pids).await.map_err(unreadable)?;
-                if !is_marked || usage.clients.is_empty() || began.elapsed() > SESSIONS_END_WITHIN {
-                    break usage;
+            let decided = loop {
+                let found = self.read(service, database, &own_pids).await;
+                let found = found.map_err(|error| unreadable(service, error))?;
+                let decided = self.decide(&targets[service], found);
+                if !(matches!(decided, Err(Refusal::InUse(_))) && grace.wait().await) {
+                    break decided;
                 }
-                sleep(POLL_EVERY).await;
             };
-            if needs_detach(service, is_marked, kept_topic.as_deref(), &usage)? {
-                let server = connect::database_options(self.databases.urls()[service])
-                    .map_err(unreadable)?;
-                targets.push(Target {
-                    service,
-                    database: format!(
-                        "{}:{}/{}",
-                        server.get_host(),
-                        server.get_port(),
-                        usage.database
-                    ),
-                    deleted: usage.aggregates,
-                });
-            }
+            changes.extend(decided.map_err(|it| refused(&targets[service], &it))?);
         }
-        Ok(targets)
+        Ok(changes)
     }
-}
 
-/// An original has the mark too after its own restore. But it keeps its topic, and its service runs.
-fn needs_detach(
-    service: Service,
-    is_marked: bool,
-    kept_topic: Option<&str>,
-    usage: &Usage,
-) -> Result<bool, Failure> {
-    let refuse = |what: &str| {
-        let variable = service.variable(URL_VARIABLE);
-        Failure::new(
-            Exit::Refused,
-            format!("the {service} database {} {what}", usage.database),
-        )
-        .advise(format!("check that {variable} names the copy"))
-    };
-    if !is_marked {
-        if service.is_participant() && !usage.was_opened && usage.aggregates == 0 {
-            return Ok(false);
-        }
-        return Err(
-            refuse("is not marked as a copy: it is an original, or is detached already")
-                .advise("for the copy of a disk, see tercet explain staging"),
-        );
+    async fn read(
+        &self,
+        service: Service,
+        database: &mut PgConnection,
+        own_pids: &[i32],
+    ) -> sqlx::Result<Found> {
+        let rules = RULES[service];
+        let topic = service.topic(self.topic_prefix.as_deref().unwrap_or_default());
+        let used = outbox::used_topic(database, &topic).await?;
+        let set_aside = SetAside::list(database, rules.table).await?;
+        Ok(Found {
+            is_marked: Installation::read(database).await?.is_restored,
+            kept_topic: used.filter(|it| *it == topic),
+            has_sold_under_mark: rules.has_sold_under_mark(database).await?,
+            can_be_undone: set_aside.iter().any(|it| it.is_latest),
+            usage: rules.usage(database, own_pids).await?,
+            set_aside,
+        })
     }
-    if let Some(topic) = kept_topic {
-        return Err(refuse(&format!("has published to {topic}"))
-            .advise("set TOPIC_PREFIX to a new prefix for the copy"));
+
+    fn decide(&self, target: &Target, mut found: Found) -> Result<Option<Change>, Refusal> {
+        found.set_aside.retain(|it| self.purge || it.is_latest);
+        let saved = found.set_aside.iter().map(|it| it.aggregates).sum();
+        let (rows, is_needed) = if self.undo {
+            let is_needed = decide::undo(&found, self.set_aside_sales)?;
+            (Rows::PutBack(saved), is_needed)
+        } else if self.purge {
+            (Rows::Purged(saved), decide::purge(&found)?)
+        } else {
+            let is_needed = decide::detach(target.service, &found)?;
+            (Rows::SetAside(found.usage.aggregates), is_needed)
+        };
+        Ok(is_needed.then(|| Change {
+            service: target.service,
+            database: address(&target.url),
+            rows,
+            schemas: found.set_aside,
+        }))
     }
-    if !usage.clients.is_empty() {
-        return Err(
-            refuse(&format!("is in use by {}", usage.clients.join(", ")))
-                .advise("stop the copy's services, and connect without a pooler"),
-        );
-    }
-    Ok(true)
 }
 
 /// Nothing is committed until all statements have succeeded. The order database is committed last, because its mark
-/// lets an interrupted run be repeated.
-async fn detach(databases: &mut Databases, targets: &[Target]) -> anyhow::Result<()> {
-    let context = |service: Service| format!("cannot detach the {service} database");
+/// lets an interrupted detach be repeated.
+async fn apply(databases: &mut Databases, changes: &[Change]) -> anyhow::Result<()> {
+    let context = |service: Service| format!("cannot change the {service} database");
     let mut transactions = Vec::new();
     for (service, database) in databases.0.as_mut() {
-        if targets.iter().any(|target| target.service == service) {
-            let (rules, tables) = (RULES[service], schema::tables(service, database).await?);
-            let mut tx = database.begin().await.context(context(service))?;
-            rules
-                .detach(&mut tx, &tables)
-                .await
-                .context(context(service))?;
+        if let Some(change) = changes.iter().find(|it| it.service == service) {
+            let tables = schema::tables(service, database).await?;
+            let mut tx = database.begin_with(BEGIN).await.context(context(service))?;
+            let applied = change.apply(&mut tx, &tables).await;
+            applied.context(context(service))?;
             transactions.push((service, tx));
         }
     }
@@ -215,41 +248,37 @@ async fn detach(databases: &mut Databases, targets: &[Target]) -> anyhow::Result
     Ok(())
 }
 
+impl Change {
+    async fn apply(&self, tx: &mut PgConnection, tables: &[&str]) -> sqlx::Result<()> {
+        match self.rows {
+            Rows::SetAside(_) => RULES[self.service].detach(tx, tables).await?,
+            Rows::PutBack(_) => {
+                for schema in &self.schemas {
+                    schema.put_back(tx, tables).await?;
+                }
+            }
+            Rows::Purged(_) => {
+                for schema in &self.schemas {
+                    schema.purge(tx).await?;
+                }
+            }
+        }
+        Ok(())
+    }
+}
+
+fn refused(target: &Target, refusal: &Refusal) -> Failure {
+    let ((what, remedy), service) = (refusal.explain(), target.service);
+    let what = format!("the {service} database {} {what}", address(&target.url));
+    Failure::new(Exit::Refused, what)
+        .advise(format!(
+            "check that {} names the right database",
+            target.variable()
+        ))
+        .advise(remedy)
+}
+
 fn unreadable(service: Service, error: sqlx::Error) -> Failure {
     let context = format!("cannot read the {service} database");
     Failure::unreachable(anyhow::Error::from(error).context(context))
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn only_an_unused_copy_under_a_new_prefix_is_emptied() {
-        use Service::{Order, Payment};
-        for (service, is_marked, topic, was_opened, aggregates, client, expected) in [
-            (Order, true, None, true, 5, None, Ok(true)),
-            // An interrupted run has detached it.
-            (Payment, false, None, false, 0, None, Ok(false)),
-            (Order, false, None, false, 0, None, Err("not marked")),
-            // Stopped originals: in service, without a sale, and migrated from a release without an identity.
-            (Payment, false, None, true, 5, None, Err("not marked")),
-            (Payment, false, None, true, 0, None, Err("not marked")),
-            (Payment, false, None, false, 5, None, Err("not marked")),
-            // Restored originals.
-            (Order, true, Some("live"), true, 5, None, Err("to live")),
-            (Order, true, None, true, 5, Some("o-1"), Err("by o-1")),
-        ] {
-            let mut usage = Usage::default();
-            (usage.was_opened, usage.aggregates) = (was_opened, aggregates);
-            usage.clients.extend(client.map(str::to_owned));
-            match (needs_detach(service, is_marked, topic, &usage), expected) {
-                (Err(failure), Err(words)) => assert!(
-                    failure.exit == Exit::Refused && failure.what.contains(words),
-                    "{failure:?}"
-                ),
-                (found, _) => assert_eq!(found.ok(), expected.ok(), "{service} {usage:?}"),
-            }
-        }
-    }
 }

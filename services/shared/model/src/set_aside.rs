@@ -1,0 +1,136 @@
+//! The rows that `tercet detach` has set aside, in a schema that the service's role cannot read.
+//!
+//! The schema has a copy of each table. The tables themselves stay, with their grants and object ids. It is named
+//! after the identity that the database got, because `pg_restore --clean` leaves the schemas of earlier copies behind.
+
+use sqlx::{AssertSqlSafe, PgConnection};
+use uuid::Uuid;
+
+use crate::installation::Installation;
+
+/// For each table of `$1`, the statement that fills it from the schema `$2`. A table that a later migration has
+/// created keeps its rows, which are in `$3`. A later column gets its default, and a dropped one is an error.
+const INSERTS: &str = "
+    SELECT format('%I AS (INSERT INTO %s (%s) OVERRIDING SYSTEM VALUE SELECT %3$s FROM %s)',
+                  'fill_' || name, name, string_agg(quote_ident(attname), ', '), source)
+      FROM unnest($1::text[]) AS name,
+           coalesce(to_regclass($2 || '.' || name), to_regclass($3 || '.' || name)) AS source, pg_attribute
+     WHERE attrelid = source AND attnum > 0
+       AND attname NOT IN (SELECT attname FROM pg_attribute WHERE attrelid = name::regclass AND attgenerated <> '')
+     GROUP BY name, source";
+
+/// The statements that turn the triggers of the tables `$1` off, and on again.
+const TRIGGERS: &str = "
+    SELECT format('ALTER TABLE %s DISABLE TRIGGER %I;', tgrelid::regclass, tgname),
+           format('ALTER TABLE %s ENABLE %s TRIGGER %I;', tgrelid::regclass,
+                  CASE tgenabled WHEN 'A' THEN 'ALWAYS' END, tgname)
+      FROM pg_trigger WHERE tgrelid = ANY ($1::text[]::regclass[]) AND NOT tgisinternal AND tgenabled IN ('O', 'A')";
+
+/// One such schema.
+#[derive(Debug, Clone)]
+#[non_exhaustive]
+pub struct SetAside {
+    pub schema: String,
+    /// Its orders, payments or reservations.
+    pub aggregates: i64,
+    /// Whether it has the rows from before the database's present identity. Only those can be put back.
+    pub is_latest: bool,
+}
+
+impl SetAside {
+    /// `table` has the service's aggregates.
+    pub async fn list(connection: &mut PgConnection, table: &str) -> sqlx::Result<Vec<Self>> {
+        let latest = schema_before(Installation::read(connection).await?.id);
+        // Several services may have their schemas in one database.
+        let schemas = sqlx::query_scalar(
+            "SELECT nspname::text FROM pg_namespace AS n JOIN pg_class ON relnamespace = n.oid
+              WHERE nspname ~ '^tercet_(detached|undone)_[0-9a-f]{32}$' AND relname = $1 ORDER BY n.oid",
+        );
+        let schemas: Vec<String> = schemas.bind(table).fetch_all(&mut *connection).await?;
+        let mut all = Vec::new();
+        for schema in schemas {
+            let count = AssertSqlSafe(format!("SELECT count(*) FROM {schema}.{table}"));
+            let count = sqlx::query_scalar(count);
+            all.push(Self {
+                aggregates: count.fetch_one(&mut *connection).await?,
+                is_latest: schema == latest,
+                schema,
+            });
+        }
+        Ok(all)
+    }
+
+    /// Undoes the detach, and sets the present rows aside in turn. Call it like
+    /// [`Rules::detach`](crate::detach::Rules::detach).
+    pub async fn put_back(
+        &self,
+        connection: &mut PgConnection,
+        tables: &[&str],
+    ) -> sqlx::Result<()> {
+        let (saved, present) = (&self.schema, Installation::read(connection).await?.id);
+        let undone = format!("tercet_undone_{}", present.simple());
+        let tables = copy_tables(connection, tables, &undone).await?;
+        let inserts = sqlx::query_scalar(INSERTS).bind(&tables).bind(saved);
+        let inserts: Vec<String> = inserts.bind(&undone).fetch_all(&mut *connection).await?;
+        let triggers = sqlx::query_as(TRIGGERS).bind(&tables);
+        let triggers: Vec<(String, String)> = triggers.fetch_all(&mut *connection).await?;
+        let (disable, enable): (String, String) = triggers.into_iter().unzip();
+        let copies: Vec<_> = tables.iter().map(|it| format!("{saved}.{it}")).collect();
+        // Foreign keys are checked at the end of a statement, so within one the order of the tables does not matter.
+        // The schema cannot be dropped if it has a table that was not put back.
+        let all = format!(
+            "TRUNCATE {}; {disable} WITH {} SELECT; {enable} {}; DROP TABLE IF EXISTS {}; DROP SCHEMA {saved}",
+            tables.join(", "),
+            inserts.join(", "),
+            update_debezium(present),
+            copies.join(", ")
+        );
+        execute(connection, all).await
+    }
+
+    /// Deletes the rows for good.
+    pub async fn purge(&self, connection: &mut PgConnection) -> sqlx::Result<()> {
+        execute(connection, format!("DROP SCHEMA {} CASCADE", self.schema)).await
+    }
+}
+
+pub(crate) fn schema_before(identity: Uuid) -> String {
+    format!("tercet_detached_{}", identity.simple())
+}
+
+/// Locks those of `tables` that exist, copies them into a new schema, and returns their names.
+pub(crate) async fn copy_tables(
+    connection: &mut PgConnection,
+    tables: &[&str],
+    schema: &str,
+) -> sqlx::Result<Vec<String>> {
+    let existing = sqlx::query_scalar(
+        "SELECT DISTINCT name FROM unnest($1::text[]) AS name WHERE to_regclass(name) IS NOT NULL",
+    );
+    let tables: Vec<String> = existing.bind(tables).fetch_all(&mut *connection).await?;
+    let copy = |table| format!("CREATE TABLE {schema}.{table} AS TABLE {table}");
+    let copies: Vec<_> = tables.iter().map(copy).collect();
+    let all = format!(
+        "SET LOCAL lock_timeout = '5s'; LOCK {}; CREATE SCHEMA {schema}; {}",
+        tables.join(", "),
+        copies.join("; ")
+    );
+    execute(connection, all).await?;
+    Ok(tables)
+}
+
+/// The statements that make Debezium's trigger agree with the rows. Its header with the identity is a literal in
+/// `outbox_to_log`.
+pub(crate) fn update_debezium(former: Uuid) -> String {
+    format!(
+        "SELECT outbox_apply_switch();
+         DO $$ BEGIN
+             EXECUTE replace(pg_get_functiondef('outbox_to_log'::regproc), '{former}', (SELECT id::text FROM installation));
+         END $$"
+    )
+}
+
+pub(crate) async fn execute(connection: &mut PgConnection, sql: String) -> sqlx::Result<()> {
+    let sql = sqlx::raw_sql(AssertSqlSafe(sql));
+    sql.execute(connection).await.map(drop)
+}
