@@ -57,6 +57,7 @@ const SUBJECTS: &[(&str, &[&str])] = &[
     ("unresponsive_database", &["libs/postgres-liveness", "libs/service-kit/src/database", "libs/service-kit/src/database.rs"]),
     ("why", &["tools/inspect/src/why", "tools/inspect/src/health"]),
     ("without_kafka", &["services/order/src/app/wake_sagas.rs", "services/payment/src/app/waits.rs", "libs/saga-postgres"]),
+    ("wrong_urls", &["tools/recover", "tools/operator/src/archive", "tools/client/src/target.rs", "tools/inspect/src/same_database.rs", "services/shared/model", "migrations"]),
 ];
 
 /// The module's own folder is a subject too. The tests and pages in another folder are not.

@@ -56,6 +56,7 @@
 //! * [`unresponsive_database`]: the order service's database stops responding.
 //! * [`why`]: `tercet why` names whatever delays an order.
 //! * [`without_kafka`]: challenges, pending refunds and refused undos finish while Kafka is down.
+//! * [`wrong_urls`]: a command for staging loses nothing of the live shop that one of its URLs names.
 //!
 //! Beside them: [`compose`], the system in Docker; [`chart`], the Helm chart; [`examples`], those of the
 //! libraries; [`manual`], its quotations; [`layers`], the dependency rules; [`released_api`] and [`released_commands`], programs and scripts
@@ -149,3 +150,4 @@ mod watch_order;
 mod webhooks;
 mod why;
 mod without_kafka;
+mod wrong_urls;
