@@ -333,7 +333,7 @@ lint: setup-build ## rustfmt, clippy and rustdoc with warnings denied, shellchec
 api: setup-build ## Compare the public API of every package, and the migrations, with the releases
 	@e2e/api-check.sh
 
-released-tests: build-tests ## Run the services' tests of the last release against today's crates [ONLY=refund: only tests with this in their name]
+released-tests: build-tests ## Run the last release's tests of services, commands and SDK against today's code [ONLY=refund: only tests with this in their name]
 	$(TESTBED) e2e/released-tests.sh $(ONLY)
 
 deny: setup-build ## Check the dependencies' licences and sources, and the banned crates [ADVISORIES=1: also known vulnerabilities, from GitHub]

@@ -1,49 +1,74 @@
 #!/usr/bin/env bash
-# Runs the services' tests of a release against today's crates, in a copy under target. Today's tests do not use
-# `compat`, so these guard it. They are built with today's dev-dependencies. Arguments go to the test programs.
+# Runs a release's tests of the services, the SDK and the commands against today's crates and programs. They guard
+# `compat`, which today's tests do not use, and behaviour whose test was changed with it. They are built with today's
+# dev-dependencies. Arguments go to the test programs.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
 releases=$(e2e/releases.sh)
-# Later releases have most of their tests inside the crates. So this one's stay in use, beside the last release's.
+last=${releases%% *}
+# Later releases have most tests of the services inside the crates. So this one's stay in use, beside the last release's.
 last_with_public_tests=289cc002
+# The end-to-end modules about commands and the SDK.
+modules='archive|audit|audit_without_system|catalogue|dead_ends|dead_letters|doctor|every_command|onboarding'
+modules+='|own_database|own_outbox|own_saga|recover|settlement|why|wrong_urls'
 
+# A test may be skipped for only these two reasons.
 skipped=(
-  # They compare the sources with the manual, and both have changed.
+  # It reads the sources.
   error_pages::
   follow_one_order::
-  # It expects each repeat of a refused undo to end the backoff. Now only an operator's retry does.
+  explain::every_code_in_the_sources_is_explained
+  # It expects a wrong result. Here: each repeat of a refused undo called the card processor again, without a backoff.
   refund_payment::refused_refund_is_reported_once_and_retried
-  # It takes a `client.id` for the instance id. Now the database's place follows that.
-  service::leaving_instance_keeps_no_partition_and_no_lease
 )
 
-mkdir -p "${CARGO_TARGET_DIR:=target}"
-build=$(cd "$CARGO_TARGET_DIR" && pwd -P)
-work=$build/released-tests
-rm -rf "$work/source"
-mkdir -p "$work/source"
-# With uncommitted changes, so a listed file may be deleted.
-git ls-files -z --cached --others --exclude-standard |
-  while IFS= read -rd '' file; do [ ! -e "$file" ] || printf '%s\0' "$file"; done |
-  tar -cf - --null -T - | tar -xmf - -C "$work/source"
-# The copy shares the build folder, where the dependencies are already built. Cargo identifies a crate by its name, its
-# version and its path inside the workspace, so with the same version it would overwrite the working tree's artifacts.
-sed '/^version = /s/"$/+released"/' Cargo.toml >"$work/source/Cargo.toml"
+# They lie beside today's tests while this runs, because in a copy of the workspace every crate would be built again.
+remove() { rm -rf {services/*,libs/sdk,tools/tercet,e2e}/tests/from_release_*; }
+trap remove EXIT
+remove
 
-for commit in $(git rev-parse "${releases%% *}" $last_with_public_tests | uniq); do
+# extract COMMIT FOLDER TO. The files get the commit's time, so a second run builds nothing.
+extract() {
+  local slashes=${2//[!\/]/}
+  mkdir -p "$3"
+  git archive "$1" "$2" | tar -xf - -C "$3" --strip-components $((${#slashes} + 1))
+}
+
+# edit FILE SCRIPT, which keeps that time.
+edit() {
+  sed "$2" "$1" >"$1.new"
+  touch -r "$1" "$1.new"
+  mv "$1.new" "$1"
+}
+
+for commit in "$last" $last_with_public_tests; do
   for tests in $(git ls-tree -rd --name-only "$commit" services | grep -x 'services/[^/]*/tests/it'); do
-    folder=$work/source/${tests%/it}/released_${commit:0:8}
-    mkdir -p "$folder"
-    git archive "$commit:$tests" | tar -xmf - -C "$folder"
+    folder=${tests%/it}/from_release_crate_$commit
+    extract "$commit" "$tests" "$folder"
+    # A part of the fixture may be in src/tests, and must then be the release's too.
+    if grep -q '"../../src/tests/' "$folder/main.rs"; then
+      extract "$commit" "${tests%/tests/it}/src/tests" "$folder/src_tests"
+      edit "$folder/main.rs" 's,"../../src/tests/,"src_tests/,'
+    fi
   done
 done
-# They may include a part of their fixture from src/tests, which must then be the release's too.
-for tests in $(git ls-tree -rd --name-only "${releases%% *}" services | grep -x 'services/[^/]*/src/tests'); do
-  git archive "${releases%% *}" "$tests" | tar -xmf - -C "$work/source"
+# Release 0.1.10 has added `.at.PLACE` to the `client.id`, so no program can have the form of both releases.
+edit services/order/tests/from_release_crate_$last_with_public_tests/service.rs \
+  's/it.client_id()/&.split(".at.").next().unwrap()/'
+for package in libs/sdk tools/tercet; do
+  extract "$last" $package/tests/it "$package/tests/from_release_crate_$last"
 done
+extract "$last" e2e/tests/it "e2e/tests/from_release_e2e_$last"
 
-# --workspace resolves the features of `make test`. The target folder keeps the copy's programs out of target/debug.
-CARGO_BUILD_BUILD_DIR=$build CARGO_TARGET_DIR=$work/target RUST_TEST_THREADS=${RUST_TEST_THREADS:-4} \
-  cargo test --manifest-path "$work/source/Cargo.toml" --workspace --test 'released_*' --no-fail-fast -- \
-  "${skipped[@]/#/--skip=}" "$@"
+# --workspace resolves the features of `make test`.
+run() { cargo test --workspace --no-fail-fast --test "from_release_$1*" "${@:2}"; }
+
+run '' --no-run
+status=0
+run crate -- "${skipped[@]/#/--skip=}" "$@" || status=$?
+listed=$(run e2e -- "${skipped[@]/#/--skip=}" "$@" --list)
+names=$(sed -En "s/^(($modules)::.*): test$/\1/p" <<<"$listed")
+# shellcheck disable=SC2086 # one word for each test
+[ -z "$names" ] || run e2e -- "$@" --exact $names || status=$?
+exit $status
