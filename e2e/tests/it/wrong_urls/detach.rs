@@ -13,7 +13,8 @@ use crate::{
     recover::scene::{as_owner, recover_line},
 };
 
-const NO_TABLE: &str = "^$";
+/// They have the id of the last transaction that changed the mark.
+const STAMPS: &str = "installation_stamps";
 const SCHEMAS: &str = "SELECT nspname::text FROM pg_namespace WHERE nspname LIKE 'tercet%'";
 /// Fails the commit, after those of the participants.
 const INTERRUPT: &str = "
@@ -22,7 +23,7 @@ const INTERRUPT: &str = "
         FOR EACH ROW EXECUTE FUNCTION interrupt()";
 
 async fn assert_contents(shop: &Fixture, expected: &BTreeSet<String>) {
-    let found = contents(shop, NO_TABLE).await;
+    let found = contents(shop, STAMPS).await;
     let differences: Vec<_> = found.symmetric_difference(expected).collect();
     assert!(differences.is_empty(), "{differences:#?}");
 }
@@ -44,11 +45,11 @@ fn detach_of_a_live_database_is_undone_wholly() {
             scene
                 .ends(&format!("recover --mark {service}"), &wrong, 0, "is marked")
                 .await;
-            let before = contents(&scene.live, NO_TABLE).await;
+            let before = contents(&scene.live, STAMPS).await;
             scene
                 .ends("detach --yes --json", &wrong, 0, "\"deleted\": 3")
                 .await;
-            assert_ne!(contents(&scene.live, NO_TABLE).await, before);
+            assert_ne!(contents(&scene.live, STAMPS).await, before);
             scene
                 .ends("detach --purge --yes", &wrong, 4, "has not been used")
                 .await;
@@ -81,7 +82,7 @@ fn undo_survives_an_interruption_later_sales_and_a_migration() {
         stop(&mut scene.live).await;
         scene.copy(&Service::ALL).await;
         as_owner(&scene.staging, Service::Order, INTERRUPT).await;
-        let before = contents(&scene.staging, NO_TABLE).await;
+        let before = contents(&scene.staging, STAMPS).await;
         scene.ends("detach --yes", &[], 1, "interrupted").await;
         scene
             .ends("detach --undo --yes", &[], 0, "2 payments")
@@ -90,7 +91,7 @@ fn undo_survives_an_interruption_later_sales_and_a_migration() {
         scene.ends("detach --undo --yes", &[], 3, "none of").await;
 
         scene.copy(&Service::ALL).await;
-        let before = contents(&scene.staging, NO_TABLE).await;
+        let before = contents(&scene.staging, STAMPS).await;
         as_owner(&scene.staging, Service::Order, INTERRUPT).await;
         scene.ends("detach --yes", &[], 1, "interrupted").await;
         // The repeated run finds an older schema, which lacks a table and a column.

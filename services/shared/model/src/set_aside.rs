@@ -85,7 +85,12 @@ impl SetAside {
             update_debezium(present),
             copies.join(", ")
         );
-        execute(connection, all).await
+        execute(connection, all).await?;
+        // Only a marked database is detached, but its row alone may not show that.
+        if !Installation::read(connection).await?.is_restored {
+            Installation::set_restored(connection, true).await?;
+        }
+        Ok(())
     }
 
     /// Deletes the rows for good.
@@ -104,8 +109,10 @@ pub(crate) async fn copy_tables(
     tables: &[&str],
     schema: &str,
 ) -> sqlx::Result<Vec<String>> {
+    // The stamps show a restore by the transactions that wrote them, so they must never be inserted again.
     let existing = sqlx::query_scalar(
-        "SELECT DISTINCT name FROM unnest($1::text[]) AS name WHERE to_regclass(name) IS NOT NULL",
+        "SELECT DISTINCT name FROM unnest($1::text[]) AS name
+          WHERE to_regclass(name) IS NOT NULL AND name <> 'installation_stamps'",
     );
     let tables: Vec<String> = existing.bind(tables).fetch_all(&mut *connection).await?;
     let copy = |table| format!("CREATE TABLE {schema}.{table} AS TABLE {table}");
