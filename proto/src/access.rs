@@ -30,6 +30,7 @@ pub const METHODS: &[(&str, &[&str])] = &[
     ("tercet.order.v1.OrderService/ReleaseClaim", SHIPPERS),
     ("tercet.order.v1.OrderService/ReportShipment", SHIPPERS),
     ("tercet.order.v1.OrderService/ReturnLines", ALL),
+    ("tercet.order.v1.OrderService/LinkReturn", STAFF),
 
     ("tercet.order.v1.WebhookService/ListFailedDeliveries", &[OPERATOR]),
     ("tercet.order.v1.WebhookService/ResendDeliveries", &[OPERATOR]),

@@ -343,7 +343,7 @@ fn later_events() -> Vec<&'static str> {
     ]
 }
 
-fn after_sale_events() -> [&'static str; 10] {
+fn after_sale_events() -> [&'static str; 11] {
     macro_rules! sample {
         ($name:ident $(, $field:ident: $value:expr)*) => {
             check(message!(current::$name { order_id: ORDER.into(), occurred_at: at(0) $(, $field: $value)* }))
@@ -372,6 +372,14 @@ fn after_sale_events() -> [&'static str; 10] {
             reason: reason.into()
         }))
     };
+    let paid = message!(current::PaidReplacement {
+        order_id: RESERVATION.into(),
+        amount_minor: 1_900
+    });
+    let link = message!(current::ReturnLink {
+        number: 1,
+        replacements: vec![paid]
+    });
     [
         sample!(OrderClaimed),
         sample!(OrderClaimReleased),
@@ -382,6 +390,7 @@ fn after_sale_events() -> [&'static str; 10] {
         sample!(OrderReturning, order_return: taken(0, "")),
         sample!(OrderReturned, order_return: taken(1_900, "")),
         sample!(OrderReturnRefused, order_return: taken(0, "CHARGE_DISPUTED")),
+        sample!(OrderReturnLinked, return_id: EVENT.into(), link: Some(link)),
         sample!(LinesRestocked, reservation_id: RESERVATION.into(), lines: lines()),
     ]
 }

@@ -112,6 +112,8 @@ const WITH_SYSTEM: &[(&str, usize)] = &[
     ("order cancel {replaced}", 4),
     ("order replace {order} NO-SUCH-SKU=1", 4),
     ("order replace {unknown} E2E-CLI=1", 3),
+    ("order link {replaced} {unknown} --fee", 4),
+    ("order link {unknown} {unknown} --fee", 3),
     ("order return {order} E2E-CLI=1 --amount 0 --dry-run", 0),
     ("order return {order} E2E-CLI=1 --amount 999", 4),
     ("order return {order} E2E-CLI=1 --amount half", 2),

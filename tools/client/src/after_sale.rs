@@ -113,6 +113,9 @@ pub struct ReturnOptions {
     /// Drop units that are not shipped. Otherwise shipped ones are taken first
     #[arg(long)]
     unshipped: bool,
+    /// For an exchange: the replacement that the rest of the share pays for. Needs --amount
+    #[arg(long, value_name = "ORDER_ID")]
+    replacement: Option<String>,
 }
 
 impl ReturnOptions {
@@ -122,7 +125,8 @@ impl ReturnOptions {
             lines,
             unsellable: self.unsellable,
             refund_shipping: self.refund_shipping,
-            unshipped: self.unshipped
+            unshipped: self.unshipped,
+            replacement_order_id: self.replacement.clone().unwrap_or_default()
         })
     }
 }

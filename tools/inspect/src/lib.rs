@@ -9,6 +9,7 @@ pub mod connect;
 pub mod debezium;
 pub mod doctor;
 pub mod ending;
+pub mod exchange;
 
 #[cfg(test)]
 mod fixture;

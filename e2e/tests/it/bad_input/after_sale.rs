@@ -72,6 +72,28 @@ pub(super) fn tables(known: &KnownData) -> Vec<MethodTable> {
             })
             .refused("too many", TOO_MANY, &[], |it| it.lines[0].quantity = 4)
             .done(),
+        about_an_order!(
+            "LinkReturn",
+            message!(pb::LinkReturnRequest {
+                order_id: id(),
+                return_id: UNKNOWN_ID.into()
+            })
+        )
+        .none_of("return_id", ["", "a\0", UNKNOWN_ID], |it, bad| {
+            it.return_id = bad.into()
+        })
+        .none_of(
+            "replacements",
+            [("", 1, 1), (UNKNOWN_ID, -1, 1), (UNKNOWN_ID, 1, 2)],
+            |it, (id, minor, times)| {
+                let paid = message!(pb::PaidReplacement {
+                    order_id: id.into(),
+                    amount_minor: Some(minor)
+                });
+                it.replacements = vec![paid; times];
+            },
+        )
+        .done(),
         about_an_order!("ReturnLines", back)
             .under_keys("no key", &[])
             .none_of("lines", [0, 51], |it, bad| {
@@ -85,6 +107,12 @@ pub(super) fn tables(known: &KnownData) -> Vec<MethodTable> {
             })
             .none_of("amount_minor", [-1, i64::MAX], |it, bad| {
                 it.amount_minor = Some(bad);
+            })
+            .none_of("replacement_order_id", ["a\0", UNKNOWN_ID], |it, bad| {
+                (it.amount_minor, it.replacement_order_id) = (Some(0), bad.into());
+            })
+            .bad("an exchange without an amount", ["amount_minor"], |it| {
+                it.replacement_order_id = UNKNOWN_ID.into();
             })
             .refused("too many together", TOO_MANY, &[], |it| {
                 it.lines = vec![it.lines[0].clone(); 4];

@@ -18,7 +18,7 @@ use crate::{
 /// The statuses without a token, for an unknown role, another customer, the order's customer, a service, an operator
 /// and the warehouse. 400: the order is not confirmed.
 #[rustfmt::skip]
-const ROUTES: [(&str, &str, [u16; 7]); 13] = [
+const ROUTES: [(&str, &str, [u16; 7]); 14] = [
     ("GET",  "/v1/products",                          [401, 403, 200, 200, 200, 200, 403]),
     ("GET",  "/v1/orders",                            [401, 403, 200, 200, 200, 200, 403]),
     ("POST", "/v1/orders",                            [401, 403, 403, 200, 200, 200, 403]),
@@ -31,6 +31,7 @@ const ROUTES: [(&str, &str, [u16; 7]); 13] = [
     ("POST", "/v1/orders/{order_id}:release",         [401, 403, 403, 403, 403, 200, 200]),
     ("POST", "/v1/orders/{order_id}:ship",            [401, 403, 403, 403, 403, 400, 400]),
     ("POST", "/v1/orders/{order_id}:return",          [401, 403, 404, 400, 400, 400, 403]),
+    ("POST", "/v1/orders/{order_id}:link",            [401, 403, 403, 403, 400, 400, 403]),
     ("POST", "/v1/orders/{order_id}:cancel",          [401, 403, 404, 200, 200, 200, 403]),
 ];
 

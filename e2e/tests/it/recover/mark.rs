@@ -92,6 +92,7 @@ fn staff_cannot_repeat_lost_work_without_the_override() {
             format!("order ship {id}"),
             format!("order return {id} {SKU}=1"),
             format!("order replace {id} {SKU}=1"),
+            format!("order link {id} {id} --fee"),
             format!("payment refund {payment} 10.00"),
             format!("payment repaid {payment} 10.00"),
             format!("stock adjust {SKU} -1"),

@@ -121,7 +121,7 @@ pub async fn lock_finished(
           WHERE id = ANY($1) AND state = 'CONFIRMED' AND to_jsonb(orders)->'after_sale' ? 'replacements'",
     );
     for (id, sale) in replaced.bind(ids).fetch_all(connection).await? {
-        if sale.unfinished_exchange_minor() > 0 {
+        if sale.failed_exchange().is_some() {
             finished.retain(|order| order.order_id != id);
         }
     }

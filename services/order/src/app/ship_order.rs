@@ -1,12 +1,14 @@
-//! The warehouse's calls. Each decides on the locked row, as a cancel does: whichever comes second sees the other.
+//! The calls after the sale that need no saga: the warehouse's, and the link of a return. Each decides on the locked
+//! row, as a cancel does: whichever comes second sees the other.
 
 use tercet_crash_point::durable;
+use uuid::Uuid;
 
-use super::{App, Asker};
+use super::{App, Asker, replacements};
 use crate::layers::{
-    domain::{OrderId, Report},
+    domain::{LinkRequest, OrderId, Report},
     error::Error,
-    saga::local_steps::change_sale,
+    saga::{balance, local_steps::change_sale},
     store::orders,
 };
 
@@ -15,6 +17,7 @@ pub(crate) enum Shipping {
     Claim { accepts_withdrawn: bool },
     Release,
     Report(Report),
+    Link(LinkRequest),
 }
 
 impl App {
@@ -36,19 +39,33 @@ impl App {
         let mut tx = self.pool.begin().await?;
         asker.check_recovered(&mut tx, id).await?;
         let mut order = orders::lock(&mut tx, id).await?;
+        let before = order.after_sale.clone();
         let (action, changes) = match request {
             Shipping::Claim { accepts_withdrawn } => {
                 ("CLAIM_ORDER", order.claim(*accepts_withdrawn)?)
             }
             Shipping::Release => ("RELEASE_CLAIM", order.release()),
             Shipping::Report(report) => ("REPORT_SHIPMENT", order.report(report)?),
+            Shipping::Link(link) => {
+                replacements::refresh(&mut tx, &mut order).await?;
+                ("LINK_RETURN", order.link(link)?)
+            }
         };
-        if changes.is_empty() {
+        if changes.is_empty() && order.after_sale == before {
             return Ok(false);
         }
         for change in changes {
             change_sale(&mut tx, &mut order, change, &self.order_topic).await?;
         }
+        let withdrawn = before.unaccounted_minor();
+        balance::publish(
+            &mut tx,
+            &order,
+            withdrawn,
+            Uuid::now_v7(),
+            &self.order_topic,
+        )
+        .await?;
         let detail = order.after_sale.phrases(&order.units()).join("; ");
         asker.record(&mut tx, action, id, &detail).await?;
         durable("order.ship", tx.commit()).await?;

@@ -1,5 +1,7 @@
 //! Parcels and returns: protobuf → app request, and back.
 
+use std::collections::BTreeMap;
+
 use tercet_contracts::{current::order::v1 as pb, message};
 use tercet_grpc_status::FieldViolations;
 use tonic::{Request, Status};
@@ -11,8 +13,8 @@ use super::{
 use crate::layers::{
     app::ListWaiting,
     domain::{
-        LINES_MAX, Order, OrderId, OrderState, QUANTITY_MAX, Report, Return, ReturnRequest,
-        Shipment, ShipmentState, Sku, Units,
+        LINES_MAX, Link, LinkRequest, Order, OrderId, OrderState, QUANTITY_MAX, Report, Return,
+        ReturnRequest, SagaId, Shipment, ShipmentState, Sku, Units,
     },
     store::orders::Waiting,
 };
@@ -105,6 +107,18 @@ pub(super) fn return_lines(
         "amount_minor",
         "must not be negative",
     );
+    let mut replacement = None;
+    if !request.replacement_order_id.is_empty() {
+        replacement = violations.take(
+            "replacement_order_id",
+            OrderId::parse(&request.replacement_order_id),
+        );
+        violations.check(
+            request.amount_minor.is_some(),
+            "amount_minor",
+            "must be stated for an exchange: 0, or the difference",
+        );
+    }
     let request = ReturnRequest {
         key: key.map(|key| key.as_str().to_owned()),
         lines: units(&request.lines, &mut violations),
@@ -112,8 +126,32 @@ pub(super) fn return_lines(
         refunds_shipping: request.refund_shipping,
         only_unshipped: request.unshipped,
         amount_minor: request.amount_minor,
+        replacement_id: replacement.map(OrderId::uuid),
     };
     Ok((complete(id, violations)?, request))
+}
+
+pub(super) fn link(request: &pb::LinkReturnRequest) -> Result<(OrderId, LinkRequest), Status> {
+    let mut violations = FieldViolations::default();
+    let id = violations.take("order_id", OrderId::parse(&request.order_id));
+    let return_id = violations.take("return_id", SagaId::parse(&request.return_id));
+    let paid = request.replacements.iter().filter_map(|paid| {
+        let id = OrderId::parse(&paid.order_id).ok()?;
+        (paid.amount_minor.unwrap_or(0) >= 0).then_some((id.uuid(), paid.amount_minor))
+    });
+    let paid_minor: BTreeMap<_, _> = paid.collect();
+    violations.check(
+        paid_minor.len() == request.replacements.len(),
+        "replacements",
+        "must be different order ids, without a negative amount",
+    );
+    let (id, return_id) = complete(id.zip(return_id), violations)?;
+    let request = LinkRequest {
+        return_id: return_id.uuid(),
+        paid_minor,
+        is_rest_refunded: request.rest_refunded,
+    };
+    Ok((id, request))
 }
 
 /// Lines of the same SKU are summed.
@@ -198,8 +236,22 @@ pub(super) fn order_return(taken: &Return) -> pb::OrderReturn {
         amount_minor: taken.amount_minor,
         share_minor: taken.share_minor(),
         owed_minor: taken.owed_minor,
+        link: taken.link.as_ref().map(return_link),
         refunded_minor: taken.refunded_minor.unwrap_or_default(),
         reason: taken.refusal.clone().unwrap_or_default()
+    })
+}
+
+fn return_link(link: &Link) -> pb::ReturnLink {
+    let paid = link.paid_minor.iter().map(|(id, &minor)| {
+        message!(pb::PaidReplacement {
+            order_id: id.to_string(),
+            amount_minor: Some(minor)
+        })
+    });
+    message!(pb::ReturnLink {
+        replacements: paid.collect(),
+        rest_refunded: link.is_rest_refunded
     })
 }
 

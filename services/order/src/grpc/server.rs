@@ -252,6 +252,15 @@ impl OrderService for Orders {
         Ok(response.map(|order| message!(pb::ReportShipmentResponse { order })))
     }
 
+    async fn link_return(
+        &self,
+        request: Request<pb::LinkReturnRequest>,
+    ) -> Result<Response<pb::LinkReturnResponse>, Status> {
+        let (id, link) = after_sale::link(request.get_ref())?;
+        let response = self.ship(&request, id, Shipping::Link(link)).await?;
+        Ok(response.map(|order| message!(pb::LinkReturnResponse { order })))
+    }
+
     async fn return_lines(
         &self,
         mut request: Request<pb::ReturnLinesRequest>,

@@ -165,6 +165,9 @@ fn after_sale(refusal: &Refusal) -> Problem {
         Refusal::Amount { share_minor, .. } => of(Code::InvalidArgument, INVALID_REQUEST)
             .with("share_minor", share_minor.to_string())
             .bad_field("amount_minor", refusal.to_string()),
+        Refusal::Link { field, rule } => {
+            of(Code::InvalidArgument, INVALID_REQUEST).bad_field(*field, format!("must {rule}"))
+        }
         Refusal::Withdrawn(minor) => {
             refused(PAYMENT_WITHDRAWN).with("withdrawn_minor", minor.to_string())
         }

@@ -5,14 +5,14 @@ use tercet_contracts::{current::events::v1 as pb, message};
 use tercet_outbox::NewEvent;
 
 use super::events::{new_event, once};
-use crate::layers::domain::{Change, Order, ShipmentState, Units};
+use crate::layers::domain::{Change, Link, Order, ShipmentState, Units};
 
 pub(crate) fn event(order: &Order, change: &Change, topic: &str) -> serde_json::Result<NewEvent> {
     let order_id = order.id.to_string();
     let reference = order.published_reference();
     macro_rules! event {
-        ($name:ident $(, $field:ident)?) => {
-            new_event(order, topic, &message!(pb::$name { order_id, reference $(, $field)? }))
+        ($name:ident $(, $field:ident)*) => {
+            new_event(order, topic, &message!(pb::$name { order_id, reference $(, $field)* }))
         };
     }
     match change {
@@ -44,6 +44,7 @@ pub(crate) fn event(order: &Order, change: &Change, topic: &str) -> serde_json::
                 share_minor: taken.share_minor(),
                 owed_minor: taken.owed_minor,
                 unshipped: taken.only_unshipped,
+                link: taken.link.as_ref().map(return_link),
                 refunded_minor: taken.refunded_minor.unwrap_or_default(),
                 reason: taken.refusal.clone().unwrap_or_default()
             }));
@@ -67,8 +68,26 @@ pub(crate) fn event(order: &Order, change: &Change, topic: &str) -> serde_json::
                 (None, Some(_)) => of_return!(OrderReturnRefused),
             }
         }
+        Change::Link(id, link) => {
+            let (return_id, link) = (id.to_string(), Some(return_link(link)));
+            event!(OrderReturnLinked, return_id, link)
+        }
         _ => Err(serde_json::Error::custom("the change has no event")),
     }
+}
+
+fn return_link(link: &Link) -> pb::ReturnLink {
+    let paid = link.paid_minor.iter().map(|(id, &amount_minor)| {
+        message!(pb::PaidReplacement {
+            order_id: id.to_string(),
+            amount_minor
+        })
+    });
+    message!(pb::ReturnLink {
+        number: link.number,
+        replacements: paid.collect(),
+        rest_refunded: link.is_rest_refunded
+    })
 }
 
 fn lines(units: &Units) -> Vec<pb::StockLine> {

@@ -40,7 +40,7 @@ pub(super) async fn lock(conn: &mut PgConnection, id: OrderId) -> Result<Option<
 }
 
 /// Publishes the withdrawn amount of a saved order, if it was another `before`.
-pub(super) async fn publish(
+pub(crate) async fn publish(
     conn: &mut PgConnection,
     order: &Order,
     before: i64,

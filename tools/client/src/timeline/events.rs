@@ -107,6 +107,10 @@ fn after_sale(name: &str, payload: &Value) -> (Tone, String) {
         "OrderUndeliverable" => (Tone::Warn, format!("parcel {parcel} is undeliverable")),
         "OrderReturning" => (Tone::Plain, format!("a return begins: {lines}")),
         "OrderReturned" => (Tone::Plain, format!("returned: {lines}")),
+        "OrderReturnLinked" => (
+            Tone::Plain,
+            format!("return {} is linked", text(payload, "returnId")),
+        ),
         "OrderReturnRefused" => (
             Tone::Bad,
             format!("return refused: {}", text(part, "reason")),

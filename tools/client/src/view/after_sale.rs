@@ -1,5 +1,7 @@
 //! Parcels, returns, and webhooks that have not arrived.
 
+use std::collections::BTreeMap;
+
 use tercet_contracts::current::order::v1 as pb;
 use tercet_order_model::domain::Units;
 
@@ -31,6 +33,9 @@ view! {
         share_minor: i64,
         /// What became a debt. It stays when the debt is paid.
         owed_minor: i64,
+        /// What it pays for each replacement. `None` if it has no link.
+        paid_minor: Option<BTreeMap<String, i64>> = it.link.as_ref().map(paid),
+        rest_refunded: bool = it.link.as_ref().is_some_and(|link| link.rest_refunded),
     }
 }
 
@@ -72,6 +77,12 @@ impl ShipmentView {
     }
 }
 
+fn paid(link: &pb::ReturnLink) -> BTreeMap<String, i64> {
+    let all = link.replacements.iter();
+    all.map(|it| (it.order_id.clone(), it.amount_minor()))
+        .collect()
+}
+
 impl ReturnView {
     pub fn is_pending(&self) -> bool {
         self.state == state(pb::order_return::State::Pending.as_str_name(), "STATE_")
@@ -97,11 +108,20 @@ impl ReturnView {
             let share = money(self.share_minor, currency);
             amount = format!("{amount} (the share is {share})");
         }
+        for (id, &minor) in self.paid_minor.iter().flatten() {
+            amount = format!("{amount}, pays {} for {id}", money(minor, currency));
+        }
         if self.owed_minor > 0 {
             let owed = money(self.owed_minor, currency);
             amount = format!("{amount}, {owed} became a debt");
         }
-        listed([&self.content(), &amount, &self.state, &self.reason])
+        // For `tercet order link`.
+        let id = if self.share_minor > self.amount_minor {
+            format!("id {}", self.return_id)
+        } else {
+            String::new()
+        };
+        listed([&self.content(), &amount, &self.state, &self.reason, &id])
     }
 }
 

@@ -159,6 +159,7 @@ pub(super) async fn take_back<'a>(form: &'a Form<'a>) -> Result<Plan<'a>, Failur
     let facts = [
         ("Refund", amount),
         ("Comes back", goods(&order, &message.lines)),
+        ("In exchange for", message.replacement_order_id.clone()),
         (
             "Stock",
             if_set(
@@ -190,7 +191,7 @@ pub(super) async fn replace<'a>(form: &'a Form<'a>) -> Result<Plan<'a>, Failure>
     let effect = match call!(remote, order_service.place_order, quote).await {
         Ok(quote) => format!(
             "Places a free order of {} for the same customer. It takes stock, and waits for the warehouse. \
-             For an exchange, send the replacement first, then take the old goods back with the amount 0.",
+             For an exchange, send the replacement first, then take the old goods back in exchange for it, with the amount 0.",
             wording::all_goods(&WholeOrderView::of(quote.order)?)
         ),
         Err(failure) if form.request_id.is_empty() => return Err(failure),

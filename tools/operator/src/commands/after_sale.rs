@@ -1,4 +1,4 @@
-//! `tercet order`: waiting, claim, release, ship, return, replace.
+//! `tercet order`: waiting, claim, release, ship, return, replace, link.
 
 use std::time::Duration;
 
@@ -21,6 +21,7 @@ use tokio::time::{Instant, sleep};
 use tonic::{Request, Response};
 
 use super::{
+    link::LinkOptions,
     pages::{self, Limit},
     reconnect::{copy, key, reconnecting, with_key},
 };
@@ -71,7 +72,7 @@ Examples:
     #[command(after_help = "\
 Examples:
   tercet order return ORDER_ID MUG-STONE=1 --unsellable --reason \"arrived broken\"
-  tercet order return ORDER_ID MUG-STONE=1 --amount 0 --reason exchange
+  tercet order return ORDER_ID MUG-STONE=1 --amount 0 --replacement REPLACEMENT_ID
 
 For an exchange, run tercet order replace first, because the new goods may be sold out.")]
     Return(Return),
@@ -79,7 +80,7 @@ For an exchange, run tercet order replace first, because the new goods may be so
     #[command(after_help = "\
 For an exchange, place the replacement first, then take the old goods back with --amount 0:
   tercet order replace ORDER_ID MUG-STONE=1
-  tercet order return ORDER_ID MUG-STONE=1 --amount 0 --reason exchange
+  tercet order return ORDER_ID MUG-STONE=1 --amount 0 --replacement REPLACEMENT_ID
 
 It waits up to 45 seconds for the new order. Exit code 4 if that is cancelled, for example because the goods are
 sold out. Exit code 5 if the result is unknown: repeat the command with the same --key.")]
@@ -92,6 +93,20 @@ sold out. Exit code 5 if the result is unknown: repeat the command with the same
         /// The idempotency key; created and printed if not given
         #[arg(long, value_name = "KEY")]
         key: Option<String>,
+    },
+    /// State which replacements an earlier return pays for. It moves no money
+    #[command(after_help = "\
+Examples:
+  tercet order link ORDER_ID RETURN_ID REPLACEMENT_ID
+  tercet order link ORDER_ID RETURN_ID FIRST_ID=34.00 SECOND_ID=19.00
+  tercet order link ORDER_ID RETURN_ID --fee
+
+tercet order get shows the ids. A new link replaces the return's former one.")]
+    Link {
+        #[command(flatten)]
+        target: Target,
+        #[command(flatten)]
+        link: LinkOptions,
     },
 }
 
@@ -151,6 +166,7 @@ impl AfterSale {
             | Self::Release(target)
             | Self::Ship { target, .. }
             | Self::Return(Return { target, .. })
+            | Self::Link { target, .. }
             | Self::Replace { target, .. } => Some(target),
         }
     }
@@ -179,6 +195,13 @@ impl AfterSale {
                 });
                 let request = target.signed(remote.request(message));
                 send!(remote, order_service.claim_order, request)
+                    .await?
+                    .order
+            }
+            Self::Link { target, link } => {
+                let message = link.request(remote, &target.order_id).await?;
+                let request = target.signed(remote.request(message));
+                send!(remote, order_service.link_return, request)
                     .await?
                     .order
             }

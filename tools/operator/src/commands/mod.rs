@@ -10,6 +10,7 @@ mod doctor;
 mod history;
 mod inbox;
 mod intervene;
+mod link;
 mod order;
 mod outbox;
 mod outbox_relay;

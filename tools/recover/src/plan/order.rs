@@ -86,6 +86,11 @@ fn with_lost_changes(facts: &Facts, order: &Order) -> AfterSale {
     let published = story.after_sale.returns.iter();
     let lost = published.filter(|taken| order.after_sale.find_return(taken.id).is_none());
     merged.returns.extend(lost.cloned());
+    for taken in &story.after_sale.returns {
+        if let Some(link) = &taken.link {
+            merged.apply(Change::Link(taken.id, link.clone()));
+        }
+    }
     merged
 }
 

@@ -2,7 +2,7 @@
 
 use prost::Name as _;
 use tercet_contracts::{current::events::v1 as pb, message};
-use tercet_order_model::domain::{Change, Return, Shipment, ShipmentState, Units};
+use tercet_order_model::domain::{Change, Link, Return, Shipment, ShipmentState, Units};
 
 /// `name` is the type without its package. `None` for any other event.
 pub(super) fn change(name: &str, payload: &[u8]) -> Option<Change> {
@@ -38,6 +38,7 @@ pub(super) fn change(name: &str, payload: &[u8]) -> Option<Change> {
             deducted_minor: it.share_minor.saturating_sub(it.amount_minor).max(0),
             owed_minor: it.owed_minor,
             only_unshipped: it.unshipped,
+            link: it.link.and_then(link),
             refunded_minor: is_completed.then_some(it.refunded_minor),
             refusal: Some(it.reason).filter(|it| !it.is_empty())
         })))
@@ -50,8 +51,22 @@ pub(super) fn change(name: &str, payload: &[u8]) -> Option<Change> {
         pb::OrderUndeliverable::NAME => parcel(ShipmentState::Undeliverable),
         pb::OrderReturning::NAME | pb::OrderReturnRefused::NAME => taken(false),
         pb::OrderReturned::NAME => taken(true),
+        pb::OrderReturnLinked::NAME => {
+            let it: pb::OrderReturnLinked = serde_json::from_slice(payload).ok()?;
+            Some(Change::Link(it.return_id.parse().ok()?, link(it.link?)?))
+        }
         _ => None,
     }
+}
+
+fn link(link: pb::ReturnLink) -> Option<Link> {
+    let paid = link.replacements.into_iter();
+    let paid = paid.map(|it| Some((it.order_id.parse().ok()?, it.amount_minor)));
+    Some(message!(Link {
+        number: link.number,
+        paid_minor: paid.collect::<Option<_>>()?,
+        is_rest_refunded: link.rest_refunded
+    }))
 }
 
 #[cfg(test)]

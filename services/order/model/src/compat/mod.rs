@@ -10,7 +10,10 @@ pub(crate) mod saga;
 
 use sqlx::PgConnection;
 
-use crate::{domain::OrderState, recovery::Order};
+use crate::{
+    domain::{AfterSale, FailedExchange, OrderState},
+    recovery::Order,
+};
 use saga::cancel_order::Reply;
 
 impl OrderState {
@@ -18,6 +21,16 @@ impl OrderState {
     #[deprecated(since = "0.1.1", note = "renamed to `is_finished`")]
     pub const fn has_ended(self) -> bool {
         self.is_finished()
+    }
+}
+
+impl AfterSale {
+    /// The amount of [`failed_exchange`](Self::failed_exchange), and 0 if that is unknown.
+    pub fn unfinished_exchange_minor(&self) -> i64 {
+        match self.failed_exchange() {
+            Some(FailedExchange::Due(minor)) => minor,
+            Some(FailedExchange::Unknown(_)) | None => 0,
+        }
     }
 }
 

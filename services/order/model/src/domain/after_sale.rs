@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
-use super::{Refunds, Replacement};
+use super::{Link, Refunds, Replacement};
 
 /// Quantity by SKU.
 pub type Units = BTreeMap<String, i64>;
@@ -110,6 +110,9 @@ pub struct Return {
     /// By how much that is less than its share of the total.
     #[serde(default)]
     pub deducted_minor: i64,
+    /// What that is for. `None` if nobody has stated it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub link: Option<Link>,
     /// The part of the amount that became a debt because its refund failed.
     #[serde(default)]
     pub owed_minor: i64,
@@ -122,6 +125,11 @@ pub struct Return {
 impl Return {
     pub fn share_minor(&self) -> i64 {
         self.amount_minor + self.deducted_minor
+    }
+
+    fn keep_latest_link(&mut self, other: Option<Link>) {
+        let links = other.into_iter().chain(self.link.take());
+        self.link = links.max_by_key(|link| link.number);
     }
 
     /// Whether a late parcel can have its dropped units.
@@ -146,16 +154,23 @@ pub enum Change {
     /// With the state that was reported.
     Shipment(Shipment),
     Return(Return),
+    /// Of the return with this id.
+    Link(Uuid, Link),
 }
 
 impl AfterSale {
-    /// A parcel or a return never goes back, so it does no harm to apply their changes again.
+    /// A parcel, a return or a link never goes back, so it does no harm to apply their changes again.
     pub fn apply(&mut self, change: Change) {
         match change {
             Change::Claimed => self.is_claimed = true,
             Change::Released => self.is_claimed = false,
             Change::Shipment(new) => self.apply_parcel(new),
             Change::Return(new) => self.apply_return(new),
+            Change::Link(id, link) => {
+                if let Some(known) = self.returns.iter_mut().find(|known| known.id == id) {
+                    known.keep_latest_link(Some(link));
+                }
+            }
         }
     }
 
@@ -205,6 +220,7 @@ impl AfterSale {
             }
             Some(known) if known.is_pending() => {
                 new.after_parcel = known.after_parcel;
+                new.keep_latest_link(known.link.take());
                 *known = new;
             }
             Some(_) => {}
@@ -309,7 +325,9 @@ impl AfterSale {
         let refusal = self.returns.last().and_then(|last| last.refusal.as_ref());
         let refusal = refusal.map(|reason| format!("a return was refused ({reason})"));
         let withdrawal = (self.unaccounted_minor() > 0).then_some("money is withdrawn");
-        let exchange = if self.unfinished_exchange_minor() > 0 {
+        let doubt = (withdrawal.is_some() && self.may_account_for_more())
+            .then_some("a return without a link may account for it");
+        let exchange = if self.failed_exchange().is_some() {
             Some("an exchange has failed, an operator must act")
         } else {
             self.is_replaced().then_some("has a replacement")
@@ -319,6 +337,7 @@ impl AfterSale {
             .chain(returns)
             .chain(exchange)
             .chain(withdrawal)
+            .chain(doubt)
             .map(str::to_owned)
             .chain(refusal)
             .collect()

@@ -2,13 +2,15 @@
 
 mod after_sale;
 mod balance;
+mod exchange;
 mod ids;
 mod order;
 mod product;
 mod text;
 
 pub use after_sale::{AfterSale, Change, Return, Shipment, ShipmentState, Units};
-pub use balance::{Refunds, Replacement};
+pub use balance::Refunds;
+pub use exchange::{FailedExchange, Link, Replacement};
 pub use ids::{EventId, OrderId, PaymentId, ReservationId, SagaId};
 pub use order::{CancelReason, LINES_MAX, MissingLine, OrderState, QUANTITY_MAX, UnknownState};
 pub use product::{Product, Sku};

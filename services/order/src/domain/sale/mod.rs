@@ -2,6 +2,7 @@
 //!
 //! Each unit is open, shipped or dropped, and a shipped one may be returned. The caller has locked the order.
 
+mod link;
 mod money;
 mod returns;
 mod shares;
@@ -11,6 +12,7 @@ mod tests;
 
 use std::time::Duration;
 
+pub(crate) use link::LinkRequest;
 pub(crate) use returns::ReturnRequest;
 pub(crate) use shipping::Report;
 
@@ -71,6 +73,11 @@ pub(crate) enum Refusal {
     OtherLines,
     #[error("the amount must be the share, {share_minor}, or a multiple of {step_minor} below it")]
     Amount { share_minor: i64, step_minor: i64 },
+    #[error("{field} must {rule}")]
+    Link {
+        field: &'static str,
+        rule: &'static str,
+    },
     #[error(
         "money of the order is withdrawn, by a dispute or a refund; claim it with accept_withdrawn to ship it anyway"
     )]

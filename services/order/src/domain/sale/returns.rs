@@ -4,7 +4,7 @@ use tercet_money::card;
 use uuid::Uuid;
 
 use super::{ENTRIES_MAX, Party, Refusal, check_within, shares::Shares};
-use crate::layers::domain::{Order, Return, Units};
+use crate::layers::domain::{Link, Order, Return, Units};
 
 #[derive(Clone, Debug, Default)]
 pub(crate) struct ReturnRequest {
@@ -17,14 +17,20 @@ pub(crate) struct ReturnRequest {
     pub(crate) only_unshipped: bool,
     /// `None`: the share.
     pub(crate) amount_minor: Option<i64>,
+    /// What the rest of the share pays for.
+    pub(crate) replacement_id: Option<Uuid>,
 }
 
 impl ReturnRequest {
     pub(crate) fn is_repeat_of(&self, known: &Return) -> bool {
+        // The link may have been changed since, or an earlier release may have dropped it.
+        let first_link = known.link.as_ref().filter(|link| link.number == 1);
+        let both = self.replacement_id.zip(first_link);
         (&self.lines, self.is_unsellable, self.refunds_shipping)
             == (&known.lines, known.is_unsellable, known.refunds_shipping)
             && (!self.only_unshipped || known.dropped == known.lines)
             && self.amount_minor.unwrap_or(known.share_minor()) == known.amount_minor
+            && both.is_none_or(|(id, link)| link.paid_minor.contains_key(&id))
     }
 }
 
@@ -64,6 +70,10 @@ impl Order {
         planned.amount_minor = request.amount_minor.unwrap_or(share_minor);
         self.check_amount(planned.amount_minor, share_minor)?;
         planned.deducted_minor = share_minor - planned.amount_minor;
+        if let Some(id) = request.replacement_id {
+            let whole = [(id, None)].into();
+            planned.link = Some(self.first_link(&planned, &whole, "replacement_order_id")?);
+        }
         planned.key = request.key.clone().unwrap_or_default();
         planned.id = Uuid::new_v5(
             &self.id.uuid(),
@@ -82,6 +92,16 @@ impl Order {
     fn leaves_replacement_unpaid(&self, planned: &Return) -> bool {
         let mut after = self.after_sale.clone();
         after.returns.push(planned.clone());
+        // Without a link, a deduction below the price of any new unit may be a fee, so the caller must decide.
+        let replacements = after.replacements.values();
+        let cheapest = replacements
+            .map(|new| new.price_minor / new.units.max(1))
+            .min();
+        for taken in &mut after.returns {
+            if taken.amount_minor > 0 && Some(taken.deducted_minor) < cheapest {
+                taken.link.get_or_insert_with(Link::default);
+            }
+        }
         after.is_replaced() && !planned.lines.is_empty() && after.refunds_all(&self.units())
     }
 

@@ -7,6 +7,7 @@ use tercet_order_model::domain::{AfterSale, OrderState, Return, Units};
 
 use crate::{
     audit::{Evidence, Finding},
+    exchange,
     models::Sales,
     records::Order,
 };
@@ -92,14 +93,13 @@ pub(super) fn exchanges_are_whole(
     settle: Duration,
 ) -> Vec<Finding> {
     broken(evidence, sales, settle, |order, after| {
-        let lacking = after.unfinished_exchange_minor();
         match order.state()? {
             OrderState::Cancelled if after.is_replaced() => {
                 Some("CANCELLED, but the customer has its replacement".to_owned())
             }
-            OrderState::Confirmed if lacking > 0 => Some(format!(
-                "goods for {} came back, and the customer has neither a replacement nor the money",
-                money(lacking, &order.currency)
+            OrderState::Confirmed => Some(exchange::describe(
+                &after.failed_exchange()?,
+                &order.currency,
             )),
             _ => None,
         }

@@ -116,7 +116,7 @@ invariants! {
         "tercet recover --since TIME; if the order still lacks the return, repeat that with its key";
     EXCHANGES_ARE_WHOLE [ORDERS]: after_sale::exchanges_are_whole as AfterSale,
         "an order with a replacement is not cancelled, and a failed exchange is refunded",
-        "tercet order get {order} lists its replacements: take back an unpaid one; for a failed one, tercet order replace {order} or tercet payment refund {payment}";
+        "tercet order get {order} lists its returns and replacements: take back an unpaid one. For a failed one, tercet order link {order} RETURN_ID states what a return pays for, also a new replacement; tercet payment refund {payment} sends what is then due";
     CAPTURED_IS_CONFIRMED [ORDERS, PAYMENTS, PROCESSOR]: money::captured_is_confirmed,
         "money that was captured and not refunded belongs to a confirmed order, or its saga is still live",
         "tercet recover --since TIME refunds it, or records its lost payment; money that names no payment is refunded on the card processor's page";
