@@ -122,6 +122,7 @@ impl Executor<'_> {
             | Step::Keep
             | Step::Wait(_)
             | Step::Ask { .. }
+            | Step::FailedExchange(_)
             | Step::Shortage(_) => Ok(()),
         }
     }

@@ -62,6 +62,8 @@ pub(crate) struct Facts {
     pub(crate) replacements: BTreeMap<Uuid, Replacement>,
     /// The topic shows one of them as claimed or shipped.
     pub(crate) has_shipped_replacement: bool,
+    /// One of them has failed, and is lost or was a case of a recovery.
+    pub(crate) has_undone_replacement: bool,
 }
 
 impl Facts {
@@ -336,13 +338,15 @@ fn entry(all: &mut BTreeMap<Uuid, Facts>, id: Uuid) -> &mut Facts {
 
 /// `all` is sorted by id.
 fn add_replacements(all: &mut [Facts]) {
-    let found = all
-        .iter()
-        .filter_map(|it| Some((it.id, it.as_replacement()?)));
-    for (id, (original, replacement)) in found.collect::<Vec<_>>() {
+    let found = all.iter().filter_map(|it| {
+        let is_recovered = it.order.is_none() || !it.recovered.is_empty();
+        Some((it.id, is_recovered, it.as_replacement()?))
+    });
+    for (id, is_recovered, (original, replacement)) in found.collect::<Vec<_>>() {
         let at = all.binary_search_by_key(&original, |it| it.id);
         if let Some(original) = at.ok().and_then(|at| all.get_mut(at)) {
             original.replacements.insert(id, replacement);
+            original.has_undone_replacement |= is_recovered && replacement.has_failed();
         }
     }
 }

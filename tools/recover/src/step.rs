@@ -11,6 +11,9 @@ use tercet_order_model::{
 use tercet_payment_model::{Balance, recovery::Capture};
 use uuid::Uuid;
 
+const SETTLE_EXCHANGE: &str = "send the goods again with tercet order replace and tercet order link, or refund them \
+                               with tercet payment refund; this does not pause the order";
+
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum Step {
     /// The order exists, and its captured or held payment does not.
@@ -70,6 +73,8 @@ pub(crate) enum Step {
     },
     /// Too little is free for a confirmed order, so an operator must decide.
     Shortage(Shortage),
+    /// A return has paid for a replacement that is undone, so an operator must act. The order itself lacks nothing.
+    FailedExchange(String),
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -106,7 +111,10 @@ impl Shortage {
 
 impl Step {
     pub(crate) fn needs_operator(&self) -> bool {
-        matches!(self, Self::Ask { .. } | Self::Shortage(_))
+        matches!(
+            self,
+            Self::Ask { .. } | Self::Shortage(_) | Self::FailedExchange(_)
+        )
     }
 
     /// Whether the order needs stock that new orders could take.
@@ -151,7 +159,7 @@ impl Step {
             Self::RecordLostEvents(_) => "RECORD_LOST_EVENTS",
             Self::AnnounceLostOrder => "ANNOUNCE_LOST_ORDER",
             Self::Wait(_) => "WAIT",
-            Self::Ask { .. } | Self::Shortage(_) => "ASK_OPERATOR",
+            Self::Ask { .. } | Self::Shortage(_) | Self::FailedExchange(_) => "ASK_OPERATOR",
             Self::ShowPayment | Self::RestoreAfterSale(_) => "CORRECT_ORDER",
             Self::RepeatReturn(_) => "REPEAT_RETURN",
             Self::Keep => "KEEP_ORDER",
@@ -212,6 +220,7 @@ impl Step {
                 let (found, next) = shortage.describe();
                 return (format!("{order}; {found}"), next);
             }
+            Self::FailedExchange(found) => (found.as_str(), SETTLE_EXCHANGE),
             Self::AnnounceLostOrder => ("it was published", "publish OrderCancelled"),
             Self::Wait(found) => (*found, "wait for it, then end what is left"),
             Self::Ask { found, next } => (found.as_str(), next.as_str()),

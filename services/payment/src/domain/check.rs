@@ -5,7 +5,9 @@
 
 use std::collections::{HashMap, HashSet};
 
-use tercet_payment_model::recovery::{COUNTED_TWICE, MAY_BE_REPAID, is_saga_refund_id};
+use tercet_payment_model::recovery::{
+    COUNTED_TWICE, MAY_BE_REPAID, is_return_id, is_saga_refund_id,
+};
 
 use crate::domain::{
     DisputeState, ListedRefund, Money, Reason, RefundId, RefundState, Status,
@@ -52,6 +54,8 @@ pub(crate) struct Differences {
     pub disputes: Vec<Dispute>,
     /// The open refund has a failure. Its worker may be about to save the success that preceded it.
     pub must_repeat: bool,
+    /// The refunds of returns that a restore has lost, as far as this check has found them.
+    lost_returns_minor: i64,
 }
 
 impl Differences {
@@ -69,6 +73,7 @@ impl Differences {
             refunds: Vec::new(),
             disputes: Vec::new(),
             must_repeat: false,
+            lost_returns_minor: 0,
         };
         // First, so that a refund that has arrived is not counted twice in its event.
         found.payment.pending_outside_minor = recorded.pending_outside_minor(listed);
@@ -146,7 +151,14 @@ impl Differences {
         }
     }
 
-    fn apply(&mut self, decision: PaymentDecision) {
+    /// The payment counts a lost return only when its saga or `tercet recover` brings its share, or it would count it
+    /// twice. But the events must not report its refund as withdrawn. What they report as credited stays the same.
+    fn apply(&mut self, mut decision: PaymentDecision) {
+        for event in &mut decision.events {
+            let balance = &mut event.balance;
+            let returned = balance.returned.saturating_add(self.lost_returns_minor);
+            balance.returned = returned.min(balance.credited().saturating_sub(balance.goodwill));
+        }
         self.payment = decision.payment.clone();
         self.decisions.push(decision);
     }
@@ -175,25 +187,20 @@ impl Differences {
         // It does not fit if it failed and was made again, or if it already counts as one of ours.
         let amount = self.amount_of(refund);
         let amount = amount.filter(|amount| amount.minor() <= self.payment.processor_limit_minor());
-        // A lost refund pays a debt as it did before: a saga's pays none.
-        let is_by_saga = refund
-            .refund_id
-            .is_some_and(|id| is_saga_refund_id(id.uuid()));
-        let pays_debt = !(is_lost && is_by_saga);
         match (refund.state, amount) {
             (RefundState::Succeeded, Some(amount)) => {
-                self.apply(self.payment.refund_outside(amount, pays_debt));
+                self.count(refund, amount, is_lost);
                 self.refunds.push(refund.clone());
             }
             // The same result as if a check had seen it before it failed.
             (RefundState::Failed, Some(amount))
                 if refund.is_reversed && refund.refund_id.is_none() =>
             {
-                self.apply(self.payment.refund_outside(amount, pays_debt));
+                self.count(refund, amount, is_lost);
                 self.fail(refund);
             }
             (RefundState::Failed, Some(amount)) if refund.is_reversed && is_lost => {
-                self.apply(self.payment.refund_outside(amount, pays_debt));
+                self.count(refund, amount, is_lost);
                 self.fail(&ListedRefund {
                     failure_reason: Some(Reason::from_code(MAY_BE_REPAID)),
                     ..refund.clone()
@@ -203,6 +210,16 @@ impl Differences {
             (RefundState::Failed, _) if refund.is_reversed => self.refunds.push(refund.clone()),
             _ => {}
         }
+    }
+
+    fn count(&mut self, refund: &ListedRefund, amount: Money, is_lost: bool) {
+        let lost_id = refund.refund_id.filter(|_| is_lost).map(RefundId::uuid);
+        if lost_id.is_some_and(is_return_id) {
+            self.lost_returns_minor = self.lost_returns_minor.saturating_add(amount.minor());
+        }
+        // A lost refund pays a debt as it did before: a saga's pays none.
+        let pays_debt = !lost_id.is_some_and(is_saga_refund_id);
+        self.apply(self.payment.refund_outside(amount, pays_debt));
     }
 
     fn amount_of(&self, refund: &ListedRefund) -> Option<Money> {

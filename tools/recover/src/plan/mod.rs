@@ -31,6 +31,11 @@ impl Case {
         self.steps.iter().any(|it| !it.needs_operator())
     }
 
+    /// Whether its order may still lack changes of the lost time.
+    pub(crate) fn stays_paused(&self) -> bool {
+        !matches!(self.steps[..], [Step::FailedExchange(_)])
+    }
+
     pub(crate) fn actions(&self) -> impl Iterator<Item = &Step> {
         self.steps.iter().filter(|it| it.is_action())
     }
@@ -172,6 +177,7 @@ fn of_order(facts: &Facts, order: &Order, available: &mut BTreeMap<String, i64>)
     if order.state() == Some(OrderState::Cancelled) {
         ask_if_shipped(facts, &mut steps);
     }
+    steps.extend(order::failed_exchange(facts, order));
     steps
 }
 

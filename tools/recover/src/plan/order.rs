@@ -1,6 +1,7 @@
 //! The next step for the order itself: its saga, its claim, its parcels and its returns.
 
 use tercet_client::service::Service;
+use tercet_inspect::exchange;
 use tercet_inventory_model::State;
 use tercet_order_model::{
     OrderState,
@@ -92,6 +93,20 @@ fn with_lost_changes(facts: &Facts, order: &Order) -> AfterSale {
         }
     }
     merged
+}
+
+/// It judges the order as it will be, so that the plan names it before the replacement is undone.
+pub(super) fn failed_exchange(facts: &Facts, order: &Order) -> Option<Step> {
+    if !facts.has_undone_replacement || order.state()? != OrderState::Confirmed {
+        return None;
+    }
+    let mut sale = with_lost_changes(facts, order);
+    // The refund of the difference may be pending for days.
+    for taken in sale.returns.iter_mut().filter(|taken| taken.is_pending()) {
+        taken.refunded_minor = Some(taken.amount_minor);
+    }
+    let found = exchange::describe(&sale.failed_exchange()?, &order.currency);
+    Some(Step::FailedExchange(found))
 }
 
 /// After a lost dispute the payment has nothing left to send, so it would not ask the card processor. The return would
@@ -202,12 +217,17 @@ pub(super) fn show_payment(facts: &Facts, order: &Order) -> Option<Step> {
         && (sale.withdrawn_minor != due.withdrawn_minor
             || told_withdrawn.is_some_and(|told| told != due.unaccounted_minor()));
     let is_ahead = order.payment_version.max(sale.withdrawn_version) > payment.version;
+    // `RestoreCredit` publishes nothing. So an event that is still on its way may count a return's money as withdrawn.
+    let may_get_outdated_event = payment.returned_minor > 0
+        && !facts.recovered.is_empty()
+        && sale.withdrawn_version < payment.version;
+    let has_other_version = is_ahead || may_get_outdated_event;
     let known = sale.known_refunds(
         (order.state() == Some(OrderState::Cancelled)).then_some(order.total_minor),
         order.cancel_saga_id.is_some(),
         order.has_refund_failure,
     );
-    (Some(known) != due.refunds || has_other_debt || has_other_withdrawal || is_ahead)
+    (Some(known) != due.refunds || has_other_debt || has_other_withdrawal || has_other_version)
         .then_some(Step::ShowPayment)
 }
 

@@ -449,3 +449,24 @@ fn refund_before_the_confirmation_is_added_to_an_old_row() {
     row.cancel_saga_id = Some(SAGA);
     assert_eq!(order::show_payment(&facts, &row), None);
 }
+
+#[test]
+fn order_skips_the_events_from_before_a_restored_credit() {
+    for (seen_version, expected) in [(0, "CORRECT_ORDER"), (1, "")] {
+        let steps = after(|facts| {
+            let mut taken = a_return(200);
+            (taken.refunded_minor, taken.is_unsellable) = (Some(200), true);
+            facts
+                .reservation
+                .as_mut()
+                .unwrap()
+                .return_ids
+                .push(taken.id);
+            facts.recovered.insert(Service::Payment, 0);
+            (payment(facts).refunded_minor, payment(facts).returned_minor) = (200, 200);
+            order(facts).after_sale.returns.push(taken);
+            order(facts).after_sale.withdrawn_version = seen_version;
+        });
+        assert_eq!(steps, expected);
+    }
+}
