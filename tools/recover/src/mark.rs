@@ -86,7 +86,8 @@ impl Databases {
         screen: &Screen,
     ) -> Result<(), Failure> {
         self.pause_stock(left, screen).await?;
-        let open: Vec<_> = left.iter().map(|case| case.facts.id).collect();
+        let paused = left.iter().filter(|case| case.stays_paused());
+        let open: Vec<_> = paused.map(|case| case.facts.id).collect();
         let ended = async {
             let mut tx = self.0.order.begin().await?;
             pause::end_except(&mut tx, &open).await?;
