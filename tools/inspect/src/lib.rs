@@ -10,6 +10,7 @@ pub mod debezium;
 pub mod doctor;
 pub mod ending;
 pub mod exchange;
+mod extra_charges;
 
 #[cfg(test)]
 mod fixture;

@@ -229,6 +229,8 @@ impl Evidence {
 pub(crate) struct Sales {
     pub(crate) orders: BTreeMap<Uuid, AfterSale>,
     pub(crate) restocked: Vec<Restocked>,
+    /// By payment id.
+    pub(crate) extra_charges: BTreeMap<String, Vec<tercet_processor::ExtraCharge>>,
 }
 
 impl Sales {

@@ -46,7 +46,7 @@ pub struct History {
     /// Oldest first.
     pub refunds: Vec<Refund>,
     pub disputes: Vec<Dispute>,
-    events: Vec<Event>,
+    pub(crate) events: Vec<Event>,
 }
 
 impl Books {

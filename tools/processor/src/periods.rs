@@ -41,7 +41,7 @@ impl Period {
         })
     }
 
-    fn added_to(self, filter: &[(String, String)]) -> Vec<(String, String)> {
+    pub(crate) fn added_to(self, filter: &[(String, String)]) -> Vec<(String, String)> {
         let bounds = [("created[gte]", self.start), ("created[lt]", self.end)].into_iter();
         let bounds =
             bounds.filter_map(|(name, at)| Some((name.to_owned(), at?.max(0).to_string())));

@@ -193,7 +193,7 @@ async fn as_a_table(fixture: &Fixture, found: &[Found]) {
         assert!(metrics.contains(&metric), "{metric}: {metrics}");
     }
     assert!(
-        table.contains(&format!("{} findings", found.len())),
+        table.contains(&format!("{} finding", found.len())),
         "{table}"
     );
 }

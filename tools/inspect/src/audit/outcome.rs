@@ -73,6 +73,7 @@ impl Outcome {
                 continue;
             }
             for finding in (invariant.check)(page, sales, settle) {
+                let finding = invariant.name_extra_charges(finding, sales);
                 if tally.count >= LISTED_MAX {
                     self.unlisted_findings += 1;
                     tally.add(&finding, page);

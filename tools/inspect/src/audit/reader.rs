@@ -29,7 +29,7 @@ use super::{
 use crate::{
     connect,
     endpoints::Part,
-    models,
+    extra_charges, models,
     records::{Account, Event, Stock},
     schema,
 };
@@ -289,22 +289,22 @@ impl<'a> Reader<'a> {
         };
         let stored = self.gaps.read(Part::Database(Service::Payment), async {
             let database = self.databases.begin(Service::Payment, BEGIN_PAGE).await?;
-            let mut intents = Vec::new();
-            if self.options.since.is_some() {
-                intents = payment::intent_ids(database, ids).await?;
-            }
+            let intents = payment::intent_ids(database, ids).await?;
             let by_saga = BTreeSet::from_iter(payment::saga_refunds(database, ids).await?);
             end(database, (intents, by_saga)).await
         });
         let (intents, by_saga) = stored.await?.unwrap_or_default();
-        for intent in &intents {
+        for intent in intents.iter().filter(|_| self.options.since.is_some()) {
             self.gaps
                 .read(Part::Gateway, books.read_intent(intent))
                 .await?;
         }
+        self.sales.extra_charges.clear();
         for &id in ids {
-            let mut account = Account::default();
-            for history in books.of(id)? {
+            let (mut account, mut histories) = (Account::default(), books.of(id)?);
+            let extra = extra_charges::remove_refunded(&mut histories, &intents);
+            self.sales.extra_charges.insert(id.to_string(), extra);
+            for history in histories {
                 history.add_to(&mut account, (id, self.began.1), |it| by_saga.contains(it));
             }
             account.unchanged_for = account.unchanged_for.map(|it| it + elapsed);

@@ -186,7 +186,8 @@ impl Report {
         } else if broken == 0 {
             format!("{}; no findings over {seen}", style.bad("incomplete"))
         } else {
-            format!("{} over {seen}", style.bad(&format!("{broken} findings")))
+            let noun = if broken == 1 { "finding" } else { "findings" };
+            format!("{} over {seen}", style.bad(&format!("{broken} {noun}")))
         }
     }
 }

@@ -40,6 +40,13 @@ pub async fn why_with_archive(endpoints: &Endpoints, id: &str) -> (Report, Optio
     if let Some((order, sold)) = facts.order().zip(sold) {
         causes::add_after_sale(&mut diagnosis, order, &sold.after_sale);
     }
+    // Only these two say that the money is right.
+    if matches!(diagnosis.cause, Cause::Confirmed | Cause::Cancelled)
+        && let Some(payment) = facts.payment().filter(|it| it.captured_minor > 0)
+    {
+        let search = gather::extra_charges(endpoints, payment.id, began + READ_WITHIN).await;
+        causes::add_extra_charges(&mut diagnosis, search);
+    }
     (
         Report::new(diagnosis, began.elapsed(), READ_WITHIN),
         tombstone,

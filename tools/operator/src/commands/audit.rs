@@ -75,7 +75,10 @@ impl Audit {
         let command = self.since.map_or("full-audit", |_| "audit");
         self.metrics.publish(command, &outcome.metrics()?).await?;
         if outcome.finding_count() > 0 {
-            let what = format!("the audit has {} findings", outcome.finding_count());
+            let what = match outcome.finding_count() {
+                1 => "the audit has 1 finding".to_owned(),
+                count => format!("the audit has {count} findings"),
+            };
             let advice = "each finding names its remedy; after a restore or a failover: tercet explain recovery";
             Err(Failure::new(Exit::Failed, what).advise(advice))
         } else if outcome.left_out.is_empty() {

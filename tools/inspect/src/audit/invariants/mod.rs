@@ -21,6 +21,7 @@ use tercet_client::service::Service;
 use crate::{
     audit::{Evidence, Finding},
     endpoints::Part,
+    extra_charges,
     models::Sales,
 };
 
@@ -33,6 +34,8 @@ const KAFKA: Part = Part::Kafka;
 /// The kind of id in a finding about another installation's events. Nothing is lost then, so it has its own remedy.
 pub(super) const INSTALLATION: &str = "installation";
 const SHARED_TOPIC_REMEDY: &str = "give each installation its own TOPIC_PREFIX, and check the database URLs; see tercet explain staging";
+/// The same for a payment with an extra charge. That breaks several invariants, whose own remedies would not end it.
+const EXTRA_CHARGE: &str = "extra_charge";
 
 #[derive(Debug, Clone, Copy)]
 pub struct Invariant {
@@ -51,10 +54,26 @@ pub struct Invariant {
 }
 
 impl Invariant {
+    /// Adds its payment's extra charges to a finding about the card processor's records.
+    pub(super) fn name_extra_charges(&self, mut finding: Finding, sales: &Sales) -> Finding {
+        let payment = finding.ids.get("payment");
+        match payment.and_then(|id| sales.extra_charges.get(id)) {
+            Some(extra) if !extra.is_empty() && self.needs.contains(&PROCESSOR) => {
+                finding.sentence =
+                    format!("{}; {}", finding.sentence, extra_charges::describe(extra));
+                finding.with(EXTRA_CHARGE, extra_charges::ids(extra))
+            }
+            _ => finding,
+        }
+    }
+
     /// What to do about one of its findings.
     pub fn remedy(&self, finding: &Finding) -> String {
         if finding.ids.contains_key(INSTALLATION) {
             return SHARED_TOPIC_REMEDY.to_owned();
+        }
+        if let Some(ids) = finding.ids.get(EXTRA_CHARGE) {
+            return extra_charges::remedy(ids);
         }
         let ids = finding.ids.iter();
         ids.fold(self.remedy.to_owned(), |remedy, (kind, id)| {
@@ -122,7 +141,7 @@ invariants! {
         "tercet recover --since TIME refunds it, or records its lost payment; money that names no payment is refunded on the card processor's page";
     PAYMENT_CHARGED_ONCE [PROCESSOR]: money::charged_once,
         "the card processor charged a payment at most once, under the charge's own keys",
-        "on the card processor's page, refund each charge that tercet payment get {payment} does not name";
+        "find out what else uses the API key; of several charges, refund all but one on the card processor's page";
     PAYMENT_REFUNDED_ONCE [PROCESSOR]: money::refunded_once,
         "a saga refunded a payment at most once, and never more was refunded than was captured",
         "tercet payment check {payment} records the refunds; ask the customer for what was too much, and report a bug";

@@ -23,6 +23,7 @@ use tercet_client::{service::Service, stuck, view::money};
 use tercet_order_model::{
     ADMISSION_CHECK, OrderState, archive::Tombstone, domain::AfterSale, saga::StepInfo,
 };
+use tercet_processor::ExtraCharge;
 use uuid::Uuid;
 
 use super::{
@@ -31,7 +32,10 @@ use super::{
     report::{Also, Diagnosis, Evidence},
     words::{awaited, due},
 };
-use crate::records::{Guard, Order, Saga};
+use crate::{
+    extra_charges,
+    records::{Guard, Order, Saga},
+};
 
 const RULES: [fn(&Facts) -> Option<Finding>; 17] = [
     databases::open_lock,
@@ -107,6 +111,27 @@ pub(super) fn add_after_sale(diagnosis: &mut Diagnosis, order: &Order, after: &A
     }
     let fact = format!("after the sale: {}", phrases.join("; "));
     (diagnosis.evidence).push(evidence(fact, "order database, orders"));
+}
+
+pub(super) fn add_extra_charges(
+    diagnosis: &mut Diagnosis,
+    search: anyhow::Result<(Vec<ExtraCharge>, bool)>,
+) {
+    let fact = match search {
+        Ok((found, _)) if !found.is_empty() => {
+            let fact = extra_charges::describe(&found);
+            let state = diagnosis.sentence.replace(normal::NO_MONEY_KEPT, "");
+            diagnosis.sentence = format!("{}; but {fact}.", state.trim_end_matches('.'));
+            diagnosis
+                .advice
+                .push(extra_charges::remedy(&extra_charges::ids(&found)));
+            fact
+        }
+        Ok((_, true)) => return,
+        Ok(_) => "extra charges: too many intents to search; tercet audit reads all".to_owned(),
+        Err(error) => format!("extra charges: not searched: {error:#}"),
+    };
+    diagnosis.evidence.push(evidence(fact, "card processor"));
 }
 
 /// Of an archived order only its last state is known.

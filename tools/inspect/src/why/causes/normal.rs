@@ -10,6 +10,8 @@ use tercet_saga::Status;
 use super::{Cause, Facts, Finding, Live, order_name, overload, services::is_parked};
 use crate::why::words::moment;
 
+pub(super) const NO_MONEY_KEPT: &str = ", and no money is kept";
+
 pub(super) fn state(facts: &Facts) -> Option<Finding> {
     let order = facts.order()?;
     let name = order_name(facts);
@@ -46,7 +48,7 @@ pub(super) fn state(facts: &Facts) -> Option<Finding> {
                 .collect::<Vec<_>>()
                 .join("; ");
             let sentence =
-                format!("{name} is CANCELLED: {why}; nothing is reserved, and no money is kept.");
+                format!("{name} is CANCELLED: {why}; nothing is reserved{NO_MONEY_KEPT}.");
             Some(Finding::new(Cause::Cancelled, sentence).next(finished))
         }
         (_, Some(live)) if live.saga.waits_for_customer() => Some(challenged(live, &name)),

@@ -1,6 +1,7 @@
 //! Reads the [`Facts`]: the services' databases, Kafka, the card processor's port and the services' `/readyz`,
 //! concurrently. A part that does not answer in time is a fact as well.
 
+mod charges;
 mod connector;
 mod database;
 mod gateway;
@@ -8,6 +9,7 @@ mod search;
 
 use std::time::Duration;
 
+pub(super) use charges::extra_charges;
 use database::{Database, STEP_WITHIN};
 use futures::future::join_all;
 use tercet_client::service::{PerService, Service};
