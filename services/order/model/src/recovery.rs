@@ -63,7 +63,7 @@ row! {
         /// Of its lines, without adjustments.
         pub price_minor: i64,
         /// Of one unit, by SKU. Only a replacement has them.
-        pub prices: BTreeMap<String, i64> = json,
+        pub prices: BTreeMap<String, i64> = tercet_model::json,
         pub after_sale: AfterSale = after_sale,
         /// See [`pause`](crate::pause).
         pub is_paused: bool,
