@@ -6,8 +6,8 @@ use clap::{Args, Subcommand};
 use tercet_client::{
     admin::AcceptRestored,
     after_sale::{
-        ParcelOptions, ReturnAmount, ReturnOptions, WaitingFilter, confirmed_replacement,
-        parse_units, replacement,
+        LinkOptions, ParcelOptions, ReturnAmount, ReturnOptions, WaitingFilter,
+        confirmed_replacement, parse_units, replacement,
     },
     call,
     failure::{Exit, Failure},
@@ -21,7 +21,6 @@ use tokio::time::{Instant, sleep};
 use tonic::{Request, Response};
 
 use super::{
-    link::LinkOptions,
     pages::{self, Limit},
     reconnect::{copy, key, reconnecting, with_key},
 };

@@ -10,7 +10,6 @@ mod doctor;
 mod history;
 mod inbox;
 mod intervene;
-mod link;
 mod order;
 mod outbox;
 mod outbox_relay;
