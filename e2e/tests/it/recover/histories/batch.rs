@@ -238,6 +238,8 @@ impl Batch {
         for (play, seen) in self.plays.iter_mut().zip(&seen) {
             play.faults
                 .extend((0..2).filter_map(|line| oracle::judge_recovery(&play.world, seen, line)));
+            play.faults
+                .extend(oracle::recovery_of_exchange(&play.world, seen));
         }
         each(self.plays.iter_mut().map(Play::repeat_all)).await;
         self.rest.wait(&self.fixture).await;

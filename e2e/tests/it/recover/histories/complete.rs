@@ -30,6 +30,7 @@ const EXCUSED: &[(&str, &[&str])] = &[
         "ResendDeliveries", "RebuildOrderHistory", "PlaceOrder.validate_only", "ReturnLines.validate_only",
         "PlaceOrder.wait_seconds", "CheckChallenge.wait_seconds",
     ]),
+    ("it moves no money and no stock, and drawn returns store the same link", &["LinkReturn"]),
     ("it repeats the calls for single sagas or messages", &["PrepareBulkJob", "StartBulkJob", "CancelBulkJob"]),
     ("it needs a message that Kafka or a consumer rejects", &["RequeueEvent", "DiscardEvent", "RedriveDeadLetter"]),
     ("a person settles money and stock by hand, so there is no right result to compare with", &["CloseSaga"]),
@@ -81,6 +82,7 @@ fn drawn() -> BTreeSet<String> {
     };
     let target = Target {
         number: 1,
+        replacement: Some("replacement"),
         ..Target::of(&order)
     };
     for _ in 0..200 {

@@ -8,6 +8,7 @@ use super::{
     requests::Target,
     world::{Kind, Replacement, Return},
 };
+use crate::fixture::Fixture;
 
 impl Play {
     pub(super) async fn replace(&mut self, operation: Op) {
@@ -16,6 +17,21 @@ impl Play {
                 order,
                 ..Replacement::default()
             });
+        }
+    }
+
+    pub(super) async fn exchange(&mut self, fixture: &Fixture, units: i64, mut taken: Return) {
+        let (number, is_sold_out) = (self.world.replacements.len(), false);
+        self.replace(Op::Replace { units, is_sold_out }).await;
+        if self.world.replacements.len() == number {
+            return;
+        }
+        taken.pays_for = Some(number);
+        if self.world.shipped(taken.line) > self.world.came_back(taken.line) {
+            self.take_back(taken).await;
+        } else {
+            taken.kind = Kind::Dropped;
+            self.drop_units(fixture, taken).await;
         }
     }
 

@@ -30,7 +30,7 @@ const CARDS: [(&str, u32); 9] = [
     ("pm_card_chargeDeclined", 1),
     ("pm_sim_capture_refused", 1),
 ];
-const OPERATION_KINDS: usize = 33;
+const OPERATION_KINDS: usize = 34;
 
 /// Batches with consecutive numbers take the troubles in turn, so that a short run has each.
 pub(super) fn setup(random: &mut StdRng, databases: &[Service], number: u64) -> Setup {
@@ -121,6 +121,7 @@ fn operations(random: &mut StdRng, card: &str, basket: Basket) -> Vec<Op> {
         }
         let others = [
             of_goods(random, basket, &all),
+            vec![exchange(random, basket, &all)],
             of_money(random, card, basket, &all),
             of_systems(random, &all),
         ]
@@ -139,13 +140,15 @@ fn after(earlier: &[Op], is_cause: fn(&Op) -> bool) -> u32 {
     earlier.iter().any(is_cause).into()
 }
 
-/// One operation of each kind, with its weight after the `earlier` ones, like the next two.
+/// One operation of each kind, with its weight after the `earlier` ones, like `of_money` and `of_systems`.
 fn of_goods(random: &mut StdRng, basket: Basket, earlier: &[Op]) -> Vec<(Op, u32)> {
     let claimed = after(earlier, |it| {
         matches!(it, Op::Claim | Op::ClaimAnyway | Op::Ship { .. })
     });
     let shipped = after(earlier, |it| matches!(it, Op::Ship { .. }));
-    let replaced = after(earlier, |it| matches!(it, Op::Replace { .. }));
+    let replaced = after(earlier, |it| {
+        matches!(it, Op::Replace { .. } | Op::Exchange { .. })
+    });
     let deducted = after(earlier, |it| {
         matches!(
             it,
@@ -189,12 +192,25 @@ fn of_goods(random: &mut StdRng, basket: Basket, earlier: &[Op]) -> Vec<(Op, u32
         ),
         (Op::Replace { units, is_sold_out }, 2 + 10 * deducted),
         (Op::ShipReplacement, 6 * replaced),
-        (Op::CancelReplacement, 3 * replaced),
+        (Op::CancelReplacement, 10 * replaced),
         (
             Op::ReturnReplacement,
             4 * after(earlier, |it| *it == Op::ShipReplacement),
         ),
     ]
+}
+
+/// The new goods may be cheaper than the old ones, or more. A second exchange is likely, because only then can the
+/// amounts be confused.
+fn exchange(random: &mut StdRng, basket: Basket, earlier: &[Op]) -> (Op, u32) {
+    let exchange = Op::Exchange {
+        line: usize::from(basket.quantities[1] > 0 && random.random_bool(0.5)),
+        new_units: pick(random, &[1, 1, 2]),
+        paid_minor: basket.unit_minor() - pick(random, &[0, 0, 130, 430]),
+        is_linked: random.random_bool(0.6),
+    };
+    let weight = 6 + 6 * after(earlier, |it| matches!(it, Op::Exchange { .. }));
+    (exchange, weight * u32::from(basket.unit_minor() > 0))
 }
 
 fn of_money(random: &mut StdRng, card: &str, basket: Basket, earlier: &[Op]) -> Vec<(Op, u32)> {

@@ -115,8 +115,10 @@ impl Play {
 
     async fn send_return(&mut self, number: usize) {
         let taken = &self.world.returns[number];
+        let named = taken.pays_for.filter(|_| taken.is_linked);
         let target = Target {
             id: taken.key,
+            replacement: named.map(|at| self.world.replacements[at].order.order_id.as_str()),
             ..Target::of(&self.order)
         };
         let response = self
@@ -131,6 +133,11 @@ impl Play {
             // Staff follow its advice, and take the goods as those of an exchange.
             Err("ORDER_REPLACED") => {
                 (taken.fee_minor, taken.refunds_shipping) = (self.world.basket.unit_minor(), false);
+            }
+            // A restore has lost the replacement without a trace.
+            Err("INVALID_REQUEST") if taken.is_linked => {
+                taken.is_linked = false;
+                Box::pin(self.send_return(number)).await;
             }
             Err(reason) => {
                 taken.is_due = [

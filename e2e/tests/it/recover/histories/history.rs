@@ -124,6 +124,15 @@ pub(super) enum Operation {
         units: i64,
         is_sold_out: bool,
     },
+    /// Staff send a replacement, and take back one unit for it: a shipped one, or else an open one.
+    Exchange {
+        line: usize,
+        new_units: i64,
+        /// What they keep of its share.
+        paid_minor: i64,
+        /// Whether the return names the replacement, which a client of an earlier release cannot.
+        is_linked: bool,
+    },
     /// About the latest replacement, like the next two.
     ShipReplacement,
     CancelReplacement,

@@ -75,7 +75,10 @@ async fn run_until_unchanged(fixture: &Fixture, plays: &mut [Play]) -> Vec<Value
         }
     }
     for (play, stalled) in plays.iter_mut().zip(stalled) {
-        play.world.has_open_case = !lines_about(&left, play).is_empty();
+        let lines = lines_about(&left, play);
+        let is_exchange = |it: &&Value| it["action"].to_string().contains("tercet order replace");
+        play.world.has_open_case = !lines.iter().all(is_exchange);
+        play.world.is_exchange_named = lines.iter().any(is_exchange);
         play.world.unfinished = play.world.unfinished.take().or(stalled);
     }
     left

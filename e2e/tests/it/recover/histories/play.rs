@@ -127,6 +127,10 @@ impl Play {
                 self.drop_units(fixture, Return { fee_minor, ..Return::new(Kind::Dropped, line, units) }).await;
             }
             Op::Replace { .. } => self.replace(operation).await,
+            Op::Exchange { line, new_units, paid_minor, is_linked } => {
+                let taken = Return { fee_minor: paid_minor, is_linked, ..Return::new(Kind::Sellable, line, 1) };
+                self.exchange(fixture, new_units, taken).await;
+            }
             Op::ShipReplacement | Op::CancelReplacement | Op::ReturnReplacement => {
                 self.change_replacement(operation).await;
             }

@@ -17,6 +17,8 @@ pub(super) struct Target<'a> {
     pub(super) number: i64,
     /// The idempotency key, or the id of a refund or a delivery.
     pub(super) id: Uuid,
+    /// The one that a return names.
+    pub(super) replacement: Option<&'a str>,
 }
 
 impl<'a> Target<'a> {
@@ -25,6 +27,7 @@ impl<'a> Target<'a> {
             order,
             number: 0,
             id: Uuid::now_v7(),
+            replacement: None,
         }
     }
 }
@@ -33,7 +36,7 @@ impl<'a> Target<'a> {
 /// history's own, and also names its customer and its reference.
 #[rustfmt::skip]
 pub(super) fn request(history: &History, sku: &str, operation: Op, to: Target<'_>) -> Option<(&'static str, Value)> {
-    let Target { order: Order { order_id, payment_id, saga_id, .. }, number, id } = to;
+    let Target { order: Order { order_id, payment_id, saga_id, .. }, number, id, replacement } = to;
     let (skus, parcel) = ([sku, SHARED], format!("JD{number}"));
     let lines = |sku: &str, quantity: i64| json!([{"sku": sku, "quantity": quantity}]);
     let amount = |units: i64, fee: i64| (fee > 0).then(|| units * (history.basket.unit_minor() - fee));
@@ -64,11 +67,11 @@ pub(super) fn request(history: &History, sku: &str, operation: Op, to: Target<'_
         })),
         Op::Return { line, units, refunds_shipping, is_unsellable, fee_minor } => ("ReturnLines", json!({
             "orderId": order_id, "lines": lines(skus[line], units), "amountMinor": amount(units, fee_minor),
-            "unsellable": is_unsellable, "refundShipping": refunds_shipping,
+            "unsellable": is_unsellable, "refundShipping": refunds_shipping, "replacementOrderId": replacement,
         })),
         Op::DropUnits { line, units, fee_minor } => ("ReturnLines", json!({
             "orderId": order_id, "lines": lines(skus[line], units), "amountMinor": amount(units, fee_minor),
-            "unshipped": true,
+            "unshipped": true, "replacementOrderId": replacement,
         })),
         Op::Refund(minor) => ("RefundPart", json!({
             "refundId": id, "paymentId": payment_id, "amountMinor": minor, "currency": "EUR",

@@ -39,6 +39,8 @@ pub(super) struct World {
     pub(super) is_refund_wanted: bool,
     /// Whether the latest run of `tercet recover` has left its case to a person.
     pub(super) has_open_case: bool,
+    /// Whether that run has named a failed exchange. That alone is no open case.
+    pub(super) is_exchange_named: bool,
     /// Whether any plan of `tercet recover` has had the order.
     pub(super) was_named: bool,
     /// What any run has said of a case that it could neither end nor put to a person.
@@ -82,8 +84,12 @@ pub(super) struct Return {
     pub(super) refunds_shipping: bool,
     pub(super) kind: Kind,
     pub(super) units: i64,
-    /// For each unit.
+    /// What staff keep of each unit's share.
     pub(super) fee_minor: i64,
+    /// The number of the replacement that they keep it for.
+    pub(super) pays_for: Option<usize>,
+    /// Whether their call says so.
+    pub(super) is_linked: bool,
     /// The number of times that it got a new key, after it had ended as REFUSED.
     pub(super) retries: u32,
     /// Once a call was accepted.
@@ -109,6 +115,8 @@ impl Return {
             kind,
             units,
             fee_minor: 0,
+            pays_for: None,
+            is_linked: false,
             retries: 0,
             id: None,
             is_due: true,

@@ -1,14 +1,14 @@
 //! The rules for an order together with its replacements.
 
+use tercet_client::view::money;
 use tercet_contracts::current::order::v1::order::State;
 
 use super::{
     super::world::{Replacement, STOCK, World},
-    Fault, Rule, Seen, is_running, is_with_person, missing_facts, repeated_facts,
-    says::completed,
-    stock_of,
+    Fault, Rule, Seen,
+    customer::Customer,
+    is_running, is_with_person, missing_facts, repeated_facts, stock_of,
 };
-use crate::fixture::PRICE_MINOR;
 
 pub(super) fn judge(world: &World, seen: &Seen) -> Vec<Fault> {
     let mut faults = Vec::new();
@@ -48,29 +48,33 @@ pub(in super::super) fn audit_of_exchange(
     seen: &Seen,
     finding: Option<&String>,
 ) -> Option<Fault> {
-    let order = seen
-        .order
-        .as_ref()
-        .filter(|_| !is_with_person(world, seen))?;
-    let all = world.replacements.iter().zip(&seen.replacements);
-    // A restore can lose one without a trace.
-    let mut known = all.filter(|(_, shown)| !shown.events.is_empty() || shown.order.is_some());
-    let has_failed =
-        order.state() == State::Confirmed && known.any(|(it, shown)| kept(it, shown) == 0);
-    let free: i64 = completed(order)
-        .filter(|it| it.amount_minor == 0)
-        .map(|it| it.share_minor)
-        .sum();
-    let lacking = free - kept_units(world, seen) * world.basket.unit_minor().max(PRICE_MINOR);
-    let may_be_paid = world.goodwill_minor > 0 || !seen.account.disputes.is_empty();
-    match (has_failed && lacking > 0, finding) {
-        (true, None) if !may_be_paid => Some((
-            Rule::PersonIsNotTold,
-            format!("the customer lacks goods for {lacking}"),
-        )),
-        (false, Some(finding)) => Some((Rule::AuditObjects, finding.clone())),
-        _ => None,
-    }
+    let state = seen.state().filter(|_| !is_with_person(world, seen))?;
+    let customer = Customer::of(world, seen);
+    let has_failed = state == State::Confirmed && customer.has_failed_replacement;
+    let short = customer.short();
+    let rule = match finding {
+        None if has_failed && short > 0 => Rule::PersonIsNotTold,
+        None => return None,
+        Some(_) if !has_failed => Rule::AuditObjects,
+        Some(text) if text.contains(&format!("goods for {} ", money(short, "EUR"))) => return None,
+        Some(text) if text.contains("is unknown") && customer.has_unlinked_return => return None,
+        Some(_) => Rule::DueIsWrong,
+    };
+    let finding = finding.map_or("nothing", String::as_str);
+    Some((
+        rule,
+        format!("{short} is due to {customer:?}; the audit says {finding}"),
+    ))
+}
+
+/// Directly after the recovery, when goodwill and disputes may not have settled.
+pub(in super::super) fn recovery_of_exchange(world: &World, seen: &Seen) -> Option<Fault> {
+    let customer = Customer::of(world, seen);
+    let is_settled = world.goodwill_minor == 0 && seen.account.disputes.is_empty();
+    let is_due = seen.state()? == State::Confirmed && customer.has_paid_for_lost_replacement;
+    let is_named = world.is_exchange_named || is_with_person(world, seen);
+    (is_settled && is_due && !is_named)
+        .then(|| (Rule::LostExchangeIsHidden, format!("{customer:?}")))
 }
 
 /// Those of all replacements that the customer has, or will get.
@@ -80,7 +84,7 @@ pub(super) fn kept_units(world: &World, seen: &Seen) -> i64 {
         .sum()
 }
 
-fn kept(replacement: &Replacement, shown: &Seen) -> i64 {
+pub(super) fn kept(replacement: &Replacement, shown: &Seen) -> i64 {
     let is_sold = replacement.is_shipped || shown.state() == Some(State::Confirmed);
     replacement.units() * i64::from(is_sold && replacement.returned.is_none())
 }

@@ -2,7 +2,7 @@
 //!
 //! - What the customer has paid, less what was returned and is owed, equals the goods that they keep.
 //! - The order shows the right refunded, owed and withdrawn amounts, and can be claimed exactly if it is paid.
-//! - A replacement's original keeps its money, and the audit names a failed exchange.
+//! - A replacement's original keeps its money, and the audit names a failed exchange with what its [`customer`] lacks.
 //! - Without Kafka, an order waits only for its bank.
 //! - The units of each SKU add up.
 //! - The warehouse's list has the units that are really open.
@@ -12,6 +12,7 @@
 //! For an order that the recovery leaves to an operator, the plan must have named it, no money may have left, and no
 //! stock may have appeared.
 
+mod customer;
 mod exchange;
 mod says;
 
@@ -28,7 +29,7 @@ use super::{
     history::Phase,
     world::{Kind, World},
 };
-pub(super) use exchange::audit_of_exchange;
+pub(super) use exchange::{audit_of_exchange, recovery_of_exchange};
 pub(super) use says::{amounts, claim, progress};
 
 /// Each is named after the way in which it is broken.
@@ -61,6 +62,10 @@ pub(super) enum Rule {
     EventIsAmbiguous,
     /// A person must act, and neither the recovery nor the audit says so.
     PersonIsNotTold,
+    /// The audit states another amount than the customer lacks, or none although every return is linked.
+    DueIsWrong,
+    /// The recovery has undone a replacement that a return had paid for, and does not say so.
+    LostExchangeIsHidden,
     FactHasTwoIds,
     FactIsMissing,
     OtherOrdersAreBlocked,

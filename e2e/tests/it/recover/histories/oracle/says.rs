@@ -9,9 +9,10 @@ use tercet_contracts::{
 
 use super::{
     super::{rest::is_open_at_bank, world::World},
-    Fault, Rule, Seen, exchange, is_running, is_with_person,
+    Fault, Rule, Seen,
+    customer::Customer,
+    exchange, is_running, is_with_person,
 };
-use crate::fixture::PRICE_MINOR;
 
 pub(in super::super) fn amounts(world: &World, seen: &Seen) -> Vec<Fault> {
     let Some(order) = seen
@@ -58,13 +59,11 @@ pub(in super::super) fn claim(
         .order
         .as_ref()
         .filter(|it| it.state() == State::Confirmed)?;
-    let refunded = completed(order).filter(|it| it.amount_minor > 0);
-    let refunded: i64 = refunded.map(|it| it.lines[0].quantity).sum();
-    let unpaid = if is_replacement && refunded == world.basket.units() {
-        order.total_minor..=order.total_minor
-    } else {
-        unpaid(world, seen, order)
-    };
+    let (customer, mut unpaid) = (Customer::of(world, seen), unpaid(world, seen, order));
+    if is_replacement && customer.refunded_units == world.basket.units() {
+        // A fee that nobody has explained could pay for it.
+        unpaid = order.total_minor * i64::from(!customer.has_unlinked_return)..=order.total_minor;
+    }
     let rule = match refusal {
         _ if is_running(order) || is_with_person(world, seen) => return None,
         None if *unpaid.start() > 0 => Rule::UnpaidOrderIsClaimed,
@@ -102,29 +101,20 @@ pub(super) fn completed(order: &pb::Order) -> impl Iterator<Item = &pb::OrderRet
         .filter(|it| it.state() == order_return::State::Completed)
 }
 
-/// By how much the shop keeps less than the customer's goods are worth, once the pending refunds have arrived. An
-/// exchanged unit is worth its share, or the price of the new one.
+/// By how much the shop keeps less than the customer's goods are worth, once the pending refunds have arrived.
+/// Beside a replacement, a deduction without a stated purpose may count as its price.
 fn unpaid(world: &World, seen: &Seen, order: &pb::Order) -> RangeInclusive<i64> {
     if order.state() == State::Cancelled {
         return 0..=0;
     }
     let (account, payment) = (&seen.account, &seen.payment);
     let mut pending = account.refunds.iter().filter(|it| it.status == "pending");
-    let leaving = payment
-        .owed_minor
-        .max(pending.clone().map(|it| it.amount).sum());
-    let back =
-        account.refunded() + payment.repaid_minor + account.disputed() + account.charged_back();
-    let kept = (account.captured() - back - leaving).max(0);
-    let goods = order.total_minor - completed(order).map(|it| it.share_minor).sum::<i64>();
-    let free: i64 = completed(order)
-        .filter(|it| it.amount_minor == 0)
-        .map(|it| it.share_minor)
-        .sum();
-    let unpaid = |unit: i64, kept: i64| {
-        (goods + free.min(exchange::kept_units(world, seen) * unit) - kept).max(0)
-    };
-    let unit = world.basket.unit_minor();
+    let customer = Customer::of(world, seen);
+    let (goods, kept) = (
+        customer.holds + customer.holds_in_exchange,
+        customer.net_paid(),
+    );
+    let unstated = customer.unstated * i64::from(exchange::kept_units(world, seen) > 0);
     // An operator's refund can wait behind one from outside. The card processor has no record of it then.
     let is_behind =
         payment.state() == payment::State::Refunding && pending.any(|it| it.refund_id.is_none());
@@ -133,5 +123,5 @@ fn unpaid(world: &World, seen: &Seen, order: &pb::Order) -> RangeInclusive<i64> 
             .latest_refund
             .map_or(0, |it| it.1)
             .max(payment.owed_minor);
-    unpaid(unit, kept)..=unpaid(unit.max(PRICE_MINOR), (kept - waiting).max(0))
+    (goods - kept).max(0)..=(goods + unstated - (kept - waiting).max(0)).max(0)
 }

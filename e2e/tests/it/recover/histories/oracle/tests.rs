@@ -30,16 +30,26 @@ fn broken_after(change: fn(&mut World, &mut Seen)) -> Vec<Rule> {
             units: 2,
             ..Parcel::default()
         }],
-        returns: vec![Return::new(Kind::Sellable, 0, 1)],
+        returns: vec![Return {
+            id: Some("return".to_owned()),
+            ..Return::new(Kind::Sellable, 0, 1)
+        }],
         ..World::default()
     };
+    let taken = message!(pb::OrderReturn {
+        return_id: "return".to_owned(),
+        state: pb::order_return::State::Completed.into()
+    });
+    let mut returned = event("OrderReturned");
+    returned["data"]["orderReturn"] = json!({ "returnId": "return" });
     let mut seen = Seen {
         order: Some(message!(pb::Order {
-            state: State::Confirmed.into()
+            state: State::Confirmed.into(),
+            returns: vec![taken]
         })),
         stock: [(STOCK - 2, 0), (STOCK, 0)],
         listed: [1, 0],
-        events: vec![event("OrderPlaced"), event("OrderConfirmed")],
+        events: vec![event("OrderPlaced"), event("OrderConfirmed"), returned],
         ..Seen::default()
     };
     seen.account.charges.push(Charge {
@@ -85,6 +95,7 @@ fn return_without_a_refund_needs_a_debt() {
 fn lost_dispute_replaces_the_refund_of_a_return() {
     let broken = broken_after(|_, seen| {
         seen.account.refunds.clear();
+        seen.order.as_mut().unwrap().withdrawn_minor = 2_000;
         seen.account.disputes.push(Dispute {
             amount: 3_000,
             status: "lost".to_owned(),
@@ -97,6 +108,7 @@ fn lost_dispute_replaces_the_refund_of_a_return() {
 fn goodwill_that_is_paid_twice_leaves_the_shop_short() {
     let broken = broken_after(|world, seen| {
         (world.goodwill_minor, world.transferred_minor) = (3_000, 250);
+        seen.order.as_mut().unwrap().withdrawn_minor = 2_000;
         seen.account.refunds[0].amount = 3_000;
     });
     assert_eq!(broken, [Rule::ShopIsShort]);
