@@ -98,6 +98,8 @@ mod endings;
 mod every_command;
 mod evidence;
 mod examples;
+mod exchanges;
+mod extra_charge;
 mod fixture;
 mod graceful_shutdown;
 mod installations;

@@ -1,6 +1,7 @@
 //! All bugs, by crate, so that each crate's dependencies are built once.
 
 mod command_guard;
+mod exchanges;
 mod idempotency;
 mod inbox;
 mod inventory;
@@ -29,6 +30,7 @@ pub(crate) const ALL: &[&[Bug]] = &[
     inventory::BUGS,
     payment::BUGS,
     order::BUGS,
+    exchanges::BUGS,
     outside_calls::BUGS,
 ];
 

@@ -551,3 +551,21 @@ fn order_has_at_most_100_replacements() {
     assert_eq!(refused, Err(Refusal::Limit("replacements")));
     assert_eq!(original.after_sale.replacements.len(), 100);
 }
+
+#[test]
+fn last_unit_needs_a_stated_amount_unless_a_return_pays_for_the_replacement() {
+    for (is_linked, expected) in [(false, Err(Refusal::Replaced)), (true, Ok(()))] {
+        let (mut original, new) = (three_mugs(), three_mugs());
+        original.add_replacement(&new).unwrap();
+        let request = ReturnRequest {
+            amount_minor: Some(800),
+            replacement_id: is_linked.then_some(new.id.uuid()),
+            ..back("MUG", 1)
+        };
+        let mut taken = original.plan_return(&request, Party::Shop).unwrap();
+        taken.refunded_minor = Some(800);
+        original.after_sale.apply(Change::Return(taken));
+        let rest = original.plan_return(&back("MUG", 2), Party::Shop);
+        assert_eq!(rest.map(drop), expected);
+    }
+}

@@ -183,6 +183,19 @@ fn lost_refund_pays_an_equal_debt_unless_it_is_a_sagas() {
 }
 
 #[test]
+fn lost_refund_of_a_return_is_not_published_as_withdrawn() {
+    for (id, withdrawn) in [(return_id(), 0), (Uuid::from_u128(3), 300)] {
+        let found = find_lost_refund(&charged(), id, 300);
+        let published = found.decisions[0].events[0].balance;
+        assert_eq!(
+            (published.withdrawn(), published.credited()),
+            (withdrawn, 300)
+        );
+        assert_eq!(found.payment.returned_minor, 0);
+    }
+}
+
+#[test]
 fn restored_credit_that_no_refund_explains_is_owed_once() {
     let mut restored = charged();
     restored.returned_minor = 500;
