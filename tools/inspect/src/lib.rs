@@ -9,6 +9,8 @@ pub mod connect;
 pub mod debezium;
 pub mod doctor;
 pub mod ending;
+pub mod exchange;
+mod extra_charges;
 
 #[cfg(test)]
 mod fixture;

@@ -2,6 +2,7 @@
 
 mod command_guard;
 mod commands;
+mod exchanges;
 mod idempotency;
 mod inbox;
 mod installation;
@@ -33,6 +34,7 @@ pub(crate) const ALL: &[&[Bug]] = &[
     inventory::BUGS,
     payment::BUGS,
     order::BUGS,
+    exchanges::BUGS,
     outside_calls::BUGS,
 ];
 
