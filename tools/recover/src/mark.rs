@@ -9,7 +9,12 @@
 use std::collections::BTreeSet;
 
 use sqlx::{Connection as _, PgConnection};
-use tercet_client::{failure::Failure, screen::Screen, service::Service, view::money};
+use tercet_client::{
+    failure::Failure,
+    screen::Screen,
+    service::{PerService, Service},
+    view::money,
+};
 use tercet_inventory_model::recovery as inventory;
 use tercet_model::installation::Installation;
 use tercet_order_model::pause;
@@ -17,19 +22,17 @@ use tercet_payment_model::recovery::{self as payment, MAY_BE_REPAID};
 
 use crate::{facts::Databases, plan::Case, step::Step};
 
+const PAUSE: PerService<&str> = PerService::new(pause::PAUSE, payment::PAUSE, inventory::PAUSE);
+
 /// For a restore that its service cannot notice.
 pub(crate) async fn mark(service: Service, database: &mut PgConnection) -> Result<(), Failure> {
     let marked = async {
         let mut tx = database.begin().await?;
         Installation::set_restored(&mut tx, true).await?;
-        match service {
-            Service::Order => Installation::pause_if_restored(&mut tx, pause::PAUSE).await?,
-            Service::Payment => {
-                payment::mark_debts(&mut tx, None).await?;
-                Installation::pause_if_restored(&mut tx, payment::PAUSE).await?;
-            }
-            Service::Inventory => {}
+        if service == Service::Payment {
+            payment::mark_debts(&mut tx, None).await?;
         }
+        Installation::pause_if_restored(&mut tx, PAUSE[service]).await?;
         tx.commit().await
     };
     marked.await.map_err(|error| failure(service, error))
@@ -38,11 +41,7 @@ pub(crate) async fn mark(service: Service, database: &mut PgConnection) -> Resul
 impl Databases {
     /// Does what a service does at its first start under the mark, in case it has not started yet.
     pub(crate) async fn pause(&mut self) -> Result<(), Failure> {
-        for (service, pause) in [
-            (Service::Order, pause::PAUSE),
-            (Service::Payment, payment::PAUSE),
-            (Service::Inventory, inventory::PAUSE),
-        ] {
+        for (service, pause) in PAUSE {
             let paused = async {
                 let mut tx = self.0[service].begin().await?;
                 Installation::pause_if_restored(&mut tx, pause).await?;

@@ -153,11 +153,6 @@ fn shop_that_sold_under_its_mark_is_refused_and_its_copy_is_not() {
                 "is marked",
             )
             .await;
-        for service in marked {
-            let time = "ALTER TABLE installation ADD COLUMN IF NOT EXISTS marked_at timestamptz;
-                        UPDATE installation SET marked_at = coalesce(marked_at, now())";
-            as_owner(&scene.live, service, time).await;
-        }
         // As release 0.1.10 has left it.
         let no_time = "UPDATE installation SET marked_at = NULL";
         as_owner(&scene.live, Service::Payment, no_time).await;

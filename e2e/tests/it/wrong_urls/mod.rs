@@ -56,6 +56,10 @@ fn commands(scene: &Scene, is_detached: bool, is_running: bool) -> Vec<(String, 
     let mut all: Vec<(String, &[Uses])> = vec![
         (recover, &[Database, Grpc]),
         (
+            "recover --unmark order,payment,inventory --yes".to_owned(),
+            &[Database],
+        ),
+        (
             format!("archive --yes --to {folder}/old"),
             &[Owner, BothUrls],
         ),
