@@ -261,8 +261,8 @@ pub(super) const BUGS: &[Bug] = &[
     Bug {
         name: "a return's lost refund pays a debt",
         file: "services/payment/src/domain/check.rs",
-        before: "!(is_lost && is_by_saga)",
-        after: "!(is_lost && is_by_saga) || is_lost",
+        before: "!lost_id.is_some_and(is_saga_refund_id)",
+        after: "!lost_id.is_some_and(is_saga_refund_id) || is_lost",
         test: Unit(
             "domain::entitlement::tests::lost_refund_pays_an_equal_debt_unless_it_is_a_sagas",
         ),
