@@ -14,7 +14,7 @@ use tercet_connect::{
 };
 use tercet_contracts::{
     current::{
-        inventory::v1::GetReservationRequest, order::v1::GetOrderRequest,
+        admin::v1::FindIdRequest, inventory::v1::GetReservationRequest, order::v1::GetOrderRequest,
         payment::v1::GetPaymentRequest,
     },
     message,
@@ -23,7 +23,10 @@ use tercet_inspect::{
     endpoints::Endpoints,
     installation::{WITH_GROUP, verdict},
 };
-use tercet_model::{installation::Installation, outbox};
+use tercet_model::{
+    installation::{Installation, OWN_ID, is_foreign},
+    outbox,
+};
 use tercet_order_model::{OrderState, pause::placed_at};
 use time::{OffsetDateTime, format_description::well_known::Rfc3339};
 use tokio::time::{Instant, sleep};
@@ -232,6 +235,29 @@ pub(crate) async fn check_services(cases: &[Case], services: &Services) -> Resul
     }
     let checks = stream::iter(lost).map(|(service, id)| check_lost(services, service, id));
     checks.buffer_unordered(CALLS_MAX).try_collect().await
+}
+
+/// Another shop's service lacks the lost rows too, and would get their undos. A service that is down, or of an earlier
+/// release, does not say its identity.
+pub(crate) async fn check_identities(
+    services: &Services,
+    ours: &PerService<Installation>,
+) -> Result<(), Failure> {
+    for service in Service::ALL {
+        let request = FindIdRequest {
+            id: OWN_ID.to_owned(),
+        };
+        let found = call!(services[service], admin.find_id, request).await;
+        let (theirs, ours) = (found.unwrap_or_default().id, ours[service].id);
+        if is_foreign(Some(&theirs), ours) {
+            let what = format!(
+                "{service}-service belongs to installation {theirs}, and the database that was read to {ours}"
+            );
+            let advice = format!("check TERCET_{}", service.variable("URL"));
+            return Err(wrong_database(service, what).advise(advice));
+        }
+    }
+    Ok(())
 }
 
 async fn check_lost(services: &Services, service: Service, id: Uuid) -> Result<(), Failure> {

@@ -132,6 +132,9 @@ impl<'a> Run<'a> {
         }
         guards::check_marks(&cases, &ours)?;
         self.check_services(&cases).await?;
+        if cases.iter().any(Case::can_advance) {
+            guards::check_identities(&self.services, &ours).await?;
+        }
         Ok(cases)
     }
 
@@ -260,9 +263,11 @@ impl<'a> Run<'a> {
             return Ok(());
         }
         let what = format!("cases that have not ended: {}", left.len());
-        let failure = Failure::new(Exit::Failed, what)
-            .advise("take the next step of each, and run this again")
-            .advise("after a restore, these orders stay paused until then, or until --except names them");
+        let mut failure = Failure::new(Exit::Failed, what)
+            .advise("take the next step of each, and run this again");
+        if left.iter().any(Case::stays_paused) {
+            failure = failure.advise("after a restore, these orders stay paused until then, or until --except names them");
+        }
         let skus = mark::needed_skus(left);
         Err(if skus.is_empty() {
             failure

@@ -3,8 +3,6 @@
 mod detach;
 mod scene;
 
-use std::collections::BTreeSet;
-
 use tercet_order_model::Service;
 use tokio::process::Command;
 use uuid::Uuid;
@@ -107,7 +105,7 @@ async fn try_every_url(scene: &Scene, is_detached: bool, is_running: bool) {
         contents(&scene.live, MOVING).await,
         money(scene, &payments).await,
     );
-    let (mut runs, mut added) = (0, BTreeSet::new());
+    let mut runs = 0;
     for (line, uses) in commands(scene, is_detached, is_running) {
         // The order service is last, because a recovery of lost orders succeeds without it.
         let services = || Service::participants().chain([Service::Order]);
@@ -128,15 +126,14 @@ async fn try_every_url(scene: &Scene, is_detached: bool, is_running: bool) {
                 );
             }
             let now = contents(&scene.live, MOVING).await;
-            let lost: Vec<_> = rows.difference(&now).collect();
-            assert!(lost.is_empty(), "{line} with {wrong:?}: {lost:#?}");
+            let changed: Vec<_> = rows.symmetric_difference(&now).collect();
+            assert!(changed.is_empty(), "{line} with {wrong:?}: {changed:#?}");
             assert_eq!(money(scene, &payments).await, paid, "{line} with {wrong:?}");
-            added.extend(now.difference(&rows).cloned());
             runs += 1;
         }
     }
     print_line(&format!(
-        "detached: {is_detached}, live shop running: {is_running}: {runs} runs kept {} rows and the records of {} payments; added: {added:#?}",
+        "detached: {is_detached}, live shop running: {is_running}: {runs} runs kept {} rows and the records of {} payments",
         rows.len(),
         paid.len()
     ));

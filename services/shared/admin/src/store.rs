@@ -4,7 +4,7 @@ use std::collections::HashMap;
 
 use sqlx::{AssertSqlSafe, FromRow, PgPool, Row as _, postgres::PgRow};
 use tercet_contracts::current::admin::v1::AuditEntry;
-use tercet_model::installation::Installation;
+use tercet_model::installation::{Installation, OWN_ID};
 use tercet_outbox::Error;
 use tercet_statements::fetch_unprepared;
 use time::OffsetDateTime;
@@ -62,6 +62,10 @@ pub(crate) async fn find_id(
     id: String,
 ) -> Result<Option<(String, String)>, Error> {
     let mut conn = pool.acquire().await?;
+    if id == OWN_ID {
+        let identity = Installation::read(&mut conn).await?.id;
+        return Ok(Some(("INSTALLATION".to_owned(), identity.to_string())));
+    }
     let uuid = Uuid::try_parse(&id).ok();
     let sql = format!(
         "SELECT 'QUARANTINED_EVENT', event_id::text FROM outbox_pending JOIN outbox_events USING (id)

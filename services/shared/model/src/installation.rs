@@ -12,6 +12,9 @@ pub const HEADER: &str = "ce_installation";
 /// The check of `/readyz` that fails while the database has the mark.
 pub const MARK_CHECK: &str = "recovery";
 
+/// For this id, `FindId` answers with the identity of the service's database.
+pub const OWN_ID: &str = "tercet:installation";
+
 /// Whether an event with this [`HEADER`] is of another database than `ours`. Earlier releases wrote none.
 pub fn is_foreign(header: Option<&str>, ours: Uuid) -> bool {
     header.is_some_and(|it| Uuid::parse_str(it).is_ok_and(|id| id != ours))

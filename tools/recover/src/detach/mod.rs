@@ -137,7 +137,7 @@ impl Detach {
         })?;
         screen.list(&changes);
         if self.undo {
-            screen.message("These databases are as before the detach, with their marks. If one is live, see tercet explain recovery.");
+            screen.message("These databases are as before the detach, with their marks. If one is live, run tercet recover --unmark SERVICE.");
         } else if !self.purge {
             self.print_next_steps(&mut databases.0.order, screen).await;
         }
