@@ -65,13 +65,15 @@ async fn one_return_pays_for_several_goods(fixture: &Fixture) {
     let back = format!("{BOTH} --amount 0 --key both");
     let first = sale.exchange(&back, BOTH, true).await.order_id;
     succeed(fixture, &format!("order return {first} TEAPOT=1")).await;
-    sale.assert_finding("goods for 30.60 EUR").await;
+    sale.assert_finding(UNKNOWN).await;
+    assert_eq!(sale.link(0, &format!("{first}=17.10")).await, 2);
 
     let second = sale.replace("TEAPOT=1").await.order_id;
     let repeat = format!("order return {} {back} --replacement", sale.order.order_id);
     succeed(fixture, &format!("{repeat} {first}")).await;
     assert_eq!(run(fixture, &format!("{repeat} {second}")).await.0, 4);
     for wrong in [
+        first.clone(),
         format!("{first} {second}"),
         format!("{second}=47.71"),
         sale.order.order_id.clone(),
@@ -79,18 +81,26 @@ async fn one_return_pays_for_several_goods(fixture: &Fixture) {
         assert_eq!(sale.link(0, &wrong).await, 4, "{wrong}");
     }
 
+    assert_eq!(sale.link(0, &format!("{first}=17.10 --refunded")).await, 0);
+    sale.assert_finding("goods for 30.60 EUR").await;
+
     // An earlier release drops what it does not know when it saves the order.
     let forget = format!(
-        "UPDATE orders SET after_sale = after_sale #- '{{returns,0,link}}' #- '{{replacements,{first},returned_price_minor}}'
-          WHERE after_sale->'replacements' ? '{first}'"
+        "UPDATE orders SET after_sale = after_sale #- '{{returns,0,link}}' WHERE after_sale->'replacements' ? '{first}'"
     );
     as_owner(fixture, Service::Order, &forget).await;
     sale.assert_finding(UNKNOWN).await;
     assert_eq!(recover(fixture, EXECUTE).await.0, 0);
     sale.assert_finding("goods for 30.60 EUR").await;
     as_owner(fixture, Service::Order, &forget).await;
-    assert_eq!(sale.link(0, &format!("{first}=47.70")).await, 0);
-    sale.refund_what_is_due("30.60", 3_060).await;
+    assert_eq!(
+        sale.link(0, &format!("{first}=17.10 {second}=30.60")).await,
+        0
+    );
+    assert_eq!(recover(fixture, EXECUTE).await.0, 0);
+    fixture.audit().await;
+    succeed(fixture, &format!("order return {first} MUG=1")).await;
+    sale.refund_what_is_due("17.10", 1_710).await;
 }
 
 #[test]

@@ -55,7 +55,9 @@ async fn charge_again(fixture: &Fixture, order: &Order) -> String {
 
 async fn assert_named(fixture: &Fixture, order: &Order, intent: &str, left: &str) {
     let fact = format!("the extra charge {intent} keeps {left} EUR");
-    let remedy = format!("on the card processor's page, refund {intent} and no other charge");
+    let remedy = format!(
+        "on the card processor's page, refund {intent} and no other charge, unless a refund of the rightful charge has paid it back: tercet order get shows that as withdrawn"
+    );
     let why = eventually("the card processor is searched in time", SOON, async || {
         let why = run(fixture, &format!("why {}", order.order_id)).await.1;
         (!why.to_string().contains("not searched")).then_some(why)

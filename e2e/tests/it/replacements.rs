@@ -18,7 +18,7 @@ use crate::{
         self, Fixture, PRICE_MINOR,
         after_sale::{answer, units_back},
     },
-    recover::scene::refunded,
+    recover::scene::{refunded, run},
 };
 
 const SKU: &str = "REPLACED";
@@ -150,7 +150,11 @@ async fn failed_exchange_is_not_archived(fixture: &Fixture) {
     assert!(can_be_archived().await);
     fixture.cancel_sale(&new).await.unwrap();
     assert!(!can_be_archived().await);
-    replace(fixture, &order).await.unwrap();
+    let again = replace(fixture, &order).await.unwrap().order_id;
+    assert!(!can_be_archived().await);
+    let taken = fixture.sale(&order).await.returns.remove(0).return_id;
+    let link = format!("order link {} {taken} {again}", order.order_id);
+    assert_eq!(run(fixture, &link).await.0, 0);
     assert!(can_be_archived().await);
 }
 

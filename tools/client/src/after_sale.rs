@@ -164,10 +164,10 @@ pub struct LinkOptions {
     /// What it pays for. A single replacement without an amount gets all that the return keeps
     #[arg(value_name = "REPLACEMENT_ID[=AMOUNT]", required_unless_present_any = ["fee", "refunded"])]
     replacements: Vec<String>,
-    /// What pays for no replacement is a fee. This is the default
+    /// What pays for no replacement is a fee
     #[arg(long, conflicts_with = "refunded")]
     fee: bool,
-    /// What pays for no replacement goes back by another refund, such as tercet payment refund
+    /// What pays for no replacement is due to the customer, until tercet payment refund has sent it
     #[arg(long)]
     refunded: bool,
 }
@@ -190,6 +190,25 @@ impl LinkOptions {
                 order_id: id.unwrap_or(word).to_owned(),
                 amount_minor: amount.map(|it| it.minor)
             }));
+        }
+        // A mistyped amount must not become a fee.
+        let paid = replacements
+            .iter()
+            .try_fold(0, |sum, it| it.amount_minor?.checked_add(sum));
+        let taken = order
+            .returns
+            .iter()
+            .find(|it| it.return_id.eq_ignore_ascii_case(&self.return_id));
+        if let Some((taken, paid)) = taken.zip(paid)
+            && let rest @ 1.. = (taken.share_minor - taken.amount_minor).saturating_sub(paid)
+            && !(self.fee || self.refunded)
+        {
+            let rest = crate::view::money(rest, &order.currency);
+            return Err(
+                Failure::usage(format!("{rest} of the return pay for no replacement")).advise(
+                    "add --refunded if the customer gets that back, or --fee if the shop keeps it",
+                ),
+            );
         }
         Ok(message!(pb::LinkReturnRequest {
             order_id: order_id.to_owned(),

@@ -31,7 +31,9 @@ pub(crate) fn ids(charges: &[ExtraCharge]) -> String {
     ids.join(", ")
 }
 
-/// `tercet payment refund` would refund the rightful charge.
+/// `tercet payment refund` would refund the rightful charge. No record says whether an earlier one was meant for this.
 pub(crate) fn remedy(ids: &str) -> String {
-    format!("on the card processor's page, refund {ids} and no other charge")
+    format!(
+        "on the card processor's page, refund {ids} and no other charge, unless a refund of the rightful charge has paid it back: tercet order get shows that as withdrawn"
+    )
 }

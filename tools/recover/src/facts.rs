@@ -139,7 +139,7 @@ impl Facts {
         let sale = (order.state() != Some(OrderState::Cancelled)).then_some(&order.after_sale);
         Some((
             order.replaces_order_id?,
-            Replacement::priced(&order.lines, &order.prices, sale),
+            Replacement::new(&order.lines, order.price_minor, sale),
         ))
     }
 

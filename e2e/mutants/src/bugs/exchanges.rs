@@ -4,17 +4,19 @@ use crate::bug::{Bug, Unit};
 
 pub(super) const BUGS: &[Bug] = &[
     Bug {
-        name: "a partly returned replacement is valued by its units",
+        name: "the return of a part of a replacement goes unnoticed",
         file: "services/order/model/src/domain/exchange.rs",
-        before: "Some(returned.map(price).sum())",
-        after: "Some(returned.map(|it| it.1).sum::<i64>() * new.price_minor / new.units)",
-        test: Unit("domain::exchange::tests::what_was_paid_for_the_failed_goods_is_due"),
+        before: "Some(_) => return None,",
+        after: "Some(_) => {}",
+        test: Unit(
+            "domain::exchange::tests::part_of_a_replacement_has_no_amount_until_the_shop_states_it",
+        ),
     },
     Bug {
         name: "a failed replacement is valued by its list price",
         file: "services/order/model/src/domain/exchange.rs",
-        before: "0 => Some(paid_minor),",
-        after: "0 => Some(self.price_minor),",
+        before: "None => failed_minor += minor,",
+        after: "None => failed_minor += self.replacements.get(id).map_or(*minor, |it| it.price_minor),",
         test: Unit("domain::exchange::tests::what_was_paid_for_the_failed_goods_is_due"),
     },
     Bug {

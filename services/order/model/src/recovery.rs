@@ -62,8 +62,6 @@ row! {
         pub replaces_order_id: Option<Uuid>,
         /// Of its lines, without adjustments.
         pub price_minor: i64,
-        /// Of one unit, by SKU. Only a replacement has them.
-        pub prices: BTreeMap<String, i64> = tercet_model::json,
         pub after_sale: AfterSale = after_sale,
         /// See [`pause`](crate::pause).
         pub is_paused: bool,
@@ -204,8 +202,6 @@ pub async fn orders(
                 paused.since IS NOT NULL AS is_paused, (details->>'replaces_order_id')::uuid AS replaces_order_id,
                 (SELECT coalesce(sum(quantity * unit_price_minor), 0)::bigint
                    FROM jsonb_to_recordset(lines) AS line (quantity bigint, unit_price_minor bigint)) AS price_minor,
-                coalesce((SELECT jsonb_object_agg(line->>'sku', line->'unit_price_minor')
-                          FROM jsonb_array_elements(lines) AS line WHERE details ? 'replaces_order_id'), '{}') AS prices,
                 (SELECT jsonb_build_object('id', id, 'version', version,
                             'is_acked', wait IN ('ACKED', 'ASLEEP') AND updated_at > coalesce(paused.since, '-infinity'),
                             'is_busy', updated_at > greatest(paused.since, now() - interval '2 seconds'))

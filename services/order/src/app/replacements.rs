@@ -106,17 +106,3 @@ pub(super) async fn record(
     }
     Ok(appended)
 }
-
-/// Reads the partly returned replacements of a locked order again, because an earlier release has not stored the price
-/// of what came back. They need no lock: a change of one waits for that of its original.
-pub(super) async fn refresh(conn: &mut PgConnection, original: &mut Order) -> Result<(), Error> {
-    for (id, known) in &mut original.after_sale.replacements {
-        if known.has_failed()
-            && known.kept_units > 0
-            && let Some(replacement) = orders::load(conn, (*id).into()).await?
-        {
-            *known = replacement.as_replacement();
-        }
-    }
-    orders::save_balance(conn, original).await
-}

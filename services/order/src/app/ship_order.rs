@@ -4,7 +4,7 @@
 use tercet_crash_point::durable;
 use uuid::Uuid;
 
-use super::{App, Asker, replacements};
+use super::{App, Asker};
 use crate::layers::{
     domain::{LinkRequest, OrderId, Report},
     error::Error,
@@ -39,25 +39,21 @@ impl App {
         let mut tx = self.pool.begin().await?;
         asker.check_recovered(&mut tx, id).await?;
         let mut order = orders::lock(&mut tx, id).await?;
-        let before = order.after_sale.clone();
+        let withdrawn = order.after_sale.unaccounted_minor();
         let (action, changes) = match request {
             Shipping::Claim { accepts_withdrawn } => {
                 ("CLAIM_ORDER", order.claim(*accepts_withdrawn)?)
             }
             Shipping::Release => ("RELEASE_CLAIM", order.release()),
             Shipping::Report(report) => ("REPORT_SHIPMENT", order.report(report)?),
-            Shipping::Link(link) => {
-                replacements::refresh(&mut tx, &mut order).await?;
-                ("LINK_RETURN", order.link(link)?)
-            }
+            Shipping::Link(link) => ("LINK_RETURN", order.link(link)?),
         };
-        if changes.is_empty() && order.after_sale == before {
+        if changes.is_empty() {
             return Ok(false);
         }
         for change in changes {
             change_sale(&mut tx, &mut order, change, &self.order_topic).await?;
         }
-        let withdrawn = before.unaccounted_minor();
         balance::publish(
             &mut tx,
             &order,

@@ -80,7 +80,8 @@ fn return_link(link: &Link) -> pb::ReturnLink {
     let paid = link.paid_minor.iter().map(|(id, &amount_minor)| {
         message!(pb::PaidReplacement {
             order_id: id.to_string(),
-            amount_minor
+            amount_minor,
+            returned_units: link.returned_units.get(id).copied().unwrap_or_default()
         })
     });
     message!(pb::ReturnLink {

@@ -111,6 +111,16 @@ impl ReturnView {
         for (id, &minor) in self.paid_minor.iter().flatten() {
             amount = format!("{amount}, pays {} for {id}", money(minor, currency));
         }
+        if let Some(paid) = &self.paid_minor
+            && let rest @ 1.. = self.share_minor - self.amount_minor - paid.values().sum::<i64>()
+        {
+            let purpose = if self.rest_refunded {
+                "for another refund"
+            } else {
+                "as a fee"
+            };
+            amount = format!("{amount}, keeps {} {purpose}", money(rest, currency));
+        }
         if self.owed_minor > 0 {
             let owed = money(self.owed_minor, currency);
             amount = format!("{amount}, {owed} became a debt");

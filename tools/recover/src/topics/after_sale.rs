@@ -59,14 +59,16 @@ pub(super) fn change(name: &str, payload: &[u8]) -> Option<Change> {
     }
 }
 
-fn link(link: pb::ReturnLink) -> Option<Link> {
-    let paid = link.replacements.into_iter();
-    let paid = paid.map(|it| Some((it.order_id.parse().ok()?, it.amount_minor)));
-    Some(message!(Link {
-        number: link.number,
-        paid_minor: paid.collect::<Option<_>>()?,
-        is_rest_refunded: link.rest_refunded
-    }))
+fn link(published: pb::ReturnLink) -> Option<Link> {
+    let mut link = Link::default();
+    (link.number, link.is_rest_refunded) = (published.number, published.rest_refunded);
+    for it in published.replacements {
+        let id = it.order_id.parse().ok()?;
+        link.paid_minor.insert(id, it.amount_minor);
+        link.returned_units
+            .extend((it.returned_units > 0).then_some((id, it.returned_units)));
+    }
+    Some(link)
 }
 
 #[cfg(test)]

@@ -326,7 +326,7 @@ impl AfterSale {
         let refusal = refusal.map(|reason| format!("a return was refused ({reason})"));
         let withdrawal = (self.unaccounted_minor() > 0).then_some("money is withdrawn");
         let doubt = (withdrawal.is_some() && self.may_account_for_more())
-            .then_some("a return without a link may account for it");
+            .then_some("a return may account for it, once it is linked");
         let exchange = if self.failed_exchange().is_some() {
             Some("an exchange has failed, an operator must act")
         } else {

@@ -18,6 +18,9 @@ pub struct Link {
     pub number: u32,
     /// By replacement.
     pub paid_minor: BTreeMap<Uuid, i64>,
+    /// By replacement: its units that had come back before. The amount is for its other units.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub returned_units: BTreeMap<Uuid, i64>,
     /// The rest goes back by another refund, such as an operator's. Otherwise it is a fee.
     pub is_rest_refunded: bool,
 }
@@ -40,9 +43,6 @@ pub struct Replacement {
     pub kept_units: i64,
     /// Of all units, by the catalogue.
     pub price_minor: i64,
-    /// Of the units that came back, if others did not. Earlier releases did not store it.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    returned_price_minor: Option<i64>,
 }
 
 impl Replacement {
@@ -53,23 +53,7 @@ impl Replacement {
             units,
             kept_units: sale.map_or(0, |sale| units - units_of(sale.completed_returns())),
             price_minor,
-            returned_price_minor: None,
         }
-    }
-
-    /// Like [`new`](Self::new), with the price of one unit of each SKU.
-    pub fn priced(
-        ordered: &Units,
-        prices: &BTreeMap<String, i64>,
-        sale: Option<&AfterSale>,
-    ) -> Self {
-        let price = |(sku, units): (&String, &i64)| units * prices.get(sku).unwrap_or(&0);
-        let mut new = Self::new(ordered, ordered.iter().map(price).sum(), sale);
-        if let Some(sale) = sale.filter(|_| new.has_failed() && new.kept_units > 0) {
-            let returned = sale.completed_returns().flat_map(|taken| &taken.lines);
-            new.returned_price_minor = Some(returned.map(price).sum());
-        }
-        new
     }
 
     /// Whether it is cancelled, or any of it came back.
@@ -77,16 +61,9 @@ impl Replacement {
         self.kept_units < self.units
     }
 
-    /// The part of `paid_minor` for the goods that the customer lacks. It is split by their prices, as an order's total is.
-    fn failed_minor(&self, paid_minor: i64) -> Option<i64> {
-        match self.kept_units {
-            0 => Some(paid_minor),
-            _ if !self.has_failed() => Some(0),
-            _ => {
-                let part = i128::from(paid_minor) * i128::from(self.returned_price_minor?);
-                part.checked_div(self.price_minor.into())?.try_into().ok()
-            }
-        }
+    /// Those that came back, if the customer has others.
+    pub fn partly_returned_units(&self) -> Option<i64> {
+        (self.has_failed() && self.kept_units > 0).then_some(self.units - self.kept_units)
     }
 }
 
@@ -149,10 +126,12 @@ impl AfterSale {
     /// `None` also if enough money has gone back, whatever the unknown deductions are for.
     pub fn failed_exchange(&self) -> Option<FailedExchange> {
         let found = self.deductions();
-        let due = found.failed_minor - (self.withdrawn_minor - found.refunded_minor).max(0);
-        let is_in_doubt = !found.unknown.is_empty()
-            && self.replacements.values().any(Replacement::has_failed)
-            && !self.is_sent_again();
+        let due = found.failed_minor + found.refunded_minor - self.withdrawn_minor;
+        let has_failed = self.replacements.values().any(Replacement::has_failed);
+        let is_in_doubt = found
+            .unknown
+            .iter()
+            .any(|taken| has_failed || taken.link.is_some());
         if is_in_doubt && due + found.unknown_minor() > 0 {
             let returns = found.unknown.into_iter().cloned();
             return Some(FailedExchange::Unknown(returns.collect()));
@@ -162,7 +141,9 @@ impl AfterSale {
 
     fn deductions(&self) -> Deductions<'_> {
         let mut found = Deductions::default();
-        let have_all_failed = !self.replacements.is_empty() && !self.is_replaced();
+        let have_all_failed = !self.replacements.is_empty()
+            && !self.is_replaced()
+            && !self.replacements.keys().any(|id| self.is_paid_for(id));
         for taken in self.deducting_returns() {
             match taken
                 .link
@@ -188,25 +169,30 @@ impl AfterSale {
         found
     }
 
+    /// What the link has paid for goods that the customer lacks, or `None` if the shop must state that.
     fn failed_minor(&self, link: &Link) -> Option<i64> {
-        let parts = link.paid_minor.iter().map(|(id, &minor)| {
+        let mut failed_minor = 0;
+        for (id, minor) in &link.paid_minor {
             // A restore can lose a replacement together with its events.
-            let new = self.replacements.get(id);
-            new.map_or(Some(minor), |new| new.failed_minor(minor))
-        });
-        parts.sum()
+            match self.replacements.get(id).filter(|new| new.kept_units > 0) {
+                None => failed_minor += minor,
+                Some(new)
+                    if new.partly_returned_units().as_ref() == link.returned_units.get(id) => {}
+                // The link has no amount for a part.
+                Some(_) => return None,
+            }
+        }
+        // Goods that no return pays for may have been sent in place of the failed ones.
+        let is_unpaid =
+            |(id, new): (&Uuid, &Replacement)| new.kept_units > 0 && !self.is_paid_for(id);
+        (failed_minor == 0 || !self.replacements.iter().any(is_unpaid)).then_some(failed_minor)
     }
 
-    /// The order's only exchange was tried again with equal goods, so it does not matter which attempt was meant.
-    fn is_sent_again(&self) -> bool {
-        let mut attempts = self.replacements.values();
-        attempts.next_back().is_some_and(|last| {
-            self.deducting_returns().count() == 1
-                && !last.has_failed()
-                && last.units >= units_of(self.deducting_returns())
-                && attempts
-                    .all(|new| (new.units, new.price_minor) == (last.units, last.price_minor))
-        })
+    fn is_paid_for(&self, replacement: &Uuid) -> bool {
+        let mut links = self
+            .accepted_returns()
+            .filter_map(|taken| taken.link.as_ref());
+        links.any(|link| link.paid_minor.contains_key(replacement))
     }
 
     fn deducting_returns(&self) -> impl Iterator<Item = &Return> {

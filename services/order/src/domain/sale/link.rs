@@ -32,8 +32,9 @@ impl Order {
             if link == *known {
                 return Ok(Vec::new());
             }
-            link.number += 1;
         }
+        // Not a count, because an earlier release drops a link, while the topic still has its number.
+        link.number = (link.number + 1).max(self.version.try_into().unwrap_or_default());
         Ok(vec![Change::Link(taken.id, link)])
     }
 
@@ -48,8 +49,16 @@ impl Order {
         let mut link = Link::default();
         link.number = 1;
         for (id, minor) in paid_minor {
-            if !self.after_sale.replacements.contains_key(id) {
+            let Some(new) = self.after_sale.replacements.get(id) else {
                 return refuse("be among the order's replacements");
+            };
+            if let Some(units) = new.partly_returned_units() {
+                if minor.is_none() {
+                    return refuse(
+                        "be linked with the amount for the goods that the customer still has, because a part came back",
+                    );
+                }
+                link.returned_units.insert(*id, units);
             }
             link.paid_minor
                 .insert(*id, minor.unwrap_or(taken.deducted_minor));

@@ -31,8 +31,8 @@ impl Order {
         let prices = self
             .lines
             .iter()
-            .map(|line| (line.sku.to_string(), line.unit_price_minor));
+            .map(|line| line.quantity * line.unit_price_minor);
         let sale = (self.state != OrderState::Cancelled).then_some(&self.after_sale);
-        Replacement::priced(&self.units(), &prices.collect(), sale)
+        Replacement::new(&self.units(), prices.sum(), sale)
     }
 }

@@ -57,6 +57,9 @@ impl Customer {
             ..Self::default()
         };
         let has_nothing_new = customer.has_failed_replacement && !all.clone().any(is_held);
+        let is_named =
+            |at| ended_returns(world, seen).any(|it| it.is_linked && it.pays_for == Some(at));
+        let has_unnamed_goods = all.clone().any(|at| is_held(at) && !is_named(at));
         let mut shipping = basket.shipping_minor;
         for taken in ended_returns(world, seen) {
             let mut share = taken.units * basket.unit_minor();
@@ -69,9 +72,8 @@ impl Customer {
             if taken.pays_for.is_none() && minor < share {
                 customer.refunded_units += taken.units;
             }
-            let again = || sent_again(world, seen, taken);
             match taken.pays_for {
-                Some(at) if is_held(at) || again().is_some_and(is_held) => {
+                Some(at) if is_held(at) => {
                     customer.holds_in_exchange += minor;
                     continue;
                 }
@@ -82,7 +84,9 @@ impl Customer {
                 _ if minor == share && has_nothing_new => customer.lacks += minor,
                 _ => customer.fees += minor,
             }
-            customer.unstated += minor * i64::from(!taken.is_linked);
+            // Staff have not said whether those other goods are in place of these.
+            customer.has_unlinked_return |= taken.is_linked && has_unnamed_goods;
+            customer.unstated += minor * i64::from(!taken.is_linked || has_unnamed_goods);
         }
         customer
     }
@@ -106,15 +110,4 @@ fn ended_returns<'a>(world: &'a World, seen: &'a Seen) -> impl Iterator<Item = &
             .iter()
             .find(|it| it.id.as_ref() == Some(&shown.return_id))
     })
-}
-
-/// Staff who link nothing settle an exchange by sending the same goods again.
-fn sent_again(world: &World, seen: &Seen, taken: &Return) -> Option<usize> {
-    let first = &world.replacements[taken.pays_for.filter(|_| !taken.is_linked)?];
-    let last = seen
-        .replacements
-        .iter()
-        .rposition(|it| it.order.is_some())?;
-    let is_free = ended_returns(world, seen).all(|it| it.pays_for != Some(last));
-    (is_free && world.replacements[last].units() == first.units()).then_some(last)
 }

@@ -8,12 +8,11 @@ const UNKNOWN: Option<i64> = None;
 /// One of each of `skus`, of which `back` are cancelled or returned.
 fn sent(skus: &[&str], back: &[&str]) -> Replacement {
     let units = |skus: &[&str]| -> Units { skus.iter().map(|&sku| (sku.to_owned(), 1)).collect() };
-    let prices = [(TEAPOT.to_owned(), 3_400), (MUG.to_owned(), 1_900)].into();
     let returned = Return {
         lines: units(back),
         ..unlinked(0, 0)
     };
-    Replacement::priced(&units(skus), &prices, Some(&sale(&[returned], &[])))
+    Replacement::new(&units(skus), 9_900, Some(&sale(&[returned], &[])))
 }
 
 fn unlinked(amount_minor: i64, deducted_minor: i64) -> Return {
@@ -32,7 +31,7 @@ fn linked(deducted_minor: i64, paid: &[(u128, i64)]) -> Return {
     let link = Link {
         number: 1,
         paid_minor: paid.collect(),
-        is_rest_refunded: false,
+        ..Link::default()
     };
     Return {
         link: Some(link),
@@ -66,14 +65,12 @@ fn after(sale: &AfterSale, withdrawn_minor: i64) -> (Option<i64>, i64) {
 #[test]
 fn what_was_paid_for_the_failed_goods_is_due() {
     let apart = [sent(&[TEAPOT], &[TEAPOT]), sent(&[MUG], &[])];
-    let together = [sent(&[TEAPOT, MUG], &[TEAPOT])];
     for sale in [
         sale(
             &[linked(3_060, &[(0, 3_060)]), linked(1_710, &[(1, 1_710)])],
             &apart,
         ),
         sale(&[linked(4_770, &[(0, 3_060), (1, 1_710)])], &apart),
-        sale(&[linked(4_770, &[(0, 4_770)])], &together),
         sale(&[linked(3_060, &[(0, 3_060)])], &[]),
     ] {
         assert_eq!(after(&sale, 0), (Some(3_060), 0), "{sale:?}");
@@ -88,6 +85,7 @@ fn refund_for_another_return_does_not_settle_an_exchange() {
     let mut sale = sale(&returns, &[sent(&[MUG], &[MUG])]);
     assert_eq!(after(&sale, 1_900), (Some(0), 0), "a fee");
     sale.returns[0].link.as_mut().unwrap().is_rest_refunded = true;
+    assert_eq!(after(&sale, 0), (Some(3_800), 0));
     assert_eq!(after(&sale, 1_900), (Some(1_900), 0));
     assert_eq!(after(&sale, 3_800), (Some(0), 0));
 }
@@ -101,7 +99,15 @@ fn return_without_a_link_gives_only_certain_amounts() {
         (sale(&free, &[]), 2_000, (Some(0), 100)),
         (sale(&free, &[kept]), 1_900, (Some(0), 1_900)),
         (sale(&free, &[failed]), 0, (Some(1_900), 0)),
-        (sale(&free, &[failed, kept]), 0, (Some(0), 0)),
+        (sale(&free, &[failed, kept]), 0, (UNKNOWN, 0)),
+        (
+            sale(
+                &[unlinked(0, 1_900), linked(3_400, &[(0, 3_400)])],
+                &[failed],
+            ),
+            0,
+            (UNKNOWN, 0),
+        ),
         (sale(&free, &[kept, failed]), 0, (UNKNOWN, 0)),
         (
             sale(&free, &[failed, sent(&[TEAPOT], &[])]),
@@ -118,13 +124,29 @@ fn return_without_a_link_gives_only_certain_amounts() {
 }
 
 #[test]
-fn partly_returned_replacement_of_an_earlier_release_gives_no_amount() {
-    let stored = r#"{"units": 2, "kept_units": 1, "price_minor": 5300}"#;
-    let sale = sale(
-        &[linked(5_300, &[(0, 5_300)])],
-        &[serde_json::from_str(stored).unwrap()],
+fn part_of_a_replacement_has_no_amount_until_the_shop_states_it() {
+    let first = sent(&[TEAPOT, MUG], &[TEAPOT]);
+    assert_eq!(
+        after(&sale(&[linked(5_300, &[(0, 5_300)])], &[first]), 0),
+        (UNKNOWN, 0)
     );
+
+    let mut again = [linked(5_300, &[(0, 1_900), (1, 3_400)])];
+    again[0].link.as_mut().unwrap().returned_units = [(Uuid::nil(), 1)].into();
+    for (first, due) in [(first, 0), (sent(&[TEAPOT, MUG], &[TEAPOT, MUG]), 1_900)] {
+        assert_eq!(
+            after(&sale(&again, &[first, sent(&[TEAPOT], &[])]), 0),
+            (Some(due), 0)
+        );
+    }
+}
+
+#[test]
+fn goods_that_may_be_a_second_attempt_are_not_also_refunded() {
+    let attempts = [sent(&[TEAPOT], &[TEAPOT]), sent(&[TEAPOT], &[])];
+    let sale = sale(&[linked(3_400, &[(0, 3_400)])], &attempts);
     assert_eq!(after(&sale, 0), (UNKNOWN, 0));
+    assert_eq!(after(&sale, 3_400), (Some(0), 3_400));
 }
 
 #[test]
