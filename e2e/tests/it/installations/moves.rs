@@ -92,20 +92,30 @@ impl Moving {
         ids.fetch_one(&pools.inventory).await.unwrap()
     }
 
-    fn url_on(&self, server: &LocalPostgres, service: Service, role: &str) -> String {
+    /// Each with its variable.
+    fn urls_on(&self, server: &LocalPostgres, service: Service) -> [(String, String); 2] {
         let name = &self.shop.fixture.stack.databases()[service].name;
-        postgres::url_of(server.url(), name, Some(&format!("{service}_{role}"))).unwrap()
+        [("DATABASE_URL", "service"), ("MIGRATE_URL", "owner")].map(|(variable, role)| {
+            let url = postgres::url_of(server.url(), name, Some(&format!("{service}_{role}")));
+            (service.variable(variable), url.unwrap())
+        })
+    }
+
+    fn point_at(&self, other: &mut Shop, server: &LocalPostgres) {
+        for service in Service::ALL {
+            for (variable, url) in self.urls_on(server, service) {
+                other.set(Part::of(service), &variable, &url);
+            }
+        }
     }
 
     /// Runs `tercet recover` with this option on all databases of another server.
     async fn run_on(&self, server: &LocalPostgres, option: &str) {
-        let urls = Service::ALL
-            .map(|it| format!("--{it}-database {}", self.url_on(server, it, "service")));
-        let line = format!(
-            "recover {option} order,payment,inventory --yes {}",
-            urls.join(" ")
-        );
-        assert_eq!(self.shop.run(&line).await.0, 0);
+        let urls = Service::ALL.map(|it| self.urls_on(server, it)).concat();
+        let urls: Vec<_> = urls.iter().map(|(name, url)| (&**name, &**url)).collect();
+        let line = format!("recover {option} order,payment,inventory --yes --actor ann");
+        let (exit, output) = self.shop.fixture.tercet(&line, &urls).await;
+        assert_eq!(exit, 0, "{line}: {output}");
     }
 
     async fn assert_recovers_without_a_restart(&self) {
@@ -162,6 +172,8 @@ fn failover_upgrade_move_and_switch_cancel_no_order() {
                 .await;
             if case == "late unmark" {
                 it.shop.check_is(&services(), MARK_CHECK, false).await;
+                it.run_on(it.server.as_ref().unwrap(), "--while-running --mark")
+                    .await;
                 it.run_on(it.server.as_ref().unwrap(), "--unmark").await;
             }
             assert!(api.release(&open.payment_id).await);
@@ -212,16 +224,11 @@ fn second_restore_with_the_same_object_ids_is_marked() {
 #[ignore = "slow: make test-all"]
 fn snapshot_takes_nothing_from_the_running_original() {
     fixture::run(async {
-        let it = Moving::start("original").await;
+        let mut it = Moving::start("original").await;
         let mut branch = it.shop.neighbour("branch").await;
         let mut orders = it.shop.sell(2).await;
         let snapshot = it.snapshot().await;
-        for service in Service::ALL {
-            for (variable, role) in [("DATABASE_URL", "service"), ("MIGRATE_URL", "owner")] {
-                let url = it.url_on(&snapshot, service, role);
-                branch.set(Part::of(service), &service.variable(variable), &url);
-            }
-        }
+        it.point_at(&mut branch, &snapshot);
         branch.start_unready().await;
         branch.check_is(&WITH_GROUP, "installation", false).await;
         orders.extend(it.shop.sell(10).await);
@@ -232,7 +239,16 @@ fn snapshot_takes_nothing_from_the_running_original() {
         branch.start_unready().await;
         branch.assert_refused(&WITH_GROUP, "tercet detach").await;
         assert_each_has_only_its_own(&it.shop, &[(&it.shop, orders)]).await;
+        it.shop.fixture.audit().await;
+
+        // A failover with a changed URL, beside the instances of the lost server.
+        branch.stop().await;
+        let standby = it.snapshot().await;
+        it.server = None;
+        it.point_at(&mut branch, &standby);
+        branch.start().await;
         branch.fixture.remove().await;
-        it.shop.fixture.close().await;
+        it.switch_to(standby, false).await;
+        it.shop.fixture.remove().await;
     });
 }

@@ -71,6 +71,10 @@ pub struct ConsumerOptions {
     pub redrive_age_max: Duration,
 }
 
+// The channel holds no value that a panic could leave inconsistent.
+impl std::panic::UnwindSafe for ConsumerOptions {}
+impl std::panic::RefUnwindSafe for ConsumerOptions {}
+
 impl ConsumerOptions {
     /// The default settings.
     pub fn new(

@@ -183,7 +183,8 @@ fn listed(answer: &Members) -> Option<&[String]> {
 pub(crate) fn topic_refusal(topic: &str) -> String {
     format!(
         "the topic {topic} has events of another installation. Set another TOPIC_PREFIX, and create its topics. If \
-         that installation is gone for good, set {TAKE_OVER}=true"
+         that installation is gone for good, set {TAKE_OVER}=true. If this database was detached by mistake, do \
+         neither: stop its service, and run tercet detach --undo"
     )
 }
 

@@ -18,6 +18,9 @@ use crate::{admin_http::Readiness, database::is_transient, startup::Startup};
 
 const OBSERVE_EVERY: Duration = Duration::from_secs(1);
 const PLACE_TIMEOUT: Duration = Duration::from_secs(5);
+/// An instance without its database for this long may be left over from a failover. It then states that it yields, so
+/// that its successor joins. A copy still sees it.
+const DATABASE_LOST_AFTER: Duration = Duration::from_secs(10);
 /// It changes with the place, and costs less to read.
 const SERVER: &str = "SELECT current_database() || extract(epoch FROM pg_postmaster_start_time())";
 
@@ -34,6 +37,7 @@ pub(super) struct Watcher {
     kafka: KafkaSettings,
     readiness: Readiness,
     began: Instant,
+    database_worked_at: Instant,
     seen: Observations,
     /// `None` without a group.
     place: Option<Place>,
@@ -68,6 +72,7 @@ impl Watcher {
             pool: pool.clone(),
             readiness: startup.readiness(),
             began: Instant::now(),
+            database_worked_at: Instant::now(),
             // A rebalance can renew a dead member's session once.
             seen: Observations::new(2 * kafka.dead_member_gone()),
             kafka,
@@ -221,7 +226,18 @@ impl Watcher {
         } = &self.claim;
         let mut membership = Membership::default();
         if let Some(place) = &self.place {
-            membership = place.membership(instance, self.seen.is_marked);
+            // Not this task's own reads, which also fail while the pool is busy.
+            if !self
+                .readiness
+                .failed_checks()
+                .iter()
+                .any(|it| it.starts_with("database:"))
+            {
+                self.database_worked_at = Instant::now();
+            }
+            let is_lost = self.database_worked_at.elapsed() > DATABASE_LOST_AFTER;
+            membership = place.membership(instance, self.seen.is_marked || is_lost);
+            membership.is_provisional = self.seen.is_marked;
         } else {
             membership.client_id.clone_from(instance);
             membership.instance_id.clone_from(instance);

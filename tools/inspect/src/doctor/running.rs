@@ -231,7 +231,11 @@ fn readiness(service: Service, health: &Result<Health, String>, is_ready: bool) 
             return Check::problem(purpose, name, format!("does not answer: {why}"), remedy);
         }
     };
-    let remedy = "remove that cause; the service then continues without a restart";
+    let remedy = if lacks.iter().any(|it| it.starts_with("installation:")) {
+        "remove that cause, and restart the service"
+    } else {
+        "remove that cause; the service then continues without a restart"
+    };
     match (lacks.as_slice(), is_ready) {
         ([], _) => Check::ok(purpose, name, "ready"),
         ([only], true) if only.starts_with(ADMISSION_CHECK) => Check::warning(
