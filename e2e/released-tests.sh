@@ -69,6 +69,7 @@ status=0
 run crate -- "${skipped[@]/#/--skip=}" "$@" || status=$?
 listed=$(run e2e -- "${skipped[@]/#/--skip=}" "$@" --list)
 names=$(sed -En "s/^(($modules)::.*): test$/\1/p" <<<"$listed")
+[ -n "$names" ] || [ $# -gt 0 ] || { echo "the release has no test in: $modules" >&2; exit 1; }
 # shellcheck disable=SC2086 # one word for each test
 [ -z "$names" ] || run e2e -- "$@" --exact $names || status=$?
 exit $status

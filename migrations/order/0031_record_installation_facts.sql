@@ -4,7 +4,15 @@ ALTER TABLE installation
     ADD COLUMN topic        text,          -- where it has published, also after the outbox is purged
     ADD COLUMN took_over_at timestamptz;   -- the last start with TERCET_TAKE_OVER_TOPICS
 
-UPDATE installation SET marked_at = now() WHERE location LIKE '% restored';
+-- Release 0.1.10 stored no time with a mark. It was before the first event of a later transaction.
+UPDATE installation AS it
+   SET marked_at = coalesce((SELECT min(created_at) - interval '1 s' FROM outbox_events AS event
+                              WHERE age(event.xmin) BETWEEN 0 AND age(it.xmin) - 1 AND aggregate_version = 1), now())
+ WHERE location LIKE '% restored';
+
+-- `pg_restore --clean` of an earlier release's dump leaves them behind.
+DROP TABLE IF EXISTS installation_stamps;
+DROP FUNCTION IF EXISTS installation_stamp;
 
 -- Shows a restored dump also if it has got the same OIDs, as on a new server. Its two rows were written by different
 -- transactions, and the latest one stores its own xmin. A restore inserts both again, so that no longer holds. A standby,

@@ -17,8 +17,8 @@ use time::OffsetDateTime;
 use uuid::Uuid;
 
 use crate::{
-    facts::Databases, mark::mark, plan::Case, report, run::Run, services::ORCHESTRATOR_TOKEN,
-    sessions,
+    detach::RULES, facts::Databases, mark::mark, plan::Case, report, run::Run,
+    services::ORCHESTRATOR_TOKEN, sessions,
 };
 
 /// As for the services' own fields `actor` and `reason`.
@@ -141,13 +141,23 @@ impl Recover {
         {
             return Err(Failure::usage("nothing was changed").advise("add --yes to do it"));
         }
-        let progress = screen.progress("comparing with the topics");
+        let progress = screen.progress(&format!(
+            "comparing with the topics at {}",
+            self.endpoints.brokers
+        ));
         databases.check_complete(&self.unmark, self).await?;
         progress.done("");
         for &service in &self.unmark {
             let unmarked = databases.unmark(service).await;
             unmarked.map_err(|error| crate::mark::failure(service, error))?;
             screen.message(&format!("The {service} database has no mark."));
+        }
+        let paused = tercet_order_model::pause::count(&mut databases.0.order).await;
+        let paused = paused.map_err(|error| Failure::unreachable(error.into()))?;
+        if paused > 0 && self.unmark.contains(&Service::Order) {
+            let what = format!("orders that an earlier mark or recovery has left paused: {paused}");
+            return Err(Failure::new(Exit::Failed, what)
+                .advise("run tercet recover --since TIME to continue them"));
         }
         Ok(())
     }
@@ -172,7 +182,7 @@ impl Recover {
 
     async fn check_markable(&self, target: &Target, screen: &Screen) -> Result<(), Failure> {
         let (service, mut database) = (target.service, Databases::open(target).await?);
-        refuse_different(target, screen).await?;
+        let own_pids = refuse_different(target, screen).await?;
         let unreadable = |error: sqlx::Error| Failure::unreachable(error.into());
         let installation = Installation::find(&mut database).await;
         if installation.map_err(unreadable)?.is_none() {
@@ -180,10 +190,19 @@ impl Recover {
             return Err(Failure::new(Exit::Unreachable, what)
                 .advise(format!("run {service}-service --migrate only")));
         }
+        let has_sold = RULES[service].has_sold_under_mark(&mut database).await;
+        if has_sold.map_err(unreadable)? && !self.yes {
+            let what = format!(
+                "the {service} database {target} has a mark already, and has sold under it, as a live shop does"
+            );
+            return Err(Failure::new(Exit::Refused, what).advise(
+                "if it is the right one, add --yes; tercet detach then no longer refuses it",
+            ));
+        }
         if self.while_running {
             return Ok(());
         }
-        let instances = sessions::instances(service, &mut database).await;
+        let instances = sessions::instances(service, &mut database, &own_pids).await;
         let instances = instances.map_err(unreadable)?.join(", ");
         if instances.is_empty() {
             return Ok(());

@@ -36,6 +36,10 @@ use crate::{
 };
 
 const CONNECT_TIMEOUT: std::time::Duration = std::time::Duration::from_secs(5);
+/// All orders of a large shop take longer than the services' roles allow.
+const BEGIN_LONG_READ: &str =
+    "BEGIN ISOLATION LEVEL READ COMMITTED; SET LOCAL statement_timeout = 0;
+    SET LOCAL idle_in_transaction_session_timeout = 0";
 /// For the clocks of the operator, the databases and the card processor.
 const MARGIN: time::Duration = time::Duration::minutes(5);
 
@@ -254,6 +258,21 @@ impl Databases {
 
     /// The facts of these orders, or of all. Archived orders are left out.
     pub(crate) async fn read(
+        &mut self,
+        outside: &Outside,
+        ids: Option<&[Uuid]>,
+    ) -> sqlx::Result<Vec<Facts>> {
+        for (_, database) in self.0.as_mut() {
+            sqlx::raw_sql(BEGIN_LONG_READ).execute(database).await?;
+        }
+        let all = self.read_rows(outside, ids).await?;
+        for (_, database) in self.0.as_mut() {
+            sqlx::raw_sql("COMMIT").execute(database).await?;
+        }
+        Ok(all)
+    }
+
+    async fn read_rows(
         &mut self,
         outside: &Outside,
         ids: Option<&[Uuid]>,

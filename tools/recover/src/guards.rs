@@ -159,14 +159,14 @@ pub(crate) fn check_marks(cases: &[Case], ours: &PerService<Installation>) -> Re
                 "the original is still running, or has run since the {service} database was restored: it has placed order {id}"
             );
             return Err(wrong_database(service, what).advise(ON_A_COPY).advise(format!(
-                "if the original is lost for good, stop {service}-service, run tercet recover --mark {service}, and start it: such orders then count as lost"
+                "if the original is lost for good, stop {service}-service, run tercet recover --mark {service} --yes, and start it: such orders then count as lost"
             )));
         }
     }
     Ok(())
 }
 
-fn lacks_row(facts: &Facts, service: Service) -> bool {
+pub(crate) fn lacks_row(facts: &Facts, service: Service) -> bool {
     let state = facts
         .order
         .as_ref()

@@ -28,6 +28,11 @@ const PAUSE: PerService<&str> = PerService::new(pause::PAUSE, payment::PAUSE, in
 pub(crate) async fn mark(service: Service, database: &mut PgConnection) -> Result<(), Failure> {
     let marked = async {
         let mut tx = database.begin().await?;
+        if service == Service::Order {
+            // The pauses of a former mark become those of this one, so that `--unmark` ends them.
+            let open = pause::paused_before_mark(&mut tx).await?;
+            pause::end_except(&mut tx, &open).await?;
+        }
         Installation::set_restored(&mut tx, true).await?;
         if service == Service::Payment {
             payment::mark_debts(&mut tx, None).await?;

@@ -28,14 +28,15 @@ impl Grace {
 pub(crate) async fn instances(
     service: Service,
     database: &mut PgConnection,
+    own_pids: &[i32],
 ) -> sqlx::Result<Vec<String>> {
     let grace = Grace::begin();
     loop {
         let names = sqlx::query_scalar(
             "SELECT DISTINCT coalesce(nullif(application_name, ''), usename::text) FROM pg_stat_activity
-              WHERE datname = current_database() AND usename::text IN (session_user, $1) AND pid <> pg_backend_pid()",
+              WHERE datname = current_database() AND usename::text IN (session_user, $1) AND pid <> ALL ($2 || pg_backend_pid())",
         );
-        let names = names.bind(format!("{service}_service"));
+        let names = names.bind(format!("{service}_service")).bind(own_pids);
         let names: Vec<String> = names.fetch_all(&mut *database).await?;
         if names.is_empty() || !grace.wait().await {
             return Ok(names);

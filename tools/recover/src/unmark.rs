@@ -18,7 +18,7 @@ use crate::{
 };
 
 impl Databases {
-    /// Fails if a topic has more than its database, because the mark is then all that prevents a second sale or refund.
+    /// Fails if a topic or another database shows a loss, because the mark is then all that prevents a second sale or refund.
     pub(crate) async fn check_complete(
         &mut self,
         services: &[Service],
@@ -33,15 +33,12 @@ impl Databases {
         guards::check_topics(&outside.topics, &ours, prefix)?;
         let all = self.read(&outside, None).await;
         for facts in all.map_err(|it| Failure::unreachable(it.into()))? {
-            if let Some(service) = facts
-                .behind_topics()
-                .iter()
-                .find(|it| services.contains(it))
-            {
-                let what = format!(
-                    "the {service} database lacks published changes of order {}",
-                    facts.id
-                );
+            let is_new = facts.recovered.is_empty() && !facts.is_moving;
+            let lacks = |it: &&Service| {
+                facts.behind_topics().contains(it) || (is_new && guards::lacks_row(&facts, **it))
+            };
+            if let Some(service) = services.iter().find(lacks) {
+                let what = format!("the {service} database lacks changes of order {}", facts.id);
                 return Err(Failure::new(Exit::Refused, what)
                     .advise("if its replication is only behind, run this again")
                     .advise("if it has lost them, see tercet explain recovery")

@@ -38,8 +38,8 @@ pub(super) const BUGS: &[Bug] = &[
     Bug {
         name: "rows are purged right after their detach",
         file: DETACH,
-        before: "found.is_marked || !found.usage.was_opened",
+        before: "found.is_marked || !found.has_own_topic",
         after: "found.is_marked",
-        test: Unit("detach::decide::tests::purge_waits_for_the_first_start"),
+        test: Unit("detach::decide::tests::purge_waits_for_an_order_under_a_new_prefix"),
     },
 ];

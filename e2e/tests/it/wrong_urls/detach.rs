@@ -164,6 +164,14 @@ fn shop_that_sold_under_its_mark_is_refused_and_its_copy_is_not() {
             scene
                 .ends("detach --yes", &wrong, 4, "has sold under its mark")
                 .await;
+            scene
+                .ends(
+                    &format!("recover --mark {service}"),
+                    &wrong,
+                    4,
+                    "has sold under it",
+                )
+                .await;
         }
         // Another name of the same server is no other database.
         let url = &scene.staging.stack.databases().order.service_url;

@@ -78,7 +78,7 @@ row! {
 
 impl Installation {
     pub async fn read(connection: &mut PgConnection) -> sqlx::Result<Self> {
-        let is_migrated = has_table(connection, "installation_stamps").await?;
+        let is_migrated = has_facts(connection).await?;
         let select = if is_migrated {
             SELECT
         } else {
@@ -140,6 +140,12 @@ impl Installation {
         let update = sqlx::query(update).bind(is_restored);
         update.execute(connection).await.map(drop)
     }
+}
+
+/// Whether the row has `marked_at`, `topic` and `took_over_at`.
+pub(crate) async fn has_facts(connection: &mut PgConnection) -> sqlx::Result<bool> {
+    let exists = "SELECT EXISTS (SELECT FROM pg_attribute WHERE attrelid = to_regclass('installation') AND attname = 'topic')";
+    sqlx::query_scalar(exists).fetch_one(connection).await
 }
 
 /// The tools also read schemas that are not migrated yet.

@@ -7,7 +7,11 @@ use sqlx::{FromRow, PgConnection, Row as _, postgres::PgRow};
 use time::OffsetDateTime;
 use uuid::Uuid;
 
-use crate::{Stored, When, installation::has_table, row};
+use crate::{
+    Stored, When,
+    installation::{has_facts, has_table},
+    row,
+};
 
 /// An event in an outbox; read by its aggregate's id. Sorted by aggregate and version.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -110,7 +114,7 @@ pub async fn used_topic(
     expected: &str,
 ) -> sqlx::Result<Option<String>> {
     let mut latest = latest_topic(connection).await?;
-    if latest.is_none() && has_table(connection, "installation_stamps").await? {
+    if latest.is_none() && has_facts(connection).await? {
         let stored = sqlx::query_scalar("SELECT topic FROM installation");
         latest = stored.fetch_one(&mut *connection).await?;
     }

@@ -35,6 +35,8 @@ pub struct SetAside {
     pub aggregates: i64,
     /// Whether it has the rows from before the database's present identity. Only those can be put back.
     pub is_latest: bool,
+    /// Where their events went.
+    pub topic: Option<String>,
 }
 
 impl SetAside {
@@ -51,7 +53,12 @@ impl SetAside {
         for schema in schemas {
             let count = AssertSqlSafe(format!("SELECT count(*) FROM {schema}.{table}"));
             let count = sqlx::query_scalar(count);
+            let topic = sqlx::query_scalar(AssertSqlSafe(format!(
+                "SELECT coalesce((SELECT topic FROM {schema}.outbox_events ORDER BY id DESC LIMIT 1), to_jsonb(it)->>'topic')
+                   FROM {schema}.installation AS it"
+            )));
             all.push(Self {
+                topic: topic.fetch_one(&mut *connection).await?,
                 aggregates: count.fetch_one(&mut *connection).await?,
                 is_latest: schema == latest,
                 schema,

@@ -5,12 +5,15 @@ use tercet_model::{detach::Usage, set_aside::SetAside};
 
 /// What was read from one database.
 #[derive(Debug, Default)]
+#[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub(super) struct Found {
     pub(super) is_marked: bool,
     /// The topic of the new prefix, if the database has published there.
     pub(super) kept_topic: Option<String>,
     pub(super) has_sold_under_mark: bool,
     pub(super) can_be_undone: bool,
+    /// It has events for another topic than before its detach.
+    pub(super) has_own_topic: bool,
     pub(super) usage: Usage,
     pub(super) set_aside: Vec<SetAside>,
 }
@@ -22,7 +25,7 @@ pub(super) enum Refusal {
     SoldUnderMark,
     InUse(String),
     SoldSinceDetach,
-    NeverStarted,
+    NeverUsed,
 }
 
 impl Refusal {
@@ -49,9 +52,9 @@ impl Refusal {
                 "has sold since it was detached".to_owned(),
                 "--set-aside-sales sets those orders aside in turn; first cancel those that must be refunded",
             ),
-            Self::NeverStarted => (
-                "has not been used since it was detached, or is marked again".to_owned(),
-                "start the copy's services, and check that the live shop still has its orders",
+            Self::NeverUsed => (
+                "has not been used under a prefix of its own since it was detached, or is marked again".to_owned(),
+                "place an order on the copy, and check that the live shop still has its orders",
             ),
         }
     }
@@ -86,10 +89,11 @@ pub(super) fn undo(found: &Found, sets_aside_sales: bool) -> Result<bool, Refusa
     unless_in_use(found)
 }
 
-/// A script that purges right after it has detached would do so with the same wrong URL.
+/// A script that purges right after it has detached would do so with the same wrong URL. A start proves nothing,
+/// because the live shop restarts automatically. But that keeps its prefix.
 pub(super) fn purge(found: &Found) -> Result<bool, Refusal> {
-    if found.can_be_undone && (found.is_marked || !found.usage.was_opened) {
-        return Err(Refusal::NeverStarted);
+    if found.can_be_undone && (found.is_marked || !found.has_own_topic) {
+        return Err(Refusal::NeverUsed);
     }
     Ok(!found.set_aside.is_empty())
 }
@@ -143,11 +147,11 @@ mod tests {
     }
 
     #[test]
-    fn purge_waits_for_the_first_start() {
-        let mut copy = found(false, 0);
+    fn purge_waits_for_an_order_under_a_new_prefix() {
+        let mut copy = found(true, 1);
         copy.can_be_undone = true;
-        assert_eq!(purge(&copy), Err(NeverStarted));
-        copy.usage.was_opened = true;
+        assert_eq!(purge(&copy), Err(NeverUsed));
+        copy.has_own_topic = true;
         assert!(purge(&copy).is_ok());
     }
 }

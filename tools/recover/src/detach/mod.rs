@@ -24,7 +24,7 @@ use tercet_order_model::{recovery as order, webhooks::endpoint_states};
 use crate::{facts::Databases, sessions::Grace};
 use decide::{Found, Refusal};
 
-const RULES: PerService<Rules> = PerService::new(
+pub(crate) const RULES: PerService<Rules> = PerService::new(
     order::DETACH,
     tercet_payment_model::recovery::DETACH,
     tercet_inventory_model::recovery::DETACH,
@@ -112,9 +112,6 @@ impl Detach {
     pub async fn run(self, screen: &Screen) -> Result<(), Failure> {
         let targets = self.databases.targets()?;
         let mut databases = Databases::connect(&targets, screen).await?;
-        for (_, target) in targets.iter() {
-            require_same(target).await?;
-        }
         let mut changes = self.plan(&targets, &mut databases).await?;
         if !self.yes && !changes.is_empty() {
             screen.message(&table(&changes, screen.message_style()));
@@ -130,11 +127,13 @@ impl Detach {
             return Err(Failure::new(Exit::NotFound, what)
                 .advise("set each *_MIGRATE_URL as it was for tercet detach"));
         }
+        let progress = screen.progress("changing the databases");
         apply(&mut databases, &changes).await.map_err(|error| {
             Failure::from(error)
                 .advise("check that each *_MIGRATE_URL names the owner of a migrated database")
                 .advise("run the command again before you start the services")
         })?;
+        progress.done("");
         screen.list(&changes);
         if self.undo {
             screen.message("These databases are as before the detach, with their marks. If one is live, run tercet recover --unmark SERVICE.");
@@ -168,6 +167,7 @@ impl Detach {
         databases.installations().await?;
         let mut own_pids: Vec<i32> = Vec::new();
         for (service, database) in databases.0.as_mut() {
+            own_pids.extend(require_same(&targets[service]).await?);
             let pid = sqlx::query_scalar("SELECT pg_backend_pid()").fetch_one(database);
             own_pids.push(pid.await.map_err(|error| unreadable(service, error))?);
         }
@@ -197,6 +197,8 @@ impl Detach {
         let used = outbox::used_topic(database, &topic).await?;
         let set_aside = SetAside::list(database, rules.table).await?;
         Ok(Found {
+            has_own_topic: used.is_some()
+                && set_aside.iter().any(|it| it.is_latest && it.topic != used),
             is_marked: Installation::read(database).await?.is_restored,
             kept_topic: used.filter(|it| *it == topic),
             has_sold_under_mark: rules.has_sold_under_mark(database).await?,
