@@ -100,7 +100,9 @@ pub(super) fn is_state(text: &str) -> bool {
 
 /// The tables that a service's migrations create.
 pub(super) fn tables_of(service: Service) -> BTreeSet<String> {
-    let sql = migrations(service).replace("RETURNS TABLE", "");
+    let sql = migrations(service)
+        .replace("RETURNS TABLE", "")
+        .replace("IF EXISTS", "");
     words_after(&["TABLE"], &sql).map(str::to_owned).collect()
 }
 

@@ -15,7 +15,7 @@ pub(super) const ANSWER_TIMEOUT: Duration = Duration::from_secs(10);
 /// An installation that has left its group for less than this may only be restarting.
 const GONE_AFTER: Duration = Duration::from_mins(5);
 
-/// A reason names the other installation. There is none while Kafka has not answered.
+/// A reason names the other installation. There is none while it is not known that one exists.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum Decision {
     /// It publishes, and joins its groups.
@@ -85,7 +85,8 @@ pub(super) fn decide(claim: &Claim, seen: &Observations) -> Decision {
         let is_vacant = seen.members.is_none_or(|count| count == 0);
         let restarting = seen.live_other.as_ref().filter(|_| is_vacant);
         return match seen.other.as_ref().or(restarting).filter(recent) {
-            Some(other) => Decision::StayOut(Some(reason(other))),
+            // After a failover, its own killed predecessor is listed for some seconds. That is no alarm.
+            Some(other) => Decision::StayOut(seen.live_other.is_some().then(|| reason(other))),
             None if is_listed || seen.now >= ANSWER_TIMEOUT => Decision::Work,
             None => Decision::StayOut(None),
         };

@@ -213,6 +213,8 @@ fn switch_under_a_running_process_needs_no_restart() {
 #[test]
 fn unmarked_snapshot_stays_out_while_the_first_one_restarts() {
     let mut second = live();
+    second.run(ALIVE_AFTER, FAST, &answers(&[], Some(false)));
+    assert_eq!(decide(&second.claim, &second.seen), Decision::StayOut(None));
     second.run(1000, FAST, &answers(&[], Some(false)));
     let mut with_peer = second.clone();
     second.run(299, FAST, &answers(&[], None));
