@@ -83,4 +83,4 @@ pub const DETACH: Rules = Rules::new(
 
 /// For [`pause_if_restored`](tercet_model::installation::Installation::pause_if_restored). It changes no row, because
 /// the mark itself stops reservations and their expiry.
-pub const PAUSE: &str = "SELECT";
+pub const PAUSE: &str = "SELECT 1";
