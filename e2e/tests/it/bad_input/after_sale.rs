@@ -80,7 +80,7 @@ pub(super) fn tables(known: &KnownData) -> Vec<MethodTable> {
             })
         )
         .none_of("return_id", ["", "a\0", UNKNOWN_ID], |it, bad| {
-            it.return_id = bad.into()
+            it.return_id = bad.into();
         })
         .none_of(
             "replacements",

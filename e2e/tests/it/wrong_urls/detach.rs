@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use tercet_order_model::Service;
+use tercet_testbed::eventually;
 
 use super::scene::{SKU, Scene, VISA, both_urls, contents, select, sell, start, stop};
 use crate::{
@@ -153,7 +154,12 @@ fn shop_that_sold_under_its_mark_is_refused_and_its_copy_is_not() {
                 "is marked",
             )
             .await;
-        // As release 0.1.10 has left it.
+        // As release 0.1.10 has left it, which did not write the row again.
+        eventually("the topic is stored", fixture::SOON, async || {
+            let topic = "SELECT topic FROM installation WHERE topic IS NOT NULL";
+            select(&scene.live, Service::Payment, topic).await.pop()
+        })
+        .await;
         let no_time = "UPDATE installation SET marked_at = NULL";
         as_owner(&scene.live, Service::Payment, no_time).await;
         sell(&scene.live, VISA).await;
