@@ -11,3 +11,10 @@ pub async fn close<T, E: From<sqlx::Error>>(
 ) -> Result<T, E> {
     crate::commit(name, tx, result).await
 }
+
+/// Moved to the crate `tercet-work`.
+pub mod work {
+    pub use tercet_work::{
+        Board, Entry, Loop, call_failed, inherit, polled, sqlstate, write_failed, wrote,
+    };
+}

@@ -4,13 +4,13 @@
 mod compat;
 mod halt;
 mod trigger;
-pub mod work;
 
 use std::sync::LazyLock;
 
 #[allow(deprecated, reason = "the former name keeps working")]
 #[doc(hidden)]
 pub use compat::close;
+pub use compat::work;
 pub use halt::halt_this_thread_after;
 use opentelemetry::{KeyValue, global, metrics::Counter};
 use sqlx::{Postgres, Transaction};

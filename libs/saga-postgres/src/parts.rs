@@ -10,9 +10,9 @@
 use std::{sync::Arc, time::Duration};
 
 use sqlx::PgPool;
-use tercet_crash_point::work::Loop;
 use tercet_error_chain::chain;
 use tercet_statements::BatchPool;
+use tercet_work::Loop;
 use tokio::{
     sync::broadcast,
     time::{MissedTickBehavior, interval},

@@ -4,8 +4,8 @@ use std::time::Duration;
 
 use futures::FutureExt as _;
 use sqlx::PgPool;
-use tercet_crash_point::work::inherit;
 use tercet_postgres_liveness::Liveness;
+use tercet_work::inherit;
 use tokio_util::task::TaskTracker;
 use tracing::Instrument as _;
 

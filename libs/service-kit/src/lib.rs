@@ -42,8 +42,14 @@ pub mod startup;
 #[doc(hidden)]
 pub use compat::chain;
 pub use owned::{Aborted, owned};
-pub use tercet_crash_point::work;
 
 #[cfg(doctest)]
 #[doc = include_str!("../README.md")]
 struct Readme;
+
+/// Background loops, and the check `work`.
+pub mod work {
+    pub use tercet_work::{
+        Board, Entry, Loop, call_failed, inherit, polled, sqlstate, write_failed, wrote,
+    };
+}

@@ -3,7 +3,7 @@
 use std::{convert::Infallible, future::pending, time::Duration};
 
 use backon::{BackoffBuilder as _, ExponentialBuilder};
-use tercet_crash_point::work::Loop;
+use tercet_work::Loop;
 use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;
 

@@ -6,8 +6,8 @@
 
 use std::sync::Arc;
 
-use tercet_crash_point::work::{inherit, write_failed, wrote};
 use tercet_error_chain::chain;
+use tercet_work::{inherit, write_failed, wrote};
 use tokio::{sync::Notify, task::JoinHandle};
 use tokio_util::sync::CancellationToken;
 

@@ -6,9 +6,9 @@ use sqlx::{
     Connection as _, PgConnection, PgPool,
     postgres::{PgConnectOptions, PgPoolOptions},
 };
-use tercet_crash_point::work::{Board, Loop, inherit};
 use tercet_error_chain::chain;
 use tercet_postgres_liveness::Liveness;
+use tercet_work::{Board, Loop, inherit};
 use tokio::{
     runtime::Handle,
     sync::{Notify, Semaphore, oneshot, watch},

@@ -19,8 +19,9 @@ use std::sync::{
 
 use futures::{StreamExt as _, stream::FuturesUnordered};
 use sqlx::PgPool;
-use tercet_crash_point::{around, work::inherit};
+use tercet_crash_point::around;
 use tercet_error_chain::chain;
+use tercet_work::inherit;
 use tokio::{
     runtime::Handle,
     sync::{Semaphore, SemaphorePermit, mpsc},

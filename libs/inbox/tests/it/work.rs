@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
-use tercet_crash_point::work::Board;
 use tercet_inbox::Consumer;
 use tercet_testbed::{eventually, kafka};
+use tercet_work::Board;
 use tokio_util::sync::CancellationToken;
 
 use crate::support::{Act, Journal, Script, database, options, send};

@@ -3,8 +3,8 @@
 use std::{convert::Infallible, time::Duration};
 
 use sqlx::PgPool;
-use tercet_crash_point::work::Loop;
 use tercet_error_chain::chain;
+use tercet_work::Loop;
 use tokio::{
     sync::watch,
     time::{sleep, timeout},

@@ -3,8 +3,8 @@
 use std::{sync::Arc, time::Duration};
 
 use sqlx::PgPool;
-use tercet_crash_point::work::{Loop, inherit};
 use tercet_error_chain::chain;
+use tercet_work::{Loop, inherit};
 use tokio::{
     sync::watch,
     task::JoinSet,

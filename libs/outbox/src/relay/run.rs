@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use tercet_crash_point::work::Loop;
 use tercet_error_chain::chain;
+use tercet_work::Loop;
 use tokio::time::{Instant, sleep, sleep_until, timeout};
 use tokio_util::sync::CancellationToken;
 

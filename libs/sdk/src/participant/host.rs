@@ -4,9 +4,9 @@
 //! event in the outbox. Either way the guard keeps a copy, so a saga in flight can change from one way to the other.
 
 use sqlx::{PgConnection, PgPool};
-use tercet_crash_point::work::{Board, call_failed, wrote};
 use tercet_participant::{Direction, Event, OpenCommand, Participant, Transaction};
 use tercet_saga_postgres::{Engine, OutcomeEvent};
+use tercet_work::{Board, call_failed, wrote};
 use tracing::Span;
 
 use super::store;

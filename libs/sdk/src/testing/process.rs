@@ -226,7 +226,7 @@ async fn cancel(engine: &Engine, pool: &PgPool, saga_id: Uuid) -> Result {
 
 fn host(pool: PgPool, engine: Option<Engine>) -> Host {
     Host {
-        board: tercet_crash_point::work::Board::current(),
+        board: tercet_work::Board::current(),
         participant: Participant::new(pool.clone(), Wake::default(), TOPIC),
         pool,
         path: search_path(),

@@ -2,8 +2,6 @@
 
 use std::collections::BTreeMap;
 
-use super::Entry;
-
 /// Between the first and the latest failure of a loop. Shorter faults, such as a failover, are not reported.
 const FAILING_TICKS: u64 = 15;
 const NO_PROGRESS_TICKS: u64 = 30;
@@ -12,6 +10,18 @@ const WRITE_FAILURES: u64 = 3;
 const QUIET_TICKS: u64 = 30;
 /// A full disk is reported this long if no write succeeds.
 const DISK_FULL_TICKS: u64 = 15 * 60;
+
+/// The latest results of a loop or a write.
+#[derive(Debug, Clone)]
+#[non_exhaustive]
+pub struct Entry {
+    /// Several loops may have the same.
+    pub name: String,
+    /// `None` before its first success.
+    pub seconds_since_success: Option<u64>,
+    /// With secrets masked. It stays after a success.
+    pub last_error: Option<String>,
+}
 
 #[derive(Debug, Default)]
 pub(super) struct State {

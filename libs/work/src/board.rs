@@ -3,8 +3,6 @@
 //! The board is a task-local, so that services in one process stay apart. A spawned task needs [`inherit`]. Without a
 //! board, a report takes no lock, allocates nothing and stores nothing.
 
-mod state;
-
 use std::borrow::Cow;
 use std::error::Error;
 use std::iter::successors;
@@ -13,9 +11,10 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use sqlx::error::DatabaseError;
-use state::{LoopState, State};
 use tercet_error_chain::{chain, redact};
 use tokio::task::futures::TaskLocalFuture;
+
+use crate::state::{Entry, LoopState, State};
 
 /// Otherwise an hourly loop would take an hour to confirm its failure, and another to notice the repair.
 const PAUSE_AFTER_FAILURE_MAX: Duration = Duration::from_secs(10);
@@ -101,18 +100,6 @@ impl Board {
     fn is_recording(&self) -> bool {
         self.0.is_some()
     }
-}
-
-/// The latest results of a loop or a write.
-#[derive(Debug, Clone)]
-#[non_exhaustive]
-pub struct Entry {
-    /// Several loops may have the same.
-    pub name: String,
-    /// `None` before its first success.
-    pub seconds_since_success: Option<u64>,
-    /// With secrets masked. It stays after a success.
-    pub last_error: Option<String>,
 }
 
 /// Passes the current board on to a future that will be spawned.
