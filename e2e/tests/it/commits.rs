@@ -15,7 +15,8 @@ use crate::{
 const SKU: &str = "E2E-COMMITS";
 
 /// Records every transaction that writes a row, and whether its commit waits for the disk. Excludes
-/// the relays' leases, which are renewed without any order, and the history, which no order waits for.
+/// the relays' leases, which are renewed without any order, the installation's topic, which is stored once, and the
+/// history, which no order waits for.
 const NOTE_COMMITS: &str = "
     CREATE TABLE noted (transaction xid8 PRIMARY KEY, waits boolean NOT NULL);
     CREATE FUNCTION note() RETURNS trigger LANGUAGE plpgsql SECURITY DEFINER AS $$
@@ -30,7 +31,7 @@ const NOTE_COMMITS: &str = "
     BEGIN
         FOR name IN SELECT tablename FROM pg_tables
                      WHERE schemaname = 'public'
-                       AND tablename NOT IN ('noted', 'outbox_partitions', 'outbox_relays')
+                       AND tablename NOT IN ('noted', 'outbox_partitions', 'outbox_relays', 'installation')
                        AND tablename NOT LIKE 'order_history%'
         LOOP
             EXECUTE format('CREATE TRIGGER note AFTER INSERT OR UPDATE OR DELETE ON %I
