@@ -98,6 +98,22 @@ impl Connector {
 
     /// Creates it in the Kafka Connect at `url`, or replaces its configuration.
     pub async fn register(&self, url: &Url) -> anyhow::Result<()> {
+        let began = std::time::Instant::now();
+        loop {
+            match self.register_once(url).await {
+                // Each new connector causes a rebalance, during which Kafka Connect refuses the next one.
+                Err(error)
+                    if error.to_string().contains("rebalance")
+                        && began.elapsed() < REGISTERED_WITHIN =>
+                {
+                    tokio::time::sleep(Duration::from_millis(500)).await;
+                }
+                result => return result,
+            }
+        }
+    }
+
+    async fn register_once(&self, url: &Url) -> anyhow::Result<()> {
         if let Some(existing) = self.find(url, "config").await? {
             // A connector that was just created has no status yet.
             let status = self.find(url, "status").await?.unwrap_or_default();
