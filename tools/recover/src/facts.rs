@@ -244,7 +244,9 @@ impl Databases {
     ) -> anyhow::Result<Outside> {
         let ours = self.installations().await?;
         // Such an order may have been charged after `since`, with an intent from before.
-        let start = order::oldest_unfinished(&mut self.0.order, since).await?;
+        let mut tx = sqlx::Connection::begin_with(&mut self.0.order, BEGIN_LONG_READ).await?;
+        let start = order::oldest_unfinished(&mut tx, since).await?;
+        tx.rollback().await?;
         let start = start.saturating_sub(MARGIN);
         let api = Api::new(&endpoints.gateway_url, endpoints.gateway_key.clone(), rate)?;
         let books = Books::new(api, Some(ours.payment.id))?;

@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use sqlx::PgConnection;
 use tercet_client::service::Service;
+use tercet_model::outbox::recent_relays;
 use tokio::time::{Instant, sleep};
 
 const SESSIONS_END_WITHIN: Duration = Duration::from_secs(5);
@@ -38,8 +39,27 @@ pub(crate) async fn instances(
         );
         let names = names.bind(format!("{service}_service")).bind(own_pids);
         let names: Vec<String> = names.fetch_all(&mut *database).await?;
-        if names.is_empty() || !grace.wait().await {
+        if names.is_empty() {
+            return renewing_relays(database).await;
+        }
+        if !grace.wait().await {
             return Ok(names);
         }
     }
+}
+
+/// Behind a pooler, a service may have only sessions that the caller has used too. But its relay renews a lease five
+/// times within its length. A recent renewal alone shows nothing, because a new copy has that of its original.
+pub(crate) async fn renewing_relays(database: &mut PgConnection) -> sqlx::Result<Vec<String>> {
+    let before = recent_relays(database).await?;
+    let Some(seconds_left) = before.iter().map(|it| it.2).reduce(f64::max) else {
+        return Ok(Vec::new());
+    };
+    sleep(Duration::from_secs_f64(
+        (seconds_left / 2.0).clamp(2.0, 60.0),
+    ))
+    .await;
+    let mut after = recent_relays(database).await?;
+    after.retain(|(_, until, _)| before.iter().all(|it| it.1 != *until));
+    Ok(after.into_iter().map(|(name, ..)| name).collect())
 }

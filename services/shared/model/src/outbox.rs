@@ -101,6 +101,17 @@ pub async fn events_of(connection: &mut PgConnection, ids: &[String]) -> sqlx::R
     events.bind(ids).fetch_all(connection).await
 }
 
+/// The relays that have renewed their leases lately: their names, the ends of the leases, and the seconds until then.
+pub async fn recent_relays(
+    connection: &mut PgConnection,
+) -> sqlx::Result<Vec<(String, OffsetDateTime, f64)>> {
+    let relays = sqlx::query_as(
+        "SELECT owner, alive_until, extract(epoch FROM alive_until - now())::float8 FROM outbox_relays
+          WHERE alive_until > now() - interval '3 s'",
+    );
+    relays.fetch_all(connection).await
+}
+
 /// The topic of the latest event.
 pub async fn latest_topic(connection: &mut PgConnection) -> sqlx::Result<Option<String>> {
     let topic = sqlx::query_scalar("SELECT topic FROM outbox_events ORDER BY id DESC LIMIT 1");

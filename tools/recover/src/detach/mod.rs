@@ -21,7 +21,10 @@ use tercet_inspect::{same_database::require_same, schema};
 use tercet_model::{detach::Rules, installation::Installation, outbox, set_aside::SetAside};
 use tercet_order_model::{recovery as order, webhooks::endpoint_states};
 
-use crate::{facts::Databases, sessions::Grace};
+use crate::{
+    facts::Databases,
+    sessions::{Grace, renewing_relays},
+};
 use decide::{Found, Refusal};
 
 pub(crate) const RULES: PerService<Rules> = PerService::new(
@@ -196,6 +199,10 @@ impl Detach {
         let topic = service.topic(self.topic_prefix.as_deref().unwrap_or_default());
         let used = outbox::used_topic(database, &topic).await?;
         let set_aside = SetAside::list(database, rules.table).await?;
+        let mut usage = rules.usage(database, own_pids).await?;
+        if usage.clients.is_empty() {
+            usage.clients = renewing_relays(database).await?;
+        }
         Ok(Found {
             has_own_topic: used.is_some()
                 && set_aside.iter().any(|it| it.is_latest && it.topic != used),
@@ -203,7 +210,7 @@ impl Detach {
             kept_topic: used.filter(|it| *it == topic),
             has_sold_under_mark: rules.has_sold_under_mark(database).await?,
             can_be_undone: set_aside.iter().any(|it| it.is_latest),
-            usage: rules.usage(database, own_pids).await?,
+            usage,
             set_aside,
         })
     }
