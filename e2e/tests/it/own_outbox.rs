@@ -1,6 +1,8 @@
 //! A service without Rust, as in docs/guides/adopt-outbox.md: plain SQL, `tercet outbox schema` and
 //! `tercet outbox relay`.
 
+mod protobuf;
+
 use std::{
     collections::{BTreeMap, BTreeSet},
     fs,
@@ -86,6 +88,50 @@ fn relay_without_database_or_broker_is_alive_but_not_ready() {
     });
 }
 
+#[test]
+fn advice_for_another_schema_keeps_the_services_own_tables() {
+    fixture::run(async {
+        let (database, topic) = (database().await, kafka::unique("own-schema"));
+        kafka::create_topic(&topic, 1).await;
+        let run = async |sql: &str| {
+            sqlx::raw_sql(AssertSqlSafe(sql))
+                .execute(database.pool())
+                .await
+        };
+        // An earlier release's tables, as a copy without rows, and then their upgrade.
+        let (released, upgrade) = (tercet_outbox::SCHEMA, schema(&["--grant", ROLE]).await);
+        let install = format!(
+            "CREATE SCHEMA msg; GRANT USAGE ON SCHEMA msg TO PUBLIC; SET LOCAL search_path = msg; {released}
+             SET LOCAL search_path = public, msg; {upgrade}
+             TRUNCATE outbox_partitions; SELECT FROM accounts, msg.outbox_versions"
+        );
+        run(&install).await.unwrap();
+        let dropped = run("DROP TABLE msg.outbox_relays").await.unwrap_err();
+        assert!(format!("{dropped:?}").contains("excluded_from_generated_migrations"));
+
+        let mut relay = Relay::start(&database.url_with_long_timeouts(ROLE), &kafka::brokers());
+        let report = relay
+            .answers("readyz", 503, "ALTER ROLE")
+            .await
+            .replace('\\', "");
+        run(report
+            .split("; ")
+            .find(|it| it.starts_with("ALTER ROLE"))
+            .unwrap())
+        .await
+        .unwrap();
+        let second = run(&upgrade).await.unwrap_err().to_string();
+        assert!(
+            second.contains("would hide the one in schema msg"),
+            "{second}"
+        );
+        commit_event(&database, &topic).await;
+        wait_until(&database, "SELECT count(*) = 0 FROM msg.outbox_pending").await;
+        relay.answers("readyz", 200, "outbox").await;
+        relay.stop().await;
+    });
+}
+
 /// A release has installed the first of these files, or both.
 #[test]
 fn schema_upgrades_released_tables_and_keeps_their_events() {
@@ -162,13 +208,18 @@ async fn database() -> TestDatabase {
     TestDatabase::from_sql("own-outbox", &[ACCOUNTS]).await
 }
 
-async fn apply_schema(database: &TestDatabase, options: &[&str]) {
+async fn schema(options: &[&str]) -> String {
     let mut command = Command::new(program("tercet"));
     command.args(["outbox", "schema"]).args(options);
     let output = command.output().await.unwrap();
     assert!(output.status.success(), "{output:?}");
-    let sql = AssertSqlSafe(String::from_utf8(output.stdout).unwrap());
-    sqlx::raw_sql(sql).execute(database.pool()).await.unwrap();
+    String::from_utf8(output.stdout).unwrap()
+}
+
+async fn apply_schema(database: &TestDatabase, options: &[&str]) {
+    let sql = AssertSqlSafe(schema(options).await);
+    // Prepared, as asyncpg does it.
+    sqlx::query(sql).execute(database.pool()).await.unwrap();
 }
 
 async fn append(connection: &mut PgConnection, topic: &str, account: u32) -> Event {
@@ -275,17 +326,21 @@ impl Relay {
         Self { process, admin }
     }
 
-    async fn answers(&mut self, path: &str, status: u16, words: &str) {
+    async fn answers(&mut self, path: &str, status: u16, words: &str) -> String {
         let url = format!("http://{}/{path}", self.admin);
         let log = self.process.log().display().to_string();
         let what = format!("{url} answers {status} with {words}; see {log}");
         eventually(&what, FINISHES_WITHIN, async || {
             assert!(self.process.is_running(), "the relay has exited; see {log}");
             let response = reqwest::get(&url).await.ok()?;
-            (response.status() == status && response.text().await.ok()?.contains(words))
-                .then_some(())
+            let has_status = response.status() == status;
+            response
+                .text()
+                .await
+                .ok()
+                .filter(|it| has_status && it.contains(words))
         })
-        .await;
+        .await
     }
 
     async fn stop(mut self) {

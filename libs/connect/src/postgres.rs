@@ -15,7 +15,8 @@ pub struct InvalidUrl(String);
 
 /// The options for a URL: [`normalize`] with the variables of this process.
 pub fn options(url: &str) -> Result<PgConnectOptions, InvalidUrl> {
-    parse(&normalize(url, &Variables::from_env())?)
+    // sqlx would send it as a startup parameter, which PgBouncer refuses by default.
+    Ok(parse(&normalize(url, &Variables::from_env())?)?.extra_float_digits(None))
 }
 
 /// Checks a URL, and rewrites the TLS parameters that sqlx reads differently from libpq. `PGSSLMODE` and the other

@@ -10,6 +10,7 @@ use std::sync::LazyLock;
 #[allow(deprecated, reason = "the former name keeps working")]
 #[doc(hidden)]
 pub use compat::close;
+#[doc(hidden)]
 pub use compat::work;
 pub use halt::halt_this_thread_after;
 use opentelemetry::{KeyValue, global, metrics::Counter};

@@ -25,6 +25,7 @@ pub async fn purge(pool: &PgPool) -> Result<u64, Error> {
         .execute(pool);
         let deleted = durable("idempotency.purge", purge).await?.rows_affected();
         purged += deleted;
+        tercet_work::progressed();
         if deleted < BATCH.unsigned_abs() {
             return Ok(purged);
         }

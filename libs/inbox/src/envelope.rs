@@ -4,6 +4,9 @@ use std::collections::BTreeMap;
 
 use uuid::Uuid;
 
+/// The consumer adds this header to a record without a value, so that a dead letter keeps that fact too.
+pub(crate) const TOMBSTONE: &str = "tercet_tombstone";
+
 /// One message of a topic. If headers or the key are not UTF-8, they have replacement characters.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Envelope {
@@ -15,7 +18,7 @@ pub struct Envelope {
     pub offset: i64,
     /// The record's key: the aggregate's id.
     pub key: Option<String>,
-    /// The event's body; empty for a tombstone.
+    /// The record's value, byte for byte. Empty for a tombstone; see [`value`](Self::value).
     pub payload: Vec<u8>,
     /// All headers. Of a repeated one, the last.
     pub headers: BTreeMap<String, String>,
@@ -28,6 +31,17 @@ impl Envelope {
     /// The header with this name.
     pub fn header(&self, name: &str) -> Option<&str> {
         self.headers.get(name).map(String::as_str)
+    }
+
+    /// The payload, or `None` for a tombstone. An empty value is no tombstone: a Protobuf message has no bytes if all
+    /// its fields have their defaults.
+    pub fn value(&self) -> Option<&[u8]> {
+        (!self.headers.contains_key(TOMBSTONE)).then_some(&self.payload)
+    }
+
+    /// `content-type`, such as `application/protobuf`.
+    pub fn content_type(&self) -> Option<&str> {
+        self.header("content-type")
     }
 
     /// The id by which the inbox deduplicates: `ce_id` if that is a UUID. Any other id is unique only within its

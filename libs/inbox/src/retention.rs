@@ -33,6 +33,7 @@ pub async fn purge(pool: &PgPool, keep: Duration) -> Result<u64, Error> {
         let deleted = liveness.watch(durable("inbox.purge", purge)).await?;
         let deleted = deleted.rows_affected();
         purged += deleted;
+        tercet_work::progressed();
         if deleted < BATCH.unsigned_abs() {
             return Ok(purged);
         }

@@ -13,7 +13,7 @@ use tercet_statements::{Column, Results, Statement};
 
 use crate::{Appended, Error, NewEvent};
 
-const VERSION_CONSTRAINT: &str = "outbox_events_aggregate_version";
+pub(crate) const VERSION_CONSTRAINT: &str = "outbox_events_aggregate_version";
 
 /// Stores `event` in the caller's transaction. It is published if, and only if, that commits.
 ///

@@ -2,6 +2,8 @@
 
 use std::io;
 
+use crate::INSERT_PARTITIONS;
+
 /// Why an event was not stored, or the relay failed.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
@@ -49,6 +51,11 @@ pub enum Error {
     /// The Kafka client rejected its settings.
     #[error("cannot create the Kafka producer")]
     Producer(#[source] rdkafka::error::KafkaError),
+    /// `outbox_partitions` lacks rows, and the relay's role may not insert them.
+    #[error(
+        "outbox_partitions lacks its rows, as after pg_dump --schema-only or TRUNCATE; as the owner: {INSERT_PARTITIONS}"
+    )]
+    PartitionsMissing,
 }
 
 impl Error {
@@ -70,6 +77,7 @@ impl Error {
             | Self::PayloadNotAnObject { .. }
             | Self::LeaseTooShort { .. }
             | Self::LibraryTooOld { .. }
+            | Self::PartitionsMissing
             | Self::Producer(_) => false,
         }
     }

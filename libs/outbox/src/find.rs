@@ -14,7 +14,7 @@ const STORED_WITHIN_SECONDS: u64 = 600;
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct StoredEvent {
-    /// As it is published.
+    /// As it is published. `null` for a [`NewRecord`](crate::NewRecord).
     pub payload: serde_json::Value,
     /// The headers that were enqueued with it.
     pub headers: serde_json::Value,
@@ -41,7 +41,7 @@ pub async fn find_event(conn: &mut PgConnection, id: Uuid) -> Result<Option<Stor
                      WHERE id >= (low + high) / 2 ORDER BY id LIMIT 1) AS probe
               WHERE low < high
          )
-         SELECT payload, headers
+         SELECT coalesce(payload, 'null'), headers
            FROM (SELECT * FROM outbox_events
                   WHERE id BETWEEN (SELECT max(low) FROM search WHERE seconds = $2) AND (SELECT max(low) FROM search)
                   ORDER BY id LIMIT 50000) AS near

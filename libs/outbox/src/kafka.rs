@@ -79,6 +79,9 @@ impl KafkaPublisher {
         settings: KafkaSettings,
         delivery_timeout: Duration,
     ) -> Result<Self, Error> {
+        // Before librdkafka does. OpenSSL would otherwise free its state at the exit, while a client is being dropped.
+        #[cfg(feature = "tls")]
+        openssl_sys::init();
         let (number, version) = get_rdkafka_version();
         if number < LIBRARY_MIN {
             return Err(Error::LibraryTooOld { version });
@@ -109,6 +112,49 @@ impl KafkaPublisher {
             self.log.connected.store(false, Ordering::Relaxed);
         }
         Ok(())
+    }
+
+    /// Returns the future of the broker's answer.
+    fn queue(
+        &self,
+        producer: &FutureProducer<Log>,
+        record: &Record,
+    ) -> Result<impl Future<Output = Result<(), PublishError>>, PublishError> {
+        let headers = record.headers.iter().fold(
+            OwnedHeaders::new_with_capacity(record.headers.len()),
+            |headers, (key, value)| {
+                headers.insert(Header {
+                    key,
+                    value: Some(value),
+                })
+            },
+        );
+        let mut message = FutureRecord::to(&record.topic)
+            .key(&record.key)
+            .headers(headers);
+        message.payload = record.value();
+        let queued = producer.send_result(message);
+        let report = queued.map_err(|(error, _)| classify(producer, &record.topic, &error))?;
+        let within = self.delivery_timeout + REPORT_OVERDUE;
+        Ok(async move {
+            let report = tokio::time::timeout(within, report).await.map_err(|_| {
+                PublishError::Fatal(format!("the producer has reported nothing for {within:?}"))
+            })?;
+            match report {
+                // Then no broker has acknowledged it. The client has concluded from sequence numbers that it
+                // was written before, which may be wrong (confluentinc/librdkafka#4134). A duplicate is better
+                // than a lost event.
+                Ok(Ok(delivery)) if delivery.offset < 0 => Err(PublishError::Unavailable(format!(
+                    "{}: acknowledged without an offset",
+                    record.topic
+                ))),
+                Ok(Ok(_)) => Ok(()),
+                Ok(Err((error, _))) => Err(classify(producer, &record.topic, &error)),
+                Err(_) => Err(PublishError::Unavailable(
+                    "the producer was closed".to_owned(),
+                )),
+            }
+        })
     }
 
     fn producer(&self) -> Arc<Producer> {
@@ -151,40 +197,19 @@ impl Publisher for KafkaPublisher {
     async fn publish(&self, record: Record) -> Result<(), PublishError> {
         check_topic(&record.topic)?;
         let in_use = self.producer();
-        let producer = in_use.for_next_record();
-        let headers = record.headers.iter().fold(
-            OwnedHeaders::new_with_capacity(record.headers.len()),
-            |headers, (key, value)| {
-                headers.insert(Header {
-                    key,
-                    value: Some(value),
-                })
-            },
-        );
-        let queued = producer.send_result(
-            FutureRecord::to(&record.topic)
-                .key(&record.key)
-                .payload(&record.payload)
-                .headers(headers),
-        );
-        let report = queued.map_err(|(error, _)| classify(producer, &record.topic, &error))?;
-        let within = self.delivery_timeout + REPORT_OVERDUE;
-        let report = tokio::time::timeout(within, report).await.map_err(|_| {
-            PublishError::Fatal(format!("the producer has reported nothing for {within:?}"))
-        })?;
-        match report {
-            // Then no broker has acknowledged it. The client has concluded from sequence numbers that it
-            // was written before, which may be wrong (confluentinc/librdkafka#4134). A duplicate is better
-            // than a lost event.
-            Ok(Ok(delivery)) if delivery.offset < 0 => Err(PublishError::Unavailable(format!(
-                "{}: acknowledged without an offset",
-                record.topic
-            ))),
-            Ok(Ok(_)) => Ok(()),
-            Ok(Err((error, _))) => Err(classify(producer, &record.topic, &error)),
-            Err(_) => Err(PublishError::Unavailable(
-                "the producer was closed".to_owned(),
-            )),
+        let first = in_use.batches_for(&record.topic);
+        let mut batches = first;
+        loop {
+            let report = self.queue(in_use.client(batches)?, &record)?;
+            match (report.await, batches.smaller()) {
+                // The broker refuses a whole batch, also if only its size or another record is at fault.
+                (Err(PublishError::Refused(_)), Some(smaller)) => batches = smaller,
+                (Ok(()), _) if batches != first => {
+                    in_use.keep_batches(record.topic, batches);
+                    return Ok(());
+                }
+                (result, _) => return result,
+            }
         }
     }
 
@@ -264,6 +289,9 @@ fn classify(producer: &FutureProducer<Log>, topic: &str, error: &KafkaError) -> 
     }
     match error.rdkafka_error_code() {
         Some(RDKafkaErrorCode::Fatal) => PublishError::Fatal(error.to_string()),
+        Some(RDKafkaErrorCode::MessageTimedOut) => PublishError::Unavailable(format!(
+            "{topic}: {error}; check that the topic has leaders, and that a record can arrive within KAFKA_DELIVERY_TIMEOUT_MS"
+        )),
         // A record gets its timestamp when it is sent.
         Some(RDKafkaErrorCode::InvalidTimestamp) => PublishError::Unavailable(format!(
             "{topic}: {error}; compare this machine's clock with the broker's"

@@ -27,7 +27,7 @@ use sqlx::{Connection as _, PgConnection, Row as _};
 use tercet_crash_point::durable;
 use tokio::time::Instant;
 
-use crate::{Error, wake};
+use crate::{Error, INSERT_PARTITIONS, wake};
 
 /// Fixed by the schema.
 pub(crate) const PARTITIONS: usize = 32;
@@ -81,20 +81,24 @@ impl Leases {
 
     /// Whether a record of this partition may be queued now.
     pub(crate) fn may_queue(&self, partition: i16) -> bool {
-        !self.releasing.contains(&partition)
-            && self
-                .owned
-                .get(&partition)
-                .is_some_and(|lease| Instant::now() + self.reserve < lease.until)
+        self.owned
+            .get_key_value(&partition)
+            .as_ref()
+            .is_some_and(self.is_usable())
     }
 
     /// The partitions whose records may be queued now.
     pub(crate) fn usable(&self) -> Vec<i16> {
         self.owned
-            .keys()
-            .copied()
-            .filter(|partition| self.may_queue(*partition))
+            .iter()
+            .filter(self.is_usable())
+            .map(|it| *it.0)
             .collect()
+    }
+
+    fn is_usable(&self) -> impl Fn(&(&i16, &Lease)) -> bool {
+        let needed_until = Instant::now() + self.reserve;
+        move |(partition, lease)| needed_until < lease.until && !self.releasing.contains(partition)
     }
 
     /// The epoch of the lease on this partition, while it is held.
@@ -380,6 +384,18 @@ impl Leases {
             .map(|(partition, lease)| (*partition, lease.epoch))
             .unzip()
     }
+}
+
+/// A test suite copies a schema without its rows, or empties all tables. Returns whether the partitions exist now.
+pub(crate) async fn restore_partitions(conn: &mut PgConnection) -> Result<bool, Error> {
+    let missing = "SELECT has_table_privilege('outbox_partitions', 'INSERT') FROM outbox_partitions HAVING count(*) < 32";
+    let may_insert = sqlx::query_scalar(missing)
+        .fetch_optional(&mut *conn)
+        .await?;
+    if may_insert == Some(true) {
+        durable(CRASH_POINT, sqlx::query(INSERT_PARTITIONS).execute(conn)).await?;
+    }
+    Ok(may_insert != Some(false))
 }
 
 fn pairs(rows: &[sqlx::postgres::PgRow]) -> Result<Vec<(i16, i64)>, Error> {

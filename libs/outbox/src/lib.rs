@@ -18,16 +18,16 @@ mod pool;
 mod publish_order;
 mod publisher;
 pub mod quarantine;
+mod record;
 mod relay;
 pub mod republish;
 mod retention;
-mod retries;
 mod row;
-mod scan_start;
 mod select;
 mod spans;
 mod stored_records;
 mod wake;
+mod worklist;
 
 pub use enqueue::{Enqueued, enqueue, enqueue_all, enqueue_in};
 pub use error::Error;
@@ -37,6 +37,7 @@ pub use kafka::KafkaPublisher;
 pub use options::RelayOptions;
 pub use pending::{Backlog, backlog};
 pub use publisher::{PublishError, Publisher, Record};
+pub use record::{Content, NewRecord, enqueue_record};
 pub use relay::{Health, Pass, Relay};
 pub use retention::purge;
 pub use stored_records::stored_records;
@@ -44,3 +45,10 @@ pub use wake::Wake;
 
 /// The tables and functions of the outbox. Copy them into a migration of your service.
 pub const SCHEMA: &str = include_str!("../schema.sql");
+
+/// Adds records as they are given, and versions that the outbox counts. Copy it into a migration after [`SCHEMA`].
+pub const RECORDS_SCHEMA: &str = include_str!("../records.sql");
+
+/// Adds the rows of [`SCHEMA`] that a copy of the schema alone lacks.
+pub const INSERT_PARTITIONS: &str =
+    "INSERT INTO outbox_partitions SELECT generate_series(0, 31) ON CONFLICT DO NOTHING";

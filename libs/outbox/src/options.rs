@@ -24,8 +24,8 @@ pub struct RelayOptions {
     /// The length of a partition's lease. After a crash, another relay takes over after this time. Must be
     /// longer than twice the publisher's delivery timeout. Default: 5 s.
     pub lease: Duration,
-    /// The events that the relay holds in memory. At most a quarter of them are retries. Lower it if events have more
-    /// than about 100 kB. Default: 2,048.
+    /// The events that the relay holds in memory. At most a quarter of them are retries. It holds fewer if they have
+    /// 16 MB together. Default: 2,048.
     pub in_flight_max: usize,
     /// The attempts that the broker rejects before an event is quarantined. Default: 10.
     pub attempts_max: u32,

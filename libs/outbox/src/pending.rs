@@ -23,6 +23,7 @@ pub(crate) struct Unblocked {
     pub(crate) aggregate: Aggregate,
     /// The row number of that event.
     pub(crate) id: i64,
+    pub(crate) is_retry: bool,
     pub(crate) published_version: i64,
 }
 
@@ -38,11 +39,11 @@ pub(crate) async fn mark_published(
              DELETE FROM outbox_pending WHERE id = ANY ($1)
              RETURNING aggregate_type, aggregate_id, aggregate_version
          ), blocked AS (
-             SELECT last.*, next.id
+             SELECT last.*, next.id, next.is_retry
                FROM (SELECT aggregate_type, aggregate_id, max(aggregate_version) AS version
                        FROM gone WHERE $2 GROUP BY aggregate_type, aggregate_id) AS last
               CROSS JOIN LATERAL (
-                    SELECT q.id, q.held FROM outbox_pending AS q
+                    SELECT q.id, q.held, q.last_error IS NOT NULL AS is_retry FROM outbox_pending AS q
                      WHERE q.aggregate_type = last.aggregate_type AND q.aggregate_id = last.aggregate_id
                        AND q.aggregate_version > last.version
                      ORDER BY q.aggregate_version LIMIT 1) AS next
@@ -54,12 +55,13 @@ pub(crate) async fn mark_published(
     )
     .bind(ids).bind(has_marks)
     .fetch_all(conn);
-    let unblocked = |(kind, aggregate_id, published_version, id)| Unblocked {
+    let unblocked = |(kind, aggregate_id, published_version, id, is_retry)| Unblocked {
         aggregate: Aggregate {
             kind,
             id: aggregate_id,
         },
         id,
+        is_retry,
         published_version,
     };
     Ok(durable("outbox.mark", mark)

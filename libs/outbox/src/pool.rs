@@ -1,67 +1,128 @@
-//! The relay's connection pool.
+//! The relay's connections.
 
 use std::time::Duration;
 
 use sqlx::{
-    PgPool,
-    postgres::{PgConnectOptions, PgPoolOptions},
+    AssertSqlSafe, Executor as _, PgPool, Postgres, pool::PoolConnection, postgres::PgPoolOptions,
 };
+use tercet_statements::SidePool;
 
 /// For the relay, sending and receiving notifications, and the purge: one connection each.
 const CONNECTIONS: u32 = 4;
 /// Limits how long a connection leads to a demoted server after a failover.
 const CONNECTION_LIFETIME: Duration = Duration::from_mins(5);
 
-/// A pool for the database of `pool`, with settings for the relay's statements. It connects when it is
-/// first used.
-pub(crate) fn own_pool(pool: &PgPool) -> PgPool {
-    connect(own_options(pool))
-}
+const SETTINGS: &[(&str, &str)] = &[
+    // If a crash of the database loses a deleted row, its event is published again, and consumers
+    // deduplicate.
+    ("synchronous_commit", "off"),
+    // The planner's statistics of a queue are always outdated. Each statement here has an index in its
+    // own order. With these settings it is used for one row and for a million.
+    ("enable_seqscan", "off"),
+    ("enable_bitmapscan", "off"),
+    // Otherwise, once the table is analyzed, the planner may read the rows of all partitions in the
+    // order of their ids.
+    ("random_page_cost", "0"),
+    // A plan for specific ids is no better than a generic one, and costs time for each query.
+    ("plan_cache_mode", "force_generic_plan"),
+    ("jit", "off"),
+    // If a host vanishes during a transaction, the server would keep its locks for hours.
+    ("idle_in_transaction_session_timeout", "3s"),
+    // The events of one read need no temporary file.
+    ("work_mem", "16MB"),
+];
+/// On a slow link, the server is idle for as long as a read's rows are on their way. A read locks none.
+const FOR_READS: &str = "; SET LOCAL idle_in_transaction_session_timeout = '10min'";
 
-/// New connections of `own` use the present options of `pool`, whose password may have been rotated.
-pub(crate) fn follow(own: &PgPool, pool: &PgPool) {
-    own.set_connect_options(own_options(pool));
-}
-
-fn own_options(pool: &PgPool) -> PgConnectOptions {
-    pool.connect_options().as_ref().clone().options([
-        // If a crash of the database loses a deleted row, its event is published again, and consumers
-        // deduplicate.
-        ("synchronous_commit", "off"),
-        // The planner's statistics of a queue are always outdated. Each statement here has an index in its
-        // own order. With these settings it is used for one row and for a million.
-        ("enable_seqscan", "off"),
-        ("enable_bitmapscan", "off"),
-        // Otherwise, once the table is analyzed, the planner may read the rows of all partitions in the
-        // order of their ids.
-        ("random_page_cost", "0"),
-        // A plan for specific ids is no better than a generic one, and costs time for each query.
-        ("plan_cache_mode", "force_generic_plan"),
-        ("jit", "off"),
-        // If a host vanishes during a transaction, the server would keep its locks for hours.
-        ("idle_in_transaction_session_timeout", "3s"),
-    ])
-}
-
-/// Whether a connection pooler is in between: it drops the options with which `own` connects.
-pub(crate) async fn is_pooled(own: &PgPool) -> sqlx::Result<bool> {
-    let is_dropped = "SELECT source <> 'client' FROM pg_settings WHERE name = 'enable_bitmapscan'";
-    sqlx::query_scalar(is_dropped).fetch_one(own).await
-}
-
-/// A pool with the same settings, and without the connections of `own`. Its options are copied and not
-/// added again: they would grow each time, until the server rejects them.
-pub(crate) fn fresh(own: &PgPool) -> PgPool {
-    connect(own.connect_options().as_ref().clone())
-}
-
-fn connect(options: PgConnectOptions) -> PgPool {
-    PgPoolOptions::new()
+/// A pool for the database of `pool`, with settings for the relay's statements.
+pub(crate) fn own_pool(pool: &PgPool) -> SidePool {
+    let options = PgPoolOptions::new()
         .max_connections(CONNECTIONS)
         .acquire_timeout(Duration::from_secs(5))
         .max_lifetime(CONNECTION_LIFETIME)
-        .test_before_acquire(false)
-        .connect_lazy_with(options)
+        .test_before_acquire(false);
+    SidePool::new(pool, options, SETTINGS)
+}
+
+pub(crate) struct Sessions {
+    pub(crate) service_pool: PgPool,
+    pub(crate) pool: SidePool,
+    /// Not in the pool, which would test it with a round trip for each statement.
+    pub(crate) idle: Option<Session>,
+}
+
+/// A connection for statements that run one after the other. After an error it is dropped and closed: it may lead to a
+/// demoted server that still responds.
+pub(crate) struct Session {
+    pub(crate) conn: PoolConnection<Postgres>,
+    /// It has found an event of `outbox_records`.
+    pub(crate) has_records: bool,
+    is_in_transaction: bool,
+}
+
+impl Sessions {
+    pub(crate) fn new(service_pool: &PgPool) -> Self {
+        Self {
+            service_pool: service_pool.clone(),
+            pool: own_pool(service_pool),
+            idle: None,
+        }
+    }
+
+    /// Abandons all connections.
+    pub(crate) fn replace(&mut self) {
+        *self = Self::new(&self.service_pool);
+    }
+
+    /// For statements that need no settings.
+    pub(crate) async fn take(&mut self) -> sqlx::Result<Session> {
+        if let Some(session) = self.idle.take() {
+            return Ok(session);
+        }
+        let mut conn = self.pool.acquire().await?;
+        conn.close_on_drop();
+        Ok(Session {
+            conn,
+            has_records: false,
+            is_in_transaction: false,
+        })
+    }
+
+    /// Behind a pooler, only a transaction can have the settings.
+    pub(crate) async fn begin(&mut self) -> sqlx::Result<Session> {
+        self.begin_with("").await
+    }
+
+    pub(crate) async fn begin_read(&mut self) -> sqlx::Result<Session> {
+        self.begin_with(FOR_READS).await
+    }
+
+    async fn begin_with(&mut self, settings: &str) -> sqlx::Result<Session> {
+        let mut session = self.take().await?;
+        if !self.pool.has_settings() {
+            session
+                .conn
+                .execute(AssertSqlSafe(self.pool.begin_sql() + settings))
+                .await?;
+            session.is_in_transaction = true;
+        }
+        Ok(session)
+    }
+
+    pub(crate) async fn finish(&mut self, mut session: Session) -> sqlx::Result<()> {
+        session.end().await?;
+        self.idle = Some(session);
+        Ok(())
+    }
+}
+
+impl Session {
+    pub(crate) async fn end(&mut self) -> sqlx::Result<()> {
+        if std::mem::take(&mut self.is_in_transaction) {
+            self.conn.execute("COMMIT").await?;
+        }
+        Ok(())
+    }
 }
 
 #[cfg(test)]
@@ -72,19 +133,9 @@ mod tests {
     use crate::SCHEMA;
 
     #[tokio::test]
-    async fn replacing_the_pool_a_hundred_times_keeps_its_settings() {
-        let options = PgConnectOptions::new_without_pgpass().host("127.0.0.1");
-        let own = own_pool(&PgPoolOptions::new().connect_lazy_with(options));
-        let last = (0..100).fold(own.clone(), |pool, _| fresh(&pool));
-        let settings = |pool: &PgPool| pool.connect_options().get_options().map(str::to_owned);
-        assert!(settings(&own).is_some());
-        assert_eq!(settings(&own), settings(&last));
-    }
-
-    #[tokio::test]
     async fn locks_of_a_vanished_relay_are_released() {
         let database = TestDatabase::from_sql("outbox", &[SCHEMA]).await;
-        let mut vanished = own_pool(database.pool()).begin().await.unwrap();
+        let mut vanished = own_pool(database.pool()).pool().begin().await.unwrap();
         let claim = "UPDATE outbox_partitions SET owner = 'a' WHERE partition = 0";
         sqlx::query(claim).execute(&mut *vanished).await.unwrap();
         let lock = "SELECT FROM outbox_partitions WHERE partition = 0 FOR UPDATE SKIP LOCKED";

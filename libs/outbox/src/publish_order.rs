@@ -15,15 +15,19 @@ use std::{
 
 use crate::{
     last_published::LastPublished,
-    row::{Aggregate, Row},
+    row::{Aggregate, Row, Size},
 };
 
 /// Keeps an aggregate with a long backlog from taking the room of the others. Further events stay in the table,
 /// marked as blocked.
-const QUEUE_MAX: usize = 64;
+const QUEUE_MAX: Size = Size {
+    events: 64,
+    bytes: 2 << 20,
+};
 
 /// The result of [`AggregateQueues::push`].
 #[derive(Debug)]
+#[expect(clippy::large_enum_variant, reason = "it is only returned")]
 pub(crate) enum Placement {
     /// No event precedes it: send it now.
     Send(Row),
@@ -37,7 +41,7 @@ pub(crate) enum Placement {
 #[derive(Debug, Default)]
 pub(crate) struct AggregateQueues {
     queues: HashMap<Aggregate, Queue>,
-    rows: usize,
+    size: Size,
     published: LastPublished,
     /// A queue has run empty while its aggregate has a backlog.
     pub(crate) needs_refill: bool,
@@ -48,8 +52,10 @@ struct Queue {
     partition: i16,
     in_flight: i64,
     in_flight_version: i64,
+    in_flight_size: Size,
     last_version: i64,
     waiting: VecDeque<Row>,
+    waiting_size: Size,
     /// More events probably wait in the table.
     has_backlog: bool,
 }
@@ -80,11 +86,13 @@ impl AggregateQueues {
                 in_flight: row.id,
                 in_flight_version: row.aggregate_version,
                 last_version: row.aggregate_version,
+                in_flight_size: row.size(),
                 waiting: VecDeque::new(),
+                waiting_size: Size::default(),
                 has_backlog: is_refill,
             };
             self.queues.insert(aggregate, queue);
-            self.rows += 1;
+            self.size = self.size + row.size();
             return Placement::Send(row);
         };
         // All events that precede it must be in this queue: the next lower pending version is the queue's
@@ -93,14 +101,15 @@ impl AggregateQueues {
             && row
                 .previous
                 .is_none_or(|previous| previous <= queue.last_version);
-        let is_blocked = !follows || (!is_refill && queue.waiting.len() >= QUEUE_MAX);
+        let is_blocked = !follows || (!is_refill && (QUEUE_MAX - queue.waiting_size).is_empty());
         queue.has_backlog |= is_refill || is_blocked;
         if is_blocked {
             return Placement::Blocked(aggregate);
         }
         queue.last_version = row.aggregate_version;
+        queue.waiting_size = queue.waiting_size + row.size();
+        self.size = self.size + row.size();
         queue.waiting.push_back(row);
-        self.rows += 1;
         Placement::Queued
     }
 
@@ -125,11 +134,13 @@ impl AggregateQueues {
 
     /// The aggregate's event in flight was acknowledged. Returns the next one, which may be sent now.
     pub(crate) fn acknowledged(&mut self, aggregate: &Aggregate) -> Option<Row> {
-        self.rows = self.rows.saturating_sub(1);
         let queue = self.queues.get_mut(aggregate)?;
+        self.size = self.size - queue.in_flight_size;
         if let Some(next) = queue.waiting.pop_front() {
             queue.in_flight = next.id;
             queue.in_flight_version = next.aggregate_version;
+            queue.in_flight_size = next.size();
+            queue.waiting_size = queue.waiting_size - next.size();
             Some(next)
         } else {
             let published = queue.in_flight_version;
@@ -140,12 +151,14 @@ impl AggregateQueues {
         }
     }
 
-    /// The aggregate's event was not acknowledged, or not sent, so nothing after it may be sent. The queued
-    /// events are read again.
-    pub(crate) fn remove(&mut self, aggregate: &Aggregate) {
-        if let Some(queue) = self.queues.remove(aggregate) {
-            self.rows = self.rows.saturating_sub(1 + queue.waiting.len());
-        }
+    /// The aggregate's event was not acknowledged, or not sent, so nothing after it may be sent. Returns the
+    /// queued events, which must be read again.
+    pub(crate) fn remove(&mut self, aggregate: &Aggregate) -> VecDeque<Row> {
+        let Some(queue) = self.queues.remove(aggregate) else {
+            return VecDeque::new();
+        };
+        self.size = self.size - queue.in_flight_size - queue.waiting_size;
+        queue.waiting
     }
 
     /// Removes the queued events of partitions that `keep` rejects. Those in flight still get their report.
@@ -155,7 +168,7 @@ impl AggregateQueues {
             .values_mut()
             .filter(|queue| !keep(queue.partition))
         {
-            self.rows = self.rows.saturating_sub(queue.waiting.len());
+            self.size = self.size - std::mem::take(&mut queue.waiting_size);
             queue.waiting.clear();
             queue.last_version = queue.in_flight_version;
         }
@@ -185,8 +198,8 @@ impl AggregateQueues {
         self.queues.len()
     }
 
-    pub(crate) fn len(&self) -> usize {
-        self.rows
+    pub(crate) fn size(&self) -> Size {
+        self.size
     }
 }
 
@@ -195,28 +208,18 @@ mod tests {
     use std::collections::BTreeSet;
 
     use proptest::prelude::*;
-    use uuid::Uuid;
 
     use super::*;
-    use crate::row::Headers;
 
     fn row(aggregate: &str, version: i64, previous: Option<i64>) -> Row {
         Row {
             id: version,
-            partition: 0,
-            attempts: 0,
-            is_retry: false,
             aggregate_type: "order".to_owned(),
             aggregate_id: aggregate.to_owned(),
             aggregate_version: version,
             previous,
             previous_id: previous,
-            event_id: Uuid::nil(),
-            topic: String::new(),
-            event_type: String::new(),
-            payload: String::new(),
-            headers: Headers::default(),
-            created_at: String::new(),
+            ..Row::default()
         }
     }
 
@@ -248,7 +251,7 @@ mod tests {
             Placement::Queued
         ));
         queues.remove(&row("A", 1, None).aggregate());
-        assert_eq!((queues.len(), queues.ids().count()), (0, 0));
+        assert_eq!((queues.size().events, queues.ids().count()), (0, 0));
         assert!(matches!(
             queues.push(row("A", 2, Some(1))),
             Placement::Blocked(_)
@@ -405,7 +408,7 @@ mod tests {
                     Step::Report(a, acknowledged) => model.report(a, acknowledged),
                 }
                 let ids = model.queues.ids().count();
-                prop_assert_eq!(model.queues.len(), ids);
+                prop_assert_eq!(model.queues.size().events, ids);
             }
             // When nothing fails any more, everything is published.
             while model.pending.iter().any(|pending| !pending.is_empty()) {

@@ -2,6 +2,8 @@
 
 use std::{collections::BTreeMap, future::Future, time::Duration};
 
+pub(crate) const CONTENT_TYPE: &str = "content-type";
+
 /// An event as it is sent.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Record {
@@ -9,10 +11,20 @@ pub struct Record {
     pub topic: String,
     /// The aggregate's id. Kafka keeps the order of records with the same key.
     pub key: String,
-    /// The event's body.
+    /// The event's body. Empty for a tombstone; see [`value`](Self::value).
     pub payload: Vec<u8>,
     /// The CloudEvents attributes and the event's own headers.
     pub headers: BTreeMap<String, String>,
+}
+
+impl Record {
+    /// What a publisher sends as the value. `None` for a tombstone: an event that has neither a body nor a
+    /// `content-type`.
+    pub fn value(&self) -> Option<&[u8]> {
+        let has = |name| self.headers.contains_key(name);
+        let is_tombstone = self.payload.is_empty() && has("ce_specversion") && !has(CONTENT_TYPE);
+        (!is_tombstone).then_some(&self.payload)
+    }
 }
 
 /// Sends records to the broker, and reports the result of each.

@@ -140,7 +140,8 @@ pub async fn discard(
                         'event_id', $4::uuid, 'event_type', $5::text,
                         'payload', jsonb_build_object(
                             'eventId', $1::uuid, 'eventType', e.event_type, 'reason', $3::text,
-                            'occurredAt', e.payload->'occurredAt'))
+                            'occurredAt', coalesce(e.payload->'occurredAt',
+                                to_jsonb(to_char(e.created_at AT TIME ZONE 'UTC', 'YYYY-MM-DD\"T\"HH24:MI:SS.US\"Z\"')))))
                FROM outbox_events AS e
               WHERE e.id = p.id AND p.id = ({FIND})
              RETURNING p.last_error

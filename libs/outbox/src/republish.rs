@@ -31,7 +31,8 @@ pub async fn count(conn: &mut PgConnection, since: OffsetDateTime) -> Result<Sto
         "SELECT count(*), min(created_at), coalesce(min(id), 0), coalesce(max(id), 0)
            FROM outbox_events WHERE created_at >= $1",
     );
-    let (events, oldest, first_row, last_row) = count.bind(since).fetch_one(conn).await?;
+    let counted = by_index::fetch_long(conn, count.bind(since)).await?.pop();
+    let (events, oldest, first_row, last_row) = counted.unwrap_or_default();
     Ok(Stored {
         events,
         oldest,
@@ -73,7 +74,7 @@ pub(crate) async fn next_batch_after(
     .bind(rows.start())
     .bind(rows.end())
     .bind(i64::from(size)).bind(after);
-    let batch: Vec<(i64, bool)> = by_index::fetch(conn, batch).await?;
+    let batch: Vec<(i64, bool)> = by_index::fetch_long(conn, batch).await?;
     let firsts = batch.iter().filter(|(_, is_first)| *is_first);
     let firsts = firsts.map(|(id, _)| *id).collect();
     Ok(batch.last().map(|(last, _)| (*last, firsts)))
@@ -85,7 +86,7 @@ pub async fn remove_purged(conn: &mut PgConnection) -> Result<(), Error> {
     let remove = sqlx::query_as(
         "DELETE FROM outbox_pending AS p WHERE (SELECT id FROM outbox_events AS e WHERE e.id = p.id) IS NULL",
     );
-    by_index::fetch::<()>(conn, remove).await?;
+    by_index::fetch_long::<()>(conn, remove).await?;
     Ok(())
 }
 
@@ -118,7 +119,8 @@ const QUEUE: &str = "
                    SELECT jsonb_build_object(
                               'event_id', d.stand_in_id, 'event_type', $2::text,
                               'payload', jsonb_build_object('eventId', e.event_id, 'eventType', e.event_type,
-                                                            'reason', d.reason, 'occurredAt', e.payload->'occurredAt'))
+                                                            'reason', d.reason, 'occurredAt', coalesce(e.payload->'occurredAt',
+                                                                to_jsonb(to_char(e.created_at AT TIME ZONE 'UTC', 'YYYY-MM-DD\"T\"HH24:MI:SS.US\"Z\"')))))
                      FROM outbox_decisions AS d, outbox_events AS e
                     WHERE d.id = decision_id::bigint AND e.id = chosen.id) END
           FROM chosen WHERE decision_id IS NULL OR $2::text IS NOT NULL ORDER BY id ON CONFLICT DO NOTHING
@@ -203,7 +205,7 @@ impl Batch {
     ) -> Result<(), Error> {
         type Row = (i64, Option<bool>, i64, String, String, i64, i64);
         let queue = sqlx::query_as(QUEUE).bind(&self.busy).bind(stand_in_type);
-        let rows: Vec<Row> = by_index::fetch(conn, queue).await?;
+        let rows: Vec<Row> = by_index::fetch_long(conn, queue).await?;
         self.busy.clear();
         for (first, is_blocked, events, kind, id, low, high) in rows {
             self.queued += events;
@@ -220,7 +222,7 @@ impl Batch {
         type Row = (String, String, i64, i64, bool, Option<i64>);
         let (kinds, ids, lows, highs) = &self.unpublished;
         let poll = sqlx::query_as(POLL).bind(kinds).bind(ids);
-        let rows: Vec<Row> = by_index::fetch(conn, poll.bind(lows).bind(highs)).await?;
+        let rows: Vec<Row> = by_index::fetch_long(conn, poll.bind(lows).bind(highs)).await?;
         let before = std::mem::take(&mut self.unpublished);
         let mut has_purged = false;
         for (kind, id, low, high, is_purged, left_out) in rows {

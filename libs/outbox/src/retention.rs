@@ -45,6 +45,7 @@ pub async fn purge(pool: &PgPool, keep: Duration) -> Result<u64, Error> {
         .bind(BATCH)
         .fetch_one(pool);
         let row = durable("outbox.purge", purge).await?;
+        tercet_work::progressed();
         purged += u64::try_from(row.try_get::<i64, _>("gone")?).unwrap_or_default();
         let last: Option<i64> = row.try_get("last")?;
         match last {

@@ -1,13 +1,17 @@
 //! A pending event, and the Kafka record that is made from it.
 
-use std::collections::BTreeMap;
+use std::{borrow::Cow, collections::BTreeMap};
 
 use md5::{Digest as _, Md5};
-use serde_json::Value;
-use sqlx::{FromRow, Row as _, postgres::PgRow, types::Json};
+use serde_json::{Value, value::RawValue};
+use sqlx::{FromRow, Row as _, postgres::PgRow};
 use uuid::Uuid;
 
-use crate::{Appended, Record};
+use crate::{Appended, Record, publisher::CONTENT_TYPE};
+
+/// About what the other columns of a row take.
+pub(crate) const OTHER_BYTES: usize = 256;
+const JSON: Cow<'static, str> = Cow::Borrowed("application/json");
 
 /// The aggregate. Its events are published in order.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Hash, PartialOrd, Ord)]
@@ -16,8 +20,52 @@ pub(crate) struct Aggregate {
     pub(crate) id: String,
 }
 
+/// An amount of events. A limit is reached as soon as one of its two parts is.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub(crate) struct Size {
+    pub(crate) events: usize,
+    pub(crate) bytes: usize,
+}
+
+impl Size {
+    pub(crate) fn is_empty(self) -> bool {
+        self.events == 0 || self.bytes == 0
+    }
+
+    pub(crate) fn is_at_most_half_of(self, max: Self) -> bool {
+        self.events <= max.events / 2 && self.bytes <= max.bytes / 2
+    }
+
+    pub(crate) fn min(self, other: Self) -> Self {
+        self.combine(other, usize::min)
+    }
+
+    fn combine(self, other: Self, each: fn(usize, usize) -> usize) -> Self {
+        Self {
+            events: each(self.events, other.events),
+            bytes: each(self.bytes, other.bytes),
+        }
+    }
+}
+
+impl std::ops::Add for Size {
+    type Output = Self;
+
+    fn add(self, other: Self) -> Self {
+        self.combine(other, usize::saturating_add)
+    }
+}
+
+impl std::ops::Sub for Size {
+    type Output = Self;
+
+    fn sub(self, other: Self) -> Self {
+        self.combine(other, usize::saturating_sub)
+    }
+}
+
 /// One row of `outbox_pending` with its event.
-#[derive(Debug, Clone)]
+#[derive(Debug, Clone, Default)]
 pub(crate) struct Row {
     pub(crate) id: i64,
     pub(crate) partition: i16,
@@ -33,7 +81,11 @@ pub(crate) struct Row {
     pub(crate) event_id: Uuid,
     pub(crate) topic: String,
     pub(crate) event_type: String,
-    pub(crate) payload: String,
+    pub(crate) payload: Vec<u8>,
+    /// `None` for a tombstone.
+    pub(crate) content_type: Option<Cow<'static, str>>,
+    /// Of payload and headers, and [`OTHER_BYTES`].
+    pub(crate) bytes: usize,
     pub(crate) headers: Headers,
     /// RFC 3339, from the database's clock.
     pub(crate) created_at: String,
@@ -41,6 +93,14 @@ pub(crate) struct Row {
 
 impl FromRow<'_, PgRow> for Row {
     fn from_row(row: &PgRow) -> sqlx::Result<Self> {
+        let (payload, content_type) = if let Some::<&str>(json) = row.try_get("payload")? {
+            (json.as_bytes(), Some(JSON))
+        } else {
+            let (value, content_type): (Option<&[u8]>, Option<String>) =
+                (row.try_get("value")?, row.try_get("content_type")?);
+            (value.unwrap_or_default(), content_type.map(Cow::Owned))
+        };
+        let headers: &str = row.try_get("headers")?;
         Ok(Self {
             id: row.try_get("id")?,
             partition: row.try_get("partition")?,
@@ -54,8 +114,10 @@ impl FromRow<'_, PgRow> for Row {
             event_id: row.try_get("event_id")?,
             topic: row.try_get("topic")?,
             event_type: row.try_get("event_type")?,
-            payload: row.try_get("payload")?,
-            headers: row.try_get::<Json<Value>, _>("headers")?.into(),
+            payload: payload.to_vec(),
+            content_type,
+            bytes: payload.len() + headers.len() + OTHER_BYTES,
+            headers: Headers::parse(headers),
             created_at: row.try_get("created_at")?,
         })
     }
@@ -66,17 +128,21 @@ impl FromRow<'_, PgRow> for Row {
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Headers(pub(crate) BTreeMap<String, String>);
 
-impl From<Json<Value>> for Headers {
-    fn from(Json(headers): Json<Value>) -> Self {
-        let Value::Object(headers) = headers else {
-            return Self::default();
+impl Headers {
+    fn parse(json: &str) -> Self {
+        // Raw, because PostgreSQL stores numbers and depths that a `Value` cannot have.
+        let headers: BTreeMap<String, &RawValue> = serde_json::from_str(json).unwrap_or_default();
+        let text = |raw: &RawValue| match serde_json::from_str(raw.get()) {
+            Ok(Value::String(text)) => text,
+            Ok(other) => other.to_string(),
+            Err(_) => raw.get().to_owned(),
         };
-        let text = |value| match value {
-            Value::String(text) => text,
-            other => other.to_string(),
-        };
-        let headers = headers.into_iter();
-        Self(headers.map(|(name, value)| (name, text(value))).collect())
+        Self(
+            headers
+                .into_iter()
+                .map(|(name, value)| (name, text(value)))
+                .collect(),
+        )
     }
 }
 
@@ -84,6 +150,11 @@ impl From<Appended> for Row {
     /// An event that this process has committed, as the table has it.
     fn from(Appended { id, event }: Appended) -> Self {
         let written = event.payload.get("occurredAt").and_then(Value::as_str);
+        let payload = event.payload.to_string().into_bytes();
+        let headers = event
+            .headers
+            .iter()
+            .map(|(name, value)| name.len() + value.len());
         Self {
             id,
             partition: partition(&event.aggregate_id),
@@ -98,7 +169,9 @@ impl From<Appended> for Row {
             topic: event.topic,
             event_type: event.event_type,
             created_at: written.unwrap_or_default().to_owned(),
-            payload: event.payload.to_string(),
+            bytes: payload.len() + headers.sum::<usize>() + OTHER_BYTES,
+            payload,
+            content_type: Some(JSON),
             headers: Headers(event.headers),
         }
     }
@@ -111,6 +184,13 @@ fn partition(aggregate_id: &str) -> i16 {
 }
 
 impl Row {
+    pub(crate) fn size(&self) -> Size {
+        Size {
+            events: 1,
+            bytes: self.bytes,
+        }
+    }
+
     pub(crate) fn aggregate(&self) -> Aggregate {
         Aggregate {
             kind: self.aggregate_type.clone(),
@@ -136,13 +216,18 @@ impl Row {
             ("ce_aggregatetype", self.aggregate_type),
             // A CloudEvents integer has 32 bits, so the version is a decimal string.
             ("ce_aggregateversion", self.aggregate_version.to_string()),
-            ("content-type", "application/json".to_owned()),
         ];
         headers.extend(attributes.map(|(name, value)| (name.to_owned(), value)));
+        match self.content_type {
+            Some(content_type) => {
+                headers.insert(CONTENT_TYPE.to_owned(), content_type.into_owned())
+            }
+            None => headers.remove(CONTENT_TYPE),
+        };
         Record {
             topic: self.topic,
             key: self.aggregate_id,
-            payload: self.payload.into_bytes(),
+            payload: self.payload,
             headers,
         }
     }

@@ -10,10 +10,11 @@ use std::{
     time::Duration,
 };
 
-use sqlx::{PgPool, postgres::PgListener};
+use sqlx::postgres::PgListener;
+use tercet_statements::SidePool;
 use tokio::{sync::Notify, time::sleep};
 
-use crate::Appended;
+use crate::{Appended, row::Row};
 
 pub(crate) const CHANNEL: &str = "outbox_pending";
 /// The payload when a relay has released partitions. Any other is the name of a process that has committed events.
@@ -23,8 +24,8 @@ const COALESCE: Duration = Duration::from_millis(10);
 /// In place of notifications, which a connection pooler does not deliver.
 const POLL_POOLED: Duration = Duration::from_millis(25);
 const RECONNECT: Duration = Duration::from_secs(1);
-/// Events that wait for the relay in memory. It reads the others from the table.
-const HANDED_OVER_MAX: usize = 4096;
+/// The bytes that wait for the relay in memory. It reads the others from the table.
+const HANDED_OVER_MAX: usize = 4 << 20;
 
 /// Wakes the relay. Cheap to clone, and to call without need.
 #[derive(Debug, Clone, Default)]
@@ -41,7 +42,8 @@ pub struct Wake {
 #[derive(Debug, Default)]
 pub(crate) struct Handover {
     /// Committed events that need not be read from the table.
-    pub(crate) events: Vec<Appended>,
+    pub(crate) events: Vec<Row>,
+    bytes: usize,
     /// The table has other events.
     pub(crate) must_read: bool,
 }
@@ -57,8 +59,11 @@ impl Wake {
     /// Like [`notify`](Self::notify), and hands the committed events over to the relay of this process, which
     /// then need not read them. Never call it before the commit: they would be published even after a rollback.
     pub fn committed(&self, events: Vec<Appended>) {
+        let events: Vec<Row> = events.into_iter().map(Row::from).collect();
+        let bytes: usize = events.iter().map(|row| row.bytes).sum();
         let mut handover = self.handover();
-        if handover.events.len() + events.len() <= HANDED_OVER_MAX {
+        if handover.bytes + bytes <= HANDED_OVER_MAX {
+            handover.bytes += bytes;
             handover.events.extend(events);
         } else {
             handover.must_read = true;
@@ -103,13 +108,13 @@ impl Wake {
 
     /// Notifies other processes, in transactions of its own. A NOTIFY in the writing transactions would
     /// make them wait for each other.
-    pub(crate) async fn send(self, pool: PgPool, owner: String) {
+    pub(crate) async fn send(self, pool: SidePool, owner: String) {
         loop {
             self.remote.notified().await;
             let sent = sqlx::query("SELECT pg_notify($1, $2)")
                 .bind(CHANNEL)
                 .bind(&owner)
-                .execute(&pool)
+                .execute(pool.pool())
                 .await;
             if let Err(error) = sent {
                 tracing::debug!(%error, "NOTIFY failed; other relays find the event by polling");
@@ -119,7 +124,7 @@ impl Wake {
     }
 
     /// Receives notifications from other processes.
-    pub(crate) async fn listen(self, pool: PgPool, owner: String) {
+    pub(crate) async fn listen(self, pool: SidePool, owner: String) {
         loop {
             let error = match subscribe(&pool).await {
                 Ok(None) => loop {
@@ -147,14 +152,15 @@ impl Wake {
 }
 
 /// `None` behind a connection pooler: in transaction mode, LISTEN would stay in a session of other clients.
-async fn subscribe(pool: &PgPool) -> Result<Option<PgListener>, sqlx::Error> {
-    if crate::pool::is_pooled(pool).await? {
+async fn subscribe(pool: &SidePool) -> Result<Option<PgListener>, sqlx::Error> {
+    drop(pool.acquire().await?);
+    if !pool.has_settings() {
         tracing::info!(
             "connection pooler detected: events of other instances are found by polling"
         );
         return Ok(None);
     }
-    let mut listener = PgListener::connect_with(pool).await?;
+    let mut listener = PgListener::connect_with(pool.pool()).await?;
     listener.listen(CHANNEL).await?;
     Ok(Some(listener))
 }

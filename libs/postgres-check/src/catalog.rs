@@ -18,9 +18,12 @@ const UNMET: &str = "
                 ELSE NOT has_column_privilege(relation, of_column, privilege) END
      ORDER BY 1, 2, 3";
 
-/// The schema that has most of the tables which the role does not find, and whether the role may use it.
+/// The schema that has most of the tables which the role does not find, and whether the role may use it. It is added
+/// to the path, because the role may have other tables there.
 const HIDDEN: &str = "
-    SELECT quote_ident(nspname), has_schema_privilege(relnamespace, 'USAGE'), quote_ident(current_user)
+    SELECT quote_ident(nspname), has_schema_privilege(relnamespace, 'USAGE'), quote_ident(current_user),
+           format('IN DATABASE %I SET search_path = %s', current_database(),
+                  concat_ws(', ', nullif(nullif(current_setting('search_path'), ''), '\"\"'), quote_ident(nspname)))
       FROM pg_class JOIN pg_namespace ON pg_namespace.oid = relnamespace
      WHERE relname = ANY ($1::name[]) AND relkind IN ('r', 'p') AND to_regclass(quote_ident(relname)) IS NULL
      GROUP BY nspname, relnamespace HAVING count(*) > cardinality($1::name[]) / 2 ORDER BY count(*) DESC LIMIT 1";
@@ -62,12 +65,12 @@ async fn hidden_schema(
         .collect();
     tables.sort_unstable();
     tables.dedup();
-    let hidden = sqlx::query_as::<_, (String, bool, String)>(HIDDEN).bind(tables);
-    Ok(hidden.fetch_optional(connection).await?.map(|(schema, has_usage, role)| {
+    let hidden = sqlx::query_as::<_, (String, bool, String, String)>(HIDDEN).bind(tables);
+    Ok(hidden.fetch_optional(connection).await?.map(|(schema, has_usage, role, setting)| {
         let (what, remedy) = if has_usage {
             (
                 format!("the tables are in schema {schema}, which is not in the search_path of role {role}"),
-                format!("ALTER ROLE {role} SET search_path = {schema}"),
+                format!("ALTER ROLE {role} {setting}"),
             )
         } else {
             (

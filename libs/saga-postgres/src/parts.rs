@@ -10,13 +10,9 @@
 use std::{sync::Arc, time::Duration};
 
 use sqlx::PgPool;
-use tercet_error_chain::chain;
 use tercet_statements::BatchPool;
-use tercet_work::Loop;
-use tokio::{
-    sync::broadcast,
-    time::{MissedTickBehavior, interval},
-};
+use tercet_work::Rounds;
+use tokio::{sync::broadcast, time::Instant};
 use tokio_util::sync::CancellationToken;
 
 use crate::{
@@ -102,13 +98,13 @@ impl Parts {
     pub(crate) async fn run(self: &Arc<Self>, shutdown: &CancellationToken) {
         let options = &self.timers.options;
         // Scans run in tasks of their own: a shutdown ends them between two transactions, never in one.
-        let timers = repeat("saga-timers", shutdown, options.timer_interval, |_| {
+        let timers = repeat("saga-timers", shutdown, options.timer_interval, || {
             let parts = Arc::clone(self);
             let until = shutdown.clone();
             let fire = async move { parts.timers.fire_timers(Some(&until)).await.map(drop) };
             self.tasks.run(fire)
         });
-        let resume = repeat("saga-resume", shutdown, options.resume_interval, |_| {
+        let resume = repeat("saga-resume", shutdown, options.resume_interval, || {
             let parts = Arc::clone(self);
             let until = shutdown.clone();
             self.tasks.run(async move {
@@ -119,8 +115,7 @@ impl Parts {
                 Ok(())
             })
         });
-        let count = repeat("saga-count", shutdown, Some(COUNT_INTERVAL), |health| {
-            health.begin();
+        let count = repeat("saga-count", shutdown, Some(COUNT_INTERVAL), || {
             let parts = Arc::clone(self);
             let count = async move {
                 parts
@@ -130,13 +125,25 @@ impl Parts {
             };
             self.tasks.transaction(count)
         });
-        let survey = repeat("saga-survey", shutdown, Some(SURVEY_INTERVAL), |health| {
-            health.begin();
+        let survey = repeat("saga-survey", shutdown, Some(SURVEY_INTERVAL), || {
             let parts = Arc::clone(self);
             let survey = async move { parts.gate.survey(&parts.pool).await };
             self.tasks.transaction(survey)
         });
-        tokio::join!(self.sender.run(shutdown), timers, resume, count, survey);
+        let due = shutdown.run_until_cancelled(async {
+            if let Some(interval) = options.timer_interval {
+                let sagas = tercet_work::Queue::new("sagas", crate::store::oldest_due(interval));
+                sagas.watch(&self.pool).await;
+            }
+        });
+        tokio::join!(
+            self.sender.run(shutdown),
+            timers,
+            resume,
+            count,
+            survey,
+            due
+        );
         self.sender.finish().await;
     }
 }
@@ -145,27 +152,16 @@ async fn repeat<F>(
     name: &'static str,
     shutdown: &CancellationToken,
     every: Option<Duration>,
-    mut work: impl FnMut(&Loop) -> F,
+    mut work: impl FnMut() -> F,
 ) where
     F: Future<Output = Result<(), Error>>,
 {
     let Some(every) = every else { return };
-    let health = Loop::new(name);
-    let mut ticks = interval(every);
-    ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
-    loop {
-        tokio::select! {
-            biased;
-            () = shutdown.cancelled() => return,
-            _ = ticks.tick() => {}
-        }
-        if let Err(error) = health.report(work(&health).await) {
-            ticks.reset_after(health.pause(every));
-            tracing::warn!(error = %chain(&error), "cannot read sagas, retrying");
-            tokio::select! {
-                () = shutdown.cancelled() => return,
-                () = tokio::time::sleep(PAUSE_AFTER_FAILURE) => {}
-            }
+    let mut rounds = Rounds::new(name, every.max(PAUSE_AFTER_FAILURE));
+    while shutdown.run_until_cancelled(rounds.due()).await.is_some() {
+        let began = Instant::now();
+        if rounds.run(work()).await.is_some() {
+            rounds.next_in(every.saturating_sub(began.elapsed()));
         }
     }
 }

@@ -17,12 +17,10 @@ use std::{
     time::Duration,
 };
 
-use tercet_crash_point::{
-    around,
-    work::{write_failed, wrote},
-};
+use tercet_crash_point::around;
 use tercet_error_chain::{chain, redact};
 use tercet_saga::{Input, SendFailure};
+use tercet_work::{write_failed, wrote};
 use tokio::{
     sync::{OwnedSemaphorePermit, Semaphore},
     time::{Instant, sleep, timeout, timeout_at},

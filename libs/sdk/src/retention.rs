@@ -19,7 +19,7 @@ use tercet_service_kit::{
     owned,
     server::{internal, unavailable},
     startup::Startup,
-    work::Loop,
+    work::{progressed, repeat},
 };
 use tonic::Status;
 use uuid::Uuid;
@@ -102,17 +102,12 @@ async fn purge_regularly(
     inbox: Option<Duration>,
 ) {
     let kinds: Vec<String> = kinds.into_iter().map(str::to_owned).collect();
-    let health = Loop::new("retention");
-    loop {
-        match purge(&pool, retention, &kinds, inbox).await {
-            Ok(()) => health.succeeded(),
-            Err(error) => {
-                tracing::warn!(%error, "deleting old rows failed, will retry");
-                health.failed(&error.to_string());
-            }
-        }
-        tokio::time::sleep(health.pause(PURGE_EVERY)).await;
-    }
+    let round = || async {
+        purge(&pool, retention, &kinds, inbox)
+            .await
+            .map_err(|it| it.to_string())
+    };
+    repeat("retention", PURGE_EVERY, round).await;
 }
 
 async fn purge(
@@ -167,6 +162,7 @@ async fn purge_sagas(pool: &PgPool, retention: Duration, kinds: &[String]) -> Re
             commit("retention.purge", tx, deleted).await
         };
         purged += owned(batch).await??;
+        progressed();
     }
 }
 

@@ -58,8 +58,18 @@ END $$;";
 const DEAD_LETTER_INDEX: &str = "-- Oldest program: schema 7
 CREATE INDEX IF NOT EXISTS dead_letters_open ON dead_letters (id) INCLUDE (consumer) WHERE redriven_at IS NULL;";
 
+/// [`tercet_outbox::debezium::RIGHTS`], with the line that lets a former program start.
+const SWITCH_RIGHTS: &str = "-- Oldest program: schema 7
+DO $$ DECLARE switcher text; BEGIN
+    EXECUTE 'REVOKE EXECUTE ON FUNCTION outbox_apply_switch() FROM PUBLIC';
+    FOR switcher IN SELECT CASE grantee WHEN 0 THEN 'PUBLIC' ELSE grantee::regrole::text END FROM pg_class, aclexplode(relacl)
+                     WHERE oid = 'outbox_debezium'::regclass AND privilege_type = 'UPDATE' LOOP
+        EXECUTE 'GRANT EXECUTE ON FUNCTION outbox_apply_switch() TO ' || switcher;
+    END LOOP;
+END $$;";
+
 /// Append only: the position is the version.
-pub(crate) const LIBRARIES: [&str; 11] = [
+pub(crate) const LIBRARIES: [&str; 12] = [
     tercet_outbox::SCHEMA,
     tercet_outbox::debezium::SCHEMA,
     tercet_inbox::INBOX_SCHEMA,
@@ -71,6 +81,7 @@ pub(crate) const LIBRARIES: [&str; 11] = [
     INBOX_PURGE_INDEX,
     DELETED_GUARDS,
     DEAD_LETTER_INDEX,
+    SWITCH_RIGHTS,
 ];
 pub(crate) const FIRST_OWN_VERSION: i64 = 1001;
 
@@ -103,11 +114,12 @@ mod tests {
     }
 
     #[test]
-    fn indexes_are_those_of_the_inbox() {
+    fn copied_scripts_are_those_of_the_libraries() {
         let statements = |sql: &'static str| sql.lines().filter(|it| !it.starts_with("--"));
         for (copy, original) in [
             (super::INBOX_PURGE_INDEX, tercet_inbox::PURGE_INDEX),
             (super::DEAD_LETTER_INDEX, tercet_inbox::DEAD_LETTER_INDEX),
+            (super::SWITCH_RIGHTS, tercet_outbox::debezium::RIGHTS),
         ] {
             assert!(statements(copy).eq(statements(original)));
         }

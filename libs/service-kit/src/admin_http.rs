@@ -127,6 +127,14 @@ struct WorkEntry {
     name: String,
     seconds_since_success: Option<u64>,
     last_error: Option<String>,
+    #[serde(flatten)]
+    rounds: Option<WorkRounds>,
+}
+
+#[derive(Serialize)]
+struct WorkRounds {
+    rounds: u64,
+    round_seconds: u64,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
@@ -203,6 +211,10 @@ async fn readyz(State(readiness): State<Readiness>, RawQuery(query): RawQuery) -
         name: it.name,
         seconds_since_success: it.seconds_since_success,
         last_error: it.last_error,
+        rounds: (it.rounds > 0).then_some(WorkRounds {
+            rounds: it.rounds,
+            round_seconds: it.round_seconds,
+        }),
     });
     let work = entries.collect();
     (status, Json(ReadyzBody { report, work })).into_response()

@@ -50,6 +50,7 @@ struct Readme;
 /// Background loops, and the check `work`.
 pub mod work {
     pub use tercet_work::{
-        Board, Entry, Loop, call_failed, inherit, polled, sqlstate, write_failed, wrote,
+        Board, Entry, Loop, Queue, Rounds, call_failed, inherit, polled, progressed, repeat,
+        sqlstate, write_failed, wrote,
     };
 }

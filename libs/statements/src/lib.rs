@@ -2,11 +2,13 @@
 #![warn(missing_docs)]
 
 mod pool;
+mod side_pool;
 mod statement;
 mod transient;
 mod unprepared;
 
 pub use pool::{BatchPool, begin_for};
+pub use side_pool::{SidePool, is_option_refused};
 pub use statement::{Column, Part, Results, Statement};
 pub use transient::is_transient;
 pub use unprepared::fetch_unprepared;

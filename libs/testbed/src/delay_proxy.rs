@@ -5,7 +5,7 @@
 use std::{
     io::{self, Read as _, Write as _},
     net::{Ipv4Addr, Shutdown, SocketAddr, TcpListener, TcpStream},
-    sync::mpsc,
+    sync::{Arc, Mutex, mpsc},
     thread,
     time::{Duration, Instant},
 };
@@ -18,6 +18,7 @@ const DEFAULT_PORT: u16 = 5432;
 const CHUNK_BYTES: usize = 16 * 1024;
 /// Then the client has to wait, as it does for a full TCP window.
 const CHUNKS_IN_FLIGHT_MAX: usize = 256;
+const LATE_MAX: Duration = Duration::from_millis(2);
 
 /// Accepts connections until it is dropped.
 #[derive(Debug)]
@@ -29,6 +30,24 @@ pub struct DelayProxy {
 impl DelayProxy {
     /// Starts a proxy to the server of `url`, and changes `url` to go through it.
     pub fn insert(url: &mut String, delay: Duration) -> anyhow::Result<Self> {
+        Self::start(url, delay, Duration::ZERO)
+    }
+
+    /// The same with a link of this speed for the server's answers. All connections share it.
+    pub fn insert_link(
+        url: &mut String,
+        delay: Duration,
+        kilobits_per_second: u32,
+    ) -> anyhow::Result<Self> {
+        Self::start(url, delay, Duration::from_millis(8) / kilobits_per_second)
+    }
+
+    fn start(url: &mut String, delay: Duration, per_byte: Duration) -> anyhow::Result<Self> {
+        let link = Arc::new(Link {
+            delay,
+            per_byte,
+            free_at: Mutex::new(Instant::now()),
+        });
         let mut parsed = Url::parse(url).context("cannot parse the PostgreSQL URL")?;
         let host = parsed
             .host_str()
@@ -44,9 +63,9 @@ impl DelayProxy {
         let stopped = stop.clone();
         thread::spawn(move || {
             for client in listener.incoming().take_while(|_| !stopped.is_cancelled()) {
-                let server = server.clone();
+                let (server, link) = (server.clone(), Arc::clone(&link));
                 // After an error the connection is closed, which the client reports.
-                thread::spawn(move || forward(&client?, &TcpStream::connect(server)?, delay));
+                thread::spawn(move || forward(&client?, &TcpStream::connect(server)?, &link));
             }
         });
         Ok(Self { address, stop })
@@ -61,8 +80,33 @@ impl Drop for DelayProxy {
     }
 }
 
+struct Link {
+    delay: Duration,
+    per_byte: Duration,
+    free_at: Mutex<Instant>,
+}
+
+impl Link {
+    fn copy(&self, mut from: &TcpStream, mut to: &TcpStream) -> io::Result<()> {
+        let mut buffer = vec![0; CHUNK_BYTES];
+        while let length @ 1.. = from.read(&mut buffer)? {
+            let mut free_at = self.free_at.lock().unwrap();
+            // A thread that wakes late catches up, so that the link has its full speed.
+            if free_at.elapsed() > LATE_MAX {
+                *free_at = Instant::now();
+            }
+            *free_at += self.per_byte * u32::try_from(length).unwrap_or(u32::MAX);
+            let left = free_at.saturating_duration_since(Instant::now());
+            drop(free_at);
+            thread::sleep(left);
+            to.write_all(buffer.get(..length).unwrap_or_default())?;
+        }
+        Ok(())
+    }
+}
+
 /// The requests get the whole delay. Each is delayed from its own arrival, so pipelined ones wait only once.
-fn forward(mut client: &TcpStream, mut server: &TcpStream, delay: Duration) -> io::Result<()> {
+fn forward(mut client: &TcpStream, mut server: &TcpStream, link: &Link) -> io::Result<()> {
     client.set_nodelay(true)?;
     server.set_nodelay(true)?;
     let (sender, chunks) = mpsc::sync_channel::<(Instant, Vec<u8>)>(CHUNKS_IN_FLIGHT_MAX);
@@ -71,13 +115,13 @@ fn forward(mut client: &TcpStream, mut server: &TcpStream, delay: Duration) -> i
             let mut buffer = vec![0; CHUNK_BYTES];
             while let Ok(length @ 1..) = client.read(&mut buffer) {
                 let chunk = buffer.get(..length).unwrap_or_default().to_vec();
-                if sender.send((Instant::now() + delay, chunk)).is_err() {
+                if sender.send((Instant::now() + link.delay, chunk)).is_err() {
                     break;
                 }
             }
         });
         scope.spawn(move || {
-            let _ = io::copy(&mut server, &mut client);
+            let _ = link.copy(server, client);
             client.shutdown(Shutdown::Both)
         });
         let _ = chunks.into_iter().try_for_each(|(due, chunk)| {

@@ -43,18 +43,28 @@ tokio::task_local! {
 
 /// The latest results of one service's loops and writes. All clones share them.
 #[derive(Debug, Clone)]
-pub struct Board(Option<Arc<Mutex<State>>>);
+pub struct Board {
+    state: Option<Arc<Mutex<State>>>,
+    /// The loop whose round this task works for.
+    round_of: Option<u64>,
+}
 
 impl Default for Board {
     fn default() -> Self {
-        Self(Some(Arc::default()))
+        Self {
+            state: Some(Arc::default()),
+            round_of: None,
+        }
     }
 }
 
 impl Board {
     /// The board of this task. Outside a [`scope`](Self::scope), one that discards all reports.
     pub fn current() -> Self {
-        CURRENT.try_with(Clone::clone).unwrap_or(Self(None))
+        CURRENT.try_with(Clone::clone).unwrap_or(Self {
+            state: None,
+            round_of: None,
+        })
     }
 
     /// Makes this the current board of `future`.
@@ -83,7 +93,7 @@ impl Board {
 
     fn with_state<T>(&self, action: impl FnOnce(&mut State) -> T) -> Option<T> {
         let mut state = self
-            .0
+            .state
             .as_ref()?
             .lock()
             .unwrap_or_else(PoisonError::into_inner);
@@ -98,7 +108,7 @@ impl Board {
     }
 
     fn is_recording(&self) -> bool {
-        self.0.is_some()
+        self.state.is_some()
     }
 }
 
@@ -111,7 +121,7 @@ pub fn inherit<F: Future>(future: F) -> TaskLocalFuture<Board, F> {
 #[derive(Debug)]
 pub struct Loop {
     board: Board,
-    name: &'static str,
+    pub(crate) name: &'static str,
     id: u64,
     is_failing: AtomicBool,
 }
@@ -129,8 +139,23 @@ impl Loop {
         }
     }
 
-    /// Work is due until the next success or failure. Not for rounds that grow with a backlog: after 30 s the loop
-    /// counts as stopped.
+    /// Runs one round, and reports its beginning and its result. A loop that only waits between its rounds uses
+    /// [`Rounds`](crate::Rounds) instead.
+    pub async fn round<T, E: Error + 'static>(
+        &self,
+        round: impl Future<Output = Result<T, E>>,
+    ) -> Result<T, E> {
+        self.report(self.begun(round).await)
+    }
+
+    pub(crate) fn begun<F: Future>(&self, round: F) -> TaskLocalFuture<Board, F> {
+        self.begin();
+        let mut board = self.board.clone();
+        board.round_of = Some(self.id);
+        board.scope(round)
+    }
+
+    /// Work is due until the next success or failure. After 30 s the loop counts as stopped.
     pub fn begin(&self) {
         self.update(LoopState::begin);
     }
@@ -150,12 +175,14 @@ impl Loop {
     pub fn report<T, E: Error + 'static>(&self, result: Result<T, E>) -> Result<T, E> {
         match &result {
             Ok(_) => self.succeeded(),
-            Err(error) => {
-                self.record_failure(|| redact(&chain(error)));
-                self.board.record_if_disk_full(self.name, error);
-            }
+            Err(error) => self.failed_with(error),
         }
         result
+    }
+
+    pub(crate) fn failed_with(&self, error: &(dyn Error + 'static)) {
+        self.record_failure(|| redact(&chain(error)));
+        self.board.record_if_disk_full(self.name, error);
     }
 
     /// The pause before the next round: `usual`, but at most 10 s after a failure.
@@ -184,6 +211,15 @@ impl Loop {
 impl Drop for Loop {
     fn drop(&mut self) {
         self.board.with_state(|state| state.remove_loop(self.id));
+    }
+}
+
+/// The current round has finished a part of its work, such as one batch of a purge. So it does not hang, however long
+/// it takes. Outside a round it does nothing.
+pub fn progressed() {
+    let board = Board::current();
+    if let Some(id) = board.round_of {
+        board.with_state(|state| state.update_loop(id, LoopState::progressed));
     }
 }
 

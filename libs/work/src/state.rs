@@ -21,6 +21,10 @@ pub struct Entry {
     pub seconds_since_success: Option<u64>,
     /// With secrets masked. It stays after a success.
     pub last_error: Option<String>,
+    /// The number of rounds that a loop has begun.
+    pub rounds: u64,
+    /// How long its latest round has taken, or has been running.
+    pub round_seconds: u64,
 }
 
 #[derive(Debug, Default)]
@@ -78,8 +82,14 @@ impl State {
             name: name.to_owned(),
             seconds_since_success: latest.success_at.map(|at| self.now - at),
             last_error: latest.failure.as_ref().map(|it| it.cause.clone()),
+            rounds: 0,
+            round_seconds: 0,
         };
-        let loops = self.loops.values().map(|it| entry(it.name, &it.latest));
+        let loops = self.loops.values().map(|it| Entry {
+            rounds: it.rounds,
+            round_seconds: it.due_since.map_or(it.ended_at, |_| self.now) - it.began_at,
+            ..entry(it.name, &it.latest)
+        });
         let writes = self.writes.iter().map(|(name, it)| entry(name, &it.latest));
         let mut entries: Vec<_> = loops.chain(writes).collect();
         entries.sort_by(|a, b| a.name.cmp(&b.name));
@@ -159,24 +169,41 @@ pub(super) struct LoopState {
     name: &'static str,
     latest: Latest,
     failing_since: Option<u64>,
+    /// While a round runs: its beginning, or its latest progress.
     due_since: Option<u64>,
+    rounds: u64,
+    began_at: u64,
+    ended_at: u64,
 }
 
 impl LoopState {
     pub(super) fn begin(&mut self, now: u64) {
-        self.due_since.get_or_insert(now);
+        if self.due_since.is_none() {
+            self.rounds += 1;
+            (self.began_at, self.due_since) = (now, Some(now));
+        }
+    }
+
+    pub(super) fn progressed(&mut self, now: u64) {
+        self.due_since = self.due_since.and(Some(now));
+    }
+
+    fn end(&mut self, now: u64) {
+        if self.due_since.take().is_some() {
+            self.ended_at = now;
+        }
     }
 
     pub(super) fn succeeded(&mut self, now: u64) {
         self.latest.success_at = Some(now);
         self.failing_since = None;
-        self.due_since = None;
+        self.end(now);
     }
 
     pub(super) fn failed(&mut self, now: u64, cause: String) {
         self.latest.failure = Some(Failure { at: now, cause });
         self.failing_since.get_or_insert(now);
-        self.due_since = None;
+        self.end(now);
     }
 
     fn fault(&self, now: u64) -> Option<&str> {

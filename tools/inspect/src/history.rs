@@ -4,7 +4,7 @@
 //! If the databases are on several servers, the order of their moments is only as exact as the servers' clocks.
 
 use anyhow::Context as _;
-use sqlx::{Connection as _, PgConnection};
+use sqlx::Connection as _;
 use tercet_client::{
     screen::Tone,
     service::{PerService, Service},
@@ -31,7 +31,7 @@ pub async fn of_order(sources: &Sources, order_id: Uuid) -> anyhow::Result<Timel
 
 async fn read(sources: &Sources, order_id: Uuid) -> sqlx::Result<Timeline> {
     let urls = sources.databases();
-    let connected = PerService::join(|service| PgConnection::connect(urls[service])).await;
+    let connected = PerService::join(|service| crate::connect::database(urls[service])).await;
     let mut databases = connected.transpose()?;
     let mut timeline = TimelineBuilder::new(Form::Sentences);
     for service in Service::ALL {

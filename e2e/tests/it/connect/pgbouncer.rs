@@ -1,28 +1,21 @@
 //! Migrations, services and tools through a real `PgBouncer` in transaction mode.
 
-use std::{
-    fs,
-    net::SocketAddr,
-    os::unix::fs::{MetadataExt as _, PermissionsExt as _},
-    path::Path,
-};
+use std::{fs, path::Path};
 
 use futures::future::{join_all, try_join_all};
 use sqlx::{Connection as _, PgConnection};
-use tempfile::TempDir;
 use tercet_contracts::{admin::v1::FindIdRequest, order::v1::order::State};
 use tercet_harness::stack::{Part, StackOptions};
 use tercet_operator::call;
 use tercet_order_model::Service;
 use tercet_testbed::{
     eventually,
-    local::{LocalPostgres, PostgresOptions, built, free_port},
-    process::{Process, ProcessOptions, Ready},
+    local::{LocalPgBouncer, LocalPostgres, PostgresOptions},
 };
 
 use crate::{
     archive::scene::grow_old,
-    fixture::{self, FINISHES_WITHIN, Fixture, SOON},
+    fixture::{self, FINISHES_WITHIN, Fixture},
     layers::{code_below, root},
 };
 
@@ -43,81 +36,60 @@ const SESSION_STATE: &str = "
      UNION SELECT 'LISTEN' FROM pg_listening_channels()
      UNION SELECT 'advisory lock' FROM pg_locks WHERE locktype = 'advisory'";
 
-struct PgBouncer {
-    process: Process,
-    address: SocketAddr,
-    _folder: TempDir,
+/// With the settings of docs/operate/connect.md. Round robin sends consecutive transactions to different sessions.
+async fn start_pooler(server: &LocalPostgres, more: &str) -> LocalPgBouncer {
+    let page = include_str!("../../../../docs/operate/connect.md");
+    let (_, documented) = page.split_once("[pgbouncer]\n").unwrap();
+    let (documented, _) = documented.split_once("```").unwrap();
+    let settings =
+        format!("{documented}default_pool_size = {POOL_SIZE}\nserver_round_robin = 1\n{more}");
+    let roles = Service::ALL.map(|it| [format!("{it}_owner"), format!("{it}_service")]);
+    LocalPgBouncer::start(server.url(), roles.as_flattened(), &settings)
+        .await
+        .unwrap()
 }
 
-impl PgBouncer {
-    /// With the settings of docs/operate/connect.md. Round robin sends consecutive transactions to different sessions.
-    async fn start(server: &LocalPostgres) -> Self {
-        let folder = tempfile::tempdir().unwrap();
-        fs::set_permissions(&folder, fs::Permissions::from_mode(0o755)).unwrap();
-        let (path, port) = (folder.path(), free_port());
-        let roles = Service::ALL.map(|it| format!("\"{it}_owner\" \"\"\n\"{it}_service\" \"\"\n"));
-        fs::write(path.join("users"), roles.concat()).unwrap();
-        let is_root = path.metadata().unwrap().uid() == 0;
-        let user = if is_root { "user = postgres" } else { "" };
-        let page = include_str!("../../../../docs/operate/connect.md");
-        let (_, documented) = page.split_once("[pgbouncer]\n").unwrap();
-        let (documented, _) = documented.split_once("```").unwrap();
-        let settings = format!(
-            "[databases]\n* = host=127.0.0.1 port={}\n[pgbouncer]\n{documented}{user}\n\
-             listen_addr = 127.0.0.1\nlisten_port = {port}\nunix_socket_dir =\n\
-             auth_type = trust\nauth_file = {}/users\n\
-             default_pool_size = {POOL_SIZE}\nserver_round_robin = 1\n",
-            reqwest::Url::parse(server.url()).unwrap().port().unwrap(),
-            path.display()
-        );
-        fs::write(path.join("pgbouncer.ini"), settings).unwrap();
-        let address = SocketAddr::from(([127, 0, 0, 1], port));
-        let mut process = Process::start(ProcessOptions {
-            name: "PgBouncer".to_owned(),
-            program: built("pgbouncer").expect("tools/setup.sh pgbouncer has installed it"),
-            arguments: vec![format!("{}/pgbouncer.ini", path.display())],
-            variables: Vec::new(),
-            log: path.join("log"),
-            ready: Ready::Tcp(address),
+/// Both URLs of each service of a stack.
+fn variables(pooler: &LocalPgBouncer, stack: &str) -> Vec<(String, String)> {
+    let of = |service: Service| {
+        let database = format!("{stack}_{service}").replace('-', "_");
+        [("DATABASE_URL", "service"), ("MIGRATE_URL", "owner")].map(|(name, role)| {
+            let url = format!(
+                "postgres://{service}_{role}@{}/{database}",
+                pooler.address()
+            );
+            (service.variable(name), url)
         })
-        .unwrap();
-        process.wait_ready(SOON).await.unwrap();
-        Self {
-            process,
-            address,
-            _folder: folder,
-        }
-    }
-
-    /// Both URLs of each service of a stack.
-    fn variables(&self, stack: &str) -> Vec<(String, String)> {
-        let of = |service: Service| {
-            let database = format!("{stack}_{service}").replace('-', "_");
-            [("DATABASE_URL", "service"), ("MIGRATE_URL", "owner")].map(|(name, role)| {
-                let url = format!("postgres://{service}_{role}@{}/{database}", self.address);
-                (service.variable(name), url)
-            })
-        };
-        Service::ALL.into_iter().flat_map(of).collect()
-    }
+    };
+    Service::ALL.into_iter().flat_map(of).collect()
 }
 
 #[test]
 #[ignore = "needs pgbouncer: make test-all"]
 fn orders_and_tools_work_through_pgbouncer_in_transaction_mode() {
+    orders_and_tools_work_with("");
+}
+
+#[test]
+#[ignore = "needs pgbouncer: make test-all"]
+fn orders_and_tools_work_if_pgbouncer_drops_startup_options() {
+    orders_and_tools_work_with("ignore_startup_parameters = options");
+}
+
+fn orders_and_tools_work_with(settings: &'static str) {
     fixture::run(async {
         let server = LocalPostgres::start(PostgresOptions::default()).await;
         let server = server.unwrap();
-        let pooler = PgBouncer::start(&server).await;
+        let pooler = start_pooler(&server, settings).await;
         let mut fixture = Fixture::start("pgbouncer", |mut options: StackOptions| {
             server.url().clone_into(&mut options.postgres_url);
-            let variables = pooler.variables(&options.name);
+            let variables = variables(&pooler, &options.name);
             options.extra = PARTS.map(|part| (part, variables.clone())).into();
             let options = options.with_variable(Part::Payment, "PAYMENT_EVENT_POLL_MS", "300");
             options.with_order_instances(2)
         })
         .await;
-        let variables = pooler.variables(&fixture.stack.options().name);
+        let variables = variables(&pooler, &fixture.stack.options().name);
         let tool = async |line: &str| {
             let (exit, output) = fixture.tercet(line, &variables).await;
             assert_eq!(exit, 0, "tercet {line}: {output}");
@@ -147,11 +119,34 @@ fn orders_and_tools_work_through_pgbouncer_in_transaction_mode() {
         for (_, url) in &variables {
             assert_no_session_state(url).await;
         }
-        assert_no_error(pooler.process.log(), &[" ERROR ", " WARNING "]);
+        assert_no_error(pooler.log(), &[" ERROR ", " WARNING "]);
         let data = sqlx::query_scalar::<_, String>("SHOW data_directory");
         let data = data.fetch_one(&fixture.pools.order).await.unwrap();
         let log = Path::new(&data).with_file_name("server.log");
         assert_no_error(&log, &["ERROR:", "WARNING:"]);
+        fixture.remove().await;
+    });
+}
+
+#[test]
+#[ignore = "needs pgbouncer: make test-all"]
+fn running_service_is_not_marked_through_the_session_that_it_shares() {
+    fixture::run(async {
+        let server = LocalPostgres::start(PostgresOptions::default())
+            .await
+            .unwrap();
+        let pooler = start_pooler(&server, "default_pool_size = 1").await;
+        let fixture = Fixture::start("one-session", |mut options: StackOptions| {
+            server.url().clone_into(&mut options.postgres_url);
+            options
+                .extra
+                .insert(Part::Inventory, variables(&pooler, &options.name));
+            options
+        })
+        .await;
+        let variables = variables(&pooler, &fixture.stack.options().name);
+        let (exit, output) = fixture.tercet("recover --mark inventory", &variables).await;
+        assert!(exit == 4 && output.contains("is in use by"), "{output}");
         fixture.remove().await;
     });
 }
@@ -208,7 +203,11 @@ async fn operate(fixture: &Fixture, tool: &impl AsyncFn(&str) -> String) {
 
 fn assert_no_error(log: &Path, words: &[&str]) {
     // A batch and the database check wait for a lock only briefly, and the saga engine signals a conflict so.
-    const INTENDED: [&str; 2] = ["due to lock timeout", "division by zero"];
+    const INTENDED: [&str; 3] = [
+        "due to lock timeout",
+        "division by zero",
+        "unsupported startup parameter in options",
+    ];
     let text = fs::read_to_string(log).unwrap();
     let has_any = |line: &str, words: &[&str]| words.iter().any(|it| line.contains(it));
     let errors = (text.lines()).filter(|it| has_any(it, words) && !has_any(it, &INTENDED));
@@ -217,7 +216,8 @@ fn assert_no_error(log: &Path, words: &[&str]) {
 
 /// As many open transactions as the pool has sessions reach each of them.
 async fn assert_no_session_state(url: &str) {
-    let clients = try_join_all((0..POOL_SIZE).map(|_| PgConnection::connect(url))).await;
+    let clients =
+        try_join_all((0..POOL_SIZE).map(|_| tercet_connect::postgres::connect(url))).await;
     let mut clients = clients.unwrap();
     let transactions = try_join_all(clients.iter_mut().map(PgConnection::begin)).await;
     for mut transaction in transactions.unwrap() {

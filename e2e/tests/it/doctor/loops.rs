@@ -123,6 +123,7 @@ fn registered_loops_are_those_of_the_cases() {
                 "outbox-purge",
                 "debezium-watch",
                 "mark-watch",
+                "due-work",
             ]);
             health_becomes(&fixture, service, 200, |report| {
                 let work = report["work"].as_array().into_iter().flatten();
@@ -167,6 +168,42 @@ fn stopped_loop_shows_in_doctor_console_and_metric() {
 
         repair(&fixture, case).await;
         drop(console);
+        fixture.close().await;
+    });
+}
+
+/// The worker skips a locked row, and each of its rounds succeeds.
+#[test]
+#[ignore = "slow: make test-all"]
+fn due_row_that_nobody_takes_is_named() {
+    fixture::run(async {
+        let mut fixture = start().await;
+        fixture.stack.terminate(Part::Payment).await.unwrap();
+        fixture.api.place("pm_card_visa", &[(SKU, 1)]).await;
+        let mut lock = fixture.pools.order.begin().await.unwrap();
+        let sagas = sqlx::raw_sql(
+            "SET LOCAL idle_in_transaction_session_timeout = 0; SELECT FROM sagas FOR KEY SHARE",
+        );
+        sagas.execute(&mut *lock).await.unwrap();
+        run(&fixture, Order, "UPDATE sagas SET next_action_at = now()").await;
+        fixture.stack.restart(Part::Payment).await.unwrap();
+        let url = format!(
+            "http://{}/readyz",
+            fixture.stack.admin_address(Part::of(Order))
+        );
+        eventually("the saga is named", SOON * 3, async || {
+            let report = reqwest::get(&url).await.ok()?.text().await.ok()?;
+            report
+                .contains("due-work: a row of sagas is due")
+                .then_some(())
+        })
+        .await;
+        lock.rollback().await.unwrap();
+        fixture.all_ended(SOON).await;
+        // By now each service has checked each of its tables.
+        for service in Service::ALL {
+            health_becomes(&fixture, service, 200, |_| Ok(())).await;
+        }
         fixture.close().await;
     });
 }

@@ -23,10 +23,9 @@ use tokio_util::sync::CancellationToken;
 use super::{
     health::Monitor,
     offsets::{NO_OFFSET, TopicPartition, add},
-    overflow::Overflow,
+    overflow::{Overflow, Received},
     rewind::Rewind,
 };
-use crate::Envelope;
 
 /// After `revoke_timeout`, the time in which a task deletes the attempt of the message that it abandons.
 const DELETE_ATTEMPT: Duration = Duration::from_secs(1);
@@ -35,7 +34,7 @@ const DELETE_ATTEMPT: Duration = Duration::from_secs(1);
 pub(crate) type StartWorker = Box<
     dyn Fn(
             TopicPartition,
-            mpsc::Receiver<Envelope>,
+            mpsc::Receiver<Received>,
             Arc<AtomicI64>,
             CancellationToken,
         ) -> JoinHandle<()>
@@ -45,7 +44,7 @@ pub(crate) type StartWorker = Box<
 
 /// An assigned partition, as the polling thread sees it.
 pub(crate) struct Assigned {
-    pub(crate) queue: mpsc::Sender<Envelope>,
+    pub(crate) queue: mpsc::Sender<Received>,
     pub(crate) overflow: Overflow,
     /// The offset after the last message that was polled.
     pub(crate) polled: i64,

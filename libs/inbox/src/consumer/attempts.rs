@@ -4,8 +4,8 @@
 //! last one crashed. Then each attempt to process a message is stored before it starts, and deleted after
 //! it.
 
-use sqlx::PgPool;
 use tercet_crash_point::durable;
+use tercet_statements::SidePool;
 
 use crate::{Envelope, Error};
 
@@ -19,10 +19,11 @@ pub(crate) enum LastOwner {
 
 /// Stores that the partition is being read.
 pub(crate) async fn claim_partition(
-    pool: &PgPool,
+    pool: &SidePool,
     consumer: &str,
     (topic, partition): &(String, i32),
 ) -> Result<LastOwner, Error> {
+    let mut conn = pool.acquire().await?;
     let claim = sqlx::query(
         "INSERT INTO inbox_partitions (consumer, topic, partition) VALUES ($1, $2, $3)
          ON CONFLICT DO NOTHING",
@@ -30,7 +31,7 @@ pub(crate) async fn claim_partition(
     .bind(consumer)
     .bind(topic)
     .bind(partition)
-    .execute(pool);
+    .execute(&mut *conn);
     if durable("inbox.take_partition", claim)
         .await?
         .rows_affected()
@@ -45,34 +46,36 @@ pub(crate) async fn claim_partition(
     .bind(consumer)
     .bind(topic)
     .bind(partition)
-    .fetch_one(pool)
+    .fetch_one(&mut *conn)
     .await?;
     Ok(LastOwner::Crashed { in_progress })
 }
 
 /// Stores that the partition's owner did not crash.
 pub(crate) async fn release_partition(
-    pool: &PgPool,
+    pool: &SidePool,
     consumer: &str,
     (topic, partition): &(String, i32),
 ) -> Result<(), Error> {
+    let mut conn = pool.acquire().await?;
     let release = sqlx::query(
         "DELETE FROM inbox_partitions WHERE consumer = $1 AND topic = $2 AND partition = $3",
     )
     .bind(consumer)
     .bind(topic)
     .bind(partition)
-    .execute(pool);
+    .execute(&mut *conn);
     durable("inbox.give_back", release).await?;
     Ok(())
 }
 
 /// Stores one more attempt of this message, before it starts. Returns their number.
 pub(crate) async fn start(
-    pool: &PgPool,
+    pool: &SidePool,
     consumer: &str,
     envelope: &Envelope,
 ) -> Result<i32, Error> {
+    let mut conn = pool.acquire().await?;
     let start = sqlx::query_scalar(
         "INSERT INTO inbox_attempts AS a (consumer, topic, partition, kafka_offset, attempts)
          VALUES ($1, $2, $3, $4, 1)
@@ -84,16 +87,17 @@ pub(crate) async fn start(
     .bind(&envelope.topic)
     .bind(envelope.partition)
     .bind(envelope.offset)
-    .fetch_one(pool);
+    .fetch_one(&mut *conn);
     Ok(durable("inbox.attempt", start).await?)
 }
 
 /// Deletes the attempts of this message and of those before it: the process did not crash.
 pub(crate) async fn finish(
-    pool: &PgPool,
+    pool: &SidePool,
     consumer: &str,
     envelope: &Envelope,
 ) -> Result<(), Error> {
+    let mut conn = pool.acquire().await?;
     let finish = sqlx::query(
         "DELETE FROM inbox_attempts
           WHERE consumer = $1 AND topic = $2 AND partition = $3 AND kafka_offset <= $4",
@@ -102,7 +106,7 @@ pub(crate) async fn finish(
     .bind(&envelope.topic)
     .bind(envelope.partition)
     .bind(envelope.offset)
-    .execute(pool);
+    .execute(&mut *conn);
     durable("inbox.attempt_end", finish).await?;
     Ok(())
 }

@@ -4,7 +4,13 @@
 //! each full queue, a backlog would be read at one queue per second. So the consumer reads further ahead, and resumes
 //! while half of that is left.
 
-use std::collections::VecDeque;
+use std::{
+    collections::VecDeque,
+    sync::{
+        Arc,
+        atomic::{AtomicUsize, Ordering::Relaxed},
+    },
+};
 
 use tokio::sync::mpsc;
 
@@ -14,9 +20,31 @@ use crate::Envelope;
 const QUEUES: usize = 32;
 /// A message counts once more for each of these, so that large ones take no more memory than small ones.
 const BYTES: usize = 1_024;
+/// The weight that the tasks of all busy partitions may hold together: 16 MB. Each gets at least one message.
+const IN_TASKS_MAX: usize = 16 * 1_024;
+
+/// A message for its partition's task.
+pub(crate) struct Received {
+    pub(crate) envelope: Envelope,
+    pub(crate) bytes: Bytes,
+}
+
+/// Counts a message's weight for its task until it is dropped.
+#[derive(Default)]
+pub(crate) struct Bytes {
+    weight: usize,
+    in_task: Arc<AtomicUsize>,
+}
+
+impl Drop for Bytes {
+    fn drop(&mut self) {
+        self.in_task.fetch_sub(self.weight, Relaxed);
+    }
+}
 
 #[derive(Default)]
 pub(crate) struct Overflow {
+    in_task: Arc<AtomicUsize>,
     messages: VecDeque<Envelope>,
     weight: usize,
     pub(crate) is_paused: bool,
@@ -37,19 +65,35 @@ impl Overflow {
         self.messages.push_back(message);
     }
 
-    /// Moves messages into `queue` while it has room. Returns whether `is_paused` has changed.
-    pub(crate) fn drain(&mut self, queue: &mpsc::Sender<Envelope>, partitions: usize) -> bool {
+    /// Moves messages into `queue` while its task has room. Returns whether `is_paused` has changed. `busy` is the
+    /// number of the `partitions` that have messages.
+    pub(crate) fn drain(
+        &mut self,
+        queue: &mpsc::Sender<Received>,
+        partitions: usize,
+        busy: usize,
+    ) -> bool {
         while !self.is_empty()
+            && self.in_task.load(Relaxed) <= IN_TASKS_MAX / busy.max(1)
             && let Ok(room) = queue.try_reserve()
-            && let Some(message) = self.messages.pop_front()
+            && let Some(envelope) = self.messages.pop_front()
         {
-            self.weight -= weight(&message);
-            room.send(message);
+            let bytes = Bytes {
+                weight: weight(&envelope),
+                in_task: Arc::clone(&self.in_task),
+            };
+            self.weight -= bytes.weight;
+            self.in_task.fetch_add(bytes.weight, Relaxed);
+            room.send(Received { envelope, bytes });
         }
         let share = queue.max_capacity().saturating_mul(QUEUES) / partitions;
         let was_paused = self.is_paused;
         self.is_paused = self.weight > if was_paused { share / 2 } else { share };
         self.is_paused != was_paused
+    }
+
+    pub(crate) fn is_busy(&self) -> bool {
+        self.weight + self.in_task.load(Relaxed) > 0
     }
 
     pub(crate) fn is_empty(&self) -> bool {
@@ -76,17 +120,32 @@ mod tests {
     }
 
     #[test]
+    fn task_gets_large_messages_only_as_it_finishes_them() {
+        for (busy, held) in [(1, 16), (4, 4), (100, 1)] {
+            let ((queue, mut task), mut overflow) = (mpsc::channel(256), Overflow::default());
+            (0..20).for_each(|offset| overflow.push(message(offset, BYTES * BYTES)));
+            overflow.drain(&queue, 100, busy);
+            let in_progress = task.try_recv().unwrap();
+            overflow.drain(&queue, 100, busy);
+            assert_eq!(task.len(), held - 1);
+            drop(in_progress);
+            overflow.drain(&queue, 100, busy);
+            assert_eq!(task.len(), held);
+        }
+    }
+
+    #[test]
     fn partition_pauses_above_its_share_and_resumes_at_half_of_it() {
         for (bytes, paused_at, resumed_at) in [(100, 17, 8), (3 * BYTES, 5, 2)] {
             let ((queue, mut task), mut overflow) = (mpsc::channel(1), Overflow::default());
             let paused = (0..100).find(|offset| {
                 overflow.push(message(*offset, bytes));
-                overflow.drain(&queue, 2)
+                overflow.drain(&queue, 2, 1)
             });
             assert_eq!((paused, overflow.is_paused), (Some(paused_at), true));
             let resumed = (0..100).find(|offset| {
-                assert_eq!(task.try_recv().unwrap().offset, *offset);
-                overflow.drain(&queue, 2)
+                assert_eq!(task.try_recv().unwrap().envelope.offset, *offset);
+                overflow.drain(&queue, 2, 1)
             });
             assert_eq!((resumed, overflow.is_paused), (Some(resumed_at), false));
         }

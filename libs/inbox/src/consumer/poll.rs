@@ -4,6 +4,7 @@
 //! could wait for a task that needs this very thread.
 
 use std::{
+    collections::BTreeMap,
     sync::mpsc,
     time::{Duration, Instant},
 };
@@ -28,7 +29,7 @@ use super::{
     stall_detector::StallDetector,
     watermarks::{Positions, WatermarkClient, Watermarks, offsets},
 };
-use crate::Envelope;
+use crate::{Envelope, envelope::TOMBSTONE};
 
 const POLL: Duration = Duration::from_millis(100);
 /// While a queue is full.
@@ -240,8 +241,9 @@ fn enqueue(consumer: &BaseConsumer<Context>, message: &BorrowedMessage<'_>) {
 fn drain_overflow(consumer: &BaseConsumer<Context>) -> bool {
     let mut assigned = consumer.context().assigned();
     let partitions = assigned.len();
+    let busy = assigned.values().filter(|to| to.overflow.is_busy()).count();
     for ((topic, partition), to) in assigned.iter_mut() {
-        if to.overflow.drain(&to.queue, partitions) {
+        if to.overflow.drain(&to.queue, partitions, busy) {
             let mut list = TopicPartitionList::new();
             list.add_partition(topic, *partition);
             let changed = if to.overflow.is_paused {
@@ -274,7 +276,7 @@ fn commit(consumer: &BaseConsumer<Context>) {
 
 fn envelope(message: &BorrowedMessage<'_>) -> Envelope {
     let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).into_owned();
-    let headers = message
+    let mut headers: BTreeMap<String, String> = message
         .headers()
         .map(|headers| {
             headers
@@ -288,6 +290,10 @@ fn envelope(message: &BorrowedMessage<'_>) -> Envelope {
                 .collect()
         })
         .unwrap_or_default();
+    headers.remove(TOMBSTONE);
+    if message.payload().is_none() {
+        headers.insert(TOMBSTONE.to_owned(), "true".to_owned());
+    }
     Envelope {
         topic: message.topic().to_owned(),
         partition: message.partition(),

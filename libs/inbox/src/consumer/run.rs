@@ -2,18 +2,15 @@
 
 use std::{sync::Arc, time::Duration};
 
-use sqlx::{
-    Connection as _, PgConnection, PgPool,
-    postgres::{PgConnectOptions, PgPoolOptions},
-};
-use tercet_error_chain::chain;
+use sqlx::{PgPool, postgres::PgPoolOptions};
 use tercet_postgres_liveness::Liveness;
-use tercet_work::{Board, Loop, inherit};
+use tercet_statements::SidePool;
+use tercet_work::{Board, Rounds, inherit};
 use tokio::{
     runtime::Handle,
     sync::{Notify, Semaphore, oneshot, watch},
     task::JoinSet,
-    time::{sleep, timeout},
+    time::timeout,
 };
 use tokio_util::sync::CancellationToken;
 
@@ -39,6 +36,9 @@ const COUNT_TIMEOUT: &str = "5s";
 /// If the server has not even cancelled it by then, it is unresponsive.
 const UNRESPONSIVE_AFTER: Duration = Duration::from_secs(10);
 
+/// Shorter, so that a server that refuses connections does not count as unresponsive.
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(8);
+
 /// Reads topics and passes their messages to a [`Handler`].
 pub struct Consumer<H> {
     shared: Arc<Shared<H>>,
@@ -53,7 +53,7 @@ impl<H: Handler> Consumer<H> {
     pub fn new(options: ConsumerOptions, pool: PgPool, handler: H) -> Self {
         let shared = Arc::new(Shared {
             handler,
-            attempts_pool: attempts_pool(&pool),
+            attempts_pool: side_pool(&pool, 2, &[("synchronous_commit", "off")]),
             pool,
             permits: Semaphore::new(options.concurrency_max.max(1)),
             isolation: Semaphore::new(1),
@@ -188,70 +188,45 @@ impl<H> std::fmt::Debug for Consumer<H> {
     }
 }
 
-fn attempts_options(pool: &PgPool) -> PgConnectOptions {
-    let options = pool.connect_options().as_ref().clone();
-    options.options([("synchronous_commit", "off")])
-}
-
-fn attempts_pool(pool: &PgPool) -> PgPool {
-    PgPoolOptions::new()
-        .max_connections(2)
-        .test_before_acquire(false)
-        .connect_lazy_with(attempts_options(pool))
+fn side_pool(pool: &PgPool, connections: u32, settings: &'static [(&str, &str)]) -> SidePool {
+    let options = PgPoolOptions::new()
+        .max_connections(connections)
+        .test_before_acquire(false);
+    SidePool::new(pool, options.acquire_timeout(CONNECT_TIMEOUT), settings)
 }
 
 /// Counts the dead letters regularly. If the server does not respond, closes all connections of this process
 /// to it, so that handlers and the consumer get an error instead of waiting for the kernel to notice.
 async fn count_dead_letters<H>(shared: Arc<Shared<H>>, found: Arc<Notify>) {
     let liveness = Liveness::new(&shared.pool, UNRESPONSIVE_AFTER);
-    let mut connection = None;
-    let health = Loop::new("dead-letter-count");
+    // On a connection of its own: those of the pools could all be waiting for the server. It stays open, because a
+    // new one may reach the server when the existing ones no longer do.
+    let own = side_pool(&shared.pool, 1, &[("statement_timeout", COUNT_TIMEOUT)]);
+    let (mut rounds, mut connection) = (Rounds::new("dead-letter-count", COUNT_EVERY), None);
     loop {
-        health.begin();
-        // The pool's password may have been rotated.
-        shared
-            .attempts_pool
-            .set_connect_options(attempts_options(&shared.pool));
-        let options = shared.pool.connect_options().as_ref().clone();
-        let options = options.options([("statement_timeout", COUNT_TIMEOUT)]);
-        let count = count_once(&options, &mut connection, &shared.options.group);
-        match health.report(liveness.watch(count).await) {
-            Ok(messages) => {
-                shared.metrics.dead_letters(messages);
-                if messages > 0 {
-                    found.notify_one();
-                }
+        let count = async {
+            let mut open = match connection.take() {
+                Some(open) => open,
+                None => own.acquire().await?.detach(),
+            };
+            let count = dead_letters::count(&mut open, &shared.options.group).await?;
+            connection = Some(open);
+            Ok::<_, Error>(count)
+        };
+        if let Some(messages) = rounds.run(liveness.watch(count)).await {
+            shared.metrics.dead_letters(messages);
+            if messages > 0 {
+                found.notify_one();
             }
-            Err(error) => tracing::debug!(error = chain(&error), "counting dead letters failed"),
         }
-        sleep(COUNT_EVERY).await;
     }
 }
 
-/// On a connection of its own: those of the pools could all be waiting for the server. It stays open, because a
-/// new one may reach the server when the existing ones no longer do.
-async fn count_once(
-    options: &PgConnectOptions,
-    connection: &mut Option<PgConnection>,
-    group: &str,
-) -> Result<i64, Error> {
-    let mut open = match connection.take() {
-        Some(open) => open,
-        None => PgConnection::connect_with(options).await?,
-    };
-    let count = dead_letters::count(&mut open, group).await?;
-    *connection = Some(open);
-    Ok(count)
-}
-
 async fn purge_regularly(pool: PgPool, keep: Duration) {
-    let health = Loop::new("inbox-purge");
+    let mut rounds = Rounds::new("inbox-purge", PURGE_EVERY);
     loop {
-        match health.report(purge(&pool, keep).await) {
-            Ok(0) => {}
-            Ok(purged) => tracing::info!(purged, "old inbox rows deleted"),
-            Err(error) => tracing::warn!(error = chain(&error), "deleting old inbox rows failed"),
+        if let Some(purged @ 1..) = rounds.run(purge(&pool, keep)).await {
+            tracing::info!(purged, "old inbox rows deleted");
         }
-        sleep(health.pause(PURGE_EVERY)).await;
     }
 }

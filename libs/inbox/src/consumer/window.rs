@@ -2,6 +2,7 @@
 
 use std::collections::{HashMap, VecDeque};
 
+use super::overflow::{Bytes, Received};
 use crate::Envelope;
 
 /// The first unfinished message and those after it, up to a limit. After a crash, one of these may have caused
@@ -26,6 +27,7 @@ struct Position {
 pub(crate) struct Message {
     number: usize,
     pub(crate) envelope: Envelope,
+    _bytes: Bytes,
 }
 
 impl Window {
@@ -46,7 +48,7 @@ impl Window {
 
     /// Adds the partition's next message. Returns it if it may start now. Otherwise [`finish`](Self::finish) returns
     /// it after the message before it with the same ordering key.
-    pub(crate) fn add(&mut self, envelope: Envelope) -> Option<Message> {
+    pub(crate) fn add(&mut self, Received { envelope, bytes }: Received) -> Option<Message> {
         self.messages.push_back(Position {
             offset: envelope.offset,
             is_finished: false,
@@ -54,6 +56,7 @@ impl Window {
         let message = Message {
             number: self.first + self.messages.len() - 1,
             envelope,
+            _bytes: bytes,
         };
         let key = (self.ordering_key)(&message.envelope);
         if let Some(later) = self.keys.get_mut(key) {
@@ -92,8 +95,8 @@ mod tests {
 
     use super::*;
 
-    fn envelope(offset: i64, key: &str) -> Envelope {
-        Envelope {
+    fn envelope(offset: i64, key: &str) -> Received {
+        let envelope = Envelope {
             topic: "t".to_owned(),
             partition: 0,
             offset,
@@ -101,6 +104,10 @@ mod tests {
             payload: Vec::new(),
             headers: BTreeMap::new(),
             is_redriven: false,
+        };
+        Received {
+            envelope,
+            bytes: Bytes::default(),
         }
     }
 

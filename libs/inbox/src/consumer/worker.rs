@@ -21,6 +21,7 @@ use futures::{StreamExt as _, stream::FuturesUnordered};
 use sqlx::PgPool;
 use tercet_crash_point::around;
 use tercet_error_chain::chain;
+use tercet_statements::SidePool;
 use tercet_work::inherit;
 use tokio::{
     runtime::Handle,
@@ -35,6 +36,7 @@ use super::{
     metrics::Metrics,
     offsets::TopicPartition,
     options::ConsumerOptions,
+    overflow::Received,
     window::{Message, Window},
 };
 use crate::{Envelope, Error, HandleError, Handled, Handler, dead_letters};
@@ -46,7 +48,7 @@ pub(crate) struct Shared<H> {
     /// For dead letters: their commit waits for the disk.
     pub(crate) pool: PgPool,
     /// For attempts: they must survive a crash of this process, but not one of the database's host.
-    pub(crate) attempts_pool: PgPool,
+    pub(crate) attempts_pool: SidePool,
     /// Limits the messages that are processed concurrently.
     pub(crate) permits: Semaphore,
     /// For messages that were in progress when a process crashed. Only one of them is processed at a time, so
@@ -84,7 +86,7 @@ impl<H: Handler> Worker<H> {
         }
     }
 
-    pub(crate) async fn run(mut self, mut messages: mpsc::Receiver<Envelope>) {
+    pub(crate) async fn run(mut self, mut messages: mpsc::Receiver<Received>) {
         let shared = Arc::clone(&self.shared);
         let pool = &shared.attempts_pool;
         let group = &shared.options.group;
@@ -109,7 +111,7 @@ impl<H: Handler> Worker<H> {
     /// Any of the next messages may have crashed the last owner. Processes them one by one.
     async fn process_suspects(
         &self,
-        messages: &mut mpsc::Receiver<Envelope>,
+        messages: &mut mpsc::Receiver<Received>,
     ) -> Result<(), Stopped> {
         for _ in 0..self.shared.options.batch_max {
             let suspect = tokio::select! {
@@ -117,7 +119,7 @@ impl<H: Handler> Worker<H> {
                 () = self.stop.cancelled() => return Err(Stopped),
                 suspect = messages.recv() => suspect.ok_or(Stopped)?,
             };
-            self.process_suspect(suspect).await?;
+            self.process_suspect(suspect.envelope).await?;
         }
         Ok(())
     }
@@ -133,7 +135,7 @@ impl<H: Handler> Worker<H> {
     /// Starts each message as soon as it arrives and no earlier one with its ordering key is in progress, until the
     /// partition is revoked. If one fails, up to `batch_max` others are still processed. The offset waits for the
     /// failed one.
-    async fn process_all(&self, mut messages: mpsc::Receiver<Envelope>) {
+    async fn process_all(&self, mut messages: mpsc::Receiver<Received>) {
         let mut window = Window::new(self.shared.options.batch_max, H::ordering_key);
         let mut received = Vec::new();
         let mut in_progress = FuturesUnordered::new();
@@ -145,7 +147,7 @@ impl<H: Handler> Worker<H> {
                 () = self.stop.cancelled(), if !is_stopped => is_stopped = true,
                 count = messages.recv_many(&mut received, room), if !is_stopped && room > 0 => {
                     is_stopped = count == 0;
-                    let start = received.drain(..).filter_map(|envelope| window.add(envelope));
+                    let start = received.drain(..).filter_map(|message| window.add(message));
                     in_progress.extend(start.map(|message| self.process_one(message)));
                 }
                 Some(processed) = in_progress.next() => match processed {

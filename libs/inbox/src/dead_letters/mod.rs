@@ -5,7 +5,7 @@ mod redrive;
 mod requests;
 mod store;
 
-pub use query::{DeadLetter, Entry, find, list, log};
+pub use query::{DeadLetter, Entry, find, list, list_summaries, log};
 pub use redrive::{AGE_MAX, OperatorAction, Redriven, redrive};
 pub use requests::{RedriveRequest, request_redrive};
 pub(crate) use requests::{redrive_requested, requested};

@@ -40,6 +40,9 @@ pub struct Entry {
 
 const COLUMNS: &str = "id, consumer, topic, partition, kafka_offset, key, payload, headers, error, \
      parked_at, redriven_at";
+const SUMMARY: &str = "id, consumer, topic, partition, kafka_offset, NULL::text AS key, ''::bytea AS payload, error,
+     parked_at, redriven_at, jsonb_strip_nulls(jsonb_build_object(
+         'ce_id', left(headers->>'ce_id', 1000), 'ce_type', left(headers->>'ce_type', 1000))) AS headers";
 
 /// Lists at most `limit` dead letters, the newest first, with ids below `before`. Redriven ones only if
 /// `all`.
@@ -49,10 +52,31 @@ pub async fn list(
     before: Option<i64>,
     limit: i64,
 ) -> Result<Vec<DeadLetter>, Error> {
+    select(conn, COLUMNS, all, before, limit).await
+}
+
+/// [`list`] without the messages' content, so that a page is small however large they are. Each has only the headers
+/// `ce_id` and `ce_type`, and neither key nor payload.
+pub async fn list_summaries(
+    conn: &mut PgConnection,
+    all: bool,
+    before: Option<i64>,
+    limit: i64,
+) -> Result<Vec<DeadLetter>, Error> {
+    select(conn, SUMMARY, all, before, limit).await
+}
+
+async fn select(
+    conn: &mut PgConnection,
+    columns: &str,
+    all: bool,
+    before: Option<i64>,
+    limit: i64,
+) -> Result<Vec<DeadLetter>, Error> {
     // No condition is switched by a parameter, because a generic plan could not use an index for it.
     let open = if all { "" } else { "AND redriven_at IS NULL" };
     let sql = format!(
-        "SELECT {COLUMNS} FROM dead_letters WHERE id < $1 {open} ORDER BY id DESC LIMIT $2"
+        "SELECT {columns} FROM dead_letters WHERE id < $1 {open} ORDER BY id DESC LIMIT $2"
     );
     let rows = sqlx::query(sqlx::AssertSqlSafe(sql))
         .bind(before.unwrap_or(i64::MAX))

@@ -25,6 +25,12 @@ pub use status::{Problem, Slot, SlotState, Status, largest_unconfirmed, status};
 /// `GRANT SELECT, UPDATE ON outbox_debezium`.
 pub const SCHEMA: &str = include_str!("../../debezium.sql");
 
+/// Leaves the switch to the roles that have that grant. Copy it into a migration after the grant.
+pub const RIGHTS: &str = include_str!("../../debezium_rights.sql");
+
+/// Adds the row of [`SCHEMA`] that a copy of the schema alone lacks.
+pub const INSERT_ROW: &str = "INSERT INTO outbox_debezium DEFAULT VALUES ON CONFLICT DO NOTHING";
+
 /// Who publishes an outbox.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 #[non_exhaustive]

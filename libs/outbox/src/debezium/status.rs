@@ -101,7 +101,10 @@ pub async fn status(conn: &mut PgConnection) -> Result<Status, Error> {
         return Ok(Status::default());
     };
     let name = slot_name(&database);
-    let row = sqlx::query(STATUS).bind(&name).fetch_one(conn).await?;
+    // A copy of the schema alone lacks the row. Its trigger then leaves all events to the relay.
+    let Some(row) = sqlx::query(STATUS).bind(&name).fetch_optional(conn).await? else {
+        return Ok(Status::default());
+    };
     Ok(Status {
         confirmed_id: row.try_get("confirmed_id")?,
         unconfirmed: row.try_get("unconfirmed")?,

@@ -37,6 +37,11 @@ pub(super) async fn step(pool: &PgPool, mode: Mode, options: &RelayOptions) -> R
 
 /// Moves the pending events into the log, in front of all later ones.
 async fn to_debezium(tx: &mut PgConnection, options: &RelayOptions) -> Result<Step, Error> {
+    if has_records(tx).await? {
+        return Ok(Step::Refused(
+            "outbox_records has rows, and Debezium takes only JSON objects",
+        ));
+    }
     let pending = sqlx::query_as(
         "SELECT count(*), count(last_error) FROM (SELECT last_error FROM outbox_pending LIMIT $1) AS pending",
     );
@@ -63,6 +68,13 @@ async fn to_debezium(tx: &mut PgConnection, options: &RelayOptions) -> Result<St
     Ok(Step::Done)
 }
 
+/// Published ones count too, because they can be republished.
+async fn has_records(tx: &mut PgConnection) -> sqlx::Result<bool> {
+    let has_table = sqlx::query_scalar("SELECT to_regclass('outbox_records') IS NOT NULL");
+    let has_rows = sqlx::query_scalar("SELECT EXISTS (SELECT FROM outbox_records)");
+    Ok(has_table.fetch_one(&mut *tx).await? && has_rows.fetch_one(tx).await?)
+}
+
 /// Makes the oldest unconfirmed events pending. The step that takes the last of them switches.
 async fn to_relay(tx: &mut PgConnection, confirmed_id: i64) -> Result<Step, Error> {
     let switch = "UPDATE outbox_debezium SET confirmed_id = NULL, epoch = epoch + 1";
@@ -85,4 +97,33 @@ async fn to_relay(tx: &mut PgConnection, confirmed_id: i64) -> Result<Step, Erro
     let not_yet = sqlx::query("UPDATE outbox_debezium SET confirmed_id = $1");
     not_yet.bind(last_id).execute(tx).await?;
     Ok(Step::Again)
+}
+
+#[cfg(test)]
+mod tests {
+    use tercet_testbed::postgres::TestDatabase;
+
+    use super::*;
+
+    #[tokio::test]
+    async fn switch_waits_until_the_records_are_purged() {
+        let published = "SELECT outbox_append_record(gen_random_uuid(), 'a', '1', 1, 't', 'Gone', NULL, NULL, NULL);
+                         DELETE FROM outbox_pending";
+        let schema = [
+            crate::SCHEMA,
+            crate::RECORDS_SCHEMA,
+            crate::debezium::SCHEMA,
+            published,
+        ];
+        let (database, options) = (
+            TestDatabase::from_sql("switch", &schema).await,
+            RelayOptions::new("a", "//a"),
+        );
+        let switch = || step(database.pool(), Mode::Debezium, &options);
+        assert!(matches!(switch().await, Ok(Step::Refused(_))));
+        crate::purge(database.pool(), std::time::Duration::ZERO)
+            .await
+            .unwrap();
+        assert!(matches!(switch().await, Ok(Step::Done)));
+    }
 }

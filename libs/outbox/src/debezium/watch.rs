@@ -4,11 +4,8 @@ use std::{convert::Infallible, time::Duration};
 
 use sqlx::PgPool;
 use tercet_error_chain::chain;
-use tercet_work::Loop;
-use tokio::{
-    sync::watch,
-    time::{sleep, timeout},
-};
+use tercet_work::Rounds;
+use tokio::{sync::watch, time::timeout};
 
 use super::{
     Mode, Status,
@@ -65,15 +62,16 @@ impl Watcher {
     }
 
     pub(crate) async fn run(mut self) -> Infallible {
-        let health = Loop::new("debezium-watch");
+        let mut rounds = Rounds::new("debezium-watch", POLL_SLOW);
         loop {
-            let polled = timeout(POLL_TIMEOUT, self.poll()).await;
-            let polled = polled.unwrap_or_else(|_| Err(Error::unresponsive()));
-            let pause = health.report(polled).unwrap_or_else(|error| {
-                self.report_error(&error);
-                POLL_SLOW
-            });
-            sleep(pause).await;
+            let round = async {
+                let polled = timeout(POLL_TIMEOUT, self.poll()).await;
+                let polled = polled.unwrap_or_else(|_| Err(Error::unresponsive()));
+                polled.inspect_err(|error| self.report_error(error))
+            };
+            if let Some(pause) = rounds.run(round).await {
+                rounds.next_in(pause);
+            }
         }
     }
 
@@ -124,7 +122,8 @@ impl Watcher {
     fn objection(&mut self, status: &Status) -> Option<String> {
         if status.slot.name.is_empty() {
             return Some(
-                "the database is a standby, or lacks the table outbox_debezium".to_owned(),
+                "the database is a standby, or lacks the table outbox_debezium or its row"
+                    .to_owned(),
             );
         }
         if let Some(fault) = status.slot.fault() {
@@ -143,8 +142,6 @@ impl Watcher {
         if is_idle || self.wanted == Some(Mode::Debezium) {
             let problem = Some(chain(error));
             self.report(&Activation { is_idle, problem });
-        } else {
-            tracing::debug!(error = chain(error), "cannot read who publishes the outbox");
         }
     }
 

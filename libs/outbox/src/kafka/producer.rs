@@ -3,8 +3,12 @@
 //! Without `linger.ms`, librdkafka sends a backlog in requests of a few records, which cost both sides much CPU time.
 //! With it, every single event waits, and a client cannot change it. The order does not depend on the client, because
 //! the relay sends an aggregate's next event only after an acknowledgement.
+//!
+//! A topic's `max.message.bytes` limits a whole batch, and librdkafka does not split one that is refused. So two more
+//! clients with smaller batches are created when they are needed.
 
 use std::{
+    collections::BTreeMap,
     sync::{Arc, Mutex, OnceLock, PoisonError},
     time::Duration,
 };
@@ -19,12 +23,33 @@ use tercet_connect::kafka::KafkaSettings;
 use tokio::time::Instant;
 
 use super::{Log, METADATA_TIMEOUT};
+use crate::PublishError;
 
 /// With more records in flight, the producer is busy.
 const BUSY_ABOVE: usize = 64;
 /// It stays busy between one batch's reports and the next batch.
 const BUSY_LASTS: Duration = Duration::from_millis(50);
 const RETRY_AFTER: Duration = Duration::from_secs(5);
+/// Then a topic gets large batches again, because the cause may have been a single record.
+const SMALLER_LASTS: Duration = Duration::from_mins(1);
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Batches {
+    Large,
+    Small,
+    /// A refusal is certainly this record's own.
+    Single,
+}
+
+impl Batches {
+    pub(super) fn smaller(self) -> Option<Self> {
+        match self {
+            Self::Large => Some(Self::Small),
+            Self::Small => Some(Self::Single),
+            Self::Single => None,
+        }
+    }
+}
 
 /// Each record in flight holds an `Arc` of it.
 pub(super) struct Producer {
@@ -34,6 +59,10 @@ pub(super) struct Producer {
     /// Set when it is first needed and has connected. The thread that connects it holds a second `Arc`.
     collecting: Arc<OnceLock<Client>>,
     busy_until: Mutex<Instant>,
+    small: OnceLock<Client>,
+    single: OnceLock<Client>,
+    /// The topics that have accepted only smaller batches, and when.
+    limited: Mutex<BTreeMap<String, (Batches, Instant)>>,
 }
 
 impl Producer {
@@ -48,6 +77,9 @@ impl Producer {
             immediate: Client::new(&config, log)?,
             collecting: Arc::default(),
             busy_until: Mutex::new(Instant::now()),
+            small: OnceLock::new(),
+            single: OnceLock::new(),
+            limited: Mutex::default(),
             config,
             log: log.clone(),
         }))
@@ -55,6 +87,37 @@ impl Producer {
 
     pub(super) fn immediate(&self) -> &FutureProducer<Log> {
         &self.immediate.handle
+    }
+
+    pub(super) fn batches_for(&self, topic: &str) -> Batches {
+        let limited = self.limited.lock().unwrap_or_else(PoisonError::into_inner);
+        let recent = limited
+            .get(topic)
+            .filter(|(_, at)| at.elapsed() < SMALLER_LASTS);
+        recent.map_or(Batches::Large, |(batches, _)| *batches)
+    }
+
+    pub(super) fn keep_batches(&self, topic: String, batches: Batches) {
+        let mut limited = self.limited.lock().unwrap_or_else(PoisonError::into_inner);
+        limited.insert(topic, (batches, Instant::now()));
+    }
+
+    pub(super) fn client(
+        self: &Arc<Self>,
+        batches: Batches,
+    ) -> Result<&FutureProducer<Log>, PublishError> {
+        let (slot, setting, value) = match batches {
+            Batches::Large => return Ok(self.for_next_record()),
+            // The default of Kafka's Java client.
+            Batches::Small => (&self.small, "batch.size", "16384"),
+            Batches::Single => (&self.single, "batch.num.messages", "1"),
+        };
+        if let Some(client) = slot.get() {
+            return Ok(&client.handle);
+        }
+        let client = Client::new(self.config.clone().set(setting, value), &self.log);
+        let client = client.map_err(|error| PublishError::Fatal(error.to_string()))?;
+        Ok(&slot.get_or_init(|| client).handle)
     }
 
     pub(super) fn for_next_record(self: &Arc<Self>) -> &FutureProducer<Log> {
@@ -104,8 +167,12 @@ impl Producer {
 
     /// Reports all records as failed.
     pub(super) fn purge(&self) {
-        let collecting = self.collecting.get().into_iter();
-        for client in collecting.chain([&self.immediate]) {
+        let others = [&*self.collecting, &self.small, &self.single];
+        for client in others
+            .into_iter()
+            .filter_map(OnceLock::get)
+            .chain([&self.immediate])
+        {
             client
                 .handle
                 .purge(PurgeConfig::default().queue().inflight().non_blocking());

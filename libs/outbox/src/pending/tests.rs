@@ -7,7 +7,7 @@ use super::*;
 use crate::{
     SCHEMA,
     pool::own_pool,
-    select::{self, Filter, Stop, WINDOW, Wanted},
+    select::{Filter, Follow, Scan, Stop, WINDOW, Wanted},
 };
 
 const EVENTS: i64 = 30_000;
@@ -46,22 +46,30 @@ macro_rules! reads_at_most {
 
 /// Returns the number of events that a scan has found.
 async fn run_each_statement(conn: &mut PgConnection) -> usize {
-    let filter = Filter {
+    let filter = || Filter {
         partitions: (0..32).collect(),
         known: Vec::new(),
+        bytes: usize::MAX,
     };
-    let (from, none) = ((EVENTS / 3, 0), Positions::new());
-    let (rows, _) = reads_at_most!(500, conn, select::scan(conn, &filter, &none, from, BATCH));
+    let mut scan = Scan {
+        filter: filter(),
+        except: Vec::new(),
+        from: EVENTS / 3,
+        retries_from: Some(0),
+        events: 8_000,
+    };
+    scan.filter.bytes = 1;
+    let (first, _) = reads_at_most!(100, conn, scan.run(conn, &mut true));
+    (scan.filter, scan.events) = (filter(), BATCH);
+    let (rows, _) = reads_at_most!(500, conn, scan.run(conn, &mut false));
+    assert_eq!(first.len(), rows.len().min(1));
     let ids: Vec<i64> = rows.iter().map(|row| row.id).collect();
     let blocked: Positions = rows
         .iter()
         .map(|row| (row.aggregate(), row.aggregate_version))
         .collect();
-    let (_, stop) = reads_at_most!(
-        WINDOW + 500,
-        conn,
-        select::scan(conn, &filter, &blocked, from, BATCH)
-    );
+    scan.except = blocked.keys().map(|it| it.id.clone()).collect();
+    let (_, stop) = reads_at_most!(WINDOW + 500, conn, scan.run(conn, &mut false));
     assert_eq!(matches!(stop, Stop::End(_)), rows.is_empty());
     let failure = |id: &i64| Failure {
         id: *id,
@@ -76,7 +84,7 @@ async fn run_each_statement(conn: &mut PgConnection) -> usize {
     reads_at_most!(
         1_000,
         conn,
-        unblock_first(conn, &filter.partitions, &Aggregate::default())
+        unblock_first(conn, &filter().partitions, &Aggregate::default())
     );
     let unblocked = reads_at_most!(1_000, conn, mark_published(conn, &ids, true));
     let wanted = |it: Unblocked| Wanted {
@@ -84,16 +92,19 @@ async fn run_each_statement(conn: &mut PgConnection) -> usize {
         after_version: it.published_version,
         events: 2,
     };
-    let wanted: Vec<Wanted> = unblocked.into_iter().map(wanted).collect();
-    let next = reads_at_most!(2_000, conn, select::follow(conn, &filter, &wanted));
-    assert_eq!(next.len(), wanted.len() * 2);
+    let follow = Follow {
+        filter: filter(),
+        wanted: unblocked.into_iter().map(wanted).collect(),
+    };
+    let next = reads_at_most!(2_000, conn, follow.run(conn, &mut false));
+    assert_eq!(next.len(), follow.wanted.len() * 2);
     rows.len()
 }
 
 #[tokio::test]
 async fn statements_read_few_rows_of_any_backlog() {
     for aggregates in [1, 100, EVENTS] {
-        let database = TestDatabase::from_sql("outbox", &[SCHEMA]).await;
+        let database = TestDatabase::from_sql("outbox", &[SCHEMA, crate::RECORDS_SCHEMA]).await;
         let mut session = own_pool(database.pool()).acquire().await.unwrap();
         let mut tx = session.begin().await.unwrap();
         // The first plans are made for empty tables, as in a relay that was idle before an outage.

@@ -12,7 +12,6 @@ use crate::{
         Mode,
         watch::{Activation, Watcher},
     },
-    pool,
 };
 
 impl<P: Publisher> Relay<P> {
@@ -29,12 +28,16 @@ impl<P: Publisher> Relay<P> {
             is_idle,
             problem: is_idle.then(|| "starting".to_owned()),
         });
-        self.activation = activation;
-        let watcher = Watcher::new(self.service_pool.clone(), self.options.clone(), sender);
+        self.problems.activation = activation;
+        let watcher = Watcher::new(
+            self.sessions.service_pool.clone(),
+            self.options.clone(),
+            sender,
+        );
         let follow = async {
             while !shutdown.is_cancelled() {
                 shutdown.run_until_cancelled(self.wait_until_needed()).await;
-                if !self.activation.borrow().is_idle {
+                if !self.problems.activation.borrow().is_idle {
                     self.publish_while_needed(&shutdown).await;
                 }
             }
@@ -49,18 +52,20 @@ impl<P: Publisher> Relay<P> {
     /// Meanwhile it purges old events, and reports the problem of the connector as its health.
     async fn wait_until_needed(&mut self) {
         let mut purge = pin!(purge_regularly(
-            self.service_pool.clone(),
+            self.sessions.pool.clone(),
             self.options.keep
         ));
         loop {
-            let Activation { is_idle, problem } = self.activation.borrow_and_update().clone();
+            let Activation { is_idle, problem } =
+                self.problems.activation.borrow_and_update().clone();
             if !is_idle {
                 return;
             }
-            self.health
+            self.problems
+                .health
                 .send_replace(problem.map_or(Health::Ready, Health::NotReady));
             tokio::select! {
-                _ = self.activation.changed() => {}
+                _ = self.problems.activation.changed() => {}
                 () = &mut purge => {}
             }
         }
@@ -69,7 +74,7 @@ impl<P: Publisher> Relay<P> {
     /// Afterwards the relay can start again.
     async fn publish_while_needed(&mut self, shutdown: &CancellationToken) {
         let stop = shutdown.child_token();
-        let mut activation = self.activation.clone();
+        let mut activation = self.problems.activation.clone();
         let relieved = async {
             stop.run_until_cancelled(activation.wait_for(|state| state.is_idle))
                 .await;
@@ -78,6 +83,6 @@ impl<P: Publisher> Relay<P> {
         // Debezium has published the events that were handed over meanwhile.
         drop(self.wake.take());
         tokio::join!(self.publish_until(&stop), relieved);
-        self.pool = pool::fresh(&self.pool);
+        self.sessions.replace();
     }
 }

@@ -2,7 +2,7 @@
 //! without a read of the table. They are in the table too, so one that is lost here is read from there.
 
 use super::state::Relay;
-use crate::{Publisher, publish_order::MustRead, row::Row, wake::Handover};
+use crate::{Publisher, publish_order::MustRead, wake::Handover};
 
 impl<P: Publisher> Relay<P> {
     /// Sends the events that were handed over, if it is certain that no other event precedes them. Returns
@@ -11,17 +11,14 @@ impl<P: Publisher> Relay<P> {
         let Handover {
             events,
             mut must_read,
+            ..
         } = self.wake.take();
         let mut batch = None;
-        for row in events.into_iter().map(Row::from) {
+        for row in events {
             if self.leases.epoch(row.partition).is_none() {
                 continue; // another relay publishes it
             }
-            if self.room() == 0 {
-                return true;
-            }
-            self.scan_start.handed_over(row.id);
-            match self.queues.push_committed(row) {
+            match self.worklist.handed_over(row) {
                 Ok(Some(row)) => self.send(row, &mut batch),
                 Ok(None) => {}
                 Err(MustRead) => must_read = true,

@@ -2,9 +2,8 @@
 
 use std::{sync::Arc, time::Duration};
 
-use sqlx::PgPool;
-use tercet_error_chain::chain;
-use tercet_work::{Loop, inherit};
+use tercet_statements::SidePool;
+use tercet_work::{Rounds, inherit};
 use tokio::{
     sync::watch,
     task::JoinSet,
@@ -12,70 +11,85 @@ use tokio::{
 };
 
 use super::state::Relay;
-use crate::{Error, Publisher, pending, pool, purge};
+use crate::{Error, Publisher, pending, purge};
 
 /// How often the connection to the broker is checked.
 const CHECK_BROKER_EVERY: Duration = Duration::from_secs(1);
 const PURGE_EVERY: Duration = Duration::from_mins(10);
 
+/// When partitions above the relay's share are released.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Release {
+    Now,
+    /// The reports are not stored yet, so the next owner would publish their events again.
+    Later,
+}
+
 impl<P: Publisher> Relay<P> {
     /// Renews, shares and claims partitions. If a partition was lost while a record of it is in flight, the
     /// producer is recreated, which purges the record. The partition's new owner sends it.
-    pub(super) async fn renew_leases(&mut self) -> Result<(), Error> {
-        pool::follow(&self.pool, &self.service_pool);
-        let mut session = self.session().await?;
-        let can_publish = self.connection_error.borrow().is_none();
-        let (queues, before) = (&self.queues, self.leases.usable());
+    pub(super) async fn renew_leases(&mut self, release: Release) -> Result<(), Error> {
+        let mut session = self.sessions.take().await?;
+        let can_publish = self.problems.connection.borrow().is_none();
+        let (queues, before) = (self.worklist.queues(), self.leases.usable());
+        let is_busy = |partition| release == Release::Later || queues.has_events_of(partition);
         let lost = self
             .leases
-            .renew(&mut session, can_publish, |partition| {
-                queues.has_events_of(partition)
-            })
+            .renew(&mut session.conn, can_publish, is_busy)
             .await?;
-        self.session = Some(session);
-        self.has_marks |= self.leases.usable() != before; // those of a former owner
+        self.sessions.finish(session).await?;
         self.wake.set_alone(self.leases.is_alone());
         if lost
             .iter()
-            .any(|partition| self.queues.has_events_of(*partition))
+            .any(|partition| queues.has_events_of(*partition))
         {
             tracing::warn!(?lost, "outbox partitions lost with records in flight");
-            self.producer_failed = true;
+            self.problems.producer_failed = true;
         }
-        let leases = &self.leases;
-        self.queues
-            .retain_partitions(|partition| leases.epoch(partition).is_some());
-        self.metrics.leased(self.leases.usable().len());
+        let (leases, usable) = (&self.leases, self.leases.usable());
+        if usable != before || !lost.is_empty() {
+            self.worklist
+                .leases_changed(|partition| leases.epoch(partition).is_some());
+        }
+        self.metrics.leased(usable.len());
         Ok(())
+    }
+
+    pub(super) fn renew_every(&self) -> Duration {
+        self.options.lease / 5
     }
 
     /// Recreates the producer after it has failed, or to purge records of lost partitions. The events are
     /// read again.
     pub(super) async fn recreate_producer(&mut self) -> Result<(), Error> {
-        self.publish_health();
+        self.problems.publish();
         tracing::warn!("recreating Kafka producer");
         self.publisher.rebuild().await?;
         // Purged records are reported immediately. All others within the delivery timeout.
         self.process_all_reports(Instant::now() + self.publisher.delivery_timeout())
             .await;
         self.store_reports().await?;
-        self.producer_failed = false;
+        self.problems.producer_failed = false;
         Ok(())
     }
 
-    /// Unblocks events that are marked as blocked without need, and measures the backlog.
+    /// Unblocks events that are marked as blocked without need, measures the backlog, and inspects the tables.
     pub(super) async fn maintain(&mut self) -> Result<(), Error> {
-        let mut session = self.session().await?;
+        let (mut session, partitions) = (self.sessions.begin().await?, self.leases.usable());
         let (released, has_marks, next) =
-            pending::unblock_first(&mut session, &self.leases.usable(), &self.check_from).await?;
-        (self.has_marks, self.check_from) = (has_marks, next);
+            pending::unblock_first(&mut session.conn, &partitions, &self.inspection.marks_from)
+                .await?;
+        self.worklist.counted_marks(has_marks);
+        self.inspection.marks_from = next;
         if released > 0 {
-            self.scan_start.read_all();
+            self.worklist.read_all();
             tracing::debug!(released, "blocked events released");
         }
-        self.metrics.backlog(&pending::backlog(&mut session).await?);
-        self.session = Some(session);
-        Ok(())
+        self.metrics
+            .backlog(&pending::backlog(&mut session.conn).await?);
+        let found = self.inspection.run(&mut session.conn, &partitions).await?;
+        self.problems.inspected(found);
+        Ok(self.sessions.finish(session).await?)
     }
 
     /// Starts the tasks for notifications, the purge, and the check of the broker.
@@ -83,13 +97,13 @@ impl<P: Publisher> Relay<P> {
         let mut tasks = JoinSet::new();
         let owner = self.options.owner.clone();
         let wake = self.wake.clone();
-        let pool = self.pool.clone();
+        let pool = self.sessions.pool.clone();
         tasks.spawn(wake.clone().send(pool.clone(), owner.clone()));
         tasks.spawn(wake.listen(pool.clone(), owner));
         tasks.spawn(inherit(purge_regularly(pool, self.options.keep)));
         tasks.spawn(check_broker(
             Arc::clone(&self.publisher),
-            self.connection_error.clone(),
+            self.problems.connection.clone(),
         ));
         tasks
     }
@@ -106,16 +120,15 @@ async fn check_broker(
     }
 }
 
-pub(super) async fn purge_regularly(pool: PgPool, keep: Duration) {
-    let health = Loop::new("outbox-purge");
+pub(super) async fn purge_regularly(pool: SidePool, keep: Duration) {
+    let mut rounds = Rounds::new("outbox-purge", PURGE_EVERY);
     loop {
-        match health.report(purge(&pool, keep).await) {
-            Ok(0) => {}
-            Ok(purged) => tracing::info!(purged, "old outbox events deleted"),
-            Err(error) => {
-                tracing::warn!(error = chain(&error), "deleting old outbox events failed");
-            }
+        let round = async {
+            drop(pool.acquire().await?);
+            purge(pool.pool(), keep).await
+        };
+        if let Some(purged @ 1..) = rounds.run(round).await {
+            tracing::info!(purged, "old outbox events deleted");
         }
-        sleep(health.pause(PURGE_EVERY)).await;
     }
 }

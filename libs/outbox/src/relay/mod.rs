@@ -13,6 +13,8 @@
 mod activation;
 mod handover;
 mod health;
+mod inspection;
+mod link;
 mod maintenance;
 mod pace;
 mod pass;

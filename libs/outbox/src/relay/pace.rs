@@ -12,14 +12,20 @@ pub(super) const GATHER: Duration = Duration::from_millis(5);
 /// leaves there are published again.
 pub(super) const STORE_WITHIN: Duration = Duration::from_millis(200);
 
+const DOUBLINGS_MAX: u32 = 6;
+const DOUBLING_LASTS: Duration = Duration::from_mins(1);
+const SLOWEST_LASTS: Duration = Duration::from_mins(10);
+
 pub(super) struct Pace {
     pub(super) leases_at: Instant,
     pub(super) maintenance_at: Instant,
     pub(super) read_at: Instant,
     /// When a read last found events.
     pub(super) found_at: Instant,
-    /// The last read found more events than there was room for.
-    pub(super) has_more: bool,
+    /// The timeouts in a row, and the time of the last. Each doubles the next one, so that the slowest read ends.
+    timeouts: Option<(u32, Instant)>,
+    /// The slowest recent step that has read events, and when it ended.
+    slowest: Option<(Duration, Instant)>,
     /// When the processed delivery reports are stored.
     pub(super) store_at: Option<Instant>,
     poll: Duration,
@@ -35,7 +41,8 @@ impl Pace {
             maintenance_at: now,
             read_at: now,
             found_at: now,
-            has_more: false,
+            timeouts: None,
+            slowest: None,
             store_at: None,
             poll: poll_min,
             poll_min,
@@ -44,7 +51,7 @@ impl Pace {
     }
 
     /// Sets the next read: soon if events were found, and otherwise at a growing interval.
-    pub(super) fn has_read(&mut self, found: usize, more: bool) {
+    pub(super) fn has_read(&mut self, found: usize) {
         let now = Instant::now();
         self.poll = if found == 0 {
             (self.poll * 2).min(self.poll_max)
@@ -52,8 +59,28 @@ impl Pace {
             self.found_at = now;
             self.poll_min
         };
-        self.has_more = more;
         self.read_at = now + self.poll;
+    }
+
+    pub(super) fn step_timeout(&mut self, usual: Duration) -> Duration {
+        self.timeouts
+            .take_if(|(_, at)| at.elapsed() > DOUBLING_LASTS);
+        self.slowest.take_if(|(_, at)| at.elapsed() > SLOWEST_LASTS);
+        let doubled = usual * (1 << self.timeouts.map_or(0, |it| it.0));
+        doubled.max(self.slowest.map_or(usual, |it| it.0 * 2))
+    }
+
+    pub(super) fn timed_out(&mut self) {
+        let count = self.timeouts.map_or(1, |it| it.0 + 1);
+        self.timeouts = Some((count.min(DOUBLINGS_MAX), Instant::now()));
+    }
+
+    /// `is_at_end`: nothing is left that could have caused a timeout.
+    pub(super) fn step_ended(&mut self, took: Duration, events: usize, is_at_end: bool) {
+        self.timeouts.take_if(|_| is_at_end);
+        if events > 0 && self.slowest.is_none_or(|it| it.0 < took) {
+            self.slowest = Some((took, Instant::now()));
+        }
     }
 
     /// An event was committed.
@@ -81,16 +108,28 @@ impl Pace {
 mod tests {
     use super::*;
 
+    #[tokio::test(start_paused = true)]
+    async fn timeout_grows_for_a_slow_read_and_returns_to_the_usual_one() {
+        let (mut pace, usual) = (Pace::new(GATHER, GATHER), Duration::from_secs(7));
+        pace.timed_out();
+        pace.timed_out();
+        assert_eq!(pace.step_timeout(usual), usual * 4);
+        pace.step_ended(usual * 3, 1, true);
+        assert_eq!(pace.step_timeout(usual), usual * 6);
+        tokio::time::advance(SLOWEST_LASTS * 2).await;
+        assert_eq!(pace.step_timeout(usual), usual);
+    }
+
     #[test]
     fn single_event_is_read_immediately_and_close_ones_together() {
         let mut pace = Pace::new(Duration::from_millis(50), Duration::from_millis(500));
-        pace.has_read(1, false);
+        pace.has_read(1);
         let found_at = pace.found_at;
         for _ in 0..3 {
             pace.committed();
             assert_eq!(pace.read_at, found_at + GATHER);
         }
-        pace.has_read(0, false);
+        pace.has_read(0);
         assert!(pace.read_at > found_at + GATHER, "no event was committed");
         pace.committed();
         assert_eq!(

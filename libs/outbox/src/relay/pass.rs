@@ -2,8 +2,8 @@
 
 use futures::StreamExt;
 
-use super::state::Relay;
-use crate::{Error, Publisher};
+use super::{maintenance::Release, state::Relay};
+use crate::{Error, Publisher, leases, select::Stop, worklist::Poll};
 
 /// The result of [`Relay::one_pass`]: row numbers, in the order of the delivery reports.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -17,22 +17,33 @@ pub struct Pass {
 impl<P: Publisher> Relay<P> {
     /// Reads once, and publishes everything that was read. [`run`](Self::run) does this continuously.
     pub async fn one_pass(&mut self) -> Result<Pass, Error> {
-        self.renew_leases().await?;
-        if self.producer_failed {
+        // The pass before may have failed, or been dropped.
+        self.worklist.interrupted();
+        self.renew_leases(Release::Now).await?;
+        if self.leases.usable().is_empty() {
+            let mut session = self.sessions.take().await?;
+            if !leases::restore_partitions(&mut session.conn).await? {
+                return Err(Error::PartitionsMissing);
+            }
+            self.sessions.finish(session).await?;
+            self.renew_leases(Release::Now).await?;
+        }
+        if self.problems.producer_failed {
             self.recreate_producer().await?;
         }
-        self.scan_start.read_all();
-        self.store_reports().await?; // those of a pass that failed
-        self.read().await?;
-        while self.unfinished_scan.is_some() {
-            self.read().await?;
-        }
+        self.store_reports().await?;
+        while let Some(Stop::Window(_)) = self.read(Poll::Whole).await?.scan {}
         while let Some(report) = self.in_flight.next().await {
             self.process_report(report);
         }
         let pass = Pass {
-            published: self.published.clone(),
-            failed: self.failures.iter().map(|failure| failure.id).collect(),
+            published: self.worklist.published().to_vec(),
+            failed: self
+                .worklist
+                .failures()
+                .iter()
+                .map(|failure| failure.id)
+                .collect(),
         };
         self.store_reports().await?;
         Ok(pass)

@@ -1,176 +1,122 @@
-//! Reads pending events from the table and sends them. Every committed event can be found this way, also one whose
-//! process crashed directly after the commit.
-//!
-//! 1. *Scan* the pending rows of the leased partitions, oldest first, as many as there is room for. Rows that this
-//!    relay has queued or published already are left out.
-//! 2. Add each row to its aggregate's queue, and send it if no other event precedes it.
-//! 3. *Mark* the rows that are blocked by an earlier event, so that later scans do not return them again and again.
-//! 4. When the events before marked rows are published, *follow* their aggregate: read its next versions directly.
+//! Runs the statements that the [`Worklist`](crate::worklist::Worklist) asks for, and sends what they find. Every
+//! committed event can be found this way, also one whose process crashed directly after the commit.
 //!
 //! A read removes no row. That happens only after the broker's acknowledgement, so after a crash the next relay reads
 //! the same events.
 
-use std::{collections::HashSet, mem, time::Duration};
+use std::time::Duration;
 
-use tokio::time::Instant;
+use tercet_error_chain::chain;
+use tokio::time::{Instant, timeout};
+use tokio_util::sync::CancellationToken;
 
-use super::state::Relay;
+use super::{maintenance::Release, state::Relay};
 use crate::{
     Error, Publisher, pending,
-    publish_order::{AggregateQueues, Placement},
-    row::Row,
-    select::{self, Filter, Stop, Wanted},
+    pool::Session,
+    select::{Filter, Stop},
+    worklist::{Next, Poll},
 };
 
-/// If many aggregates have a backlog, some get this many events, and the others wait for their turn.
-const FOLLOW_MIN: usize = 8;
-
-/// A scan takes several statements if it passes over many rows.
-#[derive(Debug, Clone, Copy)]
-pub(super) struct Scan {
-    from: i64,
-    retries_after: i64,
-    is_full: bool,
-    took: Duration,
+/// What a round has read.
+#[derive(Default)]
+pub(super) struct Found {
+    pub(super) events: usize,
+    pub(super) scan: Option<Stop>,
 }
 
 impl<P: Publisher> Relay<P> {
-    /// All steps, once. Returns the number of rows.
-    pub(super) async fn read(&mut self) -> Result<usize, Error> {
-        let found = self.follow().await? + self.scan(self.room()).await?;
-        self.mark_blocked().await?;
-        Ok(found)
+    /// One round.
+    pub(super) async fn read(&mut self, poll: Poll) -> Result<Found, Error> {
+        let mut found = Found::default();
+        loop {
+            let sends = match self.worklist.next(Instant::now(), &self.readable(), poll) {
+                Next::Follow(follow) => {
+                    let read = |mut it: Session| async {
+                        Ok((follow.run(&mut it.conn, &mut it.has_records).await?, it))
+                    };
+                    let (rows, took) = self.keeping_leases(&follow.filter, read).await?;
+                    found.events += rows.len();
+                    self.worklist.followed(rows, took)
+                }
+                Next::Scan(scan) => {
+                    let read = |mut it: Session| async {
+                        Ok((scan.run(&mut it.conn, &mut it.has_records).await?, it))
+                    };
+                    let ((rows, stop), took) = self.keeping_leases(&scan.filter, read).await?;
+                    (found.events, found.scan) = (found.events + rows.len(), Some(stop));
+                    self.worklist
+                        .scanned(&scan, (rows, stop), Instant::now(), took)
+                }
+                Next::Mark(blocked) => {
+                    let mut session = self.sessions.begin().await?;
+                    let more = self
+                        .while_sending(pending::mark_blocked(&mut session.conn, &blocked))
+                        .await?;
+                    self.sessions.finish(session).await?;
+                    self.worklist.marked(more);
+                    continue;
+                }
+                Next::Wait => return Ok(found),
+            };
+            let mut batch = None;
+            for row in sends {
+                self.send(row, &mut batch);
+            }
+        }
     }
 
-    /// Runs one statement of a scan. Returns the number of rows.
-    pub(super) async fn scan(&mut self, limit: usize) -> Result<usize, Error> {
-        let unfinished = self.unfinished_scan.take();
-        let (filter, blocked) = (self.filter(), self.blocked.clone());
-        if filter.partitions.is_empty() || limit == 0 || self.producer_failed {
-            return Ok(0);
+    /// The partitions whose events could be sent now.
+    pub(super) fn readable(&self) -> Vec<i16> {
+        if self.problems.producer_failed {
+            Vec::new()
+        } else {
+            self.leases.usable()
         }
-        let mut session = self.session().await?;
-        let started = Instant::now();
-        let mut scan = unfinished.unwrap_or_else(|| {
-            let from = self.scan_start.start(started, &filter.partitions);
-            Scan {
-                from,
-                retries_after: self.retries.start(from == 0),
-                is_full: from == 0,
-                took: Duration::ZERO,
-            }
-        });
-        let after = (scan.from, scan.retries_after);
-        let read = select::scan(&mut session, &filter, &blocked, after, limit);
-        let (rows, stop) = self.while_sending(read).await?;
-        self.session = Some(session);
-        let now = Instant::now();
-        scan.took += now - started;
-        let found = self.queue(rows, AggregateQueues::push);
-        match stop {
-            Stop::Window(from) => self.unfinished_scan = Some(Scan { from, ..scan }),
-            Stop::End(last) => self.scan_start.finished(now, scan.took, last, true),
-            Stop::Limit(last) => {
-                self.scan_start.finished(now, scan.took, last, false);
-                if scan.is_full {
-                    self.retries.limit_reached();
+    }
+
+    /// Returns the result of `read`, and its time. On a slow link a single event can take longer than a lease, so the
+    /// leases are renewed meanwhile, on a second connection.
+    async fn keeping_leases<T, F>(
+        &mut self,
+        filter: &Filter,
+        read: impl FnOnce(Session) -> F,
+    ) -> Result<(T, Duration), Error>
+    where
+        F: Future<Output = Result<(T, Session), Error>>,
+    {
+        let read = read(self.sessions.begin_read().await?);
+        let (started, done) = (Instant::now(), CancellationToken::new());
+        let read = async {
+            let _done = done.drop_guard_ref();
+            let (rows, mut session) = read.await?;
+            let took = started.elapsed();
+            session.end().await?;
+            Ok::<_, Error>((rows, session, took))
+        };
+        let renew = async {
+            while self
+                .while_sending(timeout(self.renew_every(), done.cancelled()))
+                .await
+                .is_err()
+            {
+                if let Err(error) = self.renew_leases(Release::Later).await {
+                    tracing::debug!(
+                        error = chain(&error),
+                        "outbox leases not renewed during a read"
+                    );
                 }
             }
+        };
+        let (rows, session, took) = tokio::join!(biased; Box::pin(read), Box::pin(renew)).0?;
+        self.sessions.finish(session).await?;
+        if !filter
+            .partitions
+            .iter()
+            .all(|it| self.leases.may_queue(*it))
+        {
+            self.renew_leases(Release::Later).await?;
         }
-        Ok(found)
-    }
-
-    /// Refills the queues of the unblocked aggregates. Returns the number of rows.
-    pub(super) async fn follow(&mut self) -> Result<usize, Error> {
-        let wanted = self.wanted();
-        if wanted.is_empty() {
-            return Ok(0);
-        }
-        let (mut session, filter) = (self.session().await?, self.filter());
-        let rows = self
-            .while_sending(select::follow(&mut session, &filter, &wanted))
-            .await?;
-        self.session = Some(session);
-        let found = self.queue(rows, AggregateQueues::refill);
-        // The marks must stay ahead of the queue: only a marked row makes the relay follow its aggregate again.
-        for (aggregate, marked) in &mut self.blocked {
-            if let Some((_, queued)) = self.queues.queued(aggregate) {
-                *marked = queued.max(*marked);
-            }
-        }
-        Ok(found)
-    }
-
-    /// Divides the room among the unblocked aggregates. A quarter of the relay stays free for the others.
-    fn wanted(&mut self) -> Vec<Wanted> {
-        let unblocked = mem::take(&mut self.unblocked);
-        let in_flight_max = self.options.in_flight_max;
-        let aggregates = self.queues.aggregates() + unblocked.len();
-        let share = (in_flight_max / 2 / aggregates.max(1)).max(FOLLOW_MIN);
-        let mut room = self.room().saturating_sub(in_flight_max / 4);
-        let mut wanted = Vec::new();
-        for it in unblocked {
-            let queue = self.queues.queued(&it.aggregate);
-            let (queued, after_version) = queue.unwrap_or((0, it.published_version));
-            let events = share.saturating_sub(queued).min(room);
-            room -= events;
-            if events > 0 {
-                wanted.push(Wanted {
-                    aggregate: it.aggregate,
-                    after_version,
-                    events,
-                });
-            } else if queued == 0 {
-                self.scan_start.reread(it.id);
-            }
-        }
-        wanted
-    }
-
-    /// Marks some of the blocked rows.
-    pub(super) async fn mark_blocked(&mut self) -> Result<(), Error> {
-        if self.blocked.is_empty() {
-            return Ok(());
-        }
-        self.has_marks = true;
-        let (mut session, blocked) = (self.session().await?, self.blocked.clone());
-        self.blocked = self
-            .while_sending(pending::mark_blocked(&mut session, &blocked))
-            .await?;
-        self.session = Some(session);
-        Ok(())
-    }
-
-    fn filter(&self) -> Filter {
-        let failed = self.failures.iter().map(|failure| failure.id);
-        let reported = self.published.iter().copied().chain(failed);
-        Filter {
-            partitions: self.leases.usable(),
-            known: self.queues.ids().chain(reported).collect(),
-        }
-    }
-
-    /// Queues the rows, and sends those that no other event precedes. Returns their number.
-    fn queue(&mut self, rows: Vec<Row>, add: fn(&mut AggregateQueues, Row) -> Placement) -> usize {
-        let found = rows.len();
-        let published: HashSet<i64> = self.published.iter().copied().collect();
-        let mut batch = None;
-        for mut row in rows {
-            if row.is_retry && !self.retries.admit(row.id) {
-                continue; // the next scan includes no retries, and finds the rows after it
-            }
-            let blocked_after = row.previous.unwrap_or(row.aggregate_version);
-            if row.previous_id.is_some_and(|id| published.contains(&id)) {
-                row.previous = None; // acknowledged, and not deleted yet
-            }
-            match add(&mut self.queues, row) {
-                Placement::Send(row) => self.send(row, &mut batch),
-                Placement::Queued => {}
-                Placement::Blocked(aggregate) => {
-                    self.blocked.entry(aggregate).or_insert(blocked_after);
-                }
-            }
-        }
-        found
+        Ok((rows, took))
     }
 }

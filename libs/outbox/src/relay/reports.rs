@@ -6,12 +6,16 @@ use futures::{FutureExt, StreamExt};
 use tercet_crash_point::around;
 use tokio::time::{Instant, timeout_at};
 
-use super::state::{Relay, Report};
+use super::{
+    link::is_slow,
+    state::{Relay, Report},
+};
 use crate::{
     Error, PublishError, Publisher,
     pending::{self, Failure},
     row::Row,
     spans::{self, Batch},
+    worklist::Sent,
 };
 
 const ERROR_TEXT_MAX: usize = 500;
@@ -28,19 +32,18 @@ pub(super) enum Reports {
 impl<P: Publisher> Relay<P> {
     /// Queues a record, if its partition's lease lasts until the delivery report.
     pub(super) fn send(&mut self, row: Row, batch: &mut Option<Batch>) {
-        if self.producer_failed || !self.leases.may_queue(row.partition) {
-            self.scan_start.reread(row.id);
-            self.queues.remove(&row.aggregate());
-            return;
+        let sent = Sent::from(&row);
+        if self.problems.producer_failed || !self.leases.may_queue(row.partition) {
+            return self.worklist.failed(&sent, None);
         }
-        let id = row.id;
-        let partition = row.partition;
-        let attempts = row.attempts;
-        let is_retry = row.is_retry;
-        if is_retry {
-            self.retries.sent();
+        let (partition, attempts) = (row.partition, row.attempts);
+        // It would only take the room of other topics until its timeout. So it waits with the retries instead.
+        if !sent.is_retry
+            && self.worklist.is_link_half_full()
+            && let Some(error) = self.link.error_of(&row.topic)
+        {
+            return self.fail(&sent, partition, attempts, &error.clone());
         }
-        let aggregate = row.aggregate();
         let span = self.spans.add(batch, &row);
         let record = row.into_record(&self.options);
         let topic = record.topic.clone();
@@ -53,15 +56,14 @@ impl<P: Publisher> Relay<P> {
                     spans::set_failed(&span, error);
                 }
                 drop(span);
-                let seconds = queued_at.elapsed().as_secs_f64();
+
                 Report {
-                    id,
+                    sent,
                     partition,
                     attempts,
-                    is_retry,
-                    aggregate,
                     topic,
-                    seconds,
+                    queued_at,
+                    took: queued_at.elapsed(),
                     result,
                 }
             }
@@ -71,55 +73,48 @@ impl<P: Publisher> Relay<P> {
 
     /// Processes a delivery report. If the event was acknowledged, sends the next one of its aggregate.
     pub(super) fn process_report(&mut self, report: Report) {
-        if report.is_retry {
-            self.retries.reported();
-        }
+        let sent = report.sent;
         let kind = report.result.as_ref().err().map(PublishError::kind);
-        self.metrics.reported(report.topic, report.seconds, kind);
-        let error = match report.result {
-            Ok(()) => {
-                self.published.push(report.id);
-                if report.is_retry {
-                    // Other failed events may succeed now, too, and there is room for one more.
-                    self.scan_start.read_all();
-                    self.wake.notify_local();
-                }
-                if let Some(next) = self.queues.acknowledged(&report.aggregate) {
-                    self.send(next, &mut None);
-                }
-                return;
+        let is_slow = is_slow(report.took, self.publisher.delivery_timeout());
+        if let Some(is_congested) =
+            self.link
+                .reported(&report.topic, report.queued_at, is_slow, &report.result)
+        {
+            self.worklist.measured_link(&sent, is_congested);
+        }
+        self.metrics
+            .reported(report.topic, report.took.as_secs_f64(), kind);
+        let Err(error) = report.result else {
+            if sent.is_retry {
+                self.inspection.retry_succeeded();
             }
-            Err(error) => error,
+            if let Some(next) = self.worklist.acknowledged(&sent) {
+                self.send(next, &mut None);
+            }
+            return;
         };
-        self.queues.remove(&report.aggregate);
-        tracing::debug!(outbox.id = report.id, %error, "event not acknowledged");
+        self.fail(&sent, report.partition, report.attempts, &error);
+    }
+
+    fn fail(&mut self, sent: &Sent, partition: i16, attempts: i32, error: &PublishError) {
+        tracing::debug!(outbox.id = sent.id, %error, "event not acknowledged");
         let counted = matches!(error, PublishError::Refused(_));
-        if !counted {
-            if self.unavailable.is_due() {
-                tracing::warn!(%error, "event not acknowledged, will retry");
-            }
-            self.broker_error = Some((error.to_string(), Instant::now()));
-        }
-        self.producer_failed |= matches!(error, PublishError::Fatal(_));
-        if let Some(epoch) = self.leases.epoch(report.partition) {
-            let attempt = u32::try_from(report.attempts).unwrap_or_default() + 1;
-            self.failures.push(Failure {
-                id: report.id,
-                epoch,
-                counted,
-                delay: if counted {
-                    self.options.backoff(attempt, rand::random())
-                } else {
-                    self.options.backoff_unavailable
-                },
-                error: error
-                    .to_string()
-                    .replace('\0', " ")
-                    .chars()
-                    .take(ERROR_TEXT_MAX)
-                    .collect(),
-            });
-        }
+        let delay = if counted {
+            let attempt = u32::try_from(attempts).unwrap_or_default() + 1;
+            self.options.backoff(attempt, rand::random())
+        } else {
+            self.problems.broker_unavailable(error);
+            self.options.backoff_unavailable
+        };
+        let error = error.to_string().replace('\0', " ");
+        let failure = self.leases.epoch(partition).map(|epoch| Failure {
+            id: sent.id,
+            epoch,
+            counted,
+            delay,
+            error: error.chars().take(ERROR_TEXT_MAX).collect(),
+        });
+        self.worklist.failed(sent, failure);
     }
 
     /// Processes the reports that have arrived.
@@ -162,7 +157,7 @@ impl<P: Publisher> Relay<P> {
     }
 
     pub(super) fn has_unstored_reports(&self) -> bool {
-        !self.published.is_empty() || !self.failures.is_empty()
+        !self.worklist.published().is_empty() || !self.worklist.failures().is_empty()
     }
 
     /// Stores the results of reports. After an error they are kept, and stored with the next ones.
@@ -171,32 +166,28 @@ impl<P: Publisher> Relay<P> {
     }
 
     pub(super) async fn store(&mut self, reports: Reports) -> Result<(), Error> {
-        if !self.has_unstored_reports() {
-            return Ok(());
-        }
-        let mut session = self.session().await?;
-        if !self.published.is_empty() {
-            self.queues.needs_refill = false;
-            self.broker_error = None;
-            let published = self.published.clone();
-            let mark = pending::mark_published(&mut session, &published, self.has_marks);
+        if !self.worklist.published().is_empty() {
+            self.problems.broker_available();
+            let mut session = self.sessions.begin().await?;
+            let published = self.worklist.published().to_vec();
+            let mark =
+                pending::mark_published(&mut session.conn, &published, self.worklist.has_marks());
             let unblocked = match reports {
                 Reports::All => mark.await?,
                 Reports::SoFar => self.while_sending(mark).await?,
             };
-            // Left over if an error came between the last store and its refill.
-            for left in std::mem::replace(&mut self.unblocked, unblocked) {
-                self.scan_start.reread(left.id);
-            }
-            self.published.drain(..published.len());
+            self.sessions.finish(session).await?;
+            self.worklist.stored_published(published.len(), unblocked);
         }
-        if !self.failures.is_empty() {
-            let owner = &self.options.owner;
-            let attempts_max = self.options.attempts_max;
+        let failures = self.worklist.failures();
+        if !failures.is_empty() {
+            let mut session = self.sessions.begin().await?;
+            let (owner, attempts_max) = (&self.options.owner, self.options.attempts_max);
             let quarantined =
-                pending::mark_failed(&mut session, owner, attempts_max, &self.failures).await?;
+                pending::mark_failed(&mut session.conn, owner, attempts_max, failures).await?;
+            self.sessions.finish(session).await?;
             for (id, event_id) in quarantined {
-                let failure = self.failures.iter().find(|failure| failure.id == id);
+                let failure = failures.iter().find(|failure| failure.id == id);
                 let error = failure.map_or("", |failure| failure.error.as_str());
                 tracing::error!(
                     tercet.message.id = %event_id,
@@ -204,12 +195,8 @@ impl<P: Publisher> Relay<P> {
                     "event quarantined, later events of its aggregate wait for an operator"
                 );
             }
-            if let Some(delay) = self.failures.iter().map(|failure| failure.delay).min() {
-                self.scan_start.retry_at(Instant::now() + delay);
-            }
-            self.failures.clear();
+            self.worklist.stored_failures(Instant::now());
         }
-        self.session = Some(session);
         Ok(())
     }
 }

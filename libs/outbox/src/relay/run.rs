@@ -2,17 +2,18 @@
 
 use std::time::Duration;
 
-use tercet_error_chain::chain;
+use futures::FutureExt as _;
 use tercet_work::Loop;
 use tokio::time::{Instant, sleep, sleep_until, timeout};
 use tokio_util::sync::CancellationToken;
 
 use super::{
+    maintenance::Release,
     pace::{GATHER, Pace, STORE_WITHIN},
     reports::Reports,
     state::Relay,
 };
-use crate::{Error, Publisher, pool};
+use crate::{Error, Publisher, select::Stop, worklist::Poll};
 
 /// The delay after a database error, or when the producer cannot be recreated.
 const ERROR_DELAY: Duration = Duration::from_millis(200);
@@ -23,22 +24,29 @@ const MAINTAIN_EVERY: Duration = Duration::from_secs(5);
 impl<P: Publisher> Relay<P> {
     /// The loop of [`run`](Self::run). It closes the relay's pool.
     pub(super) async fn publish_until(&mut self, shutdown: &CancellationToken) {
-        self.connection_error
+        self.problems
+            .connection
             .send_replace(Some("starting".to_owned()));
         let mut background = self.start_background_tasks();
         let mut pace = Pace::new(self.options.poll_min, self.options.poll_max);
         let health = Loop::new("outbox-relay");
         while !shutdown.is_cancelled() {
-            let step = timeout(self.step_timeout(), self.step(&mut pace));
-            let result = if let Ok(result) = step.await {
-                result
-            } else {
-                // Everything that waits for a response is abandoned, with its connection.
-                self.pool = pool::fresh(&self.pool);
-                self.session = None;
-                background = self.start_background_tasks();
-                Err(Error::unresponsive())
+            health.begin();
+            let usual = self.step_timeout();
+            let (usual_end, longer) = (sleep(usual), pace.step_timeout(usual));
+            let result = tokio::select! {
+                biased;
+                result = timeout(longer, self.step(&mut pace)) => result.ok(),
+                // A shutdown waits no longer than usual.
+                () = shutdown.cancelled().then(|()| usual_end) => None,
             };
+            let result = result.unwrap_or_else(|| {
+                // Everything that waits for a response is abandoned, with its connection.
+                self.sessions.replace();
+                background = self.start_background_tasks();
+                pace.timed_out();
+                Err(Error::unresponsive())
+            });
             self.report_error(result.as_ref().err());
             if health.report(result).is_err() {
                 self.process_ready_reports();
@@ -54,17 +62,16 @@ impl<P: Publisher> Relay<P> {
         let stop = async {
             self.drain().await;
             background.shutdown().await;
-            self.session = None;
-            self.pool.close().await;
+            self.sessions.idle = None;
+            self.sessions.pool.pool().close().await;
         };
         if timeout(stop_within, stop).await.is_err() {
             tracing::warn!("database unresponsive, outbox leases not released");
         }
     }
 
-    /// After this time the leases have expired. A statement that takes longer waits for a host that is
-    /// unreachable while the connection is still open. The kernel would close it after a quarter of an
-    /// hour.
+    /// A statement that takes longer probably waits for a host that is unreachable while the connection is still
+    /// open. The kernel would close it after a quarter of an hour.
     fn step_timeout(&self) -> Duration {
         self.options.lease + self.publisher.delivery_timeout()
     }
@@ -77,11 +84,16 @@ impl<P: Publisher> Relay<P> {
             // Starts the queued sends now: after a slow renewal, their leases might have ended.
             self.process_ready_reports();
         }
-        let reads = self.read_at(pace).is_some_and(|at| at <= now);
+        let poll = if pace.read_at <= now {
+            Poll::Due
+        } else {
+            Poll::NotDue
+        };
+        let reads = self.worklist.would_scan(poll);
         // Before partitions change their owner, and to make room for a read.
         let stores = leases
             || reads
-            || self.queues.needs_refill
+            || self.worklist.queues().needs_refill
             || pace.store_at.is_some_and(|at| at <= now);
         let stored = if stores {
             self.store(if leases { Reports::All } else { Reports::SoFar })
@@ -92,8 +104,8 @@ impl<P: Publisher> Relay<P> {
         // Also if storing failed, for example because of a lock. Without its leases, the relay's events
         // would all be published again.
         if leases {
-            self.renew_leases().await?;
-            let mut pause = self.options.lease / 5;
+            self.renew_leases(Release::Now).await?;
+            let mut pause = self.renew_every();
             if self.leases.is_releasing() {
                 pause = pause.min(RELEASE_EVERY);
             }
@@ -103,53 +115,48 @@ impl<P: Publisher> Relay<P> {
         if stores {
             pace.store_at = None;
         }
-        if self.producer_failed {
+        if self.problems.producer_failed {
             self.recreate_producer().await?;
         }
         if pace.maintenance_at <= now {
             pace.maintenance_at = now + MAINTAIN_EVERY;
             self.maintain().await?;
         }
-        self.follow().await?;
-        let limit = self.room().min(self.options.in_flight_max.div_ceil(2));
-        if reads && limit > 0 {
-            let found = self.scan(limit).await?;
-            pace.has_read(found, found >= limit);
+        if reads {
+            self.worklist.read_all_if_due(now);
         }
-        if stores || self.in_flight.is_empty() {
-            self.mark_blocked().await?;
+        let found = self.read(poll).await?;
+        if found.scan.is_some() || self.readable().is_empty() {
+            pace.has_read(found.events);
         }
+        pace.step_ended(
+            now.elapsed(),
+            found.events,
+            matches!(found.scan, Some(Stop::End(_))),
+        );
         Ok(())
     }
 
-    /// When the next scan is due. A backlog is read into one half of the relay while the other half is sent.
-    fn read_at(&self, pace: &Pace) -> Option<Instant> {
-        let (queued, max) = (self.queues.len(), self.options.in_flight_max);
-        let is_urgent = self.unfinished_scan.is_some() || (pace.has_more && queued <= max / 2);
-        (queued < max).then_some(if is_urgent {
-            pace.found_at
-        } else {
-            pace.read_at
-        })
-    }
-
     async fn wait(&mut self, pace: &mut Pace, shutdown: &CancellationToken) {
-        if pace.has_more && self.read_at(pace).is_some_and(|at| at <= Instant::now()) {
+        let may_read = !self.readable().is_empty();
+        if may_read && self.worklist.would_scan(Poll::NotDue) {
             return; // the records are sent during its statements
         }
         self.process_ready_reports();
-        let can_mark = self.in_flight.is_empty() && !self.blocked.is_empty();
-        if self.producer_failed || self.queues.needs_refill || can_mark {
+        if self.problems.producer_failed || (may_read && self.worklist.is_urgent()) {
             return;
         }
         if self.has_unstored_reports() {
-            let is_urgent =
-                !self.failures.is_empty() || (!pace.has_more && self.published.len() > self.room());
-            let store_at = Instant::now() + if is_urgent { GATHER } else { STORE_WITHIN };
+            let store_at = Instant::now()
+                + if self.worklist.must_store_soon() {
+                    GATHER
+                } else {
+                    STORE_WITHIN
+                };
             pace.store_at = Some(pace.store_at.map_or(store_at, |at| at.min(store_at)));
         }
         let wake = self.wake.clone();
-        let next = pace.next(self.read_at(pace));
+        let next = pace.next(self.worklist.would_scan(Poll::Due).then_some(pace.read_at));
         tokio::select! {
             () = shutdown.cancelled() => {}
             () = self.process_next_report() => self.process_ready_reports(),
@@ -170,10 +177,10 @@ impl<P: Publisher> Relay<P> {
         if let Err(error) = self.give_up_share().await {
             self.report_error(Some(&error));
         }
-        self.scan_start.read_all();
+        self.worklist.read_all();
         loop {
-            let found = match self.read().await {
-                Ok(found) => found,
+            let found = match self.read(Poll::Due).await {
+                Ok(found) => found.events + self.in_flight.len(),
                 Err(error) => {
                     self.report_error(Some(&error));
                     0
@@ -183,13 +190,14 @@ impl<P: Publisher> Relay<P> {
             if let Err(error) = self.store_reports().await {
                 self.report_error(Some(&error));
             }
-            let is_done = found == 0 && self.unblocked.is_empty() && self.unfinished_scan.is_none();
+            let is_done =
+                found == 0 && (!self.worklist.is_unfinished() || self.readable().is_empty());
             if is_done || !all_reported || Instant::now() >= deadline {
                 break;
             }
         }
         if !self.process_all_reports(Instant::now()).await {
-            self.producer_failed = true;
+            self.problems.producer_failed = true;
             if let Err(error) = self.recreate_producer().await {
                 self.report_error(Some(&error));
             }
@@ -203,26 +211,20 @@ impl<P: Publisher> Relay<P> {
         if self.leases.is_alone() {
             return Ok(());
         }
-        let mut session = self.session().await?;
-        self.leases.give_up_share(&mut session).await?;
-        self.session = Some(session);
-        Ok(())
+        let mut session = self.sessions.take().await?;
+        self.leases.give_up_share(&mut session.conn).await?;
+        Ok(self.sessions.finish(session).await?)
     }
 
     async fn release_leases(&mut self) -> Result<(), Error> {
-        let mut session = self.session().await?;
-        self.leases.release_all(&mut session).await
+        let mut session = self.sessions.take().await?;
+        self.leases.release_all(&mut session.conn).await
     }
 
-    /// Publishes the relay's health. Logs an error once, not for each attempt.
     fn report_error(&mut self, error: Option<&Error>) {
-        let text = error.map(|error| chain(error));
-        if let Some(text) = &text
-            && self.database_error.as_ref() != Some(text)
-        {
-            tracing::warn!(error = text, "outbox relay failed, retrying");
+        if error.is_some() {
+            self.worklist.interrupted();
         }
-        self.database_error = text;
-        self.publish_health();
+        self.problems.step_ended(error);
     }
 }

@@ -189,6 +189,10 @@ impl Broker {
         self.0.lock().unwrap().records.clone()
     }
 
+    pub(crate) fn requests(&self) -> usize {
+        self.0.lock().unwrap().requests
+    }
+
     pub(crate) fn rebuilt(&self) -> usize {
         self.0.lock().unwrap().rebuilt
     }
@@ -285,4 +289,11 @@ pub(crate) fn refused() -> Answer {
 
 pub(crate) fn unavailable() -> Answer {
     Answer::Fail(PublishError::Unavailable("no leader".to_owned()))
+}
+
+pub(crate) async fn execute(pool: &PgPool, sql: &str) {
+    sqlx::raw_sql(sqlx::AssertSqlSafe(sql))
+        .execute(pool)
+        .await
+        .expect(sql);
 }

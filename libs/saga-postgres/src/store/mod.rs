@@ -19,7 +19,7 @@ pub use row::{CORRUPT_ROW, UNKNOWN_DEFINITION};
 pub(crate) use row::{SagaRow, State};
 pub(crate) use save::{Lease, New, Save, insert, insert_in, save};
 pub(crate) use timers::{
-    Asking, begin_scan, due, idle, is_any_due, make_due, parked, pause, postpone, wake,
+    Asking, begin_scan, due, idle, is_any_due, make_due, oldest_due, parked, pause, postpone, wake,
 };
 pub(crate) use versions::register;
 

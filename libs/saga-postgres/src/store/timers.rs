@@ -29,6 +29,16 @@ pub(crate) async fn is_any_due(pool: &PgPool) -> Result<bool, Error> {
     Ok(is_due.fetch_one(pool).await?)
 }
 
+/// Selects the saga whose timer should have fired first. One that is stuck is reported as such.
+pub(crate) fn oldest_due(interval: std::time::Duration) -> String {
+    format!(
+        "SELECT concat(id, ' at ', next_action_at) FROM sagas
+          WHERE status IN ('RUNNING', 'COMPENSATING') AND stuck_reason IS NULL
+            AND next_action_at <= now() - interval '{} s' ORDER BY next_action_at LIMIT 1",
+        interval.as_secs()
+    )
+}
+
 /// Where a scan for due timers continues. `until` is when it started, so that it ends; `last` is what it read
 /// last, so that it gets past sagas that stay due.
 #[derive(Clone, Copy)]

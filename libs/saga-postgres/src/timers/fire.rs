@@ -99,6 +99,7 @@ impl Timers {
     /// How many sagas to run now; `None` after the shutdown. A backlog is fed as fast as sagas finish: if all of it
     /// were in progress, every outcome would be late, and every command would be repeated.
     async fn next_page(&self, running: Running<'_>, is_behind: bool) -> Option<i64> {
+        tercet_work::progressed();
         let page = self.options.page.max(1);
         let Some(shutdown) = running else {
             return Some(page);

@@ -10,15 +10,13 @@ use std::{panic::AssertUnwindSafe, time::Duration};
 
 use futures::FutureExt as _;
 use sqlx::PgConnection;
-use tercet_crash_point::{
-    commit, durable,
-    work::{write_failed, wrote},
-};
+use tercet_crash_point::{commit, durable};
 use tercet_error_chain::chain;
 use tercet_saga::{
     Input,
     recovery::{self, Candidate},
 };
+use tercet_work::{write_failed, wrote};
 use time::OffsetDateTime;
 use uuid::Uuid;
 

@@ -22,12 +22,10 @@ use std::{
 };
 
 use futures::FutureExt as _;
-use tercet_crash_point::{
-    around,
-    work::{write_failed, wrote},
-};
+use tercet_crash_point::around;
 use tercet_error_chain::redact;
 use tercet_participant::{Direction, OpenCommand, Transaction, lock_step};
+use tercet_work::{write_failed, wrote};
 use tokio::time::{Instant, sleep, sleep_until};
 use tokio_util::{sync::CancellationToken, task::TaskTracker};
 use tracing::Instrument as _;

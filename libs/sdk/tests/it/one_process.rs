@@ -1,9 +1,10 @@
 //! A saga and its handlers on PostgreSQL alone, and their move to two services.
 
 use tercet_sdk::{Decision, Failure, Reply, Running, Service, Step, Timing, Uuid, sqlx};
+use tercet_testbed::local::LocalPgBouncer;
 
 use crate::{
-    hotel::{Hotel, asleep, handlers, stay, stop},
+    hotel::{Hotel, Stay, asleep, handlers, stay, stop},
     office::{office, saga, until_status},
 };
 
@@ -90,4 +91,30 @@ async fn sagas_in_flight_finish_after_the_split() {
     until_status(&desk, cancelled, "COMPENSATED").await;
     assert_eq!((hotel.count("rooms").await, hotel.mails()), (1, 1));
     stop([desk, participant]).await;
+}
+
+#[tokio::test]
+#[ignore = "needs pgbouncer: make test-all"]
+async fn saga_runs_behind_a_pooler_that_refuses_startup_options() {
+    for settings in ["", "pool_mode = transaction"] {
+        let hotel = Hotel::new(Timing::default()).await;
+        let pooler = LocalPgBouncer::start(hotel.database.url(), &[], settings)
+            .await
+            .unwrap();
+        let config = tercet_sdk::Config::new("desk", &pooler.url(hotel.database.url()), "");
+        let desk = hotel
+            .desk(config)
+            .state(hotel.mails.clone())
+            .local_participant("hotel", handlers)
+            .start()
+            .await
+            .unwrap();
+        let started = desk
+            .start_once::<Stay>(Uuid::now_v7(), "1".to_owned())
+            .await
+            .unwrap();
+        until_status(&desk, started.saga_id, "COMPLETED").await;
+        assert_eq!(hotel.count("rooms").await, 1);
+        stop([desk]).await;
+    }
 }

@@ -54,6 +54,9 @@ pub(super) async fn follow_name<F: Future<Output = io::Result<Vec<SocketAddr>>>>
     // Only from the first answer on: a peer that starts later may have no name yet.
     let mut health: Option<Loop> = None;
     loop {
+        if let Some(health) = &health {
+            health.begin();
+        }
         let found = lookup(host.clone(), port).await;
         let was_failing = std::mem::replace(&mut is_failing, found.is_err());
         if let (Some(health), Err(error)) = (&health, &found) {

@@ -1,7 +1,7 @@
 //! Adapts to what the administrator has set for the role and the database.
 
 use sqlx::postgres::PgConnectOptions;
-use tercet_statements::BatchPool;
+use tercet_statements::{BatchPool, is_option_refused};
 use tokio::time::timeout;
 
 use super::{CONNECT_TIMEOUT, Error, address, connect_once, disconnect};
@@ -32,7 +32,10 @@ pub(super) async fn negotiate(mut options: PgConnectOptions) -> Result<Session, 
     // Only if needed: connection poolers refuse or ignore this option.
     if missing(&values).next().is_some() {
         options = options.options(missing(&values));
-        let (values, _) = read_settings(&options).await?;
+        let values = match read_settings(&options).await {
+            Err(Error::Connect { source, .. }) if is_option_refused(&source) => values,
+            other => other?.0,
+        };
         if let Some((name, value)) = missing(&values).next() {
             let reason = format!(
                 "a required setting cannot be set through a connection pooler; run ALTER ROLE … SET {name} = '{value}'"

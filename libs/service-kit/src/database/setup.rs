@@ -4,11 +4,9 @@ use secrecy::{ExposeSecret as _, SecretString};
 use sqlx::migrate::{MigrateError, Migration, Migrator};
 use sqlx::postgres::{PgConnectOptions, PgConnection, PgRow};
 use sqlx::{AssertSqlSafe, Executor as _, FromRow};
+use tercet_statements::is_option_refused;
 
 use super::{Error, Tables, address, connect_once, disconnect, migrations, options};
-
-/// A connection pooler's answers to a startup option: protocol violation, or feature not supported.
-const OPTION_REFUSED: [&str; 2] = ["08P01", "0A000"];
 
 /// One connection, for the time before the service's pool exists. Each `path` is a `search_path`, as SQL.
 #[non_exhaustive]
@@ -107,17 +105,6 @@ impl std::fmt::Debug for Setup {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.write_str(&address(&self.options))
     }
-}
-
-/// The code alone is not enough: a pooler also has it for an outage.
-fn is_option_refused(error: &sqlx::Error) -> bool {
-    error.as_database_error().is_some_and(|error| {
-        let is_named = |word: &&str| error.message().contains(*word);
-        error
-            .code()
-            .is_some_and(|it| OPTION_REFUSED.contains(&&*it))
-            && ["options", "search_path"].iter().any(is_named)
-    })
 }
 
 async fn run_generated(

@@ -8,7 +8,9 @@ use std::{fmt, io};
 use tercet_service_kit::server::{GrpcServer, internal};
 use tercet_service_kit::shutdown::Shutdown;
 use tercet_service_kit::startup::Startup;
-use tercet_service_kit::work::{Board, Loop, call_failed, inherit, polled, write_failed, wrote};
+use tercet_service_kit::work::{
+    Board, Loop, Queue, Rounds, call_failed, inherit, polled, progressed, write_failed, wrote,
+};
 use tercet_service_kit::{client, owned};
 use tercet_testbed::eventually;
 use tercet_testbed::postgres::TestDatabase;
@@ -300,4 +302,42 @@ async fn process_without_grpc_names_its_loop_unless_it_is_unready() {
         (readiness.failed_checks() == ["database: down"]).then_some(())
     })
     .await;
+}
+
+#[tokio::test]
+async fn long_round_hangs_only_without_progress() {
+    let board = Board::default();
+    let mut rounds = on(&board, || Rounds::new("purge", HOUR)).await;
+    let round = async {
+        for _ in 0..3 {
+            assert_eq!(after(&board, 29), "");
+            owned(async { progressed() }).await.unwrap();
+        }
+        assert_eq!(
+            after(&board, 30),
+            "purge: has due work and makes no progress"
+        );
+        io::Result::Ok(7)
+    };
+    assert_eq!(rounds.run(round).await, Some(7));
+    assert_eq!(after(&board, 100), "");
+    let entry = board.entries().remove(0);
+    assert_eq!((entry.rounds, entry.round_seconds), (1, 117));
+}
+
+#[tokio::test]
+async fn row_that_stays_due_is_named_and_a_moving_backlog_is_not() {
+    let jobs = "CREATE TABLE jobs AS SELECT generate_series(1, 9) AS id";
+    let database = TestDatabase::from_sql("service_kit_jobs", &[jobs]).await;
+    let mut queue = Queue::new("jobs", "SELECT id::text FROM jobs ORDER BY id LIMIT 1");
+    for done in [1, 2, 3, 4, 5, 5, 5] {
+        let work = sqlx::query("DELETE FROM jobs WHERE id = $1").bind(done);
+        work.execute(database.pool()).await.unwrap();
+        queue.check(database.pool()).await.unwrap();
+    }
+    let fault = queue.check(database.pool()).await.unwrap_err();
+    assert_eq!(
+        fault.to_string(),
+        "a row of jobs is due and makes no progress: 6"
+    );
 }

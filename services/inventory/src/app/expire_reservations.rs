@@ -4,7 +4,10 @@
 use std::time::Duration;
 
 use tercet_participant::Transaction;
-use tercet_service_kit::{owned, work::Loop};
+use tercet_service_kit::{
+    owned,
+    work::{Queue, Rounds},
+};
 use tokio_util::sync::CancellationToken;
 
 use super::{App, Error};
@@ -54,22 +57,17 @@ async fn expire_batch(tx: &mut Transaction) -> Result<usize, Error> {
 /// Expires reservations every `interval` until `shutdown`; after a full batch without a pause.
 pub(crate) async fn run_sweeper(app: App, interval: Duration, shutdown: CancellationToken) {
     let full = usize::try_from(BATCH_MAX).unwrap_or(usize::MAX);
-    let health = Loop::new("sweeper");
-    loop {
-        health.begin();
-        let pause = match health.report(app.expire_reservations().await) {
-            Ok(expired) if expired >= full => Duration::ZERO,
-            Ok(_) => interval,
-            Err(error) => {
-                let error = &error as &dyn std::error::Error;
-                tracing::warn!(error, "expiring reservations failed");
-                health.pause(interval)
+    let sweep = async {
+        let mut rounds = Rounds::new("sweeper", interval);
+        while shutdown.run_until_cancelled(rounds.due()).await.is_some() {
+            if rounds.run(app.expire_reservations()).await >= Some(full) {
+                rounds.next_in(Duration::ZERO);
             }
-        };
-        tokio::select! {
-            biased;
-            () = shutdown.cancelled() => return,
-            () = tokio::time::sleep(pause) => {}
         }
-    }
+    };
+    let expired = Queue::new("reservations", reservations::oldest_expired(interval));
+    tokio::join!(
+        sweep,
+        shutdown.run_until_cancelled(expired.watch(&app.pool))
+    );
 }

@@ -5,12 +5,10 @@
 
 use std::{sync::atomic::Ordering::Relaxed, time::Duration};
 
-use tercet_error_chain::chain;
 use tercet_inventory_model::recovery::paused_skus;
 use tercet_model::installation::Installation;
-use tercet_service_kit::{owned, work::Loop};
+use tercet_service_kit::{owned, work::repeat};
 use tercet_telemetry::metrics::definitions::INVENTORY_AWAITS_RECOVERY;
-use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;
 
 use super::{App, Error};
@@ -36,18 +34,8 @@ impl App {
     }
 
     pub(crate) async fn watch_restore(self, shutdown: CancellationToken) {
-        let health = Loop::new("restore-watch");
-        while shutdown
-            .run_until_cancelled(sleep(READ_EVERY))
-            .await
-            .is_some()
-        {
-            health.begin();
-            let read = shutdown.run_until_cancelled(self.read_paused()).await;
-            if let Some(Err(error)) = read.map(|read| health.report(read)) {
-                tracing::debug!(error = chain(&error), "cannot read the installation");
-            }
-        }
+        let watch = repeat("restore-watch", READ_EVERY, || self.read_paused());
+        shutdown.run_until_cancelled(watch).await;
     }
 
     /// Until its first read, a starting service does not know whether SKUs are paused.

@@ -180,6 +180,16 @@ pub(crate) async fn is_any_expired(pool: &sqlx::PgPool) -> Result<bool, StoreErr
     Ok(sqlx::query_scalar(sql).fetch_one(pool).await?)
 }
 
+/// Selects the reservation that a sweeper with this interval should have expired first. Under a mark none expires.
+pub(crate) fn oldest_expired(interval: std::time::Duration) -> String {
+    format!(
+        "SELECT id::text FROM reservations
+          WHERE expires_at <= now() - interval '{} s' AND state = 'PENDING'
+            AND (SELECT marked_at FROM installation) IS NULL ORDER BY expires_at LIMIT 1",
+        interval.as_secs()
+    )
+}
+
 /// Locks expired reservations, the oldest first. Skips those that another transaction has locked.
 pub async fn claim_expired(
     conn: &mut PgConnection,

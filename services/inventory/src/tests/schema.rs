@@ -10,5 +10,6 @@ fn migrations_equal_the_schemas_of_the_libraries() {
     };
     assert_eq!(sql(1), tercet_outbox::SCHEMA);
     assert!(sql(12).contains(tercet_outbox::debezium::SCHEMA));
+    assert!(sql(17).contains(tercet_outbox::debezium::RIGHTS));
     assert_eq!(sql(2), tercet_command_guard::SCHEMA);
 }

@@ -2,13 +2,11 @@
 
 use std::time::Duration;
 
-use tercet_error_chain::chain;
 use tercet_order_model::shipping;
 use tercet_service_kit::clock::{Clock as _, SystemClock};
 use tercet_service_kit::page_token::TimePosition;
-use tercet_service_kit::work::Loop;
+use tercet_service_kit::work::repeat;
 use tercet_telemetry::metrics::definitions::{ORDER_UNCLAIMED_OLDEST, ORDER_UNSHIPPED_OLDEST};
-use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;
 
 use super::{App, OrderPage};
@@ -39,16 +37,7 @@ impl App {
     }
 
     pub(crate) async fn watch_waiting(self, shutdown: CancellationToken) {
-        let watch = async {
-            let health = Loop::new("waiting-orders");
-            loop {
-                health.begin();
-                if let Err(error) = health.report(self.measure_waiting().await) {
-                    tracing::debug!(error = chain(&error), "cannot read the waiting orders");
-                }
-                sleep(health.pause(MEASURE_EVERY)).await;
-            }
-        };
+        let watch = repeat("waiting-orders", MEASURE_EVERY, || self.measure_waiting());
         shutdown.run_until_cancelled(watch).await;
     }
 

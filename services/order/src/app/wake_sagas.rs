@@ -16,8 +16,8 @@ use tercet_contracts::{
 };
 use tercet_error_chain::chain;
 use tercet_order_model::saga::{REFUND_PENDING, steps::CHALLENGE_OPEN};
-use tercet_service_kit::work::{polled, write_failed};
-use tokio::time::{Instant, sleep};
+use tercet_service_kit::work::{Rounds, progressed};
+use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 use tracing::Span;
 use uuid::Uuid;
@@ -51,20 +51,12 @@ tercet_model::row! {
 impl App {
     pub(crate) async fn keep_waking_sagas(self, shutdown: CancellationToken) {
         let rounds = async {
+            let mut rounds = Rounds::new("saga-wake", PAUSE_MIN);
             loop {
+                rounds.due().await;
                 let began = Instant::now();
-                // `/readyz` and the sagas' own commands report an outage.
-                match self.wake_sagas().await {
-                    Ok(()) => polled("saga-wake"),
-                    Err(error) => {
-                        write_failed("saga-wake", &error);
-                        tracing::debug!(
-                            error = chain(&error),
-                            "checking the waiting sagas failed, retrying"
-                        );
-                    }
-                }
-                sleep((began.elapsed() * PAUSE_FACTOR).clamp(PAUSE_MIN, PAUSE_MAX)).await;
+                rounds.run(self.wake_sagas()).await;
+                rounds.next_in((began.elapsed() * PAUSE_FACTOR).clamp(PAUSE_MIN, PAUSE_MAX));
             }
         };
         shutdown.run_until_cancelled(rounds).await;
@@ -76,11 +68,22 @@ impl App {
             .bind(REFUND_PENDING);
         let waiting: Vec<Wait> = waiting.fetch_all(&self.pool).await?;
         for page in waiting.chunks(COMMANDS_MAX) {
-            let ended = self.get_ended_waits(page).await?;
+            let ended = match self.get_ended_waits(page).await {
+                Ok(ended) => ended,
+                // `/readyz` and the sagas' own commands report an outage of payment-service.
+                Err(error) => {
+                    tracing::debug!(
+                        error = chain(&error),
+                        "checking the waiting sagas failed, retrying"
+                    );
+                    break;
+                }
+            };
             for wait in page {
                 if ended.contains(&wait.command_id) {
                     self.engine.ask_now(wait.saga, &wait.command_id).await?;
                 }
+                progressed();
             }
         }
         Ok(())

@@ -257,7 +257,9 @@ impl Watchers {
         if ids.is_empty() {
             return true;
         }
-        let read = store::orders::load_many(pool, &ids).await;
+        // Only for a hang: a loop's failure would stay after the last stream has ended.
+        let hang = tercet_service_kit::work::Loop::new("watchers");
+        let read = hang.round(store::orders::load_many(pool, &ids)).await;
         let read = read.map(|orders| self.publish(orders));
         match &read {
             Ok(()) => polled("watchers"),

@@ -4,11 +4,10 @@ use std::{collections::BTreeMap, time::Duration};
 
 use sqlx::PgPool;
 use tercet_connect::{Variables, grpc::Credentials};
-use tercet_error_chain::chain;
 use tercet_model::installation::Installation;
 use tercet_order_model::{ADMISSION_CHECK, Service, pause::PAUSED};
 use tercet_saga_postgres::{Engine, EngineOptions, Overloaded};
-use tercet_service_kit::{client::Peer, startup::Startup, work::Loop};
+use tercet_service_kit::{client::Peer, startup::Startup, work::repeat};
 use tokio_util::sync::CancellationToken;
 
 use super::error::StartError;
@@ -166,17 +165,8 @@ pub(super) fn start_upkeep(
 
 /// Saves disk space only: an expired key can be used again before it is purged.
 async fn purge_keys(pool: PgPool, shutdown: CancellationToken) {
-    let health = Loop::new("key-purge");
-    loop {
-        if let Err(error) = health.report(tercet_idempotency::purge(&pool).await) {
-            tracing::warn!(
-                error = chain(&error),
-                "purging expired idempotency keys failed, retrying"
-            );
-        }
-        let pause = tokio::time::sleep(health.pause(PURGE_EVERY));
-        if shutdown.run_until_cancelled(pause).await.is_none() {
-            return;
-        }
-    }
+    let purge = repeat("key-purge", PURGE_EVERY, || {
+        tercet_idempotency::purge(&pool)
+    });
+    shutdown.run_until_cancelled(purge).await;
 }

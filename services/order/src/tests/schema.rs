@@ -10,6 +10,7 @@ fn migrations_match_the_schemas_of_the_libraries() {
     };
     assert_eq!(sql(1), tercet_outbox::SCHEMA);
     assert!(sql(16).contains(tercet_outbox::debezium::SCHEMA));
+    assert!(sql(32).contains(tercet_outbox::debezium::RIGHTS));
     assert_eq!(sql(2), tercet_inbox::INBOX_SCHEMA);
     assert!(sql(25).contains(tercet_inbox::PURGE_INDEX));
     assert!(sql(28).contains(tercet_inbox::DEAD_LETTER_INDEX));

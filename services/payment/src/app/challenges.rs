@@ -6,10 +6,8 @@
 use std::time::Duration;
 
 use tercet_crash_point::durable;
-use tercet_error_chain::chain;
-use tercet_service_kit::{owned, work::Loop};
+use tercet_service_kit::{owned, work::Rounds};
 use time::OffsetDateTime;
-use tokio::time::sleep;
 
 use super::{App, Error, Worker, check_payment::CheckError};
 use crate::{
@@ -60,22 +58,21 @@ impl App {
 
 impl<G: CardProcessor> Worker<G> {
     pub(super) async fn keep_polling_challenges(&self, at_least_every: Duration) {
-        let health = Loop::new("challenge-poll");
+        let every = backoff::CHALLENGE_POLL_MIN.min(at_least_every);
+        let mut rounds = Rounds::new("challenge-poll", every);
+        rounds.next_in(every);
         let mut newest = None;
         let mut due_after = at_least_every;
         loop {
-            sleep(backoff::CHALLENGE_POLL_MIN.min(at_least_every)).await;
-            let polled = health.report(self.poll_challenges(&mut newest, due_after).await);
+            let polled = rounds
+                .run(self.poll_challenges(&mut newest, due_after))
+                .await;
             // A failed poll stays due. Otherwise the next round would succeed without asking, and hide the failure.
-            due_after = if polled.is_ok() {
+            due_after = if polled.is_some() {
                 at_least_every
             } else {
                 Duration::ZERO
             };
-            // The other polling and the worker log an outage.
-            if let Err(error) = polled {
-                tracing::debug!(error = chain(&error), "polling challenges failed, retrying");
-            }
         }
     }
 

@@ -8,12 +8,12 @@ use tercet_error_chain::chain;
 use tercet_payment_model::CHALLENGE_EVENT_TYPES;
 use tercet_service_kit::{
     owned,
-    work::{Loop, inherit, write_failed, wrote},
+    work::{Queue, Rounds, inherit, progressed, write_failed, wrote},
 };
 use tercet_telemetry::metrics::definitions::PAYMENT_PROCESSOR_EVENTS_LAG;
 use tokio::{
     task::JoinSet,
-    time::{Instant, sleep, timeout},
+    time::{Instant, timeout},
 };
 use tokio_util::sync::CancellationToken;
 
@@ -67,53 +67,54 @@ impl<G: CardProcessor> Worker<G> {
     /// Polls, checks and purges until `shutdown`. What is interrupted is claimed again.
     pub async fn run_events(self, options: EventOptions, shutdown: CancellationToken) {
         let challenges = self.keep_polling_challenges(options.poll_every);
-        let all =
-            async { tokio::join!(self.keep_polling(options), self.keep_checking(), challenges) };
+        let pool = &self.app.inner.pool;
+        let events = Queue::new("processor_events", processor_events::OLDEST_DUE).watch(pool);
+        let payments = Queue::new("payments", payments::OLDEST_DUE).watch(pool);
+        let all = async {
+            tokio::join!(
+                self.keep_polling(options),
+                self.keep_checking(),
+                challenges,
+                events,
+                payments
+            )
+        };
         shutdown.run_until_cancelled(all).await;
     }
 
     async fn keep_polling(&self, options: EventOptions) {
-        let polling = Loop::new("processor-poll");
-        let purging = Loop::new("processor-purge");
-        let mut pause = FIRST_POLL_AFTER.min(options.poll_every);
-        let mut polled_at = Instant::now();
+        let mut polls = Rounds::new("processor-poll", options.poll_every);
+        let mut purges = Rounds::new("processor-purge", options.poll_every);
+        for rounds in [&mut polls, &mut purges] {
+            rounds.next_in(FIRST_POLL_AFTER.min(options.poll_every));
+        }
+        let (mut polled_at, mut unpolled) = (Instant::now(), Duration::ZERO);
         PAYMENT_PROCESSOR_EVENTS_LAG.record(0.0, &[]);
         loop {
-            sleep(pause).await;
-            match self.poll_events().await {
-                Ok(()) => {
-                    polling.succeeded();
-                    polled_at = Instant::now();
+            tokio::select! {
+                biased;
+                () = polls.due() => {
+                    if polls.run(self.poll_events()).await.is_some() {
+                        polled_at = Instant::now();
+                    }
+                    unpolled = polled_at.elapsed();
+                    purges.next_in(Duration::ZERO);
                 }
-                Err(error) => {
-                    tracing::warn!(error, "polling the card processor failed, retrying");
-                    polling.failed(&error);
-                }
+                () = purges.due() => {}
             }
-            match purging.report(self.purge_events(options.keep).await) {
-                Ok(oldest) => {
-                    let lag = oldest.max(polled_at.elapsed().as_secs_f64());
-                    PAYMENT_PROCESSOR_EVENTS_LAG.record(lag, &[]);
-                }
-                Err(error) => tracing::warn!(
-                    error = chain(&error),
-                    "purging the card processor's events failed, retrying"
-                ),
+            if let Some(oldest) = purges.run(self.purge_events(options.keep)).await {
+                PAYMENT_PROCESSOR_EVENTS_LAG.record(oldest.max(unpolled.as_secs_f64()), &[]);
             }
-            pause = polling.pause(purging.pause(options.poll_every));
         }
     }
 
     async fn keep_checking(&self) {
-        let health = Loop::new("processor-checks");
+        let mut rounds = Rounds::new("processor-checks", CLAIM_EVERY);
         loop {
-            match health.report(self.check_due().await) {
-                Ok(0) => {}
-                Ok(_) => continue,
-                // The payment worker logs that the database is unavailable.
-                Err(error) => tracing::debug!(error = chain(&error), "cannot claim events"),
+            if rounds.run(self.check_due()).await.unwrap_or(0) == 0 {
+                let _ = timeout(CLAIM_EVERY, self.app.inner.event_stored.notified()).await;
             }
-            let _ = timeout(CLAIM_EVERY, self.app.inner.event_stored.notified()).await;
+            rounds.next_in(Duration::ZERO);
         }
     }
 
@@ -151,6 +152,7 @@ impl<G: CardProcessor> Worker<G> {
                 if !durable("processor_event.purge", purge).await? {
                     return Ok(processor_events::oldest_unchecked_seconds(&mut conn).await?);
                 }
+                progressed();
             }
         })
         .await?
@@ -171,7 +173,9 @@ impl<G: CardProcessor> Worker<G> {
         }
         let count = checks.len();
         // A panic is logged by its hook, and its event is claimed again.
-        while checks.join_next().await.is_some() {}
+        while checks.join_next().await.is_some() {
+            progressed();
+        }
         Ok(count)
     }
 

@@ -167,8 +167,7 @@ impl<G: CardProcessor> Worker<G> {
             if wanted == 0 {
                 continue;
             }
-            health.begin();
-            let claimed = health.report(self.claim(phase, wanted).await);
+            let claimed = health.round(self.claim(phase, wanted)).await;
             let claimed = claimed.unwrap_or_else(|error| {
                 tracing::warn!(error = chain(&error), "cannot claim payments, will retry");
                 Vec::new()
@@ -220,7 +219,6 @@ impl<G: CardProcessor> Worker<G> {
     }
 
     async fn measure(&self, health: &Loop) {
-        health.begin();
         let app = self.app.clone();
         let measured = owned(async move {
             let mut conn = app.inner.pool.acquire().await?;
@@ -229,7 +227,7 @@ impl<G: CardProcessor> Worker<G> {
             }
             Ok(payments::measure(&mut conn).await?)
         });
-        match health.report(measured.await.unwrap_or_else(|error| Err(error.into()))) {
+        match health.round(async { measured.await? }).await {
             Ok((unknown_seconds, failed_refunds, open_disputes, pending_seconds)) => {
                 PAYMENT_OUTCOME_UNKNOWN_OLDEST.record(unknown_seconds, &[]);
                 PAYMENT_REFUNDS_FAILED.record(failed_refunds, &[]);

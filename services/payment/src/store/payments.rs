@@ -12,7 +12,7 @@ use std::collections::{BTreeMap, HashMap};
 use sqlx::{PgConnection, postgres::PgRow, types::Json};
 use tercet_service_kit::page_token::TimePosition;
 
-pub(crate) use self::lease::{release_first_claims, resume};
+pub(crate) use self::lease::{OLDEST_DUE, release_first_claims, resume};
 use self::row::{columns, record};
 pub use self::{
     lease::{Lease, Phase, claim_due, renew_lease, retry_now},

@@ -64,6 +64,10 @@ pub async fn insert_polled(
     Ok(())
 }
 
+pub(crate) const OLDEST_DUE: &str =
+    "SELECT concat(id, ' at attempt ', attempts) FROM processor_events
+    WHERE next_attempt_at <= now() ORDER BY next_attempt_at LIMIT 1";
+
 /// Claims events by postponing them: two seconds at first, five minutes at most. So a check that fails or is
 /// interrupted is repeated. Two checks of one event do no harm.
 pub async fn claim_due(conn: &mut PgConnection, limit: i64) -> Result<Vec<Claimed>, StoreError> {

@@ -11,6 +11,7 @@ fn migrations_contain_exact_copies_of_the_library_schemas() {
     };
     assert_eq!(sql(1), tercet_outbox::SCHEMA);
     assert!(sql(16).contains(tercet_outbox::debezium::SCHEMA));
+    assert!(sql(29).contains(tercet_outbox::debezium::RIGHTS));
     assert_eq!(sql(2), tercet_command_guard::SCHEMA);
 }
 

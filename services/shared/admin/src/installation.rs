@@ -12,9 +12,9 @@ use tercet_service_kit::{
     admin_http::Readiness,
     installation::{Claim, Membership, has_published, takes_over_topics},
     startup::Startup,
-    work::Loop,
+    work::Rounds,
 };
-use tokio::{sync::watch, time::sleep};
+use tokio::sync::watch;
 
 const READ_EVERY: Duration = Duration::from_secs(1);
 const MARKED: &str =
@@ -108,13 +108,9 @@ struct Upkeep {
 
 impl Upkeep {
     async fn run(mut self) {
-        let health = Loop::new("mark-watch");
+        let mut rounds = Rounds::new("mark-watch", READ_EVERY);
         loop {
-            sleep(READ_EVERY).await;
-            health.begin();
-            if let Err(error) = health.report(self.round().await) {
-                tracing::debug!(%error, "cannot read or update the installation");
-            }
+            rounds.run(self.round()).await;
         }
     }
 

@@ -124,14 +124,16 @@ impl List {
         .await
     }
 
-    /// In pages, because each row is read with its payload.
     async fn read(&self) -> Result<Rows<DeadLetterView>, Failure> {
         let (_, mut inbox) = self.database.connect(Tables::INBOX).await?;
         let size = self.limit.one_more().min(PAGE_SIZE_MAX.into());
         let mut rows: Vec<DeadLetterView> = Vec::new();
         while rows.len() <= self.limit.rows() {
             let before = rows.last().map(|it| it.dead_letter_id);
-            let page = answer(dead_letters::list(&mut inbox, self.all, before, size)).await?;
+            let page = answer(dead_letters::list_summaries(
+                &mut inbox, self.all, before, size,
+            ))
+            .await?;
             if page.is_empty() {
                 break;
             }

@@ -45,7 +45,7 @@ impl App {
             let limit = i64::from(request.page_size) + 1;
             let all = request.include_redriven;
             let after = request.after;
-            let found = dead_letters::list(&mut conn, all, after, limit).await?;
+            let found = dead_letters::list_summaries(&mut conn, all, after, limit).await?;
             let (dead_letters, has_more) = split_page(found, request.page_size);
             let last = dead_letters.last().filter(|_| has_more);
             Ok(DeadLetterPage {

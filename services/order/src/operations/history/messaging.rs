@@ -51,10 +51,12 @@ pub(crate) struct TopicReader {
     pub(crate) installation: Uuid,
 }
 
+pub(crate) type Batches = mpsc::Receiver<KafkaResult<Batch>>;
+
 impl TopicReader {
     /// Reads on a thread until the receiver is dropped. The channel ends after an error, and when partitions or
     /// credentials have changed.
-    pub(crate) fn start(self, offsets: Offsets) -> mpsc::Receiver<KafkaResult<Batch>> {
+    pub(crate) fn start(self, offsets: Offsets) -> Batches {
         let (batches, receiver) = mpsc::channel(1);
         std::thread::spawn(move || {
             if let Err(error) = self.read(offsets, &batches) {

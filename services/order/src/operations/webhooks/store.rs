@@ -108,6 +108,17 @@ pub(super) async fn lease(
     durable("webhook.lease", due.fetch_all(pool)).await
 }
 
+/// With the conditions of `webhook_lease`.
+pub(super) const OLDEST_DUE: &str = "
+    SELECT concat(event_id, ' for ', name, ' at attempt ', attempts) FROM webhook_endpoints, LATERAL (
+           SELECT * FROM webhook_deliveries
+            WHERE endpoint = name AND NOT is_waiting AND next_attempt_at <= now() AND lease_until <= now()
+            ORDER BY next_attempt_at, id + 0 LIMIT 1) AS it
+     WHERE NOT is_removed AND NOT is_disabled AND throttled_until > now() IS NOT TRUE
+       AND NOT EXISTS (SELECT FROM webhook_deliveries
+                        WHERE order_id = it.order_id AND endpoint = name AND next_attempt_at IS NOT NULL AND id + 0 < it.id)
+     ORDER BY next_attempt_at LIMIT 1";
+
 pub(super) async fn delete(pool: &PgPool, id: i64) -> sqlx::Result<()> {
     let delete = sqlx::query("SELECT webhook_delete($1)");
     durable("webhook.mark", delete.bind(id).execute(pool))
@@ -147,13 +158,14 @@ pub(super) async fn postpone(
 }
 
 /// Includes all deliveries of a removed or disabled endpoint. They have no next attempt, and their error says why.
+/// The bodies are not read.
 pub(super) async fn list_failed(
     pool: &PgPool,
     after: Option<i64>,
     limit: i64,
 ) -> sqlx::Result<Vec<Delivery>> {
     let select = "
-        SELECT id, endpoint, order_id, event_id, event_type, body, attempts,
+        SELECT id, endpoint, order_id, event_id, event_type, '' AS body, attempts,
                CASE WHEN why IS NULL THEN next_attempt_at END AS next_attempt_at, concat_ws('; ', why, error) AS error
           FROM webhook_deliveries
           LEFT JOIN (SELECT name, CASE WHEN is_removed THEN 'endpoint removed from ORDER_WEBHOOKS'
@@ -233,5 +245,6 @@ pub(super) async fn purge(pool: &PgPool, keep: Duration) -> sqlx::Result<()> {
             after = after.max(row.try_get("id")?);
         }
         tracing::warn!(count, "undelivered webhooks deleted after their retention");
+        tercet_service_kit::work::progressed();
     }
 }

@@ -43,6 +43,7 @@ impl HttpProcessor {
             let request = request.query(&[("limit", PAGE_MAX)]);
             let request = request.query(&[("starting_after", &after)]);
             let page: Page<T> = self.send_for(call, request, None).await?;
+            tercet_service_kit::work::progressed();
             let before = after.clone();
             for object in page.data {
                 let (id, wanted) = select(object)?;

@@ -97,6 +97,10 @@ impl Phase {
     }
 }
 
+pub(crate) const OLDEST_DUE: &str =
+    "SELECT concat(payment_id, ' at attempt ', attempts) FROM payments
+    WHERE next_attempt_at <= now() AND lease_until <= now() ORDER BY next_attempt_at LIMIT 1";
+
 /// Leases open payments that are due and not leased, including those of a process that died. Rows that
 /// another worker is claiming are skipped. A row that cannot be read is logged, and claimed again after a minute.
 /// With a `phase`, only its payments.

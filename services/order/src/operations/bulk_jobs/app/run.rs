@@ -10,8 +10,7 @@ use tercet_crash_point::commit;
 use tercet_error_chain::chain;
 use tercet_inbox::dead_letters;
 use tercet_saga_postgres::{Action, Error as EngineError, FollowUp, Intervention, admin};
-use tercet_service_kit::work::Loop;
-use tokio::time::sleep;
+use tercet_service_kit::work::{Queue, Rounds, repeat};
 use tokio_util::sync::CancellationToken;
 use uuid::Uuid;
 
@@ -46,31 +45,22 @@ impl App {
     /// Also deletes the jobs that are older than `keep`.
     pub(crate) async fn run_bulk_jobs(self, keep: Duration, shutdown: CancellationToken) {
         let process = async {
-            let health = Loop::new("bulk-jobs");
-            // An outage of the database is logged once.
-            let mut is_failing = false;
+            let mut rounds = Rounds::new("bulk-jobs", POLL_EVERY);
             loop {
+                rounds.due().await;
                 let next =
                     self.run_to_completion(|app| async move { app.process_due_item().await });
-                let pause = health.report(next.await);
-                if let (Err(error), false) = (&pause, is_failing) {
-                    tracing::warn!(error = chain(error), "cannot process bulk jobs, retrying");
+                if let Some(pause) = rounds.run(next).await {
+                    rounds.next_in(pause);
                 }
-                is_failing = pause.is_err();
-                sleep(pause.unwrap_or(POLL_EVERY)).await;
             }
         };
-        let purge = async {
-            let health = Loop::new("bulk-purge");
-            loop {
-                if let Err(error) = health.report(bulk_jobs::purge_jobs(&self.pool, keep).await) {
-                    tracing::warn!(error = chain(&error), "purging bulk jobs failed, retrying");
-                }
-                sleep(health.pause(PURGE_EVERY)).await;
-            }
-        };
+        let purge = repeat("bulk-purge", PURGE_EVERY, || {
+            bulk_jobs::purge_jobs(&self.pool, keep)
+        });
+        let due = Queue::new("bulk_jobs", bulk_jobs::OLDEST_DUE).watch(&self.pool);
         shutdown
-            .run_until_cancelled(async { tokio::join!(process, purge) })
+            .run_until_cancelled(async { tokio::join!(process, purge, due) })
             .await;
     }
 

@@ -97,6 +97,9 @@ pub(crate) async fn lock_job(conn: &mut PgConnection, id: Uuid) -> sqlx::Result<
         .await
 }
 
+pub(crate) const OLDEST_DUE: &str = "SELECT concat(id, ' at ', next_item_at) FROM bulk_jobs
+    WHERE state = 'RUNNING' AND next_item_at <= now() ORDER BY next_item_at LIMIT 1";
+
 /// Locks the running job whose next item is due longest, unless another instance has it.
 pub(crate) async fn lock_due_job(conn: &mut PgConnection) -> sqlx::Result<Option<Job>> {
     let sql = AssertSqlSafe(format!(
@@ -185,6 +188,7 @@ pub(crate) async fn purge_jobs(pool: &PgPool, keep: Duration) -> sqlx::Result<()
         if durable("bulk.purge", purge).await?.rows_affected() == 0 {
             return Ok(());
         }
+        tercet_service_kit::work::progressed();
     }
 }
 

@@ -7,17 +7,16 @@ use std::time::Duration;
 
 use sqlx::PgPool;
 use tercet_crash_point::durable;
-use tercet_error_chain::chain;
-use tercet_service_kit::work::Loop;
+use tercet_service_kit::work::{Rounds, progressed, repeat};
 use tercet_telemetry::metrics::definitions::{ORDER_HISTORY_EVENTS, ORDER_HISTORY_GAPS};
-use tokio::time::{Instant, sleep, timeout};
+use tokio::time::{Instant, timeout};
 use tokio_util::sync::CancellationToken;
 
 use crate::layers::{
     error::BoxError,
     operations::history::{
         domain::admit,
-        messaging::{Batch, Offsets, TopicReader},
+        messaging::{Batch, Batches, Offsets, TopicReader},
         store::history,
     },
 };
@@ -35,37 +34,21 @@ pub(crate) struct HistoryProjector {
     pub(crate) keep: Duration,
 }
 
+/// The stored offsets, and the batches after them.
+type Reading = (Offsets, Batches);
+
 impl HistoryProjector {
     pub(crate) async fn run(self, shutdown: CancellationToken) {
         let project = async {
-            let health = Loop::new("history");
-            let mut is_failing = false;
-            loop {
-                if let Err(error) = self.project(&shutdown, &health, &mut is_failing).await {
-                    let error = chain(&*error);
-                    health.failed(&error);
-                    if !std::mem::replace(&mut is_failing, true) {
-                        tracing::warn!(error, "order history not updated, retrying");
-                    }
-                }
-                if shutdown
-                    .run_until_cancelled(sleep(RETRY_PAUSE))
-                    .await
-                    .is_none()
-                {
-                    return;
+            let (mut rounds, mut reading) = (Rounds::new("history", RETRY_PAUSE), None);
+            while shutdown.run_until_cancelled(rounds.due()).await.is_some() {
+                reading = rounds.run(self.project(reading, &shutdown)).await.flatten();
+                if reading.is_some() {
+                    rounds.next_in(Duration::ZERO);
                 }
             }
         };
-        let maintain = async {
-            let health = Loop::new("history-upkeep");
-            loop {
-                if let Err(error) = health.report(self.maintain().await) {
-                    tracing::debug!(%error, "order history maintenance failed");
-                }
-                sleep(health.pause(MAINTAIN_EVERY)).await;
-            }
-        };
+        let maintain = repeat("history-upkeep", MAINTAIN_EVERY, || self.maintain());
         tokio::select! {
             () = project => {}
             () = maintain => {}
@@ -76,36 +59,32 @@ impl HistoryProjector {
         }
     }
 
-    /// Returns when this instance has no lease, or has to read from other offsets.
+    /// Saves the next batch. `None` if this instance has no lease, or has to read from other offsets.
     async fn project(
         &self,
+        reading: Option<Reading>,
         shutdown: &CancellationToken,
-        health: &Loop,
-        is_failing: &mut bool,
-    ) -> Result<(), BoxError> {
-        let Some(mut offsets) = self.lease().await? else {
-            // Another instance has it. Taking the lease is no success: a round that fails begins with that too.
-            health.succeeded();
-            return Ok(());
+    ) -> Result<Option<Reading>, BoxError> {
+        let (offsets, mut batches) = match reading {
+            Some(reading) => reading,
+            None => match self.lease().await? {
+                Some(offsets) => (offsets.clone(), self.reader.clone().start(offsets)),
+                None => return Ok(None),
+            },
         };
-        let mut batches = self.reader.clone().start(offsets.clone());
-        let mut renewed_at = Instant::now();
+        let renewed_at = Instant::now();
         while let Some(batch) = shutdown
             .run_until_cancelled(batches.recv())
             .await
             .flatten()
             .transpose()?
         {
-            if batch.records == 0 && renewed_at.elapsed() < RENEW_EVERY {
-                continue;
+            if batch.records > 0 || renewed_at.elapsed() >= RENEW_EVERY {
+                let is_saved = self.save(&offsets, &batch).await?;
+                return Ok(is_saved.then_some((batch.offsets, batches)));
             }
-            if !self.save(&offsets, &batch).await? {
-                break;
-            }
-            health.succeeded();
-            (offsets, renewed_at, *is_failing) = (batch.offsets, Instant::now(), false);
         }
-        Ok(())
+        Ok(None)
     }
 
     async fn lease(&self) -> sqlx::Result<Option<Offsets>> {
@@ -145,7 +124,9 @@ impl HistoryProjector {
 
     async fn maintain(&self) -> sqlx::Result<()> {
         ORDER_HISTORY_GAPS.record(history::count_gaps(&self.pool).await?.into(), &[]);
-        while history::purge(&self.pool, self.keep).await? == u64::from(history::PURGE_BATCH) {}
+        while history::purge(&self.pool, self.keep).await? == u64::from(history::PURGE_BATCH) {
+            progressed();
+        }
         Ok(())
     }
 }

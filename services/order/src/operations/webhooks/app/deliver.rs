@@ -9,7 +9,7 @@ use std::time::Duration;
 use futures::future::join_all;
 use tercet_crash_point::around;
 use tercet_error_chain::chain;
-use tercet_service_kit::work::{Loop, write_failed, wrote};
+use tercet_service_kit::work::{Loop, Queue, write_failed, wrote};
 use tercet_telemetry::metrics::definitions::WEBHOOK_ATTEMPTS;
 use tokio::{
     sync::Notify,
@@ -39,12 +39,16 @@ type Attempt = (Delivery, Result<(), Failure>);
 
 impl Webhooks {
     pub(crate) async fn deliver(self, shutdown: CancellationToken) {
-        join_all(
+        let endpoints = join_all(
             self.endpoints
                 .iter()
                 .map(|(endpoint, queued)| self.serve(endpoint, queued, &shutdown)),
-        )
-        .await;
+        );
+        let due = Queue::new("webhook_deliveries", store::OLDEST_DUE).watch(&self.pool);
+        tokio::select! {
+            _ = endpoints => {}
+            () = due => {}
+        }
     }
 
     async fn serve(&self, endpoint: &Endpoint, queued: &Notify, shutdown: &CancellationToken) {
@@ -52,8 +56,10 @@ impl Webhooks {
         let mut attempts = JoinSet::new();
         while !shutdown.is_cancelled() {
             let room = REQUESTS_MAX - attempts.len();
-            health.begin();
-            match health.report(store::lease(&self.pool, &endpoint.name, room, LEASE).await) {
+            match health
+                .round(store::lease(&self.pool, &endpoint.name, room, LEASE))
+                .await
+            {
                 Ok(due) => attempts.extend(
                     due.into_iter()
                         .map(|delivery| attempt(endpoint.clone(), delivery)),

@@ -3,14 +3,14 @@
 
 use std::{sync::atomic::Ordering, time::Duration};
 
+use tercet_inbox::BoxError;
 use tercet_inbox::Envelope;
 use tercet_service_kit::{
     admin_http::Readiness,
     clock::{Clock as _, SystemClock},
-    work::Loop,
+    work::Rounds,
 };
 use time::{OffsetDateTime, format_description::well_known::Rfc3339};
-use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;
 
 use super::Webhooks;
@@ -35,20 +35,22 @@ impl Webhooks {
         shutdown: CancellationToken,
     ) {
         let report = async {
-            let health = Loop::new("webhook-events");
-            let mut former = None;
+            let (mut rounds, mut former) = (Rounds::new("webhook-events", CHECK_EVERY), None);
             loop {
-                match self.find_missed(inbox_keep, &readiness).await {
-                    // Only if it is the same one, because another instance may be working through a backlog.
-                    Ok(Some(Missed { id, since })) if former == Some(id) => {
-                        health.failed(&format!(
-                            "an event has not reached the webhooks; if Kafka has lost it: \
-                             tercet outbox republish --service order --since {since}"
-                        ));
+                let round = async {
+                    match self.find_missed(inbox_keep, &readiness).await? {
+                        // Only if it is the same one, because another instance may be working through a backlog.
+                        Some(Missed { id, since }) if former == Some(id) => {
+                            return Err(BoxError::from(format!(
+                                "an event has not reached the webhooks; if Kafka has lost it: \
+                                 tercet outbox republish --service order --since {since}"
+                            )));
+                        }
+                        other => former = other.map(|it| it.id),
                     }
-                    other => former = health.report(other).ok().flatten().map(|it| it.id),
-                }
-                sleep(CHECK_EVERY).await;
+                    Ok(())
+                };
+                rounds.run(round).await;
             }
         };
         shutdown.run_until_cancelled(report).await;

@@ -12,11 +12,10 @@ use std::{
 use sqlx::PgPool;
 use tercet_admin::OperatorAction;
 use tercet_crash_point::durable;
-use tercet_error_chain::chain;
 use tercet_order_model::webhooks::endpoint_states;
-use tercet_service_kit::{owned, work::Loop};
+use tercet_service_kit::{owned, work::Rounds};
 use tercet_telemetry::metrics::definitions::WEBHOOK_UNDELIVERED_OLDEST;
-use tokio::{sync::Notify, time::sleep};
+use tokio::sync::Notify;
 use tokio_util::sync::CancellationToken;
 
 use super::{
@@ -114,19 +113,12 @@ impl Webhooks {
 
     pub(crate) async fn run_upkeep(self, keep: Duration, shutdown: CancellationToken) {
         let upkeep = async {
-            let health = Loop::new("webhook-upkeep");
+            let mut rounds = Rounds::new("webhook-upkeep", MEASURE_EVERY);
             let mut round = 0_u64;
             loop {
                 let purge = round.is_multiple_of(MEASUREMENTS_PER_PURGE).then_some(keep);
                 // A failed round is repeated, with its purge.
-                match health.report(self.upkeep(purge).await) {
-                    Ok(()) => round += 1,
-                    Err(error) => tracing::warn!(
-                        error = chain(&error),
-                        "measuring or purging webhooks failed, retrying"
-                    ),
-                }
-                sleep(health.pause(MEASURE_EVERY)).await;
+                round += u64::from(rounds.run(self.upkeep(purge)).await.is_some());
             }
         };
         shutdown.run_until_cancelled(upkeep).await;

@@ -47,6 +47,7 @@ pub(crate) async fn advance(pool: &PgPool, inbox_keep: Duration) -> sqlx::Result
             let save =
                 sqlx::query("UPDATE webhook_check SET checked_id = $1 WHERE checked_id < $1");
             durable(CRASH_POINT, save.bind(to).execute(pool)).await?;
+            tercet_service_kit::work::progressed();
         }
         if to - from < CHUNK {
             let since: Option<String> = row.try_get("missed_since")?;

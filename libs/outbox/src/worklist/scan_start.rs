@@ -3,11 +3,13 @@
 //! The index keeps a published row for as long as any transaction could still see it. During a backup of
 //! the database, those are all rows since the backup started, and a read from the first row would skip over
 //! all of them. So a read starts where unpublished rows can be. About once a second there is a full read,
-//! for events that were committed late, requeued, or are due for a retry.
+//! for events that were committed late or requeued: changes that the relay cannot know of.
 
 use std::{collections::VecDeque, time::Duration};
 
 use tokio::time::Instant;
+
+use crate::select::Stop;
 
 /// If a transaction takes longer to commit after its event got its row number, a full read finds the event.
 const COMMITS_WITHIN: Duration = Duration::from_secs(3);
@@ -21,9 +23,8 @@ const SAMPLE_EVERY: Duration = Duration::from_millis(100);
 pub(crate) struct ScanStart {
     from: i64,
     full_read_at: Instant,
-    /// When the next failed event is due for a retry.
-    retry_at: Option<Instant>,
-    partitions: Vec<i16>,
+    /// A read takes several statements if it passes over many rows: whether it is a full one, and its time so far.
+    unfinished: Option<(bool, Duration)>,
     highest: i64,
     /// Samples of `highest`, the latest last.
     samples: VecDeque<(Instant, i64)>,
@@ -36,29 +37,45 @@ impl ScanStart {
         Self {
             from: 0,
             full_read_at: now,
-            retry_at: None,
-            partitions: Vec::new(),
+            unfinished: None,
             highest: 0,
             samples: VecDeque::new(),
             reread: None,
         }
     }
 
-    /// Returns the first row number for a read of these partitions. 0 is a full read.
-    pub(crate) fn start(&mut self, now: Instant, partitions: &[i16]) -> i64 {
-        let is_new = |partition| !self.partitions.contains(partition);
-        let is_due = self.retry_at.take_if(|at| *at <= now).is_some();
-        if is_due || self.full_read_at <= now || partitions.iter().any(is_new) {
-            self.from = 0;
+    /// Returns the first row number for the next statement. 0 begins a full read.
+    pub(crate) fn start(&mut self) -> i64 {
+        if self.unfinished.is_none() {
+            self.from = self.from.min(self.reread.take().unwrap_or(i64::MAX));
         }
-        self.from = self.from.min(self.reread.take().unwrap_or(i64::MAX));
-        partitions.clone_into(&mut self.partitions);
         self.from
     }
 
-    /// Reports a read: how long it took, the last row number that it covered, and whether that is the table's end.
-    pub(crate) fn finished(&mut self, now: Instant, took: Duration, last: i64, is_end: bool) {
-        if self.from == 0 {
+    pub(crate) fn is_full_read_due(&self, now: Instant) -> bool {
+        self.unfinished.is_none() && self.full_read_at <= now
+    }
+
+    pub(crate) fn is_unfinished(&self) -> bool {
+        self.unfinished.is_some()
+    }
+
+    /// Reports a statement, which may have begun before [`start`](Self::start) for the sake of retries.
+    pub(crate) fn finished(&mut self, now: Instant, took: Duration, stop: Stop) {
+        let (is_full, before) = self
+            .unfinished
+            .take()
+            .unwrap_or((self.from == 0, Duration::ZERO));
+        let took = before + took;
+        let (last, is_end) = match stop {
+            Stop::Window(next) => {
+                (self.from, self.unfinished) = (self.from.max(next), Some((is_full, took)));
+                return;
+            }
+            Stop::Limit(last) => (last, false),
+            Stop::End(last) => (last, true),
+        };
+        if is_full {
             self.full_read_at = now + (took * FULL_READ_SHARE).max(FULL_READ_EVERY);
         }
         self.highest = self.highest.max(last);
@@ -67,7 +84,11 @@ impl ScanStart {
             self.samples.push_back((now, self.highest));
         }
         let committed = self.committed_up_to(now);
-        self.from = if is_end { committed } else { last + 1 };
+        self.from = if is_end {
+            committed
+        } else {
+            self.from.max(last + 1)
+        };
     }
 
     /// This row need not be read: it was handed over after its commit.
@@ -78,16 +99,6 @@ impl ScanStart {
     /// The next read starts at this row, or before it.
     pub(crate) fn reread(&mut self, id: i64) {
         self.reread = Some(self.reread.map_or(id, |lowest| lowest.min(id)));
-    }
-
-    /// The first read after this time is a full one, because a failed event is due for a retry.
-    pub(crate) fn retry_at(&mut self, at: Instant) {
-        self.retry_at = Some(self.retry_at.map_or(at, |earlier| earlier.min(at)));
-    }
-
-    /// The next read is a full one.
-    pub(crate) fn read_all(&mut self) {
-        self.reread(0);
     }
 
     /// Up to this row number, all events are committed, except those of very slow transactions.
@@ -111,65 +122,48 @@ mod tests {
     fn after_two_reads(start: Instant) -> (ScanStart, Instant) {
         let mut scan = ScanStart::new(start);
         let later = start + COMMITS_WITHIN;
-        scan.start(start, &[1, 2]);
-        scan.finished(start, Duration::ZERO, 100, true);
-        scan.start(later, &[1, 2]);
-        scan.finished(later, Duration::ZERO, 200, true);
+        scan.start();
+        scan.finished(start, Duration::ZERO, Stop::End(100));
+        scan.start();
+        scan.finished(later, Duration::ZERO, Stop::End(200));
         (scan, later)
     }
 
     #[test]
     fn read_starts_where_a_transaction_may_still_commit() {
-        let (mut scan, now) = after_two_reads(Instant::now());
-        assert_eq!(scan.start(now + MOMENT, &[1, 2]), 100);
+        let (mut scan, _) = after_two_reads(Instant::now());
+        assert_eq!(scan.start(), 100);
     }
 
     #[test]
     fn read_of_a_backlog_continues_after_the_last_one() {
         let (mut scan, now) = after_two_reads(Instant::now());
-        scan.finished(now, Duration::ZERO, 7, false);
-        assert_eq!(scan.start(now + MOMENT, &[1, 2]), 8);
+        scan.finished(now, Duration::ZERO, Stop::Limit(107));
+        assert_eq!(scan.start(), 108);
     }
 
     #[test]
     fn rows_to_reread_are_included() {
         let (mut scan, now) = after_two_reads(Instant::now());
         scan.reread(40);
-        scan.finished(now, Duration::ZERO, 200, true); // it had passed that row
-        assert_eq!(scan.start(now + MOMENT, &[1, 2]), 40);
-        scan.finished(now + MOMENT, Duration::ZERO, 200, true);
-        assert_eq!(scan.start(now + MOMENT, &[1, 2]), 100);
+        scan.finished(now, Duration::ZERO, Stop::End(200)); // it had passed that row
+        assert_eq!(scan.start(), 40);
+        scan.finished(now + MOMENT, Duration::ZERO, Stop::End(200));
+        assert_eq!(scan.start(), 100);
     }
 
     #[test]
-    fn full_read_once_a_second_and_for_new_partitions() {
-        let (mut scan, now) = after_two_reads(Instant::now());
-        assert_eq!(scan.start(now + FULL_READ_EVERY, &[1, 2]), 0);
-        let (mut scan, now) = after_two_reads(Instant::now());
-        assert_eq!(scan.start(now + MOMENT, &[2, 3]), 0);
-        let (mut scan, now) = after_two_reads(Instant::now());
-        scan.read_all();
-        assert_eq!(scan.start(now, &[1, 2]), 0);
-    }
-
-    #[test]
-    fn full_read_when_a_retry_is_due() {
-        let (mut scan, now) = after_two_reads(Instant::now());
-        scan.retry_at(now + MOMENT * 2);
-        scan.retry_at(now + MOMENT);
-        assert_eq!(scan.start(now, &[1, 2]), 100);
-        assert_eq!(scan.start(now + MOMENT, &[1, 2]), 0);
-        scan.finished(now + MOMENT, Duration::ZERO, 200, true);
-        assert_eq!(scan.start(now + MOMENT, &[1, 2]), 100);
-    }
-
-    #[test]
-    fn slow_full_reads_are_rare() {
+    fn full_read_is_due_each_second_unless_it_is_slow() {
         let (mut scan, now) = after_two_reads(Instant::now());
         let second = Duration::from_secs(1);
-        assert_eq!(scan.start(now + second, &[1, 2]), 0);
-        scan.finished(now + second * 2, second, 200, true);
-        assert_eq!(scan.start(now + second * 21, &[1, 2]), 100);
-        assert_eq!(scan.start(now + second * 22, &[1, 2]), 0);
+        assert!(!scan.is_full_read_due(now + MOMENT) && scan.is_full_read_due(now + second));
+        scan.reread(0);
+        assert_eq!(scan.start(), 0);
+        scan.finished(now + second, second / 2, Stop::Window(50));
+        assert!(!scan.is_full_read_due(now + second));
+        scan.finished(now + second * 2, second / 2, Stop::End(200));
+        assert!(
+            !scan.is_full_read_due(now + second * 21) && scan.is_full_read_due(now + second * 22)
+        );
     }
 }
