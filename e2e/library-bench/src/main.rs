@@ -30,6 +30,9 @@ struct Options {
     /// For `outbox`: the smaller backlog. The larger is ten times that, and the inbox gets a tenth of each
     #[arg(long, default_value_t = 20_000, value_parser = value_parser!(u32).range(100..=10_000_000))]
     events: u32,
+    /// For `outbox`: the backlog of large events. The distant database gets a quarter of it
+    #[arg(long, default_value_t = 200, value_parser = value_parser!(u32).range(10..=4_000))]
+    megabytes: u32,
     /// For `outbox`: only these backlogs, separated by commas
     #[arg(long, value_enum, value_delimiter = ',')]
     shape: Vec<outbox::Shape>,

@@ -20,13 +20,14 @@ const SCHEMAS: [&str; 3] = [
     tercet_inbox::INBOX_SCHEMA,
     tercet_inbox::PURGE_INDEX,
 ];
-/// `$2` aggregates take turns, each with `$3` consecutive events.
+/// `$2` aggregates take turns, each with `$3` consecutive events. Their `$5` bytes do not compress.
 const FILL: &str = "
     INSERT INTO outbox_events
         (event_id, aggregate_type, aggregate_id, aggregate_version, topic, event_type, payload, created_at)
     SELECT lpad(to_hex(n + 1), 32, '0')::uuid, 'account', (n / $3 % $2)::text, n / ($2 * $3) * $3 + n % $3 + 1,
-           $4, 'Changed', jsonb_build_object('text', repeat('x', 200), 'occurredAt', now()), now()
-      FROM generate_series(0, $1 - 1) AS n";
+           $4, 'Changed', jsonb_build_object('text', text, 'occurredAt', now()), now()
+      FROM generate_series(0, $1 - 1) AS n,
+           (SELECT left(string_agg(md5(part::text), ''), $5::int) AS text FROM generate_series(0, $5 / 32) AS part) AS it";
 const FIRST_EVENT: Uuid = Uuid::from_u128(1);
 const CLEAR: &str = "
     TRUNCATE outbox_pending, outbox_relays, inbox_messages, dead_letters CASCADE;
@@ -39,12 +40,14 @@ const MAKE_PENDING: &str = "
       FROM outbox_events ORDER BY id";
 
 pub(super) struct Backlog {
+    pub(super) url: String,
     pub(super) pool: PgPool,
     pub(super) brokers: String,
     pub(super) options: RelayOptions,
     pub(super) topic: String,
     pub(super) shape: Shape,
     pub(super) events: u32,
+    pub(super) event_bytes: u32,
     admin: AdminClient<DefaultClientContext>,
 }
 
@@ -54,17 +57,20 @@ impl Backlog {
         name: &'static str,
         brokers: &str,
     ) -> Result<Self> {
-        let pool = PgPool::connect(&postgres.create_database(name).await?).await?;
+        let url = postgres.create_database(name).await?;
+        let pool = PgPool::connect(&url).await?;
         for schema in SCHEMAS {
             sqlx::raw_sql(schema).execute(&pool).await?;
         }
         Ok(Self {
+            url,
             pool,
             brokers: brokers.to_owned(),
             options: RelayOptions::new("bench", "//bench"),
             topic: String::new(),
             shape: Shape::Distinct,
             events: 0,
+            event_bytes: 200,
             admin: ClientConfig::new()
                 .set("bootstrap.servers", brokers)
                 .create()?,
@@ -86,14 +92,21 @@ impl Backlog {
         }
         let events = i64::from(events);
         let (aggregates, run): (i64, i64) = match shape {
-            Shape::Distinct | Shape::InboxDistinct | Shape::InboxDead => (events, 1),
+            Shape::Distinct
+            | Shape::Sizes
+            | Shape::InboxSizes
+            | Shape::InboxDistinct
+            | Shape::InboxDead => (events, 1),
             Shape::Interleaved => (100, 1),
             Shape::Runs => (events, 1_000),
             Shape::One | Shape::Requeued | Shape::InboxOne => (1, 1),
         };
         self.execute("TRUNCATE outbox_events").await?;
         let fill = sqlx::query(FILL).bind(events).bind(aggregates).bind(run);
-        fill.bind(&self.topic).execute(&self.pool).await?;
+        fill.bind(&self.topic)
+            .bind(i64::from(self.event_bytes))
+            .execute(&self.pool)
+            .await?;
         self.execute("VACUUM ANALYZE outbox_events").await
     }
 

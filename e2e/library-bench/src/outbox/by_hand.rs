@@ -18,6 +18,8 @@ use super::{
 use crate::Result;
 
 const BATCH: u16 = 500;
+/// A team with large events would read fewer.
+const BATCH_BYTES: u32 = 16_000_000;
 /// `OFFSET 0` keeps the look-ups by id. A merge join would read all published events again.
 const READ: &str = r#"
     SELECT p.id, event_id::text, aggregate_type, aggregate_id, aggregate_version::text, topic, event_type,
@@ -46,7 +48,9 @@ pub(super) async fn publish(backlog: &Backlog, meter: Arc<Meter>) -> Result<Figu
     let work = async {
         while !meter.stop.is_cancelled() {
             let rows = sqlx::query(READ)
-                .bind(i64::from(BATCH))
+                .bind(i64::from(
+                    u32::from(BATCH).min(BATCH_BYTES / backlog.event_bytes),
+                ))
                 .fetch_all(&backlog.pool)
                 .await?;
             if rows.is_empty() {

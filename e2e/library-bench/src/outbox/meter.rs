@@ -19,6 +19,8 @@ pub(super) struct Figures {
     pub(super) per_second: f64,
     /// Of the resident memory, from the start to its peak.
     pub(super) growth_mib: Option<f64>,
+    pub(super) peak_mib: Option<f64>,
+    pub(super) is_complete: bool,
 }
 
 pub(super) struct Meter {
@@ -26,6 +28,7 @@ pub(super) struct Meter {
     pub(super) stop: CancellationToken,
     events: u32,
     limit: Duration,
+    counts_first_read: bool,
     done: AtomicU32,
     start: OnceLock<Instant>,
     end: OnceLock<Instant>,
@@ -33,10 +36,20 @@ pub(super) struct Meter {
 
 impl Meter {
     pub(super) fn new(events: u32, limit: Duration) -> Arc<Self> {
+        Self::create(events, limit, false)
+    }
+
+    /// Its clock starts with the work, and not with the first event.
+    pub(super) fn with_first_read(events: u32, limit: Duration) -> Arc<Self> {
+        Self::create(events, limit, true)
+    }
+
+    fn create(events: u32, limit: Duration, counts_first_read: bool) -> Arc<Self> {
         Arc::new(Self {
             stop: CancellationToken::new(),
             events,
             limit,
+            counts_first_read,
             done: AtomicU32::new(0),
             start: OnceLock::new(),
             end: OnceLock::new(),
@@ -56,6 +69,9 @@ impl Meter {
 
     /// `work` must end when `stop` is cancelled.
     pub(super) async fn measure(&self, work: impl Future<Output = Result>) -> Result<Figures> {
+        if self.counts_first_read {
+            self.begin_event();
+        }
         let (figures, ()) = tokio::try_join!(self.watch(), work)?;
         Ok(figures)
     }
@@ -83,6 +99,8 @@ impl Meter {
         }
         Ok(Figures {
             per_second: f64::from(done) / time.as_secs_f64(),
+            is_complete: done >= self.events,
+            peak_mib: peak.map(|it| f64::from(it) / 1024.0),
             growth_mib: peak
                 .zip(before)
                 .map(|(peak, before)| f64::from(peak - before) / 1024.0),

@@ -4,6 +4,7 @@ mod backlog;
 mod by_hand;
 mod libraries;
 mod meter;
+mod sizes;
 mod table;
 
 use std::time::Duration;
@@ -35,6 +36,10 @@ pub(crate) enum Shape {
     InboxOne,
     /// The inbox: every message becomes a dead letter
     InboxDead,
+    /// Like distinct, with events of 200 B, 30 kB and 900 kB, and a near and a distant database
+    Sizes,
+    /// The inbox: messages of 30 kB and 900 kB
+    InboxSizes,
 }
 
 impl Shape {
@@ -61,14 +66,23 @@ pub(crate) async fn compare(postgres: &mut Postgres, options: &Options) -> Resul
         take_turns(backlog, limit, &mut Rounds::default()).await?;
         backlog.delete_topic().await?;
     }
-    let mut results = Vec::new();
+    let (mut results, mut cells) = (Vec::new(), Vec::new());
     for &shape in Shape::value_variants() {
         if options.shape.is_empty() || options.shape.contains(&shape) {
             eprintln!("{}", shape.name());
-            results.push((shape, measure(&mut backlogs, shape, options).await?));
+            match shape {
+                Shape::Sizes => cells.extend(sizes::relay(&mut backlogs[0], options).await?),
+                Shape::InboxSizes => cells.extend(sizes::inbox(&mut backlogs[0], options).await?),
+                _ => results.push((shape, measure(&mut backlogs, shape, options).await?)),
+            }
         }
     }
-    table::print(&results);
+    if !results.is_empty() {
+        table::print(&results);
+    }
+    if !cells.is_empty() {
+        sizes::print(&cells);
+    }
     Ok(())
 }
 

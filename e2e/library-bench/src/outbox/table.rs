@@ -80,7 +80,7 @@ fn row(shape: Shape, own: &Rounds, tenth: Option<&Rounds>) -> [String; 7] {
     .map(Option::unwrap_or_default)
 }
 
-fn ratio(value: f64, target: Option<f64>) -> String {
+pub(super) fn ratio(value: f64, target: Option<f64>) -> String {
     match target {
         Some(min) => format!("{value:.2} × (≥ {min:.1} {})", verdict(value >= min)),
         None => format!("{value:.2} ×"),
