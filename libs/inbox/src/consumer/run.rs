@@ -84,7 +84,7 @@ impl<H: Handler> Consumer<H> {
         self
     }
 
-    /// Does a [`rewind`](Self::rewind) whenever its [membership](ConsumerOptions::membership) is provisional.
+    /// Does a [`rewind`](Self::rewind) whenever its [membership](field@ConsumerOptions::membership) is provisional.
     #[must_use]
     pub fn rewind_if_provisional(mut self) -> Self {
         self.rewind.get_or_insert_default();

@@ -27,7 +27,7 @@ impl Link {
         match result {
             Ok(()) => drop(self.unavailable.remove(topic)),
             Err(error @ PublishError::Unavailable(_)) if is_slow => {
-                drop(self.unavailable.insert(topic.to_owned(), error.clone()))
+                self.unavailable.insert(topic.to_owned(), error.clone());
             }
             Err(_) => return None,
         }
