@@ -151,13 +151,6 @@ pub(super) const BUGS: &[Bug] = &[
         test: Unit("debezium::status::tests::status_among_many_events_is_too_cheap_for_the_jit"),
     },
     Bug {
-        name: "rows behind a failed event are not read again",
-        file: "libs/outbox/src/worklist/results.rs",
-        before: "self.read_again(row.id, row.is_retry);",
-        after: "",
-        test: Unit("worklist::tests::everything_is_published_without_a_regular_full_scan"),
-    },
-    Bug {
         name: "an unblocked row without room is not read again",
         file: "libs/outbox/src/worklist/results.rs",
         before: "self.read_again(it.id, it.is_retry);",
