@@ -386,6 +386,20 @@ impl Leases {
     }
 }
 
+/// Shows that an idle relay's process uses the database, as a relay that wants no partitions. Behind a pooler, nothing
+/// else tells an operator's command so.
+pub(crate) async fn register_idle(conn: &mut PgConnection, owner: &str) -> sqlx::Result<()> {
+    let register = sqlx::query(
+        "WITH forgotten AS (DELETE FROM outbox_relays WHERE alive_until < now() - interval '1 hour' AND owner <> $1)
+         INSERT INTO outbox_relays (owner, alive_until) SELECT $1, now()
+          WHERE NOT EXISTS (SELECT FROM outbox_relays WHERE owner = $1 AND alive_until > now() - interval '0.75 s')
+             ON CONFLICT (owner) DO UPDATE SET alive_until = greatest(outbox_relays.alive_until, now())",
+    );
+    durable(CRASH_POINT, register.bind(owner).execute(conn))
+        .await
+        .map(drop)
+}
+
 /// A test suite copies a schema without its rows, or empties all tables. Returns whether the partitions exist now.
 pub(crate) async fn restore_partitions(conn: &mut PgConnection) -> Result<bool, Error> {
     let missing = "SELECT has_table_privilege('outbox_partitions', 'INSERT') FROM outbox_partitions HAVING count(*) < 32";

@@ -49,7 +49,8 @@ pub(crate) async fn instances(
 }
 
 /// Behind a pooler, a service may have only sessions that the caller has used too. But its relay renews a lease five
-/// times within its length. A recent renewal alone shows nothing, because a new copy has that of its original.
+/// times within its length, and registers each second while Debezium publishes. A recent renewal alone shows nothing,
+/// because a new copy has that of its original.
 pub(crate) async fn renewing_relays(database: &mut PgConnection) -> sqlx::Result<Vec<String>> {
     let before = recent_relays(database).await?;
     let Some(seconds_left) = before.iter().map(|it| it.2).reduce(f64::max) else {

@@ -130,7 +130,7 @@ fn orders_and_tools_work_with(settings: &'static str) {
 
 #[test]
 #[ignore = "needs pgbouncer: make test-all"]
-fn running_service_is_not_marked_through_the_session_that_it_shares() {
+fn service_in_a_shared_session_is_neither_marked_nor_detached() {
     fixture::run(async {
         let server = LocalPostgres::start(PostgresOptions::default())
             .await
@@ -138,14 +138,22 @@ fn running_service_is_not_marked_through_the_session_that_it_shares() {
         let pooler = start_pooler(&server, "default_pool_size = 1").await;
         let fixture = Fixture::start("one-session", |mut options: StackOptions| {
             server.url().clone_into(&mut options.postgres_url);
-            options
-                .extra
-                .insert(Part::Inventory, variables(&pooler, &options.name));
+            let variables = variables(&pooler, &options.name);
+            options.extra = PARTS.map(|part| (part, variables.clone())).into();
             options
         })
         .await;
         let variables = variables(&pooler, &fixture.stack.options().name);
         let (exit, output) = fixture.tercet("recover --mark inventory", &variables).await;
+        assert!(exit == 4 && output.contains("is in use by"), "{output}");
+
+        for service in Service::ALL {
+            let mark = format!("recover --mark {service} --while-running");
+            assert_eq!(fixture.tercet(&mark, &variables).await.0, 0);
+        }
+        let (exit, output) = fixture
+            .tercet("detach --yes --topic-prefix copy", &variables)
+            .await;
         assert!(exit == 4 && output.contains("is in use by"), "{output}");
         fixture.remove().await;
     });

@@ -1,9 +1,13 @@
 //! Both switches while orders are placed, with crashes. The audit finds a lost event, and one out of order.
 
-use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
+use std::{
+    collections::BTreeSet,
+    sync::atomic::{AtomicBool, AtomicUsize, Ordering},
+};
 
 use futures::future::join_all;
 use tercet_harness::stack::Part;
+use tercet_model::outbox::recent_relays;
 use tercet_order_model::Service;
 use tercet_testbed::{eventually, kafka};
 
@@ -73,6 +77,19 @@ async fn to_debezium(system: &mut Logical) {
             let relays = sqlx::query_scalar::<_, i64>(relays).fetch_one(&system.pools[service]);
             (relays.await.unwrap() == 0).then_some(())
         })
+        .await;
+        // By this, `recover --mark` and `detach` find a service behind a pooler.
+        let mut conn = system.pools[service].acquire().await.unwrap();
+        let mut seen = BTreeSet::new();
+        eventually(
+            "the idle relays keep registering",
+            FINISHES_WITHIN,
+            async || {
+                let relays = recent_relays(&mut conn).await.unwrap();
+                seen.extend(relays.iter().map(|it| it.1).max());
+                (seen.len() > 2).then_some(())
+            },
+        )
         .await;
         // Every pending row would break this.
         let nothing_is_pending = "ALTER TABLE outbox_pending ADD CONSTRAINT never CHECK (false)";

@@ -1,6 +1,8 @@
 //! The mark stops people too, unless they override it.
 
+use sqlx::ConnectOptions as _;
 use tercet_contracts::order::v1::{Order, order::State};
+use tercet_harness::stack::Part;
 use tercet_order_model::Service;
 use tercet_testbed::eventually;
 use uuid::Uuid;
@@ -171,5 +173,45 @@ fn paused_saga_is_changed_only_with_the_override() {
         recovered(&fixture).await;
         assert_eq!(fixture.api.ended(id).await.state(), State::Cancelled);
         fixture.close().await;
+    });
+}
+
+/// A lock stands in for the time that the orders of a large shop take.
+#[test]
+fn reading_all_orders_outlasts_the_statement_timeout() {
+    fixture::run(async {
+        let mut fixture = start("mark-long-read").await;
+        buy(&fixture, 1).await;
+        fixture.published().await;
+        fixture.stack.terminate(Part::Order(0)).await.unwrap();
+        assert_eq!(
+            run(&fixture, "recover --mark order --while-running")
+                .await
+                .0,
+            0
+        );
+        let pool = &fixture.pools.order;
+        let mut url = pool.connect_options().to_url_lossy();
+        url.set_query(Some(
+            "options=-c%20statement_timeout=1s%20-c%20lock_timeout=0",
+        ));
+        let variables = [("ORDER_DATABASE_URL", url.as_str())];
+        let lock = "BEGIN; SET LOCAL idle_in_transaction_session_timeout = 0; LOCK sagas, orders";
+        let lock = pool.begin_with(lock).await.unwrap();
+        let release = async {
+            let slow = "SELECT FROM pg_stat_activity WHERE datname = current_database()
+                           AND wait_event_type = 'Lock' AND query_start < now() - interval '2 s'";
+            eventually("a read outlasts the timeout", SOON, async || {
+                sqlx::query(slow).fetch_optional(pool).await.unwrap()
+            })
+            .await;
+            lock.rollback().await.unwrap();
+        };
+        let ((exit, output), ()) = tokio::join!(
+            fixture.tercet("recover --unmark order", &variables),
+            release
+        );
+        assert_eq!(exit, 0, "{output}");
+        fixture.remove().await;
     });
 }

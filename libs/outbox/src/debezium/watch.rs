@@ -14,7 +14,7 @@ use super::{
     status,
     switch::{self, Step},
 };
-use crate::{Error, RelayOptions, metrics::Metrics};
+use crate::{Error, RelayOptions, leases::register_idle, metrics::Metrics};
 
 /// While Debezium publishes, or is about to.
 const POLL_FAST: Duration = Duration::from_millis(500);
@@ -79,6 +79,9 @@ impl Watcher {
     async fn poll(&mut self) -> Result<Duration, Error> {
         let mut conn = self.pool.acquire().await?;
         let status = status(&mut conn).await?;
+        if status.is_debezium() {
+            register_idle(&mut conn, &self.options.owner).await?;
+        }
         if self.replay.advance(&mut conn, &status, self.wanted).await? {
             self.mark = confirmation::advance(&mut conn, &status, self.mark.take()).await?;
         }
