@@ -10,6 +10,7 @@ use std::{
         Arc,
         atomic::{AtomicUsize, Ordering::Relaxed},
     },
+    time::{Duration, Instant},
 };
 
 use tokio::sync::mpsc;
@@ -22,6 +23,31 @@ const QUEUES: usize = 32;
 const BYTES: usize = 1_024;
 /// The weight that the tasks of all busy partitions may hold together: 16 MB. Each gets at least one message.
 const IN_TASKS_MAX: usize = 16 * 1_024;
+
+/// The weight of all partitions together, each of which may have two messages of any size: 32 MB.
+const HELD_MAX: usize = 32 * 1_024;
+const FULL_FOR_MAX: Duration = Duration::from_secs(1);
+
+/// Stops the polling while all partitions together hold too much. Those may all be blocked, and must not block the
+/// others. So each second without room lets one more message in.
+#[derive(Default)]
+pub(crate) struct Ceiling {
+    raised_to: usize,
+    full_since: Option<Instant>,
+}
+
+impl Ceiling {
+    pub(crate) fn allows(&mut self, held: usize, now: Instant) -> bool {
+        if held <= HELD_MAX {
+            self.raised_to = HELD_MAX;
+        }
+        if held > self.raised_to && now - *self.full_since.get_or_insert(now) < FULL_FOR_MAX {
+            return false;
+        }
+        (self.raised_to, self.full_since) = (self.raised_to.max(held), None);
+        true
+    }
+}
 
 /// A message for its partition's task.
 pub(crate) struct Received {
@@ -92,8 +118,9 @@ impl Overflow {
         self.is_paused != was_paused
     }
 
-    pub(crate) fn is_busy(&self) -> bool {
-        self.weight + self.in_task.load(Relaxed) > 0
+    /// The weight of its messages, and of those in its task.
+    pub(crate) fn held(&self) -> usize {
+        self.weight + self.in_task.load(Relaxed)
     }
 
     pub(crate) fn is_empty(&self) -> bool {
@@ -131,6 +158,28 @@ mod tests {
             drop(in_progress);
             overflow.drain(&queue, 100, busy);
             assert_eq!(task.len(), held);
+        }
+    }
+
+    #[test]
+    fn full_consumer_takes_one_more_message_each_second() {
+        let (mut ceiling, start) = (Ceiling::default(), Instant::now());
+        for (above, millis, is_allowed) in [
+            (0, 0, true),
+            (900, 0, false),
+            (900, 999, false),
+            (900, 1_000, true),
+            (901, 1_001, false),
+            (900, 1_002, true),
+            (0, 1_003, true),
+            (900, 5_000, false),
+        ] {
+            let now = start + Duration::from_millis(millis);
+            assert_eq!(
+                ceiling.allows(HELD_MAX + above, now),
+                is_allowed,
+                "{millis}"
+            );
         }
     }
 

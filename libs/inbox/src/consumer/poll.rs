@@ -26,6 +26,7 @@ use super::{
     leave::leave_group,
     metrics::Metrics,
     options::ConsumerOptions,
+    overflow::{Ceiling, Overflow},
     stall_detector::StallDetector,
     watermarks::{Positions, WatermarkClient, Watermarks, offsets},
 };
@@ -121,7 +122,8 @@ impl Poller {
             Err(error) => return Stop::Recreate(format!("stall detection cannot start: {error}")),
         };
         membership.may_join = false;
-        let mut follow_at = Instant::now();
+        let (mut follow_at, mut ceiling, mut was_full) =
+            (Instant::now(), Ceiling::default(), false);
         while !self.shutdown.is_cancelled() {
             // It polls also before it may join, because only that delivers the client's errors to the health.
             let now = Instant::now();
@@ -139,7 +141,9 @@ impl Poller {
             {
                 return Stop::Recreate("a partition task stopped unexpectedly".to_owned());
             }
-            let full = drain_overflow(consumer);
+            let (full, held) = drain_overflow(consumer);
+            let has_room = ceiling.allows(held, now);
+            was_full |= !has_room;
             if now >= commit_at {
                 commit_at = now + self.options.commit_every;
                 commit(consumer);
@@ -148,6 +152,10 @@ impl Poller {
                 check_at = now + CHECK_EVERY;
                 if self.options.kafka.version() != *credentials {
                     return Stop::Recreate("the credentials were rotated".to_owned());
+                }
+                if std::mem::take(&mut was_full) {
+                    // A partition that has not had its turn has not stalled.
+                    *stall_detector = StallDetector::default();
                 }
                 watermarks.request(positions(consumer));
             }
@@ -161,15 +169,10 @@ impl Poller {
             } else {
                 POLL.min(self.options.commit_every)
             };
-            match consumer.poll(timeout) {
-                Some(Ok(message)) => enqueue(consumer, &message),
-                Some(Err(KafkaError::MessageConsumptionFatal(code))) => {
-                    return Stop::Recreate(format!("fatal client error: {code}"));
-                }
-                // The client keeps trying: it waits for a deleted topic, and an offset that is out of range becomes
-                // the earliest. Its context has passed the error to the health.
-                Some(Err(error)) => tracing::debug!(%error, "Kafka consumer error"),
-                None => {}
+            if !has_room {
+                std::thread::sleep(POLL_FULL);
+            } else if let Some(stop) = receive(consumer, timeout) {
+                return stop;
             }
         }
         Stop::Shutdown
@@ -226,6 +229,20 @@ fn positions(consumer: &BaseConsumer<Context>) -> Positions {
         .collect()
 }
 
+fn receive(consumer: &BaseConsumer<Context>, timeout: Duration) -> Option<Stop> {
+    match consumer.poll(timeout) {
+        Some(Ok(message)) => enqueue(consumer, &message),
+        Some(Err(KafkaError::MessageConsumptionFatal(code))) => {
+            return Some(Stop::Recreate(format!("fatal client error: {code}")));
+        }
+        // The client keeps trying: it waits for a deleted topic, and an offset that is out of range becomes
+        // the earliest. Its context has passed the error to the health.
+        Some(Err(error)) => tracing::debug!(%error, "Kafka consumer error"),
+        None => {}
+    }
+    None
+}
+
 /// Keeps a message for its partition's task.
 fn enqueue(consumer: &BaseConsumer<Context>, message: &BorrowedMessage<'_>) {
     let partition = (message.topic().to_owned(), message.partition());
@@ -237,11 +254,15 @@ fn enqueue(consumer: &BaseConsumer<Context>, message: &BorrowedMessage<'_>) {
     to.overflow.push(envelope(message));
 }
 
-/// Passes messages to the tasks that have room, and pauses and resumes partitions. Returns whether messages are left.
-fn drain_overflow(consumer: &BaseConsumer<Context>) -> bool {
+/// Passes messages to the tasks that have room, and pauses and resumes partitions. Returns whether messages are left,
+/// and the weight of all that are not finished.
+fn drain_overflow(consumer: &BaseConsumer<Context>) -> (bool, usize) {
     let mut assigned = consumer.context().assigned();
     let partitions = assigned.len();
-    let busy = assigned.values().filter(|to| to.overflow.is_busy()).count();
+    let busy = assigned
+        .values()
+        .filter(|to| to.overflow.held() > 0)
+        .count();
     for ((topic, partition), to) in assigned.iter_mut() {
         if to.overflow.drain(&to.queue, partitions, busy) {
             let mut list = TopicPartitionList::new();
@@ -256,7 +277,11 @@ fn drain_overflow(consumer: &BaseConsumer<Context>) -> bool {
             }
         }
     }
-    assigned.values().any(|to| !to.overflow.is_empty())
+    let all = || assigned.values().map(|to| &to.overflow);
+    (
+        all().any(|it| !it.is_empty()),
+        all().map(Overflow::held).sum(),
+    )
 }
 
 fn commit(consumer: &BaseConsumer<Context>) {

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use tercet_inbox::{
     Error, Handler,
-    dead_letters::{OperatorAction, Redriven, find, list, log, redrive},
+    dead_letters::{OperatorAction, Redriven, find, list, list_summaries, log, redrive},
 };
 use tercet_testbed::{eventually, kafka};
 
@@ -38,6 +38,15 @@ async fn redriven_message_keeps_its_id_and_has_one_effect() {
         panic!("{letters:?}")
     };
     assert_eq!(first.envelope.ce_id(), Some(sent[0]));
+    let summaries = list_summaries(
+        &mut database.pool().acquire().await.unwrap(),
+        false,
+        None,
+        10,
+    )
+    .await;
+    let summary = summaries.unwrap().remove(1).envelope;
+    assert_eq!((summary.ce_id(), summary.payload.len()), (Some(sent[0]), 0));
 
     let journal = Journal {
         pool: database.pool().clone(),
