@@ -1,6 +1,7 @@
 //! The publisher for Kafka.
 
 mod producer;
+mod slow_link;
 
 use std::{
     sync::{
@@ -20,8 +21,9 @@ use rdkafka::{
     util::get_rdkafka_version,
 };
 use tercet_connect::kafka::{KafkaSettings, LogLimit, Tokens, Version, is_name_character};
+use tokio::{sync::Semaphore, time::Instant};
 
-use self::producer::Producer;
+use self::{producer::Producer, slow_link::SlowLink};
 use crate::{Error, PublishError, Publisher, Record};
 
 /// Before 1.9, librdkafka could drop an acknowledged record as a duplicate.
@@ -39,6 +41,9 @@ pub struct KafkaPublisher {
     version: Mutex<Version>,
     delivery_timeout: Duration,
     producer: Mutex<Arc<Producer>>,
+    link: Arc<SlowLink>,
+    /// One thread at a time asks for a topic's leaders.
+    asking: Arc<Semaphore>,
     log: Log,
 }
 
@@ -99,6 +104,8 @@ impl KafkaPublisher {
             version,
             delivery_timeout,
             producer: Mutex::new(producer),
+            link: Arc::new(SlowLink::new(delivery_timeout)),
+            asking: Arc::new(Semaphore::new(1)),
             log,
         })
     }
@@ -119,6 +126,7 @@ impl KafkaPublisher {
         &self,
         producer: &FutureProducer<Log>,
         record: &Record,
+        level: usize,
     ) -> Result<impl Future<Output = Result<(), PublishError>>, PublishError> {
         let headers = record.headers.iter().fold(
             OwnedHeaders::new_with_capacity(record.headers.len()),
@@ -135,7 +143,7 @@ impl KafkaPublisher {
         message.payload = record.value();
         let queued = producer.send_result(message);
         let report = queued.map_err(|(error, _)| classify(producer, &record.topic, &error))?;
-        let within = self.delivery_timeout + REPORT_OVERDUE;
+        let within = self.link.timeout(level) + REPORT_OVERDUE;
         Ok(async move {
             let report = tokio::time::timeout(within, report).await.map_err(|_| {
                 PublishError::Fatal(format!("the producer has reported nothing for {within:?}"))
@@ -155,6 +163,45 @@ impl KafkaPublisher {
                 )),
             }
         })
+    }
+
+    async fn send_in_batches(
+        &self,
+        in_use: &Arc<Producer>,
+        record: &Record,
+    ) -> Result<(), PublishError> {
+        let first = in_use.batches_for(&record.topic);
+        let mut batches = first;
+        loop {
+            let report = self.queue(in_use.client(batches)?, record, 0)?;
+            match (report.await, batches.smaller()) {
+                // The broker refuses a whole batch, also if only its size or another record is at fault.
+                (Err(PublishError::Refused(_)), Some(smaller)) => batches = smaller,
+                (Ok(()), _) if batches != first => {
+                    in_use.keep_batches(record.topic.clone(), batches);
+                    return Ok(());
+                }
+                (result, _) => return result,
+            }
+        }
+    }
+
+    /// Unless the topic lacks a leader. The question uses the next client, whose connection no record is blocking.
+    fn allow_more_time(&self, producer: Arc<Producer>, topic: String, level: usize) {
+        let Ok(asking) = Arc::clone(&self.asking).try_acquire_owned() else {
+            return;
+        };
+        let link = Arc::clone(&self.link);
+        let ask = move || {
+            let (_asking, timeout) = (asking, link.timeout(level));
+            let client = producer.patient_client(level, timeout).ok()?.client();
+            let metadata = client.fetch_metadata(Some(&topic), timeout).ok()?;
+            let partitions = metadata.topics().first()?.partitions();
+            let has_leaders =
+                !partitions.is_empty() && partitions.iter().all(|it| it.leader() >= 0);
+            has_leaders.then(|| link.needs(&topic, level))
+        };
+        drop(std::thread::Builder::new().spawn(ask));
     }
 
     fn producer(&self) -> Arc<Producer> {
@@ -197,20 +244,35 @@ impl Publisher for KafkaPublisher {
     async fn publish(&self, record: Record) -> Result<(), PublishError> {
         check_topic(&record.topic)?;
         let in_use = self.producer();
-        let first = in_use.batches_for(&record.topic);
-        let mut batches = first;
-        loop {
-            let report = self.queue(in_use.client(batches)?, &record)?;
-            match (report.await, batches.smaller()) {
-                // The broker refuses a whole batch, also if only its size or another record is at fault.
-                (Err(PublishError::Refused(_)), Some(smaller)) => batches = smaller,
-                (Ok(()), _) if batches != first => {
-                    in_use.keep_batches(record.topic, batches);
-                    return Ok(());
-                }
-                (result, _) => return result,
-            }
+        let headers = record.headers.values().map(String::len);
+        let level_max = self
+            .link
+            .level_max(record.payload.len() + headers.sum::<usize>());
+        if level_max == 0 {
+            return self.send_in_batches(&in_use, &record).await;
         }
+        let (level, queued_at) = (
+            self.link.level(&record.topic).min(level_max),
+            Instant::now(),
+        );
+        let timeout = self.link.timeout(level);
+        let result = match level {
+            0 => self.send_in_batches(&in_use, &record).await,
+            _ => {
+                self.queue(in_use.patient_client(level, timeout)?, &record, level)?
+                    .await
+            }
+        };
+        match (&result, queued_at.elapsed()) {
+            (Ok(()), took) if took > self.delivery_timeout => self.link.needs(&record.topic, level),
+            (Err(PublishError::Unavailable(_)), took)
+                if took > timeout / 2 && level < level_max =>
+            {
+                self.allow_more_time(in_use, record.topic, level + 1);
+            }
+            _ => {}
+        }
+        result
     }
 
     async fn rebuild(&self) -> Result<(), PublishError> {

@@ -43,7 +43,7 @@ pub trait Publisher: Send + Sync + 'static {
     }
 
     /// The longest time from queueing a record to its report. The relay stops queueing records this long
-    /// before a lease expires.
+    /// before a lease expires. A record that takes longer may become a duplicate.
     fn delivery_timeout(&self) -> Duration;
 }
 

@@ -207,6 +207,11 @@ async fn body_of(response: Response) -> anyhow::Result<Value> {
 
 #[cfg(test)]
 mod tests {
+    use std::sync::{
+        Arc,
+        atomic::{AtomicBool, Ordering},
+    };
+
     use axum::{Json, Router, routing::get};
     use serde_json::json;
     use tokio::net::TcpListener;
@@ -218,7 +223,8 @@ mod tests {
         Connector::of(Service::Order, &url, prefix, "").unwrap()
     }
 
-    /// At a stand-in that answers the two reads with `codes`, because Kafka Connect cannot be told to fail one.
+    /// At a stand-in that answers the two reads with `codes`, because Kafka Connect cannot be told to fail one. It
+    /// refuses the first write for a rebalance.
     async fn is_registered(new: &Connector, state: &str, codes: [u16; 2]) -> bool {
         let answer = |code, body: Value| {
             get(move || std::future::ready((StatusCode::from_u16(code).unwrap(), Json(body))))
@@ -226,7 +232,17 @@ mod tests {
         let config = answer(codes[0], json!(connector("db:5432", "live").config));
         let status = answer(codes[1], json!({"tasks": [{"state": state}]}));
         let (record, puts) = std::sync::mpsc::channel();
-        let put = move || async move { record.send(()).unwrap() };
+        let is_balanced = Arc::new(AtomicBool::new(false));
+        let put = move || async move {
+            if !is_balanced.swap(true, Ordering::SeqCst) {
+                return (
+                    StatusCode::CONFLICT,
+                    Json(json!({"message": "a rebalance is expected"})),
+                );
+            }
+            record.send(()).unwrap();
+            (StatusCode::OK, Json(json!({})))
+        };
         let routes = Router::new()
             .route("/connectors/{name}/config", config.put(put))
             .route("/connectors/{name}/status", status);

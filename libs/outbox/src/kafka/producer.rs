@@ -22,7 +22,7 @@ use rdkafka::{
 use tercet_connect::kafka::KafkaSettings;
 use tokio::time::Instant;
 
-use super::{Log, METADATA_TIMEOUT};
+use super::{Log, METADATA_TIMEOUT, slow_link::LEVELS};
 use crate::PublishError;
 
 /// With more records in flight, the producer is busy.
@@ -61,6 +61,8 @@ pub(super) struct Producer {
     busy_until: Mutex<Instant>,
     small: OnceLock<Client>,
     single: OnceLock<Client>,
+    /// For each level of a [slow link](super::slow_link).
+    patient: [OnceLock<Client>; LEVELS],
     /// The topics that have accepted only smaller batches, and when.
     limited: Mutex<BTreeMap<String, (Batches, Instant)>>,
 }
@@ -79,6 +81,7 @@ impl Producer {
             busy_until: Mutex::new(Instant::now()),
             small: OnceLock::new(),
             single: OnceLock::new(),
+            patient: Default::default(),
             limited: Mutex::default(),
             config,
             log: log.clone(),
@@ -112,10 +115,40 @@ impl Producer {
             Batches::Small => (&self.small, "batch.size", "16384"),
             Batches::Single => (&self.single, "batch.num.messages", "1"),
         };
+        self.client_in(slot, &[(setting, value)])
+    }
+
+    /// It sends each record alone, with the `timeout` of this `level`.
+    pub(super) fn patient_client(
+        &self,
+        level: usize,
+        timeout: Duration,
+    ) -> Result<&FutureProducer<Log>, PublishError> {
+        let slot = self.patient.get(level - 1).unwrap_or(&self.single);
+        let millis = &timeout.as_millis().to_string();
+        self.client_in(
+            slot,
+            &[
+                ("batch.num.messages", "1"),
+                ("message.timeout.ms", millis),
+                ("socket.timeout.ms", "300000"),
+            ],
+        )
+    }
+
+    fn client_in<'a>(
+        &self,
+        slot: &'a OnceLock<Client>,
+        settings: &[(&str, &str)],
+    ) -> Result<&'a FutureProducer<Log>, PublishError> {
         if let Some(client) = slot.get() {
             return Ok(&client.handle);
         }
-        let client = Client::new(self.config.clone().set(setting, value), &self.log);
+        let mut config = self.config.clone();
+        for (name, value) in settings {
+            config.set(*name, *value);
+        }
+        let client = Client::new(&config, &self.log);
         let client = client.map_err(|error| PublishError::Fatal(error.to_string()))?;
         Ok(&slot.get_or_init(|| client).handle)
     }
@@ -170,6 +203,7 @@ impl Producer {
         let others = [&*self.collecting, &self.small, &self.single];
         for client in others
             .into_iter()
+            .chain(&self.patient)
             .filter_map(OnceLock::get)
             .chain([&self.immediate])
         {

@@ -22,30 +22,20 @@ pub(super) struct Budget {
     pub(super) read: usize,
     /// Nothing is read while so much waits for its first delivery report.
     pub(super) send: usize,
-    /// Of the smallest event in the latest read.
-    smallest: usize,
 }
 
 impl Budget {
     pub(super) const FIRST: Self = Self {
         read: READ_FIRST,
         send: SEND_MIN,
-        smallest: 1,
     };
     pub(super) const WHOLE: Self = Self {
         read: HELD_MAX,
         send: HELD_MAX,
-        smallest: 1,
     };
-
-    /// How many events probably fill so many bytes. A statement that only its bytes end converts one more in vain.
-    pub(super) fn events_in(&self, bytes: usize) -> usize {
-        bytes.div_ceil(self.smallest)
-    }
 
     pub(super) fn has_read(&mut self, rows: &[Row], took: Duration) {
         let bytes = rows.iter().map(|row| row.bytes);
-        self.smallest = bytes.clone().min().unwrap_or(1);
         let read = if took > READ_IS_SLOW {
             self.read / 2
         } else {

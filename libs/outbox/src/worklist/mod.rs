@@ -260,7 +260,7 @@ impl Worklist {
             except: self.blocked.keys().map(|it| it.id.clone()).collect(),
             from: retries_from.map_or(from, |it| it.min(from)),
             retries_from,
-            events: limit.events.min(self.budget.events_in(limit.bytes)),
+            events: limit.events,
         })
     }
 

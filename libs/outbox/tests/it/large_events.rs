@@ -1,6 +1,6 @@
 //! Large events: in memory, on a slow link, and for a topic with a low limit.
 
-use std::time::Duration;
+use std::{io, sync::Arc, time::Duration};
 
 use rdkafka::{
     ClientConfig,
@@ -9,6 +9,12 @@ use rdkafka::{
 use sqlx::PgPool;
 use tercet_outbox::{KafkaPublisher, Relay};
 use tercet_testbed::{delay_proxy::DelayProxy, eventually, kafka};
+use tokio::{
+    io::{AsyncReadExt as _, AsyncWriteExt as _},
+    net::{TcpListener, TcpStream},
+    sync::Mutex,
+    time::sleep,
+};
 use tokio_util::sync::CancellationToken;
 
 use crate::{
@@ -127,4 +133,69 @@ async fn only_the_event_above_the_topics_limit_is_quarantined() {
         assert_eq!(left, [1]);
         assert_eq!(TopicContents::read(&topic, &brokers).await.events(), 300);
     }
+}
+
+/// Forwards requests at 1 Mbit/s over all connections. The broker's answers name the proxy's port as its own.
+async fn forward_slowly(mut client: TcpStream, link: Arc<Mutex<()>>) -> io::Result<()> {
+    let mut broker = TcpStream::connect(kafka::brokers()).await?;
+    let [real, own] =
+        [broker.peer_addr()?, client.local_addr()?].map(|it| u32::from(it.port()).to_be_bytes());
+    let ((mut requests, mut to_client), (mut answers, mut to_broker)) =
+        (client.split(), broker.split());
+    let up = async {
+        let mut bytes = vec![0; 2_500];
+        while let length @ 1.. = requests.read(&mut bytes).await? {
+            let _in_use = link.lock().await;
+            sleep(Duration::from_micros(8 * length as u64)).await;
+            to_broker.write_all(&bytes[..length]).await?;
+        }
+        Ok(())
+    };
+    let down = async {
+        loop {
+            let length = answers.read_u32().await?;
+            let mut answer = vec![0; length as usize];
+            answers.read_exact(&mut answer).await?;
+            if let Some(at) = answer.windows(4).position(|it| it == real) {
+                answer[at..at + 4].copy_from_slice(&own);
+            }
+            to_client
+                .write_all(&[&length.to_be_bytes(), &answer[..]].concat())
+                .await?;
+        }
+    };
+    tokio::select! { ended = up => ended, ended = down => ended }
+}
+
+/// The large event takes 5 s, and the small ones together as long.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: make test-all"]
+async fn events_cross_a_link_that_is_slower_than_the_delivery_timeout() {
+    let (database, topic) = (database().await, kafka::unique("far"));
+    kafka::create_topic(&topic, 1).await;
+    let proxy = TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let mut config = ClientConfig::new();
+    config.set("bootstrap.servers", proxy.local_addr().unwrap().to_string());
+    tokio::spawn(async move {
+        let link = Arc::default();
+        while let Ok((client, _)) = proxy.accept().await {
+            tokio::spawn(forward_slowly(client, Arc::clone(&link)));
+        }
+    });
+    let publisher = KafkaPublisher::from_config(config, Duration::from_secs(2)).unwrap();
+    let (relay, _) = Relay::new(database.pool(), publisher, options("r")).unwrap();
+    let stop = CancellationToken::new();
+    let running = tokio::spawn(relay.run(stop.clone()));
+    for (events, bytes) in [(1, 600_000), (500, 1_000)] {
+        append(database.pool(), &topic, events, bytes).await;
+        all_published(database.pool(), SOON).await;
+    }
+    stop.cancel();
+    running.await.unwrap();
+    assert_eq!(
+        TopicContents::read(&topic, &kafka::brokers())
+            .await
+            .events(),
+        501
+    );
 }

@@ -152,3 +152,16 @@ async fn purge_does_not_read_the_backlog_of_newer_events() {
         run(&mut *conn().await, "ROLLBACK").await;
     }
 }
+
+/// A lock stands in for the time that a large table takes.
+#[tokio::test]
+async fn counting_for_a_republication_outlasts_the_statement_timeout() {
+    let database = database().await;
+    let mut conn = database.pool().acquire().await.unwrap();
+    run(&mut conn, "SET statement_timeout = '1s'").await;
+    let mut other = database.pool().acquire().await.unwrap();
+    run(&mut other, "BEGIN; LOCK outbox_events").await;
+    let count = republish::count(&mut conn, OffsetDateTime::UNIX_EPOCH);
+    let (counted, ()) = tokio::join!(count, run(&mut other, "SELECT pg_sleep(2); COMMIT"));
+    assert_eq!(counted.unwrap().events, 0);
+}
