@@ -43,7 +43,8 @@ impl<S: Saga> Outstanding<'_, S> {
             }
             return self.late(command_id, "its command is not outstanding");
         }
-        let is_after_gap = self.next.definition.catches_up && self.next.no_engine_was_running();
+        let is_after_gap =
+            self.next.definition.rules.catches_up && self.next.no_engine_was_running();
         if is_after_gap {
             self.suspect_restore();
         }
@@ -78,7 +79,7 @@ impl<S: Saga> Outstanding<'_, S> {
 
     /// The row may come from a backup, so an ack that it has saved proves nothing.
     fn suspect_restore(&mut self) {
-        if !self.next.definition.catches_up || !self.next.is_before_pivot(self.step) {
+        if !self.next.definition.rules.catches_up || !self.next.is_before_pivot(self.step) {
             return;
         }
         self.next.instance.epoch = self.next.instance.epoch.max(2);
@@ -170,7 +171,7 @@ impl<S: Saga> Outstanding<'_, S> {
         }
         // The earlier sends may have been lost: the work may have started only now.
         self.next.instance.asks = 0;
-        if !self.next.definition.counts_errors_across_acks {
+        if !self.next.definition.rules.counts_errors_across_acks {
             self.forget_errors();
         }
         let why = self.next.lasting_reason(self.step);
@@ -255,7 +256,7 @@ impl<S: Saga> Outstanding<'_, S> {
     }
 
     fn attempts_exhausted(&mut self, attempt: u32, may_give_up: bool) {
-        let detail = if self.next.definition.counts_errors_across_acks {
+        let detail = if self.next.definition.rules.counts_errors_across_acks {
             format!("{attempt} attempts have failed")
         } else {
             format!("{attempt} consecutive sends without an ack")

@@ -2,7 +2,7 @@
 
 #[cfg(feature = "testing")]
 pub use crate::testing::CommandResult as Decision;
-use crate::{Judgement, UnknownName, recovery::SkipReason};
+use crate::{Definition, Judgement, Saga, UnknownName, recovery::SkipReason};
 
 /// Renamed to [`UnknownName`].
 #[deprecated(since = "0.1.1", note = "renamed to `UnknownName`")]
@@ -11,6 +11,34 @@ pub type UnknownWord = UnknownName;
 /// Renamed to [`SkipReason`].
 #[deprecated(since = "0.1.1", note = "renamed to `SkipReason`")]
 pub type Leave = SkipReason;
+
+/// Each turns on one rule of [`Rules::SDK`](crate::Rules::SDK).
+#[doc(hidden)]
+impl<S: Saga> Definition<S> {
+    #[must_use]
+    pub fn replacing_refused_commands(mut self) -> Self {
+        self.rules.replaces_refused_commands = true;
+        self
+    }
+
+    #[must_use]
+    pub fn counting_errors_across_acks(mut self) -> Self {
+        self.rules.counts_errors_across_acks = true;
+        self
+    }
+
+    #[must_use]
+    pub fn catching_up_after_restores(mut self) -> Self {
+        self.rules.catches_up = true;
+        self
+    }
+
+    #[must_use]
+    pub fn preferring_stated_budgets(mut self) -> Self {
+        self.rules.prefers_stated_budgets = true;
+        self
+    }
+}
 
 impl Judgement {
     /// Renamed to [`Applied`](Self::Applied).

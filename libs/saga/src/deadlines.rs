@@ -135,7 +135,7 @@ impl<S: Saga> TransitionBuilder<'_, S> {
 
     /// The raised epoch is the mark, because it lasts for later steps.
     pub(crate) fn may_be_restored(&self) -> bool {
-        self.definition.catches_up && self.instance.epoch > 1
+        self.definition.rules.catches_up && self.instance.epoch > 1
     }
 }
 

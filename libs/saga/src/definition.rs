@@ -7,22 +7,19 @@ use crate::{
     input::OUTCOME_PENDING,
     instance::{Direction, Instance},
     retry::Timing,
+    rule_set::Rules,
     rules,
-    step::{BUDGET_BEFORE_PIVOT, Class, Saga, Step, WaitLimit},
+    step::{BUDGET_BEFORE_PIVOT, Class, Reply, Saga, Step, WaitLimit},
 };
 
 /// A checked list of steps with its waits. Nothing runs without one.
-#[allow(clippy::struct_excessive_bools, reason = "independent options")]
 pub struct Definition<S: Saga> {
     pub(crate) kind: &'static str,
     version: u32,
     steps: Vec<Step<S>>,
     hash: String,
     timing: Timing,
-    pub(crate) replaces_refused_commands: bool,
-    pub(crate) counts_errors_across_acks: bool,
-    pub(crate) catches_up: bool,
-    prefers_stated_budgets: bool,
+    pub(crate) rules: Rules,
 }
 
 /// Name, version and hash of a definition. Only the definition that a row names continues it.
@@ -60,10 +57,7 @@ impl<S: Saga> Definition<S> {
             hash: rules::hash(&steps),
             steps,
             timing,
-            replaces_refused_commands: false,
-            counts_errors_across_acks: false,
-            catches_up: false,
-            prefers_stated_budgets: false,
+            rules: S::Reply::RULES,
         };
         definition.check_budgets()?;
         Ok(definition)
@@ -75,11 +69,7 @@ impl<S: Saga> Definition<S> {
         for (step, original) in copy.steps.iter_mut().zip(&self.steps) {
             step.wait_max = original.wait_max.as_ref().map(WaitLimit::copy);
         }
-        copy.replaces_refused_commands = self.replaces_refused_commands;
-        copy.counts_errors_across_acks = self.counts_errors_across_acks;
-        copy.catches_up = self.catches_up;
-        copy.prefers_stated_budgets = self.prefers_stated_budgets;
-        Ok(copy)
+        Ok(copy.with_rules(self.rules))
     }
 
     /// Replaces the limit of each step that [may wait](Step::may_wait), for example by a setting.
@@ -91,48 +81,10 @@ impl<S: Saga> Definition<S> {
         Ok(self)
     }
 
-    /// Lets an operator's retry send a new command in place of one that was refused after the pivot. A participant
-    /// answers a repeated command with its stored refusal, so only a new one runs its handler again. In the new
-    /// command's id, the step is `{step}--retry-{n}`.
-    ///
-    /// Not for a saga whose participants report [`Notice::Stuck`](crate::Notice::Stuck) after the pivot: that command
-    /// is still open, and would run beside the new one.
+    /// Replaces the rules that the saga's [replies](Reply::RULES) have chosen.
     #[must_use]
-    pub fn replacing_refused_commands(mut self) -> Self {
-        self.replaces_refused_commands = true;
-        self
-    }
-
-    /// Keeps a command's count of errors when it is acked. That is for participants that ack while an attempt runs,
-    /// and return its error later: otherwise a slow failure would never back off, nor reach
-    /// [`attempts_max`](Timing::attempts_max).
-    #[must_use]
-    pub fn counting_errors_across_acks(mut self) -> Self {
-        self.counts_errors_across_acks = true;
-        self
-    }
-
-    /// Keeps a saga that may come from a backup from undoing what it has finished in the lost time. Such a saga gives a
-    /// step up only if its participant has just acked it without an outcome. Until then it is marked as stuck, and
-    /// keeps sending.
-    ///
-    /// A saga cannot tell a restore from downtime. So this holds for each one that was resumed or retried, whose timer
-    /// was more than ten seconds late, or that has slept to its limit.
-    #[must_use]
-    pub fn catching_up_after_restores(mut self) -> Self {
-        self.catches_up = true;
-        self
-    }
-
-    /// Lets no default cut short a budget that a [step](Step::budget) or the [`Timing`] states. Such a step is outside
-    /// the default [common budget](Saga::budget_before_pivot). The default [limit of errors](Timing::attempts_max) ends
-    /// neither it nor a sleep.
-    ///
-    /// Each of these two still applies if it differs from its default, and [`Timing::before_pivot`] always does.
-    #[must_use]
-    pub fn preferring_stated_budgets(mut self) -> Self {
-        self.prefers_stated_budgets = true;
-        self
+    pub fn with_rules(self, rules: Rules) -> Self {
+        Self { rules, ..self }
     }
 
     /// No budget is spent before its step starts.
@@ -140,6 +92,11 @@ impl<S: Saga> Definition<S> {
         let is_spent = |step: &&Step<S>| self.budget(step, Direction::Forward).is_zero();
         if let Some(step) = self.steps.iter().find(is_spent) {
             return Err(DefinitionError::ZeroBudget { step: step.name });
+        }
+        if self.steps.iter().any(|step| step.attempts_max == Some(0)) {
+            return Err(DefinitionError::ZeroWait {
+                setting: "Step::attempts_max",
+            });
         }
         if self.budget_before_pivot().is_zero() {
             return Err(DefinitionError::ZeroWait {
@@ -183,7 +140,7 @@ impl<S: Saga> Definition<S> {
             self.timing.before_pivot.is_none() && S::budget_before_pivot() == BUDGET_BEFORE_PIVOT;
         let outside = |step: &Step<S>| {
             let stated = self.stated_budget(step, Direction::Forward);
-            stated.filter(|_| self.prefers_stated_budgets && is_default)
+            stated.filter(|_| self.rules.prefers_stated_budgets && is_default)
         };
         if outside(step).is_some() {
             return Duration::MAX;
@@ -198,13 +155,32 @@ impl<S: Saga> Definition<S> {
 
     /// Whether the saga's errors at this step have reached a limit that applies to it.
     pub(crate) fn has_spent_attempts<D>(&self, step: &Step<S>, saga: &Instance<D>) -> bool {
-        let limit = self.timing.attempts_max;
         let is_time_stated =
             self.is_asleep(saga) || self.stated_budget(step, saga.direction).is_some();
-        let is_unlimited = self.prefers_stated_budgets
+        let limit = self.error_limit(step, is_time_stated);
+        limit.is_some_and(|limit| saga.attempt >= limit)
+    }
+
+    fn error_limit(&self, step: &Step<S>, is_time_stated: bool) -> Option<u32> {
+        let general = self.timing.attempts_max;
+        let is_unlimited = self.rules.prefers_stated_budgets
             && is_time_stated
-            && limit == Timing::default().attempts_max;
-        saga.attempt >= limit && !is_unlimited
+            && general == Timing::default().attempts_max;
+        step.attempts_max.or((!is_unlimited).then_some(general))
+    }
+
+    /// The steps whose commands are retried for their whole budget, however many errors they get: see [`Rules::SDK`].
+    /// [`Step::attempts_max`] gives such a step a limit. A step that has none only while it sleeps is not listed.
+    pub fn steps_without_error_limit(&self) -> Vec<&'static str> {
+        let is_unlimited = |step: &&Step<S>| {
+            let is_time_stated = self.stated_budget(step, Direction::Forward).is_some();
+            !step.is_local() && self.error_limit(step, is_time_stated).is_none()
+        };
+        self.steps
+            .iter()
+            .filter(is_unlimited)
+            .map(Step::name)
+            .collect()
     }
 
     /// The steps, in order.

@@ -14,6 +14,7 @@ mod instance;
 mod operator;
 pub mod recovery;
 mod retry;
+mod rule_set;
 mod rules;
 mod step;
 #[cfg(feature = "testing")]
@@ -36,5 +37,6 @@ pub use input::{
 pub use instance::{Direction, Failure, Instance, Status, Wait, command_id};
 pub use operator::RETRY_INFIX;
 pub use retry::{Jitter, Timing};
+pub use rule_set::Rules;
 pub use step::{Class, Notice, Reply, Saga, Step, Verdict};
 pub use transition::{advance, skip, start};

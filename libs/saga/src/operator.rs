@@ -61,7 +61,7 @@ impl<S: Saga> Outstanding<'_, S> {
         if !self.next.instance.status.is_live() {
             return Ok(Judgement::Ignored);
         }
-        if self.next.definition.replaces_refused_commands && self.was_refused() {
+        if self.next.definition.rules.replaces_refused_commands && self.was_refused() {
             self.next
                 .clear_stuck("a new command replaces the refused one");
             self.next.instance.command_id = Some(self.next_command_id());

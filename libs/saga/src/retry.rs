@@ -26,6 +26,9 @@ pub struct Timing {
     /// The longest wait while the participant cannot be connected to.
     pub cap_cannot_connect: Duration,
     /// Consecutive sends without an ack before the step is given up or marked stuck.
+    ///
+    /// Under [`Rules::SDK`](crate::Rules::SDK), 12 counts as not set, and does not end a step with a stated budget.
+    /// [`Step::attempts_max`](crate::Step::attempts_max) does.
     pub attempts_max: u32,
     /// From an ack to the next send, which asks for the outcome; doubled each time.
     pub ask_first: Duration,

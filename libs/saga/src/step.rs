@@ -4,7 +4,7 @@ use std::{fmt, time::Duration};
 
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
 
-use crate::instance::Failure;
+use crate::{instance::Failure, rule_set::Rules};
 
 pub(crate) const BUDGET_BEFORE_PIVOT: Duration = Duration::from_mins(8);
 
@@ -66,6 +66,9 @@ pub trait Saga: Send + Sync + 'static + Sized {
 
 /// A participant's answer, in the saga's own type.
 pub trait Reply: Clone + fmt::Debug + Send {
+    /// The rules that fit the participants that reply so. Every definition takes them, in an engine and in a test.
+    const RULES: Rules = Rules::PLAIN;
+
     /// Its meaning to the saga. The reply to a finished undo is [`Verdict::Succeeded`].
     fn verdict(&self) -> Verdict;
 
@@ -128,6 +131,7 @@ pub struct Step<S: Saga> {
     pub(crate) forward: Action<S>,
     pub(crate) undo: Option<Undo<S>>,
     pub(crate) budget: Option<Duration>,
+    pub(crate) attempts_max: Option<u32>,
     pub(crate) wait_max: Option<WaitLimit<S::Data>>,
 }
 
@@ -189,6 +193,7 @@ impl<S: Saga> Step<S> {
             forward,
             undo: None,
             budget: None,
+            attempts_max: None,
             wait_max: None,
         }
     }
@@ -225,11 +230,21 @@ impl<S: Saga> Step<S> {
     /// it.
     ///
     /// The [common budget](Saga::budget_before_pivot) and the limit of errors can end the step earlier. In the SDK they
-    /// do so [only if you have changed them](crate::Definition::preferring_stated_budgets).
+    /// do so [only if you have changed them](Rules::SDK).
     #[must_use]
     pub fn budget(self, budget: Duration) -> Self {
         Self {
             budget: Some(budget),
+            ..self
+        }
+    }
+
+    /// After so many errors the step is given up or marked stuck, even if some of its budget is left. The limit
+    /// replaces [`Timing::attempts_max`](crate::Timing::attempts_max) for the step and for its undo.
+    #[must_use]
+    pub fn attempts_max(self, attempts: u32) -> Self {
+        Self {
+            attempts_max: Some(attempts),
             ..self
         }
     }
@@ -309,6 +324,7 @@ impl<S: Saga> Step<S> {
                 Undo::By(action) => Undo::By(convert(action)),
             }),
             budget: self.budget,
+            attempts_max: self.attempts_max,
             wait_max: self.wait_max,
         }
     }

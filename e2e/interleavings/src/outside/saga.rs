@@ -7,8 +7,8 @@ use std::{
 
 use anyhow::Context as _;
 use tercet_saga::{
-    Definition, Direction, Effect, Failure, Input, Instance, Jitter, Saga, SendFailure, Status,
-    Step, Timing, Transition, Verdict,
+    Definition, Direction, Effect, Failure, Input, Instance, Jitter, Rules, Saga, SendFailure,
+    Status, Step, Timing, Transition, Verdict,
 };
 use time::Duration;
 use uuid::Uuid;
@@ -54,6 +54,8 @@ impl Saga for Onboarding {
 }
 
 impl tercet_saga::Reply for Outcome {
+    const RULES: Rules = Rules::SDK;
+
     fn verdict(&self) -> Verdict {
         match self {
             Self::Done => Verdict::Succeeded,
@@ -66,14 +68,14 @@ impl tercet_saga::Reply for Outcome {
     }
 }
 
-/// With the SDK's settings. Built once: that takes longer than a transition.
+/// Built once: that takes longer than a transition.
 fn definition() -> anyhow::Result<&'static Definition<Onboarding>> {
     static BUILT: OnceLock<Definition<Onboarding>> = OnceLock::new();
     if let Some(built) = BUILT.get() {
         return Ok(built);
     }
-    let built = Definition::build(Timing::default())?.replacing_refused_commands();
-    Ok(BUILT.get_or_init(|| built.counting_errors_across_acks()))
+    let built = Definition::build(Timing::default())?;
+    Ok(BUILT.get_or_init(|| built))
 }
 
 impl Orchestrator {
@@ -131,6 +133,11 @@ impl World {
 
     pub(super) fn receive_error(&mut self, key: &Key, failed: Failed) -> anyhow::Result<()> {
         let command_id = key.command_id();
+        // As in `libs/saga-postgres/src/sender.rs`: for a resumed saga, a handler's error is also an ack.
+        if failed == Failed::NoResult && self.orchestrator.0.epoch > 1 {
+            let command_id = command_id.clone();
+            self.advance(Input::Acked { command_id }, EARLY)?;
+        }
         let kind = match failed {
             Failed::NoResult => SendFailure::NoAck,
             Failed::RefusalNotFinal if key.step == COMPENSATABLE => {

@@ -11,7 +11,7 @@ use crate::{
     input::{Closing, EndState, Input, Judgement, SendFailure},
     instance::{Direction, Failure, Instance, command_id},
     retry::{Jitter, Timing, later},
-    step::Saga,
+    step::{Reply, Saga},
     transition::{advance, start},
 };
 
@@ -237,6 +237,15 @@ impl<S: Saga> Conversation<S> {
         let command = self.instance.command_id.clone();
         let stuck = self.instance.stuck_reason.clone();
         while self.instance.command_id == command && self.instance.stuck_reason == stuck {
+            // A saga that may come from a backup gives a step up only after an ack.
+            if S::Reply::RULES.catches_up && self.instance.epoch > 1 {
+                self.now = self
+                    .instance
+                    .next_action_at
+                    .unwrap_or(self.now)
+                    .max(self.now);
+                self.acks();
+            }
             self.sends.clear();
             self.timer_fires();
         }

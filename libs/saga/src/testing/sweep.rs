@@ -11,6 +11,9 @@ use crate::{
     step::{Action, Class, Saga},
 };
 
+/// A step with a longer budget, such as `Duration::MAX`, is not left unanswered, because that run fires each timer.
+const BUDGET_MAX: Duration = Duration::from_hours(366 * 24);
+
 /// What a participant does with a command.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum CommandResult {
@@ -140,7 +143,10 @@ fn problems<S: Saga>(data: &S::Data) -> Vec<(Problem, &'static str)> {
             if step.class != Class::Retriable {
                 problems.push((Problem::Refused, step.name));
             }
-            problems.push((Problem::Unanswered, step.name));
+            let own = saga.definition.budget(step, Direction::Forward);
+            if own.min(saga.definition.common_budget(step, data)) <= BUDGET_MAX {
+                problems.push((Problem::Unanswered, step.name));
+            }
             problems.push((Problem::Cancelled, step.name));
         }
     }

@@ -18,6 +18,7 @@ mod operator;
 mod random_runs;
 mod refused_after_pivot;
 mod restored;
+mod rule_sets;
 mod shape;
 mod simulation;
 mod sleep;

@@ -11,7 +11,7 @@ use proptest::{
 };
 use tercet_saga::{
     Closing, Definition, Direction, Effect, EndState, Failure, Input, Instance, Jitter, Judgement,
-    RESTORED, SendFailure, Status, Transition, advance, start,
+    RESTORED, Rules, SendFailure, Status, Transition, Wait, advance, start,
 };
 use time::OffsetDateTime;
 use uuid::Uuid;
@@ -21,6 +21,7 @@ use crate::shape::{
 };
 
 struct Run {
+    rules: Rules,
     shape: Vec<StepKind>,
     definition: Definition<RandomSaga>,
     saga: Instance<Data>,
@@ -36,12 +37,13 @@ struct Run {
 }
 
 impl Run {
-    fn start(bits: u32) -> Self {
+    fn start(bits: u32, rules: Rules) -> Self {
         let shape = shape(bits);
-        let definition = RandomSaga::definition(&shape);
+        let definition = RandomSaga::definition(&shape).with_rules(rules);
         let now = OffsetDateTime::UNIX_EPOCH;
         let started = start(&definition, Uuid::from_u128(9), Data::default(), now);
         let mut run = Self {
+            rules,
             shape,
             definition,
             saga: started.instance.clone(),
@@ -253,11 +255,23 @@ impl Run {
         else {
             return;
         };
-        if matches!(self.outstanding(), StepKind::Compensatable { .. }) {
+        // It may come from a backup, so it cannot give the step up yet, and is already marked for an operator.
+        let needs_ack = self.rules == Rules::SDK
+            && saga.epoch > 1
+            && saga.wait != Wait::Acked
+            && saga.stuck_reason.is_some();
+        if self.outstanding().is_compensatable() && !needs_ack {
             let own = saga.step_since + STEP_BUDGET;
             let all = saga.started_at + BEFORE_PIVOT;
+            // The wait for an ack may spend the common budget. Then the next step has its own.
+            let is_late = saga.step_since + self.definition.timing().first_try >= all;
+            let deadline = if is_late && self.rules == Rules::SDK {
+                own
+            } else {
+                own.min(all)
+            };
             assert!(
-                timer <= own.min(all).max(self.now),
+                timer <= deadline.max(self.now),
                 "the timer fires after the deadline"
             );
         }
@@ -362,14 +376,16 @@ proptest! {
         events in prop::collection::vec(any::<u32>(), 0..40),
         has_outage in any::<bool>(),
     ) {
-        let mut run = Run::start(shape);
-        for event in events {
-            run.event(event);
+        for rules in [Rules::PLAIN, Rules::SDK] {
+            let mut run = Run::start(shape, rules);
+            for event in &events {
+                run.event(*event);
+            }
+            if has_outage {
+                run.outage();
+            }
+            run.finish();
+            run.check_end();
         }
-        if has_outage {
-            run.outage();
-        }
-        run.finish();
-        run.check_end();
     }
 }

@@ -1,8 +1,8 @@
 //! What an operator can do with a saga that is stuck after its pivot, and what the definition's options change.
 
 use tercet_saga::{
-    Definition, Effect, EndState, Input, Instance, Jitter, Judgement, NO_ACK, SendFailure, Status,
-    Timing, advance, skip,
+    Definition, Effect, EndState, Input, Instance, Jitter, Judgement, NO_ACK, Rules, SendFailure,
+    Status, Timing, advance, skip,
 };
 
 use crate::trip::{
@@ -43,7 +43,7 @@ fn marked(mut saga: Instance<Data>, reason: &str) -> Instance<Data> {
 
 #[test]
 fn retry_replaces_a_command_only_after_its_refusal() {
-    let replacing = plain().replacing_refused_commands();
+    let replacing = plain().with_rules(Rules::SDK);
     let retry = || Input::Retry {
         actor: "ann".to_owned(),
     };
@@ -140,7 +140,7 @@ fn close_names_the_commands_that_it_leaves_out() {
 fn errors_between_acks_count_only_if_the_definition_says_so() {
     for (definition, stuck_reason) in [
         (plain(), None),
-        (plain().counting_errors_across_acks(), Some(NO_ACK)),
+        (plain().with_rules(Rules::SDK), Some(NO_ACK)),
     ] {
         let mut saga = at_send_ticket();
         let command_id = saga.command_id.clone().unwrap();

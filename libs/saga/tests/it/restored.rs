@@ -1,7 +1,7 @@
 //! A saga from a backup may have finished in the lost time, and only its participants have the outcomes.
 
 use tercet_saga::{
-    Definition, Status, TIME_IS_UP, Timing, Verdict,
+    Definition, Rules, Status, TIME_IS_UP, Timing, Verdict,
     testing::{Conversation, Dialogue},
 };
 
@@ -42,8 +42,7 @@ const OUTAGES: [Event; 4] = [
 
 fn started() -> Run {
     let definition = Definition::build(Timing::default()).unwrap();
-    let definition = definition.catching_up_after_restores();
-    Dialogue::start_from(definition.counting_errors_across_acks(), ())
+    Dialogue::start_from(definition.with_rules(Rules::SDK), ())
 }
 
 fn restore(saga: &mut Run) -> &mut Run {

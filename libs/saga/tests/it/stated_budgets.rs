@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use tercet_saga::{
-    Definition, NO_ACK, TIME_IS_UP, Timing, Verdict,
+    Definition, NO_ACK, Rules, TIME_IS_UP, Timing, Verdict,
     testing::{Conversation, Dialogue},
 };
 
@@ -20,7 +20,7 @@ fn trip(steps: &[&str], timing: Timing) -> Conversation<Trip> {
         .iter()
         .fold(timing, |timing, step| timing.budget(*step, HOUR));
     let definition = Definition::<Trip>::build(Timing::default()).unwrap();
-    let definition = definition.preferring_stated_budgets().with_timing(timing);
+    let definition = definition.with_rules(Rules::SDK).with_timing(timing);
     Dialogue::start_from(definition.unwrap(), a_trip())
 }
 
@@ -92,12 +92,16 @@ fn errors_do_not_end_a_stated_budget_of_any_class() {
 #[test]
 fn errors_do_not_end_a_sleep_before_its_limit() {
     let definition = Definition::<Expense>::build(Timing::default()).unwrap();
-    let mut saga = Dialogue::start_from(definition.preferring_stated_budgets(), ());
+    let mut saga = Dialogue::start_from(definition.with_rules(Rules::SDK), ());
     saga.answer(waiting());
     for _ in 0..20 {
         saga.no_ack().timer_fires();
     }
-    saga.acks().wait(DAY).answer(Verdict::Succeeded);
+    saga.acks()
+        .wait(DAY)
+        .acks()
+        .timer_fires()
+        .answer(Verdict::Succeeded);
     let failure = saga.instance().failure.as_ref().unwrap();
     assert_eq!(
         failure.message,

@@ -17,7 +17,7 @@ use std::{
     time::Duration,
 };
 
-use tercet_saga::{Definition, Failure, Input, SendCommand, start};
+use tercet_saga::{Definition, Failure, Input, Rules, SendCommand, start};
 use time::OffsetDateTime;
 use uuid::Uuid;
 
@@ -92,8 +92,8 @@ struct Simulation {
 }
 
 impl Simulation {
-    fn new(seed: u64, missing: Option<Missing>, trace: Option<Vec<String>>) -> Self {
-        let mut simulation = Self::without_faults(seed, missing, trace);
+    fn new(seed: u64, rules: Rules, missing: Option<Missing>, trace: Option<Vec<String>>) -> Self {
+        let mut simulation = Self::without_faults(seed, rules, missing, trace);
         simulation.has_faults = true;
         simulation.faults_end_at = simulation.now + simulation.random.some_time() * 2;
         simulation.schedule_faults();
@@ -101,10 +101,15 @@ impl Simulation {
     }
 
     /// One in which every message arrives.
-    fn without_faults(seed: u64, missing: Option<Missing>, trace: Option<Vec<String>>) -> Self {
+    fn without_faults(
+        seed: u64,
+        rules: Rules,
+        missing: Option<Missing>,
+        trace: Option<Vec<String>>,
+    ) -> Self {
         let mut random = Random::new(seed);
         let shape = shape(random.below(u32::MAX));
-        let definition = RandomSaga::definition(&shape);
+        let definition = RandomSaga::definition(&shape).with_rules(rules);
         let now = OffsetDateTime::UNIX_EPOCH;
         let started = start(&definition, Uuid::from_u128(9), Data::default(), now);
         let mut simulation = Self {

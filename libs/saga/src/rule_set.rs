@@ -1,0 +1,54 @@
+//! The two sets of rules by which a saga can run.
+
+/// How a saga treats errors, refusals and time limits. That depends on how its participants behave, so the type of
+/// their replies chooses the set: [`Reply::RULES`](crate::Reply::RULES).
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+#[allow(
+    clippy::struct_excessive_bools,
+    reason = "released methods set each one alone"
+)]
+pub struct Rules {
+    pub(crate) replaces_refused_commands: bool,
+    pub(crate) counts_errors_across_acks: bool,
+    pub(crate) catches_up: bool,
+    pub(crate) prefers_stated_budgets: bool,
+}
+
+impl Rules {
+    /// For participants that retry a command themselves once they have acked it. An ack resets the count of errors, an
+    /// operator's retry repeats the same command, and the first limit that is reached ends a step.
+    pub const PLAIN: Self = Self {
+        replaces_refused_commands: false,
+        counts_errors_across_acks: false,
+        catches_up: false,
+        prefers_stated_budgets: false,
+    };
+
+    /// For the participants of `tercet-sdk`. Four rules differ from [`PLAIN`](Self::PLAIN).
+    ///
+    /// **An operator's retry replaces a command that was refused after the pivot.** A participant answers a repeated
+    /// command with its stored refusal, so only a new one runs its handler again. In the new command's id, the step is
+    /// `{step}--retry-{n}`. Participants must not report [`Notice::Stuck`](crate::Notice::Stuck) after the pivot: that
+    /// command is still open, and would run beside the new one.
+    ///
+    /// **An ack keeps the count of errors.** These participants ack while an attempt runs, and return its error later.
+    /// Otherwise a slow failure would never back off, nor reach its limit of errors.
+    ///
+    /// **A saga that may come from a backup does not undo what it has finished in the lost time.** It gives a step up
+    /// only if its participant has just acked it without an outcome. Until then it is marked as stuck, and keeps
+    /// sending. A saga cannot distinguish a restore from downtime. So this holds for each one that was resumed or
+    /// retried, whose timer was more than ten seconds late, or that has slept to its limit.
+    ///
+    /// **No default cuts short a budget that a [step](crate::Step::budget) or the [`Timing`](crate::Timing) states.**
+    /// Such a step is outside the default [common budget](crate::Saga::budget_before_pivot), and the default
+    /// [limit of errors](crate::Timing::attempts_max) ends neither it nor a sleep. Each of these two still applies if
+    /// it differs from its default. [`Timing::before_pivot`](crate::Timing::before_pivot) and
+    /// [`Step::attempts_max`](crate::Step::attempts_max) always apply.
+    pub const SDK: Self = Self {
+        replaces_refused_commands: true,
+        counts_errors_across_acks: true,
+        catches_up: true,
+        prefers_stated_budgets: true,
+    };
+}
