@@ -18,7 +18,7 @@ The text below a table names the settings that are only variables. [Connect](../
 `OTEL_EXPORTER_OTLP_TRACES_…`, such as `OTEL_EXPORTER_OTLP_TRACES_ENDPOINT`, works like `OTEL_EXPORTER_OTLP_…`.
 
 A service of [the SDK](../../libs/sdk/README.md) has no `--help`. One named `trips` reads `TRIPS_DATABASE_URL`, \
-`TRIPS_MIGRATE_URL`, `TRIPS_GRPC_ADDR`, `TRIPS_ADMIN_ADDR`, `TRIPS_POOL_SIZE` and `TRIPS_RETENTION_DAYS`.
+`TRIPS_MIGRATE_URL`, `TRIPS_GRPC_ADDR`, `TRIPS_ADMIN_ADDR`, `TRIPS_POOL_SIZE`, `TRIPS_HANDLER_TIMEOUT_MS`, `TRIPS_STATEMENT_TIMEOUT_MS`, `TRIPS_ISOLATION` and `TRIPS_RETENTION_DAYS`.
 
 Three settings also work under their former names, as variables and as flags: \
 `ORDER_HOLD_TTL_SECONDS` is `ORDER_RESERVATION_TTL_SECONDS`, `ORDER_ALLOW_SHORT_HOLD` is \

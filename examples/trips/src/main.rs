@@ -82,7 +82,8 @@ async fn show(State(app): State<App>, Path(id): Path<Uuid>) -> Result<Json<Value
     let trip = trip.ok_or(StatusCode::NOT_FOUND)?;
     Ok(Json(json!({
         "status": trip.status,
-        "failure": trip.failure,
+        // The rest has the handlers' errors, which are for operators.
+        "failure": trip.failure.map(|it| json!({ "reason": it["reason"] })),
         "created_at": trip.created_at.to_rfc3339(),
     })))
 }

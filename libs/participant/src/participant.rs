@@ -80,14 +80,19 @@ impl Participant {
     /// Begins a transaction for this number of callers. Outside a handler, use it for a later outcome or any other
     /// event.
     pub async fn begin(&self, callers: usize) -> sqlx::Result<Transaction> {
-        Ok(Transaction {
-            tx: self.pool.begin(callers, self.lock_timeout).await?,
+        Ok(self.adopt(self.pool.begin(callers, self.lock_timeout).await?))
+    }
+
+    /// [`begin`](Self::begin) for a transaction that has begun with other settings.
+    pub fn adopt(&self, tx: sqlx::Transaction<'static, Postgres>) -> Transaction {
+        Transaction {
+            tx,
             participant: self.clone(),
             last_statement: Statement::new(),
             events: Vec::new(),
             outcomes: Vec::new(),
             after_commit: Vec::new(),
-        })
+        }
     }
 }
 
@@ -185,19 +190,12 @@ async fn execute<H: Handler>(
             span: &job.span,
             direction,
         };
-        acks.push(match admission {
-            Admission::Fresh => {
-                fresh.push(call);
-                Ok(Ack::Accepted)
-            }
-            Admission::Open => {
-                handler.resume(tx, &call).await?;
-                Ok(Ack::InProgress)
-            }
-            Admission::Decided(outcome) => Ok(Ack::Decided(Box::new(outcome))),
-            Admission::Undone => Err(Error::AlreadyUndone),
-            Admission::StaleEpoch { highest } => Err(Error::StaleEpoch { highest }),
-        });
+        match admission {
+            Admission::Fresh => fresh.push(call),
+            Admission::Open => handler.resume(tx, &call).await?,
+            _ => {}
+        }
+        acks.push(ack(admission));
     }
     if fresh.is_empty() {
         return Ok(acks);
@@ -212,6 +210,16 @@ async fn execute<H: Handler>(
         }
     }
     Ok(acks)
+}
+
+fn ack(admission: Admission) -> Result<Ack, Error> {
+    match admission {
+        Admission::Fresh => Ok(Ack::Accepted),
+        Admission::Open => Ok(Ack::InProgress),
+        Admission::Decided(outcome) => Ok(Ack::Decided(Box::new(outcome))),
+        Admission::Undone => Err(Error::AlreadyUndone),
+        Admission::StaleEpoch { highest } => Err(Error::StaleEpoch { highest }),
+    }
 }
 
 /// Inserts the guards, which are the transaction's first locks. Returns each command's admission, and
@@ -255,6 +263,17 @@ impl Transaction {
     /// The connection, for the statements of this transaction.
     pub fn conn(&mut self) -> &mut PgConnection {
         &mut self.tx
+    }
+
+    /// Admits commands of different sagas without an [`Endpoint`], and returns the answer for each. Execute those that
+    /// are [`Ack::Accepted`] in this transaction.
+    pub async fn admit(
+        &mut self,
+        direction: Direction,
+        keys: &[&CommandKey],
+    ) -> Result<Vec<Result<Ack, Error>>, Error> {
+        let admissions = admit(self.conn(), direction, keys).await?;
+        Ok(admissions.into_iter().map(|it| ack(it.0)).collect())
     }
 
     /// The statement that stores the events, just before the commit. A write whose result is not needed saves a round

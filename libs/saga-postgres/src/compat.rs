@@ -1,6 +1,18 @@
 //! Former names, for programs that were written for an earlier release.
 
-use crate::Delivery;
+use crate::{CallError, Delivery, SendError};
+
+impl CallError {
+    /// Participants that implement only `send` name a handler's error in its text.
+    pub(crate) fn from_text(error: SendError) -> Self {
+        match error {
+            SendError::NoAck(text) if text.starts_with("HANDLER_FAILED:") => {
+                Self::HandlerFailed(text)
+            }
+            error => Self::Send(error),
+        }
+    }
+}
 
 impl Delivery {
     /// Renamed to [`Applied`](Self::Applied).

@@ -149,6 +149,12 @@ pub enum Error {
     /// The task ended without a result: it panicked, or the process is shutting down.
     #[error("the task was aborted")]
     Aborted(#[source] tokio::task::JoinError),
+    /// Returned by local steps that must not share a transaction: see [`EngineBuilder::solo`](crate::EngineBuilder::solo).
+    #[error("it needs a transaction of its own")]
+    NotAlone {
+        /// The sagas of those steps.
+        saga_ids: Vec<Uuid>,
+    },
 }
 
 impl Error {
@@ -169,6 +175,7 @@ impl Error {
             | Self::VersionConflict { .. }
             | Self::Early { .. }
             | Self::Local { .. }
+            | Self::NotAlone { .. }
             | Self::Panicked { .. }
             | Self::Silent { .. }
             | Self::Aborted(_) => true,
@@ -192,6 +199,17 @@ impl Error {
             self,
             Self::UnknownDefinition { .. } | Self::Unrunnable { .. } | Self::Corrupt { .. }
         )
+    }
+
+    /// The sagas whose local steps have returned [`NotAlone`](Self::NotAlone).
+    pub(crate) fn not_alone(&self) -> Option<&[Uuid]> {
+        let Self::Local { source, .. } = self else {
+            return None;
+        };
+        let Some(Self::NotAlone { saga_ids }) = source.downcast_ref() else {
+            return None;
+        };
+        Some(saga_ids)
     }
 
     /// Whether the database is unavailable: every other saga would fail now, too.

@@ -7,10 +7,13 @@
 //!                          └───────── answers ────────┘
 //! ```
 
-use std::{sync::Arc, time::Duration};
+use std::{
+    sync::{Arc, Mutex},
+    time::Duration,
+};
 
 use sqlx::PgPool;
-use tercet_statements::BatchPool;
+use tercet_statements::{BatchPool, solo::Solo};
 use tercet_work::Rounds;
 use tokio::{sync::broadcast, time::Instant};
 use tokio_util::sync::CancellationToken;
@@ -43,7 +46,7 @@ pub(crate) struct Parts {
     pub(crate) transitions: Arc<Transitions>,
     pub(crate) outcomes: Outcomes,
     pub(crate) sender: Arc<Sender>,
-    pub(crate) timers: Timers,
+    pub(crate) timers: Arc<Timers>,
 }
 
 impl Parts {
@@ -53,6 +56,7 @@ impl Parts {
         options: EngineOptions,
         batch_connections: u32,
         paused_subjects: Option<&'static str>,
+        solo: Option<Solo>,
     ) -> Self {
         let tasks = Tasks::new(&pool, options.answer_timeout);
         let metrics = Metrics::new();
@@ -60,6 +64,7 @@ impl Parts {
         let transitions = Arc::new(Transitions {
             registry,
             batches: BatchPool::new(&pool, batch_connections),
+            solo,
             gate: Arc::clone(&gate),
             queue: Arc::new(Queue::new(options.queue_max)),
             settled: broadcast::Sender::new(SETTLED_MAX),
@@ -74,15 +79,16 @@ impl Parts {
             &options,
         );
         let sender = Arc::new(sender);
-        let timers = Timers {
+        let timers = Arc::new(Timers {
             pool: pool.clone(),
-            liveness: tasks.liveness.clone(),
+            tasks: tasks.clone(),
             options,
             transitions: Arc::clone(&transitions),
             sender: Arc::clone(&sender),
             handed_over: HandedOver::default(),
             paused_subjects,
-        };
+            alone: Mutex::default(),
+        });
         Self {
             pool,
             tasks,

@@ -35,7 +35,7 @@ use crate::{
     metrics::Metrics,
     options::EngineOptions,
     parking::Unreachable,
-    participants::{Ack, OutcomeEvent, SendError},
+    participants::{Ack, CallError, OutcomeEvent, SendError},
     queue::Queue,
     registry::Command,
     store::SendFault,
@@ -162,7 +162,7 @@ impl Sender {
         } = queued;
         let (step, again) = (command.step, command.again);
         let mut answer = self.call(&command).await;
-        let was_connected = !matches!(answer, Err(SendError::CannotConnect(_)));
+        let was_connected = !matches!(answer, Err(CallError::Send(SendError::CannotConnect(_))));
         self.unreachable()
             .record(Instant::now(), step, was_connected);
         if !was_connected {
@@ -178,8 +178,8 @@ impl Sender {
             answer = later;
         }
         let span = kind.span(&saga, "answer");
-        // A resumed saga may need an ack before it gives up: see `Definition::catching_up_after_restores`.
-        if command.epoch > 1 && has_handler_failed(&answer) {
+        // A resumed saga may need an ack before it gives up: see `Rules::SDK`.
+        if command.epoch > 1 && matches!(answer, Err(CallError::HandlerFailed(_))) {
             let ack = self.save_answer(saga.saga_id, command.id.clone(), Ok(Ack::InProgress));
             ack.instrument(span.clone()).await;
         }
@@ -187,14 +187,14 @@ impl Sender {
         save.instrument(span).await;
     }
 
-    async fn call(&self, command: &Command) -> Result<Ack, SendError> {
+    async fn call(&self, command: &Command) -> Result<Ack, CallError> {
         // A participant that never answers must not keep its place, nor delay a shutdown.
         let limit = self.send_timeout;
         // The limit starts with the send, not at the crash point before it.
         let send = async { timeout(limit, command.call()).await };
-        let answer = around("saga.send", send)
-            .await
-            .unwrap_or_else(|_| Err(SendError::NoAck(format!("no answer within {limit:?}"))));
+        let answer = around("saga.send", send).await.unwrap_or_else(|_| {
+            Err(SendError::NoAck(format!("no answer within {limit:?}")).into())
+        });
         let result = result_label(&answer);
         self.metrics.sent(command.step, command.direction, result);
         answer
@@ -203,7 +203,7 @@ impl Sender {
     /// Repeats an acknowledged command until the answer is an outcome or an error. The saga gets that like any other
     /// answer, because a participant may report an error only once. The acks in between are not saved, and count as no
     /// attempts. When other commands need the place, the saga's timer asks instead.
-    async fn ask_while_events_are_late(&self, command: &Command) -> Option<Result<Ack, SendError>> {
+    async fn ask_while_events_are_late(&self, command: &Command) -> Option<Result<Ack, CallError>> {
         for pause in ASK_AFTER_MS.map(Duration::from_millis) {
             let are_late = self.gate.window().events_are_late(Instant::now());
             if !are_late || self.places.available_permits() == 0 {
@@ -218,17 +218,17 @@ impl Sender {
         None
     }
 
-    async fn save_answer(&self, saga_id: Uuid, command_id: String, answer: Result<Ack, SendError>) {
+    async fn save_answer(&self, saga_id: Uuid, command_id: String, answer: Result<Ack, CallError>) {
         if let Err(error) = &answer {
             tracing::info!(tercet.command.id = command_id, %error, "command not acknowledged");
         }
-        let command = command_id.clone();
+        let (command, is_open) = (command_id.clone(), is_progress(&answer));
+        let answer = answer.map_err(SendError::from);
         // Not an outage: that is no error of this step, and would add a line to every saga.
         let mut error_text = match &answer {
             Err(SendError::NoAck(text) | SendError::Rejected(text)) => Some(redact(text)),
             _ => None,
         };
-        let is_open = is_progress(&answer);
         let input = match answer {
             Ok(Ack::Accepted | Ack::InProgress) => Some(Input::Acked { command_id }),
             Err(error) => Some(input_of(command_id, error)),
@@ -299,23 +299,18 @@ fn input_of(command_id: String, error: SendError) -> Input<&'static OutcomeEvent
 }
 
 /// The participant has the command, and no outcome yet.
-fn is_only_an_ack(answer: &Result<Ack, SendError>) -> bool {
+fn is_only_an_ack(answer: &Result<Ack, CallError>) -> bool {
     matches!(answer, Ok(Ack::Accepted | Ack::InProgress))
 }
 
-/// The protocol's reason for a handler's error. Unlike a timeout, it shows that the guard has no outcome.
-fn has_handler_failed(answer: &Result<Ack, SendError>) -> bool {
-    matches!(answer, Err(SendError::NoAck(text)) if text.starts_with("HANDLER_FAILED:"))
-}
-
 /// The ack says why its command is still open. Every repeat does that, so it is no sign of a missed event.
-fn is_progress(answer: &Result<Ack, SendError>) -> bool {
+fn is_progress(answer: &Result<Ack, CallError>) -> bool {
     matches!(answer, Ok(Ack::Decided(event)) if event.headers.get("ce_outcome").is_some_and(|kind| kind == "info"))
 }
 
 /// The metric's `result`.
-fn result_label(answer: &Result<Ack, SendError>) -> &'static str {
-    match answer {
+fn result_label(answer: &Result<Ack, CallError>) -> &'static str {
+    match answer.as_ref().map_err(|it| SendError::from(it.clone())) {
         Ok(Ack::Accepted) => "accepted",
         Ok(Ack::Decided(_)) if !is_progress(answer) => "decided",
         Ok(Ack::InProgress | Ack::Decided(_)) => "in_progress",

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use prost::Name as _;
 use serde_json::{Value, json};
 use tercet_protocol::current::v1::{StepDone, StepRefused, StepWaiting};
-use tercet_saga::{Failure, Notice, Verdict};
+use tercet_saga::{Failure, Notice, Rules, Verdict};
 use tercet_saga_postgres::{BoxError, OutcomeEvent};
 use uuid::Uuid;
 
@@ -192,6 +192,8 @@ fn has_nul(value: &Value) -> bool {
 }
 
 impl tercet_saga::Reply for Reply {
+    const RULES: Rules = Rules::SDK;
+
     fn verdict(&self) -> Verdict {
         match self {
             Self::Done(_) => Verdict::Succeeded,

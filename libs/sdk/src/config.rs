@@ -4,6 +4,8 @@ use std::{net::SocketAddr, ops::RangeInclusive, time::Duration};
 
 use tercet_connect::{Invalid, Variables};
 use tercet_service_kit::settings::{self, LogFormat, SecretString};
+use tercet_statements::solo::{self, Isolation};
+use tokio::sync::watch;
 
 use crate::error::Result;
 
@@ -12,8 +14,8 @@ const ANY_PORT: SocketAddr =
 const POOL_SIZE: u32 = 8;
 pub(crate) const POOL_SIZES: RangeInclusive<u32> = 2..=1000;
 
-/// The settings of a [`Service`](crate::Service). TLS, authentication and Kafka's other settings always come from the
-/// environment, as for Tercet's own services.
+/// The settings of a [`Service`](crate::Service). If it has a gRPC port or a broker, TLS, authentication and Kafka's
+/// other settings come from the environment, as for Tercet's own services.
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub struct Config {
@@ -40,8 +42,16 @@ pub struct Config {
     pub pool_size: u32,
     /// How long finished sagas and their guards are kept: see `tercet explain retention`. Default: for ever.
     pub retention: Option<Duration>,
+    /// For one run of a handler or a local step. Zero: none. Default: a minute.
+    pub handler_timeout: Duration,
+    /// For each of their statements. Zero: none. Default: that of the role, or else 30 s.
+    pub statement_timeout: Option<Duration>,
+    /// For their transactions. Default: that of the database.
+    pub isolation: Option<Isolation>,
     /// `KAFKA_BROKERS`, perhaps empty. `None` if the environment was not read.
     pub(crate) brokers_in_env: Option<String>,
+    /// What is wrong with `TOPIC_PREFIX`. Without a broker, that variable is the application's own.
+    pub(crate) invalid_prefix: Option<String>,
 }
 
 impl Config {
@@ -59,13 +69,17 @@ impl Config {
             always_listens: false,
             pool_size: POOL_SIZE,
             retention: None,
+            handler_timeout: solo::Options::default().timeout,
+            statement_timeout: None,
+            isolation: None,
             brokers_in_env: None,
+            invalid_prefix: None,
         }
     }
 
     /// For the service `travel-agency`, reads `TRAVEL_AGENCY_DATABASE_URL`. Optional are `TRAVEL_AGENCY_MIGRATE_URL`,
-    /// `…_GRPC_ADDR`, `…_ADMIN_ADDR`, `…_POOL_SIZE`, `…_RETENTION_DAYS`, `KAFKA_BROKERS`, `TOPIC_PREFIX` and
-    /// `INSTANCE_ID`.
+    /// `…_GRPC_ADDR`, `…_ADMIN_ADDR`, `…_POOL_SIZE`, `…_RETENTION_DAYS`, `…_HANDLER_TIMEOUT_MS`,
+    /// `…_STATEMENT_TIMEOUT_MS`, `…_ISOLATION`, `KAFKA_BROKERS`, `TOPIC_PREFIX` and `INSTANCE_ID`.
     pub fn from_env(name: &'static str) -> Result<Self> {
         Self::read(name, None, &Variables::from_env())
     }
@@ -78,7 +92,7 @@ impl Config {
     }
 
     fn read(name: &'static str, database_url: Option<&str>, variables: &Variables) -> Result<Self> {
-        let own = |suffix| format!("{}_{suffix}", name.to_uppercase().replace('-', "_"));
+        let own = |suffix| variable(name, suffix);
         let (database, migrate) = (own("DATABASE_URL"), own("MIGRATE_URL"));
         let url = |name: &str| {
             checked(
@@ -112,8 +126,11 @@ impl Config {
         if database_url.is_none() {
             config.brokers = text("KAFKA_BROKERS", settings::brokers)?.unwrap_or_default();
         }
-        config.topic_prefix =
-            text("TOPIC_PREFIX", settings::topic_prefix)?.unwrap_or(config.topic_prefix);
+        match text("TOPIC_PREFIX", settings::topic_prefix) {
+            Ok(prefix) => config.topic_prefix = prefix.unwrap_or(config.topic_prefix),
+            Err(invalid) if config.has_broker() => return Err(invalid.into()),
+            Err(invalid) => config.invalid_prefix = Some(invalid.to_string()),
+        }
         let addresses = [
             variables.parse(&own("GRPC_ADDR"))?,
             variables.parse(&own("ADMIN_ADDR"))?,
@@ -124,7 +141,57 @@ impl Config {
         let days = number(own("RETENTION_DAYS"), 1..=36_500)?;
         config.retention = days.map(|days| Duration::from_hours(24) * days);
         config.instance_id = variables.get("INSTANCE_ID").map(str::to_owned);
+        config.read_transactions(variables)?;
         Ok(config)
+    }
+
+    fn read_transactions(&mut self, variables: &Variables) -> Result {
+        let millis = |suffix| {
+            variables
+                .parse(&variable(self.name, suffix))
+                .map(|it| it.map(Duration::from_millis))
+        };
+        self.handler_timeout = millis("HANDLER_TIMEOUT_MS")?.unwrap_or(self.handler_timeout);
+        self.statement_timeout = millis("STATEMENT_TIMEOUT_MS")?;
+        let name = variable(self.name, "ISOLATION");
+        self.isolation = checked(&name, variables.get(&name), |it| {
+            Isolation::from_name(it)
+                .ok_or_else(|| "must be read committed, repeatable read or serializable".to_owned())
+        })?;
+        Ok(())
+    }
+
+    /// For handlers and local steps, with the application's path and the database's default.
+    pub(crate) fn solo(
+        &self,
+        search_path: Option<String>,
+        default: watch::Receiver<Isolation>,
+    ) -> solo::Options {
+        let mut options = solo::Options::default();
+        options.search_path = search_path;
+        options.isolation = self.isolation.map_or(default, |it| watch::channel(it).1);
+        options.statement_timeout = self.statement_timeout;
+        options.timeout = if self.handler_timeout.is_zero() {
+            Duration::MAX
+        } else {
+            self.handler_timeout
+        };
+        options
+    }
+
+    /// The environment, without the variables of the parts that this service lacks: those are the application's.
+    pub(crate) fn environment(&self) -> Variables {
+        let listens = self.listening(self.grpc_addr).is_some();
+        let is_own = |name: &str| match name.split('_').next() {
+            Some("AUTH" | "GRPC" | "TERCET") => listens,
+            Some("KAFKA" | "OUTBOX" | "RETENTION") => {
+                self.has_broker() || name == "RETENTION_INBOX_DAYS"
+            }
+            _ => true,
+        };
+        let all = std::env::vars_os()
+            .filter_map(|(name, value)| name.into_string().ok().zip(value.into_string().ok()));
+        all.filter(|(name, _)| is_own(name)).collect()
     }
 
     /// Sets up the log, the metrics and the traces of this process. Call it once, before the first service starts, and
@@ -178,6 +245,11 @@ impl Config {
     pub(crate) fn topic_of(&self, service: &str) -> String {
         format!("{}.{service}.events.v1", self.topic_prefix)
     }
+}
+
+/// One of the service's own variables.
+pub(crate) fn variable(service: &str, suffix: &str) -> String {
+    format!("{}_{suffix}", service.to_uppercase().replace('-', "_"))
 }
 
 fn checked<T>(

@@ -2,20 +2,19 @@
 //! `search_path` keeps their tables apart from the application's.
 
 mod former;
+mod locate;
 
-use std::sync::Arc;
-
-use sqlx::{PgPool, postgres::PgConnectOptions};
+use sqlx::PgPool;
 use tercet_service_kit::{
     database::{self, PoolSettings, Setup, Tables},
     startup::Startup,
 };
+use tercet_statements::solo::Solo;
 
 use crate::{
-    config::Config,
+    config::{Config, variable},
     error::{Error, Result},
     schema::{self, FIRST_OWN_VERSION, LIBRARIES},
-    search_path::{Paths, SearchPath},
 };
 
 /// Beside `public`; beside another schema, that one's name is appended. Not `tercet`: a role of that name would create
@@ -37,7 +36,6 @@ const SCHEMA_STATE: &str = "SELECT
 /// `IF NOT EXISTS` would need the privilege even if it exists.
 const CREATE_SCHEMA: &str = "SELECT 'CREATE SCHEMA ' || $1 WHERE to_regnamespace($1) IS NULL";
 const HAS_SCHEMA: &str = "SELECT to_regnamespace(quote_ident($1)) IS NOT NULL";
-const HAS_NO_TIMEOUT: &str = "SELECT current_setting('statement_timeout') = '0'";
 const HIDDEN_TABLES: &str = "SELECT string_agg(relname, ', ' ORDER BY relname) FROM pg_class
     WHERE relnamespace = to_regnamespace($1) AND relkind = 'r' AND relname !~ '^_' AND NOT pg_table_is_visible(oid)";
 const GRANTS: &str = include_str!("database/grants.sql");
@@ -51,7 +49,24 @@ pub(crate) struct Database {
     pub(crate) pool: PgPool,
     /// With the application's path, followed by the libraries' schema.
     pub(crate) application: PgPool,
-    pub(crate) path: SearchPath,
+    pub(crate) solo: Solo,
+}
+
+/// As SQL.
+pub(crate) struct Paths {
+    /// The application's schemas, and then that of the libraries.
+    pub(crate) application: String,
+    /// The libraries' schema first.
+    pub(crate) libraries: String,
+}
+
+impl Paths {
+    pub(crate) fn new(schema: &str, application: String) -> Self {
+        Self {
+            libraries: format!("{schema}, {application}"),
+            application,
+        }
+    }
 }
 
 /// Waits for the database and migrates it. `migrations`: the service's own, then those of its local participants.
@@ -64,26 +79,29 @@ pub(crate) async fn open(
     let named = |error: database::Error| format!("{}: {}", config.name, Error::from(error));
     let paths = startup.wait_for_database(|| prepare(config, migrations));
     let paths = Box::pin(paths).await.map_err(named)?.ok_or(STOPPED)?;
-    let libraries_path = paths.as_ref().map(|it| it.libraries.clone());
+    let application_path = paths.as_ref().map(|it| it.application.clone());
     let settings = PoolSettings {
         application_name: instance.to_owned(),
         connections_max: config.pool_size,
     };
-    let pool = startup.migrated_database(&config.database_url, settings, libraries_path);
-    let pool = Box::pin(pool).await.map_err(named)?.ok_or(STOPPED)?;
-    let application = match &paths {
-        Some(paths) => {
-            // Of two options with one name, the last counts.
-            let options = PgConnectOptions::clone(&pool.connect_options());
-            let options = options.options([("search_path", &paths.application)]);
-            pool.options().clone().connect_lazy_with(options)
-        }
-        None => pool.clone(),
-    };
+    let paths = paths.map(|it| (it.libraries, it.application));
+    let shared = startup.shared_database(
+        variable(config.name, "DATABASE_URL"),
+        &config.database_url,
+        settings,
+        paths,
+    );
+    let shared = Box::pin(shared).await.map_err(named)?.ok_or(STOPPED)?;
+    let options = config.solo(application_path, shared.isolation);
+    let solo = startup.retry(
+        || Solo::new(&shared.pool, options.clone()),
+        database::is_transient,
+    );
+    let solo = Box::pin(solo).await?.ok_or(STOPPED)?;
     Ok(Database {
-        pool,
-        application,
-        path: SearchPath(paths.map(Arc::new)),
+        pool: shared.pool,
+        application: shared.application,
+        solo,
     })
 }
 
@@ -104,15 +122,16 @@ async fn choose_layout(
     owner: &mut Session,
     migrations: &[Scripts<'_>],
 ) -> Attempt<Option<Paths>> {
-    let schema = service.libraries_schema();
+    let location = locate::schema(service, migrations.first().map_or("", |it| it.0)).await?;
+    let schema = quoted(&location.schema);
     let (is_used, may_create, name): (bool, bool, String) =
         owner.db.read(SCHEMA_STATE, &[schema.as_str()]).await?;
     if !is_used && former::is_present(owner).await? {
         former::migrate(owner, &service.role, migrations).await?;
         return Ok(None);
     }
-    let mut paths = Paths::new(&schema, service.path_before(&schema));
-    (paths.needs_timeout,) = service.db.read(HAS_NO_TIMEOUT, &[]).await?;
+    location.refuse_second_beginning(service)?;
+    let paths = Paths::new(&schema, service.path_before(&schema));
     let accepts_path = service.db.accepts_path(&paths.libraries).await?;
     let obstacle = if !may_create {
         let role = quoted(&owner.role);
@@ -120,7 +139,7 @@ async fn choose_layout(
             "role {role} may not create the schema {schema} or its tables; run GRANT CREATE ON DATABASE {name} \
              TO {role}, or CREATE SCHEMA {schema} AUTHORIZATION {role}"
         )
-    } else if !accepts_path && service.named_schema.is_none() {
+    } else if !accepts_path && service.named_schema.as_ref() != Some(&location.schema) {
         let (role, application) = (quoted(&service.role), &paths.application);
         format!(
             "the search_path cannot be set through a connection pooler; use a direct URL, or run ALTER ROLE {role} \
@@ -214,16 +233,6 @@ impl Session {
             path,
             named_schema,
         })
-    }
-
-    /// As SQL. Services that are separated by their paths must not share sagas, so each gets its own.
-    fn libraries_schema(&self) -> String {
-        let first = self.path.iter().find(|it| !it.starts_with("pg_"));
-        match (&self.named_schema, first) {
-            (Some(named), _) => quoted(named),
-            (None, Some(first)) if first != "public" => quoted(&format!("{SCHEMA}_{first}")),
-            (None, _) => quoted(SCHEMA),
-        }
     }
 
     fn path_before(&self, schema: &str) -> String {

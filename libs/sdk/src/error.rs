@@ -17,6 +17,15 @@ impl Error {
     pub fn get_ref(&self) -> &(dyn std::error::Error + Send + Sync + 'static) {
         &*self.0
     }
+
+    pub(crate) fn into_inner(self) -> BoxError {
+        self.0
+    }
+
+    /// Whether a transaction of yours has met another one, as in a serialization failure. Run it again then.
+    pub fn is_conflict(&self) -> bool {
+        tercet_statements::solo::is_conflict(self.get_ref())
+    }
 }
 
 impl<E: Into<BoxError>> From<E> for Error {

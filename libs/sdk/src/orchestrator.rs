@@ -5,38 +5,61 @@ use std::{collections::BTreeMap, sync::Arc};
 use prost::Name as _;
 use serde_json::{Value, json};
 use sqlx::{PgConnection, PgPool, types::Json};
-use tercet_grpc_status::decode;
 use tercet_inbox::{Envelope, HandleError, Handled};
 use tercet_outbox::{NewEvent, Wake};
+use tercet_participant::{self as guard, CommandKey};
 use tercet_protocol::current::v1 as pb;
-use tercet_saga::{Class, Definition, DefinitionError, Saga, Timing};
+use tercet_saga::{Class, Direction, Saga, Step};
 use tercet_saga_postgres::{
-    Ack, BoxError, Engine, LocalStep, OnCommit, OutcomeEvent, Outgoing, Participants, ReadError,
-    SagaRef, SendError, Stuck, admin,
+    Ack, BoxError, CallError, Engine, LocalStep, OnCommit, OutcomeEvent, Outgoing, Participants,
+    ReadError, SagaRef, SendError, Stuck, admin,
 };
+use tercet_statements::solo::Solo;
 use tercet_telemetry::spans;
-use tonic::Status;
 use tracing::{Instrument as _, Span};
 use uuid::Uuid;
 
 use crate::{
     command::{Command, IS_RESULT_UNKNOWN, Reply, Sql, outcome_event},
-    participant::{REFUSAL, RESULT_UNKNOWN},
+    participant::{
+        contained,
+        request::{Follows, Request},
+    },
     protocol::{
         client::{self, in_trace},
         consumer::{Replies, consume},
     },
-    search_path::SearchPath,
-    transport::Transport,
+    transport::{Heard, Transport},
 };
 
-/// The steps of `S`, with the rules that fit the SDK's participants.
-pub(crate) fn definition<S: Saga>(timing: Timing) -> Result<Definition<S>, DefinitionError> {
-    let definition = Definition::build(timing)?.replacing_refused_commands();
-    let definition = definition
-        .catching_up_after_restores()
-        .preferring_stated_budgets();
-    Ok(definition.counting_errors_across_acks())
+/// Whether a saga that reaches these steps may run a local one before it sends a command.
+pub(crate) fn may_begin_locally<S: Saga>(mut steps: impl Iterator<Item = Step<S>>) -> bool {
+    steps.next().is_some_and(|step| step.is_local())
+}
+
+fn request<S: Saga>(sent: &Outgoing<Command>, payload: &Value) -> Request {
+    let steps = S::steps_of(S::NAME, S::VERSION).into_iter();
+    let later = steps.skip_while(|step| step.name() != sent.step).skip(1);
+    let (direction, follows) = match sent.direction {
+        Direction::Backward => (guard::Direction::Backward, Follows::PerhapsLocalStep),
+        Direction::Forward if may_begin_locally(later) => {
+            (guard::Direction::Forward, Follows::PerhapsLocalStep)
+        }
+        Direction::Forward => (guard::Direction::Forward, Follows::NoLocalStep),
+    };
+    let key = CommandKey {
+        saga_id: sent.saga_id,
+        step: client::guarded_step(sent),
+        command_id: sent.command_id.clone(),
+        epoch: sent.epoch,
+    };
+    Request {
+        key,
+        direction,
+        subject_id: sent.subject_id,
+        payload: payload.to_string(),
+        follows,
+    }
 }
 
 /// Cheap to clone.
@@ -44,7 +67,7 @@ pub(crate) fn definition<S: Saga>(timing: Timing) -> Result<Definition<S>, Defin
 pub(crate) struct Orchestrator {
     pub(crate) transport: Arc<dyn Transport>,
     pub(crate) pool: PgPool,
-    pub(crate) path: SearchPath,
+    pub(crate) solo: Solo,
     /// Its own topic, for stuck sagas. `None` without a broker.
     pub(crate) topic: Option<String>,
     pub(crate) wake: Wake,
@@ -60,7 +83,7 @@ impl Orchestrator {
                 .iter()
                 .rev()
                 .skip_while(|step| step.name() != sent.step);
-            let names: Vec<&str> = until_own.map(tercet_saga::Step::name).collect();
+            let names: Vec<&str> = until_own.map(Step::name).collect();
             if let Some((_, step)) =
                 (sent.command.results.iter()).find(|(_, step)| !names.contains(step))
             {
@@ -86,14 +109,12 @@ fn as_outcome(sent: &Outgoing<Command>, event_type: String, body: &Value) -> Ack
     ))
 }
 
-/// What an error means for the saga. Only the orchestrator knows whether a step with an unknown result can be undone.
-fn from_status<S: Saga>(sent: &Outgoing<Command>, status: &Status) -> Result<Ack, SendError> {
-    let decoded = decode(status);
-    let refusal = decoded.metadata.get(REFUSAL);
-    let Some(reason) = refusal.filter(|_| decoded.reason == RESULT_UNKNOWN.as_str()) else {
-        return Err(client::error(status));
-    };
-    let message = status.message();
+/// Only the orchestrator knows whether a step with an unknown result can be undone.
+fn unknown_result<S: Saga>(
+    sent: &Outgoing<Command>,
+    reason: &str,
+    message: &str,
+) -> Result<Ack, SendError> {
     let steps = S::steps();
     let step = steps.iter().find(|step| step.name() == sent.step);
     if step.is_some_and(|step| step.class() == Class::Compensatable) {
@@ -107,29 +128,27 @@ fn from_status<S: Saga>(sent: &Outgoing<Command>, status: &Status) -> Result<Ack
 
 impl<S: Saga<Command = Command, Local = Sql, Reply = Reply>> Participants<S> for Orchestrator {
     async fn send(&self, sent: Outgoing<Command>) -> Result<Ack, SendError> {
-        let request = pb::ExecuteRequest {
-            context: Some(client::context(&sent)),
-            name: sent.command.name.to_owned(),
-            subject_id: sent.subject_id.to_string(),
-            payload: self.payload::<S>(&sent).await?.to_string(),
-        };
-        let response = match self.transport.execute(&sent, request).await {
-            Ok(response) => response,
-            Err(status) => return from_status::<S>(&sent, &status),
-        };
-        Ok(match client::ack(response.ack)? {
+        Ok(Participants::<S>::call(self, sent).await?)
+    }
+
+    async fn call(&self, sent: Outgoing<Command>) -> Result<Ack, CallError> {
+        let request = request::<S>(&sent, &self.payload::<S>(&sent).await?);
+        Ok(match self.transport.execute(&sent, request).await? {
+            Heard::ResultUnknown { reason, message } => {
+                unknown_result::<S>(&sent, &reason, &message)?
+            }
             // It stands for the event, which may be lost.
-            Ack::InProgress if !response.waiting_reason.is_empty() => {
-                let (event_type, body) = Reply::Waiting(response.waiting_reason).to_event();
+            Heard::Waiting(reason) => {
+                let (event_type, body) = Reply::Waiting(reason).to_event();
                 as_outcome(&sent, event_type, &body)
             }
             // After a retry or a restore, the saga may need an outcome that its inbox has seen. Applying one twice
             // changes nothing, so it gets a new id once in each epoch.
-            Ack::Decided(mut outcome) if sent.epoch > 1 => {
+            Heard::Ack(Ack::Decided(mut outcome)) if sent.epoch > 1 => {
                 outcome.event_id = Uuid::new_v5(&outcome.event_id, &sent.epoch.to_be_bytes());
                 Ack::Decided(outcome)
             }
-            ack => ack,
+            Heard::Ack(ack) => ack,
         })
     }
 
@@ -170,12 +189,13 @@ impl<S: Saga<Command = Command, Local = Sql, Reply = Reply>> Participants<S> for
             .map(drop)
     }
 
-    /// Reads the arguments of all steps first, so that the path changes only once each way.
+    /// Reads the arguments of all steps first, so that the settings change only once each way.
     async fn run_local_all(
         &self,
         conn: &mut PgConnection,
         steps: Vec<LocalStep<'_, S>>,
     ) -> Result<OnCommit, BoxError> {
+        let saga_ids = steps.iter().map(|step| step.saga.saga_id).collect();
         let mut statements = Vec::with_capacity(steps.len());
         for step in steps {
             let (saga, Sql(sql)) = (step.saga, step.local);
@@ -191,11 +211,20 @@ impl<S: Saga<Command = Command, Local = Sql, Reply = Reply>> Participants<S> for
             }
             statements.push((statement, step.span.clone()));
         }
-        self.path.use_application(conn, "").await?;
+        let settings = self.solo.settings();
+        let backend = settings
+            .resume(conn)
+            .await?
+            .ok_or(tercet_saga_postgres::Error::NotAlone { saga_ids })?;
         for (statement, span) in statements {
-            statement.execute(&mut *conn).instrument(span).await?;
+            let run =
+                contained(async { Ok(statement.execute(&mut *conn).await?) }).instrument(span);
+            self.solo
+                .watch(backend, run)
+                .await?
+                .map_err(crate::Error::into_inner)?;
         }
-        self.path.use_libraries(conn, "").await?;
+        settings.suspend(conn, "").await?;
         Ok(OnCommit::default())
     }
 

@@ -4,7 +4,6 @@ use std::{net::SocketAddr, time::Duration};
 
 use futures::TryFutureExt as _;
 use sqlx::{PgPool, Postgres, Transaction};
-use tercet_crash_point::commit;
 use tercet_error_chain::chain;
 use tercet_saga::{Failure, Judgement, Saga};
 use tercet_saga_postgres::{
@@ -16,6 +15,7 @@ use tercet_service_kit::{
     shutdown::{Ended, Shutdown},
     startup::Application,
 };
+use tercet_statements::solo::is_conflict;
 use tokio::{sync::Mutex, task::JoinHandle, time::timeout};
 use uuid::Uuid;
 
@@ -35,6 +35,9 @@ const PAUSES: [Duration; 2] = [Duration::from_millis(50), Duration::from_millis(
 
 /// A [`Service`](crate::Service) that has started. End it with [`stop`](Self::stop): a crash loses nothing either, but
 /// its sagas then wait for their timers.
+///
+/// If it is dropped, it stops in the background and closes its connections. Only a service with a gRPC port runs on,
+/// because others may be calling it.
 #[derive(Debug)]
 pub struct Running {
     grpc_addr: SocketAddr,
@@ -144,14 +147,8 @@ impl Running {
     pub async fn cancel(&self, id: Uuid, why: Failure) -> Result<bool> {
         let found = admin::find(&mut *self.host.pool.acquire().await?, id).await?;
         let saga_id = found.map_or(id, |saga| saga.saga_id);
-        let (pool, engine) = (self.host.pool.clone(), self.engine.clone());
-        let cancel = async move {
-            let mut tx = pool.begin().await?;
-            let cancelled = engine.cancel(&mut tx, saga_id, why).await;
-            let (judgement, follow_up) = commit("orchestrator.cancel", tx, cancelled).await?;
-            engine.follow_up(follow_up);
-            Ok(judgement == Judgement::Applied)
-        };
+        let (host, engine) = (self.host.clone(), self.engine.clone());
+        let cancel = async move { cancel(&host, &engine, saga_id, &why).await };
         let cancel = Box::pin(async { owned(cancel).await? });
         self.host.reported("saga-cancel", cancel).await
     }
@@ -226,4 +223,30 @@ impl Running {
             .await;
         self.stop().await
     }
+}
+
+impl Drop for Running {
+    fn drop(&mut self) {
+        if self.grpc_addr.port() == 0 && !self.shutdown.begun().is_cancelled() {
+            tracing::warn!("service stopping: its `Running` was dropped");
+            self.shutdown.begin();
+        }
+    }
+}
+
+pub(crate) async fn cancel(
+    host: &Host,
+    engine: &Engine,
+    saga_id: Uuid,
+    why: &Failure,
+) -> Result<bool> {
+    let work = |mut tx: Transaction<'static, Postgres>| async move {
+        (engine.cancel(&mut tx, saga_id, why.clone()).await, tx)
+    };
+    let (judgement, follow_up) = host
+        .solo
+        .commit("orchestrator.cancel", &work, |it| is_conflict(it))
+        .await?;
+    engine.follow_up(follow_up);
+    Ok(judgement == Judgement::Applied)
 }

@@ -68,8 +68,17 @@ DO $$ DECLARE switcher text; BEGIN
     END LOOP;
 END $$;";
 
+const GRANTED: &str = "-- Oldest program: schema 7
+-- What a role has got from a start. No later start grants it again, so that a REVOKE lasts.
+CREATE TABLE tercet_granted (
+    role text NOT NULL,
+    name text NOT NULL, -- of a table, a view or a sequence, with its schema
+    made int  NOT NULL, -- how many statements of the scripts create it
+    PRIMARY KEY (role, name, made)
+);";
+
 /// Append only: the position is the version.
-pub(crate) const LIBRARIES: [&str; 12] = [
+pub(crate) const LIBRARIES: [&str; 13] = [
     tercet_outbox::SCHEMA,
     tercet_outbox::debezium::SCHEMA,
     tercet_inbox::INBOX_SCHEMA,
@@ -82,6 +91,7 @@ pub(crate) const LIBRARIES: [&str; 12] = [
     DELETED_GUARDS,
     DEAD_LETTER_INDEX,
     SWITCH_RIGHTS,
+    GRANTED,
 ];
 pub(crate) const FIRST_OWN_VERSION: i64 = 1001;
 

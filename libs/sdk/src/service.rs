@@ -4,14 +4,14 @@ use std::{fmt, marker::PhantomData, sync::Arc};
 
 use serde::de::DeserializeOwned;
 use tercet_participant::Direction;
-use tercet_saga::{Saga, Timing};
+use tercet_saga::{Definition, DefinitionError, Saga, Timing};
 use tercet_saga_postgres::EngineBuilder;
 
 use crate::{
     command::{Command, Reply, Sql},
     config::Config,
     error::Result,
-    orchestrator::{Orchestrator, definition},
+    orchestrator::Orchestrator,
     participant::{
         Handler, InTransaction, Named, Outside, OutsideCall, Returned, State, WithoutTransaction,
     },
@@ -85,6 +85,17 @@ impl Service {
         self.handle(name, Direction::Backward, handler)
     }
 
+    /// Lets concurrent commands for the handler that was added last run one after the other in one transaction, together
+    /// with the local steps that follow them. That is faster for a handler of one or two short statements.
+    ///
+    /// Each then sees the settings of the others, so the handler must set none, such as a tenant or a role.
+    pub fn sharing_transactions(mut self) -> Self {
+        if let Some(last) = self.commands.last_mut() {
+            last.shares_transactions = true;
+        }
+        self
+    }
+
     /// The handler of a step that calls another system. It runs outside any transaction, and again after an error, a
     /// timeout or a crash, always with the same [`OutsideCall::id`]. Any error means that the result is unknown, so
     /// the step's undo runs if the saga compensates. That undo never runs beside an attempt of this handler.
@@ -140,18 +151,34 @@ impl Service {
 
     /// A kind of saga that this service runs, or a version of one.
     pub fn saga<S: Saga<Command = Command, Local = Sql, Reply = Reply>>(self) -> Self {
-        self.saga_with::<S>(Timing::default())
+        self.register(Definition::<S>::build(Timing::default()))
     }
 
     /// [`saga`](Self::saga) with other waits and budgets.
     pub fn saga_with<S: Saga<Command = Command, Local = Sql, Reply = Reply>>(
-        mut self,
+        self,
         timing: Timing,
     ) -> Self {
-        let register: Register =
-            Box::new(
-                |engine, orchestrator| Ok(engine.saga(definition::<S>(timing)?, orchestrator)),
+        let definition = Definition::<S>::build(timing);
+        for step in definition
+            .iter()
+            .flat_map(Definition::steps_without_error_limit)
+        {
+            tracing::warn!(
+                saga = S::NAME,
+                step,
+                "the default of 12 errors does not end a step with its own budget; for that limit, use Step::attempts_max"
             );
+        }
+        self.register(definition)
+    }
+
+    fn register<S: Saga<Command = Command, Local = Sql, Reply = Reply>>(
+        mut self,
+        definition: std::result::Result<Definition<S>, DefinitionError>,
+    ) -> Self {
+        let register: Register =
+            Box::new(|engine, orchestrator| Ok(engine.saga(definition?, orchestrator)));
         self.sagas.push((S::NAME, register));
         self
     }
@@ -176,6 +203,7 @@ impl Service {
             direction,
             handler: Arc::new(InTransaction(handler, PhantomData)),
             outside: None,
+            shares_transactions: false,
         });
         self
     }
@@ -195,6 +223,7 @@ impl Service {
             direction,
             handler: Arc::new(WithoutTransaction(handler, PhantomData)),
             outside: Some(outside.clone()),
+            shares_transactions: false,
         });
         self
     }

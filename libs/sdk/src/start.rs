@@ -7,7 +7,7 @@
 //! 2. Look for the saga. If it exists, return its id, and roll the caller's transaction back.
 //! 3. Otherwise insert it, and commit.
 //!
-//! Starts that bring no transaction share one if they arrive together.
+//! Starts that bring no transaction share one if they arrive together, unless they begin with a local step.
 //!
 //! A start that the engine does not admit has only step 2. It writes nothing, and waits for no admitted start.
 
@@ -33,6 +33,7 @@ use uuid::Uuid;
 
 use crate::{
     error::{Error, Result},
+    orchestrator::may_begin_locally,
     participant::Host,
 };
 
@@ -123,6 +124,10 @@ impl Starts {
         }
         if let Some(tx) = tx {
             let save = Box::pin(async move { owned(self.starter().commit(tx, start)).await? });
+            return self.host.reported(WORK, save).await;
+        }
+        if may_begin_locally(S::steps_of(S::NAME, S::VERSION).into_iter()) {
+            let save = Box::pin(async move { owned(self.starter().alone(start)).await? });
             return self.host.reported(WORK, save).await;
         }
         let save = Box::pin(self.submit(self.starter::<S>(), start));
@@ -245,6 +250,28 @@ impl<S: Saga> Batch for Starter<S> {
 }
 
 impl<S: Saga> Starter<S> {
+    async fn alone(self, item: Start<S>) -> Result<Started> {
+        let (this, starts) = (
+            &self,
+            &[Job {
+                item,
+                span: Span::current(),
+            }],
+        );
+        let work = |mut tx: Transaction<'static, Postgres>| async move {
+            (this.insert(&mut tx, starts).await, tx)
+        };
+        let (mut results, follow_ups) = self
+            .host
+            .solo
+            .commit("orchestrator.start", &work, Error::is_conflict)
+            .await?;
+        for follow_up in follow_ups {
+            self.engine.follow_up(follow_up);
+        }
+        results.pop().ok_or("the start has no result")?
+    }
+
     async fn commit(
         self,
         mut tx: Transaction<'static, Postgres>,
@@ -254,11 +281,11 @@ impl<S: Saga> Starter<S> {
             item,
             span: Span::current(),
         };
-        self.host.path.use_libraries(&mut tx, "").await?;
+        self.host.solo.settings().join(&mut tx).await?;
         let (mut results, mut follow_ups) = self.insert(&mut tx, slice::from_ref(&start)).await?;
         if let Some(follow_up) = follow_ups.pop() {
             // For the application's deferred triggers.
-            let restored = self.host.path.use_application(&mut tx, "").await;
+            let restored = self.host.solo.settings().resume(&mut tx).await;
             commit("orchestrator.start", tx, restored).await?;
             self.engine.follow_up(follow_up);
         } else {

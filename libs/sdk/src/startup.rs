@@ -27,6 +27,8 @@ use tercet_service_kit::{
     shutdown::Shutdown,
     startup::Startup,
 };
+use tokio::time::sleep;
+use tokio_util::task::TaskTracker;
 
 use crate::{
     admin::SagaAdmin,
@@ -35,7 +37,7 @@ use crate::{
     error::Result,
     installation,
     orchestrator::{Orchestrator, Outcomes},
-    participant::{Commands, Host},
+    participant::{Commands, Host, Server},
     retention,
     running::Running,
     service::Service,
@@ -44,7 +46,9 @@ use crate::{
 };
 
 const SHUTDOWN_GRACE: Duration = Duration::from_secs(20);
-/// Beside the pool, for the replies of other services.
+/// In a shutdown, commands that still wait for a connection or a lock after this time are left to their sagas' timers.
+const QUEUED_GRACE: Duration = Duration::from_secs(5);
+/// Beside the pool, for the sagas' transitions.
 const OUTCOME_CONNECTIONS: u32 = 2;
 
 /// They apply if authentication is on.
@@ -75,14 +79,15 @@ pub(crate) async fn start(mut service: Service) -> Result<Running> {
     service.check()?;
     let (config, shutdown) = (service.config.clone(), Shutdown::new(SHUTDOWN_GRACE));
     let [grpc, admin] = [config.grpc_addr, config.admin_addr].map(|it| config.listening(it));
-    let mut startup = Startup::begin_optional(grpc, admin, shutdown.clone()).await?;
+    let mut startup =
+        Startup::begin_with(&config.environment(), grpc, admin, shutdown.clone()).await?;
     let instance = config.instance();
     let migrations: Vec<_> = service
         .parts()
         .map(|(name, part)| (name, &*part.migrations))
         .collect();
     let database = database::open(&mut startup, &config, &instance, &migrations).await?;
-    let (pool, path, db) = (database.pool, database.path, database.application);
+    let (pool, solo, db) = (database.pool, database.solo, database.application);
 
     let consumes = !service.sagas.is_empty() && !is_whole && config.has_broker();
     let membership = installation::enter(&mut startup, &config, &pool, &instance, consumes);
@@ -93,13 +98,14 @@ pub(crate) async fn start(mut service: Service) -> Result<Running> {
     let orchestrator = Orchestrator {
         transport: routes.clone(),
         pool: pool.clone(),
-        path: path.clone(),
+        solo: solo.clone(),
         topic: config.has_broker().then(|| topic.clone()),
         wake: wake.clone(),
     };
     let (kinds, sagas): (Vec<_>, Vec<_>) = mem::take(&mut service.sagas).into_iter().unzip();
-    let connections = if is_whole { 0 } else { OUTCOME_CONNECTIONS };
-    let mut engine = Engine::builder(pool.clone(), &*instance).batch_connections(connections);
+    let mut engine = Engine::builder(pool.clone(), &*instance)
+        .batch_connections(OUTCOME_CONNECTIONS)
+        .solo(solo.other_kind());
     for register in sagas {
         engine = register(engine, orchestrator.clone())?;
     }
@@ -110,20 +116,14 @@ pub(crate) async fn start(mut service: Service) -> Result<Running> {
         board: startup.board(),
         participant: Participant::new(pool.clone(), wake, topic),
         pool: pool.clone(),
-        path,
+        solo,
+        tasks: TaskTracker::new(),
         engine: replies_directly.then(|| engine.clone()),
         has_broker: config.has_broker(),
     };
 
-    let mut grpc = GrpcServer::new(ERRORS)
-        .access(ROLES)
-        .describe(FILE_DESCRIPTOR_SET);
-    if !service.commands.is_empty() {
-        let mut commands = service.commands_of(&service, &mut startup, &host)?;
-        commands.retention = config.retention;
-        let commands = ParticipantServiceServer::new(commands);
-        grpc = grpc.service(commands.max_decoding_message_size(MESSAGE_BYTES_MAX));
-    }
+    finish_handlers(&mut startup, &host);
+    let mut grpc = service.server(&startup, &host)?;
     if has_sagas {
         engine.register().await?;
         service.run_sagas(&mut startup, &host, &engine, &routes)?;
@@ -136,6 +136,27 @@ pub(crate) async fn start(mut service: Service) -> Result<Running> {
     retention::spawn(&mut startup, &pool, config.retention, kinds, !consumes);
     let application = startup.serve(grpc)?;
     Ok(Running::new(application, shutdown, db, engine, host))
+}
+
+/// Before the workers stop, so that the relay still publishes their replies.
+fn finish_handlers(startup: &mut Startup, host: &Host) {
+    let (solo, shutdown) = (host.solo.clone(), startup.shutdown.clone());
+    startup.tasks.spawn("queued-commands", async move {
+        shutdown.intake().cancelled().await;
+        if shutdown
+            .workers()
+            .run_until_cancelled(sleep(QUEUED_GRACE))
+            .await
+            .is_some()
+        {
+            solo.close();
+        }
+    });
+    let (host, intake) = (host.clone(), startup.shutdown.intake());
+    startup.tasks.intake("handlers", async move {
+        intake.cancelled().await;
+        host.finish().await;
+    });
 }
 
 impl Service {
@@ -155,6 +176,14 @@ impl Service {
         let name = self.config.name;
         if !POOL_SIZES.contains(&self.config.pool_size) {
             return Err(format!("the pool_size of {name} must be within {POOL_SIZES:?}").into());
+        }
+        if let Some(invalid) = self
+            .config
+            .invalid_prefix
+            .as_deref()
+            .filter(|_| self.config.has_broker())
+        {
+            return Err(invalid.into());
         }
         let mut names: HashSet<_> = self
             .participants
@@ -209,16 +238,28 @@ impl Service {
     }
 
     /// The handlers of one of its [parts](Self::parts).
-    fn commands_of(&self, part: &Self, startup: &mut Startup, host: &Host) -> Result<Commands> {
-        let (state, intake) = (part.state.within(&self.state), startup.shutdown.intake());
-        let commands = Commands::new(&part.commands, state, host, intake.clone())?;
-        // Before the workers stop, so that the relay still publishes their replies.
-        let attempts = commands.attempts.clone();
-        startup.tasks.intake("outside-calls", async move {
-            intake.cancelled().await;
-            attempts.finish().await;
+    fn commands_of(&self, part: &Self, startup: &Startup, host: &Host) -> Result<Commands> {
+        Commands::new(
+            &part.commands,
+            &part.state.within(&self.state),
+            host,
+            startup.shutdown.intake(),
+        )
+    }
+
+    fn server(&self, startup: &Startup, host: &Host) -> Result<GrpcServer> {
+        let grpc = GrpcServer::new(ERRORS)
+            .access(ROLES)
+            .describe(FILE_DESCRIPTOR_SET);
+        if self.commands.is_empty() {
+            return Ok(grpc);
+        }
+        let server = ParticipantServiceServer::new(Server {
+            commands: self.commands_of(self, startup, host)?,
+            pool: host.pool.clone(),
+            retention: self.config.retention,
         });
-        Ok(commands)
+        Ok(grpc.service(server.max_decoding_message_size(MESSAGE_BYTES_MAX)))
     }
 
     fn run_sagas(

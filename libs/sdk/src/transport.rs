@@ -1,38 +1,53 @@
-//! How a command reaches its participant.
+//! How a command reaches its participant: as a function call, or by gRPC.
 
 use std::{
     collections::HashMap,
     sync::{OnceLock, Weak},
+    time::Duration,
 };
 
 use futures::future::BoxFuture;
+use tercet_grpc_status::decode;
+use tercet_participant::{self as guard, Direction};
 use tercet_protocol::current::v1::{
     self as pb, participant_service_client::ParticipantServiceClient,
-    participant_service_server::ParticipantService as _,
 };
-use tercet_saga_postgres::Outgoing;
-use tercet_service_kit::{
-    client::{self, Peer},
-    server::MESSAGE_BYTES_MAX,
-};
+use tercet_saga_postgres::{Ack, CallError, OutcomeEvent, Outgoing, SendError};
+use tercet_service_kit::{client::Peer, server::MESSAGE_BYTES_MAX};
 use tonic::Status;
-use tracing::Instrument as _;
+use tracing::{Instrument as _, Span};
 
 use crate::{
     command::Command,
-    participant::Commands,
-    protocol::client::{DEADLINE, LIMIT, in_trace},
+    participant::{
+        Commands,
+        request::{Failed, HANDLER_FAILED, NoAck, REFUSAL, RESULT_UNKNOWN, Request, Response},
+    },
+    protocol::client::{self, DEADLINE, LIMIT, in_trace},
 };
 
 pub(crate) const EXECUTE: &str = "tercet.saga.v1.ParticipantService/Execute";
+/// How long a local handler may keep one of the engine's sends.
+const ANSWER_WITHIN: Duration = Duration::from_millis(500);
+
+/// What the orchestrator learns about its command.
+pub(crate) enum Heard {
+    Ack(Ack),
+    Waiting(String),
+    /// A refusal after an attempt that may have taken effect.
+    ResultUnknown {
+        reason: String,
+        message: String,
+    },
+}
 
 /// [`Routes`], or in the fault test a call that can be lost.
 pub(crate) trait Transport: Send + Sync {
     fn execute<'a>(
         &'a self,
         sent: &'a Outgoing<Command>,
-        request: pb::ExecuteRequest,
-    ) -> BoxFuture<'a, Result<pb::ExecuteResponse, Status>>;
+        request: Request,
+    ) -> BoxFuture<'a, Result<Heard, CallError>>;
 }
 
 /// The participants in this process, by their names.
@@ -45,52 +60,139 @@ pub(crate) struct Routes {
     pub(crate) local: OnceLock<Weak<Local>>,
 }
 
-impl Routes {
-    async fn call_here(
-        &self,
-        participant: &str,
-        request: pb::ExecuteRequest,
-    ) -> Result<pb::ExecuteResponse, Status> {
-        let local = self.local.get().and_then(Weak::upgrade);
-        let local = local.ok_or_else(|| Status::unavailable("the service has stopped"))?;
-        let commands = local.get(participant).ok_or_else(|| {
-            let remedy = "add it with Service::participant or Service::local_participant";
-            Status::unimplemented(format!("no URL for {participant}: {remedy}"))
-        })?;
-        let response = commands.execute(client::request(request, DEADLINE)).await?;
-        Ok(response.into_inner())
-    }
-}
-
 impl Transport for Routes {
     fn execute<'a>(
         &'a self,
         sent: &'a Outgoing<Command>,
-        request: pb::ExecuteRequest,
-    ) -> BoxFuture<'a, Result<pb::ExecuteResponse, Status>> {
+        request: Request,
+    ) -> BoxFuture<'a, Result<Heard, CallError>> {
+        let participant = sent.command.participant;
+        let peer = self.remote.get(participant);
+        let span = tracing::info_span!(
+            "command",
+            otel.kind = if peer.is_some() { "client" } else { "internal" },
+            tercet.saga.id = %sent.saga_id,
+            tercet.saga.step = sent.step,
+            tercet.command.id = sent.command_id,
+        );
+        let span = in_trace(span, sent.traceparent.as_deref());
+        if let Some(peer) = peer {
+            return Box::pin(call_remote(peer, span, sent, request));
+        }
         Box::pin(async move {
-            let participant = sent.command.participant;
-            let peer = self.remote.get(participant);
-            let span = tracing::info_span!(
-                "command",
-                otel.kind = if peer.is_some() { "client" } else { "internal" },
-                tercet.saga.id = %sent.saga_id,
-                tercet.saga.step = sent.step,
-                tercet.command.id = sent.command_id,
-            );
-            let span = in_trace(span, sent.traceparent.as_deref());
-            let Some(peer) = peer else {
-                return self.call_here(participant, request).instrument(span).await;
-            };
-            let execute = |channel| async {
-                let client = ParticipantServiceClient::new(channel);
-                let mut client = client.max_decoding_message_size(MESSAGE_BYTES_MAX);
-                client
-                    .execute(peer.request(request.clone(), DEADLINE))
-                    .await
-            };
-            let response = peer.call_idempotent(span, EXECUTE, LIMIT, execute).await?;
-            Ok(response.into_inner())
+            let local = self.local.get().and_then(Weak::upgrade);
+            let local =
+                local.ok_or_else(|| SendError::NoAck("the service has stopped".to_owned()))?;
+            let commands = local.get(participant).ok_or_else(|| {
+                let remedy = "add it with Service::participant or Service::local_participant";
+                SendError::Rejected(format!("no URL for {participant}: {remedy}"))
+            })?;
+            call_local(commands, sent, request, ANSWER_WITHIN)
+                .instrument(span)
+                .await
         })
     }
+}
+
+pub(crate) async fn call_local(
+    commands: &Commands,
+    sent: &Outgoing<Command>,
+    request: Request,
+    within: Duration,
+) -> Result<Heard, CallError> {
+    let name = sent.command.name;
+    let invalid = |why: String| SendError::Rejected(format!("INVALID_REQUEST: {name}: {why}"));
+    let entry = commands
+        .find(name)
+        .map_err(|why| invalid(format!("name: {why}")))?;
+    match (entry.named().direction, request.direction) {
+        (Direction::Forward, Direction::Backward) => {
+            Err(invalid("it is a step's handler, and no undo".to_owned()))
+        }
+        (Direction::Backward, Direction::Forward) => {
+            Err(invalid("it is an undo, and no step's handler".to_owned()))
+        }
+        _ => entry
+            .named()
+            .handler
+            .check(&request.payload)
+            .map_err(|why| invalid(format!("payload: {why}"))),
+    }?;
+    match entry.submit(request, within).await {
+        Ok(Response::Waiting(reason)) => Ok(Heard::Waiting(reason)),
+        Ok(Response::Ack(guard::Ack::Accepted)) => Ok(Heard::Ack(Ack::Accepted)),
+        Ok(Response::Ack(guard::Ack::InProgress)) => Ok(Heard::Ack(Ack::InProgress)),
+        Ok(Response::Ack(guard::Ack::Decided(kept))) => {
+            Ok(Heard::Ack(Ack::Decided(OutcomeEvent {
+                event_id: kept.event_id,
+                event_type: kept.event_type,
+                saga_id: sent.saga_id,
+                command_id: sent.command_id.clone(),
+                payload: kept.payload.to_string().into_bytes(),
+                headers: kept.headers,
+            })))
+        }
+        Err(NoAck::Handler(Failed { error, refusal })) => match refusal {
+            Some(reason) => Ok(Heard::ResultUnknown {
+                reason,
+                message: error,
+            }),
+            None => Err(handler_failed(&format!("{name} failed: {error}"))),
+        },
+        Err(NoAck::AlreadyUndone) => Err(SendError::AlreadyUndone.into()),
+        Err(NoAck::StaleEpoch { highest }) => Err(SendError::StaleEpoch { highest }.into()),
+        Err(NoAck::Service(error)) => Err(SendError::NoAck(error.to_string()).into()),
+    }
+}
+
+async fn call_remote(
+    peer: &Peer,
+    span: Span,
+    sent: &Outgoing<Command>,
+    request: Request,
+) -> Result<Heard, CallError> {
+    let message = pb::ExecuteRequest {
+        context: Some(client::context(sent)),
+        name: sent.command.name.to_owned(),
+        subject_id: request.subject_id.to_string(),
+        payload: request.payload,
+    };
+    let execute = |channel| async {
+        let mut client =
+            ParticipantServiceClient::new(channel).max_decoding_message_size(MESSAGE_BYTES_MAX);
+        client
+            .execute(peer.request(message.clone(), DEADLINE))
+            .await
+    };
+    let response = match peer.call_idempotent(span, EXECUTE, LIMIT, execute).await {
+        Ok(response) => response.into_inner(),
+        Err(status) => return from_status(&status),
+    };
+    Ok(match client::ack(response.ack)? {
+        Ack::InProgress if !response.waiting_reason.is_empty() => {
+            Heard::Waiting(response.waiting_reason)
+        }
+        ack => Heard::Ack(ack),
+    })
+}
+
+fn from_status(status: &Status) -> Result<Heard, CallError> {
+    let mut decoded = decode(status);
+    match (decoded.metadata.remove(REFUSAL), client::error(status)) {
+        (Some(reason), _) if decoded.reason == RESULT_UNKNOWN.as_str() => {
+            Ok(Heard::ResultUnknown {
+                reason,
+                message: status.message().to_owned(),
+            })
+        }
+        (_, SendError::NoAck(_)) if decoded.reason == HANDLER_FAILED.as_str() => {
+            Err(handler_failed(status.message()))
+        }
+        (_, error) => Err(error.into()),
+    }
+}
+
+/// The reason is in the text too, because operators look it up.
+fn handler_failed(message: &str) -> CallError {
+    CallError::HandlerFailed(format!("{}: {message}", HANDLER_FAILED.as_str()))
 }

@@ -19,7 +19,7 @@ pub use tercet_postgres_check::compatibility::Tables;
 pub use tercet_statements::{begin_for, is_transient};
 
 pub(crate) use health::DatabaseHealth;
-pub(crate) use login::Login;
+pub(crate) use login::{ApplicationLogin, Login};
 pub(crate) use migrations::missing_migration;
 pub(crate) use probe::DatabaseProbe;
 pub(crate) use requirements::{RequirementsCheck, runs_trials};

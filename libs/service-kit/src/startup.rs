@@ -25,7 +25,7 @@ use crate::server::{GrpcServer, Reserved, bind};
 use crate::settings::{Retention, Security};
 use crate::shutdown::{Ended, Shutdown, Tasks};
 
-pub use open_database::{Database, migrate_only};
+pub use open_database::{Database, SharedDatabase, migrate_only};
 
 const DATABASE: &str = "database";
 /// In errors, if the prefix of the variables is not known.
@@ -121,16 +121,28 @@ impl Startup {
         admin: Option<SocketAddr>,
         shutdown: Shutdown,
     ) -> std::io::Result<Self> {
+        Self::begin_with(&Variables::from_env(), grpc, admin, shutdown).await
+    }
+
+    /// Like [`begin_optional`](Self::begin_optional), for a service to which not all of the environment belongs.
+    ///
+    /// # Errors
+    /// An address cannot be used, or a variable is invalid; the error names it.
+    pub async fn begin_with(
+        variables: &Variables,
+        grpc: Option<SocketAddr>,
+        admin: Option<SocketAddr>,
+        shutdown: Shutdown,
+    ) -> std::io::Result<Self> {
         // Before librdkafka does. OpenSSL would otherwise free its state at the exit, while a client is being dropped.
         #[cfg(feature = "tls")]
         openssl_sys::init();
-        let variables = Variables::from_env();
         let invalid = |problems: Vec<String>| std::io::Error::other(problems.join("; "));
-        let security = Security::read(&variables).map_err(invalid)?;
-        let retention = Retention::read(&variables).map_err(invalid)?;
-        let runs_trials = database::runs_trials(&variables).map_err(std::io::Error::other)?;
+        let security = Security::read(variables).map_err(invalid)?;
+        let retention = Retention::read(variables).map_err(invalid)?;
+        let runs_trials = database::runs_trials(variables).map_err(std::io::Error::other)?;
         let outbox_mode =
-            crate::settings::outbox::mode(&variables).map_err(std::io::Error::other)?;
+            crate::settings::outbox::mode(variables).map_err(std::io::Error::other)?;
         let grpc = grpc.map(Reserved::new).transpose()?;
         let readiness = Readiness::new([DATABASE, GRPC]);
         let mut tasks = Tasks::new(shutdown.clone());

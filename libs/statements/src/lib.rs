@@ -3,6 +3,7 @@
 
 mod pool;
 mod side_pool;
+pub mod solo;
 mod statement;
 mod transient;
 mod unprepared;

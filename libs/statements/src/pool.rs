@@ -11,7 +11,7 @@ use crate::side_pool::{Settings, SidePool, begin_sql};
 /// Each statement has one plan, for any number of rows: to plan each time would take PostgreSQL as long as the work
 /// itself. The plan may be made while a table is small, so it has to use the indexes even then, and its cost means
 /// nothing to the JIT.
-const SETTINGS: Settings = &[
+pub(crate) const SETTINGS: Settings = &[
     ("plan_cache_mode", "force_generic_plan"),
     ("enable_seqscan", "off"),
     ("random_page_cost", "0"),

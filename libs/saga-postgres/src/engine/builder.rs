@@ -4,6 +4,7 @@ use std::{fmt, marker::PhantomData, sync::Arc};
 
 use sqlx::PgPool;
 use tercet_saga::{Definition, Saga};
+use tercet_statements::solo::Solo;
 
 use super::handle::Engine;
 use crate::{
@@ -21,6 +22,7 @@ pub struct EngineBuilder {
     kinds: Vec<Arc<dyn Kind>>,
     batch_connections: u32,
     paused_subjects: Option<&'static str>,
+    solo: Option<Solo>,
 }
 
 impl Engine {
@@ -33,6 +35,7 @@ impl Engine {
             kinds: Vec::new(),
             batch_connections: 0,
             paused_subjects: None,
+            solo: None,
         }
     }
 }
@@ -52,6 +55,18 @@ impl EngineBuilder {
     /// [retry](crate::Action::Retry) sends its command. The pause does not count against its step's budget.
     pub fn paused_subjects(mut self, query: &'static str) -> Self {
         self.paused_subjects = Some(query);
+        self
+    }
+
+    /// For local steps that are an application's code. If they return [`Error::NotAlone`](crate::Error::NotAlone), each
+    /// of their sagas is advanced again in a transaction of `solo`, whose settings they can then
+    /// [resume](tercet_statements::solo::Settings::resume).
+    pub fn solo(mut self, solo: Solo) -> Self {
+        self.options.answer_timeout = self
+            .options
+            .answer_timeout
+            .saturating_add(solo.duration_max());
+        self.solo = Some(solo);
         self
     }
 
@@ -95,6 +110,7 @@ impl<S, P> Engine<S, P> {
             builder.options,
             builder.batch_connections,
             builder.paused_subjects,
+            builder.solo,
         );
         Self {
             parts: Arc::new(parts),

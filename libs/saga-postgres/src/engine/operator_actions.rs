@@ -3,7 +3,6 @@
 use std::sync::Arc;
 
 use sqlx::PgConnection;
-use tercet_crash_point::commit;
 use uuid::Uuid;
 
 use super::handle::{Engine, FollowUp};
@@ -12,7 +11,7 @@ use crate::{
     intervention::Intervention,
     outline::Outline,
     store::{self, Request},
-    transitions::{Operation, intervene},
+    transitions::{Operation, Sharing, Tx, intervene},
 };
 
 impl<S, P> Engine<S, P> {
@@ -60,10 +59,17 @@ impl<S, P> Engine<S, P> {
     async fn operate(&self, request: Request, operation: Operation) -> Result<(), Error> {
         let parts = Arc::clone(&self.parts);
         let transaction = async move {
-            let mut tx = parts.pool.begin().await?;
-            let applied = intervene(&parts.transitions, &mut tx, request, operation).await;
-            let applied = commit("saga.intervene", tx, applied).await?;
-            parts.transitions.follow_up(applied);
+            let (transitions, request, operation) = (&*parts.transitions, &request, &operation);
+            let work = |mut tx: Tx| async move {
+                (
+                    intervene(transitions, &mut tx, request, operation.clone()).await,
+                    tx,
+                )
+            };
+            let applied = transitions
+                .commit("saga.intervene", Sharing::Alone, &work)
+                .await?;
+            transitions.follow_up(applied);
             Ok(())
         };
         self.parts.tasks.transaction(transaction).await
@@ -79,7 +85,7 @@ impl<S, P> Engine<S, P> {
         intervention: Intervention,
     ) -> Result<FollowUp<S>, Error> {
         let (request, operation) = intervention.into_parts();
-        let applied = intervene(&self.parts.transitions, conn, request, operation).await;
+        let applied = intervene(&self.parts.transitions, conn, &request, operation).await;
         applied.map(FollowUp::new)
     }
 }

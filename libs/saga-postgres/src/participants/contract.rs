@@ -2,6 +2,7 @@
 
 use std::{collections::BTreeMap, error::Error, fmt, future::Future};
 
+use futures::TryFutureExt as _;
 use serde_json::Value;
 use sqlx::PgConnection;
 use tercet_saga::{Direction, Saga};
@@ -20,6 +21,14 @@ pub trait Participants<S: Saga>: Send + Sync + 'static {
         &self,
         command: Outgoing<S::Command>,
     ) -> impl Future<Output = Result<Ack, SendError>> + Send;
+
+    /// What the engine calls: [`send`](Self::send), with an error that can say more.
+    fn call(
+        &self,
+        command: Outgoing<S::Command>,
+    ) -> impl Future<Output = Result<Ack, CallError>> + Send {
+        self.send(command).map_err(CallError::from_text)
+    }
 
     /// Parses an outcome into the saga's reply.
     ///
@@ -255,6 +264,28 @@ pub enum SendError {
     /// The step was undone before this forward command came.
     #[error("the step was already undone")]
     AlreadyUndone,
+}
+
+/// A [`SendError`], or one that shows more about the participant.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
+pub enum CallError {
+    /// Nothing more is known.
+    #[error(transparent)]
+    Send(#[from] SendError),
+    /// The guard has admitted the command, and its handler has failed. Unlike a timeout, that proves that the command
+    /// has no outcome.
+    #[error("no ack: {0}")]
+    HandlerFailed(String),
+}
+
+impl From<CallError> for SendError {
+    fn from(error: CallError) -> Self {
+        match error {
+            CallError::Send(error) => error,
+            CallError::HandlerFailed(text) => Self::NoAck(text),
+        }
+    }
 }
 
 /// An outcome that can never be read.

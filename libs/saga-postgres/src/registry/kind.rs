@@ -17,7 +17,7 @@ use tracing::Span;
 use crate::{
     error::Error,
     outline::Outline,
-    participants::{Ack, BoxError, OnCommit, OutcomeEvent, SagaRef, SendError, Stuck},
+    participants::{Ack, BoxError, CallError, OnCommit, OutcomeEvent, SagaRef, Stuck},
     store::{SagaRow, Save},
 };
 
@@ -127,7 +127,7 @@ pub(crate) struct Command {
     pub(super) call: Mutex<Box<dyn Fn() -> Call + Send>>,
 }
 
-type Call = BoxFuture<'static, Result<Ack, SendError>>;
+type Call = BoxFuture<'static, Result<Ack, CallError>>;
 
 impl Command {
     /// A call to the participant.

@@ -10,7 +10,7 @@
 //! An *orphaned* saga is one whose timer is missing or long overdue. A slower scan finds these, and resumes them under
 //! a higher epoch. A participant that has seen that epoch rejects the commands of an engine that was only suspended.
 
-use std::time::Duration;
+use std::{sync::Arc, time::Duration};
 
 use tercet_saga::recovery::Candidate;
 use time::OffsetDateTime;
@@ -30,7 +30,10 @@ type Running<'a> = Option<&'a CancellationToken>;
 
 impl Timers {
     /// Fires the timers that are due, and those of parked sagas whose participants are back. Returns how many it read.
-    pub(crate) async fn fire_timers(&self, running: Running<'_>) -> Result<usize, Error> {
+    pub(crate) async fn fire_timers(
+        self: &Arc<Self>,
+        running: Running<'_>,
+    ) -> Result<usize, Error> {
         self.check_handed_over().await?;
         let mut seen = 0;
         let mut woken = 0;
@@ -44,8 +47,13 @@ impl Timers {
         }
     }
 
-    async fn fire_due(&self, running: Running<'_>) -> Result<usize, Error> {
-        if !self.liveness.watch(store::is_any_due(&self.pool)).await? {
+    async fn fire_due(self: &Arc<Self>, running: Running<'_>) -> Result<usize, Error> {
+        if !self
+            .tasks
+            .liveness
+            .watch(store::is_any_due(&self.pool))
+            .await?
+        {
             return Ok(0);
         }
         let mut scan = None;
@@ -57,7 +65,7 @@ impl Timers {
                 tx.rollback().await?;
                 due
             };
-            let (due, next) = self.liveness.watch(due).await?;
+            let (due, next) = self.tasks.liveness.watch(due).await?;
             seen += due.len();
             self.run_page(&due, Trigger::Timer).await?;
             if !is_full(due.len(), page) {
@@ -69,7 +77,11 @@ impl Timers {
     }
 
     /// Fires the timers of a page of parked sagas, and returns how many.
-    async fn wake_parked(&self, running: Running<'_>, is_behind: bool) -> Result<usize, Error> {
+    async fn wake_parked(
+        self: &Arc<Self>,
+        running: Running<'_>,
+        is_behind: bool,
+    ) -> Result<usize, Error> {
         let Some(page) = self.next_page(running, is_behind).await else {
             return Ok(0);
         };
@@ -88,7 +100,7 @@ impl Timers {
             tx.rollback().await?;
             parked
         };
-        let parked = self.liveness.watch(parked).await?;
+        let parked = self.tasks.liveness.watch(parked).await?;
         let woken = self.run_page(&parked, Trigger::Wake).await?;
         if woken == 0 {
             self.sender.unreachable().none_parked(Instant::now());
@@ -124,7 +136,10 @@ impl Timers {
     }
 
     /// Resumes orphaned sagas, and returns how many.
-    pub(crate) async fn resume_orphaned(&self, running: Running<'_>) -> Result<usize, Error> {
+    pub(crate) async fn resume_orphaned(
+        self: &Arc<Self>,
+        running: Running<'_>,
+    ) -> Result<usize, Error> {
         let kinds = self.registry().names();
         let overdue = self.options.overdue_after.as_secs_f64();
         let mut after = Uuid::nil();
@@ -136,7 +151,7 @@ impl Timers {
                 tx.rollback().await?;
                 idle
             };
-            let idle = self.liveness.watch(idle).await?;
+            let idle = self.tasks.liveness.watch(idle).await?;
             let is_last = !is_full(idle.len(), page);
             let mut orphaned = Vec::new();
             for candidate in idle {

@@ -11,6 +11,8 @@
 //!
 //! Only step 3 depends on memory. After a crash, the scan for orphaned sagas sets the mark.
 
+use std::sync::Arc;
+
 use tercet_crash_point::durable;
 use uuid::Uuid;
 
@@ -30,7 +32,7 @@ impl Timers {
     }
 
     /// Step 3, for each reply that has waited long enough.
-    pub(super) async fn check_handed_over(&self) -> Result<(), Error> {
+    pub(super) async fn check_handed_over(self: &Arc<Self>) -> Result<(), Error> {
         while let Some(reply) = self.handed_over.pop_expired() {
             if let Err(error) = self.run_if_still_due(&reply).await {
                 // It waits again instead of staying first, so that one row that keeps failing stops no other timer.
@@ -42,9 +44,9 @@ impl Timers {
     }
 
     /// It repeats step 1, because an ack from before the reply may have put the saga to sleep again.
-    async fn run_if_still_due(&self, reply: &Unapplied) -> Result<(), Error> {
+    async fn run_if_still_due(self: &Arc<Self>, reply: &Unapplied) -> Result<(), Error> {
         let ask = self.ask_now(reply.saga_id, &reply.command_id, Asking::UntilAnswered);
-        if self.liveness.watch(ask).await? {
+        if self.tasks.liveness.watch(ask).await? {
             self.run_page(&[reply.saga_id], Trigger::Timer).await?;
         }
         Ok(())

@@ -6,14 +6,14 @@
 //! A page shares one transaction. If that fails, each saga runs alone, so that one that cannot be run never delays the
 //! others. That one is quarantined if its row is the cause, and postponed otherwise.
 
-use std::{panic::AssertUnwindSafe, time::Duration};
+use std::{panic::AssertUnwindSafe, sync::Arc, time::Duration};
 
 use futures::FutureExt as _;
 use sqlx::PgConnection;
-use tercet_crash_point::{commit, durable};
+use tercet_crash_point::durable;
 use tercet_error_chain::chain;
 use tercet_saga::{
-    Input,
+    Input, Judgement,
     recovery::{self, Candidate},
 };
 use tercet_work::{write_failed, wrote};
@@ -23,7 +23,9 @@ use uuid::Uuid;
 use super::{quarantine::quarantine, state::Timers};
 use crate::{
     error::Error,
+    registry::AfterCommit,
     store::{self, Lease, Rival, SagaRow},
+    transitions::{Sharing, Tx},
 };
 
 /// When a saga whose step failed is tried again.
@@ -50,48 +52,105 @@ impl Timers {
     /// Runs these sagas, and returns for how many there was anything to do. The failure of a saga, and a panic of its
     /// code, is logged here and affects no other; only an unavailable database is an error.
     pub(super) async fn run_page(
-        &self,
+        self: &Arc<Self>,
         saga_ids: &[Uuid],
         trigger: Trigger,
     ) -> Result<usize, Error> {
+        let mut saga_ids = saga_ids.to_vec();
+        saga_ids.retain(|id| !self.alone().contains(id));
         if saga_ids.len() > 1 {
-            match self.run_watched(saga_ids, trigger).await {
+            match self
+                .run_watched(&saga_ids, trigger, Sharing::Batch(saga_ids.len()))
+                .await
+            {
                 Ok(ran) => return Ok(ran),
                 Err(error) if error.is_about_the_database() => return Err(error),
                 Err(_) => tracing::debug!("batch failed, running its sagas one by one"),
             }
         }
         let mut ran = 0;
-        for &saga_id in saga_ids {
-            match self.run_watched(&[saga_id], trigger).await {
+        for saga_id in saga_ids {
+            match self
+                .run_watched(&[saga_id], trigger, Sharing::Batch(1))
+                .await
+            {
                 Ok(count) => ran += count,
                 Err(error) if error.is_about_the_database() => return Err(error),
-                Err(error) if error.is_about_the_row() => self.quarantine(saga_id, &error).await,
-                Err(error) => {
-                    tracing::error!(
-                        tercet.saga.id = %saga_id,
-                        error = %chain(&error),
-                        "saga step failed"
-                    );
-                    self.liveness.watch(self.postpone(saga_id)).await;
+                Err(error) if error.not_alone().is_some() => {
+                    self.run_alone(saga_id, trigger).await;
+                    ran += 1;
                 }
+                Err(error) => self.set_aside(saga_id, &error).await,
             }
         }
         Ok(ran)
     }
 
-    async fn run_watched(&self, saga_ids: &[Uuid], trigger: Trigger) -> Result<usize, Error> {
-        let ran = self.liveness.watch(self.run(saga_ids, trigger)).await;
-        match &ran {
-            Ok(_) => wrote("saga-step"),
-            Err(error) => write_failed("saga-step", error),
+    /// In the background, because its local step may wait for a lock. A caller that fires the timers itself waits.
+    async fn run_alone(self: &Arc<Self>, saga_id: Uuid, trigger: Trigger) {
+        self.alone().insert(saga_id);
+        let timers = Arc::clone(self);
+        let run = Box::pin(async move {
+            if let Err(error) = timers
+                .run_watched(&[saga_id], trigger, Sharing::Alone)
+                .await
+            {
+                timers.set_aside(saga_id, &error).await;
+            }
+            timers.alone().remove(&saga_id);
+        });
+        match self.options.timer_interval {
+            Some(_) => self.tasks.spawn(run),
+            None => run.await,
         }
-        ran
     }
 
-    /// One transaction for these sagas. Those that another transaction has locked, or another program runs, are left
-    /// out.
-    async fn run(&self, saga_ids: &[Uuid], trigger: Trigger) -> Result<usize, Error> {
+    async fn set_aside(&self, saga_id: Uuid, error: &Error) {
+        if error.is_about_the_row() {
+            return self.quarantine(saga_id, error).await;
+        }
+        tracing::error!(tercet.saga.id = %saga_id, error = %chain(error), "saga step failed");
+        self.tasks.liveness.watch(self.postpone(saga_id)).await;
+    }
+
+    /// One transaction for these sagas.
+    async fn run_watched(
+        &self,
+        saga_ids: &[Uuid],
+        trigger: Trigger,
+        sharing: Sharing,
+    ) -> Result<usize, Error> {
+        // Unwind safe: all that a panic leaves behind is the transaction. Its rollback is awaited, so that the sagas
+        // are not locked when they run alone.
+        let work = |mut tx: Tx| async move {
+            let advanced = AssertUnwindSafe(self.advance(&mut tx, saga_ids, trigger))
+                .catch_unwind()
+                .await;
+            let saga_id = saga_ids.first().copied().unwrap_or_default();
+            (advanced.unwrap_or(Err(Error::Panicked { saga_id })), tx)
+        };
+        let transaction = self.transitions.commit("saga.timer", sharing, &work);
+        let advanced = self.tasks.liveness.watch(Box::pin(transaction)).await;
+        match &advanced {
+            Ok(_) => wrote("saga-step"),
+            Err(error) if error.not_alone().is_some() => {}
+            Err(error) => write_failed("saga-step", error),
+        }
+        let advanced = advanced?;
+        let ran = advanced.len();
+        for (_, after_commit) in advanced {
+            self.transitions.follow_up(after_commit);
+        }
+        Ok(ran)
+    }
+
+    /// Leaves out the sagas that another transaction has locked, or another program runs.
+    async fn advance(
+        &self,
+        conn: &mut PgConnection,
+        saga_ids: &[Uuid],
+        trigger: Trigger,
+    ) -> Result<Vec<(Judgement, AfterCommit)>, Error> {
         let (input, lease, occasion) = match trigger {
             Trigger::Timer | Trigger::Wake => (Input::Timer, None, "timer"),
             Trigger::Resume => {
@@ -102,37 +161,23 @@ impl Timers {
                 (Input::Resume, Some(lease), "resume")
             }
         };
-        let mut tx = self.transitions.begin(saga_ids.len()).await?;
-        let advanced = async {
-            if let Trigger::Wake = trigger {
-                store::wake(&mut tx, saga_ids).await?;
-            }
-            let mut inputs = Vec::with_capacity(saga_ids.len());
-            for row in self.lock_unpaused(&mut tx, saga_ids).await? {
-                if self.runs_elsewhere(&row.head.definition) {
-                    continue;
-                }
-                let kind = self.registry().kind_of(&row)?;
-                // Checked again under the lock: another engine may have resumed it.
-                if matches!(trigger, Trigger::Resume) && !self.is_orphaned(&row.head, row.now) {
-                    continue;
-                }
-                let span = kind.span(&row.saga, occasion);
-                inputs.push((row, input.clone(), span));
-            }
-            self.transitions.advance_all(&mut tx, inputs, lease).await
-        };
-        // Unwind safe: all that a panic leaves behind is the transaction. Its rollback is awaited, so that the sagas
-        // are not locked when they run alone.
-        let advanced = AssertUnwindSafe(advanced).catch_unwind().await;
-        let saga_id = saga_ids.first().copied().unwrap_or_default();
-        let advanced = advanced.unwrap_or(Err(Error::Panicked { saga_id }));
-        let advanced = commit("saga.timer", tx, advanced).await?;
-        let ran = advanced.len();
-        for (_, after_commit) in advanced {
-            self.transitions.follow_up(after_commit);
+        if let Trigger::Wake = trigger {
+            store::wake(conn, saga_ids).await?;
         }
-        Ok(ran)
+        let mut inputs = Vec::with_capacity(saga_ids.len());
+        for row in self.lock_unpaused(conn, saga_ids).await? {
+            if self.runs_elsewhere(&row.head.definition) {
+                continue;
+            }
+            let kind = self.registry().kind_of(&row)?;
+            // Checked again under the lock: another engine may have resumed it.
+            if matches!(trigger, Trigger::Resume) && !self.is_orphaned(&row.head, row.now) {
+                continue;
+            }
+            let span = kind.span(&row.saga, occasion);
+            inputs.push((row, input.clone(), span));
+        }
+        self.transitions.advance_all(conn, inputs, lease).await
     }
 
     async fn lock_unpaused(
@@ -151,7 +196,7 @@ impl Timers {
 
     pub(super) async fn quarantine(&self, saga_id: Uuid, why: &Error) {
         let quarantine = quarantine(&self.pool, self.registry(), saga_id, why);
-        self.liveness.watch(quarantine).await;
+        self.tasks.liveness.watch(quarantine).await;
     }
 
     async fn postpone(&self, saga_id: Uuid) {

@@ -1,18 +1,24 @@
 //! What the timers work with.
 
-use std::sync::Arc;
+use std::{
+    collections::HashSet,
+    sync::{Arc, Mutex, MutexGuard, PoisonError},
+};
 
 use sqlx::PgPool;
-use tercet_postgres_liveness::Liveness;
 use tercet_saga::DefinitionId;
+use uuid::Uuid;
 
 use super::unapplied::HandedOver;
-use crate::{options::EngineOptions, registry::Registry, sender::Sender, transitions::Transitions};
+use crate::{
+    options::EngineOptions, registry::Registry, sender::Sender, tasks::Tasks,
+    transitions::Transitions,
+};
 
 /// The part of the engine that acts when nothing arrives.
 pub(crate) struct Timers {
     pub(crate) pool: PgPool,
-    pub(crate) liveness: Liveness,
+    pub(crate) tasks: Tasks,
     pub(crate) options: EngineOptions,
     pub(crate) transitions: Arc<Transitions>,
     /// Knows which participants are away.
@@ -20,9 +26,15 @@ pub(crate) struct Timers {
     pub(crate) handed_over: HandedOver,
     /// [`EngineBuilder::paused_subjects`](crate::EngineBuilder::paused_subjects)
     pub(crate) paused_subjects: Option<&'static str>,
+    /// The sagas that run in transactions of their own just now.
+    pub(crate) alone: Mutex<HashSet<Uuid>>,
 }
 
 impl Timers {
+    pub(super) fn alone(&self) -> MutexGuard<'_, HashSet<Uuid>> {
+        self.alone.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
     pub(super) fn registry(&self) -> &Registry {
         &self.transitions.registry
     }

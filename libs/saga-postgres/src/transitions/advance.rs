@@ -11,11 +11,11 @@
 //! A command is never sent before the commit. Otherwise a participant could execute a step of which the saga, after a
 //! rollback, has no record.
 
-use std::{mem, ptr, sync::Arc, time::Duration};
+use std::{mem, ptr, sync::Arc};
 
-use sqlx::{PgConnection, Postgres, Transaction};
+use sqlx::PgConnection;
 use tercet_saga::{Entry, Input, Judgement, LogEntry};
-use tercet_statements::BatchPool;
+use tercet_statements::{BatchPool, solo::Solo};
 use tokio::sync::broadcast;
 use tracing::{Instrument as _, Span};
 use uuid::Uuid;
@@ -30,13 +30,12 @@ use crate::{
     watchers::Watchers,
 };
 
-/// In a batch, one locked saga must not delay the others for long.
-const LOCK_TIMEOUT: Duration = Duration::from_millis(50);
-
 /// The part of the engine that changes sagas.
 pub(crate) struct Transitions {
     pub(crate) registry: Registry,
     pub(crate) batches: BatchPool,
+    /// [`EngineBuilder::solo`](crate::EngineBuilder::solo)
+    pub(crate) solo: Option<Solo>,
     /// Learns of each committed transition.
     pub(crate) gate: Arc<Gate>,
     /// Gets their commands.
@@ -55,11 +54,6 @@ pub(crate) struct Queued {
 }
 
 impl Transitions {
-    /// A transaction for this number of sagas.
-    pub(crate) async fn begin(&self, sagas: usize) -> sqlx::Result<Transaction<'static, Postgres>> {
-        self.batches.begin(sagas, LOCK_TIMEOUT).await
-    }
-
     /// The saga's row, locked until the caller's transaction ends.
     pub(crate) async fn lock(conn: &mut PgConnection, saga_id: Uuid) -> Result<SagaRow, Error> {
         let mut rows = store::lock(conn, &[saga_id], Rival::Wait).await?;

@@ -7,11 +7,13 @@ use std::{collections::HashMap, sync::Arc};
 
 use sqlx::PgConnection;
 use tercet_batching::{Batch, Batcher, Job, Limits};
-use tercet_crash_point::commit;
 use tercet_saga::{Input, Judgement};
 use uuid::Uuid;
 
-use super::advance::Transitions;
+use super::{
+    advance::Transitions,
+    transaction::{Sharing, Tx},
+};
 use crate::{
     error::Error,
     participants::OutcomeEvent,
@@ -79,10 +81,15 @@ impl Batch for SaveAnswers {
     }
 
     async fn run(&self, answers: &[Job<Answer>]) -> Result<Vec<()>, Error> {
+        let work = |mut tx: Tx| async move { (self.apply(&mut tx, answers).await, tx) };
+        let run = |sharing| self.transitions.commit("saga.input", sharing, &work);
         let transaction = async {
-            let mut tx = self.transitions.begin(answers.len()).await?;
-            let advanced = self.apply(&mut tx, answers).await;
-            commit("saga.input", tx, advanced).await
+            match run(Sharing::Batch(answers.len())).await {
+                Err(error) if answers.len() == 1 && error.not_alone().is_some() => {
+                    run(Sharing::Alone).await
+                }
+                advanced => advanced,
+            }
         };
         for (_, after_commit) in self.tasks.liveness.watch(transaction).await? {
             self.transitions.follow_up(after_commit);

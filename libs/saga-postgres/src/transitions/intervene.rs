@@ -17,6 +17,7 @@ use crate::{
 };
 
 /// All that an operator can do.
+#[derive(Clone)]
 pub(crate) enum Operation {
     Act(Action),
     Skip,
@@ -37,7 +38,7 @@ impl Intervention {
 pub(crate) async fn intervene(
     transitions: &Transitions,
     conn: &mut PgConnection,
-    request: Request,
+    request: &Request,
     operation: Operation,
 ) -> Result<AfterCommit, Error> {
     let saga_id = request.saga_id;
@@ -71,6 +72,6 @@ pub(crate) async fn intervene(
         _ => return Err(refused(Refusal::Ended)),
     }
     let (_, after_commit) = only(save_all(conn, vec![(change, Span::current())], None).await?)?;
-    store::record_intervention(conn, &request, name).await?;
+    store::record_intervention(conn, request, name).await?;
     Ok(after_commit)
 }

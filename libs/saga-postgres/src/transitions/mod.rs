@@ -6,6 +6,7 @@ mod direct;
 mod intervene;
 mod outcomes;
 mod start;
+mod transaction;
 
 pub(crate) use advance::{Queued, Transitions};
 pub(crate) use answers::Answers;
@@ -13,3 +14,4 @@ pub(crate) use intervene::{Operation, intervene};
 pub(crate) use outcomes::Outcomes;
 pub use start::NewSaga;
 pub(crate) use start::Started;
+pub(crate) use transaction::{Sharing, Tx};

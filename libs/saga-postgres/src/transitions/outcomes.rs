@@ -18,13 +18,15 @@ use std::{
 
 use sqlx::PgConnection;
 use tercet_batching::{Batch, Batcher, Job, Limits};
-use tercet_crash_point::commit;
 use tercet_error_chain::chain;
 use tercet_saga::{Input, Judgement};
 use tracing::Span;
 use uuid::Uuid;
 
-use super::advance::Transitions;
+use super::{
+    advance::Transitions,
+    transaction::{Sharing, Tx},
+};
 use crate::{
     delivery::Delivery, error::Error, participants::OutcomeEvent, registry::AfterCommit, store,
     tasks::Tasks,
@@ -56,9 +58,9 @@ impl Outcomes {
     pub(crate) async fn submit(&self, outcome: OutcomeEvent) -> Result<Delivery, Error> {
         let outcome = Arc::new(outcome);
         let delivered = match self.batcher.submit(Arc::clone(&outcome)).await {
-            Ok(delivery) => Ok(delivery),
+            Ok(Some(delivery)) => Ok(delivery),
             Err(tercet_batching::Error::Failed(error)) => Err(error),
-            Err(tercet_batching::Error::Aborted) => self.repeat_panic(outcome).await,
+            Ok(None) | Err(tercet_batching::Error::Aborted) => self.alone(outcome).await,
         };
         match delivered {
             Err(Error::Unknown { .. }) => Ok(Delivery::UnknownSaga),
@@ -81,13 +83,20 @@ impl Outcomes {
         }
     }
 
-    /// Delivers it again in a task of the engine, whose error has the panic.
-    async fn repeat_panic(&self, item: Arc<OutcomeEvent>) -> Result<Delivery, Error> {
+    /// Delivers it again in a task of the engine, whose error has the panic if there is one.
+    async fn alone(&self, item: Arc<OutcomeEvent>) -> Result<Delivery, Error> {
         let deliver = self.deliver.clone();
         let span = Span::current();
-        let alone = async move { deliver.run(&[Job { item, span }]).await };
-        let deliveries = self.deliver.tasks.run(alone).await?;
-        Ok(deliveries.first().copied().unwrap_or(Delivery::Duplicate))
+        let alone = async move {
+            deliver
+                .deliver(&[&Job { item, span }], Sharing::Alone)
+                .await
+        };
+        let deliveries = self.deliver.tasks.transaction(alone).await?;
+        Ok(deliveries
+            .into_values()
+            .next()
+            .unwrap_or(Delivery::Duplicate))
     }
 
     /// Waits for those in progress.
@@ -99,7 +108,8 @@ impl Outcomes {
 impl Batch for Deliver {
     type Item = Arc<OutcomeEvent>;
     type Key = Uuid;
-    type Output = Delivery;
+    /// `None` if it needs a transaction of its own.
+    type Output = Option<Delivery>;
     type Error = Error;
 
     /// The second outcome of a saga may depend on the first.
@@ -111,42 +121,64 @@ impl Batch for Deliver {
         outcome.payload.len()
     }
 
-    async fn run(&self, outcomes: &[Arrival]) -> Result<Vec<Delivery>, Error> {
-        let deliver = Box::pin(self.deliver(outcomes));
-        self.tasks.liveness.watch(deliver).await
+    async fn run(&self, outcomes: &[Arrival]) -> Result<Vec<Option<Delivery>>, Error> {
+        let (mut shared, mut deliveries) = (Vec::from_iter(outcomes), HashMap::new());
+        while !shared.is_empty() && deliveries.is_empty() {
+            let before = shared.len();
+            let deliver = Box::pin(self.deliver(&shared, Sharing::Batch(before)));
+            match self.tasks.liveness.watch(deliver).await {
+                Ok(all) => deliveries = all,
+                Err(error) => {
+                    let alone = error.not_alone().unwrap_or_default();
+                    shared.retain(|it| !alone.contains(&it.item.saga_id));
+                    if shared.len() == before {
+                        return Err(error);
+                    }
+                }
+            }
+        }
+        Ok(outcomes
+            .iter()
+            .map(|it| deliveries.remove(&it.item.saga_id))
+            .collect())
     }
 }
 
 impl Deliver {
-    /// One transaction for outcomes of different sagas: all of them, or none. Returns what became of each, in
-    /// their order.
-    async fn deliver(&self, outcomes: &[Arrival]) -> Result<Vec<Delivery>, Error> {
-        let mut tx = self.transitions.begin(outcomes.len()).await?;
-        let applied = self.apply(&mut tx, outcomes).await;
-        let mut deliveries = HashMap::new();
-        for (delivery, after_commit) in commit("saga.outcome", tx, applied).await? {
+    /// One transaction for outcomes of different sagas: all of them, or none. Returns what became of each, by its saga.
+    async fn deliver(
+        &self,
+        outcomes: &[&Arrival],
+        sharing: Sharing,
+    ) -> Result<HashMap<Uuid, Delivery>, Error> {
+        let work = |mut tx: Tx| async move { (self.apply(&mut tx, outcomes).await, tx) };
+        let applied = self
+            .transitions
+            .commit("saga.outcome", sharing, &work)
+            .await?;
+        let mut deliveries: HashMap<_, _> = outcomes
+            .iter()
+            .map(|it| (it.item.saga_id, Delivery::Duplicate))
+            .collect();
+        for (delivery, after_commit) in applied {
             deliveries.insert(after_commit.saga.saga_id, delivery);
             self.transitions.follow_up(after_commit);
         }
-        let delivery = |outcome: &Arrival| {
-            let applied = deliveries.remove(&outcome.item.saga_id);
-            applied.unwrap_or(Delivery::Duplicate)
-        };
-        Ok(outcomes.iter().map(delivery).collect())
+        Ok(deliveries)
     }
 
     /// Returns what became of those that are no duplicates.
     async fn apply(
         &self,
         conn: &mut PgConnection,
-        outcomes: &[Arrival],
+        outcomes: &[&Arrival],
     ) -> Result<Vec<(Delivery, AfterCommit)>, Error> {
         // An event that names two sagas counts for the first.
         let mut seen = HashSet::new();
         let outcomes: HashMap<Uuid, &Arrival> = outcomes
             .iter()
             .filter(|outcome| seen.insert(outcome.item.event_id))
-            .map(|outcome| (outcome.item.saga_id, outcome))
+            .map(|outcome| (outcome.item.saga_id, *outcome))
             .collect();
         let ids = outcomes
             .iter()

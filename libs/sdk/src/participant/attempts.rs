@@ -1,9 +1,10 @@
 //! Runs the handlers that call another system.
 //!
-//! A rollback does not take back such a call, and an error does not prove that it had no effect. So the command's own
-//! transaction only stores its guard, and each attempt has three steps:
+//! A rollback does not take back such a call, and an error does not prove that it had no effect. So each attempt has
+//! three steps:
 //!
-//! 1. Commit the attempt, with a lease. After any crash from here on, the undo finds it, and runs.
+//! 1. Commit the attempt, with a lease. After any crash from here on, the undo finds it, and runs. If a place is
+//!    free, the first attempt shares this commit with the guard.
 //! 2. Call the handler, without a transaction or a connection. It is dropped before the lease ends, so an undo that
 //!    waits for the lease never runs beside it.
 //! 3. Commit the reply or the error, and end the lease. After a crash before that, the lease expires, and the next
@@ -22,21 +23,27 @@ use std::{
 };
 
 use futures::FutureExt as _;
+use serde_json::Value;
+use tercet_batching::{Batcher, Job, Limits};
 use tercet_crash_point::around;
 use tercet_error_chain::redact;
-use tercet_participant::{Direction, OpenCommand, Transaction, lock_step};
+use tercet_participant::{Direction, Transaction, lock_step};
 use tercet_work::{write_failed, wrote};
-use tokio::time::{Instant, sleep, sleep_until};
-use tokio_util::{sync::CancellationToken, task::TaskTracker};
-use tracing::Instrument as _;
+use tokio::{
+    sync::OwnedSemaphorePermit,
+    time::{Instant, sleep, sleep_until},
+};
+use tokio_util::sync::CancellationToken;
+use tracing::{Instrument as _, Span};
 
 use super::{
-    execute::{Arguments, Named},
-    handler::OutsideCall,
-    host::{Answer, Host},
+    ends::{End, SaveEnds},
+    handler::{Named, OutsideCall, State},
+    host::{Answer, Host, Route},
     outside::Outside,
+    request::{Failed, Follows, Request},
     rules::{Next, is_refusal_final},
-    store::{self, Failed},
+    store,
 };
 use crate::{command::Reply, error::Result};
 
@@ -51,7 +58,8 @@ const CALLS_AFTER_STOP: Duration = Duration::from_secs(12);
 pub(crate) struct Attempts {
     host: Host,
     stop: CancellationToken,
-    tasks: TaskTracker,
+    state: State,
+    ends: Batcher<SaveEnds>,
     /// The ids of the commands that wait for a place or run.
     commands: Arc<Mutex<HashSet<String>>>,
 }
@@ -61,81 +69,118 @@ pub(super) struct Attempt {
     all: Attempts,
     named: Named,
     outside: Outside,
-    command: OpenCommand,
-    arguments: Arguments,
+    job: Job<Request>,
 }
 
 impl Attempts {
     /// After `stop`, no attempt begins.
-    pub(crate) fn new(host: Host, stop: CancellationToken) -> Self {
+    pub(crate) fn new(host: Host, state: State, stop: CancellationToken) -> Self {
+        let ends = Batcher::new(SaveEnds(host.clone()), Limits::default());
         Self {
             host,
             stop,
-            tasks: TaskTracker::new(),
+            state,
+            ends,
             commands: Arc::default(),
         }
     }
 
     /// The command's next attempt, which has yet to be [started](Attempt::start). `None` if the handler makes no outside
     /// call, or this process has an attempt for the command already.
-    pub(super) fn reserve(
-        &self,
-        named: &Named,
-        command: &OpenCommand,
-        arguments: Arguments,
-    ) -> Option<Attempt> {
+    pub(super) fn reserve(&self, named: &Named, request: &Request) -> Option<Attempt> {
         let outside = named.outside.clone()?;
-        let is_new = self.commands().insert(command.command_id.clone());
+        let is_new = self.commands().insert(request.key.command_id.clone());
         is_new.then(|| Attempt {
             all: self.clone(),
             named: named.clone(),
             outside,
-            command: command.clone(),
-            arguments,
+            job: Job {
+                item: request.clone(),
+                span: Span::current(),
+            },
         })
     }
 
-    /// Waits until no attempt is left.
-    pub(crate) async fn finish(&self) {
-        self.tasks.close();
-        self.tasks.wait().await;
+    /// Starts the commands whose guards `tx` has inserted, after its commit.
+    pub(super) fn start_first<'a>(
+        &self,
+        tx: &mut Transaction,
+        named: &Named,
+        fresh: impl Iterator<Item = &'a Job<Request>>,
+    ) {
+        let Some(outside) = &named.outside else {
+            return;
+        };
+        // An undo must first read what has become of its step.
+        let may_begin = named.direction == Direction::Forward && !self.stop.is_cancelled();
+        let mut commands = Vec::new();
+        for attempt in fresh.filter_map(|job| job.span.in_scope(|| self.reserve(named, &job.item)))
+        {
+            let place = Arc::clone(&outside.places)
+                .try_acquire_owned()
+                .ok()
+                .filter(|_| may_begin);
+            let begun = place.map(|place| attempt.begun(1, None, place));
+            commands.extend(begun.is_some().then(|| attempt.job.item.command()));
+            tx.after_commit(|| attempt.spawn(begun));
+        }
+        if !commands.is_empty() {
+            store::begin_attempts(
+                tx.last_statement(),
+                &commands,
+                1,
+                outside.timeout + LEASE_MARGIN,
+            );
+        }
     }
 
     fn commands(&self) -> MutexGuard<'_, HashSet<String>> {
         self.commands.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    async fn run(&self, attempt: &Attempt) -> Result {
-        let place = attempt.outside.places.acquire();
-        let Some(_place) = self.stop.run_until_cancelled(place).await else {
-            return Ok(());
-        };
-        let mut tx = self.host.participant.begin(1).await?;
-        let begun = attempt.begin(&mut tx).await;
-        let Some(begun) = tx.commit("outside.begin", begun).await? else {
+    async fn run(&self, attempt: &Attempt, mut begun: Option<Begun>) -> Result {
+        if begun.is_none() {
+            let place = Arc::clone(&attempt.outside.places).acquire_owned();
+            let Some(Ok(place)) = self.stop.run_until_cancelled(place).await else {
+                return Ok(());
+            };
+            let mut tx = self.host.participant.begin(1).await?;
+            let result = attempt.begin(&mut tx, place).await;
+            begun = tx.commit("outside.begin", result).await?;
+        }
+        let Some(Begun {
+            number,
+            call,
+            deadline,
+            place,
+        }) = begun
+        else {
             return Ok(());
         };
 
-        let call = self.call(attempt, begun.call, begun.deadline);
-        let reply = around("outside.call", call).await;
+        let reply = around("outside.call", self.call(attempt, call, deadline)).await;
+        drop(place);
 
-        let known = reply.as_ref().ok().cloned();
-        let ended = attempt.end(&self.host, begun.number, reply).await;
-        let (Err(_), Some(reply)) = (&ended, known) else {
+        let mut end = attempt.end(number, reply);
+        let ended = self.save(end.clone()).await;
+        let (Err(_), Ok(answer)) = (&ended, &mut end.result) else {
             return ended;
         };
-        // The saga's part of that commit may have failed, for example at a local step. That must not repeat the call.
-        // So the reply is stored alone, and the saga gets it when it repeats its command.
-        let without_saga = Host {
-            engine: None,
-            ..self.host.clone()
-        };
-        attempt.end(&without_saga, begun.number, Ok(reply)).await
+        // The saga's part of that commit may have failed. That must not repeat the call, so the reply is stored alone.
+        answer.route = attempt.separate_route();
+        self.save(end).await
+    }
+
+    async fn save(&self, end: End) -> Result {
+        self.ends.submit(end).await.map_err(|error| match error {
+            tercet_batching::Error::Failed(error) => error,
+            tercet_batching::Error::Aborted => "the saga's own code panicked".into(),
+        })
     }
 
     /// The handler's reply, or an error if it fails, panics or takes too long.
     async fn call(&self, attempt: &Attempt, call: OutsideCall, deadline: Instant) -> Result<Reply> {
-        let mut handler = pin!(attempt.named.call(None, call, &attempt.arguments.payload));
+        let mut handler = pin!(attempt.named.call(None, call, &attempt.job.item.payload));
         // Not `timeout_at`, which polls its future once more after the deadline. A process that was paused beyond its
         // lease would then send its request after the undo.
         let in_time = poll_fn(|context| {
@@ -159,40 +204,70 @@ struct Begun {
     number: i32,
     call: OutsideCall,
     deadline: Instant,
+    place: OwnedSemaphorePermit,
 }
 
 impl Drop for Attempt {
     fn drop(&mut self) {
-        self.all.commands().remove(&self.command.command_id);
+        self.all.commands().remove(&self.job.item.key.command_id);
     }
 }
 
 impl Attempt {
     /// Runs it in the background.
     pub(super) fn start(self) {
-        let tasks = self.all.tasks.clone();
-        let board = self.all.host.board.clone();
+        self.spawn(None);
+    }
+
+    fn spawn(self, begun: Option<Begun>) {
+        let (host, span) = (self.all.host.clone(), self.job.span.clone());
         let run = async move {
-            if let Err(error) = self.all.run(&self).await {
+            if let Err(error) = self.all.run(&self, begun).await {
                 tracing::warn!(%error, "attempt of an outside call not saved, will retry");
                 write_failed(WORK, error.get_ref());
             } else {
                 wrote(WORK);
             }
         };
-        tasks.spawn(board.scope(run).in_current_span());
+        host.spawn(Box::pin(run.instrument(span)));
     }
 
-    async fn reply(&self, host: &Host, tx: &mut Transaction, reply: Reply) -> Result {
-        let answer = Answer::first(self.command.clone(), reply);
-        host.reply(tx, vec![answer]).await
+    /// A local step gets a transaction of its own, so that its wait or its failure cannot repeat the call.
+    fn answer(&self, reply: Reply) -> Answer {
+        let mut answer = Answer::to(&self.job, reply);
+        if answer.may_cause_local_step {
+            answer.route = self.separate_route();
+        }
+        answer
+    }
+
+    fn separate_route(&self) -> Route {
+        match self.job.item.follows {
+            Follows::Unknown => Route::Event,
+            Follows::NoLocalStep | Follows::PerhapsLocalStep => Route::AfterCommit,
+        }
+    }
+
+    /// Call it before the lease is written, so that the deadline is always the earlier of the two.
+    fn begun(&self, number: i32, result: Option<Value>, place: OwnedSemaphorePermit) -> Begun {
+        let call = OutsideCall::new(&self.job.item, &self.all.state, result);
+        Begun {
+            number,
+            call,
+            deadline: Instant::now() + self.outside.timeout,
+            place,
+        }
     }
 
     /// Step 1. `None` if there is nothing to call.
-    async fn begin(&self, tx: &mut Transaction) -> Result<Option<Begun>> {
-        let command = &self.command;
+    async fn begin(
+        &self,
+        tx: &mut Transaction,
+        place: OwnedSemaphorePermit,
+    ) -> Result<Option<Begun>> {
+        let command = self.job.item.command();
         lock_step(tx.conn(), command.saga_id, &command.step).await?;
-        let (step, result) = store::read_step(tx.conn(), command).await?;
+        let (step, result) = store::read_step(tx.conn(), &command).await?;
         let next = match command.direction {
             Direction::Forward => step.next_for_command(),
             Direction::Backward => step.next_for_undo(),
@@ -201,42 +276,28 @@ impl Attempt {
             Next::RunHandler => {}
             Next::Leave => return Ok(None),
             Next::NothingToUndo => {
-                self.reply(&self.all.host, tx, Reply::done()).await?;
+                self.all
+                    .host
+                    .reply(tx, vec![self.answer(Reply::done())])
+                    .await?;
                 return Ok(None);
             }
         }
-        let begun = Begun {
-            number: step.attempts.saturating_add(1),
-            call: self.arguments.call(command, result),
-            // Before the lease is written, so that it is always the earlier of the two.
-            deadline: Instant::now() + self.outside.timeout,
-        };
+        let begun = self.begun(step.attempts.saturating_add(1), result, place);
         let lease = self.outside.timeout + LEASE_MARGIN;
-        store::begin_attempt(tx.conn(), command, begun.number, lease).await?;
+        store::begin_attempts(tx.last_statement(), &[command], begun.number, lease);
         Ok(Some(begun))
     }
 
-    /// Step 3.
-    async fn end(&self, host: &Host, number: i32, reply: Result<Reply>) -> Result {
-        let mut tx = host.participant.begin(1).await?;
-        let ended = self.save_end(host, &mut tx, number, reply).await;
-        tx.commit("outside.end", ended).await
-    }
-
-    async fn save_end(
-        &self,
-        host: &Host,
-        tx: &mut Transaction,
-        number: i32,
-        reply: Result<Reply>,
-    ) -> Result {
+    /// What step 3 saves.
+    fn end(&self, number: i32, reply: Result<Reply>) -> End {
         let is_final = is_refusal_final(number, self.outside.refusals_cover_earlier_attempts);
-        let reply = match reply {
+        let result = match reply {
             Ok(Reply::Refused(failure)) if !is_final => Err(Failed {
                 error: redact(&failure.message),
                 refusal: Some(failure.reason),
             }),
-            Ok(reply) => Ok(reply),
+            Ok(reply) => Ok(self.answer(reply)),
             Err(error) => {
                 let error = redact(&error.to_string());
                 tracing::warn!(
@@ -250,12 +311,10 @@ impl Attempt {
                 })
             }
         };
-        let command = &self.command;
-        lock_step(tx.conn(), command.saga_id, &command.step).await?;
-        let is_latest = store::end_attempt(tx.conn(), command, number, reply.as_ref().err());
-        match (is_latest.await?, reply) {
-            (true, Ok(reply)) => self.reply(host, tx, reply).await,
-            _ => Ok(()),
+        End {
+            command: self.job.item.command(),
+            attempt: number,
+            result,
         }
     }
 }

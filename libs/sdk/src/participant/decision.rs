@@ -6,13 +6,18 @@ use sqlx::PgConnection;
 use tercet_participant::{Direction, OpenCommand, Transaction, lock_step};
 use tercet_protocol::{command::command_id, current::v1 as pb};
 use tercet_service_kit::owned;
+use tercet_statements::solo::Turn;
+use tracing::Span;
 
 use super::{
-    host::{Answer, Host},
+    host::{Answer, Host, Route},
     rules::Forward,
     store,
 };
-use crate::{command::Reply, error::Result};
+use crate::{
+    command::Reply,
+    error::{Error, Result},
+};
 
 /// A waiting command that is being decided. Neither its undo nor another decision can come between. Dropping it
 /// changes nothing.
@@ -20,6 +25,7 @@ pub struct Decision {
     tx: Transaction,
     command: OpenCommand,
     host: Host,
+    turn: Turn,
 }
 
 impl Decision {
@@ -31,9 +37,22 @@ impl Decision {
             parts.ok_or_else(|| format!("{step_id:?} is not the `id` of a handler's call"))?;
         let id = command_id(saga_id, step, pb::Direction::Forward);
         let command = OpenCommand::new(saga_id, step, &id, Direction::Forward);
-        let mut tx = host.participant.begin(1).await?;
-        lock_step(tx.conn(), saga_id, step).await?;
-        match store::read_step(tx.conn(), &command).await {
+        let lock = |tx, turn| {
+            Self {
+                tx: host.participant.adopt(tx),
+                command: command.clone(),
+                host: host.clone(),
+                turn,
+            }
+            .lock()
+        };
+        host.solo.run(lock, Error::is_conflict).await
+    }
+
+    async fn lock(mut self) -> Result<Option<Self>> {
+        let (step_id, tx, command) = (self.id(), &mut self.tx, &self.command);
+        lock_step(tx.conn(), command.saga_id, &command.step).await?;
+        match store::read_step(tx.conn(), command).await {
             Ok((step, _)) if step.forward == Forward::Waiting && !step.is_undone => {}
             // A third party's callback can be faster than the call that asked for it.
             Ok((step, _))
@@ -46,10 +65,9 @@ impl Decision {
             Ok(_) | Err(sqlx::Error::RowNotFound) => return Ok(None),
             Err(error) => return Err(error.into()),
         }
-        store::end_wait(tx.conn(), &command).await?;
-        host.lend(tx.conn()).await?;
-        let host = host.clone();
-        Ok(Some(Self { tx, command, host }))
+        store::end_wait(tx.conn(), command).await?;
+        self.host.lend(tx.conn(), 1).await?;
+        Ok(Some(self))
     }
 
     /// The [`Call::id`](crate::Call::id) of the command.
@@ -64,6 +82,9 @@ impl Decision {
 
     /// Commits with the final reply, which wakes the saga. After a refusal the step is not undone, so remove here what
     /// its handler has left.
+    ///
+    /// # Errors
+    /// After a [conflict](Error::is_conflict), decide again.
     pub async fn finish(self, reply: Reply) -> Result {
         if let Reply::Waiting(_) = reply {
             return Err("a decision must be done or refused".into());
@@ -72,13 +93,20 @@ impl Decision {
             mut tx,
             command,
             host,
+            turn,
         } = self;
-        let mut answer = Answer::first(command, reply.storable()?);
-        answer.version += 1;
+        let answer = Answer {
+            command,
+            reply: reply.storable()?,
+            version: 2,
+            span: Span::current(),
+            route: Route::InTransaction,
+            may_cause_local_step: true,
+        };
         let reporter = host.clone();
         let finish = async move {
-            host.take_back(tx.conn(), &answer.reply).await?;
-            let replied = host.reply(&mut tx, vec![answer]).await;
+            let _turn = turn;
+            let replied = host.take_back_and_reply(&mut tx, 1, vec![answer]).await;
             tx.commit("participant.decide", replied).await
         };
         let finish = Box::pin(finish);

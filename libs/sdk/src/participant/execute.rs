@@ -1,19 +1,18 @@
 //! The transaction of a command. A handler that has only the database runs inside it.
 
-use std::{panic::AssertUnwindSafe, slice, sync::Arc, time::Duration};
-
-use futures::FutureExt as _;
 use serde_json::Value;
 use sqlx::PgConnection;
-use tercet_participant::{self as guarded, Direction, OpenCommand, Outcome, Transaction};
-use tokio::time::timeout;
+use tercet_batching::{Batch, Job};
+use tercet_participant::{Ack, Direction, Transaction, lock_step};
+use tercet_statements::solo::Turn;
 use tracing::Instrument as _;
 use uuid::Uuid;
 
 use super::{
-    handler::{AnyHandler, OutsideCall, State},
-    host::{Answer, Host},
-    outside::Outside,
+    attempts::Attempts,
+    handler::{Named, OutsideCall, State},
+    host::{Answer, Host, Route},
+    request::{Follows, Request},
     rules::Next,
     store,
 };
@@ -22,155 +21,157 @@ use crate::{
     error::{Error, Result},
 };
 
-/// A handler that never returns would keep its connection, and the commands of its batch.
-const HANDLER_TIMEOUT: Duration = Duration::from_mins(1);
+const CRASH_POINT: &str = "participant.execute";
 
-/// One named command.
-#[derive(Clone)]
-pub(crate) struct Named {
-    pub(crate) name: &'static str,
-    pub(crate) direction: Direction,
-    pub(crate) handler: Arc<dyn AnyHandler>,
-    /// The system that the handler calls, if it runs outside the transaction.
-    pub(crate) outside: Option<Outside>,
-}
-
-/// What a handler needs beside the context of its command.
-#[derive(Clone)]
-pub(crate) struct Arguments {
-    pub(super) subject_id: Uuid,
-    pub(super) payload: String,
-    pub(super) state: State,
-}
-
-impl Arguments {
-    pub(super) fn call(&self, command: &OpenCommand, result: Option<Value>) -> OutsideCall {
-        OutsideCall {
-            id: format!("{}:{}", command.saga_id, command.step),
-            subject_id: self.subject_id,
-            result,
-            state: self.state.clone(),
-        }
-    }
-}
-
-impl Named {
-    /// Calls the handler. Its error or its panic becomes a text, so that it cannot pass for an outage of this service.
-    pub(super) async fn call(
-        &self,
-        db: Option<&mut PgConnection>,
-        call: OutsideCall,
-        payload: &str,
-    ) -> Result<Reply> {
-        match AssertUnwindSafe(self.handler.run(db, call, payload))
-            .catch_unwind()
-            .await
-        {
-            Ok(reply) => reply.map_err(|error| error.to_string().into()),
-            Err(panic) => {
-                let text = panic.downcast_ref::<String>().map(String::as_str);
-                let text = text.or(panic.downcast_ref::<&str>().copied());
-                Err(format!("it panicked: {}", text.unwrap_or("no message")).into())
-            }
-        }
-    }
-}
-
-type Admitted<'a> = guarded::AdmittedCommand<'a, Arguments>;
+/// An error in here is the guard's rejection of one command, and does not fail the others.
+type Admitted = std::result::Result<Ack, tercet_participant::Error>;
+/// A command whose handler must run, with the result of its step.
+type Due<'a> = (&'a Job<Request>, Option<Value>);
 
 /// Executes the commands of one name.
+#[derive(Clone)]
 pub(super) struct Executor {
     pub(super) named: Named,
     pub(super) host: Host,
+    pub(super) state: State,
+    pub(super) attempts: Attempts,
 }
 
-impl guarded::Handler for Executor {
-    type Command = Arguments;
+impl Batch for Executor {
+    type Item = Request;
+    type Key = Uuid;
+    type Output = Admitted;
     type Error = Error;
-    const CRASH_POINT: &'static str = "participant.execute";
 
-    fn direction(&self) -> Direction {
-        self.named.direction
+    fn key(&self, request: &Request) -> Uuid {
+        request.key.saga_id
     }
 
-    fn bytes(&self, arguments: &Arguments) -> usize {
-        arguments.payload.len()
+    fn bytes(&self, request: &Request) -> usize {
+        request.payload.len()
     }
 
-    /// The replies are added by [`Host::reply`], as in the later transactions of a command.
-    async fn execute_all(
-        &self,
-        tx: &mut Transaction,
-        calls: &[Admitted<'_>],
-    ) -> Result<Vec<Outcome>> {
-        if self.named.outside.is_none() {
-            self.run(tx, calls).await?;
+    /// Unless the handler shares its transactions or needs none, there is one job.
+    async fn run(&self, jobs: &[Job<Request>]) -> Result<Vec<Admitted>> {
+        if self.named.outside.is_some() {
+            let mut tx = self.host.participant.begin(jobs.len()).await?;
+            let acks = self.admit(&mut tx, jobs).await;
+            let admitted = jobs.iter().zip(acks.iter().flatten());
+            let fresh =
+                admitted.filter_map(|(job, ack)| matches!(ack, Ok(Ack::Accepted)).then_some(job));
+            self.attempts.start_first(&mut tx, &self.named, fresh);
+            return tx.commit(CRASH_POINT, acks).await;
         }
-        Ok(vec![Outcome::Later; calls.len()])
-    }
-
-    /// An undo may have found an outside attempt running.
-    async fn resume(&self, tx: &mut Transaction, call: &Admitted<'_>) -> Result {
-        if self.named.outside.is_some() || self.named.direction == Direction::Forward {
-            return Ok(());
-        }
-        guarded::lock_step(tx.conn(), call.key.saga_id, &call.key.step).await?;
-        self.run(tx, slice::from_ref(call)).await
+        let work = |tx, turn| async move {
+            let mut tx = self.host.participant.adopt(tx);
+            let acks = self.execute(&mut tx, &turn, jobs).await;
+            if acks.is_err() {
+                self.host.solo.settings().abandon(tx.conn()).await;
+            }
+            tx.commit(CRASH_POINT, acks).await
+        };
+        // A batch that fails is retried by its batcher, one command at a time.
+        self.host
+            .solo
+            .run(work, |error: &Error| jobs.len() == 1 && error.is_conflict())
+            .await
     }
 }
 
 impl Executor {
-    async fn run(&self, tx: &mut Transaction, calls: &[Admitted<'_>]) -> Result {
-        let (mut answers, mut due) = (Vec::new(), Vec::new());
-        for call in calls {
-            let (next, result) = match self.named.direction {
-                Direction::Forward => (Next::RunHandler, None),
-                Direction::Backward => {
-                    let (step, result) = store::read_step(tx.conn(), &call.open_command()).await?;
-                    (step.next_for_undo(), result)
-                }
-            };
-            match next {
-                Next::Leave => {}
-                Next::NothingToUndo => answers.push(answer(call, Reply::done())),
-                Next::RunHandler => due.push((call, result)),
-            }
-        }
-        answers.extend(self.run_handlers(tx.conn(), &due).await?);
-        self.host.reply(tx, answers).await
+    async fn admit(&self, tx: &mut Transaction, jobs: &[Job<Request>]) -> Result<Vec<Admitted>> {
+        let keys: Vec<_> = jobs.iter().map(|job| &job.item.key).collect();
+        Ok(tx.admit(self.named.direction, &keys).await?)
     }
 
-    /// Each command comes with the result of its step. Only one that is alone gets a savepoint: in a batch, that would
-    /// double the round trips. If a statement fails there, so does the batch, and each command runs again alone.
+    async fn execute(
+        &self,
+        tx: &mut Transaction,
+        turn: &Turn,
+        jobs: &[Job<Request>],
+    ) -> Result<Vec<Admitted>> {
+        let acks = self.admit(tx, jobs).await?;
+        let (mut answers, mut due) = (Vec::new(), Vec::new());
+        for (job, ack) in jobs.iter().zip(&acks) {
+            match self.next(tx.conn(), turn, &job.item, ack).await? {
+                (Next::Leave, _) => {}
+                (Next::NothingToUndo, _) => answers.push(Answer::to(job, Reply::done())),
+                (Next::RunHandler, result) => due.push((job, result)),
+            }
+        }
+        if answers.is_empty() && due.is_empty() {
+            return Ok(acks);
+        }
+        if let [job] = jobs
+            && turn.is_retry
+            && turn.has_one_snapshot
+            && self.host.engine.is_some()
+        {
+            // The saga's timer would change its row during every try of a slow handler.
+            store::lock_saga(tx.conn(), job.item.key.saga_id).await?;
+        }
+        self.run_handlers(tx.conn(), jobs.len(), due, &mut answers)
+            .await?;
+        // Under load, the sagas' own rows cost far less in the engine's batches, and cause no conflicts there.
+        if let ([job], [only]) = (jobs, answers.as_mut_slice())
+            && (turn.has_one_snapshot || self.host.solo.is_busy())
+            && matches!(
+                (job.item.follows, &only.reply),
+                (Follows::NoLocalStep, Reply::Done(_))
+            )
+        {
+            only.route = Route::AfterCommit;
+        }
+        self.host
+            .take_back_and_reply(tx, jobs.len(), answers)
+            .await?;
+        Ok(acks)
+    }
+
+    /// What to do with a command, and the result of its step.
+    async fn next(
+        &self,
+        conn: &mut PgConnection,
+        turn: &Turn,
+        request: &Request,
+        ack: &Admitted,
+    ) -> Result<(Next, Option<Value>)> {
+        match (self.named.direction, ack) {
+            (Direction::Forward, Ok(Ack::Accepted)) => return Ok((Next::RunHandler, None)),
+            (Direction::Backward, Ok(Ack::Accepted)) => {}
+            // It has found an outside attempt running before.
+            (Direction::Backward, Ok(Ack::InProgress)) => {
+                lock_step(conn, request.key.saga_id, &request.key.step).await?;
+            }
+            _ => return Ok((Next::Leave, None)),
+        }
+        let command = request.command();
+        if turn.has_one_snapshot {
+            store::require_latest_attempt(conn, &command).await?;
+        }
+        let (step, result) = store::read_step(conn, &command).await?;
+        Ok((step.next_for_undo(), result))
+    }
+
     async fn run_handlers(
         &self,
         conn: &mut PgConnection,
-        due: &[(&Admitted<'_>, Option<Value>)],
-    ) -> Result<Vec<Answer>> {
-        match due {
-            [] => {}
-            [_] => self.host.lend(conn).await?,
-            _ => self.host.path.use_application(conn, "").await?,
+        commands: usize,
+        due: Vec<Due<'_>>,
+        answers: &mut Vec<Answer>,
+    ) -> Result {
+        let backend = self.host.lend(conn, commands).await?;
+        for (job, result) in due {
+            let call = OutsideCall::new(&job.item, &self.state, result);
+            let reply = self
+                .named
+                .call(Some(conn), call, &job.item.payload)
+                .instrument(job.span.clone());
+            answers.push(Answer::to(
+                job,
+                self.host.solo.watch(backend, reply).await??,
+            ));
         }
-        let mut answers = Vec::with_capacity(due.len());
-        for (admitted, result) in due {
-            let arguments = admitted.command;
-            let call = arguments.call(&admitted.open_command(), result.clone());
-            let reply = self.named.call(Some(conn), call, &arguments.payload);
-            let reply = timeout(HANDLER_TIMEOUT, reply.instrument(admitted.span.clone())).await;
-            let reply = reply.map_err(|_| format!("no answer within {HANDLER_TIMEOUT:?}"))??;
-            answers.push(answer(admitted, reply));
-        }
-        match answers.as_slice() {
-            [] => {}
-            [only] => self.host.take_back(conn, &only.reply).await?,
-            _ => self.host.path.use_libraries(conn, "").await?,
-        }
-        Ok(answers)
+        Ok(())
     }
-}
-
-fn answer(call: &Admitted<'_>, reply: Reply) -> Answer {
-    call.span
-        .in_scope(|| Answer::first(call.open_command(), reply))
 }

@@ -3,18 +3,25 @@
 use std::{
     any::type_name,
     marker::PhantomData,
-    panic::{RefUnwindSafe, UnwindSafe},
+    panic::{AssertUnwindSafe, RefUnwindSafe, UnwindSafe},
     sync::Arc,
 };
 
-use futures::future::BoxFuture;
+use futures::{FutureExt as _, future::BoxFuture};
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 use sqlx::PgConnection;
+use tercet_participant::Direction;
+use tercet_statements::solo::Interrupted;
+use tercet_work::sqlstate;
 use tonic::Extensions;
 use uuid::Uuid;
 
-use crate::{command::Reply, error::Result};
+use super::{outside::Outside, request::Request};
+use crate::{
+    command::Reply,
+    error::{Error, Result},
+};
 
 /// What a handler gets beside its argument.
 #[derive(Debug)]
@@ -62,6 +69,15 @@ pub struct OutsideCall {
 }
 
 impl OutsideCall {
+    pub(super) fn new(request: &Request, state: &State, result: Option<Value>) -> Self {
+        Self {
+            id: format!("{}:{}", request.key.saga_id, request.key.step),
+            subject_id: request.subject_id,
+            result,
+            state: state.clone(),
+        }
+    }
+
     /// In an undo: the result of its step. `None` if no attempt has returned one. One of them may have taken effect all
     /// the same, so the undo must then find that effect by [`id`](Self::id).
     ///
@@ -131,6 +147,47 @@ where
     F: Future<Output = Result<T>> + Send + 'a,
 {
     type Future = F;
+}
+
+/// One named command.
+#[derive(Clone)]
+pub(crate) struct Named {
+    pub(crate) name: &'static str,
+    pub(crate) direction: Direction,
+    pub(crate) handler: Arc<dyn AnyHandler>,
+    /// The system that the handler calls, if it runs outside the transaction.
+    pub(crate) outside: Option<Outside>,
+    pub(crate) shares_transactions: bool,
+}
+
+impl Named {
+    pub(super) async fn call(
+        &self,
+        db: Option<&mut PgConnection>,
+        call: OutsideCall,
+        payload: &str,
+    ) -> Result<Reply> {
+        contained(self.handler.run(db, call, payload)).await
+    }
+}
+
+/// Runs the author's code. Its error or its panic becomes a text, so that it cannot pass for an outage of this service.
+pub(crate) async fn contained<T>(code: impl Future<Output = Result<T>>) -> Result<T> {
+    match AssertUnwindSafe(code).catch_unwind().await {
+        Ok(result) => result.map_err(|error| of_author(&error)),
+        Err(panic) => {
+            let text = panic.downcast_ref::<String>().map(String::as_str);
+            let text = text.or(panic.downcast_ref::<&str>().copied());
+            Err(format!("it panicked: {}", text.unwrap_or("no message")).into())
+        }
+    }
+}
+
+pub(super) fn of_author(error: &Error) -> Error {
+    match sqlstate(error.get_ref()).as_deref() {
+        Some("40001" | "40P01") => Interrupted::Conflict(error.to_string()).into(),
+        _ => error.to_string().into(),
+    }
 }
 
 /// A handler of either kind, without its types.

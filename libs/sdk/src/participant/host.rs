@@ -1,19 +1,27 @@
 //! What the handlers of one process share, and the two ways of their replies.
 //!
-//! A reply to a saga that this process runs moves that saga in the handler's own transaction. Any other reply is an
-//! event in the outbox. Either way the guard keeps a copy, so a saga in flight can change from one way to the other.
+//! A reply to a saga that this process runs moves that saga directly. Any other reply is an event in the outbox. Either
+//! way the guard keeps a copy, so a saga in flight can change from one way to the other.
 
+use futures::future::BoxFuture;
 use sqlx::{PgConnection, PgPool};
+use tercet_batching::{Job, detached};
+use tercet_error_chain::chain;
 use tercet_participant::{Direction, Event, OpenCommand, Participant, Transaction};
 use tercet_saga_postgres::{Engine, OutcomeEvent};
+use tercet_statements::solo::{Backend, Solo};
 use tercet_work::{Board, call_failed, wrote};
-use tracing::Span;
+use tokio_util::task::TaskTracker;
+use tracing::{Instrument as _, Span};
 
-use super::store;
+use super::{
+    handler::of_author,
+    request::{Follows, Request},
+    store,
+};
 use crate::{
     command::{Reply, outcome_event},
     error::Result,
-    search_path::SearchPath,
 };
 
 /// PostgreSQL's answer to every statement after one that has failed.
@@ -25,29 +33,50 @@ pub(crate) struct Host {
     pub(crate) board: Board,
     pub(crate) participant: Participant,
     pub(crate) pool: PgPool,
-    pub(crate) path: SearchPath,
+    pub(crate) solo: Solo,
+    /// Handlers, outside attempts, and replies on their way to the engine.
+    pub(crate) tasks: TaskTracker,
     /// The engine of the sagas in the same database.
     pub(crate) engine: Option<Engine>,
     pub(crate) has_broker: bool,
 }
 
+/// How a reply reaches its saga.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Route {
+    /// In this transaction if the saga runs here, and otherwise as an event.
+    InTransaction,
+    /// After a crash in between, the saga repeats its command, and the guard answers.
+    AfterCommit,
+    Event,
+}
+
 /// A reply with its command, which is the aggregate of its event.
+#[derive(Clone)]
 pub(super) struct Answer {
     pub(super) command: OpenCommand,
     pub(super) reply: Reply,
     /// 1, or 2 for the decision after a wait.
     pub(super) version: i64,
     pub(super) span: Span,
+    pub(super) route: Route,
+    pub(super) may_cause_local_step: bool,
 }
 
 impl Answer {
-    /// The first reply of a command, in the current span: its outcome, or that it waits.
-    pub(super) fn first(command: OpenCommand, reply: Reply) -> Self {
+    /// The first reply of a command: its outcome, or that it waits.
+    pub(super) fn to(job: &Job<Request>, reply: Reply) -> Self {
         Self {
-            command,
-            reply,
+            command: job.item.command(),
             version: 1,
-            span: Span::current(),
+            span: job.span.clone(),
+            route: Route::InTransaction,
+            may_cause_local_step: match reply {
+                Reply::Done(_) => job.item.follows != Follows::NoLocalStep,
+                Reply::Refused(_) => true,
+                Reply::Waiting(_) => false,
+            },
+            reply,
         }
     }
 
@@ -88,38 +117,92 @@ impl Host {
         self.board.clone().scope(report).await
     }
 
-    /// Before the author's code gets the transaction, for one command.
-    pub(super) async fn lend(&self, conn: &mut PgConnection) -> Result {
-        Ok(self
-            .path
-            .use_application(conn, "SAVEPOINT tercet_handler")
-            .await?)
+    /// Runs `work` to its end, outside of any RPC, whose limits are shorter than a handler's. A shutdown waits for it.
+    pub(super) fn spawn(&self, work: BoxFuture<'static, ()>) {
+        self.tasks
+            .spawn(self.board.clone().scope(detached(work)).in_current_span());
     }
 
-    /// After that code has returned `reply`. A failed statement, such as an insert that meets a unique constraint,
-    /// aborts a transaction. The savepoint lets a refusal be stored all the same.
-    pub(super) async fn take_back(&self, conn: &mut PgConnection, reply: &Reply) -> Result {
-        match self
-            .path
-            .use_libraries(conn, "RELEASE tercet_handler")
-            .await
-        {
+    /// Waits until no task is left.
+    pub(crate) async fn finish(&self) {
+        self.tasks.close();
+        self.tasks.wait().await;
+    }
+
+    /// Before the author's code gets the transaction of so many commands. In a batch, a savepoint for each would double
+    /// the round trips. If a statement fails there, so does the batch, and each command runs again alone.
+    pub(super) async fn lend(&self, conn: &mut PgConnection, commands: usize) -> Result<Backend> {
+        let then = if commands == 1 {
+            "SAVEPOINT tercet_handler"
+        } else {
+            "SET LOCAL lock_timeout = 50"
+        };
+        Ok(self.solo.settings().lend(conn, then).await?)
+    }
+
+    /// After that code has returned. The local steps that its replies cause still have what it has set, such as a tenant.
+    pub(super) async fn take_back_and_reply(
+        &self,
+        tx: &mut Transaction,
+        commands: usize,
+        answers: Vec<Answer>,
+    ) -> Result {
+        let continues = self.engine.is_some() && answers.iter().any(|it| it.may_cause_local_step);
+        let release = if commands == 1 {
+            "RELEASE tercet_handler"
+        } else {
+            ""
+        };
+        match self.take_back(tx.conn(), release, continues).await {
+            // A failed statement, such as an insert that meets a unique constraint, aborts a transaction. The savepoint
+            // lets a refusal be stored all the same.
             Err(sqlx::Error::Database(error))
-                if error.code().as_deref() == Some(IN_FAILED_TRANSACTION) => {}
-            released => return Ok(released?),
+                if error.code().as_deref() == Some(IN_FAILED_TRANSACTION) =>
+            {
+                if commands > 1
+                    || !answers
+                        .iter()
+                        .all(|it| matches!(it.reply, Reply::Refused(_)))
+                {
+                    return Err(
+                        "it has ignored a failed statement; return that error, or refuse".into(),
+                    );
+                }
+                self.take_back(
+                    tx.conn(),
+                    "ROLLBACK TO tercet_handler; RELEASE tercet_handler",
+                    continues,
+                )
+                .await?;
+            }
+            released => released.map_err(|it| of_author(&it.into()))?,
         }
-        if !matches!(reply, Reply::Refused(_)) {
-            return Err("it has ignored a failed statement; return that error, or refuse".into());
+        self.reply(tx, answers).await?;
+        if continues {
+            self.solo
+                .settings()
+                .close(tx.conn())
+                .await
+                .map_err(|it| of_author(&it.into()))?;
         }
-        let discard = "ROLLBACK TO tercet_handler; RELEASE tercet_handler";
-        Ok(self.path.use_libraries(conn, discard).await?)
+        Ok(())
+    }
+
+    async fn take_back(
+        &self,
+        conn: &mut PgConnection,
+        first: &str,
+        continues: bool,
+    ) -> sqlx::Result<()> {
+        if continues {
+            self.solo.settings().suspend(conn, first).await
+        } else {
+            self.solo.settings().reset(conn, first).await
+        }
     }
 
     /// Adds replies to different sagas to the transaction.
     pub(super) async fn reply(&self, tx: &mut Transaction, answers: Vec<Answer>) -> Result {
-        if answers.is_empty() {
-            return Ok(());
-        }
         let applied = self.apply(tx, &answers).await?;
         for (answer, is_applied) in answers.into_iter().zip(applied) {
             let (event, is_published) = (answer.event(), self.has_broker && !is_applied);
@@ -153,14 +236,43 @@ impl Host {
         let Some(engine) = self.engine.clone() else {
             return Ok(vec![false; answers.len()]);
         };
-        let outcomes: Vec<_> = answers.iter().map(Answer::outcome).collect();
-        let follow_ups = engine.outcomes_in(tx.conn(), &outcomes).await?;
-        let applied = follow_ups.iter().map(Option::is_some).collect();
+        let by = |route| {
+            answers
+                .iter()
+                .filter(|it| it.route == route)
+                .map(Answer::outcome)
+                .collect::<Vec<_>>()
+        };
+        let (now, later) = (by(Route::InTransaction), by(Route::AfterCommit));
+        let follow_ups = if now.is_empty() {
+            Vec::new()
+        } else {
+            engine.outcomes_in(tx.conn(), &now).await?
+        };
+        let mut are_here = follow_ups.iter().map(Option::is_some);
+        let applied = answers.iter().map(|it| match it.route {
+            Route::InTransaction => are_here.next().unwrap_or(false),
+            Route::AfterCommit => true,
+            Route::Event => false,
+        });
+        let (applied, tasks) = (applied.collect(), self.tasks.clone());
         tx.after_commit(move || {
             for follow_up in follow_ups.into_iter().flatten() {
                 engine.follow_up(follow_up);
             }
+            for (outcome, span) in later {
+                tasks.spawn(deliver(engine.clone(), outcome).instrument(span));
+            }
         });
         Ok(applied)
+    }
+}
+
+async fn deliver(engine: Engine, outcome: OutcomeEvent) {
+    if let Err(error) = engine.outcome(outcome).await {
+        tracing::warn!(
+            error = chain(&error),
+            "command outcome not saved, will retry"
+        );
     }
 }

@@ -6,64 +6,87 @@
 use std::{
     collections::{HashMap, hash_map::Entry},
     sync::{Arc, Mutex, MutexGuard, PoisonError},
+    time::Duration,
 };
 
-use tercet_batching::detached;
+use futures::future::BoxFuture;
 use tercet_participant::Ack;
-use tokio::sync::{oneshot, watch};
-use tonic::Status;
+use tokio::{
+    sync::{oneshot, watch},
+    time::Instant,
+};
+
+use super::request::NoAck;
+use crate::error::{Error, Result};
+
+/// Longer than the usual pauses between a saga's repeats.
+const ERROR_KEPT: Duration = Duration::from_mins(5);
 
 /// A command's id and epoch.
 type Key = (String, i64);
-/// Closed when the transaction has ended, after its error if its caller did not get that.
-type End = watch::Receiver<Option<Status>>;
+/// Closed when the transaction has ended.
+type End = watch::Receiver<()>;
 
 /// The commands whose transactions run in this process. Cheap to clone.
 #[derive(Clone, Default)]
-pub(super) struct InFlight(Arc<Mutex<HashMap<Key, End>>>);
+pub(super) struct InFlight(Arc<Mutex<Commands>>);
+
+#[derive(Default)]
+struct Commands {
+    running: HashMap<Key, End>,
+    /// The errors that no caller has got.
+    errors: HashMap<Key, (Instant, NoAck)>,
+}
 
 impl InFlight {
-    /// Runs `transaction` to its end, after any other with this key. If that one fails after its caller has timed out,
-    /// its error is returned instead, so that the saga still shows it.
+    /// Runs `transaction` to its end, after any other with this key. If that one fails after its caller has gone, its
+    /// error is returned instead, so that the saga still counts and shows it.
     pub(super) async fn run(
         &self,
         key: Key,
-        transaction: impl Future<Output = Result<Ack, Status>> + Send + 'static,
-    ) -> Result<Ack, Status> {
+        spawn: impl FnOnce(BoxFuture<'static, ()>),
+        transaction: BoxFuture<'static, Result<Ack>>,
+    ) -> std::result::Result<Ack, NoAck> {
         let ended = loop {
+            if let Some((_, error)) = self.commands().errors.remove(&key) {
+                return Err(error);
+            }
             match self.enter(key.clone()) {
                 Ok(ended) => break ended,
-                Err(mut other) => {
-                    let _ = other.changed().await;
-                    other.borrow().clone().map_or(Ok(()), Err)?;
-                }
+                Err(mut other) => drop(other.changed().await),
             }
         };
-        let all = self.clone();
-        let (caller, _waiting) = oneshot::channel::<()>();
-        let run = detached(async move {
-            let ack = transaction.await;
-            all.by_key().remove(&key);
-            ended.send_replace(ack.as_ref().err().filter(|_| caller.is_closed()).cloned());
-            ack
-        });
-        run.await
-            .ok_or_else(|| Status::unavailable("the service is stopping"))?
+        let (all, (caller, answer)) = (self.clone(), oneshot::channel());
+        spawn(Box::pin(async move {
+            let ack = transaction.await.map_err(NoAck::from);
+            let mut commands = all.commands();
+            commands.running.remove(&key);
+            if let Err(Err(error)) = caller.send(ack) {
+                commands
+                    .errors
+                    .retain(|_, (at, _)| at.elapsed() < ERROR_KEPT);
+                commands.errors.insert(key, (Instant::now(), error));
+            }
+            drop(ended);
+        }));
+        answer
+            .await
+            .map_err(|_| Error::from(tercet_participant::Error::Aborted))?
     }
 
-    fn enter(&self, key: Key) -> Result<watch::Sender<Option<Status>>, End> {
-        match self.by_key().entry(key) {
+    fn enter(&self, key: Key) -> std::result::Result<watch::Sender<()>, End> {
+        match self.commands().running.entry(key) {
             // Otherwise its task was aborted.
             Entry::Occupied(other) if other.get().has_changed().is_ok() => Err(other.get().clone()),
             place => {
-                let (ended, end) = watch::channel(None);
+                let (ended, end) = watch::channel(());
                 place.insert_entry(end);
                 Ok(ended)
             }
         }
     }
 
-    fn by_key(&self) -> MutexGuard<'_, HashMap<Key, End>> {
+    fn commands(&self) -> MutexGuard<'_, Commands> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
@@ -71,25 +94,30 @@ impl InFlight {
 #[cfg(test)]
 mod tests {
     use futures::FutureExt as _;
+    use tokio_util::task::TaskTracker;
 
     use super::*;
 
     #[tokio::test]
     async fn waiting_repeat_gets_the_error_only_if_the_first_caller_is_gone() {
         for (is_waiting, expected) in [(false, "first"), (true, "repeat")] {
-            let all = InFlight::default();
+            let (all, tasks) = (InFlight::default(), TaskTracker::new());
             let run = |text: &'static str| {
-                let transaction = std::future::ready(Err(Status::aborted(text)));
-                let mut call = Box::pin(all.run(("book".to_owned(), 1), transaction));
+                let transaction = std::future::ready(Err(text.into())).boxed();
+                let mut call = Box::pin(all.run(
+                    ("book".to_owned(), 1),
+                    |it| drop(tasks.spawn(it)),
+                    transaction,
+                ));
                 // The runtime has one thread, so no transaction runs before the test awaits.
                 assert!(call.as_mut().now_or_never().is_none());
                 call
             };
             let (first, repeat) = (run("first"), run("repeat"));
             let first = is_waiting.then_some(first);
-            assert_eq!(repeat.await.unwrap_err().message(), expected);
+            assert!(matches!(repeat.await, Err(NoAck::Handler(it)) if it.error == expected));
             if let Some(first) = first {
-                assert_eq!(first.await.unwrap_err().message(), "first");
+                assert!(matches!(first.await, Err(NoAck::Handler(it)) if it.error == "first"));
             }
         }
     }

@@ -3,22 +3,27 @@
 //! transaction, in [`attempts`].
 
 mod attempts;
+mod commands;
 mod decision;
+mod ends;
 mod execute;
 mod handler;
 mod host;
 mod in_flight;
 mod outside;
+pub(crate) mod request;
 mod rules;
 mod server;
 mod store;
 
+pub(crate) use commands::Commands;
 pub use decision::Decision;
-pub(crate) use execute::Named;
 #[cfg(feature = "testing")]
 pub(crate) use handler::AnyHandler;
 pub use handler::{Call, Handler, OutsideCall};
-pub(crate) use handler::{InTransaction, Returned, State, WithoutTransaction, typed};
+pub(crate) use handler::{
+    InTransaction, Named, Returned, State, WithoutTransaction, contained, typed,
+};
 pub(crate) use host::Host;
 pub use outside::Outside;
-pub(crate) use server::{Commands, REFUSAL, RESULT_UNKNOWN};
+pub(crate) use server::Server;

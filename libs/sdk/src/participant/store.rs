@@ -3,20 +3,16 @@
 use std::time::Duration;
 
 use serde_json::Value;
-use sqlx::{PgConnection, Row as _, types::Json};
+use sqlx::{PgConnection, PgPool, Row as _, types::Json};
 use tercet_participant::OpenCommand;
+use tercet_statements::Statement;
+use uuid::Uuid;
 
-use super::rules::{Forward, StepState};
+use super::{
+    request::{Failed, Request},
+    rules::{Forward, StepState},
+};
 use crate::command::Reply;
-
-/// Why an attempt has no outcome.
-#[derive(Debug)]
-pub(super) struct Failed {
-    /// Redacted.
-    pub(super) error: String,
-    /// The reason, if it is a refusal that is [not final](super::rules::is_refusal_final).
-    pub(super) refusal: Option<String>,
-}
 
 /// The state of the command's step, and the step's result.
 pub(super) async fn read_step(
@@ -54,6 +50,46 @@ pub(super) async fn read_step(
     Ok((state, result.map(|Json(result)| result)))
 }
 
+/// Fails with a serialization failure if an attempt has begun or ended since the transaction's snapshot. An undo would
+/// not see that attempt, and conclude that there is nothing to undo.
+pub(super) async fn require_latest_attempt(
+    conn: &mut PgConnection,
+    command: &OpenCommand,
+) -> sqlx::Result<()> {
+    let insert = sqlx::query(
+        "INSERT INTO outside_calls VALUES ($1, $2, 'FORWARD', 0) ON CONFLICT DO NOTHING",
+    );
+    insert
+        .bind(command.saga_id)
+        .bind(&command.step)
+        .execute(conn)
+        .await
+        .map(drop)
+}
+
+pub(super) async fn lock_saga(conn: &mut PgConnection, saga_id: Uuid) -> sqlx::Result<()> {
+    sqlx::query("SELECT FROM sagas WHERE id = $1 FOR UPDATE")
+        .bind(saga_id)
+        .execute(conn)
+        .await
+        .map(drop)
+}
+
+/// Whether the command has no committed guard, and its epoch is the latest.
+pub(super) async fn is_new(pool: &PgPool, request: &Request) -> sqlx::Result<bool> {
+    let query = sqlx::query_scalar(
+        "SELECT NOT EXISTS (SELECT FROM command_guards WHERE saga_id = $1 AND ((step, direction) = ($2, $3) OR epoch > $4))",
+    );
+    let key = &request.key;
+    query
+        .bind(key.saga_id)
+        .bind(&key.step)
+        .bind(request.direction.as_str())
+        .bind(key.epoch)
+        .fetch_one(pool)
+        .await
+}
+
 pub(super) async fn begin_wait(
     conn: &mut PgConnection,
     command: &OpenCommand,
@@ -80,10 +116,7 @@ pub(super) struct Progress {
     pub(super) is_running: bool,
 }
 
-pub(super) async fn read_progress(
-    conn: &mut PgConnection,
-    command: &OpenCommand,
-) -> sqlx::Result<Progress> {
+pub(super) async fn read_progress(pool: &PgPool, command: &OpenCommand) -> sqlx::Result<Progress> {
     let query = sqlx::query_as(
         "SELECT waiting.reason, call.error, call.refusal, coalesce(call.running_until > clock_timestamp(), false)
            FROM (VALUES (1)) AS one
@@ -93,7 +126,7 @@ pub(super) async fn read_progress(
     let query = query.bind(command.saga_id).bind(&command.step);
     let query = query.bind(command.direction.as_str());
     let (waiting_reason, error, refusal, is_running): (_, Option<String>, _, _) =
-        query.fetch_one(conn).await?;
+        query.fetch_one(pool).await?;
     Ok(Progress {
         waiting_reason,
         failed: error.map(|error| Failed { error, refusal }),
@@ -101,43 +134,67 @@ pub(super) async fn read_progress(
     })
 }
 
-pub(super) async fn begin_attempt(
-    conn: &mut PgConnection,
-    command: &OpenCommand,
+pub(super) fn begin_attempts(
+    statement: &mut Statement,
+    commands: &[OpenCommand],
     attempt: i32,
     lease: Duration,
-) -> sqlx::Result<()> {
-    let upsert = sqlx::query(
-        "INSERT INTO outside_calls VALUES ($1, $2, $3, $4, clock_timestamp() + make_interval(secs => $5))
-             ON CONFLICT (saga_id, step) DO UPDATE
-            SET (direction, attempt, running_until, error, refusal)
-              = (excluded.direction, excluded.attempt, excluded.running_until, NULL, NULL)",
+) {
+    let columns = commands
+        .iter()
+        .map(|it| (it.saga_id, &*it.step, it.direction.as_str()));
+    let (sagas, steps, directions): (Vec<_>, Vec<_>, Vec<_>) = columns.collect();
+    let upsert = statement.with(
+        "attempts_begun AS (
+             INSERT INTO outside_calls SELECT *, $4, clock_timestamp() + make_interval(secs => $5)
+               FROM unnest($1::uuid[], $2::text[], $3::text[])
+                 ON CONFLICT (saga_id, step) DO UPDATE
+                SET (direction, attempt, running_until, error, refusal)
+                  = (excluded.direction, excluded.attempt, excluded.running_until, NULL, NULL))",
     );
-    let upsert = upsert.bind(command.saga_id).bind(&command.step);
-    let upsert = upsert.bind(command.direction.as_str()).bind(attempt);
     upsert
-        .bind(lease.as_secs_f64())
-        .execute(conn)
-        .await
-        .map(drop)
+        .bind(sagas)
+        .bind(steps)
+        .bind(directions)
+        .bind(attempt)
+        .bind(lease.as_secs_f64());
 }
 
-/// False if the attempt's lease has expired, and another has begun.
-pub(super) async fn end_attempt(
+/// Locks the guards, and ends these attempts. Returns their sagas, except where the lease has expired, and another
+/// attempt has begun.
+pub(super) async fn end_attempts(
     conn: &mut PgConnection,
-    command: &OpenCommand,
-    attempt: i32,
-    failed: Option<&Failed>,
-) -> sqlx::Result<bool> {
-    let update = sqlx::query(
-        "UPDATE outside_calls SET running_until = NULL, error = $4, refusal = $5
-          WHERE saga_id = $1 AND step = $2 AND attempt = $3",
+    ends: Vec<(&OpenCommand, i32, Option<&Failed>)>,
+) -> sqlx::Result<Vec<Uuid>> {
+    let columns = ends.into_iter().map(|(command, attempt, failed)| {
+        let (error, refusal) = failed.map(|it| (&*it.error, it.refusal.as_deref())).unzip();
+        (
+            command.saga_id,
+            &*command.step,
+            attempt,
+            error,
+            refusal.flatten(),
+        )
+    });
+    let (sagas, steps, attempts, errors, refusals): (Vec<_>, Vec<_>, Vec<_>, Vec<_>, Vec<_>) =
+        columns.collect();
+    // With the LIMIT, the planner expects one row, and looks each call up by its key.
+    let update = sqlx::query_scalar(
+        "WITH locked AS MATERIALIZED (
+             SELECT *, ARRAY(SELECT direction FROM command_guards WHERE (saga_id, step) = (it.saga_id, it.step)
+                              ORDER BY direction DESC FOR UPDATE)
+               FROM (SELECT * FROM unnest($1::uuid[], $2::text[], $3::int[], $4::text[], $5::text[])
+                      ORDER BY 1 LIMIT cardinality($1)) AS it (saga_id, step, attempt, error, refusal))
+         UPDATE outside_calls AS call SET running_until = NULL, error = locked.error, refusal = locked.refusal FROM locked
+          WHERE (call.saga_id, call.step, call.attempt) = (locked.saga_id, locked.step, locked.attempt)
+         RETURNING call.saga_id",
     );
-    let update = update
-        .bind(command.saga_id)
-        .bind(&command.step)
-        .bind(attempt);
-    let update = update.bind(failed.map(|failed| &failed.error));
-    let update = update.bind(failed.and_then(|failed| failed.refusal.as_ref()));
-    Ok(update.execute(conn).await?.rows_affected() > 0)
+    update
+        .bind(sagas)
+        .bind(steps)
+        .bind(attempts)
+        .bind(errors)
+        .bind(refusals)
+        .fetch_all(conn)
+        .await
 }

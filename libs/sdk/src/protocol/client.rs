@@ -29,15 +29,19 @@ pub fn context<C>(outgoing: &Outgoing<C>) -> pb::CommandContext {
         Direction::Forward => pb::Direction::Forward,
         Direction::Backward => pb::Direction::Backward,
     };
-    // A command that replaces a refused one needs a guard of its own.
-    let step = (outgoing.command_id.split(':')).find(|part| part.contains(RETRY_INFIX));
     pb::CommandContext {
         saga_id: outgoing.saga_id.to_string(),
         command_id: outgoing.command_id.clone(),
-        step: step.unwrap_or(outgoing.step).to_owned(),
+        step: guarded_step(outgoing),
         direction: direction.into(),
         epoch: outgoing.epoch,
     }
+}
+
+/// A command that replaces a refused one needs a guard of its own.
+pub(crate) fn guarded_step<C>(outgoing: &Outgoing<C>) -> String {
+    let step = (outgoing.command_id.split(':')).find(|part| part.contains(RETRY_INFIX));
+    step.unwrap_or(outgoing.step).to_owned()
 }
 
 /// `span` as a part of the saga's trace. The parent is stored with the saga, so it outlasts a restart.

@@ -1,7 +1,5 @@
 //! The temporary database of one service.
 
-use std::sync::Arc;
-
 use sqlx::{
     AssertSqlSafe, Connection as _, PgConnection, PgPool,
     migrate::Migrator,
@@ -11,10 +9,9 @@ use sqlx::{
 use uuid::Uuid;
 
 use crate::{
-    database::SCHEMA,
+    database::{Paths, SCHEMA},
     error::Result,
     schema::LIBRARIES,
-    search_path::{Paths, SearchPath},
 };
 
 pub(super) struct Database {
@@ -25,12 +22,7 @@ pub(super) struct Database {
     application: PgConnectOptions,
 }
 
-/// Switches between the two paths of a [`Database`].
-pub(super) fn search_path() -> SearchPath {
-    SearchPath(Some(Arc::new(paths())))
-}
-
-fn paths() -> Paths {
+pub(super) fn paths() -> Paths {
     Paths::new(SCHEMA, format!("public, {SCHEMA}"))
 }
 

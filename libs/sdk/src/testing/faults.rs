@@ -42,6 +42,7 @@ pub struct Faults {
     pub(super) state: State,
     pub(super) preparations: Vec<Prepare>,
     pub(super) decide: Decide,
+    pub(super) other_data: Vec<serde_json::Value>,
 }
 
 /// The start of one run of [`Faults`]: the migrations have run, and the saga has not started.
@@ -113,6 +114,7 @@ impl Faults {
             local_participants: Vec::new(),
             state: State::default(),
             preparations: Vec::new(),
+            other_data: Vec::new(),
             decide: Arc::new(|decision| decision.finish(Reply::done()).boxed()),
         }
     }
@@ -173,6 +175,15 @@ impl Faults {
     /// A migration of the orchestrator, for its [`Sql`] steps.
     pub fn migration(mut self, sql: &'static str) -> Self {
         self.migrations.push(sql);
+        self
+    }
+
+    /// The data of another saga, for example of another tenant. If a handler
+    /// [shares transactions](Service::sharing_transactions), one run has these sagas together, and each is prepared and
+    /// checked. By default it has two with the same data.
+    pub fn beside(mut self, data: impl serde::Serialize) -> Self {
+        self.other_data
+            .push(serde_json::to_value(data).unwrap_or_default());
         self
     }
 

@@ -10,38 +10,34 @@ use std::{
     time::Duration,
 };
 
-use futures::future::BoxFuture;
+use futures::future::{BoxFuture, join_all};
 use sqlx::{
-    PgPool,
+    Postgres, Transaction,
     postgres::{PgConnectOptions, PgPoolOptions},
 };
-use tercet_crash_point::{commit, durable, halt_this_thread_after};
+use tercet_crash_point::{durable, halt_this_thread_after};
 use tercet_outbox::Wake;
 use tercet_participant::Participant;
-use tercet_protocol::current::v1::{
-    self as pb, participant_service_server::ParticipantService as _,
-};
-use tercet_saga::{Failure, OUTCOME_PENDING, Saga, Timing};
+use tercet_saga::{Definition, Failure, OUTCOME_PENDING, Saga, Timing};
 use tercet_saga_postgres::{
-    Action, Engine, Intervention, Outgoing, SagaRef,
+    Action, CallError, Engine, EngineOptions, Intervention, Outgoing, SagaRef, SendError,
     admin::{self, SagaView},
 };
-use tercet_service_kit::client::request;
-use tokio_util::sync::CancellationToken;
-use tonic::Status;
+use tercet_statements::solo::{self, Solo};
+use tokio_util::{sync::CancellationToken, task::TaskTracker};
 use uuid::Uuid;
 
 use super::{
-    database::search_path,
+    database::paths,
     fault::{FaultyHandler, Moment, Script, Trouble},
 };
 use crate::{
     command::{Command, Reply, Sql},
     error::Result,
-    orchestrator::{Orchestrator, definition},
-    participant::{Commands, Decision, Host, Named, State},
-    protocol::client::DEADLINE,
-    transport::Transport,
+    orchestrator::Orchestrator,
+    participant::{Commands, Decision, Host, Named, State, request::Request},
+    running,
+    transport::{Heard, Transport, call_local},
 };
 
 /// Each round sends a command. A saga that needs more never ends.
@@ -55,8 +51,8 @@ pub(super) type Decide = Arc<dyn Fn(Decision) -> BoxFuture<'static, Result> + Se
 pub(super) struct Plan<S: Saga> {
     pub(super) orchestrator: PgConnectOptions,
     pub(super) participants: Vec<Handlers>,
-    pub(super) saga: SagaRef,
-    pub(super) data: S::Data,
+    /// They run together.
+    pub(super) sagas: Vec<(SagaRef, S::Data)>,
     pub(super) decide: Decide,
     pub(super) script: Script,
 }
@@ -72,8 +68,8 @@ pub(super) struct Handlers {
 
 type Participants = HashMap<&'static str, (Commands, Host)>;
 
-/// Blocks until the saga has ended, or returns `None` after a crash.
-pub(super) fn run<S>(plan: &Plan<S>) -> Result<Option<SagaView>>
+/// Blocks until the sagas have ended, or returns `None` after a crash.
+pub(super) fn run<S>(plan: &Plan<S>) -> Result<Option<Vec<SagaView>>>
 where
     S: Saga<Command = Command, Local = Sql, Reply = Reply>,
 {
@@ -92,7 +88,7 @@ where
 }
 
 struct Process {
-    pool: PgPool,
+    host: Host,
     engine: Engine,
     participants: Arc<Participants>,
 }
@@ -106,18 +102,20 @@ impl Process {
             participants: OnceLock::new(),
             script: plan.script.clone(),
         });
-        let pool = PgPoolOptions::new().connect_lazy_with(plan.orchestrator.clone());
+        let mut local = host(plan.orchestrator.clone()).await?;
         let orchestrator = Orchestrator {
             transport: Arc::clone(&transport) as Arc<dyn Transport>,
-            pool: pool.clone(),
-            path: search_path(),
+            pool: local.pool.clone(),
+            solo: local.solo.clone(),
             topic: Some(TOPIC.to_owned()),
             wake: Wake::default(),
         };
-        let definition = definition::<S>(without_waits())?;
-        let engine = Engine::builder(pool.clone(), "faults").saga(definition, orchestrator);
-        let engine = engine.build();
-        let local = host(pool.clone(), Some(engine.clone()));
+        let definition = Definition::<S>::build(without_waits())?;
+        let mut options = EngineOptions::new("faults");
+        options.timer_interval = None;
+        let engine = Engine::builder(local.pool.clone(), options).solo(local.solo.clone());
+        let engine = engine.saga(definition, orchestrator).build();
+        (local.engine, local.has_broker) = (Some(engine.clone()), false);
         let mut participants = Participants::new();
         for handlers in &plan.participants {
             let started = handlers.start(&local, &plan.script).await?;
@@ -128,52 +126,73 @@ impl Process {
             .participants
             .get_or_init(|| Arc::downgrade(&participants));
         Ok(Self {
-            pool,
+            host: local,
             engine,
             participants,
         })
     }
 
-    async fn drive<S: Saga>(&self, plan: &Plan<S>) -> Result<SagaView> {
-        let id = plan.saga.saga_id;
-        if self.find(plan).await?.is_none() {
-            let mut tx = self.pool.begin().await?;
-            let started = self
-                .engine
-                .start::<S>(&mut tx, plan.saga.clone(), plan.data.clone());
-            let started = started.await;
-            (self.engine).follow_up(commit("faults.start", tx, started).await?);
+    async fn drive<S: Saga>(&self, plan: &Plan<S>) -> Result<Vec<SagaView>> {
+        for (saga, data) in &plan.sagas {
+            if self.find(saga.saga_id).await?.is_none() {
+                let start = |mut tx: Transaction<'static, Postgres>| async move {
+                    (
+                        self.engine
+                            .start::<S>(&mut tx, saga.clone(), data.clone())
+                            .await,
+                        tx,
+                    )
+                };
+                self.engine.follow_up(
+                    self.host
+                        .solo
+                        .commit("faults.start", &start, |_| false)
+                        .await?,
+                );
+            }
         }
         for _ in 0..ROUNDS_PER_STEP_MAX * S::steps().len() {
-            self.engine.drain().await;
-            for (commands, _) in self.participants.values() {
-                commands.attempts.finish().await;
+            join_all(plan.sagas.iter().map(|_| self.engine.drain())).await;
+            for (_, host) in self.participants.values() {
+                host.finish().await;
             }
-            let saga = self.find(plan).await?.ok_or("the saga is gone")?;
-            let Some(command_id) = &saga.command_id else {
-                return Ok(saga);
-            };
-            if plan.script.pass(&Moment::Pause(saga.step.clone())) == Some(Trouble::Cancel) {
-                cancel(&self.engine, &self.pool, id).await?;
-            } else if saga.stuck_reason.is_some() {
-                plan.script.repair();
-                self.retry(&saga).await?;
-            } else {
-                if saga
-                    .waiting_reason
-                    .is_some_and(|reason| reason != OUTCOME_PENDING)
-                {
-                    self.decide(command_id, &plan.decide).await?;
-                    self.engine.ask_now(id, command_id).await?;
-                }
-                self.engine.fire_due_timers().await?;
+            let mut ended = Vec::new();
+            for (saga, _) in &plan.sagas {
+                ended.extend(self.push(plan, saga.saga_id).await?);
+            }
+            if ended.len() == plan.sagas.len() {
+                return Ok(ended);
             }
         }
         Err("the saga does not end".into())
     }
 
-    async fn find<S: Saga>(&self, plan: &Plan<S>) -> Result<Option<SagaView>> {
-        Ok(admin::find(&mut *self.pool.acquire().await?, plan.saga.saga_id).await?)
+    /// Does what the saga waits for, or returns it if it has ended.
+    async fn push<S: Saga>(&self, plan: &Plan<S>, id: Uuid) -> Result<Option<SagaView>> {
+        let saga = self.find(id).await?.ok_or("the saga is gone")?;
+        let Some(command_id) = &saga.command_id else {
+            return Ok(Some(saga));
+        };
+        if plan.script.pass(&Moment::Pause(saga.step.clone())) == Some(Trouble::Cancel) {
+            cancel(&self.engine, &self.host, id).await?;
+        } else if saga.stuck_reason.is_some() {
+            plan.script.repair();
+            self.retry(&saga).await?;
+        } else {
+            if saga
+                .waiting_reason
+                .is_some_and(|reason| reason != OUTCOME_PENDING)
+            {
+                self.decide(command_id, &plan.decide).await?;
+                self.engine.ask_now(id, command_id).await?;
+            }
+            self.engine.fire_due_timers().await?;
+        }
+        Ok(None)
+    }
+
+    async fn find(&self, id: Uuid) -> Result<Option<SagaView>> {
+        Ok(admin::find(&mut *self.host.pool.acquire().await?, id).await?)
     }
 
     /// Decides the command if it waits.
@@ -216,29 +235,37 @@ fn without_waits() -> Timing {
     }
 }
 
-async fn cancel(engine: &Engine, pool: &PgPool, saga_id: Uuid) -> Result {
-    let mut tx = pool.begin().await?;
-    let why = Failure::new("TEST", "the test cancels");
-    let cancelled = engine.cancel(&mut tx, saga_id, why).await;
-    engine.follow_up(commit("faults.cancel", tx, cancelled).await?.1);
-    Ok(())
+async fn cancel(engine: &Engine, host: &Host, saga_id: Uuid) -> Result {
+    running::cancel(
+        host,
+        engine,
+        saga_id,
+        &Failure::new("TEST", "the test cancels"),
+    )
+    .await
+    .map(drop)
 }
 
-fn host(pool: PgPool, engine: Option<Engine>) -> Host {
-    Host {
+/// Of a participant that runs no sagas.
+async fn host(database: PgConnectOptions) -> Result<Host> {
+    let pool = PgPoolOptions::new().connect_lazy_with(database);
+    let mut options = solo::Options::default();
+    options.search_path = Some(paths().application);
+    Ok(Host {
         board: tercet_work::Board::current(),
         participant: Participant::new(pool.clone(), Wake::default(), TOPIC),
+        solo: Solo::new(&pool, options).await?,
+        tasks: TaskTracker::new(),
         pool,
-        path: search_path(),
-        has_broker: engine.is_none(),
-        engine,
-    }
+        has_broker: true,
+        engine: None,
+    })
 }
 
 impl Handlers {
     async fn start(&self, local: &Host, script: &Script) -> Result<(Commands, Host)> {
         let host = match self.database.clone() {
-            Some(database) => host(PgPoolOptions::new().connect_lazy_with(database), None),
+            Some(database) => host(database).await?,
             None => local.clone(),
         };
         // As if the time had passed in which a crashed process may still have been calling.
@@ -254,7 +281,7 @@ impl Handlers {
             ..named.clone()
         };
         let named: Vec<Named> = self.named.iter().map(faulty).collect();
-        let commands = Commands::new(&named, self.state.clone(), &host, CancellationToken::new())?;
+        let commands = Commands::new(&named, &self.state, &host, CancellationToken::new())?;
         Ok((commands, host))
     }
 }
@@ -270,37 +297,38 @@ impl Transport for Direct {
     fn execute<'a>(
         &'a self,
         sent: &'a Outgoing<Command>,
-        message: pb::ExecuteRequest,
-    ) -> BoxFuture<'a, std::result::Result<pb::ExecuteResponse, Status>> {
+        request: Request,
+    ) -> BoxFuture<'a, std::result::Result<Heard, CallError>> {
         Box::pin(async move {
+            let lost = |why: &str| CallError::from(SendError::NoAck(why.to_owned()));
             let name = sent.command.participant;
             let all = self.participants.get().and_then(Weak::upgrade);
-            let all = all.ok_or_else(|| Status::unavailable("the process has stopped"))?;
+            let all = all.ok_or_else(|| lost("the process has stopped"))?;
             let (commands, host) = all.get(name).ok_or_else(|| {
                 let methods = "Faults::participant or Faults::local_participant";
-                Status::unimplemented(format!("add {name} with {methods}"))
+                SendError::Rejected(format!("add {name} with {methods}"))
             })?;
             if let Some(engine) = &host.engine
                 && sent.command_id.ends_with(":forward")
                 && self.script.pass(&Moment::InFlight(sent.step.to_owned()))
                     == Some(Trouble::Cancel)
             {
-                let cancelled = cancel(engine, &host.pool, sent.saga_id).await;
-                cancelled.map_err(|why| Status::internal(why.to_string()))?;
+                let cancelled = cancel(engine, host, sent.saga_id).await;
+                cancelled.map_err(|why| lost(&why.to_string()))?;
             }
             let trouble = self.script.pass(&Moment::Send(sent.command.name));
             if trouble == Some(Trouble::CommandLost) {
-                return Err(Status::deadline_exceeded("the command is lost"));
+                return Err(lost("the command is lost"));
             }
-            let response = commands.execute(request(message, DEADLINE)).await;
+            let response = call_local(commands, sent, request, Duration::MAX).await;
             if host.engine.is_some() {
                 // An attempt moves the saga. If it raced with the ack, two runs would pass different moments.
-                commands.attempts.finish().await;
+                host.finish().await;
             }
             if trouble == Some(Trouble::ReplyLost) {
-                return Err(Status::deadline_exceeded("the reply is lost"));
+                return Err(lost("the reply is lost"));
             }
-            response.map(tonic::Response::into_inner)
+            response
         })
     }
 }

@@ -85,7 +85,16 @@ where
         let mut later = Vec::new();
         // The refusal that comes last and still compensates has the most undos.
         let mut longest_way_back = None;
-        for fault in faults_in(&self.one(&[]).await?.1, 0) {
+        let (_, moments) = self.one(&[]).await?;
+        let mut services = self
+            .faults
+            .participants
+            .iter()
+            .chain(&self.faults.local_participants);
+        if services.any(|it| it.1.commands.iter().any(|it| it.shares_transactions)) {
+            self.compare_together().await?;
+        }
+        for fault in faults_in(&moments, 0) {
             if !fault.is_in_handler() {
                 later.push(vec![fault]);
                 continue;
@@ -113,6 +122,60 @@ where
             self.one(&faults).await?;
         }
         self.fail_remaining_points().await
+    }
+
+    /// For handlers that share transactions: as many sagas must end well together as one after the other.
+    async fn compare_together(&mut self) -> Result {
+        let mut all = vec![self.data.clone()];
+        for other in &self.faults.other_data {
+            all.push(
+                serde_json::from_value(other.clone())
+                    .map_err(|why| format!("Faults::beside: {why}"))?,
+            );
+        }
+        all.resize(all.len().max(2), self.data.clone());
+        self.runs += 2;
+        let advice = "a handler shares transactions, so `prepare` and the check must work with several subjects";
+        let apart = self
+            .several(&all, 1)
+            .await
+            .map_err(|why| format!("{why}\nfault: none, but {advice}"))?;
+        let why = match self.several(&all, all.len()).await {
+            Ok(completed) if completed == apart => return Ok(()),
+            Ok(completed) => {
+                format!("{completed} sagas complete, but {apart} if they run one after the other")
+            }
+            Err(why) => why.to_string(),
+        };
+        Err(format!("{why}\nfault: {} sagas share their transactions", all.len()).into())
+    }
+
+    /// Runs a saga for each of `all`, so many at a time, and checks each. Returns how many have completed.
+    async fn several(&self, all: &[S::Data], at_a_time: usize) -> Result<usize> {
+        let sagas: Vec<_> = all
+            .iter()
+            .map(|data| (SagaRef::new(Uuid::now_v7()), data.clone()))
+            .collect();
+        let setup = self.reset(Uuid::nil()).await?;
+        let setup_of = |subject_id| Setup {
+            subject_id,
+            ..setup.clone()
+        };
+        for (saga, _) in &sagas {
+            self.prepare(&setup_of(saga.subject_id)).await?;
+        }
+        let mut ended = Vec::new();
+        for together in sagas.chunks(at_a_time) {
+            ended.extend(until_ended(self.plan(together.to_vec(), &Script::default())?).await?);
+        }
+        for saga in &ended {
+            self.judge(setup_of(saga.subject_id), saga.status.parse()?)
+                .await?;
+        }
+        Ok(ended
+            .iter()
+            .filter(|it| it.status == Status::Completed.as_str())
+            .count())
     }
 
     /// Fails the points that are passed only after another fault. Those of an undo also fail when it lacks its step's
@@ -166,21 +229,28 @@ where
         is_faultless: bool,
     ) -> Result<Status> {
         let setup = self.reset(saga.subject_id).await?;
+        self.prepare(&setup).await?;
+        let ended =
+            until_ended(self.plan(vec![(saga.clone(), self.data.clone())], script)?).await?;
+        let status: Status = ended.first().ok_or("the saga is gone")?.status.parse()?;
+        if is_faultless {
+            self.check_expected(saga.saga_id, status).await?;
+        }
+        self.judge(setup, status).await?;
+        Ok(status)
+    }
+
+    async fn prepare(&self, setup: &Setup) -> Result {
         for prepare in &self.faults.preparations {
             let prepared = without_panic(async { prepare(setup.clone()).await }).await;
             prepared.map_err(|why| format!("prepare failed: {why}"))?;
         }
-        let status: Status = until_ended(self.plan(saga, script)?)
-            .await?
-            .status
-            .parse()?;
-        if is_faultless {
-            self.check_expected(saga.saga_id, status).await?;
-        }
-        let aftermath = setup.into_aftermath(status);
-        let checked = without_panic((self.check)(&aftermath)).await;
-        checked.map_err(|why| format!("the saga is {status}, but the check failed: {why}"))?;
-        Ok(status)
+        Ok(())
+    }
+
+    async fn judge(&self, setup: Setup, status: Status) -> Result {
+        let checked = without_panic((self.check)(&setup.into_aftermath(status))).await;
+        Ok(checked.map_err(|why| format!("the saga is {status}, but the check failed: {why}"))?)
     }
 
     async fn reset(&self, subject_id: Uuid) -> Result<Setup> {
@@ -210,7 +280,7 @@ where
         })
     }
 
-    fn plan(&self, saga: &SagaRef, script: &Script) -> Result<Plan<S>> {
+    fn plan(&self, sagas: Vec<(SagaRef, S::Data)>, script: &Script) -> Result<Plan<S>> {
         let (own, others) = self.databases.split_first().ok_or("no database")?;
         let handlers = |part: &(&'static str, Service), database: Option<&Database>| Handlers {
             participant: part.0,
@@ -225,8 +295,7 @@ where
         Ok(Plan {
             orchestrator: own.libraries.clone(),
             participants: local.chain(remote).collect(),
-            saga: saga.clone(),
-            data: self.data.clone(),
+            sagas,
             decide: Arc::clone(&self.faults.decide),
             script: script.clone(),
         })
@@ -271,7 +340,7 @@ async fn without_panic(code: impl Future<Output = Result>) -> Result {
 }
 
 /// Starts a process again after each crash. A thread of its own, because a crash halts the whole thread.
-async fn until_ended<S>(plan: Plan<S>) -> Result<SagaView>
+async fn until_ended<S>(plan: Plan<S>) -> Result<Vec<SagaView>>
 where
     S: Saga<Command = Command, Local = Sql, Reply = Reply>,
 {

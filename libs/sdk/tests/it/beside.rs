@@ -167,3 +167,73 @@ async fn services_with_different_search_paths_share_no_table() {
         assert_eq!(count(&database, &rows).await, 1);
     }
 }
+
+#[tokio::test]
+async fn start_grants_nothing_that_was_revoked() {
+    let database = restricted_database().await;
+    run(
+        &database,
+        "CREATE SCHEMA tercet_sdk AUTHORIZATION order_owner",
+    )
+    .await;
+    let service = || {
+        both(two_roles("desk", &database))
+            .migration("CREATE TABLE journal (); CREATE TABLE secrets (); REVOKE ALL ON secrets FROM order_service")
+            .migration("REVOKE UPDATE, DELETE ON TABLE public.journal FROM order_service")
+    };
+    start_and_stop(service()).await;
+    run(&database, "REVOKE ALL ON desks FROM order_service; REVOKE DELETE ON tercet_sdk.saga_log FROM order_service").await;
+    complete::<Note>(service().migration("CREATE TABLE later ()")).await;
+    for (table, privileges) in [
+        ("desks", 0),
+        ("secrets", 0),
+        ("journal", 2),
+        ("saga_log", 3),
+        ("later", 4),
+    ] {
+        let granted = format!(
+            "pg_class, aclexplode(relacl) WHERE relname = '{table}' AND grantee = 'order_service'::regrole"
+        );
+        assert_eq!(count(&database, &granted).await, privileges, "{table}");
+    }
+}
+
+#[tokio::test]
+async fn changed_search_path_never_begins_anew_beside_the_sagas() {
+    const SUPABASE: &str = r#""\$user", public, extensions"#;
+    let (database, subject) = (TestDatabase::from_sql("empty", &[]).await, Uuid::now_v7());
+    let is_new_with = async |path: &str| -> Result<bool> {
+        let options = database.pool().connect_options();
+        let alter = format!(
+            "ALTER DATABASE {} SET search_path = {path}",
+            options.get_database().unwrap()
+        );
+        sqlx::raw_sql(AssertSqlSafe(alter))
+            .execute(database.pool())
+            .await?;
+        let desk = both(Config::new("desk", database.url(), ""))
+            .start()
+            .await?;
+        let started = desk.start_once::<Note>(subject, String::new()).await?;
+        desk.stop().await?;
+        Ok(started.is_new)
+    };
+    assert!(is_new_with(SUPABASE).await.unwrap());
+    run(&database, "CREATE SCHEMA shop").await;
+    let error = is_new_with("shop, public").await.unwrap_err().to_string();
+    assert!(
+        error.contains(r#"end the path with "tercet_sdk""#),
+        "{error}"
+    );
+    assert!(!is_new_with("shop, public, tercet_sdk").await.unwrap());
+
+    // Its name in version 0.1.10.
+    run(
+        &database,
+        r#"ALTER SCHEMA tercet_sdk RENAME TO "tercet_sdk_\$user""#,
+    )
+    .await;
+    for path in [SUPABASE, "public, tercet_sdk"] {
+        assert!(!is_new_with(path).await.unwrap(), "{path}");
+    }
+}

@@ -9,6 +9,7 @@
 
 mod beside;
 mod commands;
+mod guest;
 mod handlers;
 mod hotel;
 mod installations;
@@ -25,6 +26,7 @@ mod rules;
 mod sagas;
 mod start_once;
 mod sweep;
+mod transactions;
 mod versions;
 mod work;
 

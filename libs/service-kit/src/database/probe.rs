@@ -132,9 +132,9 @@ impl DatabaseProbe {
             return Err("the server is read-only".to_owned());
         }
         tracing::warn!("PostgreSQL primary changed, reconnecting");
-        let terminate = match self.login.search_path {
-            Some(_) => TERMINATE_OWN_SESSIONS,
-            None => TERMINATE_OTHER_SESSIONS,
+        let terminate = match (&self.login.search_path, &self.login.application) {
+            (None, None) => TERMINATE_OTHER_SESSIONS,
+            _ => TERMINATE_OWN_SESSIONS,
         };
         let (old, _) = answer(ask(old, terminate)).await?;
         disconnect(old).await;

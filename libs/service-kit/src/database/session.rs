@@ -1,7 +1,7 @@
 //! Adapts to what the administrator has set for the role and the database.
 
 use sqlx::postgres::PgConnectOptions;
-use tercet_statements::{BatchPool, is_option_refused};
+use tercet_statements::{BatchPool, is_option_refused, solo::Isolation};
 use tokio::time::timeout;
 
 use super::{CONNECT_TIMEOUT, Error, address, connect_once, disconnect};
@@ -23,12 +23,15 @@ const SETTINGS: &str = "SELECT ARRAY(SELECT current_setting(unnest($1::text[])))
 
 pub(super) struct Session {
     pub(super) options: PgConnectOptions,
+    /// The default that other clients get.
+    pub(super) isolation: Isolation,
     connection_limit: Option<u32>,
 }
 
 /// Connects, and returns options with which sessions have the [`REQUIRED`] settings.
 pub(super) async fn negotiate(mut options: PgConnectOptions) -> Result<Session, Error> {
     let (values, limit) = read_settings(&options).await?;
+    let isolation = values.first().and_then(|it| Isolation::from_name(it));
     // Only if needed: connection poolers refuse or ignore this option.
     if missing(&values).next().is_some() {
         options = options.options(missing(&values));
@@ -38,7 +41,8 @@ pub(super) async fn negotiate(mut options: PgConnectOptions) -> Result<Session, 
         };
         if let Some((name, value)) = missing(&values).next() {
             let reason = format!(
-                "a required setting cannot be set through a connection pooler; run ALTER ROLE … SET {name} = '{value}'"
+                "a required setting cannot be set through a connection pooler; run ALTER ROLE … SET {name} = '{value}', \
+                 for a role that no other program uses"
             );
             return Err(Error::Refused {
                 address: address(&options),
@@ -48,6 +52,7 @@ pub(super) async fn negotiate(mut options: PgConnectOptions) -> Result<Session, 
     }
     Ok(Session {
         options,
+        isolation: isolation.unwrap_or(Isolation::ReadCommitted),
         connection_limit: limit.map(i32::unsigned_abs),
     })
 }

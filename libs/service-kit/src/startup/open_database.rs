@@ -10,12 +10,14 @@ use sqlx::migrate::Migrator;
 use tercet_connect::{Secret, Variables};
 use tercet_error_chain::chain;
 use tercet_postgres_check::{Requirements, Trial};
-use tokio::time::sleep;
+use tercet_statements::solo::Isolation;
+use tokio::{sync::watch, time::sleep};
 
 use super::{ANY_PREFIX, CHECK_PAUSE, DATABASE, GRPC, Startup};
 use crate::admin_http::Readiness;
 use crate::database::{
-    self, DatabaseHealth, DatabaseProbe, Login, MigrateMode, PoolSettings, RequirementsCheck,
+    self, ApplicationLogin, DatabaseHealth, DatabaseProbe, Login, MigrateMode, PoolSettings,
+    RequirementsCheck,
 };
 use crate::shutdown::Shutdown;
 
@@ -33,6 +35,18 @@ pub struct Database {
     pub migrate: MigrateMode,
     /// The settings of the service's pool.
     pub pool: PoolSettings,
+}
+
+/// The database of a service that runs inside an application.
+#[derive(Debug)]
+#[non_exhaustive]
+pub struct SharedDatabase {
+    /// For the service, with READ COMMITTED.
+    pub pool: PgPool,
+    /// With the database's own settings. It is `pool` if they are the same.
+    pub application: PgPool,
+    /// The database's default, as of the latest login.
+    pub isolation: watch::Receiver<Isolation>,
 }
 
 impl Startup {
@@ -118,6 +132,54 @@ impl Startup {
         Ok(pool)
     }
 
+    /// Like [`migrated_database`](Self::migrated_database), inside an application. `search_paths` are the service's and
+    /// the application's. If `url` is from the file `{variable}_FILE`, both pools follow its rotation.
+    ///
+    /// # Errors
+    /// The database is available, but refuses the connection.
+    pub async fn shared_database(
+        &mut self,
+        variable: String,
+        url: &SecretString,
+        settings: PoolSettings,
+        search_paths: Option<(String, String)>,
+    ) -> Result<Option<SharedDatabase>, database::Error> {
+        let (search_path, application_path) = search_paths.unzip();
+        let secret = Secret::of_setting(&Variables::from_env(), &variable, url);
+        let mut login = Login {
+            variable,
+            url: secret,
+            settings,
+            search_path,
+            application: None,
+        };
+        let Some(pool) = self.wait_for_database(|| login.connect()).await? else {
+            return Ok(None);
+        };
+        let mut application = pool
+            .options()
+            .clone()
+            .connect_lazy_with((*pool.connect_options()).clone());
+        let (sender, isolation) = watch::channel(Isolation::ReadCommitted);
+        login.application = Some(ApplicationLogin {
+            pool: application.clone(),
+            search_path: application_path,
+            isolation: sender,
+        });
+        let renewed = self
+            .wait_for_database(|| async { login.renew(&login.url.get(), &pool).await })
+            .await?;
+        if login.search_path.is_none() && *isolation.borrow() == Isolation::ReadCommitted {
+            application = pool.clone();
+        }
+        self.watch_database(&pool, login, DatabaseHealth::new(&pool));
+        Ok(renewed.map(|()| SharedDatabase {
+            pool,
+            application,
+            isolation,
+        }))
+    }
+
     fn login(&self, url: &SecretString, settings: PoolSettings) -> Login {
         let variable = format!("{}_DATABASE_URL", self.prefix);
         Login {
@@ -125,6 +187,7 @@ impl Startup {
             variable,
             settings,
             search_path: None,
+            application: None,
         }
     }
 

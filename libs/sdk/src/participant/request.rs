@@ -1,0 +1,118 @@
+//! A command and its answer, by whichever transport they travel.
+
+use std::sync::Arc;
+
+use tercet_error_chain::redact;
+use tercet_grpc_status::Reason;
+use tercet_participant::{Ack, CommandKey, Direction, OpenCommand};
+use uuid::Uuid;
+
+use crate::error::Error;
+
+pub(crate) const HANDLER_FAILED: Reason = Reason::new("HANDLER_FAILED");
+/// The handler has refused after an attempt that may have taken effect.
+pub(crate) const RESULT_UNKNOWN: Reason = Reason::new("RESULT_UNKNOWN");
+/// In the metadata of [`RESULT_UNKNOWN`]: the reason of the refusal.
+pub(crate) const REFUSAL: &str = "refusal";
+
+#[derive(Clone)]
+pub(crate) struct Request {
+    pub(crate) key: CommandKey,
+    pub(crate) direction: Direction,
+    pub(crate) subject_id: Uuid,
+    /// As JSON.
+    pub(crate) payload: String,
+    pub(crate) follows: Follows,
+}
+
+/// What its saga does if the command succeeds.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Follows {
+    NoLocalStep,
+    PerhapsLocalStep,
+    /// Another process has sent the command.
+    Unknown,
+}
+
+impl Request {
+    pub(super) fn command(&self) -> OpenCommand {
+        let key = &self.key;
+        OpenCommand::new(key.saga_id, &key.step, &key.command_id, self.direction)
+    }
+}
+
+pub(crate) enum Response {
+    Ack(Ack),
+    /// In progress, and its handler has replied that it waits for this reason.
+    Waiting(String),
+}
+
+/// Why a command has no ack.
+#[derive(Clone, Debug)]
+pub(crate) enum NoAck {
+    Handler(Failed),
+    AlreadyUndone,
+    StaleEpoch {
+        highest: i64,
+    },
+    /// It says nothing about the command.
+    Service(Arc<Error>),
+}
+
+/// Why a handler has left no outcome.
+#[derive(Clone, Debug)]
+pub(crate) struct Failed {
+    /// Redacted, because operators see it.
+    pub(crate) error: String,
+    /// The reason, if it is a refusal that is [not final](super::rules::is_refusal_final).
+    pub(crate) refusal: Option<String>,
+}
+
+impl From<Error> for NoAck {
+    fn from(error: Error) -> Self {
+        use tercet_participant::Error as Guard;
+
+        let cause = error.get_ref();
+        match cause.downcast_ref() {
+            Some(Guard::AlreadyUndone) => Self::AlreadyUndone,
+            Some(&Guard::StaleEpoch { highest }) => Self::StaleEpoch { highest },
+            None if !cause.downcast_ref().is_some_and(is_outage) => {
+                let error = redact(&error.to_string());
+                tracing::warn!(error, "handler failed, will retry");
+                Self::Handler(Failed {
+                    error,
+                    refusal: None,
+                })
+            }
+            _ => Self::Service(Arc::new(error)),
+        }
+    }
+}
+
+/// Otherwise the commit has failed for what the handler wrote, for example at a deferred constraint. A refused
+/// login must be an outage: a restored saga takes a handler's failure as proof that the guard has no outcome.
+fn is_outage(error: &sqlx::Error) -> bool {
+    // Invalid data, a constraint, or a trigger's RAISE.
+    let code = error
+        .as_database_error()
+        .and_then(sqlx::error::DatabaseError::code);
+    code.is_none_or(|code| !matches!(code.get(..2), Some("22" | "23" | "P0")))
+}
+
+#[cfg(test)]
+mod tests {
+    use sqlx::{ConnectOptions as _, postgres::PgConnectOptions};
+
+    use super::*;
+
+    #[tokio::test]
+    async fn missing_database_is_no_answer_of_a_handler() {
+        let server: PgConnectOptions = tercet_testbed::postgres::server_url().parse().unwrap();
+        let error = server
+            .database("being_restored")
+            .connect()
+            .await
+            .unwrap_err();
+        assert!(matches!(Error::from(error).into(), NoAck::Service(_)));
+    }
+}
