@@ -36,6 +36,10 @@ struct Options {
     /// For `outbox`: only these backlogs, separated by commas
     #[arg(long, value_enum, value_delimiter = ',')]
     shape: Vec<outbox::Shape>,
+    /// For `sdk`: only these kinds of steps, separated by commas
+    #[cfg(feature = "sdk")]
+    #[arg(long, value_enum, value_delimiter = ',')]
+    steps: Vec<sdk::Work>,
     /// A PostgreSQL server without other work, as a superuser
     #[arg(long, env = "TERCET_TEST_POSTGRES_URL", hide_env_values = true)]
     postgres_url: String,

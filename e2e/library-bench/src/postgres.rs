@@ -35,7 +35,7 @@ impl Postgres {
 
     /// Returns the new database's URL.
     pub(crate) async fn create_database(&mut self, name: &'static str) -> Result<String> {
-        let name = format!("{}_{name}", self.prefix);
+        let name = format!("{}_{name}{}", self.prefix, self.databases.len());
         let sql = AssertSqlSafe(format!("CREATE DATABASE {name}"));
         sqlx::raw_sql(sql).execute(&mut self.admin).await?;
         let mut url = self.url.clone();

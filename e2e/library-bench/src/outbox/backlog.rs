@@ -82,7 +82,9 @@ impl Backlog {
         self.shape = shape;
         self.events = events;
         self.topic = format!("bench{}", Uuid::now_v7().simple());
-        let topic = NewTopic::new(&self.topic, 1, TopicReplication::Fixed(1));
+        // A consumer's memory must not grow with them.
+        let partitions = if shape == Shape::InboxSizes { 150 } else { 1 };
+        let topic = NewTopic::new(&self.topic, partitions, TopicReplication::Fixed(1));
         for result in self
             .admin
             .create_topics([&topic], &AdminOptions::new())

@@ -1,32 +1,35 @@
-//! The same three steps in four ways. Each step commits one row, and each library has its default settings.
+//! The same three steps in five ways.
+
+use std::time::Duration;
 
 use dbos::{DBOS, WorkflowRef};
 use tercet_sdk::{
-    Call, Command, Config, Reply, Result, Running, Saga, Service, Sql, Step, Uuid,
+    Call, Command, Config, Outside, Reply, Result, Running, Saga, Service, Sql, Step, Uuid,
     sqlx::{self, PgPool},
 };
+use tercet_testbed::delay_proxy::DelayProxy;
 
+use super::work::{TABLES, Work, call_other_system};
 use crate::postgres::Postgres;
 
 pub(super) const STEPS: [&str; 3] = ["car", "room", "seat"];
-const TABLE: &str = "CREATE TABLE bookings (id text PRIMARY KEY)";
-/// DBOS may run a step again, so its insert must be idempotent. The others use the same statement.
-const BOOK: &str = "INSERT INTO bookings VALUES ($1) ON CONFLICT DO NOTHING";
+/// With its six for batches, the SDK then has as many connections as DBOS: ten for checkpoints, and ten for steps.
+const POOL_SIZE: u32 = 14;
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Contestant {
     Local,
+    Shared,
     Split,
     Dbos,
     NoEngine,
 }
 
 impl Contestant {
-    pub(super) const ALL: [Self; 4] = [Self::Local, Self::Split, Self::Dbos, Self::NoEngine];
-
     pub(super) fn name(self) -> &'static str {
         match self {
             Self::Local => "SDK in one process",
+            Self::Shared => "SDK, shared transaction",
             Self::Split => "SDK over gRPC and Kafka",
             Self::Dbos => "DBOS",
             Self::NoEngine => "no engine",
@@ -36,7 +39,10 @@ impl Contestant {
 
 /// All of them run from the first measurement to the last, each on databases of its own.
 pub(super) struct Contestants {
+    work: Work,
+    _proxies: Vec<DelayProxy>,
     local: Running,
+    shared: Running,
     orchestrator: Running,
     participant: Running,
     dbos: DBOS,
@@ -46,33 +52,49 @@ pub(super) struct Contestants {
 }
 
 impl Contestants {
-    pub(super) async fn start(postgres: &mut Postgres, brokers: &str) -> Result<Self> {
-        let url = postgres.create_database("local").await?;
-        let local = trips(Config::new("trips", &url, "")).local_participant("agency", agency);
-        let local = local.start().await?;
+    pub(super) async fn start(work: Work, postgres: &mut Postgres, brokers: &str) -> Result<Self> {
+        let (mut urls, mut proxies) = ([const { String::new() }; 6], Vec::new());
+        for url in &mut urls {
+            *url = postgres.create_database("sdk").await?;
+            if work == Work::Far {
+                proxies.push(DelayProxy::insert(url, Duration::from_millis(1))?);
+            }
+        }
+        let [local, shared, participant, orchestrator, url, plain] = urls;
+        let prefix = format!("{}-{}", postgres.prefix, work as u8);
+        let config = |name, url: &str, brokers| {
+            let mut config = Config::new(name, url, brokers);
+            (config.pool_size, config.topic_prefix) = (POOL_SIZE, prefix.clone());
+            config
+        };
+        let local =
+            trips(config("trips", &local, "")).local_participant("agency", |it| agency(it, work));
+        let shared = trips(config("trips", &shared, ""))
+            .local_participant("agency", |it| agency(it, work).sharing_transactions());
+        let participant = agency(config("agency", &participant, brokers), work)
+            .start()
+            .await?;
+        let orchestrator =
+            trips(config("trips", &orchestrator, brokers)).participant("agency", participant.url());
 
-        let config = split_config(postgres, "agency", brokers).await?;
-        let participant = agency(config).start().await?;
-        let config = split_config(postgres, "trips", brokers).await?;
-        let orchestrator = trips(config).participant("agency", participant.url());
-        let orchestrator = orchestrator.start().await?;
-
-        let url = postgres.create_database("dbos").await?;
         let dbos_pool = create_table(&url).await?;
         let dbos = DBOS::new(dbos::Config {
             app_version: Some("1".to_owned()),
             ..dbos::Config::new("trips", url)
         });
         let pool = dbos_pool.clone();
-        let workflow =
-            dbos.register_workflow("trip", move |trip: String| run_workflow(pool.clone(), trip))?;
+        let workflow = dbos.register_workflow("trip", move |trip: String| {
+            run_workflow(work, pool.clone(), trip)
+        })?;
         dbos.launch().await?;
 
-        let url = postgres.create_database("plain").await?;
-        let plain_pool = create_table(&url).await?;
+        let plain_pool = create_table(&plain).await?;
         Ok(Self {
-            local,
-            orchestrator,
+            work,
+            _proxies: proxies,
+            local: local.start().await?,
+            shared: shared.start().await?,
+            orchestrator: orchestrator.start().await?,
             participant,
             dbos,
             workflow,
@@ -81,16 +103,28 @@ impl Contestants {
         })
     }
 
+    /// Those that are measured.
+    pub(super) fn all(&self) -> &'static [Contestant] {
+        use Contestant::{Dbos, Local, NoEngine, Shared, Split};
+        match self.work {
+            Work::Row => &[Local, Dbos, Shared, Split, NoEngine],
+            _ => &[Local, Dbos],
+        }
+    }
+
     /// Returns when all steps of a new trip are done.
     pub(super) async fn book_trip(&self, contestant: Contestant) -> Result {
         let trip = Uuid::now_v7();
         match contestant {
             Contestant::Local => run_saga(&self.local, trip).await?,
+            Contestant::Shared => run_saga(&self.shared, trip).await?,
             Contestant::Split => run_saga(&self.orchestrator, trip).await?,
             Contestant::Dbos => self.workflow.run(trip.to_string()).await?,
             Contestant::NoEngine => {
                 for step in STEPS {
-                    insert(&self.plain_pool, format!("{trip}:{step}")).await?;
+                    self.work
+                        .on(&self.plain_pool, format!("{trip}:{step}"))
+                        .await?;
                 }
             }
         }
@@ -100,17 +134,18 @@ impl Contestants {
     pub(super) async fn count_rows(&self, contestant: Contestant) -> Result<i64> {
         let pool = match contestant {
             Contestant::Local => self.local.db(),
+            Contestant::Shared => self.shared.db(),
             Contestant::Split => self.participant.db(),
             Contestant::Dbos => &self.dbos_pool,
             Contestant::NoEngine => &self.plain_pool,
         };
-        let count = sqlx::query_scalar::<_, i64>("SELECT count(*) FROM bookings");
-        Ok(count.fetch_one(pool).await?)
+        self.work.count_effects(pool).await
     }
 
     pub(super) async fn stop(self) -> Result {
         self.dbos.shutdown().await;
         self.local.stop().await?;
+        self.shared.stop().await?;
         self.orchestrator.stop().await?;
         self.participant.stop().await
     }
@@ -141,26 +176,29 @@ fn trips(config: Config) -> Service {
     Service::new(config).saga::<Trip>()
 }
 
-fn agency(config: Config) -> Service {
-    Service::new(config)
-        .migration(TABLE)
-        .command("book", book)
-        .undo("cancel", cancel)
-}
-
-async fn split_config(
-    postgres: &mut Postgres,
-    name: &'static str,
-    brokers: &str,
-) -> Result<Config> {
-    let url = postgres.create_database(name).await?;
-    let mut config = Config::new(name, &url, brokers);
-    config.topic_prefix.clone_from(&postgres.prefix);
-    Ok(config)
+fn agency(config: Config, work: Work) -> Service {
+    let service = Service::new(config)
+        .state(work)
+        .migration(TABLES)
+        .undo("cancel", cancel);
+    if work != Work::Outside {
+        return service.command("book", book);
+    }
+    // DBOS has no limit.
+    service.outside_command(
+        "book",
+        &Outside::new().calls_max(128),
+        |_, _: String| async {
+            call_other_system().await;
+            Ok(Reply::done())
+        },
+    )
 }
 
 async fn book(call: Call<'_>, _: String) -> Result<Reply> {
-    sqlx::query(BOOK).bind(call.id).execute(call.db).await?;
+    call.state::<Work>()?
+        .in_transaction(call.db, call.id)
+        .await?;
     Ok(Reply::done())
 }
 
@@ -179,14 +217,14 @@ async fn run_saga(service: &Running, trip: Uuid) -> Result {
     Ok(())
 }
 
-async fn run_workflow(pool: PgPool, trip: String) -> dbos::Result<()> {
+async fn run_workflow(work: Work, pool: PgPool, trip: String) -> dbos::Result<()> {
     for step in STEPS {
         let (pool, id) = (pool.clone(), format!("{trip}:{step}"));
         dbos::step(step, move || {
             let (pool, id) = (pool.clone(), id.clone());
             async move {
                 // DBOS stores a step's error, and sqlx's is not serializable. The count of rows fails the run.
-                if let Err(error) = insert(&pool, id).await {
+                if let Err(error) = work.on(&pool, id).await {
                     eprintln!("DBOS step failed: {error}");
                 }
                 dbos::Result::Ok(())
@@ -199,11 +237,6 @@ async fn run_workflow(pool: PgPool, trip: String) -> dbos::Result<()> {
 
 async fn create_table(url: &str) -> Result<PgPool> {
     let pool = PgPool::connect(url).await?;
-    sqlx::query(TABLE).execute(&pool).await?;
+    sqlx::raw_sql(TABLES).execute(&pool).await?;
     Ok(pool)
-}
-
-async fn insert(pool: &PgPool, id: String) -> Result {
-    sqlx::query(BOOK).bind(id).execute(pool).await?;
-    Ok(())
 }

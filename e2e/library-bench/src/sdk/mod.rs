@@ -3,17 +3,20 @@
 mod contestants;
 mod table;
 mod wal;
+mod work;
 
 use std::{
     sync::Arc,
     time::{Duration, Instant},
 };
 
+use clap::ValueEnum as _;
 use tercet_sdk::{
     Result,
     tokio::{task::JoinSet, time::timeout},
 };
 
+pub(crate) use self::work::Work;
 use self::{
     contestants::{Contestant, Contestants, STEPS},
     table::{Figures, Table},
@@ -33,9 +36,22 @@ struct Bench {
 }
 
 pub(crate) async fn compare(postgres: &mut Postgres, options: &Options) -> Result {
-    eprintln!("starting the SDK's services and DBOS");
+    for work in Work::value_variants() {
+        if options.steps.is_empty() || options.steps.contains(work) {
+            Box::pin(compare_with(*work, postgres, options)).await?;
+        }
+    }
+    println!("\n{}", table::LEGEND);
+    Ok(())
+}
+
+async fn compare_with(work: Work, postgres: &mut Postgres, options: &Options) -> Result {
+    eprintln!(
+        "starting the SDK's services and DBOS. Each step: {}",
+        work.description()
+    );
     let wal = Wal::open(postgres).await?;
-    let contestants = Box::pin(Contestants::start(postgres, &options.kafka_brokers)).await?;
+    let contestants = Box::pin(Contestants::start(work, postgres, &options.kafka_brokers)).await?;
     let mut bench = Bench {
         contestants: Arc::new(contestants),
         wal,
@@ -52,7 +68,7 @@ pub(crate) async fn compare(postgres: &mut Postgres, options: &Options) -> Resul
             bench.take_turns(callers, &mut table).await?;
         }
     }
-    table.print();
+    table.print(&work.description());
     let contestants = Arc::into_inner(bench.contestants).ok_or("a caller is still running")?;
     contestants.stop().await
 }
@@ -60,7 +76,7 @@ pub(crate) async fn compare(postgres: &mut Postgres, options: &Options) -> Resul
 impl Bench {
     /// A machine's speed drifts, so figures that are compared are measured directly after each other.
     async fn take_turns(&mut self, callers: usize, table: &mut Table) -> Result {
-        for contestant in Contestant::ALL {
+        for &contestant in self.contestants.all() {
             let name = format!("{callers} calling {}", contestant.name());
             let figures = self.measure(contestant, callers).await;
             let figures = figures.map_err(|why| format!("{name}: {why}"))?;

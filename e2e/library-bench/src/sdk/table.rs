@@ -14,18 +14,17 @@ const HEADINGS: [&str; 7] = [
     "RATIO",
     "TARGET",
 ];
-const LEGEND: &str = "\
+pub(super) const LEGEND: &str = "\
 Figures are medians of the rounds. COMMITS are those that write, per saga.
 RATIO is to DBOS: of the p50 for one caller, otherwise of the sagas per second.";
 
 /// Limits of the ratio to DBOS, by the number of callers: an upper one for one caller, otherwise a lower one.
-const TARGETS: [(usize, Contestant, f64); 6] = [
-    (1, Contestant::Local, 1.5),
-    (1, Contestant::Split, 3.5),
-    (32, Contestant::Local, 1.1),
-    (32, Contestant::Split, 0.8),
-    (128, Contestant::Local, 1.5),
-    (128, Contestant::Split, 1.0),
+const TARGETS: [(usize, Contestant, f64); 5] = [
+    (1, Contestant::Local, 1.3),
+    (32, Contestant::Local, 1.0),
+    (128, Contestant::Local, 1.0),
+    (32, Contestant::Shared, 1.9),
+    (128, Contestant::Shared, 2.0),
 ];
 
 pub(super) struct Figures {
@@ -47,13 +46,12 @@ impl Table {
             .push(figures);
     }
 
-    pub(super) fn print(&self) {
-        println!();
+    pub(super) fn print(&self, steps: &str) {
+        println!("\nEach step: {steps}");
         print_row(&HEADINGS.map(str::to_owned));
         for &(callers, contestant) in self.0.keys() {
             print_row(&self.row(callers, contestant));
         }
-        println!("\n{LEGEND}");
     }
 
     fn row(&self, callers: usize, contestant: Contestant) -> [String; 7] {
