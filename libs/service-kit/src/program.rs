@@ -102,6 +102,8 @@ pub async fn run<S: ServiceSettings, E: Error>(
         }
     };
     tercet_telemetry::log_panics();
+    // A service has one database, so the port is enough, and works without DNS.
+    tercet_postgres_liveness::match_servers_by_port();
     let grace = process.shutdown_grace;
     match serve(settings, grace, build).await {
         Ok(()) => ExitCode::SUCCESS,
