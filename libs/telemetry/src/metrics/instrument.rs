@@ -133,7 +133,7 @@ impl Histogram {
 }
 
 fn meter() -> Meter {
-    super::registry::installed();
+    super::registry::install_if_unset();
     global::meter("tercet")
 }
 

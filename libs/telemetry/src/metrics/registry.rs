@@ -1,4 +1,4 @@
-use std::sync::{LazyLock, OnceLock};
+use std::sync::{LazyLock, Once, OnceLock};
 
 use opentelemetry::global;
 use opentelemetry_sdk::Resource;
@@ -8,27 +8,26 @@ use prometheus::{Encoder, Registry, TextEncoder};
 /// For `target_info`. Not set in tests of libraries.
 static RESOURCE: OnceLock<Resource> = OnceLock::new();
 
-static REGISTRY: LazyLock<Registry> = LazyLock::new(|| {
-    let registry = Registry::new();
+static REGISTRY: LazyLock<Registry> = LazyLock::new(Registry::new);
+
+/// Exports to [`REGISTRY`].
+static PROVIDER: LazyLock<Option<SdkMeterProvider>> = LazyLock::new(|| {
     let exporter = opentelemetry_prometheus::exporter()
-        .with_registry(registry.clone())
+        .with_registry(REGISTRY.clone())
         .scope_info_enabled(false) // there is one scope only
-        .build();
-    match exporter {
-        Ok(exporter) => {
-            let resource = RESOURCE.get().cloned();
-            let provider = SdkMeterProvider::builder()
-                .with_reader(exporter)
-                .with_resource(resource.unwrap_or_else(|| Resource::builder().build()));
-            global::set_meter_provider(provider.build());
-        }
-        Err(error) => tracing::error!(%error, "cannot set up metrics"),
-    }
-    registry
+        .build()
+        .inspect_err(|error| tracing::error!(%error, "cannot set up metrics"))
+        .ok()?;
+    let resource = RESOURCE.get().cloned();
+    let provider = SdkMeterProvider::builder()
+        .with_reader(exporter)
+        .with_resource(resource.unwrap_or_else(|| Resource::builder().build()));
+    Some(provider.build())
 });
 
 /// The registry behind `/metrics`. Other collectors can be registered, too.
 pub fn registry() -> &'static Registry {
+    install_if_unset();
     &REGISTRY
 }
 
@@ -39,20 +38,32 @@ pub fn registry() -> &'static Registry {
 pub fn render() -> Result<(String, String), prometheus::Error> {
     let encoder = TextEncoder::new();
     let mut text = Vec::new();
-    encoder.encode(&REGISTRY.gather(), &mut text)?;
+    encoder.encode(&registry().gather(), &mut text)?;
     Ok((
         String::from_utf8_lossy(&text).into_owned(),
         encoder.format_type().to_owned(),
     ))
 }
 
-/// Sets the resource for `target_info`. No effect after the first use of an instrument.
+/// Replaces the global provider. The resource for `target_info` has no effect after the first use of an instrument.
 pub(crate) fn install(resource: &Resource) {
     RESOURCE.get_or_init(|| resource.clone());
-    installed();
+    set_global_provider();
 }
 
 /// Instruments bind to the provider that is installed when they are first used.
-pub(super) fn installed() {
-    LazyLock::force(&REGISTRY);
+pub(super) fn install_if_unset() {
+    static ONCE: Once = Once::new();
+    ONCE.call_once(|| {
+        // OpenTelemetry has no way to ask whether a provider is set. Its no-op is zero-sized, and a real one has state.
+        if size_of_val(&*global::meter_provider()) == 0 {
+            set_global_provider();
+        }
+    });
+}
+
+fn set_global_provider() {
+    if let Some(provider) = PROVIDER.clone() {
+        global::set_meter_provider(provider);
+    }
 }

@@ -11,4 +11,5 @@
 mod collector;
 mod export;
 mod logs;
+mod meter_provider;
 mod program;
