@@ -23,7 +23,10 @@ use rdkafka::{
 use tercet_connect::kafka::{KafkaSettings, LogLimit, Tokens, Version, is_name_character};
 use tokio::{sync::Semaphore, time::Instant};
 
-use self::{producer::Producer, slow_link::SlowLink};
+use self::{
+    producer::{Producer, SMALL_BATCH},
+    slow_link::SlowLink,
+};
 use crate::{Error, PublishError, Publisher, Record};
 
 /// Before 1.9, librdkafka could drop an acknowledged record as a duplicate.
@@ -186,7 +189,7 @@ impl KafkaPublisher {
         }
     }
 
-    /// Unless the topic lacks a leader. The question uses the next client, whose connection no record is blocking.
+    /// Unless the topic is unavailable. The question uses the next client, whose connection no record is blocking.
     fn allow_more_time(&self, producer: Arc<Producer>, topic: String, level: usize) {
         let Ok(asking) = Arc::clone(&self.asking).try_acquire_owned() else {
             return;
@@ -195,11 +198,7 @@ impl KafkaPublisher {
         let ask = move || {
             let (_asking, timeout) = (asking, link.timeout(level));
             let client = producer.patient_client(level, timeout).ok()?.client();
-            let metadata = client.fetch_metadata(Some(&topic), timeout).ok()?;
-            let partitions = metadata.topics().first()?.partitions();
-            let has_leaders =
-                !partitions.is_empty() && partitions.iter().all(|it| it.leader() >= 0);
-            has_leaders.then(|| link.needs(&topic, level))
+            slow_link::is_available(client, &topic, timeout).then(|| link.needs(&topic, level))
         };
         drop(std::thread::Builder::new().spawn(ask));
     }
@@ -245,23 +244,24 @@ impl Publisher for KafkaPublisher {
         check_topic(&record.topic)?;
         let in_use = self.producer();
         let headers = record.headers.values().map(String::len);
-        let level_max = self
+        let in_flight = self
             .link
-            .level_max(record.payload.len() + headers.sum::<usize>());
-        if level_max == 0 {
-            return self.send_in_batches(&in_use, &record).await;
-        }
-        let (level, queued_at) = (
-            self.link.level(&record.topic).min(level_max),
-            Instant::now(),
-        );
+            .enter(record.payload.len() + headers.sum::<usize>());
+        let (level_max, queued_at) = (in_flight.level_max, Instant::now());
+        let level = self.link.level(&record.topic).min(level_max);
         let timeout = self.link.timeout(level);
         let result = match level {
             0 => self.send_in_batches(&in_use, &record).await,
-            _ => {
-                self.queue(in_use.patient_client(level, timeout)?, &record, level)?
-                    .await
-            }
+            _ => match self
+                .queue(in_use.patient_client(level, timeout)?, &record, level)?
+                .await
+            {
+                // It may have shared its batch.
+                Err(PublishError::Refused(_)) if record.payload.len() < SMALL_BATCH => {
+                    Box::pin(self.send_in_batches(&in_use, &record)).await
+                }
+                result => result,
+            },
         };
         match (&result, queued_at.elapsed()) {
             (Ok(()), took) if took > self.delivery_timeout => self.link.needs(&record.topic, level),

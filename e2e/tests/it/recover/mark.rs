@@ -185,7 +185,8 @@ fn reading_all_orders_outlasts_the_statement_timeout() {
         fixture.published().await;
         fixture.stack.terminate(Part::Order(0)).await.unwrap();
         assert_eq!(
-            run(&fixture, "recover --mark order --while-running")
+            fixture
+                .tercet("recover --mark order --while-running", &[("USER", "ann")])
                 .await
                 .0,
             0

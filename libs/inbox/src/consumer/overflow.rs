@@ -26,10 +26,12 @@ const IN_TASKS_MAX: usize = 16 * 1_024;
 
 /// The weight of all partitions together, each of which may have two messages of any size: 32 MB.
 const HELD_MAX: usize = 32 * 1_024;
+/// 1 MB.
+const RAISE: usize = 1_024;
 const FULL_FOR_MAX: Duration = Duration::from_secs(1);
 
 /// Stops the polling while all partitions together hold too much. Those may all be blocked, and must not block the
-/// others. So each second without room lets one more message in.
+/// others. So each second without room raises the limit.
 #[derive(Default)]
 pub(crate) struct Ceiling {
     raised_to: usize,
@@ -41,10 +43,13 @@ impl Ceiling {
         if held <= HELD_MAX {
             self.raised_to = HELD_MAX;
         }
-        if held > self.raised_to && now - *self.full_since.get_or_insert(now) < FULL_FOR_MAX {
-            return false;
+        if held > self.raised_to {
+            if now - *self.full_since.get_or_insert(now) < FULL_FOR_MAX {
+                return false;
+            }
+            self.raised_to = held + RAISE;
         }
-        (self.raised_to, self.full_since) = (self.raised_to.max(held), None);
+        self.full_since = None;
         true
     }
 }
@@ -162,15 +167,15 @@ mod tests {
     }
 
     #[test]
-    fn full_consumer_takes_one_more_message_each_second() {
+    fn full_consumer_takes_one_more_megabyte_each_second() {
         let (mut ceiling, start) = (Ceiling::default(), Instant::now());
         for (above, millis, is_allowed) in [
             (0, 0, true),
             (900, 0, false),
             (900, 999, false),
             (900, 1_000, true),
-            (901, 1_001, false),
-            (900, 1_002, true),
+            (901 + RAISE, 1_001, false),
+            (900 + RAISE, 1_002, true),
             (0, 1_003, true),
             (900, 5_000, false),
         ] {

@@ -1,10 +1,19 @@
-//! A paused partition that moves to another member and back.
+//! Partitions that are not read for lack of room.
 
 use std::time::Duration;
 
+use rdkafka::{
+    ClientConfig,
+    producer::{FutureProducer, FutureRecord},
+};
+use tercet_inbox::{Consumer, Envelope, HandleError, Handled, Handler};
 use tercet_testbed::kafka;
+use tokio::{
+    sync::watch,
+    time::{Instant, timeout},
+};
 
-use crate::support::{Act, Script, database, effects_are, options, send, start};
+use crate::support::{Act, Script, database, effects_are, options, run, send, start};
 
 /// The client keeps a partition paused across rebalances, unless it is resumed.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -36,4 +45,53 @@ async fn paused_partition_is_read_after_it_moved_away_and_back() {
     stays.unset("waits");
     effects_are(database.pool(), KEYS * PAYLOADS.len(), 60).await;
     first.stop().await;
+}
+
+/// A handler that never returns, and counts the messages that it has got.
+struct Blocked(watch::Sender<usize>);
+
+impl Handler for Blocked {
+    async fn handle(&self, _: Envelope) -> Result<Handled, HandleError> {
+        self.0.send_modify(|it| *it += 1);
+        std::future::pending().await
+    }
+}
+
+/// The first 37 messages fill the consumer. Each further second lets two in.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: make test-all"]
+async fn full_consumer_reads_slowly_but_reaches_every_partition() {
+    let (database, topic) = (database().await, kafka::unique("inbox"));
+    kafka::create_topic(&topic, 60).await;
+    let producer: FutureProducer = ClientConfig::new()
+        .set("bootstrap.servers", kafka::brokers())
+        .create()
+        .unwrap();
+    let payload = vec![b'x'; 900_000];
+    for partition in 0..60 {
+        let record = FutureRecord::to(&topic)
+            .partition(partition)
+            .key("k")
+            .payload(&payload);
+        producer.send(record, Duration::ZERO).await.unwrap();
+    }
+    let (mut wide, (sender, mut got)) = (
+        options(&kafka::unique("group"), &topic, "a"),
+        watch::channel(0),
+    );
+    wide.concurrency_max = 60;
+    let began = Instant::now();
+    let _running = run(Consumer::new(
+        wide,
+        database.pool().clone(),
+        Blocked(sender),
+    ));
+    timeout(Duration::from_mins(2), got.wait_for(|it| *it >= 60))
+        .await
+        .unwrap()
+        .unwrap();
+    assert!(
+        began.elapsed() > Duration::from_secs(10),
+        "it has read without a limit"
+    );
 }

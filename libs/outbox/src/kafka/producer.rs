@@ -25,6 +25,8 @@ use tokio::time::Instant;
 use super::{Log, METADATA_TIMEOUT, slow_link::LEVELS};
 use crate::PublishError;
 
+/// The default of Kafka's Java client.
+pub(super) const SMALL_BATCH: usize = 16_384;
 /// With more records in flight, the producer is busy.
 const BUSY_ABOVE: usize = 64;
 /// It stays busy between one batch's reports and the next batch.
@@ -111,14 +113,13 @@ impl Producer {
     ) -> Result<&FutureProducer<Log>, PublishError> {
         let (slot, setting, value) = match batches {
             Batches::Large => return Ok(self.for_next_record()),
-            // The default of Kafka's Java client.
-            Batches::Small => (&self.small, "batch.size", "16384"),
-            Batches::Single => (&self.single, "batch.num.messages", "1"),
+            Batches::Small => (&self.small, "batch.size", SMALL_BATCH),
+            Batches::Single => (&self.single, "batch.num.messages", 1),
         };
-        self.client_in(slot, &[(setting, value)])
+        self.client_in(slot, &[(setting, &value.to_string())])
     }
 
-    /// It sends each record alone, with the `timeout` of this `level`.
+    /// It sends small batches, with the `timeout` of this `level`.
     pub(super) fn patient_client(
         &self,
         level: usize,
@@ -129,7 +130,7 @@ impl Producer {
         self.client_in(
             slot,
             &[
-                ("batch.num.messages", "1"),
+                ("batch.size", &SMALL_BATCH.to_string()),
                 ("message.timeout.ms", millis),
                 ("socket.timeout.ms", "300000"),
             ],

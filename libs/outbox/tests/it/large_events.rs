@@ -135,7 +135,7 @@ async fn only_the_event_above_the_topics_limit_is_quarantined() {
     }
 }
 
-/// Forwards requests at 1 Mbit/s over all connections. The broker's answers name the proxy's port as its own.
+/// Forwards requests at 256 kbit/s over all connections. The broker's answers name the proxy's port as its own.
 async fn forward_slowly(mut client: TcpStream, link: Arc<Mutex<()>>) -> io::Result<()> {
     let mut broker = TcpStream::connect(kafka::brokers()).await?;
     let [real, own] =
@@ -146,7 +146,7 @@ async fn forward_slowly(mut client: TcpStream, link: Arc<Mutex<()>>) -> io::Resu
         let mut bytes = vec![0; 2_500];
         while let length @ 1.. = requests.read(&mut bytes).await? {
             let _in_use = link.lock().await;
-            sleep(Duration::from_micros(8 * length as u64)).await;
+            sleep(Duration::from_micros(32 * length as u64)).await;
             to_broker.write_all(&bytes[..length]).await?;
         }
         Ok(())
@@ -167,7 +167,7 @@ async fn forward_slowly(mut client: TcpStream, link: Arc<Mutex<()>>) -> io::Resu
     tokio::select! { ended = up => ended, ended = down => ended }
 }
 
-/// The large event takes 5 s, and the small ones together as long.
+/// The large event takes 5 s, and the small ones together 12 s.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: make test-all"]
 async fn events_cross_a_link_that_is_slower_than_the_delivery_timeout() {
@@ -186,7 +186,7 @@ async fn events_cross_a_link_that_is_slower_than_the_delivery_timeout() {
     let (relay, _) = Relay::new(database.pool(), publisher, options("r")).unwrap();
     let stop = CancellationToken::new();
     let running = tokio::spawn(relay.run(stop.clone()));
-    for (events, bytes) in [(1, 600_000), (500, 1_000)] {
+    for (events, bytes) in [(30, 12_000), (1, 150_000)] {
         append(database.pool(), &topic, events, bytes).await;
         all_published(database.pool(), SOON).await;
     }
@@ -196,6 +196,6 @@ async fn events_cross_a_link_that_is_slower_than_the_delivery_timeout() {
         TopicContents::read(&topic, &kafka::brokers())
             .await
             .events(),
-        501
+        31
     );
 }
