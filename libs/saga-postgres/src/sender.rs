@@ -49,6 +49,8 @@ const SEND_AFTER_SHUTDOWN: Duration = Duration::from_secs(2);
 /// The pauses in milliseconds before each time that an outcome is asked for. Together they are shorter than the default
 /// wait for its event.
 const ASK_AFTER_MS: [u64; 7] = [0, 20, 40, 80, 160, 320, 640];
+/// For a participant whose acks are slow. A shutdown waits for them.
+const ASK_FOR_MAX: Duration = Duration::from_secs(2);
 
 /// The part of the engine that calls participants.
 pub(crate) struct Sender {
@@ -204,9 +206,10 @@ impl Sender {
     /// answer, because a participant may report an error only once. The acks in between are not saved, and count as no
     /// attempts. When other commands need the place, the saga's timer asks instead.
     async fn ask_while_events_are_late(&self, command: &Command) -> Option<Result<Ack, CallError>> {
+        let until = Instant::now() + ASK_FOR_MAX;
         for pause in ASK_AFTER_MS.map(Duration::from_millis) {
             let are_late = self.gate.window().events_are_late(Instant::now());
-            if !are_late || self.places.available_permits() == 0 {
+            if !are_late || self.places.available_permits() == 0 || Instant::now() > until {
                 break;
             }
             sleep(pause).await;

@@ -16,7 +16,11 @@ use tercet_service_kit::{
     startup::Application,
 };
 use tercet_statements::solo::is_conflict;
-use tokio::{sync::Mutex, task::JoinHandle, time::timeout};
+use tokio::{
+    sync::Mutex,
+    task::JoinHandle,
+    time::{sleep, timeout},
+};
 use uuid::Uuid;
 
 use crate::{
@@ -32,6 +36,8 @@ use crate::{
 /// Between two looks at a saga, in case it gets stuck or another replica finishes it. The pause doubles from the
 /// first to the second.
 const PAUSES: [Duration; 2] = [Duration::from_millis(50), Duration::from_millis(500)];
+/// In a shutdown, commands that still wait for a connection or a lock after this time are left to their sagas' timers.
+const QUEUED_GRACE: Duration = Duration::from_secs(5);
 
 /// A [`Service`](crate::Service) that has started. End it with [`stop`](Self::stop): a crash loses nothing either, but
 /// its sagas then wait for their timers.
@@ -60,9 +66,19 @@ impl Running {
         host: Host,
     ) -> Self {
         let log = |error: &Ended| tracing::error!(error = chain(error), "service failed");
+        let (grpc_addr, solo, begun) = (application.grpc_addr, host.solo.clone(), shutdown.begun());
+        let end_queues = async move {
+            begun.cancelled().await;
+            sleep(QUEUED_GRACE).await;
+            solo.close();
+            std::future::pending().await
+        };
+        let run = async {
+            tokio::select! { ended = application.run() => ended, never = end_queues => never }
+        };
         Self {
-            grpc_addr: application.grpc_addr,
-            tasks: Mutex::new(Some(tokio::spawn(application.run().inspect_err(log)))),
+            grpc_addr,
+            tasks: Mutex::new(Some(tokio::spawn(run.inspect_err(log)))),
             shutdown,
             db,
             starts: Starts::new(engine.clone(), host.clone()),

@@ -27,7 +27,6 @@ use tercet_service_kit::{
     shutdown::Shutdown,
     startup::Startup,
 };
-use tokio::time::sleep;
 use tokio_util::task::TaskTracker;
 
 use crate::{
@@ -46,8 +45,6 @@ use crate::{
 };
 
 const SHUTDOWN_GRACE: Duration = Duration::from_secs(20);
-/// In a shutdown, commands that still wait for a connection or a lock after this time are left to their sagas' timers.
-const QUEUED_GRACE: Duration = Duration::from_secs(5);
 /// Beside the pool, for the sagas' transitions.
 const OUTCOME_CONNECTIONS: u32 = 2;
 
@@ -140,18 +137,6 @@ pub(crate) async fn start(mut service: Service) -> Result<Running> {
 
 /// Before the workers stop, so that the relay still publishes their replies.
 fn finish_handlers(startup: &mut Startup, host: &Host) {
-    let (solo, shutdown) = (host.solo.clone(), startup.shutdown.clone());
-    startup.tasks.spawn("queued-commands", async move {
-        shutdown.intake().cancelled().await;
-        if shutdown
-            .workers()
-            .run_until_cancelled(sleep(QUEUED_GRACE))
-            .await
-            .is_some()
-        {
-            solo.close();
-        }
-    });
     let (host, intake) = (host.clone(), startup.shutdown.intake());
     startup.tasks.intake("handlers", async move {
         intake.cancelled().await;

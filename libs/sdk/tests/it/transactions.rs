@@ -420,3 +420,18 @@ async fn fault_test_finds_a_tenant_in_shared_transactions() {
         "{error}"
     );
 }
+
+#[tokio::test]
+async fn shutdown_does_not_wait_for_a_lock() {
+    let bank = Bank::new("read committed").await;
+    let (desk, lock) = (bank.desk(no_errors(), |_| ()).await, bank.lock().await);
+    let sagas = start::<Plain>(&desk, 2, BLOCK).await;
+    bank.until_waiting("advisory", 2).await;
+    desk.stop().await.unwrap();
+    drop(lock);
+    let next = bank.desk(no_errors(), |_| ()).await;
+    for id in sagas {
+        until_status(&next, id, "COMPLETED").await;
+    }
+    stop([next]).await;
+}
