@@ -183,6 +183,10 @@ impl Running {
     pub(crate) async fn finished_with(&self, id: Uuid, pauses: [Duration; 2]) -> Result<SagaView> {
         let [mut pause, pause_max] = pauses;
         let mut watch = self.engine.watch(id);
+        // Without a broker, its replies come to this process, so a look before its end would be in vain.
+        if !self.host.has_broker && self.engine.is_moving(id) {
+            let _ = timeout(pause_max, watch.settled()).await;
+        }
         loop {
             let saga = self.saga(id).await?;
             if saga.command_id.is_none() || saga.stuck_reason.is_some() {

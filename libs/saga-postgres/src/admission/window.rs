@@ -112,6 +112,10 @@ impl Window {
         self.size(now).saturating_sub(self.in_progress(now))
     }
 
+    pub(crate) fn has(&self, saga_id: Uuid) -> bool {
+        self.sagas.contains_key(&saga_id)
+    }
+
     pub(crate) fn in_progress(&self, now: Instant) -> usize {
         self.count(now, |step| step.sagas)
     }

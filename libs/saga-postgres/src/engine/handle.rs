@@ -135,6 +135,11 @@ impl<S, P> Engine<S, P> {
         self.parts.transitions.watchers.add(id)
     }
 
+    /// Whether this engine has lately queued a command of this saga, and has not seen it settle. It costs no query.
+    pub fn is_moving(&self, saga_id: Uuid) -> bool {
+        self.parts.gate.window().has(saga_id)
+    }
+
     /// Compensates a saga in the caller's transaction, if that is still possible: see the judgement. Locks
     /// the saga's row; the caller locks its subject afterwards, never before.
     ///

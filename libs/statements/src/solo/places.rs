@@ -1,6 +1,6 @@
 //! Divides a pool among kinds of work.
 //!
-//! One connection stays free for the libraries. Of the others, a third are only for kinds that have none yet.
+//! One connection stays free for the libraries. Two more, or one in a small pool, are only for kinds that have none yet.
 
 use std::sync::Arc;
 
@@ -32,7 +32,11 @@ impl Places {
         let shared = Shared {
             count,
             all: Arc::new(Semaphore::new(count)),
-            further: Arc::new(Semaphore::new((count - 1) * 2 / 3)),
+            further: Arc::new(Semaphore::new(
+                (count / 2)
+                    .min(count.saturating_sub(2))
+                    .max(count.saturating_sub(3)),
+            )),
             waiting: Arc::default(),
         };
         Self {
