@@ -53,6 +53,7 @@ pub struct Running {
     db: PgPool,
     engine: Engine,
     host: Host,
+    cancels: Host,
     starts: Starts,
 }
 
@@ -81,7 +82,8 @@ impl Running {
             tasks: Mutex::new(Some(tokio::spawn(run.inspect_err(log)))),
             shutdown,
             db,
-            starts: Starts::new(engine.clone(), host.clone()),
+            starts: Starts::new(engine.clone(), host.for_other_work()),
+            cancels: host.for_other_work(),
             engine,
             host,
         }
@@ -163,7 +165,7 @@ impl Running {
     pub async fn cancel(&self, id: Uuid, why: Failure) -> Result<bool> {
         let found = admin::find(&mut *self.host.pool.acquire().await?, id).await?;
         let saga_id = found.map_or(id, |saga| saga.saga_id);
-        let (host, engine) = (self.host.clone(), self.engine.clone());
+        let (host, engine) = (self.cancels.clone(), self.engine.clone());
         let cancel = async move { cancel(&host, &engine, saga_id, &why).await };
         let cancel = Box::pin(async { owned(cancel).await? });
         self.host.reported("saga-cancel", cancel).await

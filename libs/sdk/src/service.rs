@@ -164,7 +164,7 @@ impl Service {
             .iter()
             .flat_map(Definition::steps_without_error_limit)
         {
-            tracing::warn!(
+            tracing::info!(
                 saga = S::NAME,
                 step,
                 "the default of 12 errors does not end a step with its own budget; for that limit, use Step::attempts_max"

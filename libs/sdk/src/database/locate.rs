@@ -35,11 +35,14 @@ pub(super) async fn schema(session: &mut Session, service: &str) -> Attempt<Loca
 
     // An administrator who has created the schema and named it asks for exactly that.
     let is_certain = own.contains(&schema) || named.is_some_and(|it| all.contains(it));
-    // That of another tenant stands beside a schema which exists, and which is not in this path.
+    // That of another tenant stands beside a schema that was created for it, and which is not in this path.
     let is_of_another_path = |it: &String| {
         all.iter()
-            .any(|other| !path.contains(other) && beside(other) == *it)
+            .any(|other| other != "public" && !path.contains(other) && beside(other) == *it)
     };
+    if !is_certain && !own.is_empty() {
+        tracing::warn!(schema, others = ?own, "this service is new in its schema, and has run in others");
+    }
     let earlier = own
         .into_iter()
         .find(|it| !is_of_another_path(it))

@@ -49,7 +49,7 @@ impl Commands {
             let executor = Executor {
                 named: named.clone(),
                 host: Host {
-                    solo: host.solo.other_kind(),
+                    solo: host.solo.other_kind().without_queue_timeout(),
                     ..host.clone()
                 },
                 state: state.clone(),

@@ -10,7 +10,7 @@ use tercet_statements::solo::Turn;
 use tracing::Span;
 
 use super::{
-    host::{Answer, Host, Route},
+    host::{Answer, Host, Lent, Route},
     rules::Forward,
     store,
 };
@@ -25,6 +25,7 @@ pub struct Decision {
     tx: Transaction,
     command: OpenCommand,
     host: Host,
+    lent: Option<Lent>,
     turn: Turn,
 }
 
@@ -42,6 +43,7 @@ impl Decision {
                 tx: host.participant.adopt(tx),
                 command: command.clone(),
                 host: host.clone(),
+                lent: None,
                 turn,
             }
             .lock()
@@ -66,7 +68,7 @@ impl Decision {
             Err(error) => return Err(error.into()),
         }
         store::end_wait(tx.conn(), command).await?;
-        self.host.lend(tx.conn(), 1).await?;
+        self.lent = Some(self.host.lend(tx.conn(), 1).await?);
         Ok(Some(self))
     }
 
@@ -94,6 +96,7 @@ impl Decision {
             command,
             host,
             turn,
+            lent,
         } = self;
         let answer = Answer {
             command,
@@ -106,7 +109,9 @@ impl Decision {
         let reporter = host.clone();
         let finish = async move {
             let _turn = turn;
-            let replied = host.take_back_and_reply(&mut tx, 1, vec![answer]).await;
+            let replied = host
+                .take_back_and_reply(&mut tx, lent.ok_or("it was not locked")?, vec![answer])
+                .await;
             tx.commit("participant.decide", replied).await
         };
         let finish = Box::pin(finish);

@@ -4,7 +4,7 @@ use serde_json::Value;
 use sqlx::PgConnection;
 use tercet_batching::{Batch, Job};
 use tercet_participant::{Ack, Direction, Transaction, lock_step};
-use tercet_statements::solo::Turn;
+use tercet_statements::solo::{Backend, Turn};
 use tracing::Instrument as _;
 use uuid::Uuid;
 
@@ -110,7 +110,8 @@ impl Executor {
             // The saga's timer would change its row during every try of a slow handler.
             store::lock_saga(tx.conn(), job.item.key.saga_id).await?;
         }
-        self.run_handlers(tx.conn(), jobs.len(), due, &mut answers)
+        let lent = self.host.lend(tx.conn(), jobs.len()).await?;
+        self.run_handlers(tx.conn(), lent.backend, due, &mut answers)
             .await?;
         // Under load, the sagas' own rows cost far less in the engine's batches, and cause no conflicts there.
         if let ([job], [only]) = (jobs, answers.as_mut_slice())
@@ -122,9 +123,7 @@ impl Executor {
         {
             only.route = Route::AfterCommit;
         }
-        self.host
-            .take_back_and_reply(tx, jobs.len(), answers)
-            .await?;
+        self.host.take_back_and_reply(tx, lent, answers).await?;
         Ok(acks)
     }
 
@@ -156,11 +155,10 @@ impl Executor {
     async fn run_handlers(
         &self,
         conn: &mut PgConnection,
-        commands: usize,
+        backend: Backend,
         due: Vec<Due<'_>>,
         answers: &mut Vec<Answer>,
     ) -> Result {
-        let backend = self.host.lend(conn, commands).await?;
         for (job, result) in due {
             let call = OutsideCall::new(&job.item, &self.state, result);
             let reply = self

@@ -186,6 +186,7 @@ pub(crate) async fn contained<T>(code: impl Future<Output = Result<T>>) -> Resul
 pub(super) fn of_author(error: &Error) -> Error {
     match sqlstate(error.get_ref()).as_deref() {
         Some("40001" | "40P01") => Interrupted::Conflict(error.to_string()).into(),
+        None if error.is_conflict() => Interrupted::Blocked.into(),
         _ => error.to_string().into(),
     }
 }

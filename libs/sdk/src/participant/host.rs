@@ -41,6 +41,13 @@ pub(crate) struct Host {
     pub(crate) has_broker: bool,
 }
 
+/// A transaction that the author's code has.
+#[derive(Clone, Copy)]
+pub(super) struct Lent {
+    pub(super) backend: Backend,
+    commands: usize,
+}
+
 /// How a reply reaches its saga.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Route {
@@ -100,6 +107,14 @@ impl Answer {
 }
 
 impl Host {
+    /// With its own share of the connections.
+    pub(crate) fn for_other_work(&self) -> Self {
+        Self {
+            solo: self.solo.other_kind(),
+            ..self.clone()
+        }
+    }
+
     /// Shows a write in the service's health, although the application's task has no board.
     pub(crate) async fn reported<T>(
         &self,
@@ -131,20 +146,23 @@ impl Host {
 
     /// Before the author's code gets the transaction of so many commands. In a batch, a savepoint for each would double
     /// the round trips. If a statement fails there, so does the batch, and each command runs again alone.
-    pub(super) async fn lend(&self, conn: &mut PgConnection, commands: usize) -> Result<Backend> {
+    pub(super) async fn lend(&self, conn: &mut PgConnection, commands: usize) -> Result<Lent> {
         let then = if commands == 1 {
             "SAVEPOINT tercet_handler"
         } else {
             "SET LOCAL lock_timeout = 50"
         };
-        Ok(self.solo.settings().lend(conn, then).await?)
+        Ok(Lent {
+            backend: self.solo.settings().lend(conn, then).await?,
+            commands,
+        })
     }
 
     /// After that code has returned. The local steps that its replies cause still have what it has set, such as a tenant.
     pub(super) async fn take_back_and_reply(
         &self,
         tx: &mut Transaction,
-        commands: usize,
+        Lent { backend, commands }: Lent,
         answers: Vec<Answer>,
     ) -> Result {
         let continues = self.engine.is_some() && answers.iter().any(|it| it.may_cause_local_step);
@@ -153,7 +171,11 @@ impl Host {
         } else {
             ""
         };
-        match self.take_back(tx.conn(), release, continues).await {
+        match self
+            .solo
+            .watch_statement(backend, self.take_back(tx.conn(), release, continues))
+            .await
+        {
             // A failed statement, such as an insert that meets a unique constraint, aborts a transaction. The savepoint
             // lets a refusal be stored all the same.
             Err(sqlx::Error::Database(error))
@@ -179,9 +201,9 @@ impl Host {
         }
         self.reply(tx, answers).await?;
         if continues {
+            let close = self.solo.settings().close(tx.conn());
             self.solo
-                .settings()
-                .close(tx.conn())
+                .watch_statement(backend, close)
                 .await
                 .map_err(|it| of_author(&it.into()))?;
         }

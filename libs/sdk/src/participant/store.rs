@@ -134,32 +134,6 @@ pub(super) async fn read_progress(pool: &PgPool, command: &OpenCommand) -> sqlx:
     })
 }
 
-pub(super) fn begin_attempts(
-    statement: &mut Statement,
-    commands: &[OpenCommand],
-    attempt: i32,
-    lease: Duration,
-) {
-    let columns = commands
-        .iter()
-        .map(|it| (it.saga_id, &*it.step, it.direction.as_str()));
-    let (sagas, steps, directions): (Vec<_>, Vec<_>, Vec<_>) = columns.collect();
-    let upsert = statement.with(
-        "attempts_begun AS (
-             INSERT INTO outside_calls SELECT *, $4, clock_timestamp() + make_interval(secs => $5)
-               FROM unnest($1::uuid[], $2::text[], $3::text[])
-                 ON CONFLICT (saga_id, step) DO UPDATE
-                SET (direction, attempt, running_until, error, refusal)
-                  = (excluded.direction, excluded.attempt, excluded.running_until, NULL, NULL))",
-    );
-    upsert
-        .bind(sagas)
-        .bind(steps)
-        .bind(directions)
-        .bind(attempt)
-        .bind(lease.as_secs_f64());
-}
-
 /// Locks the guards, and ends these attempts. Returns their sagas, except where the lease has expired, and another
 /// attempt has begun.
 pub(super) async fn end_attempts(
@@ -197,4 +171,30 @@ pub(super) async fn end_attempts(
         .bind(refusals)
         .fetch_all(conn)
         .await
+}
+
+pub(super) fn begin_attempts(
+    statement: &mut Statement,
+    commands: &[OpenCommand],
+    attempt: i32,
+    lease: Duration,
+) {
+    let columns = commands
+        .iter()
+        .map(|it| (it.saga_id, &*it.step, it.direction.as_str()));
+    let (sagas, steps, directions): (Vec<_>, Vec<_>, Vec<_>) = columns.collect();
+    let upsert = statement.with(
+        "attempts_begun AS (
+             INSERT INTO outside_calls SELECT *, $4, clock_timestamp() + make_interval(secs => $5)
+               FROM unnest($1::uuid[], $2::text[], $3::text[])
+                 ON CONFLICT (saga_id, step) DO UPDATE
+                SET (direction, attempt, running_until, error, refusal)
+                  = (excluded.direction, excluded.attempt, excluded.running_until, NULL, NULL))",
+    );
+    upsert
+        .bind(sagas)
+        .bind(steps)
+        .bind(directions)
+        .bind(attempt)
+        .bind(lease.as_secs_f64());
 }

@@ -435,3 +435,31 @@ async fn shutdown_does_not_wait_for_a_lock() {
     }
     stop([next]).await;
 }
+
+#[tokio::test]
+async fn sagas_reach_a_lock_that_is_never_free() {
+    let bank = Bank::new("read committed").await;
+    let desk = bank.desk(no_errors(), |_| ()).await;
+    let writer = async || loop {
+        bank.run("SELECT pg_advisory_xact_lock(1), pg_sleep(0.3)")
+            .await;
+    };
+    tokio::select! {
+        _ = join_all((0..3).map(|_| writer())) => {}
+        () = complete::<Plain>(&desk, 60, BLOCK) => {}
+    }
+    stop([desk]).await;
+}
+
+#[tokio::test]
+async fn deferred_trigger_that_waits_for_a_lock_stops_no_other_saga() {
+    let bank = Bank::new("read committed").await;
+    let desk = bank.desk(no_errors(), |_| ()).await;
+    let lock = bank.0.pool().begin_with("BEGIN; LOCK seen").await.unwrap();
+    let blocked = start::<Plain>(&desk, 10, AS_TENANT).await;
+    bank.until_waiting("relation", 5).await;
+    complete::<Plain>(&desk, 1, "SELECT").await;
+    drop(lock);
+    end(&desk, blocked, "COMPLETED").await;
+    stop([desk]).await;
+}

@@ -14,23 +14,26 @@ mod settings;
 
 use std::{error::Error, iter::successors, sync::Arc, time::Duration};
 
-use sqlx::{PgPool, Postgres, Transaction, error::DatabaseError};
+use sqlx::{AssertSqlSafe, Executor as _, PgPool, Postgres, Transaction, error::DatabaseError};
 use tokio::{
     sync::watch,
     time::{Instant, sleep, timeout},
 };
 
-use self::places::{Place, Places};
+use self::places::{Demand, Place, Places};
 pub use self::settings::{Backend, Isolation, Settings};
 
 /// How often slow code is checked for a lock, while others wait for a connection.
 const CHECK_EVERY: Duration = Duration::from_millis(50);
+/// A wait for a lock is given up for the sake of a retry only after this time.
+const WAIT_BESIDE_RETRIES: Duration = Duration::from_secs(3);
+const QUEUE_TIMEOUT: Duration = Duration::from_mins(1);
 const PAUSE_MIN: Duration = Duration::from_millis(4);
 const PAUSE_MAX: Duration = Duration::from_secs(3);
 
 tokio::task_local! {
     /// Set within [`Solo::run`]. Any other transaction cannot be repeated, so it keeps its connection.
-    static IS_REPEATABLE: ();
+    static IS_FIRST_OF_KIND: bool;
 }
 
 /// What the application's code gets.
@@ -43,7 +46,7 @@ pub struct Options {
     pub isolation: watch::Receiver<Isolation>,
     /// Zero for none. Default: that of the role, or else 30 s.
     pub statement_timeout: Option<Duration>,
-    /// For one run of the code. Its wait for a connection and its retries may take as long. Default: a minute.
+    /// For one run of the code. Its retries may take as long. Default: a minute.
     pub timeout: Duration,
 }
 
@@ -76,6 +79,8 @@ pub enum Interrupted {
 /// Whether the transaction has only met another one, and is worth running again.
 pub fn is_conflict(error: &(dyn Error + 'static)) -> bool {
     successors(Some(error), |it| (*it).source()).any(|cause| {
+        let inner = cause.downcast_ref().and_then(std::io::Error::get_ref);
+        let cause = inner.map_or(cause, |it| it);
         let code = cause
             .downcast_ref::<Box<dyn DatabaseError>>()
             .and_then(|it| it.code());
@@ -103,6 +108,7 @@ pub struct Turn {
 pub struct Solo {
     pool: PgPool,
     places: Places,
+    queue_timeout: Duration,
     settings: Arc<Settings>,
     options: Arc<Options>,
 }
@@ -112,6 +118,7 @@ impl Solo {
     pub async fn new(pool: &PgPool, options: Options) -> sqlx::Result<Self> {
         Ok(Self {
             pool: pool.clone(),
+            queue_timeout: QUEUE_TIMEOUT,
             places: Places::new(pool.options().get_max_connections() as usize),
             settings: Arc::new(Settings::read(pool, &options).await?),
             options: Arc::new(options),
@@ -127,6 +134,15 @@ impl Solo {
         }
     }
 
+    /// Its transactions wait for their turn however long that takes. Otherwise they fail after a minute.
+    #[must_use]
+    pub fn without_queue_timeout(self) -> Self {
+        Self {
+            queue_timeout: Duration::MAX,
+            ..self
+        }
+    }
+
     /// The statements that change a transaction's settings.
     pub fn settings(&self) -> &Settings {
         &self.settings
@@ -134,7 +150,10 @@ impl Solo {
 
     /// About the longest time of a [`run`](Self::run): its retries, a handler, and the steps after it.
     pub fn duration_max(&self) -> Duration {
-        self.options.timeout.saturating_mul(3)
+        self.options
+            .timeout
+            .saturating_mul(3)
+            .saturating_add(QUEUE_TIMEOUT * 2)
     }
 
     /// Whether several transactions are running.
@@ -153,10 +172,10 @@ impl Solo {
         work: impl Fn(Transaction<'static, Postgres>, Turn) -> F,
         is_retried: impl Fn(&E) -> bool,
     ) -> Result<T, E> {
-        let (first, limit) = (Instant::now(), self.options.timeout);
+        let (mut first, limit) = (None, self.options.timeout);
         let (mut pause, mut conflict) = (Duration::ZERO, None);
         loop {
-            let place = timeout(limit.saturating_sub(first.elapsed()), self.places.take()).await;
+            let place = timeout(self.queue_timeout, self.places.take(conflict.is_some())).await;
             let place = match place.unwrap_or(Err(sqlx::Error::PoolTimedOut)) {
                 Ok(place) => Arc::new(place),
                 Err(error) => return Err(conflict.unwrap_or_else(|| error.into())),
@@ -168,8 +187,13 @@ impl Solo {
                 has_one_snapshot: isolation != Isolation::ReadCommitted,
                 _place: Arc::clone(&place),
             };
-            match IS_REPEATABLE.scope((), Box::pin(work(tx, turn))).await {
-                Err(error) if is_retried(&error) && first.elapsed() < limit => {
+            match IS_FIRST_OF_KIND
+                .scope(place.is_first_of_kind, Box::pin(work(tx, turn)))
+                .await
+            {
+                Err(error)
+                    if is_retried(&error) && first.get_or_insert(began).elapsed() < limit =>
+                {
                     conflict = Some(error)
                 }
                 result => return result,
@@ -194,11 +218,15 @@ impl Solo {
         is_retried: impl Fn(&E) -> bool,
     ) -> Result<T, E> {
         let whole = |mut tx: Transaction<'static, Postgres>, _| async move {
-            self.settings.open(&mut tx).await?;
-            let (result, mut tx) = work(tx).await;
+            let backend = self.settings.open(&mut tx).await?;
+            let (mut result, mut tx) = work(tx).await;
             if result.is_ok() {
-                self.settings.close(&mut tx).await?;
-            } else {
+                let closed = self
+                    .watch_statement(backend, self.settings.close(&mut tx))
+                    .await;
+                result = closed.map_err(E::from).and(result);
+            }
+            if result.is_err() {
                 self.settings.abandon(&mut tx).await;
             }
             tercet_crash_point::commit(name, tx, result).await
@@ -221,33 +249,45 @@ impl Solo {
                 blocked.map_or(Interrupted::TimedOut(limit), |()| Interrupted::Blocked)
             }
         };
-        // If this fails, the rollback waits for the statement's end.
-        self.ask("SELECT pg_cancel_backend($1)", backend).await;
+        // Only the role that has logged in may cancel. If that fails, the rollback waits for the statement's end.
+        let cancel = format!(
+            "SET LOCAL ROLE NONE; SELECT pg_cancel_backend({})",
+            backend.0
+        );
+        let _ = self.pool.execute(AssertSqlSafe(cancel)).await;
         Err(why)
     }
 
+    /// [`watch`](Self::watch) for a statement that runs the application's deferred triggers.
+    pub async fn watch_statement(
+        &self,
+        backend: Backend,
+        statement: impl Future<Output = sqlx::Result<()>>,
+    ) -> sqlx::Result<()> {
+        self.watch(backend, statement)
+            .await
+            .map_err(|why| sqlx::Error::Io(std::io::Error::other(why)))?
+    }
+
     /// Returns when the session has waited for a lock for longer than it has worked, and its connection is wanted.
-    async fn blocks_others(&self, backend: Backend) {
+    async fn blocks_others(&self, Backend(pid): Backend) {
         let (began, mut worked) = (Instant::now(), CHECK_EVERY);
-        let is_repeatable = IS_REPEATABLE.try_with(|()| ()).is_ok();
         loop {
             sleep(CHECK_EVERY).await;
-            if !is_repeatable || !self.places.are_wanted() {
-                continue;
+            match IS_FIRST_OF_KIND.try_with(|it| self.places.demand(*it)) {
+                Ok(Demand::Urgent) => {}
+                Ok(Demand::Retries) if began.elapsed() > WAIT_BESIDE_RETRIES => {}
+                _ => continue,
             }
-            if !Box::pin(self.ask("SELECT pg_blocking_pids($1) <> '{}'", backend)).await {
+            let is_blocked = sqlx::query_scalar("SELECT pg_blocking_pids($1) <> '{}'").bind(pid);
+            if !Box::pin(is_blocked.fetch_one(&self.pool))
+                .await
+                .unwrap_or(false)
+            {
                 worked = began.elapsed();
             } else if began.elapsed() > worked * 2 {
                 return;
             }
         }
-    }
-
-    async fn ask(&self, sql: &'static str, Backend(pid): Backend) -> bool {
-        sqlx::query_scalar(sql)
-            .bind(pid)
-            .fetch_one(&self.pool)
-            .await
-            .unwrap_or(false)
     }
 }

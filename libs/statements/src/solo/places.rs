@@ -7,7 +7,20 @@ use std::sync::Arc;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
 /// The right to use one connection.
-pub(super) type Place = [OwnedSemaphorePermit; 2];
+#[derive(Debug)]
+pub(super) struct Place {
+    pub(super) is_first_of_kind: bool,
+    _permits: [OwnedSemaphorePermit; 2],
+}
+
+/// Who waits for a place.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Demand {
+    None,
+    /// They probably wait for a lock too.
+    Retries,
+    Urgent,
+}
 
 #[derive(Clone, Debug)]
 pub(super) struct Places {
@@ -22,8 +35,9 @@ struct Shared {
     all: Arc<Semaphore>,
     /// The second and later places of all kinds.
     further: Arc<Semaphore>,
-    /// Each caller that waits holds a clone.
+    /// Each caller that waits holds a clone of one of these.
     waiting: Arc<()>,
+    retrying: Arc<()>,
 }
 
 impl Places {
@@ -38,6 +52,7 @@ impl Places {
                     .max(count.saturating_sub(3)),
             )),
             waiting: Arc::default(),
+            retrying: Arc::default(),
         };
         Self {
             first: Arc::new(Semaphore::new(1)),
@@ -52,15 +67,22 @@ impl Places {
         }
     }
 
-    pub(super) async fn take(&self) -> sqlx::Result<Place> {
-        let _waiting = Arc::clone(&self.shared.waiting);
-        let of_kind = tokio::select! {
+    pub(super) async fn take(&self, is_retry: bool) -> sqlx::Result<Place> {
+        let _waiting = Arc::clone(if is_retry {
+            &self.shared.retrying
+        } else {
+            &self.shared.waiting
+        });
+        let (of_kind, is_first_of_kind) = tokio::select! {
             biased;
-            place = Arc::clone(&self.first).acquire_owned() => place,
-            place = Arc::clone(&self.shared.further).acquire_owned() => place,
+            place = Arc::clone(&self.first).acquire_owned() => (place, true),
+            place = Arc::clone(&self.shared.further).acquire_owned() => (place, false),
         };
         match (of_kind, Arc::clone(&self.shared.all).acquire_owned().await) {
-            (Ok(of_kind), Ok(of_all)) => Ok([of_kind, of_all]),
+            (Ok(of_kind), Ok(of_all)) => Ok(Place {
+                is_first_of_kind,
+                _permits: [of_kind, of_all],
+            }),
             _ => Err(sqlx::Error::PoolClosed),
         }
     }
@@ -69,9 +91,22 @@ impl Places {
         self.shared.count - self.shared.all.available_permits()
     }
 
-    /// Also during a shutdown, which must not wait for a lock.
-    pub(super) fn are_wanted(&self) -> bool {
-        Arc::strong_count(&self.shared.waiting) > 1 || self.shared.all.is_closed()
+    /// A transaction that gives up its place also loses its position in the lock's queue. On a row that is always busy,
+    /// none would ever get to the front. So one of each kind stays, unless no connection at all is left.
+    pub(super) fn demand(&self, is_first_of_kind: bool) -> Demand {
+        let Shared {
+            all,
+            waiting,
+            retrying,
+            ..
+        } = &*self.shared;
+        match [waiting, retrying].map(|it| Arc::strong_count(it) > 1) {
+            _ if all.is_closed() => Demand::Urgent,
+            _ if is_first_of_kind && all.available_permits() > 0 => Demand::None,
+            [true, _] => Demand::Urgent,
+            [false, true] if !is_first_of_kind => Demand::Retries,
+            [false, _] => Demand::None,
+        }
     }
 
     pub(super) fn close(&self) {

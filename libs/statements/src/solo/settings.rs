@@ -155,14 +155,10 @@ impl Settings {
     }
 
     /// [`lend`](Self::lend) and [`suspend`](Self::suspend), for a transaction that may come to the application's code.
-    pub(super) async fn open(&self, conn: &mut PgConnection) -> sqlx::Result<()> {
-        run(
+    pub(super) async fn open(&self, conn: &mut PgConnection) -> sqlx::Result<Backend> {
+        self.lend(
             conn,
-            &[
-                &self.application,
-                &self.suspend,
-                "SET LOCAL lock_timeout = 100",
-            ],
+            &format!("{}; SET LOCAL lock_timeout = 100", self.suspend),
         )
         .await
     }
