@@ -30,7 +30,7 @@ pub struct StepOutline {
     pub name: &'static str,
     /// Where it stands relative to the pivot.
     pub class: Class,
-    /// It runs in the saga's own database.
+    /// It sends no command: it runs in the saga's own database, or is a delay.
     pub is_local: bool,
     /// A command or a local step undoes it.
     pub has_undo: bool,
@@ -46,12 +46,15 @@ impl Outline {
     ) -> Self {
         let outline = |step: &Step<S>| {
             // A later step may unwrap what the saga has yet to learn. Its participant is unknown then.
-            let command = catch_unwind(AssertUnwindSafe(|| step.command(saga.current())));
+            let command = catch_unwind(AssertUnwindSafe(|| {
+                step.applies_to(saga.current())
+                    .then(|| step.command(saga.current()))?
+            }));
             let command = command.ok().flatten();
             StepOutline {
                 name: step.name(),
                 class: step.class(),
-                is_local: step.is_local(),
+                is_local: step.is_local() || step.is_delay(),
                 has_undo: step.has_undo(),
                 participant: command.and_then(|command| participants.participant_of(&command)),
             }

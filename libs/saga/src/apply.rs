@@ -19,7 +19,8 @@ use crate::{
     effect::Entry,
     error::Unrunnable,
     input::{
-        COMMAND_REJECTED, Judgement, NO_ACK, OUTCOME_PENDING, RESTORED, SendFailure, TIME_IS_UP,
+        CALL_QUEUED, COMMAND_REJECTED, Judgement, NO_ACK, OUTCOME_PENDING, RESTORED, SendFailure,
+        TIME_IS_UP,
     },
     instance::{Direction, Failure, Status, Wait, command_id},
     retry::later,
@@ -59,7 +60,9 @@ impl<S: Saga> Outstanding<'_, S> {
                 if self.next.instance.waiting_reason.as_ref() != Some(&why) {
                     self.end_long_wait();
                 }
-                self.forget_errors();
+                if why != CALL_QUEUED {
+                    self.forget_errors();
+                }
                 self.wait_for_outcome(why);
             }
             Verdict::Info(Notice::Stuck(why)) => {
@@ -78,7 +81,7 @@ impl<S: Saga> Outstanding<'_, S> {
     }
 
     /// The row may come from a backup, so an ack that it has saved proves nothing.
-    fn suspect_restore(&mut self) {
+    pub(crate) fn suspect_restore(&mut self) {
         if !self.next.definition.rules.catches_up || !self.next.is_before_pivot(self.step) {
             return;
         }
@@ -165,7 +168,7 @@ impl<S: Saga> Outstanding<'_, S> {
     }
 
     pub(crate) fn acked(&mut self, command_id: &str) -> Judgement {
-        let is_known = self.next.instance.wait == Wait::Acked;
+        let is_known = self.next.instance.wait == Wait::Acked && !self.next.is_queued();
         if !self.next.instance.awaits(command_id) || is_known {
             return Judgement::Ignored;
         }
@@ -196,8 +199,18 @@ impl<S: Saga> Outstanding<'_, S> {
         }
         let stuck = self.next.instance.stuck_reason.as_deref();
         let was_unanswered = matches!(stuck, Some(TIME_IS_UP | COMMAND_REJECTED));
+        let is_before_pivot = self.next.is_before_pivot(self.step);
         if was_unanswered && self.next.is_asleep() {
-            self.next.clear_stuck("the participant has the command");
+            if is_before_pivot || self.next.now < self.next.deadline(self.step) {
+                self.next.clear_stuck("the participant has the command");
+            }
+        } else if stuck == Some(COMMAND_REJECTED)
+            && is_before_pivot
+            && self.next.definition.rules.outlasts_rejections
+        {
+            self.next
+                .clear_stuck("the participant accepts the command now");
+            (self.next.instance.step_since, self.next.instance.attempt) = (self.next.now, 0);
         }
         let delay = self.next.ask_delay(self.step);
         self.next.set_timer(delay, self.step);
@@ -206,6 +219,12 @@ impl<S: Saga> Outstanding<'_, S> {
     pub(crate) fn send_failed(&mut self, command_id: &str, kind: SendFailure) -> Judgement {
         if !self.next.instance.awaits(command_id) {
             return Judgement::Ignored;
+        }
+        if matches!(kind, SendFailure::Rejected(_))
+            && self.next.definition.rules.outlasts_rejections
+        {
+            // As after a restore, only an ack lets the saga give this step up.
+            self.suspect_restore();
         }
         let timing = self.next.definition.timing();
         let may_give_up = self.next.may_give_up_unanswered(self.step);
@@ -338,6 +357,13 @@ impl<S: Saga> Outstanding<'_, S> {
         if self.next.no_engine_was_running() {
             self.suspect_restore();
         }
+        if self.next.is_queued() {
+            let credited = later(
+                self.next.instance.step_since,
+                self.next.ask_delay(self.step),
+            );
+            self.next.instance.step_since = credited.min(self.next.now);
+        }
         // An engine of a version without this long wait has marked the saga.
         let is_overdue = self.next.instance.stuck_reason.as_deref() == Some(TIME_IS_UP);
         if is_overdue && self.next.is_long_wait(self.step) {
@@ -350,7 +376,9 @@ impl<S: Saga> Outstanding<'_, S> {
             if self.next.instance.next_action_at <= Some(self.next.deadline(self.step)) {
                 return self.ask_a_last_time();
             }
-        } else if self.next.no_engine_was_running() {
+        } else if self.next.no_engine_was_running()
+            && (self.next.is_before_pivot(self.step) || !self.next.is_asleep())
+        {
             return self.restart_budget();
         }
         if self.next.may_give_up_unanswered(self.step) {
@@ -406,7 +434,11 @@ impl<S: Saga> Outstanding<'_, S> {
             (Status::Running, Class::Compensatable) => {
                 let detail = failure.message.clone();
                 self.next.log(Entry::CancelRequested, detail);
-                self.give_up(failure);
+                if self.step.is_delay() {
+                    self.next.compensate(failure, self.index + 1);
+                } else {
+                    self.give_up(failure);
+                }
                 Judgement::Applied
             }
             (Status::Running, Class::Pivot | Class::Retriable) => Judgement::TooLate,

@@ -24,6 +24,9 @@ pub(crate) struct TransitionBuilder<'a, S: Saga> {
     pub(crate) instance: Instance<S::Data>,
     pub(crate) now: OffsetDateTime,
     pub(crate) jitter: Jitter,
+    pub(crate) is_start: bool,
+    /// [`Saved::left_out`](crate::Saved::left_out)
+    pub(crate) left_out: &'a [String],
     effects: Vec<Effect<S::Command, S::Local>>,
     log: Vec<LogEntry>,
 }
@@ -40,6 +43,8 @@ impl<'a, S: Saga> TransitionBuilder<'a, S> {
             instance,
             now,
             jitter,
+            is_start: false,
+            left_out: &[],
             effects: Vec::new(),
             log: Vec::new(),
         }
@@ -64,7 +69,16 @@ impl<'a, S: Saga> TransitionBuilder<'a, S> {
     pub(crate) fn run_from(&mut self, index: usize) {
         for step in self.definition.steps().iter().skip(index) {
             match step.forward {
-                Action::Command(_) => return self.make_outstanding(step, Direction::Forward),
+                _ if !step.applies_to(self.instance.current()) => {
+                    self.move_to(step, Direction::Forward);
+                    self.log(
+                        Entry::NothingToUndo,
+                        format!("{} is left out: its condition does not hold", step.name),
+                    );
+                }
+                Action::Command(_) | Action::Delay(_) => {
+                    return self.make_outstanding(step, Direction::Forward);
+                }
                 Action::Local(local) => {
                     let local = local(self.instance.current());
                     self.run_locally(step, Direction::Forward, local);
@@ -92,6 +106,7 @@ impl<'a, S: Saga> TransitionBuilder<'a, S> {
     pub(crate) fn undo_before(&mut self, end: usize) {
         for step in self.definition.steps().iter().take(end).rev() {
             match &step.undo {
+                _ if self.was_left_out(step) => {}
                 Some(Undo::By(Action::Command(_))) => {
                     return self.make_outstanding(step, Direction::Backward);
                 }
@@ -100,7 +115,7 @@ impl<'a, S: Saga> TransitionBuilder<'a, S> {
                     self.run_locally(step, Direction::Backward, local);
                 }
                 // A pivot or retriable step has no undo, and no saga compensates after its pivot.
-                Some(Undo::Nothing) | None => {
+                Some(Undo::Nothing | Undo::By(Action::Delay(_))) | None => {
                     self.move_to(step, Direction::Backward);
                     let detail = format!("{} has nothing to undo", step.name);
                     self.log(Entry::NothingToUndo, detail);
@@ -140,7 +155,14 @@ impl<'a, S: Saga> TransitionBuilder<'a, S> {
                 self.log(Entry::UndoStarted, format!("undo of {} started", step.name));
             }
         }
+        if let (Direction::Forward, Action::Delay(delay)) = (direction, &step.forward) {
+            return self.sleep(delay);
+        }
         self.push_send(step, false);
+    }
+
+    fn was_left_out(&self, step: &Step<S>) -> bool {
+        self.left_out.iter().any(|name| name == step.name)
     }
 
     fn run_locally(&mut self, step: &'a Step<S>, direction: Direction, local: S::Local) {
@@ -185,7 +207,9 @@ impl<'a, S: Saga> TransitionBuilder<'a, S> {
             // Also while the saga compensates: what is after the outstanding step has been undone.
             EndState::Done => {
                 for step in steps.iter().skip(outstanding + 1) {
-                    if let Action::Local(local) = step.forward {
+                    if let Action::Local(local) = step.forward
+                        && step.applies_to(self.instance.current())
+                    {
                         let local = local(self.instance.current());
                         self.run_locally(step, Direction::Forward, local);
                     }
@@ -193,7 +217,9 @@ impl<'a, S: Saga> TransitionBuilder<'a, S> {
             }
             EndState::Undone => {
                 for step in steps.iter().take(outstanding).rev() {
-                    if let Some(Undo::By(Action::Local(local))) = &step.undo {
+                    if let Some(Undo::By(Action::Local(local))) = &step.undo
+                        && !self.was_left_out(step)
+                    {
                         let local = local(&self.instance.data);
                         self.run_locally(step, Direction::Backward, local);
                     }
@@ -245,15 +271,12 @@ impl<'a, S: Saga> TransitionBuilder<'a, S> {
 
     fn push_send(&mut self, step: &'a Step<S>, again: bool) -> bool {
         let direction = self.instance.direction;
-        let command = match (direction, &step.forward, &step.undo) {
-            (Direction::Forward, Action::Command(forward), _) => forward(self.instance.current()),
+        let command = match direction {
+            Direction::Forward => step.command(self.instance.current()),
             // From the data at the start: the step may never have answered.
-            (Direction::Backward, _, Some(Undo::By(Action::Command(undo)))) => {
-                undo(&self.instance.data)
-            }
-            _ => return false,
+            Direction::Backward => step.undo_command(&self.instance.data),
         };
-        let Some(command_id) = self.instance.command_id.clone() else {
+        let Some((command, command_id)) = command.zip(self.instance.command_id.clone()) else {
             return false;
         };
         self.effects.push(Effect::Send(SendCommand {

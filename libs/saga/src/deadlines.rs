@@ -13,7 +13,7 @@ use time::OffsetDateTime;
 
 use crate::{
     builder::TransitionBuilder,
-    input::RESTORED,
+    input::{CALL_QUEUED, RESTORED},
     instance::{Direction, Wait},
     retry::{NO_ENGINE_AFTER, later},
     step::{Class, Saga, Step},
@@ -24,6 +24,10 @@ impl<S: Saga> TransitionBuilder<'_, S> {
     pub(crate) fn is_long_wait(&self, step: &Step<S>) -> bool {
         let reason = self.instance.waiting_reason.as_deref();
         reason.is_some_and(|reason| S::LONG_WAITS.contains(&reason)) && !self.is_before_pivot(step)
+    }
+
+    pub(crate) fn is_queued(&self) -> bool {
+        self.instance.waiting_reason.as_deref() == Some(CALL_QUEUED)
     }
 
     pub(crate) fn is_asleep(&self) -> bool {
@@ -41,7 +45,7 @@ impl<S: Saga> TransitionBuilder<'_, S> {
         let timing = self.definition.timing();
         if self.is_asleep() && self.may_give_up_unanswered(step) {
             Duration::MAX // until its deadline
-        } else if self.is_long_wait(step) {
+        } else if self.is_long_wait(step) || (self.is_asleep() && !self.is_before_pivot(step)) {
             timing.long_ask_delay(self.instance.asks)
         } else {
             timing.ask_delay(self.instance.asks)
@@ -75,7 +79,7 @@ impl<S: Saga> TransitionBuilder<'_, S> {
 
     /// When the outstanding command's budget is spent.
     pub(crate) fn deadline(&self, step: &Step<S>) -> OffsetDateTime {
-        if self.is_long_wait(step) {
+        if self.is_long_wait(step) || self.is_queued() {
             return later(self.now, Duration::MAX);
         }
         if let Some(limit) = step

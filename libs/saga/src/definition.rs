@@ -3,13 +3,14 @@
 use std::{any::type_name, fmt, time::Duration};
 
 use crate::{
+    delay::Delay,
     error::DefinitionError,
-    input::OUTCOME_PENDING,
+    input::{CALL_QUEUED, OUTCOME_PENDING},
     instance::{Direction, Instance},
     retry::Timing,
     rule_set::Rules,
     rules,
-    step::{BUDGET_BEFORE_PIVOT, Class, Reply, Saga, Step, WaitLimit},
+    step::{Action, BUDGET_BEFORE_PIVOT, Class, Reply, Saga, Step, WaitLimit},
 };
 
 /// A checked list of steps with its waits. Nothing runs without one.
@@ -45,7 +46,8 @@ impl<S: Saga> Definition<S> {
         version: u32,
         timing: Timing,
     ) -> Result<Self, DefinitionError> {
-        let steps = S::steps_of(kind, version);
+        let mut steps = S::steps_of(kind, version);
+        rules::place_delays(&mut steps);
         rules::names(kind, version, &steps)?;
         rules::order(&steps)?;
         rules::undos(&steps)?;
@@ -87,6 +89,15 @@ impl<S: Saga> Definition<S> {
         Self { rules, ..self }
     }
 
+    /// Ends each [delay](Step::delay) with its first timer, for a test.
+    #[must_use]
+    pub fn without_delays(mut self) -> Self {
+        for step in self.steps.iter_mut().filter(|step| step.is_delay()) {
+            step.forward = Action::Delay(Delay::For(Duration::ZERO));
+        }
+        self
+    }
+
     /// No budget is spent before its step starts.
     fn check_budgets(&self) -> Result<(), DefinitionError> {
         let is_spent = |step: &&Step<S>| self.budget(step, Direction::Forward).is_zero();
@@ -125,12 +136,13 @@ impl<S: Saga> Definition<S> {
         &self.timing
     }
 
-    /// Whether the saga sleeps at a step that [may wait](Step::may_wait). It then needs no work and no attention.
+    /// Whether the saga sleeps at a delay, or at a step that [may wait](Step::may_wait). It then needs no work and no attention.
     pub fn is_asleep<D>(&self, saga: &Instance<D>) -> bool {
         let reason = saga.waiting_reason.as_deref();
-        reason.is_some_and(|reason| reason != OUTCOME_PENDING)
+        reason.is_some_and(|reason| reason != OUTCOME_PENDING && reason != CALL_QUEUED)
             && saga.direction == Direction::Forward
-            && (self.find(&saga.step)).is_some_and(|(_, step)| step.wait_max.is_some())
+            && (self.find(&saga.step))
+                .is_some_and(|(_, step)| step.wait_max.is_some() || step.is_delay())
     }
 
     /// How long after the saga's start the common budget ends for this step. What earlier steps may spend outside that
@@ -149,6 +161,9 @@ impl<S: Saga> Definition<S> {
             .steps
             .iter()
             .take_while(|earlier| earlier.name != step.name);
+        if before.clone().any(Step::is_delay) {
+            return Duration::MAX;
+        }
         let limits = before.filter_map(|earlier| earlier.wait_limit(data).max(outside(earlier)));
         limits.fold(self.budget_before_pivot(), Duration::saturating_add)
     }

@@ -72,6 +72,9 @@ pub const STEP_ERROR: &str = "STEP_ERROR";
 /// line's direction is backward.
 pub const STEP_SKIPPED: &str = "STEP_SKIPPED";
 
+/// How a line [for a step whose condition did not hold](LogEntry::is_left_out) is stored and shown.
+pub const STEP_LEFT_OUT: &str = "STEP_LEFT_OUT";
+
 /// One line of a saga's timeline.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct LogEntry {
@@ -90,6 +93,11 @@ pub struct LogEntry {
 impl LogEntry {
     /// A detail longer than this is truncated: it may contain a participant's text.
     pub const DETAIL_CHARS_MAX: usize = 600;
+
+    /// Whether it records that the step's [condition](crate::Step::only_if) did not hold.
+    pub fn is_left_out(&self) -> bool {
+        self.entry == Entry::NothingToUndo && self.direction == Direction::Forward
+    }
 }
 
 /// In columns.

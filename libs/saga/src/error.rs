@@ -90,8 +90,8 @@ pub enum DefinitionError {
         /// The setting.
         setting: &'static str,
     },
-    /// At its limit the saga compensates, and only a participant can say that it waits.
-    #[error("step {step}: only a command before the pivot may wait, and for more than zero")]
+    /// Only a participant can say that it waits.
+    #[error("step {step}: only a command may wait, and for more than zero")]
     CannotWait {
         /// The step.
         step: &'static str,

@@ -13,6 +13,10 @@ pub const COMMAND_REJECTED: &str = "COMMAND_REJECTED";
 pub const RESTORED: &str = "RESTORED";
 /// `WAITING`: the participant has the command and has no outcome yet.
 pub const OUTCOME_PENDING: &str = "OUTCOME_PENDING";
+/// `WAITING`: the step is a [delay](crate::Step::delay), which ends with the saga's timer.
+pub const DELAY: &str = "DELAY";
+/// `WAITING`: the participant has queued the command behind others. That time is not spent from the step's budget.
+pub const CALL_QUEUED: &str = "CALL_QUEUED";
 
 /// An event that advances a saga.
 #[derive(Clone, Debug)]

@@ -4,8 +4,10 @@
 mod apply;
 mod builder;
 mod compat;
+mod data;
 mod deadlines;
 mod definition;
+mod delay;
 mod effect;
 mod enum_names;
 mod error;
@@ -24,19 +26,21 @@ mod transition;
 #[allow(deprecated, reason = "the former name keeps working")]
 #[doc(hidden)]
 pub use compat::UnknownWord;
+pub use data::lost_fields;
 pub use definition::{Definition, DefinitionId};
 pub use effect::{
-    Effect, Entry, LogEntry, NOT_SHOWN, STEP_ERROR, STEP_SKIPPED, SendCommand, Transition,
+    Effect, Entry, LogEntry, NOT_SHOWN, STEP_ERROR, STEP_LEFT_OUT, STEP_SKIPPED, SendCommand,
+    Transition,
 };
 pub use enum_names::UnknownName;
 pub use error::{DefinitionError, Unrunnable};
 pub use input::{
-    COMMAND_REJECTED, Closing, EndState, Input, Judgement, NO_ACK, OUTCOME_PENDING, RESTORED,
-    SendFailure, TIME_IS_UP,
+    CALL_QUEUED, COMMAND_REJECTED, Closing, DELAY, EndState, Input, Judgement, NO_ACK,
+    OUTCOME_PENDING, RESTORED, SendFailure, TIME_IS_UP,
 };
 pub use instance::{Direction, Failure, Instance, Status, Wait, command_id};
 pub use operator::RETRY_INFIX;
 pub use retry::{Jitter, Timing};
 pub use rule_set::Rules;
 pub use step::{Class, Notice, Reply, Saga, Step, Verdict};
-pub use transition::{advance, skip, start};
+pub use transition::{Saved, advance, skip, start};

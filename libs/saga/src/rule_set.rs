@@ -13,6 +13,8 @@ pub struct Rules {
     pub(crate) counts_errors_across_acks: bool,
     pub(crate) catches_up: bool,
     pub(crate) prefers_stated_budgets: bool,
+    /// Only together with `catches_up`.
+    pub(crate) outlasts_rejections: bool,
 }
 
 impl Rules {
@@ -23,9 +25,13 @@ impl Rules {
         counts_errors_across_acks: false,
         catches_up: false,
         prefers_stated_budgets: false,
+        outlasts_rejections: false,
     };
 
-    /// For the participants of `tercet-sdk`. Four rules differ from [`PLAIN`](Self::PLAIN).
+    /// For the participants of `tercet-sdk`. Five rules differ from [`PLAIN`](Self::PLAIN).
+    ///
+    /// **A command that its participant does not know or cannot read makes the saga stuck,** also before the pivot. The
+    /// cause is usually a deployment. The saga keeps sending, and the step's budget starts again with the first ack.
     ///
     /// **An operator's retry replaces a command that was refused after the pivot.** A participant answers a repeated
     /// command with its stored refusal, so only a new one runs its handler again. In the new command's id, the step is
@@ -50,5 +56,6 @@ impl Rules {
         counts_errors_across_acks: true,
         catches_up: true,
         prefers_stated_budgets: true,
+        outlasts_rejections: true,
     };
 }

@@ -50,6 +50,16 @@ fn is_kebab_case(name: &str) -> bool {
     name.len() <= NAME_LEN_MAX && name.split('-').all(word)
 }
 
+/// A delay may stand anywhere, and takes its class from the steps before it.
+pub(crate) fn place_delays<S: Saga>(steps: &mut [Step<S>]) {
+    let from_pivot = steps
+        .iter_mut()
+        .skip_while(|step| step.class == Class::Compensatable);
+    for delay in from_pivot.filter(|step| step.is_delay()) {
+        (delay.class, delay.undo) = (Class::Retriable, None);
+    }
+}
+
 /// Compensatable steps, then at most one pivot, then retriable steps.
 pub(crate) fn order<S: Saga>(steps: &[Step<S>]) -> Result<(), DefinitionError> {
     let mut pivot = None;
@@ -105,12 +115,12 @@ pub(crate) fn undos<S: Saga>(steps: &[Step<S>]) -> Result<(), DefinitionError> {
     Ok(())
 }
 
-/// Only a step that can be given up may wait for a person.
+/// Only a participant can report that a step waits.
 pub(crate) fn waits<S: Saga>(steps: &[Step<S>]) -> Result<(), DefinitionError> {
     let cannot_wait = |step: &&Step<S>| {
-        let can_be_given_up = step.class == Class::Compensatable && !step.is_local();
+        let is_command = matches!(step.forward, Action::Command(_));
         let is_zero = matches!(step.wait_max, Some(WaitLimit::Fixed(Duration::ZERO)));
-        is_zero || (step.wait_max.is_some() && !can_be_given_up)
+        is_zero || (step.wait_max.is_some() && !is_command)
     };
     match steps.iter().find(cannot_wait) {
         Some(step) => Err(DefinitionError::CannotWait { step: step.name }),
@@ -129,6 +139,9 @@ pub(crate) fn hash<S: Saga>(steps: &[Step<S>]) -> String {
             Some(Undo::By(action)) => kind(action),
         };
         digest.update(format!("{}|{:?}|{forward}|{undo}\n", step.name, step.class));
+        if step.is_conditional() {
+            digest.update("conditional\n");
+        }
     }
     let digest = digest.finalize();
     let mut hash = String::with_capacity(32);
@@ -142,5 +155,6 @@ fn kind<S: Saga>(action: &Action<S>) -> &'static str {
     match action {
         Action::Command(_) => "command",
         Action::Local(_) => "local",
+        Action::Delay(_) => "delay",
     }
 }

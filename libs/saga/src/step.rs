@@ -1,10 +1,14 @@
 //! A saga's definition: the [`Saga`] trait with its [`Step`]s, and the participants' replies.
 
-use std::{fmt, time::Duration};
+use std::{
+    fmt,
+    panic::AssertUnwindSafe,
+    time::{Duration, SystemTime},
+};
 
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
 
-use crate::{instance::Failure, rule_set::Rules};
+use crate::{delay::Delay, instance::Failure, rule_set::Rules};
 
 pub(crate) const BUDGET_BEFORE_PIVOT: Duration = Duration::from_mins(8);
 
@@ -19,6 +23,11 @@ pub trait Saga: Send + Sync + 'static + Sized {
     /// for one of them spends no budget, and its command is sent again at most
     /// [`cap_elsewhere`](crate::Timing::cap_elsewhere) apart. The participant must monitor such waits itself.
     const LONG_WAITS: &'static [&'static str] = &[];
+    /// If a stored saga has [a field that `Data` ignores](crate::lost_fields), for example after a rename, the engine
+    /// marks it as stuck and changes nothing else. Otherwise it continues without that field.
+    const KEEPS_FIELDS: bool = false;
+    /// The fields that were removed from `Data` on purpose. A nested one is named as in `payee.iban`.
+    const DROPPED_FIELDS: &'static [&'static str] = &[];
 
     /// Ids and sums that the steps need; chosen before the start and saved with the saga.
     type Data: Clone + fmt::Debug + PartialEq + Serialize + DeserializeOwned + Send + Sync;
@@ -133,6 +142,7 @@ pub struct Step<S: Saga> {
     pub(crate) budget: Option<Duration>,
     pub(crate) attempts_max: Option<u32>,
     pub(crate) wait_max: Option<WaitLimit<S::Data>>,
+    pub(crate) condition: Option<fn(&S::Data) -> bool>,
 }
 
 pub(crate) enum WaitLimit<D> {
@@ -149,9 +159,13 @@ impl<D> WaitLimit<D> {
     }
 }
 
+/// A pure function, so a panic leaves nothing half changed.
+type MakeCommand<D, C> = AssertUnwindSafe<Box<dyn Fn(&D) -> C + Send + Sync>>;
+
 pub(crate) enum Action<S: Saga> {
-    Command(fn(&S::Data) -> S::Command),
+    Command(MakeCommand<S::Data, S::Command>),
     Local(fn(&S::Data) -> S::Local),
+    Delay(Delay<S::Data>),
 }
 
 pub(crate) enum Undo<S: Saga> {
@@ -163,7 +177,7 @@ impl<S: Saga> Step<S> {
     /// A command before the pivot. Also call [`undo`](Self::undo) or
     /// [`nothing_to_undo`](Self::nothing_to_undo).
     pub fn compensatable(name: &'static str, forward: fn(&S::Data) -> S::Command) -> Self {
-        Self::new(name, Class::Compensatable, Action::Command(forward))
+        Self::sending(name, Class::Compensatable, forward)
     }
 
     /// A local step before the pivot.
@@ -173,17 +187,61 @@ impl<S: Saga> Step<S> {
 
     /// The command that cannot be undone.
     pub fn pivot(name: &'static str, forward: fn(&S::Data) -> S::Command) -> Self {
-        Self::new(name, Class::Pivot, Action::Command(forward))
+        Self::sending(name, Class::Pivot, forward)
     }
 
     /// A command after the pivot.
     pub fn retriable(name: &'static str, forward: fn(&S::Data) -> S::Command) -> Self {
-        Self::new(name, Class::Retriable, Action::Command(forward))
+        Self::sending(name, Class::Retriable, forward)
     }
 
     /// A local step after the pivot.
     pub fn retriable_local(name: &'static str, forward: fn(&S::Data) -> S::Local) -> Self {
         Self::new(name, Class::Retriable, Action::Local(forward))
+    }
+
+    /// A command of any class that a closure makes, which must be pure.
+    pub fn sending(
+        name: &'static str,
+        class: Class,
+        forward: impl Fn(&S::Data) -> S::Command + Send + Sync + 'static,
+    ) -> Self {
+        Self::new(
+            name,
+            class,
+            Action::Command(AssertUnwindSafe(Box::new(forward))),
+        )
+    }
+
+    /// A step at which the saga sleeps for this time. Before the pivot it can be cancelled meanwhile, and the steps
+    /// after it are outside the [common budget](Saga::budget_before_pivot).
+    pub fn delay(name: &'static str, duration: Duration) -> Self {
+        Self::new(
+            name,
+            Class::Compensatable,
+            Action::Delay(Delay::For(duration)),
+        )
+        .nothing_to_undo()
+    }
+
+    /// A [`delay`](Self::delay) until a time in the saga's data, which may have passed.
+    pub fn delay_until(name: &'static str, time: fn(&S::Data) -> SystemTime) -> Self {
+        Self::new(
+            name,
+            Class::Compensatable,
+            Action::Delay(Delay::Until(time)),
+        )
+        .nothing_to_undo()
+    }
+
+    /// The step runs only if `condition` holds when the saga reaches it. Otherwise the timeline records that it is left
+    /// out, and its undo is left out too, whatever the condition returns by then.
+    #[must_use]
+    pub fn only_if(self, condition: fn(&S::Data) -> bool) -> Self {
+        Self {
+            condition: Some(condition),
+            ..self
+        }
     }
 
     fn new(name: &'static str, class: Class, forward: Action<S>) -> Self {
@@ -195,14 +253,26 @@ impl<S: Saga> Step<S> {
             budget: None,
             attempts_max: None,
             wait_max: None,
+            condition: None,
         }
     }
 
     /// The command that undoes the step.
     #[must_use]
     pub fn undo(self, backward: fn(&S::Data) -> S::Command) -> Self {
+        self.undo_by(backward)
+    }
+
+    /// [`undo`](Self::undo) with a closure, which must be pure.
+    #[must_use]
+    pub fn undo_by(
+        self,
+        backward: impl Fn(&S::Data) -> S::Command + Send + Sync + 'static,
+    ) -> Self {
         Self {
-            undo: Some(Undo::By(Action::Command(backward))),
+            undo: Some(Undo::By(Action::Command(AssertUnwindSafe(Box::new(
+                backward,
+            ))))),
             ..self
         }
     }
@@ -249,10 +319,12 @@ impl<S: Saga> Step<S> {
         }
     }
 
-    /// Lets a command before the pivot wait for a person. When its participant reports [`Notice::Waiting`], the saga
+    /// Lets a command wait for a person or a result. When its participant reports [`Notice::Waiting`], the saga
     /// sleeps until an outcome, a cancel, or `limit` after the step started. Then it asks once more for the outcome,
     /// and compensates if there is none. The limit replaces the step's budget, and is added to the
     /// [common one](Saga::budget_before_pivot).
+    ///
+    /// The pivot and later steps cannot be undone. At their limit the saga is marked as stuck, and still takes the outcome.
     #[must_use]
     pub fn may_wait(self, limit: Duration) -> Self {
         Self {
@@ -295,10 +367,38 @@ impl<S: Saga> Step<S> {
 
     /// The command that the step sends for this data. `None` if it is local.
     pub fn command(&self, data: &S::Data) -> Option<S::Command> {
-        match self.forward {
-            Action::Command(command) => Some(command(data)),
-            Action::Local(_) => None,
+        match &self.forward {
+            Action::Command(command) => Some(command.0(data)),
+            Action::Local(_) | Action::Delay(_) => None,
         }
+    }
+
+    /// The command that undoes it, for the data at the start.
+    pub fn undo_command(&self, data: &S::Data) -> Option<S::Command> {
+        match &self.undo {
+            Some(Undo::By(Action::Command(command))) => Some(command.0(data)),
+            _ => None,
+        }
+    }
+
+    /// Whether it only lets time pass.
+    pub fn is_delay(&self) -> bool {
+        matches!(self.forward, Action::Delay(_))
+    }
+
+    /// Whether it has a [condition](Self::only_if).
+    pub fn is_conditional(&self) -> bool {
+        self.condition.is_some()
+    }
+
+    /// Whether it runs for this data.
+    pub fn applies_to(&self, data: &S::Data) -> bool {
+        self.condition.is_none_or(|holds| holds(data))
+    }
+
+    /// Whether the saga may sleep until its outcome: see [`may_wait`](Self::may_wait).
+    pub fn has_wait_limit(&self) -> bool {
+        self.wait_max.is_some()
     }
 
     /// Whether a command or a local step undoes it.
@@ -314,6 +414,7 @@ impl<S: Saga> Step<S> {
         let convert = |action| match action {
             Action::<S>::Command(command) => Action::<V>::Command(command),
             Action::<S>::Local(local) => Action::<V>::Local(local),
+            Action::<S>::Delay(delay) => Action::<V>::Delay(delay),
         };
         Step {
             name: self.name,
@@ -326,6 +427,7 @@ impl<S: Saga> Step<S> {
             budget: self.budget,
             attempts_max: self.attempts_max,
             wait_max: self.wait_max,
+            condition: self.condition,
         }
     }
 }

@@ -29,7 +29,7 @@ use crate::{
     input::{Input, Judgement},
     instance::{Direction, Instance, Status, Wait},
     retry::Jitter,
-    step::Saga,
+    step::{Action, Saga},
 };
 
 /// Starts a saga: local steps run immediately, the first command becomes outstanding.
@@ -61,6 +61,7 @@ pub fn start<S: Saga>(
         next_action_at: None,
     };
     let mut next = TransitionBuilder::new(definition, instance, now, Jitter::NONE);
+    next.is_start = true;
     next.log(Entry::SagaStarted, format!("{} started", definition.kind));
     next.run_from(0);
     next.build(Judgement::Applied)
@@ -74,23 +75,7 @@ pub fn advance<S: Saga>(
     now: OffsetDateTime,
     jitter: Jitter,
 ) -> Result<Transition<S>, Unrunnable> {
-    change(definition, instance, now, jitter, |saga| {
-        Ok(match input {
-            Input::Outcome { command_id, reply } => saga.outcome(&command_id, &reply),
-            Input::Acked { command_id } => saga.acked(&command_id),
-            Input::SendFailed { command_id, kind } => saga.send_failed(&command_id, kind),
-            Input::StaleEpoch {
-                command_id,
-                highest,
-            } => saga.stale_epoch(&command_id, highest)?,
-            Input::AlreadyUndone { command_id } => saga.already_undone(&command_id),
-            Input::Timer => saga.timer()?,
-            Input::Resume => saga.resume()?,
-            Input::Cancel(failure) => saga.cancel(failure),
-            Input::Retry { actor } => saga.retry(&actor)?,
-            Input::Close(closing) => saga.close(closing),
-        })
-    })
+    Saved::new(definition, instance).advance(input, now, jitter)
 }
 
 /// Continues without the outstanding step or undo, for the operator `actor`. [`Judgement::TooEarly`] unless the saga
@@ -101,34 +86,102 @@ pub fn skip<S: Saga>(
     actor: &str,
     now: OffsetDateTime,
 ) -> Result<Transition<S>, Unrunnable> {
-    change(definition, instance, now, Jitter::NONE, |saga| {
-        Ok(saga.skip(actor))
-    })
+    Saved::new(definition, instance).skip(actor, now)
 }
 
-/// Applies one rule to a copy of the saga. The version rises only if the saga has changed, so an ignored input
-/// does not invalidate the version that an operator has read.
-fn change<S: Saga>(
-    definition: &Definition<S>,
-    instance: &Instance<S::Data>,
-    now: OffsetDateTime,
-    jitter: Jitter,
-    apply: impl FnOnce(&mut Outstanding<'_, S>) -> Result<Judgement, Unrunnable>,
-) -> Result<Transition<S>, Unrunnable> {
-    let (index, step) = definition
-        .find(&instance.step)
-        .ok_or_else(|| Unrunnable::StepUnknown {
-            step: instance.step.clone(),
-        })?;
-    if instance.status.is_live() && instance.command_id.is_none() {
-        return Err(Unrunnable::NothingOutstanding);
+/// A saga between two transitions. For steps with [conditions](crate::Step::only_if), use its methods in place of the
+/// functions [`advance`] and [`skip`], which undo every step.
+#[derive(Debug)]
+#[non_exhaustive]
+pub struct Saved<'a, S: Saga> {
+    definition: &'a Definition<S>,
+    instance: &'a Instance<S::Data>,
+    left_out: &'a [String],
+}
+
+impl<'a, S: Saga> Saved<'a, S> {
+    /// No step was left out.
+    pub fn new(definition: &'a Definition<S>, instance: &'a Instance<S::Data>) -> Self {
+        Self {
+            definition,
+            instance,
+            left_out: &[],
+        }
     }
-    let next = TransitionBuilder::new(definition, instance.clone(), now, jitter);
-    let mut saga = Outstanding { next, index, step };
-    let judgement = apply(&mut saga)?;
-    let mut transition = saga.next.build(judgement);
-    if transition.instance != *instance {
-        transition.instance.version += 1;
+
+    /// The steps that its timeline has as [left out](crate::LogEntry::is_left_out).
+    #[must_use]
+    pub fn left_out(self, left_out: &'a [String]) -> Self {
+        Self { left_out, ..self }
     }
-    Ok(transition)
+
+    /// [`advance`]
+    pub fn advance(
+        &self,
+        input: Input<S::Reply>,
+        now: OffsetDateTime,
+        jitter: Jitter,
+    ) -> Result<Transition<S>, Unrunnable> {
+        self.change(now, jitter, |saga| {
+            if let Action::Delay(delay) = &saga.step.forward
+                && self.instance.status == Status::Running
+                && matches!(input, Input::Timer | Input::Resume | Input::Retry { .. })
+            {
+                return Ok(saga.wake(delay));
+            }
+            Ok(match input {
+                Input::Outcome { command_id, reply } => saga.outcome(&command_id, &reply),
+                Input::Acked { command_id } => saga.acked(&command_id),
+                Input::SendFailed { command_id, kind } => saga.send_failed(&command_id, kind),
+                Input::StaleEpoch {
+                    command_id,
+                    highest,
+                } => saga.stale_epoch(&command_id, highest)?,
+                Input::AlreadyUndone { command_id } => saga.already_undone(&command_id),
+                Input::Timer => saga.timer()?,
+                Input::Resume => saga.resume()?,
+                Input::Cancel(failure) => saga.cancel(failure),
+                Input::Retry { actor } => saga.retry(&actor)?,
+                Input::Close(closing) => saga.close(closing),
+            })
+        })
+    }
+
+    /// [`skip`]
+    pub fn skip(&self, actor: &str, now: OffsetDateTime) -> Result<Transition<S>, Unrunnable> {
+        self.change(now, Jitter::NONE, |saga| Ok(saga.skip(actor)))
+    }
+
+    /// Applies one rule to a copy of the saga. The version rises only if the saga has changed, so an ignored input
+    /// does not invalidate the version that an operator has read.
+    fn change(
+        &self,
+        now: OffsetDateTime,
+        jitter: Jitter,
+        apply: impl FnOnce(&mut Outstanding<'_, S>) -> Result<Judgement, Unrunnable>,
+    ) -> Result<Transition<S>, Unrunnable> {
+        let Self {
+            definition,
+            instance,
+            left_out,
+        } = *self;
+        let (index, step) =
+            definition
+                .find(&instance.step)
+                .ok_or_else(|| Unrunnable::StepUnknown {
+                    step: instance.step.clone(),
+                })?;
+        if instance.status.is_live() && instance.command_id.is_none() {
+            return Err(Unrunnable::NothingOutstanding);
+        }
+        let mut next = TransitionBuilder::new(definition, instance.clone(), now, jitter);
+        next.left_out = left_out;
+        let mut saga = Outstanding { next, index, step };
+        let judgement = apply(&mut saga)?;
+        let mut transition = saga.next.build(judgement);
+        if transition.instance != *instance {
+            transition.instance.version += 1;
+        }
+        Ok(transition)
+    }
 }

@@ -1,6 +1,6 @@
 //! What a saga's steps ask for, and what participants reply.
 
-use std::collections::BTreeMap;
+use std::{collections::BTreeMap, fmt, panic::AssertUnwindSafe, sync::Arc};
 
 use prost::Name as _;
 use serde_json::{Value, json};
@@ -9,7 +9,9 @@ use tercet_saga::{Failure, Notice, Rules, Verdict};
 use tercet_saga_postgres::{BoxError, OutcomeEvent};
 use uuid::Uuid;
 
-/// In a `StepRefused` that the orchestrator makes of an error, and in the detail of its failure.
+use crate::action::Results;
+
+/// In a `StepRefused` whose step needs its undo all the same, and in the detail of its failure.
 pub(crate) const IS_RESULT_UNKNOWN: &str = "isResultUnknown";
 
 /// A saga's `type Command`: a call of one handler of one participant.
@@ -25,6 +27,25 @@ pub struct Command {
     pub payload: Value,
     /// The fields that the payload gets when it is sent, each with the step whose result it is.
     pub(crate) results: Vec<(&'static str, &'static str)>,
+    from_results: Option<FromResults>,
+}
+
+type MakePayload = dyn Fn(&Results) -> crate::Result<Value> + Send + Sync;
+
+/// Makes the payload when the command is sent. It is a pure function.
+#[derive(Clone)]
+struct FromResults(Arc<AssertUnwindSafe<Box<MakePayload>>>);
+
+impl PartialEq for FromResults {
+    fn eq(&self, _: &Self) -> bool {
+        true
+    }
+}
+
+impl fmt::Debug for FromResults {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("..")
+    }
 }
 
 impl Command {
@@ -35,7 +56,24 @@ impl Command {
             name,
             payload: payload.into(),
             results: Vec::new(),
+            from_results: None,
         }
+    }
+
+    pub(crate) fn from_results(
+        participant: &'static str,
+        name: &'static str,
+        payload: impl Fn(&Results) -> crate::Result<Value> + Send + Sync + 'static,
+    ) -> Self {
+        let from_results = Some(FromResults(Arc::new(AssertUnwindSafe(Box::new(payload)))));
+        Self {
+            from_results,
+            ..Self::new(participant, name, ())
+        }
+    }
+
+    pub(crate) fn needs_results(&self) -> bool {
+        self.from_results.is_some() || !self.results.is_empty()
     }
 
     /// Adds the result of an earlier `step` to the payload, which must be an object, as its `field`. The handler's
@@ -47,7 +85,13 @@ impl Command {
     }
 
     /// The payload as it is sent. `results` has those of the saga's steps.
-    pub(crate) fn payload_with(&self, results: &BTreeMap<String, Value>) -> Result<Value, String> {
+    pub(crate) fn payload_with(&self, results: &Results) -> Result<Value, String> {
+        if let Some(FromResults(payload)) = &self.from_results {
+            let payload = std::panic::catch_unwind(|| payload.0(results))
+                .unwrap_or_else(|_| Err("it panicked".into()));
+            return payload
+                .map_err(|why| format!("cannot make the argument of {}: {why}", self.name));
+        }
         let mut payload = self.payload.clone();
         for (field, step) in &self.results {
             let not_an_object = || {
@@ -57,7 +101,7 @@ impl Command {
                 )
             };
             let fields = payload.as_object_mut().ok_or_else(not_an_object)?;
-            let result = results.get(*step).cloned().unwrap_or_default();
+            let result = results.0.get(*step).cloned().unwrap_or_default();
             fields.insert((*field).to_owned(), result);
         }
         Ok(payload)
@@ -142,10 +186,16 @@ impl Reply {
             Self::Done(result) => (StepDone::full_name(), json!({ "result": result })),
             Self::Refused(Failure {
                 reason, message, ..
-            }) => (
-                StepRefused::full_name(),
-                json!({ "reason": reason, "message": message }),
-            ),
+            }) => {
+                let mut body = json!({ "reason": reason, "message": message });
+                if let Some(fields) = body
+                    .as_object_mut()
+                    .filter(|_| tercet_saga::Reply::may_have_taken_effect(self))
+                {
+                    fields.insert(IS_RESULT_UNKNOWN.to_owned(), true.into());
+                }
+                (StepRefused::full_name(), body)
+            }
             Self::Waiting(reason) => (StepWaiting::full_name(), json!({ "reason": reason })),
         }
     }

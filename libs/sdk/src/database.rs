@@ -4,7 +4,8 @@
 mod former;
 mod locate;
 
-use sqlx::PgPool;
+use secrecy::ExposeSecret as _;
+use sqlx::{AssertSqlSafe, Executor as _, PgConnection, PgPool};
 use tercet_service_kit::{
     database::{self, PoolSettings, Setup, Tables},
     startup::Startup,
@@ -13,7 +14,7 @@ use tercet_statements::solo::Solo;
 
 use crate::{
     config::{Config, variable},
-    error::{Error, Result},
+    error::{Error, ErrorKind, Result},
     schema::{self, FIRST_OWN_VERSION, LIBRARIES},
 };
 
@@ -103,6 +104,30 @@ pub(crate) async fn open(
         application: shared.application,
         solo,
     })
+}
+
+/// A connection in a transaction that finds the service's sagas, and can change nothing.
+pub(crate) async fn read_only(config: &Config) -> Result<PgConnection> {
+    let variable = variable(config.name, "DATABASE_URL");
+    let mut session = Session::new(Setup::connect(&config.database_url, &variable).await?).await?;
+    let schema = quoted(&locate::schema(&mut session, config.name).await?.schema);
+    let path = Paths::new(&schema, session.path_before(&schema)).libraries;
+    session.db.close().await;
+    let mut conn = tercet_connect::postgres::connect(config.database_url.expose_secret()).await?;
+    conn.execute(AssertSqlSafe(format!(
+        "BEGIN ISOLATION LEVEL READ COMMITTED, READ ONLY; SET LOCAL search_path = {path}"
+    )))
+    .await?;
+    if sqlx::query_scalar("SELECT to_regclass('saga_definitions') IS NULL")
+        .fetch_one(&mut conn)
+        .await?
+    {
+        return Err(ErrorKind::NotFound.error(format!(
+            "{} has never run on this database with this search_path; check {variable}",
+            config.name
+        )));
+    }
+    Ok(conn)
 }
 
 /// Returns the paths for the libraries and for the application, unless both use the session's default.

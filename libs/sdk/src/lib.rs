@@ -1,13 +1,16 @@
 #![doc = include_str!("../README.md")]
 #![warn(missing_docs)]
 
+mod action;
 pub mod admin;
 mod command;
 mod config;
 mod database;
+mod deployment;
 mod error;
 mod fault_point;
 mod installation;
+mod local;
 mod orchestrator;
 mod participant;
 pub mod protocol;
@@ -23,20 +26,23 @@ pub mod testing;
 mod topic;
 mod transport;
 
+pub use action::{Action, Outcome, Planned, Results, Undo};
 pub use command::{Command, Reply, Sql};
 pub use config::Config;
-pub use error::{Error, Result};
+pub use deployment::{Deployment, Gap};
+pub use error::{Error, ErrorKind, OtherData, Result};
 pub use fault_point::{InjectedFault, fault_point};
-pub use participant::{Call, Decision, Handler, Outside, OutsideCall};
+pub use local::Local;
+pub use participant::{Call, Decided, Decision, Handler, Outside, OutsideCall};
 pub use report::Report;
 pub use running::Running;
 pub use service::Service;
-pub use start::{OtherData, Started};
+pub use start::Started;
 
 pub use serde_json::{self, Value, json};
 pub use sqlx;
 pub use tercet_saga::{Failure, Saga, Status, Step, Timing};
-pub use tercet_saga_postgres::admin::{LogLine, SagaView};
+pub use tercet_saga_postgres::admin::{LogLine, SagaView, Selection};
 pub use tercet_statements::solo::Isolation;
 pub use tokio;
 pub use uuid::Uuid;

@@ -1,15 +1,15 @@
-//! What the engine needs from an orchestrator whose sagas send [`Command`]s and run [`Sql`].
+//! What the engine needs from an orchestrator whose sagas send [`Command`]s and run [`Local`] steps.
 
 use std::{collections::BTreeMap, sync::Arc};
 
 use prost::Name as _;
 use serde_json::{Value, json};
-use sqlx::{PgConnection, PgPool, types::Json};
+use sqlx::{PgConnection, PgPool};
 use tercet_inbox::{Envelope, HandleError, Handled};
 use tercet_outbox::{NewEvent, Wake};
 use tercet_participant::{self as guard, CommandKey};
 use tercet_protocol::current::v1 as pb;
-use tercet_saga::{Class, Direction, Saga, Step};
+use tercet_saga::{CALL_QUEUED, Class, Direction, Saga, Step};
 use tercet_saga_postgres::{
     Ack, BoxError, CallError, Engine, LocalStep, OnCommit, OutcomeEvent, Outgoing, Participants,
     ReadError, SagaRef, SendError, Stuck, admin,
@@ -20,9 +20,11 @@ use tracing::{Instrument as _, Span};
 use uuid::Uuid;
 
 use crate::{
-    command::{Command, IS_RESULT_UNKNOWN, Reply, Sql, outcome_event},
+    action::Results,
+    command::{Command, IS_RESULT_UNKNOWN, Reply, outcome_event},
+    local::Local,
     participant::{
-        contained,
+        Call, State, contained,
         request::{Follows, Request},
     },
     protocol::{
@@ -33,8 +35,9 @@ use crate::{
 };
 
 /// Whether a saga that reaches these steps may run a local one before it sends a command.
-pub(crate) fn may_begin_locally<S: Saga>(mut steps: impl Iterator<Item = Step<S>>) -> bool {
-    steps.next().is_some_and(|step| step.is_local())
+pub(crate) fn may_begin_locally<S: Saga>(steps: impl Iterator<Item = Step<S>>) -> bool {
+    let mut reached = steps.skip_while(|step| step.is_conditional() && !step.is_local());
+    reached.next().is_some_and(|step| step.is_local())
 }
 
 fn request<S: Saga>(sent: &Outgoing<Command>, payload: &Value) -> Request {
@@ -68,6 +71,8 @@ pub(crate) struct Orchestrator {
     pub(crate) transport: Arc<dyn Transport>,
     pub(crate) pool: PgPool,
     pub(crate) solo: Solo,
+    /// For local steps.
+    pub(crate) state: State,
     /// Its own topic, for stuck sagas. `None` without a broker.
     pub(crate) topic: Option<String>,
     pub(crate) wake: Wake,
@@ -77,7 +82,7 @@ impl Orchestrator {
     /// The command's payload, with the results that it asks for.
     async fn payload<S: Saga>(&self, sent: &Outgoing<Command>) -> Result<Value, SendError> {
         let mut results = BTreeMap::new();
-        if !sent.command.results.is_empty() {
+        if sent.command.needs_results() {
             let steps = S::steps();
             let until_own = steps
                 .iter()
@@ -95,7 +100,7 @@ impl Orchestrator {
             let unread = |error| SendError::CannotConnect(format!("cannot read results: {error}"));
             results = read.await.map_err(unread)?;
         }
-        (sent.command.payload_with(&results)).map_err(SendError::Rejected)
+        (sent.command.payload_with(&Results(results))).map_err(SendError::Rejected)
     }
 }
 
@@ -126,7 +131,9 @@ fn unknown_result<S: Saga>(
     )))
 }
 
-impl<S: Saga<Command = Command, Local = Sql, Reply = Reply>> Participants<S> for Orchestrator {
+impl<S: Saga<Command = Command, Local: Into<Local>, Reply = Reply>> Participants<S>
+    for Orchestrator
+{
     async fn send(&self, sent: Outgoing<Command>) -> Result<Ack, SendError> {
         Ok(Participants::<S>::call(self, sent).await?)
     }
@@ -147,6 +154,10 @@ impl<S: Saga<Command = Command, Local = Sql, Reply = Reply>> Participants<S> for
             Heard::Ack(Ack::Decided(mut outcome)) if sent.epoch > 1 => {
                 outcome.event_id = Uuid::new_v5(&outcome.event_id, &sent.epoch.to_be_bytes());
                 Ack::Decided(outcome)
+            }
+            Heard::Queued => {
+                let (event_type, body) = Reply::waiting(CALL_QUEUED).to_event();
+                as_outcome(&sent, event_type, &body)
             }
             Heard::Ack(ack) => ack,
         })
@@ -175,7 +186,7 @@ impl<S: Saga<Command = Command, Local = Sql, Reply = Reply>> Participants<S> for
         conn: &mut PgConnection,
         saga: &SagaRef,
         data: &S::Data,
-        local: Sql,
+        local: S::Local,
     ) -> Result<(), BoxError> {
         let span = &Span::current();
         let step = LocalStep::<S> {
@@ -196,29 +207,26 @@ impl<S: Saga<Command = Command, Local = Sql, Reply = Reply>> Participants<S> for
         steps: Vec<LocalStep<'_, S>>,
     ) -> Result<OnCommit, BoxError> {
         let saga_ids = steps.iter().map(|step| step.saga.saga_id).collect();
-        let mut statements = Vec::with_capacity(steps.len());
+        let mut ready = Vec::with_capacity(steps.len());
         for step in steps {
-            let (saga, Sql(sql)) = (step.saga, step.local);
-            let mut statement = sqlx::query(sql).bind(saga.subject_id).bind(Json(step.data));
-            if sql.contains("$4") {
-                let details = admin::details(conn, saga.saga_id).await?;
-                let failure = details.failure.map(|it| {
-                    json!({ "reason": it.reason, "message": it.message, "detail": it.detail, "errors": details.last_errors })
-                });
-                statement = statement.bind(Json(details.results)).bind(failure);
-            } else if sql.contains("$3") {
-                statement = statement.bind(Json(admin::results(conn, saga.saga_id).await?));
-            }
-            statements.push((statement, step.span.clone()));
+            let local: Local = step.local.into();
+            let inputs = local
+                .read_inputs(
+                    conn,
+                    step.saga.saga_id,
+                    serde_json::value::to_raw_value(step.data)?,
+                )
+                .await?;
+            ready.push((local, inputs, step.saga, step.span.clone()));
         }
         let settings = self.solo.settings();
         let backend = settings
             .resume(conn)
             .await?
             .ok_or(tercet_saga_postgres::Error::NotAlone { saga_ids })?;
-        for (statement, span) in statements {
-            let run =
-                contained(async { Ok(statement.execute(&mut *conn).await?) }).instrument(span);
+        for (local, inputs, saga, span) in ready {
+            let call = Call::local(conn, saga, &self.state);
+            let run = contained(async { (local.run)(call, inputs).await }).instrument(span);
             self.solo
                 .watch(backend, run)
                 .await?

@@ -8,7 +8,7 @@ use sqlx::PgPool;
 use tercet_saga::Failure;
 use tercet_saga_postgres::admin::{self, SagaView};
 
-use crate::{error::Result, participant::typed};
+use crate::{action::Results, error::Result, participant::typed};
 
 /// A saga that is finished or stuck: see [`Running::finished_report`](crate::Running::finished_report).
 #[derive(Clone, Debug)]
@@ -23,7 +23,8 @@ pub struct Report {
     /// By step, the last error of its handler or its undo.
     pub last_errors: BTreeMap<String, String>,
     data: Value,
-    results: BTreeMap<String, Value>,
+    /// Of its steps.
+    pub results: Results,
 }
 
 impl Report {
@@ -35,7 +36,7 @@ impl Report {
             stuck_cause: details.stuck_cause,
             last_errors: details.last_errors,
             data: details.data,
-            results: details.results,
+            results: Results(details.results),
         })
     }
 
@@ -52,6 +53,6 @@ impl Report {
     /// # Errors
     /// It is no `T`.
     pub fn result<T: DeserializeOwned>(&self, step: &str) -> Result<Option<T>> {
-        typed(self.results.get(step))
+        typed(self.results.0.get(step))
     }
 }

@@ -3,12 +3,13 @@
 use std::{net::SocketAddr, time::Duration};
 
 use futures::TryFutureExt as _;
+use serde::Serialize;
 use sqlx::{PgPool, Postgres, Transaction};
 use tercet_error_chain::chain;
 use tercet_saga::{Failure, Judgement, Saga};
 use tercet_saga_postgres::{
     Engine,
-    admin::{self, LogLine, SagaView},
+    admin::{self, LogLine, SagaView, Selection, Sort},
 };
 use tercet_service_kit::{
     owned,
@@ -24,8 +25,9 @@ use tokio::{
 use uuid::Uuid;
 
 use crate::{
-    error::Result,
-    participant::{Decision, Host},
+    action::{Action, Outcome},
+    error::{ErrorKind, Result},
+    participant::{Decided, Decision, Host, early},
     report::Report,
     start::{
         OnRepeat::{ReturnFirst, StartAnother},
@@ -155,7 +157,9 @@ impl Running {
     /// An application outlives a service that has failed inside it, and must not accept sagas that nothing runs.
     pub(crate) fn starts(&self) -> Result<&Starts> {
         if self.shutdown.begun().is_cancelled() {
-            return Err("the service was stopped, or has failed: see its log".into());
+            return Err(
+                ErrorKind::Unavailable.error("the service was stopped, or has failed: see its log")
+            );
         }
         Ok(&self.starts)
     }
@@ -174,7 +178,21 @@ impl Running {
     /// The saga with this id, or the latest one about this subject.
     pub async fn saga(&self, id: Uuid) -> Result<SagaView> {
         let found = admin::find(&mut *self.host.pool.acquire().await?, id).await?;
-        Ok(found.ok_or_else(|| format!("there is no saga with the id or the subject {id}"))?)
+        found.ok_or_else(|| ErrorKind::no_saga(id))
+    }
+
+    /// At most `limit` of the selected sagas, the newest first. For the next page, pass the last one as `after`.
+    pub async fn list(
+        &self,
+        selection: &Selection,
+        after: Option<&SagaView>,
+        limit: u16,
+    ) -> Result<Vec<SagaView>> {
+        let (mut conn, after) = (
+            self.host.pool.acquire().await?,
+            after.map(|it| (it.started_at, it.saga_id)),
+        );
+        Ok(admin::search(&mut conn, selection, Sort::NewestFirst, after, limit.into()).await?)
     }
 
     /// [`saga`](Self::saga), as soon as it is finished or stuck.
@@ -210,11 +228,27 @@ impl Running {
         Ok(admin::timeline(&mut *self.host.pool.acquire().await?, saga).await?)
     }
 
+    /// Ends the wait of this subject's step. Call it at the service that has the step's handler. A decision that comes
+    /// before the step waits is kept for it, and the first decision counts. A refusal before the pivot runs the step's undo.
+    ///
+    /// # Errors
+    /// [`ErrorKind::NotFound`], or the database is unavailable. Repeat the call then.
+    pub async fn decide_step<A, R: Serialize>(
+        &self,
+        subject_id: Uuid,
+        step: Action<A, R>,
+        outcome: Outcome<R>,
+    ) -> Result<Decided> {
+        let (host, step, reply) = (self.host.clone(), step.step, outcome.into_reply()?);
+        let decide = Box::pin(async move { early::decide(&host, subject_id, step, reply).await });
+        owned(decide).await?
+    }
+
     /// Begins to decide a command whose handler has replied that it waits. `id` is that handler's
     /// [`Call::id`](crate::Call::id). `None` if it is decided or undone already.
     ///
     /// # Errors
-    /// The database is unavailable, or an outside handler has been called and has not replied yet. Try again then.
+    /// The database is unavailable, or the step [does not wait yet](ErrorKind::TooEarly). Try again then.
     pub async fn decide(&self, id: &str) -> Result<Option<Decision>> {
         let (host, id) = (self.host.clone(), id.to_owned());
         owned(async move { Decision::begin(&host, &id).await }).await?

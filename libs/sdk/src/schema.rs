@@ -77,8 +77,21 @@ CREATE TABLE tercet_granted (
     PRIMARY KEY (role, name, made)
 );";
 
+const DECISIONS: &str = "-- Oldest program: schema 7
+-- Where a decision by subject and step meets the command that waits for it.
+CREATE TABLE tercet_decisions (
+    subject_id   uuid NOT NULL,
+    step         text NOT NULL,
+    saga_id      uuid,  -- null while no saga is known
+    guarded_step text,  -- null until its command waits
+    reply        jsonb, -- null until it is decided
+    created_at   timestamptz NOT NULL DEFAULT now(),
+    PRIMARY KEY (subject_id, step)
+);
+CREATE INDEX ON tercet_decisions (saga_id);";
+
 /// Append only: the position is the version.
-pub(crate) const LIBRARIES: [&str; 13] = [
+pub(crate) const LIBRARIES: [&str; 14] = [
     tercet_outbox::SCHEMA,
     tercet_outbox::debezium::SCHEMA,
     tercet_inbox::INBOX_SCHEMA,
@@ -92,6 +105,7 @@ pub(crate) const LIBRARIES: [&str; 13] = [
     DEAD_LETTER_INDEX,
     SWITCH_RIGHTS,
     GRANTED,
+    DECISIONS,
 ];
 pub(crate) const FIRST_OWN_VERSION: i64 = 1001;
 

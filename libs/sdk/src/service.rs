@@ -2,15 +2,19 @@
 
 use std::{fmt, marker::PhantomData, sync::Arc};
 
-use serde::de::DeserializeOwned;
+use serde::{Serialize, de::DeserializeOwned};
 use tercet_participant::Direction;
 use tercet_saga::{Definition, DefinitionError, Saga, Timing};
 use tercet_saga_postgres::EngineBuilder;
 
 use crate::{
-    command::{Command, Reply, Sql},
+    action::{Action, Outcome, Undo},
+    command::{Command, Reply},
     config::Config,
+    database,
+    deployment::{Deployment, Kind},
     error::Result,
+    local::Local,
     orchestrator::Orchestrator,
     participant::{
         Handler, InTransaction, Named, Outside, OutsideCall, Returned, State, WithoutTransaction,
@@ -34,6 +38,8 @@ pub struct Service {
     pub(crate) local_participants: Vec<(&'static str, Service)>,
     /// Each with its [`Saga::NAME`].
     pub(crate) sagas: Vec<(&'static str, Register)>,
+    /// Those of them that are valid.
+    pub(crate) kinds: Vec<Arc<dyn Kind>>,
 }
 
 impl Service {
@@ -47,6 +53,7 @@ impl Service {
             participants: Vec::new(),
             local_participants: Vec::new(),
             sagas: Vec::new(),
+            kinds: Vec::new(),
         }
     }
 
@@ -64,6 +71,57 @@ impl Service {
         self
     }
 
+    /// The handler of a declared action: [`command`](Self::command), checked by the compiler.
+    pub fn handle<A: DeserializeOwned + Send + 'static, R: Serialize + 'static>(
+        self,
+        action: Action<A, R>,
+        handler: impl for<'a> Handler<'a, A, Outcome<R>>,
+    ) -> Self {
+        self.add(action.name, Direction::Forward, handler)
+            .declared_for(action.participant)
+    }
+
+    /// The handler of a declared undo: [`undo`](Self::undo), checked by the compiler.
+    pub fn handle_undo<A: DeserializeOwned + Send + 'static, R>(
+        self,
+        undo: Undo<A, R>,
+        handler: impl for<'a> Handler<'a, A, ()>,
+    ) -> Self {
+        self.undo(undo.0.name, handler)
+            .declared_for(undo.0.participant)
+    }
+
+    /// [`outside_command`](Self::outside_command), checked by the compiler.
+    pub fn handle_outside<A, R, F>(
+        self,
+        action: Action<A, R>,
+        outside: &Outside,
+        handler: impl Fn(OutsideCall, A) -> F + Send + Sync + 'static,
+    ) -> Self
+    where
+        A: DeserializeOwned + Send + 'static,
+        R: Serialize + 'static,
+        F: Future<Output = Result<Outcome<R>>> + Send,
+    {
+        self.add_outside(action.name, Direction::Forward, outside, handler)
+            .declared_for(action.participant)
+    }
+
+    /// [`outside_undo`](Self::outside_undo), checked by the compiler.
+    pub fn handle_outside_undo<A, R, F>(
+        self,
+        undo: Undo<A, R>,
+        outside: &Outside,
+        handler: impl Fn(OutsideCall, A) -> F + Send + Sync + 'static,
+    ) -> Self
+    where
+        A: DeserializeOwned + Send + 'static,
+        F: Future<Output = Result> + Send,
+    {
+        self.outside_undo(undo.0.name, outside, handler)
+            .declared_for(undo.0.participant)
+    }
+
     /// The handler of a step. It takes effect once for a step of a saga, and never after the step's undo. If it
     /// refuses, it must have changed nothing that needs an undo. After an error, the saga sends the command again.
     ///
@@ -73,7 +131,7 @@ impl Service {
         name: &'static str,
         handler: impl for<'a> Handler<'a, A, Reply>,
     ) -> Self {
-        self.handle(name, Direction::Forward, handler)
+        self.add(name, Direction::Forward, handler)
     }
 
     /// The handler of an undo, which cannot be refused. It takes effect once, and only if the step was done or waits.
@@ -82,7 +140,7 @@ impl Service {
         name: &'static str,
         handler: impl for<'a> Handler<'a, A, ()>,
     ) -> Self {
-        self.handle(name, Direction::Backward, handler)
+        self.add(name, Direction::Backward, handler)
     }
 
     /// Lets concurrent commands for the handler that was added last run one after the other in one transaction, together
@@ -109,7 +167,7 @@ impl Service {
         A: DeserializeOwned + Send + 'static,
         F: Future<Output = Result<Reply>> + Send,
     {
-        self.handle_outside(name, Direction::Forward, outside, handler)
+        self.add_outside(name, Direction::Forward, outside, handler)
     }
 
     /// The handler of an undo that calls another system. It is repeated until it succeeds. It must also succeed if the
@@ -124,7 +182,7 @@ impl Service {
         A: DeserializeOwned + Send + 'static,
         F: Future<Output = Result> + Send,
     {
-        self.handle_outside(name, Direction::Backward, outside, handler)
+        self.add_outside(name, Direction::Backward, outside, handler)
     }
 
     /// Another service that the sagas send commands to. `name` is its [`Config::name`], which also names its topic.
@@ -150,12 +208,12 @@ impl Service {
     }
 
     /// A kind of saga that this service runs, or a version of one.
-    pub fn saga<S: Saga<Command = Command, Local = Sql, Reply = Reply>>(self) -> Self {
+    pub fn saga<S: Saga<Command = Command, Local: Into<Local>, Reply = Reply>>(self) -> Self {
         self.register(Definition::<S>::build(Timing::default()))
     }
 
     /// [`saga`](Self::saga) with other waits and budgets.
-    pub fn saga_with<S: Saga<Command = Command, Local = Sql, Reply = Reply>>(
+    pub fn saga_with<S: Saga<Command = Command, Local: Into<Local>, Reply = Reply>>(
         self,
         timing: Timing,
     ) -> Self {
@@ -173,10 +231,13 @@ impl Service {
         self.register(definition)
     }
 
-    fn register<S: Saga<Command = Command, Local = Sql, Reply = Reply>>(
+    fn register<S: Saga<Command = Command, Local: Into<Local>, Reply = Reply>>(
         mut self,
         definition: std::result::Result<Definition<S>, DefinitionError>,
     ) -> Self {
+        if let Ok(steps) = Definition::<S>::build(Timing::default()) {
+            self.kinds.push(Arc::new(steps));
+        }
         let register: Register =
             Box::new(|engine, orchestrator| Ok(engine.saga(definition?, orchestrator)));
         self.sagas.push((S::NAME, register));
@@ -192,7 +253,26 @@ impl Service {
         Box::pin(startup::start(self)).await
     }
 
-    fn handle<A: DeserializeOwned + Send + 'static, T: Returned>(
+    /// Call it before you deploy this program, with the live database, which it only reads. Checks that the program has
+    /// the version of each live saga, reads its data without loss, and has handlers that can read its remaining commands
+    /// and undos. The handlers of [other services](Self::participant) are not checked.
+    ///
+    /// # Errors
+    /// The database is unavailable, or this service has never run on it.
+    pub async fn check_deployment(&self) -> Result<Deployment> {
+        self.check()?;
+        let mut conn = Box::pin(database::read_only(&self.config)).await?;
+        Ok(self.program().check(&mut conn).await?.0)
+    }
+
+    fn declared_for(mut self, participant: &'static str) -> Self {
+        if let Some(last) = self.commands.last_mut() {
+            last.declared_for = Some(participant);
+        }
+        self
+    }
+
+    fn add<A: DeserializeOwned + Send + 'static, T: Returned>(
         mut self,
         name: &'static str,
         direction: Direction,
@@ -204,11 +284,12 @@ impl Service {
             handler: Arc::new(InTransaction(handler, PhantomData)),
             outside: None,
             shares_transactions: false,
+            declared_for: None,
         });
         self
     }
 
-    fn handle_outside<A, T: Returned, F: Future<Output = Result<T>> + Send>(
+    fn add_outside<A, T: Returned, F: Future<Output = Result<T>> + Send>(
         mut self,
         name: &'static str,
         direction: Direction,
@@ -224,6 +305,7 @@ impl Service {
             handler: Arc::new(WithoutTransaction(handler, PhantomData)),
             outside: Some(outside.clone()),
             shares_transactions: false,
+            declared_for: None,
         });
         self
     }

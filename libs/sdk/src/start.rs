@@ -32,7 +32,7 @@ use tracing::Span;
 use uuid::Uuid;
 
 use crate::{
-    error::{Error, Result},
+    error::{Error, OtherData, Result},
     orchestrator::may_begin_locally,
     participant::Host,
 };
@@ -56,15 +56,6 @@ pub struct Started {
     pub saga_id: Uuid,
     /// False for a repeat, which has changed nothing.
     pub is_new: bool,
-}
-
-/// A start is no repeat, although its subject is the same: usually a client has used one key for two requests.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("the saga {saga_id} has this subject and other data; give a new request a new subject")]
-#[non_exhaustive]
-pub struct OtherData {
-    /// The saga of the first start.
-    pub saga_id: Uuid,
 }
 
 /// What a start does if its subject has had a saga of that kind.
@@ -180,9 +171,15 @@ impl<S: Saga> Start<S> {
                 is_new: true,
             });
         };
-        // As a value too, because a set has no fixed order in JSON, and a newer program may have more fields.
-        let is_same = serde_json::to_value(&self.data)? == *stored
-            || S::Data::deserialize(stored).is_ok_and(|it| it == self.data);
+        // As a value too, because a set has no fixed order in JSON.
+        let read = S::Data::deserialize(stored).ok();
+        let rewritten = read.as_ref().map(serde_json::to_value).transpose()?;
+        let is_same = read.as_ref() == Some(&self.data)
+            || agrees(
+                stored,
+                &serde_json::to_value(&self.data)?,
+                rewritten.as_ref(),
+            );
         if !is_same {
             return Err(OtherData { saga_id }.into());
         }
@@ -191,6 +188,34 @@ impl<S: Saga> Start<S> {
             // A batch whose commit got no response runs again, and finds its own sagas.
             is_new: saga_id == self.saga.saga_id,
         })
+    }
+}
+
+/// Whether `new` differs from `stored` only by fields that another release had, or lacked. `rewritten` is `stored` as this
+/// release writes it, if it can read it. So a further entry of a map still differs.
+fn agrees(stored: &Value, new: &Value, rewritten: Option<&Value>) -> bool {
+    match (stored, new) {
+        (Value::Object(stored), Value::Object(new)) => {
+            let is_known = |field: &str| rewritten.is_none_or(|it| it.get(field).is_some());
+            new.keys()
+                .all(|field| stored.contains_key(field) || is_known(field))
+                && stored.iter().all(|(field, value)| match new.get(field) {
+                    Some(new) => agrees(value, new, rewritten.and_then(|it| it.get(field))),
+                    // Unless it is read under another name.
+                    None => {
+                        !is_known(field)
+                            && new.iter().all(|(name, it)| {
+                                stored.contains_key(name)
+                                    || it == value
+                                    || rewritten.and_then(|all| all.get(name)) != Some(value)
+                            })
+                    }
+                })
+        }
+        (Value::Array(stored), Value::Array(new)) if stored.len() == new.len() => (0..)
+            .zip(stored.iter().zip(new))
+            .all(|(at, (stored, new))| agrees(stored, new, rewritten.and_then(|it| it.get(at)))),
+        _ => stored == new,
     }
 }
 

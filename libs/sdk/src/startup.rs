@@ -33,6 +33,7 @@ use crate::{
     admin::SagaAdmin,
     config::POOL_SIZES,
     database,
+    deployment::Program,
     error::Result,
     installation,
     orchestrator::{Orchestrator, Outcomes},
@@ -96,6 +97,7 @@ pub(crate) async fn start(mut service: Service) -> Result<Running> {
         transport: routes.clone(),
         pool: pool.clone(),
         solo: solo.clone(),
+        state: service.state.clone(),
         topic: config.has_broker().then(|| topic.clone()),
         wake: wake.clone(),
     };
@@ -151,13 +153,38 @@ impl Service {
         iter::once((self.config.name, self)).chain(local)
     }
 
+    pub(crate) fn program(&self) -> Program {
+        let local = self
+            .parts()
+            .map(|(name, part)| (name, Some(part.commands.clone())));
+        let remote = self.participants.iter().map(|(name, _)| (*name, None));
+        Program {
+            kinds: self.kinds.clone(),
+            handlers: local.chain(remote).collect(),
+        }
+    }
+
+    /// In the background, so that the start does not grow with the live sagas.
+    fn check_live_sagas(&self, startup: &mut Startup, pool: PgPool, engine: Engine) {
+        let (program, stop) = (self.program(), startup.shutdown.intake());
+        startup.tasks.intake("deployment-check", async move {
+            if let Some(Err(error)) = stop
+                .run_until_cancelled(Box::pin(program.warn_and_resend(&pool, &engine)))
+                .await
+            {
+                tracing::warn!(%error, "cannot check the live sagas");
+            }
+            stop.cancelled().await;
+        });
+    }
+
     /// Whether it runs sagas without another service.
     fn is_whole(&self) -> bool {
         !self.sagas.is_empty() && self.participants.is_empty()
     }
 
     /// Finds wiring that cannot work, before anything is changed.
-    fn check(&self) -> Result {
+    pub(crate) fn check(&self) -> Result {
         let name = self.config.name;
         if !POOL_SIZES.contains(&self.config.pool_size) {
             return Err(format!("the pool_size of {name} must be within {POOL_SIZES:?}").into());
@@ -169,6 +196,18 @@ impl Service {
             .filter(|_| self.config.has_broker())
         {
             return Err(invalid.into());
+        }
+        for (part, service) in self.parts() {
+            let mut declared = service
+                .commands
+                .iter()
+                .filter_map(|it| Some((it.name, it.declared_for?)));
+            if let Some((handler, other)) = declared.find(|it| it.1 != part) {
+                return Err(format!(
+                    "the handler {handler} is declared for {other}, but was added to {part}"
+                )
+                .into());
+            }
         }
         let mut names: HashSet<_> = self
             .participants
@@ -254,6 +293,7 @@ impl Service {
         engine: &Engine,
         routes: &Routes,
     ) -> Result {
+        self.check_live_sagas(startup, host.pool.clone(), engine.clone());
         let mut local = Local::new();
         for (name, part) in self.parts().filter(|(_, part)| !part.commands.is_empty()) {
             local.insert(name, self.commands_of(part, startup, host)?);

@@ -21,7 +21,9 @@ use crate::{
     command::Command,
     participant::{
         Commands,
-        request::{Failed, HANDLER_FAILED, NoAck, REFUSAL, RESULT_UNKNOWN, Request, Response},
+        request::{
+            Failed, HANDLER_FAILED, NoAck, QUEUED, REFUSAL, RESULT_UNKNOWN, Request, Response,
+        },
     },
     protocol::client::{self, DEADLINE, LIMIT, in_trace},
 };
@@ -34,6 +36,7 @@ const ANSWER_WITHIN: Duration = Duration::from_millis(500);
 pub(crate) enum Heard {
     Ack(Ack),
     Waiting(String),
+    Queued,
     /// A refusal after an attempt that may have taken effect.
     ResultUnknown {
         reason: String,
@@ -119,6 +122,7 @@ pub(crate) async fn call_local(
             .map_err(|why| invalid(format!("payload: {why}"))),
     }?;
     match entry.submit(request, within).await {
+        Ok(Response::Queued) => Ok(Heard::Queued),
         Ok(Response::Waiting(reason)) => Ok(Heard::Waiting(reason)),
         Ok(Response::Ack(guard::Ack::Accepted)) => Ok(Heard::Ack(Ack::Accepted)),
         Ok(Response::Ack(guard::Ack::InProgress)) => Ok(Heard::Ack(Ack::InProgress)),
@@ -165,6 +169,7 @@ async fn call_remote(
             .await
     };
     let response = match peer.call_idempotent(span, EXECUTE, LIMIT, execute).await {
+        Ok(response) if response.metadata().contains_key(QUEUED) => return Ok(Heard::Queued),
         Ok(response) => response.into_inner(),
         Err(status) => return from_status(&status),
     };

@@ -54,6 +54,13 @@ pub struct SagaView {
     pub traceparent: Option<String>,
 }
 
+impl SagaView {
+    /// The field `status` as an enum. The table allows no other values.
+    pub fn status(&self) -> tercet_saga::Status {
+        self.status.parse().unwrap_or(tercet_saga::Status::Failed)
+    }
+}
+
 /// A line of a timeline.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct LogLine {

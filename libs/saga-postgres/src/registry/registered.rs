@@ -10,7 +10,7 @@ use serde_json::Value;
 use sqlx::PgConnection;
 use tercet_saga::{
     Class, Definition, DefinitionId, Direction, Effect, Entry, Input, Instance, Jitter, LogEntry,
-    STEP_SKIPPED, Saga, SendCommand, SendFailure, Timing, Transition, Unrunnable, advance, skip,
+    STEP_SKIPPED, Saga, Saved, SendCommand, SendFailure, Step, Timing, Transition, Unrunnable,
     start,
 };
 use time::OffsetDateTime;
@@ -184,6 +184,10 @@ impl<S: Saga, P: Participants<S>> Kind for Registered<S, P> {
         self.definition.timing()
     }
 
+    fn has_conditions(&self) -> bool {
+        self.definition.steps().iter().any(Step::is_conditional)
+    }
+
     fn long_waits(&self) -> &'static [&'static str] {
         S::LONG_WAITS
     }
@@ -228,7 +232,7 @@ impl<S: Saga, P: Participants<S>> Kind for Registered<S, P> {
         };
         let jitter = Jitter::new(rand::random());
         let definition = self.definition_for(&input);
-        let transition = advance(definition, &stored.before, input, stored.now, jitter);
+        let transition = stored.by(definition).advance(input, stored.now, jitter);
         let transition = transition.map_err(|source| stored.unrunnable(source))?;
         let has_succeeded = (transition.log.iter()).any(|line| line.entry == Entry::StepSucceeded);
         let result = result.filter(|_| has_succeeded);
@@ -252,7 +256,7 @@ impl<S: Saga, P: Participants<S>> Kind for Registered<S, P> {
                 refusal: Refusal::NotSkippable,
             });
         }
-        let transition = skip(&self.definition, saga, actor, stored.now);
+        let transition = stored.by(&self.definition).skip(actor, stored.now);
         let transition = transition.map_err(|source| stored.unrunnable(source))?;
         let undo = if is_undo { "undo of " } else { "" };
         let note = stored.note(STEP_SKIPPED, format!("{undo}{} is left out", saga.step));
@@ -316,6 +320,7 @@ struct Stored<S: Saga> {
     before: Instance<S::Data>,
     now: OffsetDateTime,
     was_quarantined: bool,
+    left_out: Vec<String>,
 }
 
 impl<S: Saga> Stored<S> {
@@ -323,7 +328,7 @@ impl<S: Saga> Stored<S> {
         let state @ State {
             was_quarantined, ..
         } = row.state?;
-        let mut before = state.typed::<S::Data>()?;
+        let mut before = state.typed::<S>()?;
         // The quarantine may have moved the timer beyond the step's deadline, and the outcome may have come in time.
         // So the timer counts as one that no engine has fired: the saga then asks before it gives up.
         if was_quarantined && before.next_action_at.is_some_and(|at| at <= row.now) {
@@ -333,8 +338,13 @@ impl<S: Saga> Stored<S> {
             saga: row.saga,
             before,
             now: row.now,
+            left_out: row.left_out,
             was_quarantined,
         })
+    }
+
+    fn by<'a>(&'a self, definition: &'a Definition<S>) -> Saved<'a, S> {
+        Saved::new(definition, &self.before).left_out(&self.left_out)
     }
 
     fn note(&self, entry: &'static str, detail: String) -> Note {

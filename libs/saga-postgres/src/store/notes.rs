@@ -4,9 +4,10 @@
 //! cost a saga without any nothing.
 
 use sqlx::PgConnection;
-use tercet_saga::{Direction, LogEntry, STEP_ERROR};
+use tercet_saga::{Direction, LogEntry, STEP_ERROR, STEP_LEFT_OUT};
 use uuid::Uuid;
 
+use super::row::SagaRow;
 use crate::error::Error;
 
 /// The detail is the step's result as JSON. It is left out where a timeline is shown.
@@ -45,13 +46,42 @@ impl<'a> From<&'a Note> for Line<'a> {
 impl<'a> From<&'a LogEntry> for Line<'a> {
     fn from(line: &'a LogEntry) -> Self {
         Self {
-            entry: line.entry.as_str(),
+            entry: if line.is_left_out() {
+                STEP_LEFT_OUT
+            } else {
+                line.entry.as_str()
+            },
             step: &line.step,
             direction: line.direction,
             command_id: line.command_id.as_deref(),
             detail: &line.detail,
         }
     }
+}
+
+/// Gives each of these locked rows the steps that its timeline has as left out.
+pub(crate) async fn read_left_out(
+    conn: &mut PgConnection,
+    rows: Vec<&mut SagaRow>,
+) -> Result<(), Error> {
+    if rows.is_empty() {
+        return Ok(());
+    }
+    let saga_ids: Vec<Uuid> = rows.iter().map(|row| row.saga.saga_id).collect();
+    let query = sqlx::query_scalar(
+        "SELECT ARRAY(SELECT step FROM saga_log WHERE saga_id = id AND entry = $2)
+           FROM unnest($1::uuid[]) WITH ORDINALITY AS it (id, place) ORDER BY place",
+    );
+    for (row, steps) in rows.into_iter().zip(
+        query
+            .bind(saga_ids)
+            .bind(STEP_LEFT_OUT)
+            .fetch_all(conn)
+            .await?,
+    ) {
+        row.left_out = steps;
+    }
+    Ok(())
 }
 
 /// The error of one send, redacted.

@@ -6,7 +6,7 @@ use sqlx::{
     postgres::PgRow,
     types::{Json, JsonRawValue},
 };
-use tercet_saga::{DefinitionId, Instance, Wait, recovery::Candidate};
+use tercet_saga::{DefinitionId, Instance, Saga, Wait, lost_fields, recovery::Candidate};
 use time::OffsetDateTime;
 use uuid::Uuid;
 
@@ -34,6 +34,8 @@ pub(crate) struct SagaRow {
     pub(crate) now: OffsetDateTime,
     /// An error counts only if the definition is known: another version may store other values.
     pub(crate) state: Result<State, Error>,
+    /// Read separately, and only for a kind with conditions.
+    pub(crate) left_out: Vec<String>,
 }
 
 /// Where a saga stands. Its definition knows the type of its data.
@@ -56,6 +58,7 @@ impl SagaRow {
             saga: saga_ref(row)?,
             version: row.try_get("version")?,
             state: state(row, &head),
+            left_out: Vec::new(),
             head,
             now,
         })
@@ -64,15 +67,25 @@ impl SagaRow {
 
 impl State {
     /// The saga with the data type of its definition.
-    pub(crate) fn typed<D: DeserializeOwned>(self) -> Result<Instance<D>, Error> {
+    pub(crate) fn typed<S: Saga>(self) -> Result<Instance<S::Data>, Error> {
         let saga_id = self.instance.saga_id;
         let (run, data, learned) = self.instance.into_parts();
         let parse = |column, json: Box<JsonRawValue>| {
-            serde_json::from_str(json.get()).map_err(|error| corrupt(saga_id, column, error.into()))
+            parse::<S>(json.get()).map_err(|error| corrupt(saga_id, column, error))
         };
         let learned = learned.map(|json| parse("learned", json)).transpose()?;
         Ok(run.with_data(parse("data", data)?, learned))
     }
+}
+
+fn parse<S: Saga>(json: &str) -> Result<S::Data, BoxError> {
+    if S::KEEPS_FIELDS {
+        let lost = lost_fields::<S>(&serde_json::from_str(json)?)?.join(", ");
+        if !lost.is_empty() {
+            return Err(format!("this program would lose {lost}; roll it back, or add #[serde(alias)] or DROPPED_FIELDS").into());
+        }
+    }
+    Ok(serde_json::from_str(json)?)
 }
 
 pub(super) fn saga_ref(row: &PgRow) -> sqlx::Result<SagaRef> {

@@ -60,6 +60,20 @@ impl Transitions {
         rows.pop().ok_or(Error::Unknown { saga_id })
     }
 
+    /// Adds to locked rows what their transitions need from their timelines.
+    pub(crate) async fn recall(
+        &self,
+        conn: &mut PgConnection,
+        mut rows: Vec<&mut SagaRow>,
+    ) -> Result<(), Error> {
+        rows.retain(|row| {
+            self.registry
+                .kind_of(row)
+                .is_ok_and(|kind| kind.has_conditions())
+        });
+        store::read_left_out(conn, rows).await
+    }
+
     /// [`advance_all`](Self::advance_all) for one saga.
     pub(crate) async fn advance(
         &self,
@@ -76,9 +90,11 @@ impl Transitions {
     pub(crate) async fn advance_all(
         &self,
         conn: &mut PgConnection,
-        inputs: Vec<(SagaRow, Input<&OutcomeEvent>, Span)>,
+        mut inputs: Vec<(SagaRow, Input<&OutcomeEvent>, Span)>,
         lease: Option<Lease<'_>>,
     ) -> Result<Vec<(Judgement, AfterCommit)>, Error> {
+        self.recall(conn, inputs.iter_mut().map(|it| &mut it.0).collect())
+            .await?;
         let mut changes = Vec::with_capacity(inputs.len());
         for (row, input, span) in inputs {
             let kind = self.registry.kind_of(&row)?;

@@ -28,6 +28,7 @@ impl Transitions {
         let ids: Vec<Uuid> = outcomes.iter().map(|(it, _)| it.saga_id).collect();
         let rows = store::lock(conn, &ids, Rival::Wait).await?.into_iter();
         let mut rows: HashMap<Uuid, _> = rows.map(|row| (row.saga.saga_id, row)).collect();
+        self.recall(conn, rows.values_mut().collect()).await?;
         let mut changes = Vec::with_capacity(outcomes.len());
         for (reply, span) in outcomes {
             let Some(row) = rows.remove(&reply.saga_id) else {

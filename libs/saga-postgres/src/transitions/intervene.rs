@@ -43,7 +43,8 @@ pub(crate) async fn intervene(
 ) -> Result<AfterCommit, Error> {
     let saga_id = request.saga_id;
     let refused = |refusal| Error::Refused { saga_id, refusal };
-    let row = Transitions::lock(conn, saga_id).await?;
+    let mut row = Transitions::lock(conn, saga_id).await?;
+    transitions.recall(conn, vec![&mut row]).await?;
     // Before the version is compared: without its steps, the saga cannot be run at all.
     let kind = transitions.registry.kind_of(&row)?;
     let version = row.version;

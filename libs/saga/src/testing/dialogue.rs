@@ -12,7 +12,7 @@ use crate::{
     instance::{Direction, Failure, Instance, command_id},
     retry::{Jitter, Timing, later},
     step::{Reply, Saga},
-    transition::{advance, start},
+    transition::{Saved, start},
 };
 
 /// Starts conversations.
@@ -270,13 +270,14 @@ impl<S: Saga> Conversation<S> {
     /// Gives the saga any input, and returns how it was taken.
     #[track_caller]
     pub fn input(&mut self, input: Input<S::Reply>) -> Judgement {
-        match advance(
-            &self.definition,
-            &self.instance,
-            input,
-            self.now,
-            Jitter::NONE,
-        ) {
+        let left_out: Vec<_> = self
+            .log
+            .iter()
+            .filter(|it| it.is_left_out())
+            .map(|it| it.step.clone())
+            .collect();
+        let saved = Saved::new(&self.definition, &self.instance).left_out(&left_out);
+        match saved.advance(input, self.now, Jitter::NONE) {
             Ok(Transition {
                 instance,
                 effects,

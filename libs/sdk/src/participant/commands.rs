@@ -148,6 +148,11 @@ impl Entry {
         if let Some(reason) = progress.waiting_reason {
             return Ok(Response::Waiting(reason));
         }
+        let is_full = self
+            .named()
+            .outside
+            .as_ref()
+            .is_some_and(|it| it.places.available_permits() == 0);
         if let Some(attempt) = attempt.filter(|_| !progress.is_running) {
             attempt.start();
             // An attempt ends after its ack, so its error is the answer to the repetition that starts the next one. The
@@ -156,6 +161,10 @@ impl Entry {
                 return Err(NoAck::Handler(failed));
             }
         }
-        Ok(Response::Ack(Ack::InProgress))
+        Ok(if is_full && !progress.is_running {
+            Response::Queued
+        } else {
+            Response::Ack(Ack::InProgress)
+        })
     }
 }

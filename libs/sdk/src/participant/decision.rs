@@ -2,12 +2,13 @@
 
 use std::fmt;
 
-use sqlx::PgConnection;
+use sqlx::{PgConnection, PgTransaction};
 use tercet_participant::{Direction, OpenCommand, Transaction, lock_step};
 use tercet_protocol::{command::command_id, current::v1 as pb};
 use tercet_service_kit::owned;
 use tercet_statements::solo::Turn;
 use tracing::Span;
+use uuid::Uuid;
 
 use super::{
     host::{Answer, Host, Lent, Route},
@@ -16,7 +17,7 @@ use super::{
 };
 use crate::{
     command::Reply,
-    error::{Error, Result},
+    error::{Error, ErrorKind, Result},
 };
 
 /// A waiting command that is being decided. Neither its undo nor another decision can come between. Dropping it
@@ -26,7 +27,7 @@ pub struct Decision {
     command: OpenCommand,
     host: Host,
     lent: Option<Lent>,
-    turn: Turn,
+    _turn: Turn,
 }
 
 impl Decision {
@@ -34,21 +35,48 @@ impl Decision {
     pub(crate) async fn begin(host: &Host, step_id: &str) -> Result<Option<Self>> {
         let parts = step_id.split_once(':');
         let parts = parts.and_then(|(saga, step)| Some((saga.parse().ok()?, step)));
-        let (saga_id, step) =
-            parts.ok_or_else(|| format!("{step_id:?} is not the `id` of a handler's call"))?;
-        let id = command_id(saga_id, step, pb::Direction::Forward);
-        let command = OpenCommand::new(saga_id, step, &id, Direction::Forward);
-        let lock = |tx, turn| {
-            Self {
-                tx: host.participant.adopt(tx),
-                command: command.clone(),
-                host: host.clone(),
-                lent: None,
-                turn,
+        let invalid =
+            || ErrorKind::Invalid.error(format!("{step_id:?} is not the `id` of a handler's call"));
+        let (saga_id, step) = parts.ok_or_else(invalid)?;
+        host.solo
+            .run(
+                |tx, turn| Self::new(host, saga_id, step, tx, turn).lock(),
+                Error::is_conflict,
+            )
+            .await
+    }
+
+    /// Begins and finishes, also after a conflict. False if that step does not wait.
+    pub(super) async fn apply(
+        host: &Host,
+        saga_id: Uuid,
+        step: &str,
+        reply: &Reply,
+    ) -> Result<bool> {
+        let work = |tx, turn| async move {
+            match Self::new(host, saga_id, step, tx, turn).lock().await {
+                Ok(Some(decision)) => decision.commit(reply.clone()).await.map(|()| true),
+                Err(error) if error.kind() != ErrorKind::TooEarly => Err(error),
+                _ => Ok(false),
             }
-            .lock()
         };
-        host.solo.run(lock, Error::is_conflict).await
+        host.solo.run(work, Error::is_conflict).await
+    }
+
+    fn new(host: &Host, saga_id: Uuid, step: &str, tx: PgTransaction<'static>, turn: Turn) -> Self {
+        let command = OpenCommand::new(
+            saga_id,
+            step,
+            &command_id(saga_id, step, pb::Direction::Forward),
+            Direction::Forward,
+        );
+        Self {
+            tx: host.participant.adopt(tx),
+            command,
+            host: host.clone(),
+            lent: None,
+            _turn: turn,
+        }
     }
 
     async fn lock(mut self) -> Result<Option<Self>> {
@@ -60,9 +88,14 @@ impl Decision {
             Ok((step, _))
                 if step.forward == Forward::Open && step.attempts > 0 && !step.is_undone =>
             {
-                return Err(
-                    format!("the handler of {step_id} has not replied yet; try again").into(),
-                );
+                return Err(ErrorKind::TooEarly.error(format!(
+                    "the handler of {step_id} has not replied yet; try again"
+                )));
+            }
+            Err(sqlx::Error::RowNotFound) if store::goes_forward(tx.conn(), command).await? => {
+                return Err(ErrorKind::TooEarly.error(format!(
+                    "{step_id} does not wait yet; try again, or use decide_step"
+                )));
             }
             Ok(_) | Err(sqlx::Error::RowNotFound) => return Ok(None),
             Err(error) => return Err(error.into()),
@@ -89,35 +122,35 @@ impl Decision {
     /// After a [conflict](Error::is_conflict), decide again.
     pub async fn finish(self, reply: Reply) -> Result {
         if let Reply::Waiting(_) = reply {
-            return Err("a decision must be done or refused".into());
+            return Err(ErrorKind::Invalid.error("a decision must be done or refused"));
         }
-        let Self {
-            mut tx,
-            command,
-            host,
-            turn,
-            lent,
-        } = self;
+        let (host, finish) = (self.host.clone(), Box::pin(self.commit(reply.storable()?)));
+        host.reported("decision", async { owned(finish).await? })
+            .await
+    }
+
+    async fn commit(mut self, reply: Reply) -> Result {
         let answer = Answer {
-            command,
-            reply: reply.storable()?,
+            command: self.command,
+            reply,
             version: 2,
             span: Span::current(),
             route: Route::InTransaction,
+            subject_id: None,
             may_cause_local_step: true,
         };
-        let reporter = host.clone();
-        let finish = async move {
-            let _turn = turn;
-            let replied = host
-                .take_back_and_reply(&mut tx, lent.ok_or("it was not locked")?, vec![answer])
-                .await;
-            tx.commit("participant.decide", replied).await
-        };
-        let finish = Box::pin(finish);
-        reporter
-            .reported("decision", async { owned(finish).await? })
-            .await
+        let replied = self
+            .host
+            .take_back_and_reply(
+                &mut self.tx,
+                self.lent.ok_or("it was not locked")?,
+                vec![answer],
+            )
+            .await;
+        if replied.is_err() {
+            self.host.solo.settings().abandon(self.tx.conn()).await;
+        }
+        self.tx.commit("participant.decide", replied).await
     }
 }
 

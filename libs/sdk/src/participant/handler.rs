@@ -8,10 +8,11 @@ use std::{
 };
 
 use futures::{FutureExt as _, future::BoxFuture};
-use serde::de::DeserializeOwned;
+use serde::{Serialize, de::DeserializeOwned};
 use serde_json::Value;
 use sqlx::PgConnection;
 use tercet_participant::Direction;
+use tercet_saga_postgres::SagaRef;
 use tercet_statements::solo::Interrupted;
 use tercet_work::sqlstate;
 use tonic::Extensions;
@@ -19,6 +20,7 @@ use uuid::Uuid;
 
 use super::{outside::Outside, request::Request};
 use crate::{
+    action::{Outcome, Undo},
     command::Reply,
     error::{Error, Result},
 };
@@ -38,13 +40,28 @@ pub struct Call<'a> {
     state: State,
 }
 
-impl Call<'_> {
+impl<'a> Call<'a> {
+    pub(crate) fn local(db: &'a mut PgConnection, saga: &SagaRef, state: &State) -> Self {
+        Self {
+            db,
+            id: saga.saga_id.to_string(),
+            subject_id: saga.subject_id,
+            result: None,
+            state: state.clone(),
+        }
+    }
+
     /// In an undo: the result of its step, also if the saga has never got the reply. `None` if the step has none.
     ///
     /// # Errors
     /// The result is no `T`.
     pub fn result<T: DeserializeOwned>(&self) -> Result<Option<T>> {
         typed(self.result.as_ref())
+    }
+
+    /// [`result`](Self::result), with the type that this undo's declaration has.
+    pub fn result_for<A, R: DeserializeOwned>(&self, _undo: Undo<A, R>) -> Result<Option<R>> {
+        self.result()
     }
 
     /// A clone of the value of this type that was given to [`Service::state`](crate::Service::state).
@@ -85,6 +102,11 @@ impl OutsideCall {
     /// The result is no `T`.
     pub fn result<T: DeserializeOwned>(&self) -> Result<Option<T>> {
         typed(self.result.as_ref())
+    }
+
+    /// [`result`](Self::result), with the type that this undo's declaration has.
+    pub fn result_for<A, R: DeserializeOwned>(&self, _undo: Undo<A, R>) -> Result<Option<R>> {
+        self.result()
     }
 
     /// A clone of the value of this type that was given to [`Service::state`](crate::Service::state).
@@ -158,6 +180,8 @@ pub(crate) struct Named {
     /// The system that the handler calls, if it runs outside the transaction.
     pub(crate) outside: Option<Outside>,
     pub(crate) shares_transactions: bool,
+    /// The participant that its declaration names.
+    pub(crate) declared_for: Option<&'static str>,
 }
 
 impl Named {
@@ -213,18 +237,24 @@ pub(crate) struct WithoutTransaction<H, A>(pub(crate) H, pub(crate) PhantomData<
 
 /// What a handler returns: a command its reply, and an undo nothing.
 pub(crate) trait Returned: 'static {
-    fn into_reply(self) -> Reply;
+    fn into_reply(self) -> Result<Reply>;
 }
 
 impl Returned for Reply {
-    fn into_reply(self) -> Reply {
-        self
+    fn into_reply(self) -> Result<Reply> {
+        Ok(self)
     }
 }
 
 impl Returned for () {
-    fn into_reply(self) -> Reply {
-        Reply::done()
+    fn into_reply(self) -> Result<Reply> {
+        Ok(Reply::done())
+    }
+}
+
+impl<R: Serialize + 'static> Returned for Outcome<R> {
+    fn into_reply(self) -> Result<Reply> {
+        Outcome::into_reply(self)
     }
 }
 
@@ -253,7 +283,7 @@ where
                 state: call.state,
             };
             let argument = serde_json::from_str(payload)?;
-            (self.0)(call, argument).await?.into_reply().storable()
+            (self.0)(call, argument).await?.into_reply()?.storable()
         })
     }
 }
@@ -277,7 +307,7 @@ where
     ) -> BoxFuture<'a, Result<Reply>> {
         Box::pin(async move {
             let argument = serde_json::from_str(payload)?;
-            (self.0)(call, argument).await?.into_reply().storable()
+            (self.0)(call, argument).await?.into_reply()?.storable()
         })
     }
 }

@@ -13,8 +13,10 @@ use tercet_statements::solo::{Backend, Solo};
 use tercet_work::{Board, call_failed, wrote};
 use tokio_util::task::TaskTracker;
 use tracing::{Instrument as _, Span};
+use uuid::Uuid;
 
 use super::{
+    early,
     handler::of_author,
     request::{Follows, Request},
     store,
@@ -67,6 +69,8 @@ pub(super) struct Answer {
     pub(super) version: i64,
     pub(super) span: Span,
     pub(super) route: Route,
+    /// `None` for a decision.
+    pub(super) subject_id: Option<Uuid>,
     pub(super) may_cause_local_step: bool,
 }
 
@@ -78,11 +82,10 @@ impl Answer {
             version: 1,
             span: job.span.clone(),
             route: Route::InTransaction,
-            may_cause_local_step: match reply {
-                Reply::Done(_) => job.item.follows != Follows::NoLocalStep,
-                Reply::Refused(_) => true,
-                Reply::Waiting(_) => false,
-            },
+            subject_id: Some(job.item.subject_id),
+            // A wait may have its decision already.
+            may_cause_local_step: job.item.follows != Follows::NoLocalStep
+                || !matches!(reply, Reply::Done(_)),
             reply,
         }
     }
@@ -224,7 +227,14 @@ impl Host {
     }
 
     /// Adds replies to different sagas to the transaction.
-    pub(super) async fn reply(&self, tx: &mut Transaction, answers: Vec<Answer>) -> Result {
+    pub(super) async fn reply(&self, tx: &mut Transaction, mut answers: Vec<Answer>) -> Result {
+        for answer in &mut answers {
+            if let (Reply::Waiting(_), Some(subject_id)) = (&answer.reply, answer.subject_id)
+                && let Some(decision) = early::take(tx.conn(), subject_id, &answer.command).await?
+            {
+                answer.reply = decision;
+            }
+        }
         let applied = self.apply(tx, &answers).await?;
         for (answer, is_applied) in answers.into_iter().zip(applied) {
             let (event, is_published) = (answer.event(), self.has_broker && !is_applied);

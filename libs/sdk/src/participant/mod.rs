@@ -5,6 +5,7 @@
 mod attempts;
 mod commands;
 mod decision;
+pub(crate) mod early;
 mod ends;
 mod execute;
 mod handler;
@@ -18,6 +19,7 @@ mod store;
 
 pub(crate) use commands::Commands;
 pub use decision::Decision;
+pub use early::Decided;
 #[cfg(feature = "testing")]
 pub(crate) use handler::AnyHandler;
 pub use handler::{Call, Handler, OutsideCall};

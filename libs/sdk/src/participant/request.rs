@@ -15,6 +15,9 @@ pub(crate) const RESULT_UNKNOWN: Reason = Reason::new("RESULT_UNKNOWN");
 /// In the metadata of [`RESULT_UNKNOWN`]: the reason of the refusal.
 pub(crate) const REFUSAL: &str = "refusal";
 
+/// The metadata of a response that is [`Response::Queued`]. As a reason, it would put an older orchestrator to sleep.
+pub(crate) const QUEUED: &str = "tercet-queued";
+
 #[derive(Clone)]
 pub(crate) struct Request {
     pub(crate) key: CommandKey,
@@ -45,6 +48,8 @@ pub(crate) enum Response {
     Ack(Ack),
     /// In progress, and its handler has replied that it waits for this reason.
     Waiting(String),
+    /// In progress, and waiting for one of [`calls_max`](crate::Outside::calls_max).
+    Queued,
 }
 
 /// Why a command has no ack.

@@ -11,12 +11,17 @@ use tercet_protocol::{
     current::v1::{self as pb, participant_service_server::ParticipantService},
 };
 use tercet_service_kit::server::unavailable;
-use tonic::Status;
+use tonic::{
+    Extensions, Status,
+    metadata::{MetadataMap, MetadataValue},
+};
 use uuid::Uuid;
 
 use super::{
     commands::Commands,
-    request::{Failed, Follows, HANDLER_FAILED, NoAck, REFUSAL, RESULT_UNKNOWN, Request, Response},
+    request::{
+        Failed, Follows, HANDLER_FAILED, NoAck, QUEUED, REFUSAL, RESULT_UNKNOWN, Request, Response,
+    },
 };
 use crate::{
     protocol::server::{self, command_ack, command_key, complete},
@@ -63,15 +68,25 @@ impl ParticipantService for Server {
             payload,
             follows: Follows::Unknown,
         };
+        let mut metadata = MetadataMap::new();
         let (ack, waiting_reason) = match entry.submit(request, ANSWER_WITHIN).await {
             Ok(Response::Ack(ack)) => (ack, String::new()),
             Ok(Response::Waiting(reason)) => (Ack::InProgress, reason),
+            Ok(Response::Queued) => {
+                metadata.insert(QUEUED, MetadataValue::from_static("true"));
+                (Ack::InProgress, String::new())
+            }
             Err(error) => return Err(status(named.name, error)),
         };
-        Ok(tonic::Response::new(pb::ExecuteResponse {
+        let message = pb::ExecuteResponse {
             ack: Some(command_ack(ack)),
             waiting_reason,
-        }))
+        };
+        Ok(tonic::Response::from_parts(
+            metadata,
+            message,
+            Extensions::new(),
+        ))
     }
 }
 

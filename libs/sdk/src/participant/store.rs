@@ -21,6 +21,7 @@ pub(super) async fn read_step(
 ) -> sqlx::Result<(StepState, Option<Value>)> {
     let query = sqlx::query(
         "SELECT forward.outcome->>'event_type' AS reply, forward.outcome->'payload'->'result' AS result,
+                forward.outcome->'payload' ? 'isResultUnknown' IS TRUE AS needs_undo,
                 forward.undone, undo.outcome IS NOT NULL AS is_undo_decided, waiting.reason IS NOT NULL AS is_waiting,
                 coalesce(call.attempt, 0) AS attempts,
                 coalesce(call.running_until > clock_timestamp(), false) AS is_running
@@ -34,7 +35,7 @@ pub(super) async fn read_step(
     let row = query.fetch_one(conn).await?;
     let (done, _) = Reply::done().to_event();
     let forward = match row.try_get::<Option<&str>, _>("reply")? {
-        Some(reply) if reply == done => Forward::Done,
+        Some(reply) if reply == done || row.try_get("needs_undo")? => Forward::Done,
         Some(_) => Forward::Refused,
         None if row.try_get("is_waiting")? => Forward::Waiting,
         None => Forward::Open,
@@ -65,6 +66,22 @@ pub(super) async fn require_latest_attempt(
         .execute(conn)
         .await
         .map(drop)
+}
+
+/// Whether the command's saga is in this database, and may still send it.
+pub(super) async fn goes_forward(
+    conn: &mut PgConnection,
+    command: &OpenCommand,
+) -> sqlx::Result<bool> {
+    let query = sqlx::query_scalar(
+        "SELECT EXISTS (SELECT FROM sagas WHERE id = $1 AND status = 'RUNNING'
+                           AND (step = $2 OR NOT EXISTS (SELECT FROM saga_log WHERE saga_id = $1 AND step = $2)))",
+    );
+    query
+        .bind(command.saga_id)
+        .bind(&command.step)
+        .fetch_one(conn)
+        .await
 }
 
 pub(super) async fn lock_saga(conn: &mut PgConnection, saga_id: Uuid) -> sqlx::Result<()> {

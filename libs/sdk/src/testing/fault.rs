@@ -44,6 +44,8 @@ pub(super) enum Moment {
     InFlight(String),
     /// Nothing is in progress, and the saga is at this step.
     Pause(String),
+    /// The pivot or a later step waits.
+    Sleep(String),
 }
 
 /// The handler of one step, or of its undo.
@@ -60,6 +62,7 @@ pub(super) enum Trouble {
     ReplyLost,
     Cancel,
     Refuses,
+    Expires,
     FailsBefore(Times),
     /// As with a 504: the handler has run, and its result is replaced by an error.
     FailsAfter(Times),
@@ -87,6 +90,7 @@ impl Moment {
             Self::Point(_) => vec![Trouble::Crash],
             Self::Send(_) => vec![Trouble::CommandLost, Trouble::ReplyLost],
             Self::Pause(_) | Self::InFlight(_) => vec![Trouble::Cancel],
+            Self::Sleep(_) => vec![Trouble::Expires],
             Self::Inside(..) => [Times::Once, Times::Always]
                 .map(Trouble::FailsInside)
                 .to_vec(),
@@ -227,6 +231,7 @@ impl fmt::Display for Fault {
             Moment::Point(name) => format!("{name} number {number}"),
             Moment::Send(handler) => format!("send {number} of {handler}"),
             Moment::Pause(step) => format!("pause {number} at {step}"),
+            Moment::Sleep(step) => format!("the wait of {step}"),
             Moment::InFlight(step) => format!("send {number} of the step {step}"),
             Moment::Handler(target) => target.to_string(),
             Moment::Inside(target, name) if number == 1 => format!("the point {name} in {target}"),
@@ -238,6 +243,7 @@ impl fmt::Display for Fault {
             Trouble::CommandLost => write!(f, "{place} is lost"),
             Trouble::ReplyLost => write!(f, "the reply to {place} is lost"),
             Trouble::Cancel => write!(f, "a cancel in {place}"),
+            Trouble::Expires => write!(f, "{place} reaches its limit"),
             Trouble::Refuses => write!(f, "{place} refuses"),
             Trouble::FailsBefore(_) => write!(f, "{place} fails {always} before its effect"),
             Trouble::FailsAfter(_) => write!(f, "{place} fails {always} after its effect"),

@@ -9,9 +9,10 @@ use uuid::Uuid;
 
 use super::{process::Decide, runs::run_all};
 use crate::{
-    command::{Command, Reply, Sql},
+    command::{Command, Reply},
     config::Config,
     error::Result,
+    local::Local,
     participant::{Decision, State},
     service::Service,
 };
@@ -172,7 +173,7 @@ impl Faults {
         self
     }
 
-    /// A migration of the orchestrator, for its [`Sql`] steps.
+    /// A migration of the orchestrator, for its local steps.
     pub fn migration(mut self, sql: &'static str) -> Self {
         self.migrations.push(sql);
         self
@@ -206,7 +207,7 @@ impl Faults {
         check: impl AsyncFn(&Aftermath) -> Result,
     ) -> Result<usize>
     where
-        S: Saga<Command = Command, Local = Sql, Reply = Reply>,
+        S: Saga<Command = Command, Local: Into<Local>, Reply = Reply>,
     {
         run_all::<S>(self, data, Status::Completed, check).await
     }
@@ -222,7 +223,7 @@ impl Faults {
         check: impl AsyncFn(&Aftermath) -> Result,
     ) -> Result<usize>
     where
-        S: Saga<Command = Command, Local = Sql, Reply = Reply>,
+        S: Saga<Command = Command, Local: Into<Local>, Reply = Reply>,
     {
         run_all::<S>(self, data, Status::Compensated, check).await
     }

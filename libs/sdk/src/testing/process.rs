@@ -18,7 +18,7 @@ use sqlx::{
 use tercet_crash_point::{durable, halt_this_thread_after};
 use tercet_outbox::Wake;
 use tercet_participant::Participant;
-use tercet_saga::{Definition, Failure, OUTCOME_PENDING, Saga, Timing};
+use tercet_saga::{Class, Definition, Failure, OUTCOME_PENDING, Saga, TIME_IS_UP, Timing};
 use tercet_saga_postgres::{
     Action, CallError, Engine, EngineOptions, Intervention, Outgoing, SagaRef, SendError,
     admin::{self, SagaView},
@@ -32,8 +32,9 @@ use super::{
     fault::{FaultyHandler, Moment, Script, Trouble},
 };
 use crate::{
-    command::{Command, Reply, Sql},
-    error::Result,
+    command::{Command, Reply},
+    error::{ErrorKind, Result},
+    local::Local,
     orchestrator::Orchestrator,
     participant::{Commands, Decision, Host, Named, State, request::Request},
     running,
@@ -54,6 +55,8 @@ pub(super) struct Plan<S: Saga> {
     /// They run together.
     pub(super) sagas: Vec<(SagaRef, S::Data)>,
     pub(super) decide: Decide,
+    /// For local steps.
+    pub(super) state: State,
     pub(super) script: Script,
 }
 
@@ -71,7 +74,7 @@ type Participants = HashMap<&'static str, (Commands, Host)>;
 /// Blocks until the sagas have ended, or returns `None` after a crash.
 pub(super) fn run<S>(plan: &Plan<S>) -> Result<Option<Vec<SagaView>>>
 where
-    S: Saga<Command = Command, Local = Sql, Reply = Reply>,
+    S: Saga<Command = Command, Local: Into<Local>, Reply = Reply>,
 {
     let crash = CancellationToken::new();
     let (script, crashed) = (plan.script.clone(), crash.clone());
@@ -96,7 +99,7 @@ struct Process {
 impl Process {
     async fn start<S>(plan: &Plan<S>) -> Result<Self>
     where
-        S: Saga<Command = Command, Local = Sql, Reply = Reply>,
+        S: Saga<Command = Command, Local: Into<Local>, Reply = Reply>,
     {
         let transport = Arc::new(Direct {
             participants: OnceLock::new(),
@@ -107,10 +110,11 @@ impl Process {
             transport: Arc::clone(&transport) as Arc<dyn Transport>,
             pool: local.pool.clone(),
             solo: local.solo.clone(),
+            state: plan.state.clone(),
             topic: Some(TOPIC.to_owned()),
             wake: Wake::default(),
         };
-        let definition = Definition::<S>::build(without_waits())?;
+        let definition = Definition::<S>::build(without_waits())?.without_delays();
         let mut options = EngineOptions::new("faults");
         options.timer_interval = None;
         let engine = Engine::builder(local.pool.clone(), options).solo(local.solo.clone());
@@ -173,16 +177,37 @@ impl Process {
         let Some(command_id) = &saga.command_id else {
             return Ok(Some(saga));
         };
+        let waits = saga
+            .waiting_reason
+            .as_ref()
+            .is_some_and(|reason| reason != OUTCOME_PENDING);
+        let may_expire = |it: &tercet_saga::Step<S>| {
+            it.name() == saga.step && it.has_wait_limit() && it.class() != Class::Compensatable
+        };
         if plan.script.pass(&Moment::Pause(saga.step.clone())) == Some(Trouble::Cancel) {
             cancel(&self.engine, &self.host, id).await?;
-        } else if saga.stuck_reason.is_some() {
+        } else if waits
+            && saga.stuck_reason.is_none()
+            && S::steps().iter().any(may_expire)
+            && plan
+                .script
+                .pass(&Moment::Sleep(saga.step.clone()))
+                .is_some()
+        {
+            let age = sqlx::query(
+                "UPDATE sagas SET step_since = now() - interval '100 years' WHERE id = $1",
+            );
+            durable("faults.age", age.bind(id).execute(&self.host.pool)).await?;
+            self.engine.fire_due_timers().await?;
+        } else if saga
+            .stuck_reason
+            .as_ref()
+            .is_some_and(|it| !waits || it != TIME_IS_UP)
+        {
             plan.script.repair();
             self.retry(&saga).await?;
         } else {
-            if saga
-                .waiting_reason
-                .is_some_and(|reason| reason != OUTCOME_PENDING)
-            {
+            if waits {
                 self.decide(command_id, &plan.decide).await?;
                 self.engine.ask_now(id, command_id).await?;
             }
@@ -201,8 +226,11 @@ impl Process {
             return Ok(());
         };
         for (_, host) in self.participants.values() {
-            if let Some(decision) = Decision::begin(host, id).await? {
-                decide(decision).await?;
+            match Decision::begin(host, id).await {
+                Ok(Some(decision)) => decide(decision).await?,
+                // The step may be another participant's.
+                Err(error) if error.kind() != ErrorKind::TooEarly => return Err(error),
+                _ => {}
             }
         }
         Ok(())

@@ -24,8 +24,9 @@ use super::{
     process::{self, Handlers, Plan},
 };
 use crate::{
-    command::{Command, Reply, Sql},
+    command::{Command, Reply},
     error::Result,
+    local::Local,
     service::Service,
 };
 
@@ -37,7 +38,7 @@ pub(super) async fn run_all<S>(
     check: impl AsyncFn(&Aftermath) -> Result,
 ) -> Result<usize>
 where
-    S: Saga<Command = Command, Local = Sql, Reply = Reply>,
+    S: Saga<Command = Command, Local: Into<Local>, Reply = Reply>,
 {
     let server: PgConnectOptions = faults.server_url.parse()?;
     let mut sweep = Sweep::<S, _> {
@@ -73,7 +74,7 @@ struct Sweep<S: Saga, C> {
 
 impl<S, C> Sweep<S, C>
 where
-    S: Saga<Command = Command, Local = Sql, Reply = Reply>,
+    S: Saga<Command = Command, Local: Into<Local>, Reply = Reply>,
     C: AsyncFn(&Aftermath) -> Result,
 {
     /// The faults of handlers come first: they find most mistakes, and their names say where to look.
@@ -296,6 +297,13 @@ where
             orchestrator: own.libraries.clone(),
             participants: local.chain(remote).collect(),
             sagas,
+            state: self
+                .faults
+                .local_participants
+                .iter()
+                .fold(self.faults.state.clone(), |state, it| {
+                    state.within(&it.1.state)
+                }),
             decide: Arc::clone(&self.faults.decide),
             script: script.clone(),
         })
@@ -342,7 +350,7 @@ async fn without_panic(code: impl Future<Output = Result>) -> Result {
 /// Starts a process again after each crash. A thread of its own, because a crash halts the whole thread.
 async fn until_ended<S>(plan: Plan<S>) -> Result<Vec<SagaView>>
 where
-    S: Saga<Command = Command, Local = Sql, Reply = Reply>,
+    S: Saga<Command = Command, Local: Into<Local>, Reply = Reply>,
 {
     let (sender, ended) = oneshot::channel();
     std::thread::spawn(move || {

@@ -1,0 +1,256 @@
+//! Checks whether a program can continue the live sagas: it must read their data, and have their remaining handlers.
+
+use std::{
+    collections::{BTreeMap, HashMap, HashSet},
+    fmt,
+    panic::{AssertUnwindSafe, catch_unwind},
+    sync::Arc,
+};
+
+use serde::Deserialize as _;
+use serde_json::Value;
+use sqlx::{PgConnection, PgPool, Row as _, postgres::PgRow};
+use tercet_participant::Direction;
+use tercet_saga::{
+    COMMAND_REJECTED, Class, Definition, DefinitionId, STEP_LEFT_OUT, Saga, lost_fields,
+};
+use tercet_saga_postgres::Engine;
+use uuid::Uuid;
+
+use crate::{command::Command, error::Result, participant::Named};
+
+/// In the order of the index of live sagas.
+const LIVE: &str = "
+    SELECT *, ARRAY(SELECT step FROM saga_log WHERE saga_id = sagas.id AND entry = $2) AS left_out FROM sagas
+     WHERE status IN ('RUNNING', 'COMPENSATING') AND subject_id >= $1 ORDER BY subject_id LIMIT 500";
+
+/// The result of [`Service::check_deployment`](crate::Service::check_deployment).
+#[derive(Clone, Debug, Default)]
+#[non_exhaustive]
+pub struct Deployment {
+    /// How many were checked.
+    pub live_sagas: u64,
+    /// Empty if the program can continue all of them.
+    pub gaps: Vec<Gap>,
+}
+
+/// Something that live sagas need, and the program lacks.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct Gap {
+    /// Their kind and version, what is missing, and what to do.
+    pub text: String,
+    /// How many need it.
+    pub sagas: u64,
+    /// One of them.
+    pub saga_id: Uuid,
+}
+
+impl fmt::Display for Gap {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(
+            f,
+            "{} (live sagas: {}, such as {})",
+            self.text, self.sagas, self.saga_id
+        )
+    }
+}
+
+/// The steps whose functions have panicked. They need what their sagas have yet to learn, and are not called again.
+type Panicked = HashSet<(&'static str, u32, &'static str)>;
+
+/// A definition, without its types.
+pub(crate) trait Kind: Send + Sync {
+    fn id(&self) -> DefinitionId;
+    fn gaps(&self, saga: &PgRow, program: &Program, panicked: &mut Panicked)
+    -> Result<Vec<String>>;
+}
+
+pub(crate) struct Program {
+    pub(crate) kinds: Vec<Arc<dyn Kind>>,
+    /// By participant. `None` for another service.
+    pub(crate) handlers: HashMap<&'static str, Option<Vec<Named>>>,
+}
+
+impl Program {
+    /// Also returns the commands that were rejected before, and that this program finds no gap for.
+    pub(crate) async fn check(
+        &self,
+        conn: &mut PgConnection,
+    ) -> Result<(Deployment, Vec<(Uuid, String)>)> {
+        let (mut gaps, mut rejected, mut panicked) =
+            (BTreeMap::<String, Gap>::new(), Vec::new(), Panicked::new());
+        let (mut from, mut live_sagas) = (Some(Uuid::nil()), 0);
+        while let Some(first) = from.take() {
+            for saga in sqlx::query(LIVE)
+                .bind(first)
+                .bind(STEP_LEFT_OUT)
+                .fetch_all(&mut *conn)
+                .await?
+            {
+                let (saga_id, found) = (saga.try_get("id")?, self.gaps(&saga, &mut panicked)?);
+                if found.is_empty()
+                    && saga.try_get::<Option<&str>, _>("stuck_reason")? == Some(COMMAND_REJECTED)
+                {
+                    rejected.push((saga_id, saga.try_get("command_id")?));
+                }
+                for text in found {
+                    // A parser's message has the value, which differs from saga to saga.
+                    let key = text.split([':']).take(2).collect();
+                    gaps.entry(key)
+                        .or_insert(Gap {
+                            text,
+                            sagas: 0,
+                            saga_id,
+                        })
+                        .sagas += 1;
+                }
+                live_sagas += 1;
+                from = saga
+                    .try_get::<Uuid, _>("subject_id")?
+                    .as_u128()
+                    .checked_add(1)
+                    .map(Uuid::from_u128);
+            }
+        }
+        Ok((
+            Deployment {
+                live_sagas,
+                gaps: gaps.into_values().collect(),
+            },
+            rejected,
+        ))
+    }
+
+    /// After a start. This program may be the fix for rejected commands, so it sends them without their backoff.
+    pub(crate) async fn warn_and_resend(&self, pool: &PgPool, engine: &Engine) -> Result {
+        let (deployment, rejected) = self.check(&mut *pool.acquire().await?).await?;
+        for gap in deployment.gaps {
+            tracing::warn!("this program cannot continue live sagas: {gap}");
+        }
+        for (saga_id, command_id) in rejected {
+            engine.ask_now(saga_id, &command_id).await?;
+        }
+        Ok(())
+    }
+
+    fn gaps(&self, saga: &PgRow, panicked: &mut Panicked) -> Result<Vec<String>> {
+        let (name, version): (&str, i32) =
+            (saga.try_get("kind")?, saga.try_get("definition_version")?);
+        let mut kinds = self.kinds.iter().map(|kind| (kind, kind.id()));
+        let gaps = match kinds
+            .find(|(_, id)| id.kind == name && id.version == version.cast_unsigned())
+        {
+            None => vec!["it is not registered; keep its type beside the new version".to_owned()],
+            Some((_, id)) if id.hash != saga.try_get::<&str, _>("definition_hash")? => {
+                vec![
+                    "its steps have changed; restore them, and give the new ones a new version"
+                        .to_owned(),
+                ]
+            }
+            Some((kind, _)) => kind.gaps(saga, self, panicked)?,
+        };
+        Ok(gaps
+            .iter()
+            .map(|it| format!("{name} version {version}: {it}"))
+            .collect())
+    }
+
+    fn gap_of(&self, command: &Command, direction: Direction) -> Option<String> {
+        let Command {
+            participant, name, ..
+        } = command;
+        let Some(handlers) = self.handlers.get(participant) else {
+            return Some(format!(
+                "needs the participant {participant}, which is missing"
+            ));
+        };
+        let Some(named) = handlers
+            .as_ref()?
+            .iter()
+            .find(|it| it.name == *name && it.direction == direction)
+        else {
+            return Some(format!(
+                "needs the handler {name} of {participant}, which is missing"
+            ));
+        };
+        let why = named
+            .handler
+            .check(&command.payload.to_string())
+            .err()
+            .filter(|_| !command.needs_results())?;
+        Some(format!(
+            "sends an argument that the handler {name} of {participant} cannot read: {why}"
+        ))
+    }
+}
+
+impl<S: Saga<Command = Command>> Kind for Definition<S> {
+    fn id(&self) -> DefinitionId {
+        Definition::id(self)
+    }
+
+    fn gaps(
+        &self,
+        saga: &PgRow,
+        program: &Program,
+        panicked: &mut Panicked,
+    ) -> Result<Vec<String>> {
+        let (at_start, learned): (Value, Option<Value>) =
+            (saga.try_get("data")?, saga.try_get("learned")?);
+        let current = learned.as_ref().unwrap_or(&at_start);
+        let read = || {
+            serde_json::Result::Ok((
+                S::Data::deserialize(&at_start)?,
+                S::Data::deserialize(current)?,
+                lost_fields::<S>(current)?,
+            ))
+        };
+        let (at_start, current, lost) = match read() {
+            Ok(read) => read,
+            Err(why) => return Ok(vec![format!("its data cannot be read: {why}")]),
+        };
+        let advice = "read it with #[serde(alias)], or name it in DROPPED_FIELDS";
+        let mut gaps: Vec<_> = lost
+            .iter()
+            .map(|it| format!("its data loses the field {it}; {advice}"))
+            .collect();
+
+        let (name, left_out): (&str, Vec<String>) =
+            (saga.try_get("step")?, saga.try_get("left_out")?);
+        let Some((at, outstanding)) = self
+            .steps()
+            .iter()
+            .enumerate()
+            .find(|(_, it)| it.name() == name)
+        else {
+            return Ok(vec![format!("it has no step {name}")]);
+        };
+        let goes_forward = saga.try_get::<&str, _>("direction")? == Direction::Forward.as_str();
+        for (index, step) in self.steps().iter().enumerate() {
+            let key = (S::NAME, S::VERSION, step.name());
+            let is_later = index > at;
+            if left_out.iter().any(|it| it == step.name())
+                || (is_later && (!goes_forward || panicked.contains(&key) || cfg!(panic = "abort")))
+            {
+                continue;
+            }
+            let commands = catch_unwind(AssertUnwindSafe(|| {
+                let runs = !is_later || step.applies_to(&current);
+                let forward = (runs && goes_forward && index >= at).then(|| step.command(&current));
+                let undo = (runs && outstanding.class() != Class::Retriable)
+                    .then(|| step.undo_command(&at_start));
+                [
+                    (forward.flatten(), Direction::Forward, "step"),
+                    (undo.flatten(), Direction::Backward, "undo of"),
+                ]
+            }));
+            panicked.extend(commands.is_err().then_some(key));
+            for (command, direction, what) in commands.into_iter().flatten() {
+                let gap = command.and_then(|it| program.gap_of(&it, direction));
+                gaps.extend(gap.map(|it| format!("the {what} {} {it}", step.name())));
+            }
+        }
+        Ok(gaps)
+    }
+}
