@@ -3,7 +3,14 @@
 use std::time::Duration;
 
 use anyhow::Context as _;
-use tercet_sdk::{Call, Config, Outside, OutsideCall, Reply, Result, Service, json};
+use tercet_sdk::{
+    Action, Call, Config, Outcome, Outside, OutsideCall, Result, Service, Undo, json,
+};
+
+pub const SPEND: Action<u32> = Action::new("desk", "spend");
+pub const CREDIT: Undo<u32> = SPEND.undo("credit");
+pub const BOOK: Action<String> = Action::new("desk", "book");
+pub const CANCEL: Undo<()> = BOOK.undo("cancel");
 
 pub fn service(config: Config) -> Service {
     // The airline answers a repeated key with its first result.
@@ -11,22 +18,22 @@ pub fn service(config: Config) -> Service {
     let airline = airline.timeout(Duration::from_secs(5));
     Service::new(config)
         .migration("CREATE TABLE expenses (trip_id uuid NOT NULL, cents bigint NOT NULL)")
-        .command("spend", spend)
-        .undo("credit", credit)
-        .outside_command("book", &airline, book)
-        .outside_undo("cancel", &airline, cancel)
+        .handle(SPEND, spend)
+        .handle_undo(CREDIT, credit)
+        .handle_outside(BOOK, &airline, book)
+        .handle_outside_undo(CANCEL, &airline, cancel)
 }
 
-async fn spend(call: Call<'_>, cents: i64) -> Result<Reply> {
+async fn spend(call: Call<'_>, cents: u32) -> Result<Outcome> {
     if cents > 100_000 {
-        return Ok(Reply::refused("TOO_EXPENSIVE", "the limit is 1,000.00"));
+        return Ok(Outcome::refused("TOO_EXPENSIVE", "the limit is 1,000.00"));
     }
-    record(call, cents).await?;
-    Ok(Reply::done())
+    record(call, cents.into()).await?;
+    Ok(Outcome::Done(()))
 }
 
-async fn credit(call: Call<'_>, cents: i64) -> Result {
-    record(call, -cents).await
+async fn credit(call: Call<'_>, cents: u32) -> Result {
+    record(call, -i64::from(cents)).await
 }
 
 async fn record(call: Call<'_>, cents: i64) -> Result {
@@ -37,16 +44,19 @@ async fn record(call: Call<'_>, cents: i64) -> Result {
 }
 
 /// Only a 409 says that nothing was booked. After any other error, the result is unknown.
-async fn book(call: OutsideCall, flight: String) -> Result<Reply> {
+async fn book(call: OutsideCall, flight: String) -> Result<Outcome> {
     let Airline { http, url } = call.state::<Airline>()?;
     let booking = json!({ "trip": call.subject_id, "flight": flight });
     let request = http.put(format!("{url}/bookings/{}", call.id));
     let response = request.json(&booking).send().await?;
     if response.status() == 409 {
-        return Ok(Reply::refused("SOLD_OUT", format!("{flight} is sold out")));
+        return Ok(Outcome::refused(
+            "SOLD_OUT",
+            format!("{flight} is sold out"),
+        ));
     }
     response.error_for_status()?;
-    Ok(Reply::done())
+    Ok(Outcome::Done(()))
 }
 
 /// The airline also accepts a key without a booking, and then never books under it.

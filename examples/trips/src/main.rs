@@ -11,7 +11,7 @@ use axum::{
 };
 use serde_json::{Value, json};
 use sqlx::{PgPool, types::Uuid};
-use tercet_sdk::{Config, OtherData, Running, Service};
+use tercet_sdk::{Config, ErrorKind, Running, Service};
 use tokio::signal::unix::{SignalKind, signal};
 use trips::saga::{BookTrip, Trip};
 
@@ -71,7 +71,9 @@ async fn save(app: &App, id: Uuid, trip: Trip) -> anyhow::Result<StatusCode> {
     let started = app.sagas.commit_and_start_once::<BookTrip>(tx, id, trip);
     match started.await {
         Ok(_) => Ok(StatusCode::ACCEPTED),
-        Err(error) if error.get_ref().is::<OtherData>() => Ok(StatusCode::CONFLICT),
+        Err(error) if error.kind() == ErrorKind::OtherData => Ok(StatusCode::CONFLICT),
+        Err(error) if error.kind() == ErrorKind::Invalid => Ok(StatusCode::BAD_REQUEST),
+        // Becomes a 503, also after a serialization failure: the client repeats its request.
         Err(error) => Err(error.into()),
     }
 }
@@ -82,7 +84,7 @@ async fn show(State(app): State<App>, Path(id): Path<Uuid>) -> Result<Json<Value
     let trip = trip.ok_or(StatusCode::NOT_FOUND)?;
     Ok(Json(json!({
         "status": trip.status,
-        // The rest has the handlers' errors, which are for operators.
+        // The message may have a handler's error, which is for operators.
         "failure": trip.failure.map(|it| json!({ "reason": it["reason"] })),
         "created_at": trip.created_at.to_rfc3339(),
     })))

@@ -1,7 +1,9 @@
 //! The steps: a trip has its expense and both flights, or none of them.
 
 use serde::{Deserialize, Serialize};
-use tercet_sdk::{Command, Failure, Reply, Saga, Sql, Step, Value};
+use tercet_sdk::{Call, Command, Failure, Local, Reply, Result, Saga, Step, json};
+
+use crate::desk::{BOOK, CANCEL, CREDIT, SPEND};
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Trip {
@@ -14,31 +16,45 @@ pub struct BookTrip;
 
 impl Saga for BookTrip {
     const NAME: &str = "book-trip";
+    const KEEPS_FIELDS: bool = true;
     type Data = Trip;
     type Command = Command;
-    type Local = Sql;
+    type Local = Local;
     type Reply = Reply;
 
     fn steps() -> Vec<Step<Self>> {
         vec![
-            Step::compensatable("expense", |trip: &Trip| desk("spend", trip.cents))
-                .undo(|trip: &Trip| desk("credit", trip.cents)),
-            Step::compensatable("outbound", |trip: &Trip| desk("book", &*trip.outbound))
-                .undo(|_| desk("cancel", ())),
-            Step::pivot("inbound", |trip: &Trip| desk("book", &*trip.inbound)),
-            Step::retriable_local("confirm", |_| Sql(CONFIRM)),
+            SPEND
+                .as_step("expense")
+                .with(|trip: &Trip| trip.cents)
+                .undo(CREDIT, |trip| trip.cents),
+            BOOK.as_step("outbound")
+                .with(|trip: &Trip| trip.outbound.clone())
+                .undo(CANCEL, |_| ()),
+            BOOK.as_step("inbound")
+                .with(|trip: &Trip| trip.inbound.clone())
+                .pivot(),
+            Step::retriable_local("confirm", |_| Local::new(confirm, ())),
         ]
     }
 
-    fn compensated(_: &Trip, _: &Failure) -> Option<Sql> {
-        Some(Sql(FAIL))
+    fn compensated(_: &Trip, failure: &Failure) -> Option<Local> {
+        Some(Local::new(fail, failure.clone()))
     }
 }
 
-const CONFIRM: &str = "WITH trip AS (UPDATE trips SET status = 'BOOKED' WHERE id = $1)
-    INSERT INTO outbox_events (trip_id, kind) VALUES ($1, 'booked')";
-const FAIL: &str = "UPDATE trips SET status = 'FAILED', failure = $4 WHERE id = $1";
+async fn confirm(call: Call<'_>, (): ()) -> Result {
+    let update = sqlx::query(
+        "WITH trip AS (UPDATE trips SET status = 'BOOKED' WHERE id = $1)
+         INSERT INTO outbox_events (trip_id, kind) VALUES ($1, 'booked')",
+    );
+    update.bind(call.subject_id).execute(call.db).await?;
+    Ok(())
+}
 
-fn desk(handler: &'static str, payload: impl Into<Value>) -> Command {
-    Command::new("desk", handler, payload)
+async fn fail(call: Call<'_>, failure: Failure) -> Result {
+    let update = sqlx::query("UPDATE trips SET status = 'FAILED', failure = $2 WHERE id = $1");
+    let update = update.bind(call.subject_id).bind(json!(failure));
+    update.execute(call.db).await?;
+    Ok(())
 }

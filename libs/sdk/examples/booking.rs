@@ -3,8 +3,16 @@
 //! could be two programs.
 #![allow(clippy::print_stdout, reason = "an example prints")]
 
-use tercet_sdk::{Call, Command, Config, Reply, Result, Saga, Service, Sql, Step, Uuid, sqlx};
+use tercet_sdk::{
+    Action, Call, Command, Config, Local, Outcome, Reply, Result, Saga, Service, Step, Undo, Uuid,
+    sqlx,
+};
 use tercet_testbed::{kafka, postgres::TestDatabase};
+
+// Both sides use these declarations, so the compiler checks their names and types.
+
+const BOOK: Action<String> = Action::new("agency", "book");
+const CANCEL: Undo<String> = BOOK.undo("cancel");
 
 // The orchestrator has the steps.
 
@@ -14,15 +22,16 @@ impl Saga for Trip {
     const NAME: &str = "trip";
     type Data = (); // what the commands are made of
     type Command = Command;
-    type Local = Sql;
+    type Local = Local;
     type Reply = Reply;
 
     fn steps() -> Vec<Step<Self>> {
         vec![
-            Step::compensatable("book-room", |()| Command::new("agency", "book", "room"))
-                .undo(|()| Command::new("agency", "cancel", "room")),
+            BOOK.as_step("book-room")
+                .with(|()| "room".into())
+                .undo(CANCEL, |()| "room".into()),
             // A seat is not refundable, so it comes last.
-            Step::pivot("book-seat", |()| Command::new("agency", "book", "seat")),
+            BOOK.as_step("book-seat").with(|()| "seat".into()).pivot(),
         ]
     }
 }
@@ -33,12 +42,12 @@ const STOCK: &str = "CREATE TABLE stock (item text PRIMARY KEY, free int NOT NUL
     INSERT INTO stock VALUES ('room', 2), ('seat', 1)";
 
 /// Takes effect once, however often the command arrives, and never after its undo.
-async fn book(call: Call<'_>, item: String) -> Result<Reply> {
+async fn book(call: Call<'_>, item: String) -> Result<Outcome> {
     let take = sqlx::query("UPDATE stock SET free = free - 1 WHERE item = $1 AND free > 0");
     let taken = take.bind(&item).execute(call.db).await?;
     Ok(match taken.rows_affected() {
-        0 => Reply::refused("SOLD_OUT", format!("no {item} is left")),
-        _ => Reply::done(),
+        0 => Outcome::refused("SOLD_OUT", format!("no {item} is left")),
+        _ => Outcome::Done(()),
     })
 }
 
@@ -63,8 +72,8 @@ async fn main() -> Result {
 
     let agency = Service::new(config("agency", &agency_db))
         .migration(STOCK)
-        .command("book", book)
-        .undo("cancel", cancel);
+        .handle(BOOK, book)
+        .handle_undo(CANCEL, cancel);
     let agency = agency.start().await?;
     let trips = Service::new(config("trips", &trips_db))
         .participant("agency", agency.url())

@@ -16,13 +16,15 @@ async fn main() -> Result {
     let config = Config::from_env("outings")?;
     let _log = config.telemetry()?;
     let has_admin_api = config.grpc_addr.port() != 0 || config.always_listens;
-    let sagas = Service::new(config)
+    let service = Service::new(config)
         .local_participant("venue", venue::service)
-        .saga::<Booking>()
-        .start()
-        .await?;
+        .saga::<Booking>();
 
     let requests: Vec<String> = std::env::args().skip(1).collect();
+    if requests == ["--check-deployment"] {
+        return check_deployment(&service).await;
+    }
+    let sagas = service.start().await?;
     if requests.is_empty() {
         println!("to book the seat A1 with the key ada, run: cargo run -- ada:A1");
     }
@@ -37,6 +39,19 @@ async fn main() -> Result {
     } else {
         sagas.stop().await
     }
+}
+
+/// Fails if this program could not continue the live sagas. It only reads the database.
+async fn check_deployment(service: &Service) -> Result {
+    let deployment = service.check_deployment().await?;
+    for gap in &deployment.gaps {
+        println!("{gap}");
+    }
+    if !deployment.gaps.is_empty() {
+        return Err("do not deploy this program: it cannot continue these sagas".into());
+    }
+    println!("all {} live sagas can continue", deployment.live_sagas);
+    Ok(())
 }
 
 /// Returns the booking's id. It is made from the client's idempotency key, so a repeated request books nothing.

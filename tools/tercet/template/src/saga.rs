@@ -1,7 +1,9 @@
 //! The saga's steps. Those that can be undone come first, then the pivot, which cannot.
 
 use serde::{Deserialize, Serialize};
-use tercet_sdk::{Command, Reply, Saga, Sql, Step, Value, json};
+use tercet_sdk::{Command, Local, Reply, Result, Results, Saga, Step};
+
+use crate::venue::{CHARGE, HOLD, ISSUE, REFUND, RELEASE, Ticket};
 
 /// What the commands are made of. It is saved with the saga.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -14,24 +16,28 @@ pub struct Booking;
 
 impl Saga for Booking {
     const NAME: &str = "booking";
+    // If a release no longer reads a field of `Wish`, the sagas that have it stop, instead of running without it.
+    const KEEPS_FIELDS: bool = true;
     type Data = Wish;
     type Command = Command;
-    type Local = Sql;
+    type Local = Local;
     type Reply = Reply;
 
     fn steps() -> Vec<Step<Self>> {
         vec![
-            Step::compensatable("hold-seat", |wish: &Wish| venue("hold", &*wish.seat))
-                .undo(|wish: &Wish| venue("release", &*wish.seat)),
-            Step::compensatable("pay", |wish: &Wish| venue("charge", wish.cents))
-                .undo(|wish: &Wish| venue("refund", wish.cents)),
-            Step::pivot("issue-ticket", |wish: &Wish| {
-                venue("issue", json!({ "seat": wish.seat })).with_result("charge", "pay")
-            }),
+            HOLD.with(|wish: &Wish| wish.seat.clone())
+                .undo(RELEASE, |wish| wish.seat.clone()),
+            CHARGE
+                .with(|wish: &Wish| wish.cents)
+                .undo(REFUND, |wish| wish.cents),
+            ISSUE.with_results(ticket).pivot(),
         ]
     }
 }
 
-fn venue(handler: &'static str, payload: impl Into<Value>) -> Command {
-    Command::new("venue", handler, payload)
+fn ticket(wish: &Wish, results: &Results) -> Result<Ticket> {
+    Ok(Ticket {
+        seat: wish.seat.clone(),
+        charge: results.of(CHARGE)?,
+    })
 }

@@ -66,7 +66,7 @@ async fn repeated_request_books_and_charges_once() -> Result {
     book(&sagas, "ada", "A1").await?;
     let booking = book(&sagas, "ada", "A1").await?;
     // A second saga would have found the seat taken.
-    assert_eq!(sagas.saga(booking).await?.status, "COMPLETED");
+    assert_eq!(sagas.saga(booking).await?.status(), Status::Completed);
     assert_eq!(effects(sagas.db(), booking).await?, (1, 1, 3000));
     sagas.stop().await
 }
