@@ -34,16 +34,19 @@ async fn finish<S: Saga<Command = Command, Local = Sql, Reply = Reply>>(
     let venue = venue.start().await.unwrap();
     let outings = Service::new(config("outings", own_db)).participant("venue", venue.url());
     let outings = outings.saga::<S>().start().await.unwrap();
+    until_finished(own_db.pool()).await;
+    outings.stop().await.unwrap();
+    venue.stop().await.unwrap();
+}
 
+async fn until_finished(db: &sqlx::PgPool) {
     let statuses = eventually("all sagas are finished", TIMEOUT, async || {
         let query = sqlx::query_scalar("SELECT status FROM sagas ORDER BY id");
-        let statuses: Vec<String> = query.fetch_all(own_db.pool()).await.unwrap();
+        let statuses: Vec<String> = query.fetch_all(db).await.unwrap();
         let is_live = |status: &String| status.ends_with("ING");
         (!statuses.iter().any(is_live)).then_some(statuses)
     });
     // The fourth asks for the seat of the first.
     let expected = ["COMPLETED", "COMPLETED", "COMPLETED", "COMPENSATED"];
     assert_eq!(statuses.await, expected);
-    outings.stop().await.unwrap();
-    venue.stop().await.unwrap();
 }
