@@ -55,14 +55,18 @@ impl<S: Saga> Outstanding<'_, S> {
             Verdict::Succeeded if self.was_undone_since() => {
                 return self.late(command_id, "the step was undone since it took effect");
             }
+            // It may be older than the notice that began a sleep, and it does not follow a successful attempt.
+            Verdict::Info(Notice::Waiting(why)) if why == CALL_QUEUED => {
+                self.next.credit_queue_time(self.step);
+                self.wait_for_outcome(self.next.lasting_reason(self.step).unwrap_or(why));
+            }
             Verdict::Info(Notice::Waiting(why)) => {
+                self.next.credit_queue_time(self.step);
                 // The ack of each repeat may report the same wait again.
                 if self.next.instance.waiting_reason.as_ref() != Some(&why) {
                     self.end_long_wait();
                 }
-                if why != CALL_QUEUED {
-                    self.forget_errors();
-                }
+                self.forget_errors();
                 self.wait_for_outcome(why);
             }
             Verdict::Info(Notice::Stuck(why)) => {
@@ -172,6 +176,7 @@ impl<S: Saga> Outstanding<'_, S> {
         if !self.next.instance.awaits(command_id) || is_known {
             return Judgement::Ignored;
         }
+        self.next.credit_queue_time(self.step);
         // The earlier sends may have been lost: the work may have started only now.
         self.next.instance.asks = 0;
         if !self.next.definition.rules.counts_errors_across_acks {
@@ -192,25 +197,30 @@ impl<S: Saga> Outstanding<'_, S> {
     /// The participant has the command. From now on resending it only asks for the outcome, and is not
     /// counted as an attempt.
     fn wait_for_outcome(&mut self, why: String) {
+        let was_asleep = self.next.is_asleep();
         self.next.set_wait(Wait::Acked, Some(why));
         let is_restored = self.next.instance.stuck_reason.as_deref() == Some(RESTORED);
         if self.next.is_long_wait(self.step) && !is_restored {
             self.next.clear_stuck(LONG_WAIT);
         }
-        let stuck = self.next.instance.stuck_reason.as_deref();
-        let was_unanswered = matches!(stuck, Some(TIME_IS_UP | COMMAND_REJECTED));
-        let is_before_pivot = self.next.is_before_pivot(self.step);
-        if was_unanswered && self.next.is_asleep() {
-            if is_before_pivot || self.next.now < self.next.deadline(self.step) {
+        let (is_asleep, is_before_pivot) =
+            (self.next.is_asleep(), self.next.is_before_pivot(self.step));
+        let outlasts_rejections = self.next.definition.rules.outlasts_rejections;
+        match self.next.instance.stuck_reason.as_deref() {
+            Some(COMMAND_REJECTED)
+                if outlasts_rejections && !was_asleep && (is_before_pivot || is_asleep) =>
+            {
+                self.next
+                    .clear_stuck("the participant accepts the command now");
+                (self.next.instance.step_since, self.next.instance.attempt) = (self.next.now, 0);
+            }
+            // From the pivot on, the mark is all that happens at the limit.
+            Some(TIME_IS_UP)
+                if !is_before_pivot && self.next.now >= self.next.deadline(self.step) => {}
+            Some(TIME_IS_UP | COMMAND_REJECTED) if is_asleep => {
                 self.next.clear_stuck("the participant has the command");
             }
-        } else if stuck == Some(COMMAND_REJECTED)
-            && is_before_pivot
-            && self.next.definition.rules.outlasts_rejections
-        {
-            self.next
-                .clear_stuck("the participant accepts the command now");
-            (self.next.instance.step_since, self.next.instance.attempt) = (self.next.now, 0);
+            _ => {}
         }
         let delay = self.next.ask_delay(self.step);
         self.next.set_timer(delay, self.step);
@@ -220,6 +230,7 @@ impl<S: Saga> Outstanding<'_, S> {
         if !self.next.instance.awaits(command_id) {
             return Judgement::Ignored;
         }
+        self.next.credit_queue_time(self.step);
         if matches!(kind, SendFailure::Rejected(_))
             && self.next.definition.rules.outlasts_rejections
         {
@@ -357,13 +368,7 @@ impl<S: Saga> Outstanding<'_, S> {
         if self.next.no_engine_was_running() {
             self.suspect_restore();
         }
-        if self.next.is_queued() {
-            let credited = later(
-                self.next.instance.step_since,
-                self.next.ask_delay(self.step),
-            );
-            self.next.instance.step_since = credited.min(self.next.now);
-        }
+        self.next.credit_queue_time(self.step);
         // An engine of a version without this long wait has marked the saga.
         let is_overdue = self.next.instance.stuck_reason.as_deref() == Some(TIME_IS_UP);
         if is_overdue && self.next.is_long_wait(self.step) {
@@ -434,11 +439,7 @@ impl<S: Saga> Outstanding<'_, S> {
             (Status::Running, Class::Compensatable) => {
                 let detail = failure.message.clone();
                 self.next.log(Entry::CancelRequested, detail);
-                if self.step.is_delay() {
-                    self.next.compensate(failure, self.index + 1);
-                } else {
-                    self.give_up(failure);
-                }
+                self.give_up(failure);
                 Judgement::Applied
             }
             (Status::Running, Class::Pivot | Class::Retriable) => Judgement::TooLate,
@@ -452,7 +453,9 @@ impl<S: Saga> Outstanding<'_, S> {
             "outcome of {} no longer awaited; undone in case it took effect",
             self.step.name
         );
-        self.next.log(Entry::StepUnknown, detail);
+        if !self.step.is_delay() {
+            self.next.log(Entry::StepUnknown, detail);
+        }
         self.next.compensate(failure, self.index + 1);
     }
 }

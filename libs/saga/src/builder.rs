@@ -27,6 +27,8 @@ pub(crate) struct TransitionBuilder<'a, S: Saga> {
     pub(crate) is_start: bool,
     /// [`Saved::left_out`](crate::Saved::left_out)
     pub(crate) left_out: &'a [String],
+    /// [`Saved::blocked`](crate::Saved::blocked)
+    pub(crate) was_blocked: bool,
     effects: Vec<Effect<S::Command, S::Local>>,
     log: Vec<LogEntry>,
 }
@@ -45,6 +47,7 @@ impl<'a, S: Saga> TransitionBuilder<'a, S> {
             jitter,
             is_start: false,
             left_out: &[],
+            was_blocked: false,
             effects: Vec::new(),
             log: Vec::new(),
         }
@@ -106,7 +109,7 @@ impl<'a, S: Saga> TransitionBuilder<'a, S> {
     pub(crate) fn undo_before(&mut self, end: usize) {
         for step in self.definition.steps().iter().take(end).rev() {
             match &step.undo {
-                _ if self.was_left_out(step) => {}
+                _ if self.was_left_out(step.name) => {}
                 Some(Undo::By(Action::Command(_))) => {
                     return self.make_outstanding(step, Direction::Backward);
                 }
@@ -161,8 +164,8 @@ impl<'a, S: Saga> TransitionBuilder<'a, S> {
         self.push_send(step, false);
     }
 
-    fn was_left_out(&self, step: &Step<S>) -> bool {
-        self.left_out.iter().any(|name| name == step.name)
+    pub(crate) fn was_left_out(&self, step: &str) -> bool {
+        self.left_out.iter().any(|name| name == step)
     }
 
     fn run_locally(&mut self, step: &'a Step<S>, direction: Direction, local: S::Local) {
@@ -208,6 +211,7 @@ impl<'a, S: Saga> TransitionBuilder<'a, S> {
             EndState::Done => {
                 for step in steps.iter().skip(outstanding + 1) {
                     if let Action::Local(local) = step.forward
+                        && !self.was_left_out(step.name)
                         && step.applies_to(self.instance.current())
                     {
                         let local = local(self.instance.current());
@@ -218,7 +222,7 @@ impl<'a, S: Saga> TransitionBuilder<'a, S> {
             EndState::Undone => {
                 for step in steps.iter().take(outstanding).rev() {
                     if let Some(Undo::By(Action::Local(local))) = &step.undo
-                        && !self.was_left_out(step)
+                        && !self.was_left_out(step.name)
                     {
                         let local = local(&self.instance.data);
                         self.run_locally(step, Direction::Backward, local);

@@ -5,7 +5,7 @@
 //!
 //! Usually the deadline follows from the step's own budget, and from the common budget of the steps before the pivot.
 //! A saga that *sleeps* at a step that [may wait](Step::may_wait) has that step's limit instead. One that is in one of
-//! the [`Saga::LONG_WAITS`] has no deadline.
+//! the [`Saga::LONG_WAITS`] has no deadline, nor has one whose command is queued.
 
 use std::time::Duration;
 
@@ -28,6 +28,21 @@ impl<S: Saga> TransitionBuilder<'_, S> {
 
     pub(crate) fn is_queued(&self) -> bool {
         self.instance.waiting_reason.as_deref() == Some(CALL_QUEUED)
+    }
+
+    /// Takes the time in the queue out of the step's budget. Call it once before the timer is set again: the timer of
+    /// a queued command shows when that time was last credited.
+    pub(crate) fn credit_queue_time(&mut self, step: &Step<S>) {
+        if !self.is_queued() {
+            return;
+        }
+        let timer = self
+            .instance
+            .next_action_at
+            .unwrap_or(self.instance.step_since);
+        let queued = Duration::try_from(later(self.now, self.ask_delay(step)) - timer);
+        let credited = later(self.instance.step_since, queued.unwrap_or_default());
+        self.instance.step_since = credited.min(self.now);
     }
 
     pub(crate) fn is_asleep(&self) -> bool {
@@ -97,7 +112,7 @@ impl<S: Saga> TransitionBuilder<'_, S> {
         // If the common budget was spent while no engine was running, a step that starts after that has its
         // own: no step is given up before it can be answered.
         let answered_by = later(self.instance.step_since, self.definition.timing().first_try);
-        if self.is_before_pivot(step) && answered_by < all {
+        if self.is_before_pivot(step) && answered_by < all && !self.was_blocked {
             own.min(all)
         } else {
             own

@@ -189,7 +189,7 @@ impl<S: Saga> Definition<S> {
     pub fn steps_without_error_limit(&self) -> Vec<&'static str> {
         let is_unlimited = |step: &&Step<S>| {
             let is_time_stated = self.stated_budget(step, Direction::Forward).is_some();
-            !step.is_local() && self.error_limit(step, is_time_stated).is_none()
+            step.is_command() && self.error_limit(step, is_time_stated).is_none()
         };
         self.steps
             .iter()
@@ -228,7 +228,7 @@ impl<S: Saga> Definition<S> {
     }
 
     /// How long all steps before the pivot may take together.
-    pub(crate) fn budget_before_pivot(&self) -> Duration {
+    pub fn budget_before_pivot(&self) -> Duration {
         self.timing
             .before_pivot
             .unwrap_or_else(S::budget_before_pivot)

@@ -8,7 +8,7 @@ use crate::{
     apply::Outstanding,
     builder::TransitionBuilder,
     effect::Entry,
-    input::{DELAY, Judgement},
+    input::{DELAY, Input, Judgement},
     instance::Wait,
     retry::later,
     step::Saga,
@@ -43,10 +43,29 @@ impl<S: Saga> TransitionBuilder<'_, S> {
 }
 
 impl<S: Saga> Outstanding<'_, S> {
-    /// For a timer, a resume or a retry. None of them shortens the delay.
-    pub(crate) fn wake(&mut self, delay: &Delay<S::Data>) -> Judgement {
-        let end = self.next.end_of(delay);
-        if self.next.now >= end {
+    /// `None` for an input that has the same rule as at a command. No other one shortens the delay.
+    pub(crate) fn at_delay(
+        &mut self,
+        delay: &Delay<S::Data>,
+        input: &Input<S::Reply>,
+    ) -> Option<Judgement> {
+        let is_due = self.next.instance.next_action_at <= Some(self.next.now);
+        match input {
+            Input::Cancel(_) | Input::Close(_) => return None,
+            Input::Outcome { command_id, .. } if !self.next.instance.awaits(command_id) => {
+                return None;
+            }
+            Input::Timer if is_due => {}
+            Input::Resume | Input::Retry { .. } => {}
+            // Nothing was sent, so there can be no answer.
+            _ => return Some(Judgement::Ignored),
+        }
+        self.wake(delay);
+        Some(Judgement::Applied)
+    }
+
+    fn wake(&mut self, delay: &Delay<S::Data>) {
+        if self.next.now >= self.next.end_of(delay) {
             // A restore during the sleep leaves no late timer.
             self.suspect_restore();
             self.next.log(
@@ -54,11 +73,8 @@ impl<S: Saga> Outstanding<'_, S> {
                 format!("{} has passed", self.step.name),
             );
             self.next.run_from(self.index + 1);
-        } else if self.next.instance.next_action_at == Some(end) {
-            return Judgement::Ignored;
         } else {
             self.next.sleep(delay);
         }
-        Judgement::Applied
     }
 }

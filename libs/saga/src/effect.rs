@@ -4,7 +4,7 @@ use std::fmt;
 
 use crate::{
     enum_names::enum_names,
-    input::Judgement,
+    input::{CALL_QUEUED, COMMAND_REJECTED, Judgement},
     instance::{Direction, Instance, Status},
     step::Saga,
 };
@@ -98,12 +98,26 @@ impl LogEntry {
     pub fn is_left_out(&self) -> bool {
         self.entry == Entry::NothingToUndo && self.direction == Direction::Forward
     }
+
+    /// Whether it records that a command was queued or rejected: see [`Saved::blocked`](crate::Saved::blocked).
+    pub fn is_blocked(&self) -> bool {
+        match self.entry {
+            Entry::Waiting => self.detail == CALL_QUEUED,
+            Entry::Stuck => self.detail.starts_with(COMMAND_REJECTED),
+            _ => false,
+        }
+    }
 }
 
 /// In columns.
 impl fmt::Display for LogEntry {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{:<16} {:<14} {}", self.entry, self.step, self.detail)
+        let entry = if self.is_left_out() {
+            STEP_LEFT_OUT
+        } else {
+            self.entry.as_str()
+        };
+        write!(f, "{entry:<16} {:<14} {}", self.step, self.detail)
     }
 }
 

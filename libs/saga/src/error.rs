@@ -91,7 +91,9 @@ pub enum DefinitionError {
         setting: &'static str,
     },
     /// Only a participant can say that it waits.
-    #[error("step {step}: only a command may wait, and for more than zero")]
+    #[error(
+        "step {step}: only a command may wait, for more than zero, and from the pivot on only under Rules::SDK"
+    )]
     CannotWait {
         /// The step.
         step: &'static str,

@@ -30,7 +30,8 @@ impl<S: Saga> Definition<S> {
     }
 
     /// The steps whose commands, or with [`EndState::Undone`] whose undos, are left out if the saga is closed now. They
-    /// are in the order in which they would run, and include the outstanding one. Local steps are not left out.
+    /// are in the order in which they would run, and include the outstanding one. Local steps and delays are not
+    /// listed. Steps with a [condition](Step::only_if) are, because only the timeline has whether it held.
     pub fn left_out<D>(&self, saga: &Instance<D>, end: EndState) -> Vec<&'static str> {
         let Some((index, _)) = self.find(&saga.step).filter(|_| saga.status.is_live()) else {
             return Vec::new();
@@ -38,7 +39,7 @@ impl<S: Saga> Definition<S> {
         let steps = self.steps().iter();
         match end {
             EndState::Done => {
-                let commands = steps.skip(index).filter(|step| !step.is_local());
+                let commands = steps.skip(index).filter(|step| step.is_command());
                 commands.map(Step::name).collect()
             }
             EndState::Undone => {
@@ -61,11 +62,15 @@ impl<S: Saga> Outstanding<'_, S> {
         if !self.next.instance.status.is_live() {
             return Ok(Judgement::Ignored);
         }
+        self.next.credit_queue_time(self.step);
         if self.next.definition.rules.replaces_refused_commands && self.was_refused() {
             self.next
                 .clear_stuck("a new command replaces the refused one");
             self.next.instance.command_id = Some(self.next_command_id());
             self.next.instance.step_since = self.next.now;
+            if self.next.is_asleep() {
+                self.next.instance.waiting_reason = None;
+            }
         }
         // Participants reject an earlier send of this command that is still in flight.
         self.next.instance.epoch = self.next.instance.epoch.saturating_add(1);
@@ -145,7 +150,9 @@ impl<S: Saga> Outstanding<'_, S> {
             "closed by {actor} as {end}: {}: {}",
             why.reason, why.message
         );
-        let left_out = self.next.definition.left_out(instance, end).join(", ");
+        let mut left_out = self.next.definition.left_out(instance, end);
+        left_out.retain(|step| !self.next.was_left_out(step));
+        let left_out = left_out.join(", ");
         if !left_out.is_empty() {
             let what = match end {
                 EndState::Done => "not run",

@@ -15,6 +15,7 @@ pub struct Rules {
     pub(crate) prefers_stated_budgets: bool,
     /// Only together with `catches_up`.
     pub(crate) outlasts_rejections: bool,
+    pub(crate) waits_from_pivot: bool,
 }
 
 impl Rules {
@@ -26,9 +27,12 @@ impl Rules {
         catches_up: false,
         prefers_stated_budgets: false,
         outlasts_rejections: false,
+        waits_from_pivot: false,
     };
 
-    /// For the participants of `tercet-sdk`. Five rules differ from [`PLAIN`](Self::PLAIN).
+    /// For the participants of `tercet-sdk`. Six rules differ from [`PLAIN`](Self::PLAIN).
+    ///
+    /// **The pivot and later steps [may wait](crate::Step::may_wait).**
     ///
     /// **A command that its participant does not know or cannot read makes the saga stuck,** also before the pivot. The
     /// cause is usually a deployment. The saga keeps sending, and the step's budget starts again with the first ack.
@@ -57,5 +61,6 @@ impl Rules {
         catches_up: true,
         prefers_stated_budgets: true,
         outlasts_rejections: true,
+        waits_from_pivot: true,
     };
 }

@@ -6,7 +6,7 @@ use sha2::{Digest, Sha256};
 
 use crate::{
     error::DefinitionError,
-    step::{Action, Class, Saga, Step, Undo, WaitLimit},
+    step::{Action, Class, Reply as _, Saga, Step, Undo, WaitLimit},
 };
 
 /// Participants reject a longer step.
@@ -56,7 +56,8 @@ pub(crate) fn place_delays<S: Saga>(steps: &mut [Step<S>]) {
         .iter_mut()
         .skip_while(|step| step.class == Class::Compensatable);
     for delay in from_pivot.filter(|step| step.is_delay()) {
-        (delay.class, delay.undo) = (Class::Retriable, None);
+        delay.class = Class::Retriable;
+        delay.undo.take_if(|undo| matches!(undo, Undo::Nothing));
     }
 }
 
@@ -118,9 +119,10 @@ pub(crate) fn undos<S: Saga>(steps: &[Step<S>]) -> Result<(), DefinitionError> {
 /// Only a participant can report that a step waits.
 pub(crate) fn waits<S: Saga>(steps: &[Step<S>]) -> Result<(), DefinitionError> {
     let cannot_wait = |step: &&Step<S>| {
-        let is_command = matches!(step.forward, Action::Command(_));
+        let is_allowed = step.is_command()
+            && (step.class == Class::Compensatable || S::Reply::RULES.waits_from_pivot);
         let is_zero = matches!(step.wait_max, Some(WaitLimit::Fixed(Duration::ZERO)));
-        is_zero || (step.wait_max.is_some() && !is_command)
+        is_zero || (step.wait_max.is_some() && !is_allowed)
     };
     match steps.iter().find(cannot_wait) {
         Some(step) => Err(DefinitionError::CannotWait { step: step.name }),

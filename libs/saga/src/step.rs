@@ -324,7 +324,8 @@ impl<S: Saga> Step<S> {
     /// and compensates if there is none. The limit replaces the step's budget, and is added to the
     /// [common one](Saga::budget_before_pivot).
     ///
-    /// The pivot and later steps cannot be undone. At their limit the saga is marked as stuck, and still takes the outcome.
+    /// Under [`Rules::SDK`], the pivot and later steps may wait too. They cannot be undone, so at their limit the saga
+    /// is marked as stuck, and still takes the outcome.
     #[must_use]
     pub fn may_wait(self, limit: Duration) -> Self {
         Self {
@@ -379,6 +380,10 @@ impl<S: Saga> Step<S> {
             Some(Undo::By(Action::Command(command))) => Some(command.0(data)),
             _ => None,
         }
+    }
+
+    pub(crate) fn is_command(&self) -> bool {
+        matches!(self.forward, Action::Command(_))
     }
 
     /// Whether it only lets time pass.

@@ -97,6 +97,7 @@ pub struct Saved<'a, S: Saga> {
     definition: &'a Definition<S>,
     instance: &'a Instance<S::Data>,
     left_out: &'a [String],
+    was_blocked: bool,
 }
 
 impl<'a, S: Saga> Saved<'a, S> {
@@ -106,6 +107,7 @@ impl<'a, S: Saga> Saved<'a, S> {
             definition,
             instance,
             left_out: &[],
+            was_blocked: false,
         }
     }
 
@@ -113,6 +115,17 @@ impl<'a, S: Saga> Saved<'a, S> {
     #[must_use]
     pub fn left_out(self, left_out: &'a [String]) -> Self {
         Self { left_out, ..self }
+    }
+
+    /// Whether its timeline has a [queued or rejected command](crate::LogEntry::is_blocked). Then only each step's own
+    /// budget counts. An engine need not look this up until the saga is as old as
+    /// [the common one](Definition::budget_before_pivot).
+    #[must_use]
+    pub fn blocked(self, was_blocked: bool) -> Self {
+        Self {
+            was_blocked,
+            ..self
+        }
     }
 
     /// [`advance`]
@@ -125,9 +138,9 @@ impl<'a, S: Saga> Saved<'a, S> {
         self.change(now, jitter, |saga| {
             if let Action::Delay(delay) = &saga.step.forward
                 && self.instance.status == Status::Running
-                && matches!(input, Input::Timer | Input::Resume | Input::Retry { .. })
+                && let Some(judgement) = saga.at_delay(delay, &input)
             {
-                return Ok(saga.wake(delay));
+                return Ok(judgement);
             }
             Ok(match input {
                 Input::Outcome { command_id, reply } => saga.outcome(&command_id, &reply),
@@ -164,6 +177,7 @@ impl<'a, S: Saga> Saved<'a, S> {
             definition,
             instance,
             left_out,
+            was_blocked,
         } = *self;
         let (index, step) =
             definition
@@ -176,6 +190,7 @@ impl<'a, S: Saga> Saved<'a, S> {
         }
         let mut next = TransitionBuilder::new(definition, instance.clone(), now, jitter);
         next.left_out = left_out;
+        next.was_blocked = was_blocked;
         let mut saga = Outstanding { next, index, step };
         let judgement = apply(&mut saga)?;
         let mut transition = saga.next.build(judgement);

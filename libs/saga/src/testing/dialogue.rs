@@ -8,8 +8,8 @@ use uuid::Uuid;
 use crate::{
     definition::Definition,
     effect::{Effect, LogEntry, SendCommand, Transition},
-    input::{Closing, EndState, Input, Judgement, SendFailure},
-    instance::{Direction, Failure, Instance, command_id},
+    input::{CALL_QUEUED, Closing, EndState, Input, Judgement, SendFailure},
+    instance::{Direction, Failure, Instance, Status, command_id},
     retry::{Jitter, Timing, later},
     step::{Reply, Saga},
     transition::{Saved, start},
@@ -53,9 +53,11 @@ impl Dialogue {
             now,
             sends: Vec::new(),
             locals: Vec::new(),
-            log,
+            log: Vec::new(),
+            left_out: Vec::new(),
+            was_blocked: false,
         };
-        saga.record(effects);
+        saga.record(effects, log);
         saga
     }
 }
@@ -70,6 +72,8 @@ pub struct Conversation<S: Saga> {
     pub(super) sends: Vec<SendCommand<S::Command>>,
     pub(super) locals: Vec<S::Local>,
     pub(super) log: Vec<LogEntry>,
+    left_out: Vec<String>,
+    was_blocked: bool,
 }
 
 impl<S: Saga> fmt::Debug for Conversation<S> {
@@ -225,6 +229,24 @@ impl<S: Saga> Conversation<S> {
         self
     }
 
+    /// The saga is at the [delay](crate::Step::delay) of this name, and time passes until it ends.
+    #[track_caller]
+    pub fn delay_passes(&mut self, step: &str) -> &mut Self {
+        if self.delay() != Some(step) {
+            self.fail(&format!("expected it to be at the delay {step}"));
+        }
+        while self.delay() == Some(step) {
+            self.timer_fires();
+        }
+        self
+    }
+
+    /// The delay that the saga is at.
+    pub(super) fn delay(&self) -> Option<&'static str> {
+        let (_, step) = self.definition.find(&self.instance.step)?;
+        (step.is_delay() && self.instance.status == Status::Running).then_some(step.name)
+    }
+
     /// Time passes while no engine is running: no timer fires.
     pub fn wait_without_engine(&mut self, wait: Duration) -> &mut Self {
         self.now = later(self.now, wait);
@@ -234,6 +256,9 @@ impl<S: Saga> Conversation<S> {
     /// The participant has the command and no outcome, until the step's budget is spent.
     #[track_caller]
     pub fn times_out(&mut self) -> &mut Self {
+        if self.instance.waiting_reason.as_deref() == Some(CALL_QUEUED) {
+            self.acks();
+        }
         let command = self.instance.command_id.clone();
         let stuck = self.instance.stuck_reason.clone();
         while self.instance.command_id == command && self.instance.stuck_reason == stuck {
@@ -270,13 +295,9 @@ impl<S: Saga> Conversation<S> {
     /// Gives the saga any input, and returns how it was taken.
     #[track_caller]
     pub fn input(&mut self, input: Input<S::Reply>) -> Judgement {
-        let left_out: Vec<_> = self
-            .log
-            .iter()
-            .filter(|it| it.is_left_out())
-            .map(|it| it.step.clone())
-            .collect();
-        let saved = Saved::new(&self.definition, &self.instance).left_out(&left_out);
+        let saved = Saved::new(&self.definition, &self.instance)
+            .left_out(&self.left_out)
+            .blocked(self.was_blocked);
         match saved.advance(input, self.now, Jitter::NONE) {
             Ok(Transition {
                 instance,
@@ -285,8 +306,7 @@ impl<S: Saga> Conversation<S> {
                 judgement,
             }) => {
                 self.instance = instance;
-                self.log.extend(log);
-                self.record(effects);
+                self.record(effects, log);
                 judgement
             }
             Err(error) => self.fail(&error.to_string()),
@@ -316,7 +336,11 @@ impl<S: Saga> Conversation<S> {
         }
     }
 
-    fn record(&mut self, effects: Vec<Effect<S::Command, S::Local>>) {
+    fn record(&mut self, effects: Vec<Effect<S::Command, S::Local>>, log: Vec<LogEntry>) {
+        let left_out = log.iter().filter(|line| line.is_left_out());
+        self.left_out.extend(left_out.map(|line| line.step.clone()));
+        self.was_blocked |= log.iter().any(LogEntry::is_blocked);
+        self.log.extend(log);
         for effect in effects {
             match effect {
                 Effect::Send(send) => self.sends.push(send),

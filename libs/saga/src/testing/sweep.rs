@@ -8,7 +8,7 @@ use crate::{
     input::{Input, Judgement},
     instance::{Direction, Failure, Status},
     retry::Timing,
-    step::{Action, Class, Saga},
+    step::{Class, Saga},
 };
 
 /// A step with a longer budget, such as `Duration::MAX`, is not left unanswered, because that run fires each timer.
@@ -40,7 +40,7 @@ pub struct Run<C, L> {
 
 /// Runs the saga once for every fault: each step refused, never answered, and cancelled while it is
 /// outstanding; and each of these again with every reply repeated, every reply lost, and a crash after every
-/// save.
+/// save. Delays pass without waiting. Conditions see `data`, so sweep once for each case.
 ///
 /// `answer` is what participants reply to a command. `None` means that they never decide so, for example
 /// that an undo is never refused.
@@ -134,12 +134,12 @@ impl fmt::Display for MessageFault {
     }
 }
 
-/// Every problem with every step that has a command.
+/// Every problem with every step that has a command. A delay can only be cancelled.
 fn problems<S: Saga>(data: &S::Data) -> Vec<(Problem, &'static str)> {
     let saga = Dialogue::start::<S>(data.clone());
     let mut problems = vec![(Problem::None, "")];
     for step in saga.definition.steps() {
-        if matches!(step.forward, Action::Command(_)) {
+        if step.is_command() {
             if step.class != Class::Retriable {
                 problems.push((Problem::Refused, step.name));
             }
@@ -147,6 +147,8 @@ fn problems<S: Saga>(data: &S::Data) -> Vec<(Problem, &'static str)> {
             if own.min(saga.definition.common_budget(step, data)) <= BUDGET_MAX {
                 problems.push((Problem::Unanswered, step.name));
             }
+        }
+        if !step.is_local() {
             problems.push((Problem::Cancelled, step.name));
         }
     }
@@ -176,7 +178,9 @@ impl<S: Saga, A: Fn(&S::Command, CommandResult) -> Option<S::Reply>> Simulation<
     fn run(mut self, fault: String) -> Run<S::Command, S::Local> {
         // Each step is done once and undone once, at most.
         for _ in 0..=2 * self.saga.definition.steps().len() {
-            if self.saga.instance.status.is_live() {
+            if let Some(delay) = self.saga.delay() {
+                self.run_delay(delay);
+            } else if self.saga.instance.status.is_live() {
                 self.run_command();
             }
         }
@@ -195,6 +199,19 @@ impl<S: Saga, A: Fn(&S::Command, CommandResult) -> Option<S::Reply>> Simulation<
             failure: self.saga.instance.failure,
             commands: self.decided.into_iter().filter_map(done).collect(),
             locals: self.saga.locals,
+        }
+    }
+
+    #[track_caller]
+    fn run_delay(&mut self, delay: &str) {
+        if self.problem == Problem::Cancelled && self.at == delay {
+            let cancel = Input::Cancel(Failure::new("CANCELLED", "cancelled"));
+            self.compensates = self.saga.input(cancel) == Judgement::Applied;
+        } else if self.message_fault == MessageFault::Crashes {
+            self.saga.crashes();
+        }
+        if self.saga.delay() == Some(delay) {
+            self.saga.delay_passes(delay);
         }
     }
 

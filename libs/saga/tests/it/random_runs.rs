@@ -355,7 +355,7 @@ impl Run {
 }
 
 /// 10,000 runs, or more if `PROPTEST_CASES` says so: `make soak`.
-fn config() -> Config {
+pub(crate) fn config() -> Config {
     let config = Config {
         // The default one takes ten times as long as the runs themselves.
         rng_algorithm: RngAlgorithm::XorShift,

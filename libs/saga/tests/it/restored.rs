@@ -1,7 +1,7 @@
 //! A saga from a backup may have finished in the lost time, and only its participants have the outcomes.
 
 use tercet_saga::{
-    Definition, Rules, Status, TIME_IS_UP, Timing, Verdict,
+    COMMAND_REJECTED, Definition, Rules, Status, TIME_IS_UP, Timing, Verdict,
     testing::{Conversation, Dialogue},
 };
 
@@ -68,6 +68,16 @@ fn after_outages() -> Vec<Run> {
     sagas
 }
 
+/// Without those whose budget starts again with the next ack.
+fn overdue() -> Vec<Run> {
+    let mut sagas = after_outages();
+    sagas.retain(|saga| {
+        let saga = saga.instance();
+        saga.waiting_reason.is_some() || saga.stuck_reason.as_deref() != Some(COMMAND_REJECTED)
+    });
+    sagas
+}
+
 #[test]
 fn restored_saga_undoes_nothing_while_its_participant_is_away() {
     for mut saga in after_outages() {
@@ -80,7 +90,7 @@ fn restored_saga_undoes_nothing_while_its_participant_is_away() {
 
 #[test]
 fn restored_saga_compensates_once_its_participant_reports_no_outcome() {
-    for mut saga in after_outages() {
+    for mut saga in overdue() {
         saga.acks().timer_fires().is_not_stuck();
         assert_eq!(saga.instance().failure.as_ref().unwrap().reason, TIME_IS_UP);
     }
@@ -88,7 +98,7 @@ fn restored_saga_compensates_once_its_participant_reports_no_outcome() {
 
 #[test]
 fn restored_saga_compensates_once_its_handler_fails_after_the_budget() {
-    for mut saga in after_outages() {
+    for mut saga in overdue() {
         saga.acks().no_ack().is_not_stuck();
         assert_eq!(saga.instance().failure.as_ref().unwrap().reason, TIME_IS_UP);
     }

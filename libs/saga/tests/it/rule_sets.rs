@@ -9,11 +9,11 @@ use tercet_saga::{
 
 use crate::sleep::{DAY, waiting};
 
-const HOUR: Duration = Duration::from_hours(1);
-const DONE: Answer = Answer(Verdict::Succeeded);
+pub(crate) const HOUR: Duration = Duration::from_hours(1);
+pub(crate) const DONE: Answer = Answer(Verdict::Succeeded);
 
 #[derive(Clone, Debug)]
-struct Answer(Verdict);
+pub(crate) struct Answer(pub(crate) Verdict);
 
 impl Reply for Answer {
     const RULES: Rules = Rules::SDK;

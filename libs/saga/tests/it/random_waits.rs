@@ -1,0 +1,201 @@
+//! [Random runs](crate::random_runs) of sagas with delays, conditions and waits at any step, whose commands are also
+//! queued and rejected.
+
+use std::time::SystemTime;
+
+use proptest::prelude::*;
+use tercet_saga::{
+    CALL_QUEUED, COMMAND_REJECTED, Class, Definition, Entry, Failure, Input, Instance, Saga,
+    SendFailure, Status, Step, Timing,
+    testing::{Conversation, Dialogue},
+};
+use time::OffsetDateTime;
+
+use crate::{
+    loan::{queued, refused},
+    random_runs::config,
+    rule_sets::{Answer, DONE, HOUR},
+    sleep::{SECOND, waiting},
+};
+
+struct Random;
+
+impl Saga for Random {
+    const NAME: &str = "random";
+    /// Whether the conditions hold. Every success inverts it.
+    type Data = bool;
+    type Command = ();
+    type Local = ();
+    type Reply = Answer;
+
+    fn steps() -> Vec<Step<Self>> {
+        Self::steps_of(Self::NAME, Self::VERSION)
+    }
+
+    /// Each step takes four bits of the version.
+    fn steps_of(_: &str, version: u32) -> Vec<Step<Self>> {
+        let step = |(at, name)| {
+            let bits = version >> (4 * at);
+            let command = match at {
+                0..3 => Step::<Self>::compensatable(name, |_| ()).undo(|_| ()),
+                3 => Step::pivot(name, |_| ()),
+                _ => Step::retriable(name, |_| ()),
+            };
+            let step = match bits % 8 {
+                0..3 => command,
+                3..6 => command.may_wait(HOUR),
+                6 => Step::delay(name, HOUR),
+                _ => Step::delay_until(name, |_| SystemTime::UNIX_EPOCH + HOUR),
+            };
+            if bits & 8 == 0 {
+                step
+            } else {
+                step.only_if(|holds| *holds)
+            }
+        };
+        (0_u32..).zip(["a", "b", "c", "d", "e"]).map(step).collect()
+    }
+
+    fn learn(holds: &mut bool, _: &Answer) {
+        *holds = !*holds;
+    }
+}
+
+struct Run {
+    shape: u32,
+    steps: Vec<Step<Random>>,
+    saga: Conversation<Random>,
+}
+
+impl Run {
+    fn event(&mut self, random: u32) {
+        let before = self.saga.instance().clone();
+        let Some(command_id) = before.command_id.clone() else {
+            return;
+        };
+        let outcome = |reply| Input::Outcome {
+            command_id: command_id.clone(),
+            reply,
+        };
+        let failed = |kind| Input::SendFailed {
+            command_id: command_id.clone(),
+            kind,
+        };
+        let (what, how) = (random % 24, random / 24);
+        let input = match what {
+            0..4 => outcome(DONE),
+            4..10 => {
+                let due_in = before.next_action_at.unwrap() - self.saga.now();
+                self.saga
+                    .wait_without_engine(due_in.try_into().unwrap_or_default());
+                Input::Timer
+            }
+            10 => {
+                self.saga.wait_without_engine(how % 5_000 * SECOND);
+                Input::Resume
+            }
+            11..13 => outcome(Answer(waiting())),
+            13..16 => outcome(queued()),
+            16..18 => failed(SendFailure::Rejected(String::new())),
+            18 => failed(SendFailure::NoAck),
+            19..21 => Input::Acked { command_id },
+            21 => Input::Retry {
+                actor: String::new(),
+            },
+            22 => outcome(refused()),
+            _ => Input::Cancel(Failure::new("CANCELLED", "")),
+        };
+        let logged = self.saga.log().len();
+        self.saga.input(input);
+        self.check(&before);
+        for line in &self.saga.log()[logged..] {
+            let applies = self
+                .step(&line.step)
+                .1
+                .applies_to(self.saga.instance().current());
+            if line.is_left_out() || line.entry == Entry::StepStarted {
+                assert_ne!(applies, line.is_left_out(), "{line}");
+            }
+        }
+    }
+
+    fn step(&self, name: &str) -> (usize, &Step<Random>) {
+        self.steps
+            .iter()
+            .enumerate()
+            .find(|(_, it)| it.name() == name)
+            .unwrap()
+    }
+
+    fn check(&self, before: &Instance<bool>) {
+        let (after, now) = (self.saga.instance(), self.saga.now());
+        assert_eq!(after.status.is_live(), after.next_action_at.is_some());
+        assert!(before.step_since <= after.step_since && after.step_since <= now);
+        if before.status != Status::Running {
+            return;
+        }
+        let (at, step) = self.step(&before.step);
+        let was_queued = before.waiting_reason.as_deref() == Some(CALL_QUEUED);
+        let was_rejected = before.stuck_reason.as_deref() == Some(COMMAND_REJECTED);
+        match after.failure.as_ref().map(|it| it.reason.as_str()) {
+            Some("REFUSED") => assert!(step.class() != Class::Retriable && !step.is_delay()),
+            Some("CANCELLED") => assert_eq!(step.class(), Class::Compensatable),
+            Some(reason) => {
+                assert_eq!(step.class(), Class::Compensatable);
+                assert!(reason != COMMAND_REJECTED && !was_rejected && !step.is_delay());
+                assert!(!was_queued || now - before.step_since >= Timing::default().budget_default);
+            }
+            None if step.is_delay() => {
+                let is_until = (self.shape >> (4 * at)) % 8 == 7;
+                let since = if is_until {
+                    OffsetDateTime::UNIX_EPOCH
+                } else {
+                    before.step_since
+                };
+                assert!(after.command_id == before.command_id || now >= since + HOUR);
+                assert_eq!(after.stuck_reason, None);
+            }
+            None => {}
+        }
+    }
+
+    fn finish(&mut self) {
+        for _ in 0..=self.steps.len() {
+            self.event(0);
+            self.event(4);
+        }
+        let steps = |entry| {
+            let lines = self.saga.log().iter().filter(|it| it.entry == entry);
+            lines.map(|it| it.step.as_str()).collect::<Vec<_>>()
+        };
+        let (mut started, refused) = (steps(Entry::StepStarted), steps(Entry::StepRefused));
+        if self.saga.instance().status == Status::Completed {
+            let left_out = self.saga.log().iter().filter(|it| it.is_left_out());
+            assert_eq!(started.len() + left_out.count(), self.steps.len());
+        } else {
+            assert_eq!(self.saga.instance().status, Status::Compensated);
+            started.retain(|name| !refused.contains(name) && !self.step(name).1.is_delay());
+            started.reverse();
+            assert_eq!(steps(Entry::UndoSucceeded), started);
+        }
+    }
+}
+
+proptest! {
+    #![proptest_config(config())]
+
+    #[test]
+    fn saga_keeps_its_delays_and_undoes_only_what_ran(
+        shape in 1..1_u32 << 20,
+        holds in any::<bool>(),
+        events in prop::collection::vec(any::<u32>(), 0..40),
+    ) {
+        let definition = Definition::of_kind(Random::NAME, shape, Timing::default()).unwrap();
+        let saga = Dialogue::start_from(definition, holds);
+        let mut run = Run { shape, steps: Random::steps_of(Random::NAME, shape), saga };
+        for event in events {
+            run.event(event);
+        }
+        run.finish();
+    }
+}
