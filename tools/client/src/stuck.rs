@@ -3,7 +3,7 @@
 use std::fmt::Display;
 
 use tercet_order_model::saga::StepInfo;
-use tercet_saga::{COMMAND_REJECTED, NO_ACK, RESTORED, TIME_IS_UP};
+use tercet_saga::{CALL_QUEUED, COMMAND_REJECTED, NO_ACK, RESTORED, TIME_IS_UP};
 
 #[doc(hidden)]
 pub use crate::compat::stuck::*;
@@ -11,6 +11,8 @@ use crate::view::WholeSagaView;
 
 const UNKNOWN_DEFINITION: &str = "UNKNOWN_DEFINITION";
 const CORRUPT_ROW: &str = "CORRUPT_ROW";
+/// In the cause of [`CORRUPT_ROW`] if the row is sound, and the program ignores one of its fields.
+const LOST_FIELD: &str = "this program would lose";
 const RETRIED: &str =
     "it is still retried: an outcome of the outstanding command ends it at any time";
 
@@ -58,6 +60,10 @@ pub fn remedy_of_saga(whole: &WholeSagaView) -> Option<Remedy> {
         can_compensate: outline.is_some_and(|outline| outline.can_compensate),
         can_skip: outline.is_some_and(|outline| outline.can_skip),
         is_captured: None,
+        awaited: whole
+            .waiting_reason()
+            .filter(|reason| *reason != CALL_QUEUED),
+        cause: &whole.stuck_cause,
     };
     Some(stuck.remedy())
 }
@@ -73,6 +79,10 @@ pub(crate) struct Stuck<'a> {
     pub(crate) can_skip: bool,
     /// Whether its order's money was captured. `None` if it has no order.
     pub(crate) is_captured: Option<bool>,
+    /// What its participant has reported that it waits for.
+    pub(crate) awaited: Option<&'a str>,
+    /// The reason with its text, if that is known.
+    pub(crate) cause: &'a str,
 }
 
 impl<'a> Stuck<'a> {
@@ -91,6 +101,8 @@ impl<'a> Stuck<'a> {
             can_compensate: !is_backward && step.is_some_and(StepInfo::is_before_pivot),
             can_skip: false,
             is_captured: Some(is_captured),
+            awaited: None,
+            cause: reason,
         }
     }
 
@@ -110,8 +122,34 @@ impl<'a> Stuck<'a> {
         };
         let skip = format!("; `tercet saga skip {id} --reason WHY` {effect}");
         let skip = if self.can_skip { skip.as_str() } else { "" };
-        let advice = self.advice().map(|advice| advice + skip);
+        let advice = self
+            .own_saga_advice()
+            .or_else(|| self.advice())
+            .map(|advice| advice + skip);
         Remedy { next, advice }
+    }
+
+    /// For the causes that only a saga without an order has.
+    fn own_saga_advice(&self) -> Option<String> {
+        let Self { id, program, .. } = *self;
+        let continues =
+            format!("then it continues, immediately with `tercet saga retry {id} --reason WHY`");
+        Some(match (self.reason, self.awaited) {
+            _ if self.is_captured.is_some() => return None,
+            (CORRUPT_ROW, _) if self.cause.contains(LOST_FIELD) => format!(
+                "leave its row as it is: roll the orchestrator back, or deploy one that reads the field with \
+                 #[serde(alias)] or lists it in DROPPED_FIELDS; {continues}"
+            ),
+            (COMMAND_REJECTED, _) => format!(
+                "{program} rejects the command: its log and `tercet saga show {id}` say why; if a deployment has \
+                 changed the handler or its argument, roll it back or deploy a fix; {continues}"
+            ),
+            (TIME_IS_UP, Some(awaited)) if !self.can_compensate && !self.is_backward => format!(
+                "{program} still waits for {awaited}, and this step cannot be undone: find out its result and \
+                 report it to {program}, then the saga continues"
+            ),
+            _ => return None,
+        })
     }
 
     fn advice(&self) -> Option<String> {

@@ -1,6 +1,6 @@
 //! The entries of a saga's log as text.
 
-use tercet_saga::{Entry, STEP_ERROR, STEP_SKIPPED};
+use tercet_saga::{Entry, STEP_ERROR, STEP_LEFT_OUT, STEP_SKIPPED};
 
 use crate::screen::Tone;
 
@@ -35,6 +35,7 @@ pub(super) fn describe(
     match entry {
         STEP_ERROR => return with_detail(Tone::Warn, &format!("{command} failed")),
         STEP_SKIPPED => return Some((Tone::Warn, format!("{command} skipped manually"))),
+        STEP_LEFT_OUT => return Some((Tone::Dim, format!("{step} left out by its condition"))),
         _ => {}
     }
     match entry.parse().ok()? {

@@ -1,9 +1,9 @@
 //! One plain sentence about any saga, for `tercet why`, `tercet saga show` and the console.
 
 use tercet_contracts::current::saga::v1::saga::Status;
-use tercet_saga::Direction;
+use tercet_saga::{CALL_QUEUED, Direction};
 
-use super::{WholeSagaView, one_line};
+use super::{WholeSagaView, clock, one_line};
 
 pub(super) fn sentence(whole: &WholeSagaView) -> String {
     let saga = &whole.saga;
@@ -43,7 +43,10 @@ fn skipped(whole: &WholeSagaView, direction: Direction) -> Vec<&str> {
 fn completed(whole: &WholeSagaView) -> String {
     let skipped = skipped(whole, Direction::Forward);
     if skipped.is_empty() {
-        "is completed: every step is done".to_owned()
+        match whole.left_out().join(", ").as_str() {
+            "" => "is completed: every step is done".to_owned(),
+            steps => format!("is completed; left out by a condition: {steps}"),
+        }
     } else {
         format!(
             "is completed, but an operator skipped {}",
@@ -70,6 +73,14 @@ fn waits(whole: &WholeSagaView) -> String {
     let command = command(whole);
     let participant = whole.participant().unwrap_or("its participant");
     match whole.waiting_reason() {
+        _ if whole.is_delayed() => {
+            let end = clock(whole.saga.next_action_time.as_deref());
+            format!("waits at the delay {command} until {end}")
+        }
+        Some(CALL_QUEUED) => format!(
+            "waits at {command}, which {participant} has queued behind other calls{}",
+            last_error(whole)
+        ),
         _ if whole.saga.attempt > 0 => {
             format!(
                 "retries {command}, which {participant} has not acknowledged{}",

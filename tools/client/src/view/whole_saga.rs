@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use serde::Serialize;
 use serde_json::Value;
 use tercet_contracts::current::saga::v1 as pb;
-use tercet_saga::{Direction, Entry, OUTCOME_PENDING, STEP_SKIPPED};
+use tercet_saga::{DELAY, Direction, Entry, OUTCOME_PENDING, STEP_LEFT_OUT, STEP_SKIPPED};
 
 use super::{
     InterventionView, SagaLogView, SagaView, declare::view, draw_timeline, one_line,
@@ -84,6 +84,8 @@ enum StepState {
     Done,
     Refused,
     Skipped,
+    /// Its condition did not hold.
+    LeftOut,
     Undoing,
     Undone,
     /// An operator skipped its undo.
@@ -98,6 +100,7 @@ impl StepState {
         match self {
             Self::NotRun => "NOT_RUN".to_owned(),
             Self::NotUndone => "NOT_UNDONE".to_owned(),
+            Self::LeftOut => "LEFT_OUT".to_owned(),
             one_word => format!("{one_word:?}").to_uppercase(),
         }
     }
@@ -127,6 +130,13 @@ impl WholeSagaView {
             interventions: answer.interventions.into_iter().map(Into::into).collect(),
             saga,
         };
+        let left_out = whole.left_out();
+        if let Some(outline) = &mut whole.outline {
+            outline.not_run_if_done.retain(|it| !left_out.contains(it));
+            outline
+                .not_run_if_undone
+                .retain(|it| !left_out.contains(it));
+        }
         whole.sentence = sentence(&whole);
         let remedy = stuck::remedy_of_saga(&whole);
         whole.advice.extend(remedy.and_then(|remedy| remedy.advice));
@@ -142,6 +152,17 @@ impl WholeSagaView {
         self.steps().find(|step| step.name == self.saga.step)
     }
 
+    /// Whether it sleeps at a delay, which ends with its timer.
+    pub fn is_delayed(&self) -> bool {
+        self.saga.waiting_reason == DELAY && self.step().is_some_and(|step| step.is_local)
+    }
+
+    /// The steps whose conditions did not hold.
+    pub(super) fn left_out(&self) -> Vec<String> {
+        let lines = self.log.iter().filter(|line| line.entry == STEP_LEFT_OUT);
+        lines.map(|line| line.step.clone()).collect()
+    }
+
     /// The service that has the outstanding command.
     pub(crate) fn participant(&self) -> Option<&str> {
         let name = self.step().map(|step| step.participant.as_str());
@@ -149,7 +170,7 @@ impl WholeSagaView {
     }
 
     /// The reason that its participant gave for a wait.
-    pub(super) fn waiting_reason(&self) -> Option<&str> {
+    pub(crate) fn waiting_reason(&self) -> Option<&str> {
         Some(self.saga.waiting_reason.as_str())
             .filter(|reason| !["", OUTCOME_PENDING].contains(reason))
     }
@@ -303,6 +324,7 @@ fn state_after(line: &SagaLogView) -> Option<StepState> {
     match line.skipped() {
         Some(Direction::Forward) => return Some(StepState::Skipped),
         Some(Direction::Backward) => return Some(StepState::NotUndone),
+        None if line.entry == STEP_LEFT_OUT => return Some(StepState::LeftOut),
         None => {}
     }
     match line.entry.parse().ok()? {
@@ -320,7 +342,7 @@ fn tone(state: StepState) -> Tone {
     match state {
         StepState::Done => Tone::Good,
         StepState::Stuck | StepState::Refused => Tone::Bad,
-        StepState::Pending | StepState::NotRun => Tone::Dim,
+        StepState::Pending | StepState::NotRun | StepState::LeftOut => Tone::Dim,
         StepState::Undone => Tone::Plain,
         _ => Tone::Warn,
     }
@@ -331,6 +353,67 @@ mod tests {
     use tercet_contracts::message;
 
     use super::*;
+
+    /// A loan at the step `pay`, after `insure` was left out.
+    fn loan(status: pb::saga::Status, waiting_reason: &str, stuck_cause: &str) -> WholeSagaView {
+        let saga = message!(pb::Saga {
+            kind: "loan".to_owned(),
+            status: status.into(),
+            step: "pay".to_owned(),
+            waiting_reason: waiting_reason.to_owned(),
+            stuck_reason: stuck_cause.split(':').next().unwrap().to_owned(),
+            next_action_time: Some(time::OffsetDateTime::UNIX_EPOCH.into()),
+        });
+        let step = message!(pb::SagaStep {
+            name: "pay".to_owned(),
+            participant: "bank".to_owned(),
+            local: waiting_reason == DELAY,
+        });
+        let outline = message!(pb::SagaOutline {
+            steps: vec![step],
+            not_run_if_undone: vec!["insure".to_owned()],
+        });
+        let line = message!(pb::SagaLogEntry {
+            entry: STEP_LEFT_OUT.to_owned(),
+            step: "insure".to_owned(),
+        });
+        let answer = message!(pb::GetSagaResponse {
+            saga: Some(saga),
+            outline: Some(outline),
+            log: vec![line],
+            stuck_cause: stuck_cause.to_owned(),
+        });
+        WholeSagaView::new(answer).unwrap()
+    }
+
+    #[test]
+    fn step_that_was_left_out_is_not_shown_as_done() {
+        let whole = loan(pb::saga::Status::Completed, "", "");
+        assert!(whole.sentence.ends_with("left out by a condition: insure."));
+        assert_eq!(whole.step_state("insure").label(), "LEFT_OUT");
+        assert_eq!(whole.close_warning(End::Undone), None);
+    }
+
+    #[test]
+    fn delay_and_queue_are_described_in_words() {
+        let sentence = |reason| loan(pb::saga::Status::Running, reason, "").sentence;
+        assert!(sentence(DELAY).ends_with("the delay pay until 1970-01-01 00:00:00Z."));
+        assert!(sentence("CALL_QUEUED").ends_with("bank has queued behind other calls."));
+    }
+
+    #[test]
+    fn advice_depends_on_the_cause_and_the_wait() {
+        for (awaited, cause, words) in [
+            ("", "COMMAND_REJECTED: no handler", "roll it back"),
+            ("SETTLEMENT", "TIME_IS_UP", "still waits for SETTLEMENT"),
+            (OUTCOME_PENDING, "TIME_IS_UP", "does not answer"),
+            ("", "CORRUPT_ROW: this program would lose payee", "alias"),
+            ("", "CORRUPT_ROW: missing field", "repair the row"),
+        ] {
+            let advice = loan(pb::saga::Status::Running, awaited, cause).advice;
+            assert!(advice.concat().contains(words), "{advice:?}");
+        }
+    }
 
     #[test]
     fn finished_saga_shows_its_skipped_undo() {

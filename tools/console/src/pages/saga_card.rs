@@ -22,6 +22,7 @@ pub(super) fn of(visit: &Visit, whole: &WholeSagaView, calls: Option<&[GatewayCa
     let jaeger = visit.console.settings.jaeger_url.as_ref();
     json!({
         "saga": saga,
+        "is_delayed": whole.is_delayed(),
         "stuck_cause": whole.stuck_cause,
         "failure_message": whole.failure_message,
         "compensate_refusal": compensate_refusal(whole),

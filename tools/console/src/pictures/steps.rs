@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 use tercet_client::view::{SagaLogView, SagaView};
 use tercet_contracts::current::saga::v1::saga::Status;
-use tercet_saga::{Class, Direction, Entry};
+use tercet_saga::{Class, Direction, Entry, STEP_LEFT_OUT};
 
 use super::{
     outline::{Outline, Step},
@@ -25,6 +25,10 @@ enum Progress {
     Refused,
     /// An operator left it out.
     Skipped,
+    /// Its condition did not hold.
+    LeftOut,
+    /// A delay that a cancel has ended.
+    Cancelled,
     /// It may have taken effect, so it is undone.
     Unknown,
     /// It was outstanding when an operator closed the saga.
@@ -44,6 +48,8 @@ impl Progress {
             Self::Done => ("done", "good"),
             Self::Refused => ("refused", "bad"),
             Self::Skipped => ("skipped", "warn"),
+            Self::LeftOut => ("left out", "unused"),
+            Self::Cancelled => ("cancelled", "warn"),
             Self::Unknown => ("unknown", "warn"),
             Self::Closed => ("closed", "bad"),
             Self::IfNeeded => ("if needed", "unused"),
@@ -96,6 +102,7 @@ fn progress<'a>(
             _ => Progress::NotRun,
         });
         let undo = known(Direction::Backward).unwrap_or(match (saga.saga_status(), forward) {
+            (_, Progress::LeftOut) => Progress::NotRun,
             (Status::Running, _) if can_compensate => Progress::IfNeeded,
             (Status::Compensating, Progress::Done | Progress::Unknown) => Progress::ToCome,
             _ => Progress::NotRun,
@@ -125,11 +132,15 @@ fn known(
         if line.skipped() == Some(direction) {
             return Some(Progress::Skipped);
         }
+        if line.entry == STEP_LEFT_OUT && direction == Direction::Forward {
+            return Some(Progress::LeftOut);
+        }
         match (line.entry.parse().ok()?, direction) {
             (Entry::StepSucceeded | Entry::LocalStepDone, Direction::Forward)
             | (Entry::UndoSucceeded | Entry::LocalUndoDone, Direction::Backward) => {
                 Some(Progress::Done)
             }
+            (Entry::CancelRequested, Direction::Forward) => Some(Progress::Cancelled),
             (Entry::StepRefused, Direction::Forward) => Some(Progress::Refused),
             (Entry::StepUnknown, Direction::Forward) => Some(Progress::Unknown),
             // The saga's row does not say so: closing runs the remaining local steps, and moves on to them.
@@ -234,6 +245,24 @@ mod tests {
             drawn(Status::Failed, at, "", &log)[..2],
             [(Done, Some(Closed)), (Unknown, Some(Done))]
         );
+    }
+
+    #[test]
+    fn step_that_was_left_out_needs_no_undo() {
+        let log = [(STEP_LEFT_OUT, "reserve-stock")];
+        let at = ("charge-payment", Direction::Forward);
+        assert_eq!(
+            drawn(Status::Running, at, "", &log)[0],
+            (LeftOut, Some(NotRun))
+        );
+    }
+
+    #[test]
+    fn cancel_without_an_unknown_outcome_shows_as_cancelled() {
+        let log =
+            ["STEP_STARTED", "CANCEL_REQUESTED", "TURNED_BACK"].map(|it| (it, "reserve-stock"));
+        let at = ("reserve-stock", Direction::Backward);
+        assert_eq!(drawn(Status::Compensated, at, "", &log)[0].0, Cancelled);
     }
 
     #[test]

@@ -38,7 +38,11 @@ impl SagaReport {
             let time = saga.next_action_time.as_deref().filter(|_| saga.is_live());
             let timer = |time| {
                 let time = clock(Some(time));
-                format!("it continues with its command's outcome, or at its timer of {time}")
+                if whole.is_delayed() {
+                    format!("it continues at {time}; a retry does not shorten the delay")
+                } else {
+                    format!("it continues with its command's outcome, or at its timer of {time}")
+                }
             };
             (time.map(timer), saga.status.as_str())
         };

@@ -9,12 +9,13 @@ use tercet_client::{
 use tercet_contracts::current::{payment::v1::GatewayCall, saga::v1::saga::Status};
 use tercet_order_model::saga::steps::CHALLENGE_OPEN;
 use tercet_payment_model::{CallFailure, SHOWN_CALLS_MAX};
-use tercet_saga::{Entry, STEP_SKIPPED, Wait};
+use tercet_saga::{CALL_QUEUED, DELAY, Entry, STEP_SKIPPED, Wait};
 use time::{OffsetDateTime, format_description::well_known::Rfc3339};
 
 use super::{outline::Outline, percent, ruler, shortened, step_lines};
 
 const CARD_PROCESSOR: &str = "card processor";
+const QUEUE: &str = "earlier calls";
 /// The payment database has another clock.
 const CLOCK_SKEW_SECONDS: f64 = 1.0;
 
@@ -118,7 +119,8 @@ fn commands<'a>(
             });
         } else if let Some(bar) = bars.last_mut().filter(|it| it.end.is_none()) {
             match entry {
-                Entry::Waiting if bar.wait.is_none() => {
+                // A command leaves the queue before its outcome.
+                Entry::Waiting if bar.wait.as_ref().is_none_or(|(_, what)| what == QUEUE) => {
                     bar.wait = wait(&it.detail).map(|words| (at, words));
                 }
                 Entry::AskedAgain if bar.wait.is_some() => bar.checks += 1,
@@ -129,6 +131,8 @@ fn commands<'a>(
                 Entry::StepSucceeded | Entry::UndoSucceeded => bar.finish(at, None),
                 Entry::StepRefused => bar.finish(at, Some("refused")),
                 Entry::StepUnknown => bar.finish(at, Some("unknown")),
+                // Only a delay is still open here.
+                Entry::TurnedBack => bar.finish(at, Some("cancelled")),
                 Entry::ClosedByHand => bar.finish(at, Some("closed")),
                 Entry::Stuck => bar.problem = Some("stuck".to_owned()),
                 Entry::Unstuck => bar.problem = None,
@@ -144,6 +148,8 @@ fn wait(reason: &str) -> Option<String> {
     let is_of_the_send = reason.parse::<Wait>().is_ok() || reason == "OUTCOME_PENDING";
     match reason {
         CHALLENGE_OPEN => Some("the customer at the bank".to_owned()),
+        DELAY => Some("the end of the delay".to_owned()),
+        CALL_QUEUED => Some(QUEUE.to_owned()),
         _ if is_of_the_send || reason.contains(' ') => None,
         _ => Some(shortened(reason)),
     }
