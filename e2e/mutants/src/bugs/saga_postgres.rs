@@ -20,8 +20,8 @@ pub(super) const BUGS: &[Bug] = &[
     Bug {
         name: "a command is sent before its saga is saved",
         file: "libs/saga-postgres/src/transitions/outcomes.rs",
-        before: "let applied = self.apply(&mut tx, outcomes).await;",
-        after: "let applied = self.apply(&mut tx, outcomes).await.map(|all| all.into_iter().filter_map(|(_, it)| { self.transitions.follow_up(it); None::<(Delivery, AfterCommit)> }).collect::<Vec<_>>()); tokio::time::sleep(std::time::Duration::from_millis(200)).await;",
+        before: "(self.apply(&mut tx, outcomes).await, tx)",
+        after: "let applied = self.apply(&mut tx, outcomes).await.map(|all| all.into_iter().filter_map(|(_, it)| { self.transitions.follow_up(it); None::<(Delivery, AfterCommit)> }).collect::<Vec<_>>()); tokio::time::sleep(std::time::Duration::from_millis(200)).await; (applied, tx)",
         test: It("outcomes::every_command_is_saved_before_it_is_sent"),
     },
     Bug {
