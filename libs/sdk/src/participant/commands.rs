@@ -10,6 +10,7 @@ use tracing::{Instrument as _, Span};
 
 use super::{
     attempts::Attempts,
+    early,
     execute::Executor,
     handler::{Named, State},
     host::Host,
@@ -139,13 +140,18 @@ impl Entry {
     }
 
     /// Says why a repeated command is still open, and starts its next outside attempt.
-    async fn resume(&self, request: &Request) -> std::result::Result<Response, NoAck> {
+    async fn resume(self: &Arc<Self>, request: &Request) -> std::result::Result<Response, NoAck> {
         // Before the progress is read. Otherwise an attempt could fail in between, and the next would erase its error.
         let attempt = self.executor.attempts.reserve(self.named(), request);
         let progress = store::read_progress(&self.executor.host.pool, &request.command())
             .await
             .map_err(Error::from)?;
         if let Some(reason) = progress.waiting_reason {
+            if early::catch_up(&self.executor.host, request.subject_id, &request.command()).await? {
+                return Ok(Response::Ack(
+                    Arc::clone(self).transaction(request.clone()).await?,
+                ));
+            }
             return Ok(Response::Waiting(reason));
         }
         let is_full = self

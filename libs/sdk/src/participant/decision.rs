@@ -46,18 +46,13 @@ impl Decision {
             .await
     }
 
-    /// Begins and finishes, also after a conflict. False if that step does not wait.
-    pub(super) async fn apply(
-        host: &Host,
-        saga_id: Uuid,
-        step: &str,
-        reply: &Reply,
-    ) -> Result<bool> {
+    /// Begins and finishes, also after a conflict, if that step waits.
+    pub(super) async fn apply(host: &Host, saga_id: Uuid, step: &str, reply: &Reply) -> Result {
         let work = |tx, turn| async move {
             match Self::new(host, saga_id, step, tx, turn).lock().await {
-                Ok(Some(decision)) => decision.commit(reply.clone()).await.map(|()| true),
+                Ok(Some(decision)) => decision.commit(reply.clone()).await,
                 Err(error) if error.kind() != ErrorKind::TooEarly => Err(error),
-                _ => Ok(false),
+                _ => Ok(()),
             }
         };
         host.solo.run(work, Error::is_conflict).await

@@ -6,6 +6,8 @@
 //!   caller has no answer, and repeats its call.
 //! - A handler's reply that it waits is replaced by a decision that the row has already.
 
+use std::time::Duration;
+
 use serde_json::{Value, json};
 use sqlx::{PgConnection, types::Json};
 use tercet_crash_point::durable;
@@ -26,7 +28,9 @@ const KEEP: &str = "
         ON CONFLICT (subject_id, step) DO UPDATE
        SET reply = CASE WHEN it.saga_id <> $3 THEN $4 ELSE coalesce(it.reply, $4) END,
            guarded_step = CASE WHEN it.saga_id <> $3 THEN NULL ELSE it.guarded_step END,
-           saga_id = coalesce($3, it.saga_id)
+           saga_id = coalesce($3, it.saga_id), late_at = now(),
+           late_reply = CASE WHEN $3 IS NULL AND (it.reply IS NOT NULL OR NOT EXISTS (
+               SELECT FROM waiting_commands WHERE (saga_id, step) = (it.saga_id, it.guarded_step))) THEN $4 END
     RETURNING saga_id, coalesce(guarded_step, step), reply, reply = $4";
 /// A participant in another database knows no saga before its command. There, a decision is for a saga that had started
 /// by then, to within the difference of two clocks.
@@ -34,11 +38,17 @@ const WAIT: &str = "
     INSERT INTO tercet_decisions AS it (subject_id, step, saga_id, guarded_step) VALUES ($1, $2, $3, $4)
         ON CONFLICT (subject_id, step) DO UPDATE
        SET reply = CASE WHEN it.guarded_step IS NULL
-                         AND coalesce(it.saga_id = $3, it.created_at > to_timestamp($5) - interval '2 s') THEN it.reply END,
-           saga_id = $3, guarded_step = $4
+                         AND coalesce(it.saga_id = $3, it.created_at > to_timestamp($5) - interval '2 s') THEN it.reply
+                        WHEN it.saga_id IS DISTINCT FROM $3 AND it.late_at > to_timestamp($5) THEN it.late_reply END,
+           late_reply = NULL, saga_id = $3, guarded_step = $4
     RETURNING reply";
-const IS_CLOSED: &str = "SELECT EXISTS (SELECT FROM command_guards
-    WHERE (saga_id, step, direction) = ($1, $2, 'FORWARD') AND (undone OR outcome IS NOT NULL))";
+/// A decision that has not reached its waiting command: after a crash, or if an earlier release began that wait.
+const MISSED: &str = "SELECT reply FROM tercet_decisions WHERE (subject_id, step) = ($1, $2) AND reply IS NOT NULL
+    AND coalesce(saga_id = $3, created_at > to_timestamp($5)) AND coalesce(guarded_step, step) = $4";
+/// No row while the step is open. Otherwise whether its outcome is the reply `$3`.
+const HAS_OUTCOME: &str = "
+    SELECT (outcome->'event_type' = $3->0 AND outcome->'payload' @> ($3->1)) IS TRUE FROM command_guards
+     WHERE (saga_id, step, direction) = ($1, $2, 'FORWARD') AND (undone OR outcome IS NOT NULL)";
 
 /// The type and the body of a reply's event.
 type Stored = Json<(String, Value)>;
@@ -47,11 +57,11 @@ type Stored = Json<(String, Value)>;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Decided {
-    /// The step was waiting, and has its outcome now.
+    /// The step has this outcome, now or from the same request before.
     Applied,
     /// The step does not wait yet, and gets this outcome as soon as it does.
     Kept,
-    /// The step was decided or undone before, perhaps by the same request, or its saga no longer goes forward.
+    /// The step has another decision or was undone, or its saga is finished or compensates.
     TooLate,
 }
 
@@ -79,33 +89,32 @@ pub(crate) async fn decide(
         }
         None => (subject_id, None),
     };
-    let has_outcome = async |saga_id: Option<Uuid>, step: &str| {
-        sqlx::query_scalar::<_, bool>(IS_CLOSED)
-            .bind(saga_id)
-            .bind(step)
-            .fetch_one(&host.pool)
-            .await
-    };
     let keep = sqlx::query_as(KEEP)
         .bind(subject_id)
         .bind(step)
         .bind(saga_id)
-        .bind(Json(event));
+        .bind(Json(&event));
     let (saga_id, step, first, is_first): (Option<Uuid>, String, Stored, bool) =
         durable("decision.keep", keep.fetch_all(&host.pool))
             .await?
             .pop()
             .ok_or(sqlx::Error::RowNotFound)?;
 
-    let is_applied = match saga_id {
-        Some(saga_id) => Decision::apply(host, saga_id, &step, &read(first)?).await?,
-        None => false,
-    };
-    Ok(match (is_first, is_applied) {
-        (true, true) => Decided::Applied,
-        (true, false) if !has_outcome(saga_id, &step).await? => Decided::Kept,
-        _ => Decided::TooLate,
-    })
+    if let Some(saga_id) = saga_id {
+        Decision::apply(host, saga_id, &step, &read(first)?).await?;
+    }
+    // Its handler may have taken the decision meanwhile.
+    let has_outcome = sqlx::query_scalar(HAS_OUTCOME)
+        .bind(saga_id)
+        .bind(step)
+        .bind(Json(event));
+    Ok(
+        match (is_first, has_outcome.fetch_optional(&host.pool).await?) {
+            (true, Some(true)) => Decided::Applied,
+            (true, None) => Decided::Kept,
+            _ => Decided::TooLate,
+        },
+    )
 }
 
 /// Records that the command begins to wait, and returns its decision if that has come first.
@@ -114,19 +123,45 @@ pub(super) async fn take(
     subject_id: Uuid,
     command: &OpenCommand,
 ) -> Result<Option<Reply>> {
+    stored(conn, WAIT, subject_id, command).await
+}
+
+/// Decides a waiting command whose decision is stored, and returns whether there is one.
+pub(super) async fn catch_up(host: &Host, subject_id: Uuid, command: &OpenCommand) -> Result<bool> {
+    let missed = stored(
+        &mut *host.pool.acquire().await?,
+        MISSED,
+        subject_id,
+        command,
+    )
+    .await?;
+    if let Some(reply) = &missed {
+        Decision::apply(host, command.saga_id, &command.step, reply).await?;
+    }
+    Ok(missed.is_some())
+}
+
+async fn stored(
+    conn: &mut PgConnection,
+    sql: &'static str,
+    subject_id: Uuid,
+    command: &OpenCommand,
+) -> Result<Option<Reply>> {
     let step = command.step.split(RETRY_INFIX).next();
-    let started_at = command
+    let (seconds, nanos) = command
         .saga_id
         .get_timestamp()
-        .map_or(0, |it| it.to_unix().0.cast_signed());
-    let wait = sqlx::query_scalar(WAIT)
+        .map_or((0, 0), |it| it.to_unix());
+    let query = sqlx::query_scalar(sql)
         .bind(subject_id)
         .bind(step)
         .bind(command.saga_id)
-        .bind(&command.step)
-        .bind(started_at);
-    let early: Option<Stored> = wait.fetch_one(conn).await?;
-    early.map(read).transpose()
+        .bind(&command.step);
+    let reply: Option<Option<Stored>> = query
+        .bind(Duration::new(seconds, nanos).as_secs_f64())
+        .fetch_optional(conn)
+        .await?;
+    reply.flatten().map(read).transpose()
 }
 
 fn read(Json((event_type, body)): Stored) -> Result<Reply> {

@@ -13,6 +13,7 @@ mod guest;
 mod handlers;
 mod hotel;
 mod installations;
+mod lender;
 mod library;
 mod mistakes;
 mod office;
@@ -27,6 +28,7 @@ mod sagas;
 mod start_once;
 mod sweep;
 mod transactions;
+mod types;
 mod versions;
 mod work;
 
