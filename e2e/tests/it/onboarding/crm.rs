@@ -1,4 +1,4 @@
-//! A third party's HTTP API that counts its own contacts and mails.
+//! A third party's HTTP API that counts its own contacts, credit checks and mails.
 
 use std::{
     collections::{BTreeSet, HashMap},
@@ -40,6 +40,7 @@ pub(super) struct Records {
     pub(super) contacts: BTreeSet<String>,
     /// Also those that are deleted.
     pub(super) created: usize,
+    pub(super) credit_checks: Vec<Value>,
     pub(super) mails: Vec<Value>,
     pub(super) refuses_mails: bool,
     /// Of each request that creates a contact.
@@ -68,6 +69,7 @@ impl Crm {
         let routes = Router::new()
             .route("/contacts", post(create))
             .route("/contacts/{id}", delete(remove))
+            .route("/credit-checks", post(check_credit))
             .route("/mails", post(mail));
         let routes = routes.with_state(shared.clone());
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
@@ -151,6 +153,18 @@ async fn remove(State(shared): State<Shared>, Path(id): Path<String>) -> StatusC
     } else {
         StatusCode::NOT_FOUND
     }
+}
+
+async fn check_credit(
+    State(shared): State<Shared>,
+    headers: HeaderMap,
+    Json(signup): Json<Value>,
+) -> Json<Value> {
+    let mut records = shared.records();
+    if records.responses.insert(key(&headers), json!({})).is_none() {
+        records.credit_checks.push(signup);
+    }
+    Json(json!({}))
 }
 
 /// Like Stripe, it stores the first response to a key, also a refusal.

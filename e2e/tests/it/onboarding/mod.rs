@@ -1,7 +1,15 @@
 //! examples/onboarding, against a third party that fails in each way. That party's own records are the judge.
 
 mod crm;
+mod deployments;
+mod releases;
 mod scene;
+
+// The other releases are made from the example's own parts.
+#[path = "../../../../examples/onboarding/office.rs"]
+mod office;
+#[path = "../../../../examples/onboarding/saga.rs"]
+mod saga;
 
 use serde_json::json;
 use tercet_testbed::eventually;
@@ -141,6 +149,33 @@ fn signup_completes_after_a_kill_and_a_refused_mail() {
 }
 
 #[test]
+fn webhook_that_arrives_before_its_step_is_kept() {
+    fixture::run(async {
+        let scene = Scene::start(Mode::SlowAnswer, NEVER).await;
+        let (workspaces, _database) = releases::workspaces(&scene).await;
+        let saga_id = scene.sign_up().await;
+        let webhook = async |id, verdict| {
+            scene
+                .response(&format!("/signups/{id}/{verdict}"), "")
+                .await
+                .0
+        };
+        assert_eq!(webhook(saga_id, "approve").await, 202);
+        assert_eq!(webhook(saga_id, "reject").await, 409);
+        assert_eq!(webhook(saga_id, "maybe").await, 400);
+        assert_eq!(webhook(uuid::Uuid::nil(), "approve").await, 404);
+
+        scene.crm.release().await;
+        scene.until(saga_id, "status = 'COMPLETED'").await;
+        assert_eq!(webhook(saga_id, "approve").await, 200, "a repeat");
+        workspaces.stop().await.unwrap();
+        // Without a company, there is no credit check and no follow-up.
+        let records = scene.crm.records();
+        assert_eq!((records.credit_checks.len(), records.mails.len()), (0, 1));
+    });
+}
+
+#[test]
 fn program_warns_at_its_start_of_a_version_that_it_lacks() {
     fixture::run(async {
         let mut scene = Scene::start(Mode::Works, NEVER).await;
@@ -151,6 +186,8 @@ fn program_warns_at_its_start_of_a_version_that_it_lacks() {
         let newer = format!("UPDATE {SDK_SCHEMA}.sagas SET definition_version = 2");
         let newer = sqlx::query(sqlx::AssertSqlSafe(newer));
         newer.execute(scene.signups.pool()).await.unwrap();
+        let gaps = scene.check().await.unwrap_err();
+        assert!(gaps.contains("version 2: it is not registered"), "{gaps}");
         scene.restart().await;
         let line = eventually("the warning", SOON, async || {
             let log = scene.log();

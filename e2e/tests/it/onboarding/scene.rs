@@ -5,6 +5,7 @@ use std::{fs, net::SocketAddr};
 use serde_json::Value;
 use sqlx::{AssertSqlSafe, query_scalar};
 use tempfile::TempDir;
+use tercet_sdk::Config;
 use tercet_testbed::{
     eventually, kafka,
     local::{built, free_port},
@@ -24,10 +25,11 @@ pub(super) struct Scene {
     pub(super) process: Process,
     pub(super) crm: Crm,
     pub(super) signups: TestDatabase,
-    _office: TestDatabase,
+    pub(super) office: TestDatabase,
     variables: Vec<(String, String)>,
     http: SocketAddr,
-    workspaces: SocketAddr,
+    pub(super) workspaces: SocketAddr,
+    client: reqwest::Client,
     folder: TempDir,
 }
 
@@ -68,10 +70,11 @@ impl Scene {
             process,
             crm,
             signups,
-            _office: office,
+            office,
             variables: variables.into(),
             http,
             workspaces,
+            client: reqwest::Client::new(),
             folder,
         }
     }
@@ -105,6 +108,35 @@ impl Scene {
         process
     }
 
+    /// For a service inside the test, on the program's topics.
+    pub(super) fn config(&self, name: &'static str, database: &TestDatabase) -> Config {
+        let prefix = self.variables.iter().find(|it| it.0 == "TOPIC_PREFIX");
+        let mut config = Config::new(name, database.url(), &kafka::brokers());
+        config.topic_prefix.clone_from(&prefix.unwrap().1);
+        config
+    }
+
+    /// Runs the program with `--check`.
+    pub(super) async fn check(&self) -> Result<(), String> {
+        let mut command = Command::new(program("examples/onboarding"));
+        command.arg("--check").envs(self.variables.clone());
+        let output = command.output().await.unwrap();
+        let gaps = String::from_utf8(output.stderr).unwrap();
+        output.status.success().then_some(()).ok_or(gaps)
+    }
+
+    /// With Ctrl-C, so that the next program need not wait for its partitions.
+    pub(super) async fn stop(&mut self) {
+        let mut interrupt = Command::new("kill");
+        interrupt.args(["-INT", &self.process.pid().unwrap().to_string()]);
+        // Repeated, because its port opens before it handles the signal.
+        eventually("the program stops", SOON, async || {
+            interrupt.output().await.unwrap();
+            (!self.process.is_running()).then_some(())
+        })
+        .await;
+    }
+
     pub(super) async fn restart(&mut self) {
         self.process.restart().await.unwrap();
         self.process.wait_ready(SOON).await.unwrap();
@@ -130,13 +162,22 @@ impl Scene {
             .await;
     }
 
-    async fn post(&self, path: &str, body: &'static str) -> String {
-        let request = reqwest::Client::new().post(format!("http://{}{path}", self.http));
-        let request = request.header("Idempotency-Key", "ada-1");
-        let response = request.body(body).send().await.unwrap();
-        let (status, text) = (response.status(), response.text().await.unwrap());
-        assert!(status.is_success(), "{path}: {text}");
+    pub(super) async fn post(&self, path: &str, body: &str) -> String {
+        let (status, text) = self.response(path, body).await;
+        assert_eq!(status, 200, "{path}: {text}");
         text
+    }
+
+    /// Repeats the request while the program is overloaded. Its key is its body.
+    pub(super) async fn response(&self, path: &str, body: &str) -> (u16, String) {
+        eventually(path, SOON, async || {
+            let request = self.client.post(format!("http://{}{path}", self.http));
+            let request = request.header("Idempotency-Key", body);
+            let response = request.body(body.to_owned()).send().await.unwrap();
+            let (status, text) = (response.status().as_u16(), response.text().await.unwrap());
+            (status != 503).then_some((status, text))
+        })
+        .await
     }
 
     /// Repeats an operator's command while the saga changes between its look and its action.
@@ -159,9 +200,16 @@ impl Scene {
 
     /// Waits until the saga's row meets the condition.
     pub(super) async fn until(&self, saga_id: Uuid, condition: &str) {
+        self.until_all(&[saga_id], condition).await;
+    }
+
+    pub(super) async fn until_all(&self, saga_ids: &[Uuid], condition: &str) {
         eventually(condition, 2 * SOON, async || {
-            let sql = format!("SELECT true FROM {SDK_SCHEMA}.sagas WHERE id = $1 AND {condition}");
-            let found = query_scalar::<_, bool>(AssertSqlSafe(sql)).bind(saga_id);
+            let sql = format!(
+                "SELECT true FROM {SDK_SCHEMA}.sagas WHERE id = ANY($1) AND {condition}
+                 HAVING count(*) = cardinality($1)"
+            );
+            let found = query_scalar::<_, bool>(AssertSqlSafe(sql)).bind(saga_ids);
             found.fetch_optional(self.signups.pool()).await.unwrap()
         })
         .await;
