@@ -137,9 +137,9 @@ pub(crate) async fn start(mut service: Service) -> Result<Running> {
 
 /// Before the workers stop, so that the relay still publishes their replies.
 fn finish_handlers(startup: &mut Startup, host: &Host) {
-    let (host, intake) = (host.clone(), startup.shutdown.intake());
+    let (host, calls_finished) = (host.clone(), startup.calls_finished());
     startup.tasks.intake("handlers", async move {
-        intake.cancelled().await;
+        calls_finished.cancelled().await;
         host.finish().await;
     });
 }
@@ -261,10 +261,12 @@ impl Service {
         let local = Arc::new(local);
         routes.local.get_or_init(|| Arc::downgrade(&local));
         // A shutdown waits for all handlers before it stops the workers. So an engine that calls handlers stops earlier.
-        let (engine, is_intake) = (engine.clone(), !local.is_empty());
+        let (host, engine, is_intake) = (host.clone(), engine.clone(), !local.is_empty());
         let run = |stop| async move {
             let _local = local;
-            engine.run(stop).await
+            let ended = engine.run(stop).await;
+            host.finish().await;
+            ended
         };
         if is_intake {
             startup

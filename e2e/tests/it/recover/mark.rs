@@ -209,7 +209,7 @@ fn reading_all_orders_outlasts_the_statement_timeout() {
             lock.rollback().await.unwrap();
         };
         let ((exit, output), ()) = tokio::join!(
-            fixture.tercet("recover --unmark order", &variables),
+            fixture.tercet("recover --unmark order --yes", &variables),
             release
         );
         assert_eq!(exit, 0, "{output}");

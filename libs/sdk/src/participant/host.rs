@@ -5,7 +5,7 @@
 
 use futures::future::BoxFuture;
 use sqlx::{PgConnection, PgPool};
-use tercet_batching::{Job, detached};
+use tercet_batching::Job;
 use tercet_error_chain::chain;
 use tercet_participant::{Direction, Event, OpenCommand, Participant, Transaction};
 use tercet_saga_postgres::{Engine, OutcomeEvent};
@@ -135,7 +135,7 @@ impl Host {
     /// Runs `work` to its end, outside of any RPC, whose limits are shorter than a handler's. A shutdown waits for it.
     pub(super) fn spawn(&self, work: BoxFuture<'static, ()>) {
         self.tasks
-            .spawn(self.board.clone().scope(detached(work)).in_current_span());
+            .spawn(self.board.clone().scope(work).in_current_span());
     }
 
     /// Waits until no task is left.
