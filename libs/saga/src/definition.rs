@@ -2,12 +2,14 @@
 
 use std::{any::type_name, fmt, time::Duration};
 
+use time::OffsetDateTime;
+
 use crate::{
     delay::Delay,
     error::DefinitionError,
     input::{CALL_QUEUED, OUTCOME_PENDING},
     instance::{Direction, Instance},
-    retry::Timing,
+    retry::{Timing, later},
     rule_set::Rules,
     rules,
     step::{Action, BUDGET_BEFORE_PIVOT, Class, Reply, Saga, Step, WaitLimit},
@@ -143,6 +145,13 @@ impl<S: Saga> Definition<S> {
             && saga.direction == Direction::Forward
             && (self.find(&saga.step))
                 .is_some_and(|(_, step)| step.wait_max.is_some() || step.is_delay())
+    }
+
+    /// Whether a transition at `now` depends on [`Saved::left_out`](crate::Saved::left_out) or
+    /// [`Saved::blocked`](crate::Saved::blocked). Otherwise an engine need not read the saga's timeline.
+    pub fn needs_timeline<D>(&self, saga: &Instance<D>, now: OffsetDateTime) -> bool {
+        let is_late = later(saga.started_at, self.budget_before_pivot()) <= now;
+        (is_late && self.rules.outlasts_rejections) || self.steps.iter().any(Step::is_conditional)
     }
 
     /// How long after the saga's start the common budget ends for this step. What earlier steps may spend outside that

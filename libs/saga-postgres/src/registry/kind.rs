@@ -27,7 +27,7 @@ pub(crate) trait Kind: Send + Sync {
 
     fn timing(&self) -> &Timing;
 
-    fn has_conditions(&self) -> bool;
+    fn needs_timeline(&self, row: &SagaRow) -> bool;
 
     /// [`Saga::LONG_WAITS`](tercet_saga::Saga::LONG_WAITS).
     fn long_waits(&self) -> &'static [&'static str];

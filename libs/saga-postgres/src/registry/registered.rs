@@ -10,8 +10,7 @@ use serde_json::Value;
 use sqlx::PgConnection;
 use tercet_saga::{
     Class, Definition, DefinitionId, Direction, Effect, Entry, Input, Instance, Jitter, LogEntry,
-    STEP_SKIPPED, Saga, Saved, SendCommand, SendFailure, Step, Timing, Transition, Unrunnable,
-    start,
+    STEP_SKIPPED, Saga, Saved, SendCommand, SendFailure, Timing, Transition, Unrunnable, start,
 };
 use time::OffsetDateTime;
 use tokio::time::Instant;
@@ -26,7 +25,7 @@ use crate::{
     participants::{
         BoxError, LocalStep, OnCommit, OutcomeEvent, Outgoing, Participants, SagaRef, Stuck,
     },
-    store::{Note, STEP_RESULT, SagaRow, Save, State},
+    store::{History, Note, STEP_RESULT, SagaRow, Save, State},
 };
 
 pub(crate) struct Registered<S: Saga, P> {
@@ -184,8 +183,9 @@ impl<S: Saga, P: Participants<S>> Kind for Registered<S, P> {
         self.definition.timing()
     }
 
-    fn has_conditions(&self) -> bool {
-        self.definition.steps().iter().any(Step::is_conditional)
+    fn needs_timeline(&self, row: &SagaRow) -> bool {
+        let state = row.state.as_ref();
+        state.is_ok_and(|state| self.definition.needs_timeline(&state.instance, row.now))
     }
 
     fn long_waits(&self) -> &'static [&'static str] {
@@ -320,7 +320,7 @@ struct Stored<S: Saga> {
     before: Instance<S::Data>,
     now: OffsetDateTime,
     was_quarantined: bool,
-    left_out: Vec<String>,
+    history: History,
 }
 
 impl<S: Saga> Stored<S> {
@@ -338,13 +338,15 @@ impl<S: Saga> Stored<S> {
             saga: row.saga,
             before,
             now: row.now,
-            left_out: row.left_out,
+            history: row.history,
             was_quarantined,
         })
     }
 
     fn by<'a>(&'a self, definition: &'a Definition<S>) -> Saved<'a, S> {
-        Saved::new(definition, &self.before).left_out(&self.left_out)
+        Saved::new(definition, &self.before)
+            .left_out(&self.history.left_out)
+            .blocked(self.history.was_blocked)
     }
 
     fn note(&self, entry: &'static str, detail: String) -> Note {

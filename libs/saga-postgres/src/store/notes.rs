@@ -4,7 +4,7 @@
 //! cost a saga without any nothing.
 
 use sqlx::PgConnection;
-use tercet_saga::{Direction, LogEntry, STEP_ERROR, STEP_LEFT_OUT};
+use tercet_saga::{CALL_QUEUED, COMMAND_REJECTED, Direction, LogEntry, STEP_ERROR, STEP_LEFT_OUT};
 use uuid::Uuid;
 
 use super::row::SagaRow;
@@ -59,8 +59,16 @@ impl<'a> From<&'a LogEntry> for Line<'a> {
     }
 }
 
-/// Gives each of these locked rows the steps that its timeline has as left out.
-pub(crate) async fn read_left_out(
+/// What a transition needs from its saga's timeline.
+#[derive(Default)]
+pub(crate) struct History {
+    pub(crate) left_out: Vec<String>,
+    /// A line [is blocked](LogEntry::is_blocked).
+    pub(crate) was_blocked: bool,
+}
+
+/// Gives each of these locked rows its history.
+pub(crate) async fn read_histories(
     conn: &mut PgConnection,
     rows: Vec<&mut SagaRow>,
 ) -> Result<(), Error> {
@@ -68,18 +76,25 @@ pub(crate) async fn read_left_out(
         return Ok(());
     }
     let saga_ids: Vec<Uuid> = rows.iter().map(|row| row.saga.saga_id).collect();
-    let query = sqlx::query_scalar(
-        "SELECT ARRAY(SELECT step FROM saga_log WHERE saga_id = id AND entry = $2)
-           FROM unnest($1::uuid[]) WITH ORDINALITY AS it (id, place) ORDER BY place",
+    let query = sqlx::query_as(
+        "SELECT coalesce(left_out, '{}'), was_blocked IS TRUE
+           FROM unnest($1::uuid[]) WITH ORDINALITY AS it (id, place), LATERAL (
+                SELECT array_agg(step) FILTER (WHERE entry = $2) AS left_out,
+                       bool_or((entry, detail) = ('WAITING', $3) OR (entry = 'STUCK' AND starts_with(detail, $4))) AS was_blocked
+                  FROM saga_log WHERE saga_id = it.id) AS lines
+          ORDER BY place",
     );
-    for (row, steps) in rows.into_iter().zip(
-        query
-            .bind(saga_ids)
-            .bind(STEP_LEFT_OUT)
-            .fetch_all(conn)
-            .await?,
-    ) {
-        row.left_out = steps;
+    let query = query.bind(saga_ids).bind(STEP_LEFT_OUT);
+    let histories = query
+        .bind(CALL_QUEUED)
+        .bind(COMMAND_REJECTED)
+        .fetch_all(conn)
+        .await?;
+    for (row, (left_out, was_blocked)) in rows.into_iter().zip(histories) {
+        row.history = History {
+            left_out,
+            was_blocked,
+        };
     }
     Ok(())
 }

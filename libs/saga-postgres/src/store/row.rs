@@ -10,6 +10,7 @@ use tercet_saga::{DefinitionId, Instance, Saga, Wait, lost_fields, recovery::Can
 use time::OffsetDateTime;
 use uuid::Uuid;
 
+use super::History;
 use crate::{
     error::Error,
     participants::{BoxError, SagaRef},
@@ -34,13 +35,13 @@ pub(crate) struct SagaRow {
     pub(crate) now: OffsetDateTime,
     /// An error counts only if the definition is known: another version may store other values.
     pub(crate) state: Result<State, Error>,
-    /// Read separately, and only for a kind with conditions.
-    pub(crate) left_out: Vec<String>,
+    /// Read separately, and only if its definition needs it.
+    pub(crate) history: History,
 }
 
 /// Where a saga stands. Its definition knows the type of its data.
 pub(crate) struct State {
-    instance: Instance<Box<JsonRawValue>>,
+    pub(crate) instance: Instance<Box<JsonRawValue>>,
     /// It could not be run here, and now it can. The instance does not have the mark.
     pub(crate) was_quarantined: bool,
 }
@@ -58,7 +59,7 @@ impl SagaRow {
             saga: saga_ref(row)?,
             version: row.try_get("version")?,
             state: state(row, &head),
-            left_out: Vec::new(),
+            history: History::default(),
             head,
             now,
         })

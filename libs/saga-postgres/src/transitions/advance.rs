@@ -69,9 +69,9 @@ impl Transitions {
         rows.retain(|row| {
             self.registry
                 .kind_of(row)
-                .is_ok_and(|kind| kind.has_conditions())
+                .is_ok_and(|kind| kind.needs_timeline(row))
         });
-        store::read_left_out(conn, rows).await
+        store::read_histories(conn, rows).await
     }
 
     /// [`advance_all`](Self::advance_all) for one saga.

@@ -475,6 +475,10 @@ impl Saga for Burst {
                 .budget(Duration::from_secs(8)),
         ]
     }
+
+    fn budget_before_pivot() -> Duration {
+        Duration::from_secs(9)
+    }
 }
 
 #[tokio::test]

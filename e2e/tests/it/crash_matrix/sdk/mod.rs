@@ -22,7 +22,7 @@ use crate::{
     fixture::{self, FINISHES_WITHIN, SOON, print_line, sample},
     trips::airline::Airline,
 };
-use Journey::{Approved, Cancelled, Rejected, Retried};
+use Journey::{Approved, ApprovedEarly, Cancelled, Rejected, Retried};
 use Role::{Both, Orchestrator, Participant};
 use program::{EFFECTS, Settings, TRIP};
 
@@ -51,6 +51,8 @@ const POINTS: &[(Journey, &str, &[Role], RangeInclusive<u32>)] = &[
     (Approved, "inbox.handle", &[Orchestrator], 1..=1),
     (Approved, "inbox.offsets", &[Orchestrator], 1..=1),
     (Approved, "saga.outcome", &[Orchestrator], 1..=2),
+    (ApprovedEarly, "decision.keep", HANDLERS, 1..=1),
+    (ApprovedEarly, "participant.execute", HANDLERS, 3..=3),
     (Retried, "outside.begin", HANDLERS, 1..=1),
     (Retried, "outside.end", HANDLERS, 1..=1),
     (Rejected, "saga.outcome", &[Both], 1..=1),
@@ -82,6 +84,8 @@ impl Role {
 #[derive(Clone, Copy, Debug, Hash, PartialEq, Eq, Serialize, Deserialize)]
 enum Journey {
     Approved,
+    /// By subject and step, as soon as the first step is done.
+    ApprovedEarly,
     /// Approved, after the airline has booked and answered 504.
     Retried,
     Rejected,
@@ -94,6 +98,7 @@ impl Journey {
     fn expected(self) -> (&'static str, (usize, usize)) {
         match self {
             Approved | Retried => ("asked decided done issued requested spent", (1, 1)),
+            ApprovedEarly => ("asked done issued requested spent", (1, 1)),
             Rejected => ("asked credited decided requested spent undone", (1, 0)),
             Cancelled => ("asked credited requested spent undone withdrawn", (1, 0)),
         }

@@ -6,8 +6,8 @@ use std::{future::pending, time::Duration};
 use serde::{Deserialize, Serialize};
 use sqlx::PgConnection;
 use tercet_sdk::{
-    Call, Command, Config, Failure, Outside, OutsideCall, Reply, Result, Running, Saga, Service,
-    Sql, Step, Uuid, json,
+    Action, Call, Command, Config, Failure, Outcome, Outside, OutsideCall, Reply, Result, Running,
+    Saga, Service, Sql, Step, Uuid, json,
 };
 use tercet_testbed::eventually;
 
@@ -120,6 +120,7 @@ pub(super) async fn serve(settings: Settings) -> Result {
             Box::pin(cancel_saga(&running)).await.ok()
         }
         (Journey::Cancelled, _) | (_, Role::Orchestrator) => Some(()),
+        (Journey::ApprovedEarly, _) => Box::pin(approve_early(&running)).await.ok(),
         _ => Box::pin(decide(&running, journey)).await.ok(),
     };
     eventually("the saga waits", NEVER, end_wait).await;
@@ -138,6 +139,16 @@ async fn cancel_saga(running: &Running) -> Result {
     asleep.fetch_one(running.db()).await?;
     let why = Failure::new("CANCELLED", "the traveller is ill");
     running.cancel(TRIP, why).await.map(drop)
+}
+
+async fn approve_early(running: &Running) -> Result {
+    const APPROVAL: Action<String> = Action::new("desk", "run").as_step("approval");
+    let spent = sqlx::query("SELECT FROM effects WHERE name = 'spent'");
+    spent.fetch_one(running.db()).await?;
+    running
+        .decide_step(TRIP, APPROVAL, Outcome::Done(()))
+        .await?;
+    Ok(())
 }
 
 async fn decide(running: &Running, journey: Journey) -> Result {
