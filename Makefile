@@ -2,7 +2,7 @@
 # macOS has make 3.81, which ignores .SHELLFLAGS.
 SHELL := /usr/bin/env bash -euo pipefail
 .DEFAULT_GOAL := help
-.PHONY: help setup build demo lab storefront up down test test-all check-all e2e compose-e2e chart k8s-e2e bench bench-relays bench-audit bench-reconcile bench-import bench-services bench-console drill kill trips mistakes listings mixed chaos stripe-check crash-matrix restore-matrix histories interleavings fuzz mutants soak dist release package features installs deny released-tests lint api book fmt proto samples settings
+.PHONY: help setup build demo lab storefront up down test test-all check-all e2e compose-e2e chart k8s-e2e bench bench-relays bench-audit bench-reconcile bench-import bench-services bench-console drill kill trips mistakes listings listings-demo mixed chaos stripe-check crash-matrix restore-matrix histories interleavings fuzz mutants soak dist release package features installs deny released-tests lint api book fmt proto samples settings
 
 CARGO ?= cargo
 TARGET := $(or $(CARGO_TARGET_DIR),target)/debug
@@ -26,7 +26,7 @@ export PATH := $(if $(findstring $(RUST_BIN),$(PATH)),,$(RUST_BIN):)$(PATH)
 
 # A target with a description that is in no group is listed under "Other".
 HELP_GROUPS := Every day: demo test lint fmt up down; \
-  Build and run: setup build lab storefront; \
+  Build and run: setup build lab listings-demo storefront; \
   More tests: test-all e2e released-tests compose-e2e k8s-e2e stripe-check drill mutants; \
   Faults and long runs: crash-matrix restore-matrix histories interleavings kill trips mistakes listings mixed chaos fuzz soak; \
   Checks: check-all api proto chart deny package features installs; \
@@ -208,15 +208,20 @@ kill: build-tests ## kill -9 random services while orders run [TERCET_KILL_SEED=
 mistakes: build-tests ## Run the SDK's fault test on twenty planted mistakes, and on the correct program with both transports
 	$(TESTBED) $(CARGO) test --package tercet-sdk --test it mistakes:: -- --ignored
 
+BUILD_LISTINGS = $(CARGO) build --package tercet-labs --package tercet-listings --package tercet-testbed --bins --example listings
+listings-demo: setup ## Start the book's three small programs, and place an order that succeeds and one that is undone
+	$(BUILD_LISTINGS)
+	@$(TESTBED) sh -c 'POSTGRES_URL=$$TERCET_TEST_POSTGRES_URL exec "$$0"' $(TARGET)/demo
+
 # Not from the environment, where such common names may mean something else.
 listings: PROGRAM :=
 listings: RULES :=
 listings: export TERCET_LISTINGS_PROGRAM = $(PROGRAM)
 listings: setup ## Run the book's listings under crashes, races and faulty cards [PROGRAM="python3 /abs/driver.py": a port of them; RULES=all or NAME: without each rule, a test must fail]
 	$(if $(and $(PROGRAM),$(RULES)),$(error RULES changes the Rust listings, not a PROGRAM: leave one of the two out))
-	$(CARGO) build --package tercet-labs --example listings --package tercet-testbed --bin testbed
+	$(BUILD_LISTINGS)
 	TERCET_LISTINGS_RULES="$(RULES)" $(TESTBED) $(CARGO) test --package tercet-labs --test it -- \
-	  --include-ignored $(if $(RULES),--nocapture each_rule_is_needed,listings::)
+	  --include-ignored $(if $(RULES),--nocapture each_rule_is_needed,listings:: $(if $(PROGRAM),,mechanisms:: trio:: --skip jaeger))
 
 trips: build-tests ## Lint and build examples/trips outside the workspace, run 1,000 sagas under kill -9, then split it
 	$(TESTBED) $(CARGO) test --workspace --test e2e trips:: -- --include-ignored --nocapture --test-threads 1

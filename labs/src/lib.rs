@@ -2,7 +2,7 @@
 //! The exceptions are `choreography` and `event-sourcing`, which each compare two designs that both work.
 //!
 //! `labs` has one file for each lab. `kit` has what they share: forced races and crashes, a broker, a card processor,
-//! and a small saga. `listings` has the code of the chapters. docs/learn/README.md leads through the labs.
+//! and a small saga. The protected sides run the crate `listings`. docs/learn/README.md leads through the labs.
 
 #![warn(missing_docs)]
 
@@ -10,9 +10,6 @@ mod command;
 mod kit;
 mod lab;
 mod labs;
-// The listings are formatted for the width of the book, by their own rustfmt.toml.
-#[rustfmt::skip]
-mod listings;
 mod report;
 
 pub use command::Arguments;

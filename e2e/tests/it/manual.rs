@@ -53,15 +53,15 @@ fn chapters_have_a_diagram_and_only_quoted_code() {
 fn each_listing_is_one_whole_block_of_a_chapter() {
     let chapters = chapters();
     let shown: Vec<_> = chapters.iter().flat_map(|(_, text)| blocks(text)).collect();
-    let mut listings = entries(&root().join("labs/listings"));
-    listings.retain(|file| {
-        file.extension().is_some_and(|end| end == "rs") && !file.ends_with("main.rs")
-    });
-    assert!(!listings.is_empty());
+    let sources = shown.iter().filter_map(|block| block.source);
+    let listings: BTreeSet<_> = sources
+        .filter(|source| source.starts_with("labs/listings/"))
+        .collect();
+    assert!(listings.len() >= 20, "{listings:?}");
     for listing in listings {
-        let code = fs::read_to_string(&listing).unwrap();
+        let code = fs::read_to_string(root().join(listing)).unwrap();
         let copies = shown.iter().filter(|block| block.text == code.trim_end());
-        assert_eq!(copies.count(), 1, "whole copies of {}", listing.display());
+        assert_eq!(copies.count(), 1, "whole copies of {listing}");
     }
 }
 
@@ -147,7 +147,7 @@ fn chapters() -> Vec<(PathBuf, String)> {
     let mut chapters = pages();
     chapters
         .retain(|(page, text)| page.to_string_lossy().contains("docs/learn/") && is_chapter(text));
-    assert_eq!(chapters.len(), 8);
+    assert_eq!(chapters.len(), 9);
     chapters
 }
 

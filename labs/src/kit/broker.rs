@@ -3,14 +3,13 @@
 use std::cell::Cell;
 
 use anyhow::{Result, ensure};
-use serde::Deserialize;
-use serde_json::{Value, json};
-use sqlx::PgConnection;
+use listings::{outbox, relay};
+use serde_json::json;
+use sqlx::PgTransaction;
 use tokio::sync::Notify;
 use uuid::Uuid;
 
 use super::Db;
-use crate::listings::{outbox, relay};
 
 pub(crate) const SCHEMA: &str =
     "CREATE TABLE topic (position bigserial, event_id uuid NOT NULL, name text NOT NULL)";
@@ -25,13 +24,6 @@ pub(crate) enum Fault {
     LosesAck,
     /// It is written only after [`Broker::during_the_delay`].
     Delays,
-}
-
-/// What the topic keeps of an event.
-#[derive(Deserialize)]
-struct Event {
-    id: Uuid,
-    name: String,
 }
 
 #[derive(Debug)]
@@ -89,7 +81,7 @@ impl Broker {
 
 /// Stores an event of an order in the outbox, as a part of the transaction `tx`.
 pub(crate) async fn enqueue(
-    tx: &mut PgConnection,
+    tx: &mut PgTransaction<'_>,
     order: &str,
     version: i64,
     name: &str,
@@ -97,12 +89,16 @@ pub(crate) async fn enqueue(
     outbox::append(tx, order, version, name, &json!({})).await
 }
 
+/// The same in a transaction of its own.
+pub(crate) async fn commit_event(db: &Db, order: &str, version: i64, name: &str) -> Result<()> {
+    let mut tx = db.begin().await?;
+    enqueue(&mut tx, order, version, name).await?;
+    Ok(tx.commit().await?)
+}
+
 /// One pass of a relay that sends to `broker`.
 pub(crate) async fn publish_one(db: &Db, broker: &Broker) -> Result<()> {
-    let send = async |_aggregate: &str, event: &Value| {
-        let Event { id, name } = Event::deserialize(event)?;
-        broker.send(id, &name).await
-    };
+    let send = |event: outbox::Event| async move { broker.send(event.id, &event.name).await };
     relay::pass(db, send).await?;
     Ok(())
 }

@@ -1,11 +1,15 @@
-//! An order in three steps, each of another service, and their saga on `listings/saga.rs`.
+//! An order in three steps, each of another service, and their saga on `listings::order::saga`.
 
 use anyhow::{Result, ensure};
+use listings::{
+    order::saga::{self, Command},
+    polling::Pass,
+    step::{Outcome, Reply, Step},
+};
 use serde_json::json;
 use uuid::Uuid;
 
 use super::Db;
-use crate::listings::saga;
 
 pub(crate) const STEPS: [&str; 3] = ["reserve", "charge", "ship"];
 
@@ -41,15 +45,15 @@ pub(crate) enum Fault {
     DeclinesCard,
 }
 
-/// A [`call`] under a fault. Returns false if the service refuses the command.
-pub(crate) async fn send(db: &Db, order: Uuid, command: &str, fault: Fault) -> Result<bool> {
+/// A [`call`] under a fault.
+pub(crate) async fn send(db: &Db, order: Uuid, command: &str, fault: Fault) -> Result<Outcome> {
     match fault {
         Fault::Loses(lost) => ensure!(command != lost, "{command} is lost"),
-        Fault::DeclinesCard if command == "charge" => return Ok(false),
+        Fault::DeclinesCard if command == "charge" => return Ok(Outcome::Refused),
         Fault::DeclinesCard | Fault::None => {}
     }
     call(db, order, command).await?;
-    Ok(true)
+    Ok(Outcome::Succeeded)
 }
 
 /// The process that runs the sagas. Dropping it is its crash: it keeps nothing but the rows.
@@ -69,27 +73,39 @@ impl Orchestrator {
 
     /// Saves the saga of a new order, and runs it as far as it gets. Returns the commands that it sent.
     pub(crate) async fn place_order(&self) -> Result<Vec<String>> {
-        saga::start(&mut *self.db.acquire().await?, Uuid::now_v7(), &json!({})).await?;
+        let mut tx = self.db.begin().await?;
+        saga::start(&mut tx, Uuid::now_v7(), &json!({})).await?;
+        tx.commit().await?;
         self.send_due_commands().await
     }
 
     /// Sends commands until each saga has ended or waits for its timer, and returns them.
     pub(crate) async fn send_due_commands(&self) -> Result<Vec<String>> {
         let mut commands = Vec::new();
-        loop {
-            let pass = saga::pass(
-                &self.db,
-                async |order, command, _data| {
-                    commands.push(command.to_owned());
-                    send(&self.db, order, command, self.fault).await
-                },
-                // The labs have no table of orders to update at the saga's end.
-                async |_tx, _order, _end| Ok(()),
-            );
-            if !pass.await? {
-                break;
-            }
-        }
+        let mut send = |command: Command| {
+            commands.push(command.step.to_string());
+            self.send_and_apply_reply(command.saga, command.step)
+        };
+        while saga::pass(&self.db, &mut send).await? == Pass::Worked {}
         Ok(commands)
+    }
+
+    async fn send_and_apply_reply(&self, saga: Uuid, step: Step) -> Result<()> {
+        let outcome = match step {
+            // The labs' story ends with the pivot.
+            Step::Invoice => Outcome::Succeeded,
+            _ => send(&self.db, saga, &step.to_string(), self.fault).await?,
+        };
+        let mut tx = self.db.begin().await?;
+        saga::apply(
+            &mut tx,
+            Reply {
+                saga,
+                step,
+                outcome,
+            },
+        )
+        .await?;
+        Ok(tx.commit().await?)
     }
 }

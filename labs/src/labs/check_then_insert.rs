@@ -1,13 +1,13 @@
 //! A SELECT cannot see what another transaction is about to commit. A unique index can.
 
 use anyhow::Result;
+use listings::inbox;
 use sqlx::PgConnection;
 use uuid::Uuid;
 
 use crate::{
     kit::{Db, Pause, race},
     lab::{Case, Found, Lab, NAIVE_AND_PROTECTED},
-    listings::inbox,
 };
 
 pub(super) const LAB: Lab = Lab {
@@ -34,7 +34,7 @@ pub(super) const LAB: Lab = Lab {
     files: &[
         "libs/inbox/src/dedupe.rs",
         "libs/idempotency/src/claim.rs",
-        "labs/listings/inbox.rs",
+        "labs/listings/src/inbox.rs",
     ],
 };
 

@@ -1,16 +1,16 @@
 //! The same three steps, by events alone and by an orchestrator. Both work.
 
 use anyhow::Result;
+use listings::{order::saga, outbox, step::Outcome};
 use uuid::Uuid;
 
 use crate::{
     kit::{
         Db,
-        broker::{self, Broker, enqueue, publish_all},
+        broker::{self, Broker, commit_event, publish_all},
         shop::{self, Fault, Orchestrator},
     },
     lab::{Case, Found, Lab},
-    listings::{outbox, saga},
 };
 
 pub(super) const LAB: Lab = Lab {
@@ -50,7 +50,7 @@ pub(super) const LAB: Lab = Lab {
     files: &[
         "services/order/src/saga/place.rs",
         "services/order/src/operations/history/app/project.rs",
-        "labs/listings/saga.rs",
+        "labs/listings/src/order/saga.rs",
     ],
 };
 
@@ -66,9 +66,11 @@ async fn react(db: &Db, order: Uuid, event: &str, fault: Fault) -> Result<()> {
     for (awaited, step, published) in SERVICES {
         if event == awaited && fault != Fault::Loses(step) {
             // Here, only the charge can be refused.
-            let is_done = shop::send(db, order, step, fault).await?;
-            let name = if is_done { published } else { "CardDeclined" };
-            enqueue(&mut *db.acquire().await?, step, 1, name).await?;
+            let name = match shop::send(db, order, step, fault).await? {
+                Outcome::Succeeded => published,
+                Outcome::Refused => "CardDeclined",
+            };
+            commit_event(db, step, 1, name).await?;
         }
     }
     Ok(())
@@ -77,7 +79,7 @@ async fn react(db: &Db, order: Uuid, event: &str, fault: Fault) -> Result<()> {
 /// Publishes the first event, and delivers each event until no new one follows.
 async fn place_order(db: &Db, fault: Fault) -> Result<()> {
     let (order, broker) = (Uuid::now_v7(), Broker::new(db, broker::Fault::None));
-    enqueue(&mut *db.acquire().await?, "order", 1, "OrderPlaced").await?;
+    commit_event(db, "order", 1, "OrderPlaced").await?;
     for offset in 0.. {
         publish_all(db, &broker).await?;
         let Some((_, event)) = broker.records().await?.into_iter().nth(offset) else {

@@ -1,13 +1,13 @@
 //! A client that gets no response must send its request again.
 
 use anyhow::Result;
+use listings::order::idempotency::{self, Keyed};
 use serde_json::json;
 use sqlx::PgConnection;
 
 use crate::{
     kit::Db,
     lab::{Case, Found, Lab, NAIVE_AND_PROTECTED},
-    listings::idempotency,
 };
 
 pub(super) const LAB: Lab = Lab {
@@ -42,7 +42,7 @@ pub(super) const LAB: Lab = Lab {
     files: &[
         "libs/idempotency/src/claim.rs",
         "services/order/src/app/place_order.rs",
-        "labs/listings/idempotency.rs",
+        "labs/listings/src/order/idempotency.rs",
     ],
 };
 
@@ -70,10 +70,12 @@ async fn with_key_only(db: &Db, key: &str, product: &str) -> Result<Response> {
 async fn with_key_and_request(db: &Db, key: &str, product: &str) -> Result<Response> {
     let request = json!({ "product": product });
     let place = idempotency::once(db, "place:ada", key, &request, async |tx| {
-        let id = insert_order(tx, product).await?;
-        Ok(json!(id))
+        insert_order(tx, product).await
     });
-    Ok(place.await?.map(serde_json::from_value).transpose()?)
+    Ok(match place.await? {
+        Keyed::Response(id) => Some(id),
+        Keyed::KeyReused => None,
+    })
 }
 
 async fn insert_order(tx: &mut PgConnection, product: &str) -> Result<i64> {

@@ -1,6 +1,7 @@
 //! Two writes to two systems cannot be made atomic by choosing their order.
 
 use anyhow::Result;
+use listings::outbox;
 use sqlx::PgConnection;
 use uuid::Uuid;
 
@@ -11,7 +12,6 @@ use crate::{
         crash_if, crashes,
     },
     lab::{Case, Found, Lab, NAIVE_AND_PROTECTED},
-    listings::outbox,
 };
 
 pub(super) const LAB: Lab = Lab {
@@ -46,8 +46,8 @@ pub(super) const LAB: Lab = Lab {
     files: &[
         "libs/outbox/src/enqueue.rs",
         "libs/outbox/src/relay/mod.rs",
-        "labs/listings/outbox.rs",
-        "labs/listings/relay.rs",
+        "labs/listings/src/outbox.rs",
+        "labs/listings/src/relay.rs",
     ],
 };
 

@@ -1,11 +1,11 @@
 //! The same order, stored as a row with an outbox, and as nothing but its events. Both work.
 
 use anyhow::{Context as _, Result};
+use listings::outbox;
 
 use crate::{
     kit::{Db, Pause, broker::enqueue, race},
     lab::{Case, Found, Lab},
-    listings::outbox,
 };
 
 pub(super) const LAB: Lab = Lab {
@@ -30,7 +30,7 @@ pub(super) const LAB: Lab = Lab {
     files: &[
         "services/order/src/store/orders/mod.rs",
         "services/order/src/operations/history/app/project.rs",
-        "labs/listings/outbox.rs",
+        "labs/listings/src/outbox.rs",
     ],
 };
 

@@ -1,12 +1,12 @@
 //! A client that reserves something may never come back.
 
 use anyhow::Result;
+use listings::{inventory::stock, polling::Pass, step::Outcome};
 use uuid::Uuid;
 
 use crate::{
     kit::{Db, crash_if, crashes, other_product},
     lab::{Case, Found, Lab, NAIVE_AND_PROTECTED},
-    listings::stock,
 };
 
 pub(super) const LAB: Lab = Lab {
@@ -33,21 +33,25 @@ pub(super) const LAB: Lab = Lab {
     files: &[
         "services/inventory/src/app/expire_reservations.rs",
         "services/inventory/src/app/commit_reservation.rs",
-        "labs/listings/stock.rs",
+        "labs/listings/src/inventory/stock.rs",
     ],
 };
 
 // Protected: the service that owns the stock can end a reservation too, once it has expired.
 async fn sweeper(db: &Db) -> Result<()> {
-    while stock::sweep(db).await? {}
+    while stock::sweep(db).await? == Pass::Worked {}
     Ok(())
 }
 
 async fn checkout(db: &Db, is_crashing: bool) -> Result<()> {
-    let (id, mut connection) = (Uuid::now_v7(), db.acquire().await?);
-    if stock::reserve(&mut connection, id, "teapot", 1).await? {
+    let (id, mut tx) = (Uuid::now_v7(), db.begin().await?);
+    let outcome = stock::reserve(&mut tx, id, "teapot", 1).await?;
+    tx.commit().await?;
+    if outcome == Outcome::Succeeded {
         crash_if(is_crashing)?;
-        stock::commit(&mut connection, id).await?;
+        let mut tx = db.begin().await?;
+        stock::commit(&mut tx, id).await?;
+        tx.commit().await?;
     }
     Ok(())
 }

@@ -1,6 +1,7 @@
 //! Row numbers are taken in one order, and committed in another.
 
 use anyhow::Result;
+use listings::outbox;
 use uuid::Uuid;
 
 use crate::{
@@ -9,7 +10,6 @@ use crate::{
         broker::{self, Broker, Fault, enqueue, publish_all},
     },
     lab::{Case, Found, Lab, NAIVE_AND_PROTECTED},
-    listings::outbox,
 };
 
 pub(super) const LAB: Lab = Lab {
@@ -32,7 +32,7 @@ pub(super) const LAB: Lab = Lab {
     files: &[
         "libs/outbox/schema.sql",
         "libs/outbox/src/pending.rs",
-        "labs/listings/relay.rs",
+        "labs/listings/src/relay.rs",
     ],
 };
 

@@ -1,16 +1,16 @@
 //! An outbox publishes at least once. The consumer must make it once.
 
 use anyhow::Result;
-use sqlx::PgConnection;
+use listings::{inbox, outbox};
+use sqlx::PgTransaction;
 use uuid::Uuid;
 
 use crate::{
     kit::{
         Db,
-        broker::{self, Broker, Fault, enqueue, publish_all},
+        broker::{self, Broker, Fault, commit_event, publish_all},
     },
     lab::{Case, Found, Lab, NAIVE_AND_PROTECTED},
-    listings::{inbox, outbox},
 };
 
 pub(super) const LAB: Lab = Lab {
@@ -34,7 +34,7 @@ pub(super) const LAB: Lab = Lab {
     }],
     in_tercet: "Tercet uses an inbox: the consumer inserts the event's id in the transaction of its effect. \
                 A repeated event finds its id there.",
-    files: &["libs/inbox/src/dedupe.rs", "labs/listings/inbox.rs"],
+    files: &["libs/inbox/src/dedupe.rs", "labs/listings/src/inbox.rs"],
 };
 
 // Naive: every record counts as a new event.
@@ -49,15 +49,15 @@ async fn with_inbox(db: &Db, event_id: Uuid) -> Result<()> {
     inbox::once(db, "points", event_id, add_points).await
 }
 
-async fn add_points(tx: &mut PgConnection) -> Result<()> {
+async fn add_points(tx: &mut PgTransaction<'_>) -> Result<()> {
     sqlx::query("UPDATE points SET total = total + 10")
-        .execute(tx)
+        .execute(&mut **tx)
         .await?;
     Ok(())
 }
 
 async fn run(db: &Db, consume: impl AsyncFn(&Db, Uuid) -> Result<()>) -> Result<Found> {
-    enqueue(&mut *db.acquire().await?, "order-1", 1, "OrderPaid").await?;
+    commit_event(db, "order-1", 1, "OrderPaid").await?;
     let broker = Broker::new(db, Fault::LosesAck);
     publish_all(db, &broker).await?;
     for (event_id, _) in broker.records().await? {

@@ -1,12 +1,12 @@
 //! A compensation is no rollback: others have seen the step, and built on it.
 
 use anyhow::{Result, ensure};
+use listings::{inventory::stock, step::Outcome};
 use uuid::Uuid;
 
 use crate::{
     kit::{Db, other_product},
     lab::{Case, Found, Lab, NAIVE_AND_PROTECTED},
-    listings::stock,
 };
 
 pub(super) const LAB: Lab = Lab {
@@ -32,7 +32,7 @@ pub(super) const LAB: Lab = Lab {
     files: &[
         "services/inventory/src/app/release_reservation.rs",
         "services/inventory/src/store/stock.rs",
-        "labs/listings/stock.rs",
+        "labs/listings/src/inventory/stock.rs",
     ],
 };
 
@@ -46,7 +46,9 @@ struct Step {
 
 async fn take(db: &Db, quantity: i64) -> Result<Step> {
     let (order, mugs_before) = (Uuid::now_v7(), db.number(MUGS).await?);
-    let is_taken = stock::reserve(&mut *db.acquire().await?, order, "mug", quantity).await?;
+    let mut tx = db.begin().await?;
+    let is_taken = stock::reserve(&mut tx, order, "mug", quantity).await? == Outcome::Succeeded;
+    tx.commit().await?;
     ensure!(is_taken, "cannot take {quantity} of {mugs_before} mugs");
     Ok(Step { order, mugs_before })
 }
@@ -66,7 +68,9 @@ async fn restore_the_value(db: &Db, step: &Step) -> Result<()> {
 
 // Protected: "3 more than now". A delta must be applied once, so it comes from the row that the undo releases.
 async fn add_the_delta(db: &Db, step: &Step) -> Result<()> {
-    stock::release(&mut *db.acquire().await?, step.order).await
+    let mut tx = db.begin().await?;
+    stock::release(&mut tx, step.order).await?;
+    Ok(tx.commit().await?)
 }
 
 async fn run(db: &Db, undo: impl AsyncFn(&Db, &Step) -> Result<()>) -> Result<Found> {

@@ -1,12 +1,12 @@
 //! A value that was read is already old.
 
 use anyhow::Result;
+use listings::inventory::stock;
 use uuid::Uuid;
 
 use crate::{
     kit::{Db, Pause, other_product, race},
     lab::{Case, Found, Lab, NAIVE_AND_PROTECTED},
-    listings::stock,
 };
 
 pub(super) const LAB: Lab = Lab {
@@ -32,7 +32,7 @@ pub(super) const LAB: Lab = Lab {
                 on its newest version. No changed row means sold out.",
     files: &[
         "services/inventory/src/store/reservations/reserve.rs",
-        "labs/listings/stock.rs",
+        "labs/listings/src/inventory/stock.rs",
     ],
 };
 
@@ -59,8 +59,9 @@ async fn read_check_write(db: &Db, pause: &Pause) -> Result<()> {
 // Protected: what the buyer has seen decides nothing.
 async fn conditional_decrement(db: &Db, pause: &Pause) -> Result<()> {
     pause.until_all_are_here().await;
-    stock::reserve(&mut *db.acquire().await?, Uuid::now_v7(), "mug", 1).await?;
-    Ok(())
+    let mut tx = db.begin().await?;
+    stock::reserve(&mut tx, Uuid::now_v7(), "mug", 1).await?;
+    Ok(tx.commit().await?)
 }
 
 async fn run(db: &Db, buy: impl AsyncFn(&Db, &Pause) -> Result<()>) -> Result<Found> {

@@ -1,15 +1,15 @@
 //! An outbox has its events in order. Publishing them in order takes more than ORDER BY.
 
 use anyhow::Result;
+use listings::outbox;
 use uuid::Uuid;
 
 use crate::{
     kit::{
         Db,
-        broker::{self, Broker, Fault, enqueue, publish_all, publish_one},
+        broker::{self, Broker, Fault, commit_event, publish_all, publish_one},
     },
     lab::{Case, Found, Lab, NAIVE_AND_PROTECTED},
-    listings::outbox,
 };
 
 pub(super) const LAB: Lab = Lab {
@@ -38,7 +38,10 @@ pub(super) const LAB: Lab = Lab {
     ],
     in_tercet: "Tercet's relay sends an event only when the one before it, of the same aggregate, is \
                 acknowledged. Other aggregates do not wait.",
-    files: &["libs/outbox/src/publish_order.rs", "labs/listings/relay.rs"],
+    files: &[
+        "libs/outbox/src/publish_order.rs",
+        "labs/listings/src/relay.rs",
+    ],
 };
 
 // Naive: publishes the oldest row that no other relay has locked. A failed row waits behind the others.
@@ -87,8 +90,8 @@ async fn run(
     fault: Fault,
     relays: impl AsyncFn(&Db, &Broker) -> Result<()>,
 ) -> Result<Found> {
-    enqueue(&mut *db.acquire().await?, "order-1", 1, "OrderPlaced").await?;
-    enqueue(&mut *db.acquire().await?, "order-1", 2, "OrderCancelled").await?;
+    commit_event(db, "order-1", 1, "OrderPlaced").await?;
+    commit_event(db, "order-1", 2, "OrderCancelled").await?;
     relays(db, &Broker::new(db, fault)).await?;
 
     let topic = db.list("SELECT name FROM topic ORDER BY position").await?;

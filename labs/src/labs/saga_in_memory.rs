@@ -1,6 +1,7 @@
 //! The next step of a function is stored in the process, and dies with it.
 
 use anyhow::Result;
+use listings::order::saga;
 use uuid::Uuid;
 
 use crate::{
@@ -9,7 +10,6 @@ use crate::{
         shop::{self, Fault, Orchestrator},
     },
     lab::{Case, Found, Lab, NAIVE_AND_PROTECTED},
-    listings::saga,
 };
 
 pub(super) const LAB: Lab = Lab {
@@ -30,7 +30,7 @@ pub(super) const LAB: Lab = Lab {
         "services/order/src/saga/place.rs",
         "libs/saga-postgres/src/transitions/advance.rs",
         "labs/src/kit/shop.rs",
-        "labs/listings/saga.rs",
+        "labs/listings/src/order/saga.rs",
     ],
 };
 

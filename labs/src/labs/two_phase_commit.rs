@@ -1,6 +1,7 @@
 //! A prepared transaction may neither commit nor roll back without its coordinator.
 
 use anyhow::Result;
+use listings::order::saga;
 
 use crate::{
     kit::{
@@ -8,7 +9,6 @@ use crate::{
         shop::{self, Fault, Orchestrator},
     },
     lab::{Case, Found, Lab, NAIVE_AND_PROTECTED},
-    listings::saga,
 };
 
 pub(super) const LAB: Lab = Lab {
@@ -32,7 +32,7 @@ pub(super) const LAB: Lab = Lab {
     files: &[
         "services/order/src/saga/place.rs",
         "libs/saga/README.md",
-        "labs/listings/saga.rs",
+        "labs/listings/src/order/saga.rs",
     ],
 };
 

@@ -1,13 +1,16 @@
 //! An undo must also stop a command that has not arrived yet.
 
 use anyhow::{Result, bail};
+use listings::{
+    guard,
+    step::{Outcome, Step},
+};
 use sqlx::PgConnection;
 use uuid::Uuid;
 
 use crate::{
     kit::Db,
     lab::{Case, Found, Lab, NAIVE_AND_PROTECTED},
-    listings::guard,
 };
 
 pub(super) const LAB: Lab = Lab {
@@ -32,7 +35,7 @@ pub(super) const LAB: Lab = Lab {
     files: &[
         "libs/command-guard/src/backward.rs",
         "libs/command-guard/src/forward.rs",
-        "labs/listings/guard.rs",
+        "labs/listings/src/guard.rs",
     ],
 };
 
@@ -57,9 +60,16 @@ async fn without_guard(db: &Db, saga: Uuid) -> Result<()> {
 
 // Protected: there is nothing to refund, but the guard keeps a record, and rejects the late charge.
 async fn with_guard(db: &Db, saga: Uuid) -> Result<()> {
-    guard::undo(db, saga, "charge", async |tx| refund(tx, saga).await).await?;
-    let late = guard::run(db, saga, "charge", async |tx| {
-        charge(tx, saga).await.map(|()| true)
+    let mut tx = db.begin().await?;
+    guard::undo(&mut tx, saga, Step::Charge, async |tx| {
+        refund(tx, saga).await
+    })
+    .await?;
+    tx.commit().await?;
+
+    let mut tx = db.begin().await?;
+    let late = guard::run(&mut tx, saga, Step::Charge, async |tx| {
+        charge(tx, saga).await.map(|()| Outcome::Succeeded)
     });
     match late.await {
         Err(error) if error.is::<sqlx::Error>() => Err(error),

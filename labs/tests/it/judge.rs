@@ -17,7 +17,7 @@ pub(crate) struct Payment {
 }
 
 impl Payment {
-    fn of(order: &Order, books: &Value) -> Self {
+    pub(crate) fn of(order: &Order, books: &Value) -> Self {
         let all = |kind: &str| books[kind].as_array().unwrap().iter();
         let intents = all("intents").filter(|it| it["payment_id"] == order.id);
         let is_own = |it: &&Value| intents.clone().any(|own| own["id"] == it["intent"]);
@@ -35,6 +35,13 @@ impl Payment {
         let charged = self.charges.iter().map(amount).sum();
         (charged, paid.map(amount).sum())
     }
+}
+
+/// A port may have the card in its events. `mechanisms` checks that the listings do not.
+fn without_card(order: &Value) -> Value {
+    let mut order = order.clone();
+    order.as_object_mut().unwrap().remove("card");
+    order
 }
 
 impl World {
@@ -104,12 +111,14 @@ impl World {
             }
         }
         for (Order { id, details }, end) in orders {
+            let details = without_card(details);
             let mut expected = vec![json!([1, "OrderPlaced", details])];
             if *end != "Placed" {
                 expected.push(json!([2, format!("Order{end}"), details]));
             }
             let events = by_key.remove(id).into_iter().flatten();
-            let events = events.map(|it| json!([it["version"], it["name"], it["payload"]]));
+            let events =
+                events.map(|it| json!([it["version"], it["name"], without_card(&it["payload"])]));
             assert_eq!(events.collect::<Vec<_>>(), expected, "events with key {id}");
         }
         assert!(by_key.is_empty(), "events of no order: {by_key:?}");

@@ -1,4 +1,4 @@
-//! The book's listings, or a port of them, on PostgreSQL, Kafka and the simulator. `listings/README.md` has the protocol.
+//! The book's listings, or a port of them, on PostgreSQL, Kafka and the simulator. `PORTING.md` has the protocol.
 #![allow(
     clippy::unwrap_used,
     clippy::expect_used,
@@ -9,10 +9,12 @@
 )]
 
 mod judge;
+mod mechanisms;
 mod mutations;
 mod process;
 mod rules;
 mod shop;
+mod trio;
 mod world;
 
 /// The tests that a port must pass. `make listings` selects them by this name.

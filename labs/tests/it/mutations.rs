@@ -1,124 +1,127 @@
-//! How each rule is taken out of the listings, and which test then fails.
+//! The rules that the chapters name: how each is taken out of the listings, and which test then fails.
 
 /// The rule, a text that occurs once in all listings, and its replacement, in which `@` stands for that text.
 pub(crate) type Mutation = (&'static str, &'static str, &'static str);
 
-const COMMIT_FIRST: &str = r#"sqlx::raw_sql("COMMIT").execute(&mut *tx).await?; @"#;
+const COMMIT_FIRST: &str = r#"sqlx::raw_sql("COMMIT").execute(tx.as_mut()).await?; @"#;
 const SEND: &str = "producer.send(record, Duration::ZERO).await.map_err(|(error, _)| error)?;";
-const CANCEL: &str = r#"processor.post(db, id, "cancel", &path, &json!({})).await?;"#;
+const CANCEL: &str = "processor.post(db, id, Call::Cancel, &path, &json!({})).await?;";
+const REFUSE: &str = "let mut tx = db.begin().await?; \
+    apply(&mut tx, Reply { saga, step, outcome: crate::step::Outcome::Refused }).await?; \
+    tx.commit().await?; @";
 
 #[rustfmt::skip]
 pub(crate) const BY_TEST: &[(&str, &[Mutation])] = &[
-    ("requests::key_order_event_and_saga_commit_together", &[
+    ("listings::requests::key_order_event_and_saga_commit_together", &[
         ("event-with-change", "outbox::append(tx, &id.to_string(), 1,", COMMIT_FIRST),
-        ("key-with-work", "let response = work(", COMMIT_FIRST),
-        ("start-with-order", "saga::start(tx,", "saga::start(&mut *db.acquire().await?,"),
+        ("key-with-work", "let response = to_value(", COMMIT_FIRST),
+        ("start-with-order", "saga::start(tx, id, &request).await?;", "let mut own = db.begin().await?; saga::start(&mut own, id, &request).await?; own.commit().await?;"),
     ]),
-    ("requests::key_gives_each_customer_one_order", &[
-        ("claim-first", "claim.execute(&mut *tx).await?.rows_affected() == 1", "@ || true"),
+    ("listings::requests::key_gives_each_customer_one_order", &[
+        ("claim-first", "if is_first", "if true"),
         ("same-request", "request = $3", "$3 IS NOT NULL"),
-        ("key-scope", "place:{customer}", "place"),
+        ("key-scope", r#""place:{}", order.customer"#, r#""place""#),
     ]),
-    ("events::clients_await_all_replicas_and_skip_no_record", &[
+    ("listings::events::clients_await_all_replicas_and_skip_no_record", &[
         ("acks-all", r#""acks", "all""#, r#""acks", "1""#),
         ("from-earliest", r#"kafka.set("auto.offset.reset", "earliest");"#, ""),
     ]),
-    ("events::crashed_relay_sends_the_same_event_again", &[
+    ("listings::events::crashed_relay_sends_the_same_event_again", &[
         ("next-version", "version + 1", "version - 1"),
-        ("same-id", "'id', event_id", "'id', gen_random_uuid()"),
-        ("record-key", ".key(aggregate)", ".key(&json)"),
+        ("same-id", r#"row.try_get("event_id")?"#, "uuid::Uuid::now_v7()"),
+        ("record-key", ".key(&event.aggregate)", ".key(&json)"),
     ]),
-    ("events::second_relay_does_not_overtake_the_first", &[
-        ("lowest-version", "version < e.version", "false"),
+    ("listings::events::second_relay_does_not_overtake_the_first", &[
+        ("lowest-version", "min(version)", "min(event.version + 0 * version)"),
     ]),
-    ("events::refused_event_stays_and_other_orders_go_first", &[
-        ("delete-after-ack", "UPDATE outbox SET due_at = clock_timestamp() + interval '1 s'", "DELETE FROM outbox"),
+    ("listings::events::refused_event_stays_and_other_orders_go_first", &[
+        ("delete-after-ack", "postpone(db, &aggregate, backoff(attempts))", "delete(db, position)"),
         ("await-ack", SEND, "producer.send_result(record).map_err(|(error, _)| error)?;"),
-        ("retry-later", "clock_timestamp()", "now()"),
+        ("retry-later", "&aggregate, backoff(attempts)", "&aggregate, Duration::ZERO"),
     ]),
-    ("events::failed_handler_gets_its_record_again", &[
+    ("listings::events::failed_handler_gets_its_record_again", &[
         ("no-auto-commit", r#"kafka.set("enable.auto.commit", "false");"#, ""),
-        ("stop-at-error", "unwrap_or_default())?).await?;", "unwrap_or_default())?).await.ok();"),
+        ("stop-at-error", "handle(event).instrument(span).await?", "handle(event).await.ok()"),
         ("id-with-effect", "effect(&mut tx)", COMMIT_FIRST),
     ]),
-    ("events::crashed_consumer_gets_its_record_again", &[
-        ("offset-last", "handle(db, &from_slice(", "consumer.commit_message(&record, CommitMode::Sync)?; @"),
+    ("listings::events::crashed_consumer_gets_its_record_again", &[
+        ("offset-last", "handle(event).instrument(", "commit(Arc::clone(consumer), &record).await?; @"),
     ]),
-    ("events::two_consumers_apply_an_event_once", &[
-        ("insert-first", "inserted.rows_affected() == 1 {", "true {"),
+    ("listings::events::two_consumers_apply_an_event_once", &[
+        ("insert-first", "if is_new", "if true"),
     ]),
-    ("sagas::crashed_saga_continues_and_ends_with_its_order", &[
-        ("timer-first", "now() + interval '2 s'", "due_at"),
-        ("timer-first", "now() + interval '2 s'", "NULL"),
-        ("end-with-order", "finish(&mut tx,", COMMIT_FIRST),
+    ("listings::sagas::crashed_saga_continues_and_ends_with_its_order", &[
+        ("timer-first", "schedule_retry(&mut tx, &timer).await?;", ""),
+        ("timer-first", "now() + $3, stuck", "now() + $3 * NULL, stuck"),
+        ("end-with-order", "orders::finish(tx,", COMMIT_FIRST),
     ]),
-    ("sagas::late_outcome_does_not_reopen_a_saga", &[
-        ("outstanding-only", "state = $2", "$2 IS NOT NULL"),
+    ("listings::sagas::late_outcome_does_not_reopen_a_saga", &[
+        ("outstanding-only", "if is_awaited &&", "if"),
     ]),
-    ("sagas::refusal_undoes_the_earlier_steps_last_first", &[
-        ("undo-earlier", r#"Some(false)) => "refund""#, r#"Some(false)) => "release""#),
-        ("undo-earlier", r#"("charge", Some(false)) |"#, r#"("charge", Some(false)) => "Cancelled","#),
+    ("listings::sagas::refusal_undoes_the_earlier_steps_last_first", &[
+        ("undo-earlier", "(Ship, Refused) => At(Refund)", "(Ship, Refused) => At(Release)"),
+        ("undo-earlier", "(Charge, Refused) => At(Release)", "(Charge, Refused) => Ended(End::Cancelled)"),
     ]),
-    ("sagas::lost_outcome_is_retried_or_undone", &[
-        ("error-is-unknown", "inspect_err(warn).ok()", "@.or(Some(false))"),
-        ("own-budget", "since = now(),", ""),
-        ("undo-unknown", r#"is_overdue => "release""#, r#"is_overdue => "Cancelled""#),
-        ("undo-unknown", r#"is_overdue => "refund""#, r#"is_overdue => "release""#),
-        ("undo-unknown", "'5 min'", "'5 years'"),
-        ("never-give-up", r#"("charge", None)"#, r#"@ | ("ship", None)"#),
-        ("never-give-up", r#"("reserve", None)"#, r#"@ | ("refund", None)"#),
-        ("never-give-up", "_ => return None", r#"("release", None) if is_overdue => "Cancelled", @"#),
+    ("listings::sagas::lost_outcome_is_retried_or_undone", &[
+        ("error-is-unknown", r#"warn!(%saga, %step, "command not"#, REFUSE),
+        ("own-budget", "since = now(), attempts", "attempts"),
+        ("undo-unknown", "Reserve => Some(Release)", "Reserve => None"),
+        ("undo-unknown", "Charge => Some(Refund)", "Charge => Some(Release)"),
+        ("undo-unknown", "from_mins(5)", "from_mins(5000)"),
+        ("never-give-up", "Ship | Invoice |", "Ship => Some(Refund), Invoice |"),
+        ("never-give-up", "| Refund | Release => None", "| Release => None, Refund => Some(Release)"),
+        ("never-give-up", "| Release => None", "=> None, Release => Some(Refund)"),
     ]),
-    ("sagas::guard_decides_once_and_undoes_once", &[
-        ("guard-with-work", "if inserted.rows_affected() == 1 &&", COMMIT_FIRST),
-        ("decide-once", "inserted.rows_affected() == 1 &&", ""),
-        ("reject-late", r#"ensure!(!undone, "{step} of {saga} is undone");"#, ""),
+    ("listings::sagas::guard_decides_once_and_undoes_once", &[
+        ("guard-with-work", "if is_repeat {", r#"sqlx::raw_sql("COMMIT; BEGIN").execute(tx.as_mut()).await?; @"#),
+        ("decide-once", "if is_repeat", "if false"),
+        ("reject-late", "($1, $2) AND NOT undone", "($1, $2)"),
         ("undo-once", "WHERE NOT guards.undone", ""),
-        ("undo-once", "== Some(true)", ">= Some(false)"),
+        ("undo-once", "earlier == Some(Json(Outcome::Succeeded))", "earlier.is_some()"),
     ]),
-    ("sagas::undo_before_or_during_its_command_takes_no_stock", &[
+    ("listings::sagas::undo_before_or_during_its_command_takes_no_stock", &[
         ("tombstone", "VALUES ($1, $2, true)", "SELECT saga, step, true FROM guards WHERE (saga, step) = ($1, $2)"),
     ]),
-    ("payments::crashed_charge_repeats_under_the_same_key", &[
-        ("same-key", r#""{call}:{id}:{round}""#, r#""{}", Uuid::now_v7()"#),
+    ("listings::payments::crashed_charge_repeats_under_the_same_key", &[
+        ("same-key", "call.key(payment, round)", "call.key(Uuid::now_v7(), round)"),
     ]),
-    ("payments::key_changes_only_after_a_stored_error", &[
+    ("listings::payments::key_changes_only_after_a_stored_error", &[
         ("replayed-error", "AND round = $2", ""),
         ("replayed-error", "is_replayed &&", "false &&"),
         ("replayed-error", "is_replayed &&", ""),
     ]),
-    ("payments::failed_confirm_is_not_a_decline", &[
-        ("read-the-intent", "&path, &form).await {", "@ return Ok(false);"),
-        ("open-is-unknown", r#"bail!("{intent} is {}", found["status"])"#, "Ok(false)"),
+    ("listings::payments::failed_confirm_is_not_a_decline", &[
+        ("read-the-intent", "&path, &form).await {", "@ return Ok(Charge::Declined);"),
+        ("open-is-unknown", "=> Charge::Open", "=> Charge::Declined"),
     ]),
-    ("payments::challenge_is_a_decline", &[
+    ("listings::payments::challenge_is_a_decline", &[
         ("no-challenge", r#""error_on_requires_action": true"#, ""),
     ]),
-    ("payments::two_charges_with_expired_keys_capture_once", &[
+    ("listings::payments::two_charges_with_expired_keys_capture_once", &[
         ("one-intent", "coalesce(intent, $2)", "$2"),
     ]),
-    ("payments::undo_at_any_stage_of_a_charge_keeps_no_money", &[
+    ("listings::payments::undo_at_any_stage_of_a_charge_keeps_no_money", &[
         ("mark-undone", "VALUES ($1, true)", "VALUES ($1, false)"),
         ("mark-undone", "true RETURNING intent", "false RETURNING intent"),
-        ("unless-undone", "AND NOT undone", ""),
+        ("unless-undone", "AND NOT undone RETURNING", "RETURNING"),
         ("cancel-open", CANCEL, ""),
         ("cancel-open", "&json!({})).await?;", "&json!({})).await.ok();"),
-        ("cancel-open", r#"found["status"] != "succeeded""#, "false"),
+        ("cancel-open", "Succeeded => pay_back", "Succeeded | IntentStatus::Open => pay_back"),
     ]),
-    ("payments::refund_ends_only_when_all_money_is_back", &[
-        ("key-per-call", "{call}:", ""),
-        ("key-per-call", "id, &call,", r#"id, "charge","#),
-        ("list-refunds", r#"bail!("a refund of {intent} is requested")"#, "Ok(())"),
-        ("list-refunds", r#"refund["status"] == "succeeded""#, "true"),
-        ("list-refunds", r#"found["amount_received"] == cents"#, "cents > 0"),
-        ("list-refunds", "!is_pending", "true"),
-        ("refund-again", "id, &call,", r#"id, "refund","#),
-        ("refund-again", "refunds.len() < 3", "true"),
+    ("listings::payments::refund_ends_only_when_all_money_is_back", &[
+        ("key-per-call", "call.key(", "Call::Create.key("),
+        ("key-per-call", "id, Call::Refund { earlier }", "id, Call::Confirm"),
+        ("list-refunds", r#""refunds", &form).await?;"#, "@ return Ok(Refund::Complete);"),
+        ("list-refunds", "it.status == RefundStatus::Succeeded", "true"),
+        ("list-refunds", "cents == intent.amount_received", "cents > 0"),
+        ("list-refunds", "it.status == RefundStatus::Pending", "false"),
+        ("refund-again", "id, Call::Refund { earlier }", "id, Call::Refund { earlier: 0 }"),
+        ("refund-again", "earlier < REFUNDS_MAX", "true"),
     ]),
-    ("stock::last_item_goes_to_one_buyer", &[
-        ("check-in-update", "AND available >= $3", ""),
+    ("listings::stock::last_item_goes_to_one_buyer", &[
+        ("check-in-update", "AND available >= $2", ""),
     ]),
-    ("stock::sweeper_gives_back_only_expired_unsold_stock", &[
+    ("listings::stock::sweeper_gives_back_only_expired_unsold_stock", &[
         ("expire", "expires_at < now()", "true"),
         ("expire", "expires_at < now()", "false"),
         ("own-delta", "WHERE stock.product = freed.product", ""),
@@ -126,5 +129,23 @@ pub(crate) const BY_TEST: &[(&str, &[Mutation])] = &[
         ("own-delta", "available + freed.quantity", "1000"),
         ("commit-pending", "id = $1 AND state = 'PENDING'", "id = $1"),
         ("release-pending", "state = 'PENDING' AND id = $1", "id = $1"),
+    ]),
+    ("mechanisms::orders_of_a_sale_wait_without_stock_or_budget", &[
+        ("admit-few", "RUNNING_MAX: i64 = 50", "RUNNING_MAX: i64 = 5000"),
+    ]),
+    ("mechanisms::relay_has_no_transaction_while_it_sends", &[
+        ("send-without-lock", r#"crash_point("relay.taken");"#, "let _open = db.begin().await?; @"),
+    ]),
+    ("mechanisms::event_names_its_order_and_not_the_card", &[
+        ("no-card", r#""cents": order.cents,"#, r#"@ "card": order.card,"#),
+    ]),
+    ("mechanisms::refusal_leaves_nothing_that_it_has_written", &[
+        ("refusal-rolls-back", "ROLLBACK TO step", "RELEASE step"),
+    ]),
+    ("mechanisms::saga_that_lacks_a_newer_field_finishes", &[
+        ("default-fields", "#[serde(default)]", ""),
+    ]),
+    ("mechanisms::step_after_the_pivot_backs_off_and_becomes_stuck", &[
+        ("back-off", "2_u64.saturating_pow", "1_u64.saturating_pow"),
     ]),
 ];

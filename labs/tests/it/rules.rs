@@ -1,4 +1,4 @@
-//! The listings' text, and the check that a test fails without each `// Rule` in it.
+//! The listings' text, and the check that a test fails without each of their rules.
 
 use std::collections::BTreeSet;
 use std::fs::{self, File};
@@ -11,39 +11,44 @@ use tercet_testbed::print_line;
 use crate::mutations::{BY_TEST, Mutation};
 use crate::process::{NO_ANSWER, PROGRAM_VARIABLE, build_folder};
 
-const DEPENDENCIES: &str = "anyhow rdkafka reqwest serde serde_json sqlx tokio uuid";
-
 fn root() -> &'static Path {
     Path::new(env!("CARGO_MANIFEST_DIR")).parent().unwrap()
 }
 
-/// Each file's name and text.
-fn sources() -> impl Iterator<Item = (PathBuf, String)> {
-    let files = fs::read_dir(root().join("labs/listings")).unwrap();
+/// The library's files, each with its path below `src`.
+fn sources() -> Vec<(PathBuf, String)> {
+    let src = root().join("labs/listings/src");
+    let (mut paths, mut files) = (vec![src.clone()], Vec::new());
+    while let Some(path) = paths.pop() {
+        if path.is_file() {
+            let text = fs::read_to_string(&path).unwrap();
+            files.push((path.strip_prefix(&src).unwrap().into(), text));
+        } else if !path.ends_with("bin") {
+            paths.extend(fs::read_dir(path).unwrap().map(|it| it.unwrap().path()));
+        }
+    }
     files
-        .map(Result::unwrap)
-        .filter(|it| it.path().extension() == Some("rs".as_ref()))
-        .map(|it| {
-            (
-                it.file_name().into(),
-                fs::read_to_string(it.path()).unwrap(),
-            )
-        })
 }
 
-fn all_text() -> String {
-    sources().map(|(_, text)| text).collect()
+/// The text of these files and folders. The empty path stands for all.
+fn text_of(paths: &[&str]) -> String {
+    let mut files = sources();
+    files.retain(|(file, _)| paths.iter().any(|path| file.starts_with(path)));
+    files.into_iter().map(|(_, text)| text).collect()
 }
 
-pub(crate) fn names_between(start: &str, end: char) -> BTreeSet<String> {
-    let name = |rest: &str| rest.split_once(end).unwrap().0.to_owned();
-    all_text().split(start).skip(1).map(name).collect()
+pub(crate) fn crash_points(paths: &[&str]) -> BTreeSet<String> {
+    let name = |rest: &str| rest.split_once('"').unwrap().0.to_owned();
+    text_of(paths)
+        .split("crash_point(\"")
+        .skip(1)
+        .map(name)
+        .collect()
 }
 
-/// With the full name of its test.
-fn mutations() -> impl Iterator<Item = (String, Mutation)> {
+fn mutations() -> impl Iterator<Item = (&'static str, Mutation)> {
     let groups = BY_TEST.iter();
-    groups.flat_map(|(test, all)| all.iter().map(move |it| (format!("listings::{test}"), *it)))
+    groups.flat_map(|(test, all)| all.iter().map(move |it| (*test, *it)))
 }
 
 /// The output of this test program, with the mutant as the program under test.
@@ -58,57 +63,80 @@ fn run_tests(arguments: &[&str]) -> String {
 #[test]
 fn listings_ask_for_the_same_stripe_version_as_the_service() {
     let header = format!(r#".header("Stripe-Version", "{API_VERSION}")"#);
-    assert!(sources().any(|(_, text)| text.contains(&header)));
+    assert!(text_of(&["payment"]).contains(&header));
 }
 
 #[test]
-fn every_rule_has_a_mutation_and_a_test() {
-    let (text, tests) = (all_text(), run_tests(&["--list"]));
-    let mut rules = BTreeSet::new();
+fn every_rule_has_a_mutation_a_test_and_an_explanation() {
+    let (text, tests) = (text_of(&[""]), run_tests(&["--list"]));
+    let pages = fs::read_dir(root().join("docs/learn")).unwrap();
+    let chapters: String = pages
+        .map(|it| fs::read_to_string(it.unwrap().path()).unwrap())
+        .collect();
     for (test, (rule, before, _)) in mutations() {
         assert_eq!(text.matches(before).count(), 1, "{rule}: {before}");
         assert!(tests.contains(&format!("{test}: test")), "no test {test}");
-        rules.insert(rule.to_owned());
+        assert!(
+            chapters.contains(&format!("`{rule}`")),
+            "no chapter has {rule}"
+        );
     }
-    assert_eq!(rules, names_between("// Rule ", ':'));
 }
 
 #[test]
-fn code_needs_nothing_of_tercet() {
-    for line in all_text().lines() {
+fn package_needs_nothing_outside_its_folder() {
+    for line in manifest().lines().filter(|it| !it.starts_with('#')) {
         assert!(
-            !line.contains("tercet_") && !line.contains("crate::"),
+            !line.starts_with("tercet") && !line.contains("workspace") && !line.contains("../"),
             "{line}"
         );
     }
 }
 
-/// With the workspace's versions, features and profiles, so that its built dependencies are used.
-fn write_manifest(package: &Path) {
+#[test]
+fn last_chapter_leads_from_each_file_to_the_production_code() {
+    let chapter = fs::read_to_string(root().join("docs/learn/9-three-programs.md")).unwrap();
+    let (_, table) = chapter.split_once("## In the production code").unwrap();
+    for (file, _) in sources() {
+        let link = format!("labs/listings/src/{})", file.display());
+        assert!(table.contains(&link) || file.ends_with("lib.rs"), "{link}");
+    }
+}
+
+fn manifest() -> String {
+    fs::read_to_string(root().join("labs/listings/Cargo.toml")).unwrap()
+}
+
+/// The driver is its program. It has the workspace's versions, features and profiles, so that the built
+/// dependencies are used.
+fn write_package(package: &Path) {
     let workspace = fs::read_to_string(root().join("Cargo.toml")).unwrap();
-    let line_of = |name| {
-        workspace
-            .lines()
-            .find(|it| it.starts_with(&format!("{name} = ")))
-    };
-    let lines: Vec<_> = DEPENDENCIES.split(' ').filter_map(line_of).collect();
     let manifest = format!(
-        "[package]\nname = 'listings-mutant'\nedition = '2024'\n[workspace]\n[dependencies]\n{}\n\
-         tercet-test-features = {{ path = {}, features = ['tests', 'service'] }}\n{}",
-        lines.join("\n"),
+        "{}[workspace]\n[dependencies.tercet-test-features]\npath = {}\nfeatures = ['tests', 'service']\n{}",
+        manifest().replace("tercet-listings", "listings-mutant"),
         serde_json::json!(root().join("e2e/test-features")),
         &workspace[workspace.find("\n[profile").unwrap()..],
     );
     fs::write(package.join("Cargo.toml"), manifest).unwrap();
-    fs::copy(root().join("Cargo.lock"), package.join("Cargo.lock")).unwrap();
+    for (from, to) in [
+        ("Cargo.lock", "Cargo.lock"),
+        ("labs/driver.rs", "src/main.rs"),
+        ("labs/listings/build.rs", "build.rs"),
+        ("labs/listings/shop.proto", "shop.proto"),
+    ] {
+        fs::copy(root().join(from), package.join(to)).unwrap();
+    }
 }
 
 fn build(package: &Path, change: impl Fn(String) -> String) {
     for (name, text) in sources() {
-        fs::write(package.join("src").join(name), change(text)).unwrap();
+        let file = package.join("src").join(name);
+        fs::create_dir_all(file.parent().unwrap()).unwrap();
+        fs::write(file, change(text)).unwrap();
     }
     let mut cargo = Command::new("cargo");
-    cargo.current_dir(root());
+    // Each build differs from the last in one line.
+    cargo.current_dir(root()).env("CARGO_INCREMENTAL", "1");
     cargo.args(["build", "--quiet", "--offline", "--manifest-path"]);
     cargo.arg(package.join("Cargo.toml"));
     cargo.arg("--target-dir").arg(package.parent().unwrap());
@@ -122,7 +150,7 @@ fn build(package: &Path, change: impl Fn(String) -> String) {
 fn each_rule_is_needed() {
     let only = env::var("TERCET_LISTINGS_RULES").unwrap_or("all".to_owned());
     let chosen = || mutations().filter(|(_, (rule, ..))| only == "all" || only == *rule);
-    let rules = names_between("// Rule ", ':');
+    let rules: BTreeSet<_> = mutations().map(|(_, (rule, ..))| rule).collect();
     assert!(
         chosen().count() > 0,
         "RULES is {only}: use all, or one of {rules:?}"
@@ -131,11 +159,11 @@ fn each_rule_is_needed() {
     fs::create_dir_all(package.join("src")).unwrap();
     let lock = File::create(package.join("lock")).unwrap();
     lock.lock().unwrap();
-    write_manifest(&package);
+    write_package(&package);
 
     build(&package, |text| text);
     for test in chosen().map(|(test, _)| test).collect::<BTreeSet<_>>() {
-        let output = run_tests(&["--exact", &test]);
+        let output = run_tests(&["--exact", test]);
         assert!(output.contains(" 1 passed;"), "with all rules: {output}");
     }
     let mut missed = Vec::new();
@@ -143,7 +171,7 @@ fn each_rule_is_needed() {
         build(&package, |it| {
             it.replace(before, &after.replace('@', before))
         });
-        let output = run_tests(&["--exact", &test]);
+        let output = run_tests(&["--exact", test]);
         let place = output.lines().find_map(|it| it.split_once("panicked at "));
         let place = place.unwrap_or_default().1.trim_end_matches(':');
         // A failure of the servers shows nothing about the rule.

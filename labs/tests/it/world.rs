@@ -47,6 +47,18 @@ pub(crate) struct World {
     _simulator_data: TempDir,
 }
 
+/// Returns its URL.
+pub(crate) async fn start_simulator(folder: &TempDir, hang_ms: u32, slow_ms: u32) -> String {
+    let command = "gateway-sim --addr 127.0.0.1:0 --late-ms 0 --pending-ms 0";
+    let mut settings = Settings::parse_from(command.split(' '));
+    settings.data_dir = folder.path().into();
+    (settings.hang_ms, settings.slow_ms) = (hang_ms, slow_ms);
+    let simulator = tercet_gateway_sim::build(settings).await.unwrap();
+    let url = format!("http://{}", simulator.addr());
+    tokio::spawn(simulator.run(CancellationToken::new()));
+    url
+}
+
 impl World {
     /// A card that times out gets its 504 immediately.
     pub(crate) async fn new() -> Self {
@@ -55,10 +67,7 @@ impl World {
 
     pub(crate) async fn with_hang_ms(hang_ms: u32) -> Self {
         let folder = TempDir::new().unwrap();
-        let command = "gateway-sim --addr 127.0.0.1:0 --slow-ms 0 --late-ms 0 --pending-ms 0";
-        let mut settings = Settings::parse_from(command.split(' '));
-        (settings.data_dir, settings.hang_ms) = (folder.path().into(), hang_ms);
-        let simulator = tercet_gateway_sim::build(settings).await.unwrap();
+        let simulator = start_simulator(&folder, hang_ms, 0).await;
         let w = Self {
             idle: RefCell::default(),
             marks: RefCell::default(),
@@ -69,12 +78,11 @@ impl World {
             log: NamedTempFile::new().unwrap(),
             database: Box::pin(TestDatabase::from_sql("listings", &[])).await,
             topic: kafka::unique("listings"),
-            simulator: format!("http://{}", simulator.addr()),
+            simulator,
             offset_reader: OnceCell::new(),
             http: reqwest::Client::builder().no_proxy().build().unwrap(),
             _simulator_data: folder,
         };
-        tokio::spawn(simulator.run(CancellationToken::new()));
         for script in w.call(&request("schema")).await.as_array().unwrap() {
             w.sql(script.as_str().unwrap()).await;
         }

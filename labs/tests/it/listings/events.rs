@@ -95,7 +95,8 @@ async fn crashed_consumer_gets_its_record_again() {
 async fn two_consumers_apply_an_event_once() {
     let w = World::new().await;
     let handle = json!({ "do": "handle", "event": {
-        "id": Uuid::now_v7(), "version": 2, "name": "OrderConfirmed", "payload": Order::paid_by(VISA).details,
+        "id": Uuid::now_v7(), "aggregate": Uuid::now_v7(), "version": 2, "name": "OrderConfirmed",
+        "payload": Order::paid_by(VISA).details,
     }});
     let first = w.hold(&handle, "inbox.applied").await;
     assert_eq!(first.race(&handle).await, [json!(null), json!(null)]);

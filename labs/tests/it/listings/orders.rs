@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use tercet_gateway_sim::cards::{CARDS, Card, OnConfirm};
 
 use crate::process::request;
-use crate::rules::names_between;
+use crate::rules::crash_points;
 use crate::shop::{DECLINED, Order, UNDECIDED, VISA};
 use crate::world::{Network, STOCK, World};
 
@@ -69,7 +69,11 @@ async fn crash_at_any_marked_line_loses_nothing() {
         killed.extend(crash_everywhere(&w, async || drop(play(&w, story).await)).await);
     }
     w.judge().await;
-    assert_eq!(killed, names_between("crash_point(\"", '"'));
+    // A driver has neither jobs nor replies. `trio` kills the programs there.
+    let mut points = crash_points(&[""]);
+    points.retain(|it| !it.starts_with("job.") && !it.starts_with("reply."));
+    points.insert("guard.committed".to_owned());
+    assert_eq!(killed, points);
 }
 
 #[tokio::test]

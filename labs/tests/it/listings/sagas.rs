@@ -8,13 +8,20 @@ use crate::world::{Network, World};
 async fn crashed_saga_continues_and_ends_with_its_order() {
     let w = World::new().await;
     let order = w.place(Order::paid_by(VISA), "Confirmed").await;
-    w.steps(2).await;
+    // A port need not have the step after the pivot.
+    let has_invoices = w.count("pg_tables WHERE tablename = 'invoices'").await == 1;
+    let (steps, last) = if has_invoices {
+        (3, "invoice")
+    } else {
+        (2, "ship")
+    };
+    w.steps(steps).await;
     for mark in ["saga.taken", "saga.sent", "saga.finished"] {
         w.make_due().await;
         let due = w.select("due_at FROM sagas").await;
         w.crash(&request("saga"), mark).await;
         assert_ne!(w.select("due_at FROM sagas").await, due, "no new timer");
-        assert_eq!(w.state(&order).await, "ship", "after {mark}");
+        assert_eq!(w.state(&order).await, last, "after {mark}");
         assert_eq!(w.select("status FROM orders").await, "Placed");
     }
     w.judge().await;
@@ -72,6 +79,7 @@ async fn lost_outcome_is_retried_or_undone() {
             w.steps(1).await;
         }
         w.network.set(Network::LosesOutcomes);
+        w.steps(1).await;
         for expected in [state, overdue, overdue] {
             w.steps(1).await;
             assert_eq!(w.state(&order).await, expected);

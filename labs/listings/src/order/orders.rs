@@ -1,0 +1,73 @@
+//! The orders, with an event for each change.
+
+use anyhow::{Result, ensure};
+use serde::{Deserialize, Serialize};
+use serde_json::{Value, json};
+use sqlx::{PgTransaction, query, query_as};
+use uuid::Uuid;
+
+use super::plan::End;
+use crate::outbox;
+
+pub const SCHEMA: &str = "
+CREATE TABLE orders (
+    id      uuid PRIMARY KEY,
+    details jsonb NOT NULL,
+    status  text NOT NULL DEFAULT 'Placed',
+    version bigint NOT NULL DEFAULT 1
+)";
+
+/// Running sagas have stored this, so a field that is added later needs a default.
+/// What a new order must have belongs in `check`.
+#[derive(Default, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Order {
+    pub customer: String,
+    pub product: String,
+    pub quantity: i64,
+    pub card: String,
+    pub cents: i64,
+}
+
+impl Order {
+    pub fn check(&self) -> Result<()> {
+        ensure!(!self.customer.is_empty(), "customer is required");
+        ensure!(!self.product.is_empty(), "product is required");
+        ensure!(!self.card.is_empty(), "card is required");
+        ensure!(self.quantity > 0, "quantity must be positive");
+        ensure!(self.cents > 0, "cents must be positive");
+        Ok(())
+    }
+}
+
+pub async fn insert(
+    tx: &mut PgTransaction<'_>,
+    id: Uuid,
+    order: &Order,
+) -> Result<()> {
+    // Every reader of the topic gets these details, so the card is not among them.
+    let details = json!({
+        "customer": order.customer,
+        "product": order.product,
+        "quantity": order.quantity,
+        "cents": order.cents,
+    });
+
+    let sql = "INSERT INTO orders (id, details) VALUES ($1, $2)";
+    query(sql).bind(id).bind(&details).execute(&mut **tx).await?;
+    outbox::append(tx, &id.to_string(), 1, "OrderPlaced", &details).await
+}
+
+pub async fn finish(tx: &mut PgTransaction<'_>, id: Uuid, end: End) -> Result<()> {
+    let (status, event) = match end {
+        End::Confirmed => ("Confirmed", "OrderConfirmed"),
+        End::Cancelled => ("Cancelled", "OrderCancelled"),
+    };
+
+    // The row's lock makes writers take turns, so versions commit in order.
+    let sql = "UPDATE orders SET status = $2, version = version + 1
+                WHERE id = $1 RETURNING version, details";
+    let (version, details): (i64, Value) =
+        query_as(sql).bind(id).bind(status).fetch_one(&mut **tx).await?;
+    outbox::append(tx, &id.to_string(), version, event, &details).await
+}

@@ -1,0 +1,191 @@
+//! Runs the plan. A saga is a row with a timer, which sends the outstanding command
+//! until a reply moves the row on. That is also all the recovery after a crash.
+
+use std::time::Duration;
+
+use anyhow::Result;
+use serde_json::Value;
+use sqlx::{PgPool, PgTransaction, Row, query, query_as, types::Json};
+use tracing::{Instrument, error, info_span, warn};
+use uuid::Uuid;
+
+use super::plan::{self, End, State};
+use crate::polling::{Pass, backoff};
+use crate::step::{Reply, Step};
+use crate::{crash::crash_point, trace};
+
+pub const SCHEMA: &str = "
+CREATE TABLE sagas (
+    id          uuid PRIMARY KEY,
+    data        jsonb NOT NULL,
+    traceparent text NOT NULL,
+    state       text NOT NULL,
+    attempts    integer NOT NULL DEFAULT 0,
+    stuck       boolean NOT NULL DEFAULT false,
+    since       timestamptz, -- when the state began; null before admission
+    due_at      timestamptz  -- the timer; null before admission, and at the end
+);
+CREATE INDEX ON sagas (id) WHERE since IS NULL;
+CREATE INDEX ON sagas (due_at) WHERE due_at IS NOT NULL";
+
+/// How long a step may stay without an outcome.
+const BUDGET: Duration = Duration::from_mins(5);
+
+/// The participants must be able to serve so many sagas well within a budget.
+const RUNNING_MAX: i64 = 50;
+
+pub struct Command {
+    pub saga: Uuid,
+    pub step: Step,
+    pub data: Value,
+}
+
+struct Timer {
+    command: Command,
+    traceparent: String,
+    attempts: i32,
+    is_overdue: bool,
+}
+
+pub struct Progress {
+    pub state: State,
+    pub is_stuck: bool,
+}
+
+pub async fn start(
+    tx: &mut PgTransaction<'_>,
+    id: Uuid,
+    data: &Value,
+) -> Result<()> {
+    let sql = "INSERT INTO sagas (id, data, traceparent, state)
+               VALUES ($1, $2, $3, $4)";
+    query(sql)
+        .bind(id)
+        .bind(data)
+        .bind(trace::current())
+        .bind(plan::FIRST.to_string())
+        .execute(&mut **tx)
+        .await?;
+    Ok(())
+}
+
+/// Fires one timer: sends the saga's command, or gives its step up.
+pub async fn pass<F>(db: &PgPool, send: impl FnOnce(Command) -> F) -> Result<Pass>
+where
+    F: Future<Output = Result<()>>,
+{
+    admit_next(db).await?;
+
+    let mut tx = db.begin().await?;
+    let Some(timer) = lock_due_timer(&mut tx).await? else { return Ok(Pass::Idle) };
+    let Command { saga, step, .. } = timer.command;
+
+    if timer.is_overdue {
+        if let Some(undo) = plan::undo_of(step) {
+            warn!(%saga, %step, "step timed out, undoing it");
+            enter(&mut tx, saga, State::At(undo)).await?;
+            tx.commit().await?;
+            return Ok(Pass::Worked);
+        }
+        error!(%saga, %step, "saga is STUCK: check the step's participant");
+    }
+
+    // The retry is saved before the attempt, so no lock is held during the call.
+    schedule_retry(&mut tx, &timer).await?;
+    tx.commit().await?;
+    crash_point("saga.taken");
+
+    // A call that fails may still have been executed, so it decides nothing.
+    let span = trace::resume(&timer.traceparent, info_span!("send", %saga, %step));
+    if let Err(error) = send(timer.command).instrument(span).await {
+        warn!(%saga, %step, "command not acknowledged, will retry: {error:#}");
+    }
+    crash_point("saga.sent");
+    Ok(Pass::Worked)
+}
+
+/// In a sale, orders wait here, where they hold no stock and use up no budget.
+/// Concurrent passes can each exceed the limit by one, which does no harm.
+async fn admit_next(db: &PgPool) -> Result<()> {
+    let sql = "UPDATE sagas SET since = now(), due_at = now()
+                WHERE $1 > (SELECT count(*) FROM (
+                            SELECT FROM sagas WHERE due_at IS NOT NULL AND NOT stuck
+                             ORDER BY due_at LIMIT $1) AS running)
+                  AND id = (SELECT id FROM sagas WHERE since IS NULL
+                             ORDER BY id LIMIT 1 FOR UPDATE SKIP LOCKED)";
+    query(sql).bind(RUNNING_MAX).execute(db).await?;
+    Ok(())
+}
+
+async fn lock_due_timer(tx: &mut PgTransaction<'_>) -> Result<Option<Timer>> {
+    let sql = "SELECT id, to_jsonb(state) AS step, data, traceparent, attempts,
+                      attempts > 0 AND since < now() - $1 AS is_overdue
+                 FROM sagas WHERE due_at <= now()
+                ORDER BY due_at LIMIT 1 FOR UPDATE SKIP LOCKED";
+    let Some(row) = query(sql).bind(BUDGET).fetch_optional(&mut **tx).await? else {
+        return Ok(None);
+    };
+
+    let Json(step) = row.try_get("step")?;
+    Ok(Some(Timer {
+        command: Command {
+            saga: row.try_get("id")?,
+            step,
+            data: row.try_get("data")?,
+        },
+        traceparent: row.try_get("traceparent")?,
+        attempts: row.try_get("attempts")?,
+        is_overdue: row.try_get("is_overdue")?,
+    }))
+}
+
+async fn schedule_retry(tx: &mut PgTransaction<'_>, timer: &Timer) -> Result<()> {
+    let attempts = timer.attempts + 1;
+    let sql = "UPDATE sagas SET attempts = $2, due_at = now() + $3, stuck = $4
+                WHERE id = $1";
+    query(sql)
+        .bind(timer.command.saga)
+        .bind(attempts)
+        .bind(backoff(attempts))
+        .bind(timer.is_overdue)
+        .execute(&mut **tx)
+        .await?;
+    Ok(())
+}
+
+/// Moves a saga on. Returns its end, if this reply has ended it.
+pub async fn apply(
+    tx: &mut PgTransaction<'_>,
+    reply: Reply,
+) -> Result<Option<End>> {
+    // A late or repeated reply finds the saga at another step, and is ignored.
+    let sql = "SELECT FROM sagas WHERE id = $1 AND state = $2 FOR UPDATE";
+    let lock = query(sql).bind(reply.saga).bind(reply.step.to_string());
+    let is_awaited = lock.fetch_optional(&mut **tx).await?.is_some();
+
+    if is_awaited && let Some(next) = plan::after(reply.step, reply.outcome) {
+        enter(tx, reply.saga, next).await?;
+        if let State::Ended(end) = next {
+            return Ok(Some(end));
+        }
+    }
+    Ok(None)
+}
+
+/// Each step begins with a whole budget, and with a timer that is due.
+async fn enter(tx: &mut PgTransaction<'_>, id: Uuid, state: State) -> Result<()> {
+    let has_command = matches!(state, State::At(_));
+    let sql = "UPDATE sagas
+                  SET state = $2, since = now(), attempts = 0, stuck = false,
+                      due_at = CASE WHEN $3 THEN now() END
+                WHERE id = $1";
+    let update = query(sql).bind(id).bind(state.to_string()).bind(has_command);
+    update.execute(&mut **tx).await?;
+    Ok(())
+}
+
+pub async fn progress(db: &PgPool, id: Uuid) -> Result<Option<Progress>> {
+    let sql = "SELECT to_jsonb(state), stuck FROM sagas WHERE id = $1";
+    let row = query_as(sql).bind(id).fetch_optional(db).await?;
+    Ok(row.map(|(Json(state), is_stuck)| Progress { state, is_stuck }))
+}

@@ -1,0 +1,19 @@
+//! An invoice cannot be taken back and is never refused, so it follows the pivot.
+
+use anyhow::Result;
+use sqlx::{PgTransaction, query};
+use uuid::Uuid;
+
+use crate::step::Outcome;
+
+pub const SCHEMA: &str = "
+CREATE TABLE invoices (
+    number  bigint GENERATED ALWAYS AS IDENTITY PRIMARY KEY,
+    payment uuid NOT NULL
+)";
+
+pub async fn issue(tx: &mut PgTransaction<'_>, payment: Uuid) -> Result<Outcome> {
+    let sql = "INSERT INTO invoices (payment) VALUES ($1)";
+    query(sql).bind(payment).execute(&mut **tx).await?;
+    Ok(Outcome::Succeeded)
+}

@@ -1,0 +1,152 @@
+//! What the listings promise beyond the tests for ports.
+
+use listings::{inventory::stock, order::saga, relay};
+use serde_json::Value;
+use sqlx::{PgPool, postgres::PgPoolOptions};
+use tercet_testbed::kafka;
+
+use crate::process::request;
+use crate::shop::{Order, VISA};
+use crate::world::{Network, World};
+
+#[tokio::test]
+async fn orders_of_a_sale_wait_without_stock_or_budget() {
+    let w = World::new().await;
+    for _ in 0..50 {
+        w.call(&Order::of(1, "mug").place()).await;
+    }
+    let last = w.place(Order::of(1, "mug"), "Confirmed").await;
+    w.network.set(Network::LosesOutcomes);
+    for _ in 0..51 {
+        w.call(&request("saga")).await;
+        w.sql("UPDATE sagas SET due_at = due_at + interval '1 h'")
+            .await;
+    }
+    assert_eq!(w.count("reservations").await, 50);
+
+    // After an hour, the others have ended.
+    w.make_overdue().await;
+    w.sql("UPDATE sagas SET due_at = NULL").await;
+    w.steps(2).await;
+    w.network.set(Network::Reliable);
+    w.finish_sagas().await;
+    assert_eq!(w.state(&last).await, "Confirmed");
+}
+
+#[tokio::test]
+async fn relay_has_no_transaction_while_it_sends() {
+    let w = World::new().await;
+    w.place(Order::paid_by(VISA), "Confirmed").await;
+    let _sending = w.hold(&request("relay"), "relay.sent").await;
+    let open =
+        "pg_stat_activity WHERE datname = current_database() AND state = 'idle in transaction'";
+    assert_eq!(w.count(open).await, 0);
+}
+
+#[tokio::test]
+async fn event_names_its_order_and_not_the_card() {
+    let w = World::new().await;
+    let order = w.place(Order::paid_by(VISA), "Confirmed").await;
+    w.judge().await;
+    for record in kafka::read_all(&w.topic).await {
+        let event: Value = serde_json::from_slice(&record.payload).unwrap();
+        assert_eq!(event["aggregate"], order.id);
+        assert!(!event.to_string().contains(VISA), "{event}");
+    }
+}
+
+#[tokio::test]
+async fn refusal_leaves_nothing_that_it_has_written() {
+    let w = World::new().await;
+    let write_in_each_reserve = "
+        CREATE FUNCTION write() RETURNS trigger LANGUAGE plpgsql
+            AS 'BEGIN INSERT INTO points VALUES (gen_random_uuid(), 1); RETURN NULL; END';
+        CREATE TRIGGER write BEFORE UPDATE ON stock EXECUTE FUNCTION write()";
+    w.sql(write_in_each_reserve).await;
+    assert_eq!(w.execute(&Order::of(1, "teapot"), "reserve").await, true);
+    assert_eq!(w.execute(&Order::of(500, "teapot"), "reserve").await, false);
+    assert_eq!(w.points().await, 1);
+}
+
+#[tokio::test]
+async fn saga_that_lacks_a_newer_field_finishes() {
+    let w = World::new().await;
+    w.place(Order::paid_by(VISA), "Confirmed").await;
+    w.sql("UPDATE sagas SET data = data - 'customer'").await;
+    w.judge().await;
+}
+
+#[tokio::test]
+async fn step_after_the_pivot_backs_off_and_becomes_stuck() {
+    let w = World::new().await;
+    let order = w.place(Order::paid_by(VISA), "Confirmed").await;
+    w.steps(3).await;
+    w.network.set(Network::LosesOutcomes);
+    for seconds in [2, 4, 8, 16, 32, 60, 60] {
+        let before = w.select("now()").await;
+        w.steps(1).await;
+        let before = before.as_str().unwrap();
+        let set_at = format!("due_at - interval '{seconds} s'");
+        let paused = format!("sagas WHERE NOT stuck AND {set_at} BETWEEN '{before}' AND now()");
+        assert_eq!(w.count(&paused).await, 1, "{seconds} s");
+    }
+
+    w.make_overdue().await;
+    w.steps(1).await;
+    assert_eq!(w.state(&order).await, "invoice");
+    assert_eq!(w.select("stuck FROM sagas").await, true);
+
+    w.network.set(Network::Reliable);
+    w.judge().await;
+    assert_eq!(w.select("stuck FROM sagas").await, false);
+    assert_eq!(w.count("invoices").await, 1);
+}
+
+/// Table rows and index entries. `db` has one connection.
+async fn rows_read(db: &PgPool) -> i64 {
+    sqlx::raw_sql("SELECT pg_stat_force_next_flush()")
+        .execute(db)
+        .await
+        .unwrap();
+    let sql = "SELECT ((SELECT sum(seq_tup_read) FROM pg_stat_user_tables)
+                     + (SELECT sum(idx_tup_read) FROM pg_stat_user_indexes))::bigint";
+    sqlx::query_scalar(sql).fetch_one(db).await.unwrap()
+}
+
+#[tokio::test]
+async fn polls_read_few_rows_of_large_tables() {
+    let w = World::new().await;
+    let fill = "
+        CREATE TABLE ids AS SELECT gen_random_uuid() AS id, n FROM generate_series(1, 40000) AS n;
+        INSERT INTO outbox (aggregate, version, name, payload, traceparent) SELECT id, 1, '', '{}', '' FROM ids;
+        INSERT INTO reservations SELECT id, 'mug', 1 FROM ids;
+        INSERT INTO sagas (id, data, traceparent, state, since)
+        SELECT id, '{}', '', 'reserve', CASE WHEN n % 2 = 0 THEN now() END FROM ids;
+        DROP TABLE ids";
+    w.sql(fill).await;
+    let db = PgPoolOptions::new()
+        .max_connections(1)
+        .connect(w.database.url())
+        .await
+        .unwrap();
+
+    // Without statistics, and with them.
+    for _ in 0..2 {
+        let before = rows_read(&db).await;
+        relay::pass(&db, |_| async { Ok(()) }).await.unwrap();
+        saga::pass(&db, |_| async { Ok(()) }).await.unwrap();
+        stock::sweep(&db).await.unwrap();
+        let read = rows_read(&db).await - before;
+        eprintln!("three polls read {read} rows");
+        assert!((1..100).contains(&read));
+        w.sql("ANALYZE").await;
+    }
+}
+
+#[test]
+fn each_program_can_be_spawned() {
+    fn can_be_spawned(_: impl Future + Send + 'static) {}
+    can_be_spawned(listings::order::run());
+    can_be_spawned(listings::payment::run());
+    can_be_spawned(listings::inventory::run());
+}

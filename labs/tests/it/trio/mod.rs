@@ -1,0 +1,219 @@
+//! The three programs together, over gRPC and Kafka.
+
+mod system;
+
+use std::{collections::BTreeSet, process::Stdio};
+
+use listings::proto::{OrderId, OrderStatus, PlaceOrderRequest};
+use tercet_testbed::local::{LocalJaeger, LocalPostgres, PostgresOptions};
+use tokio::process::Command;
+use tonic::Code;
+
+use self::system::{PROGRAMS, Trio, addresses, get, order_of};
+use crate::process::build_folder;
+use crate::rules::crash_points;
+use crate::shop::{DECLINED, VISA};
+
+/// A teapot's reservation expires immediately, and cannot be sold even if the sweeper is late.
+const EXPIRE_TEAPOTS: &str = "
+    CREATE FUNCTION expire() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN
+        IF NEW.state = 'COMMITTED' THEN RAISE 'wait for the sweeper'; END IF;
+        NEW.expires_at = now();
+        RETURN NEW;
+    END $$;
+    CREATE TRIGGER expire BEFORE INSERT OR UPDATE ON reservations
+    FOR EACH ROW WHEN (NEW.product = 'teapot') EXECUTE FUNCTION expire()";
+
+/// At each point, with an order that is confirmed, one that is declined, and one that is refunded.
+async fn crash_everywhere(program: &'static str, mut points: BTreeSet<String>) {
+    points.extend(crash_points(&[
+        program,
+        "relay.rs",
+        "consumer.rs",
+        "inbox.rs",
+    ]));
+    let trio = Trio::start(&[]).await;
+    trio.sql("inventory", EXPIRE_TEAPOTS).await;
+
+    for (point, round) in points.iter().zip(1..) {
+        trio.crashes.set(0);
+        trio.restart(program, point).await;
+        Box::pin(trio.hurried(async {
+            for (product, card) in [("mug", VISA), ("mug", DECLINED), ("teapot", VISA)] {
+                trio.place(order_of(product, card)).await;
+            }
+            trio.until(point, async || (trio.crashes.get() == 1).then_some(()))
+                .await;
+            assert_eq!(trio.judge().await, [round; 3], "after {point}");
+        }))
+        .await;
+    }
+    eprintln!(
+        "{program} was killed at {} points: {points:?}",
+        points.len()
+    );
+}
+
+#[tokio::test]
+#[ignore = "slow: make test-all"]
+async fn order_survives_a_crash_at_each_point() {
+    crash_everywhere("order", BTreeSet::new()).await;
+}
+
+#[tokio::test]
+#[ignore = "slow: make test-all"]
+async fn payment_survives_a_crash_at_each_point() {
+    let mut points = crash_points(&["guard.rs", "step.rs"]);
+    // Its only guarded step, the invoice, has no undo.
+    points.remove("guard.reversed");
+    crash_everywhere("payment", points).await;
+}
+
+#[tokio::test]
+#[ignore = "slow: make test-all"]
+async fn inventory_survives_a_crash_at_each_point() {
+    crash_everywhere("inventory", crash_points(&["guard.rs", "step.rs"])).await;
+}
+
+#[tokio::test]
+#[ignore = "slow: make test-all"]
+async fn each_order_of_a_sale_is_confirmed_or_refused_without_a_charge() {
+    let trio = Trio::start(&[]).await;
+    for _ in 0..1000 {
+        trio.place(order_of("teapot", "pm_sim_slow")).await;
+    }
+    for left in (0..1000).step_by(50).rev() {
+        let pending = trio
+            .count("inventory", "reservations WHERE state = 'PENDING'")
+            .await;
+        assert!(pending < 60, "{pending} reservations are ageing");
+        trio.until_count(
+            "order",
+            &format!("(SELECT FROM orders WHERE status = 'Placed' OFFSET {left}) AS more"),
+            0,
+        )
+        .await;
+    }
+    assert_eq!(trio.judge().await, [500, 500, 0]);
+}
+
+#[tokio::test]
+async fn stuck_order_with_unreadable_data_is_refunded_under_its_id() {
+    let trio = Trio::start(&[]).await;
+    trio.sql(
+        "inventory",
+        "ALTER TABLE reservations ADD CHECK (state <> 'COMMITTED')",
+    )
+    .await;
+    let order = order_of("mug", VISA);
+    let id = trio.place(order.clone()).await;
+    // The first is invalid, and the second reuses the key.
+    for cents in [0, 1] {
+        let answer = trio
+            .client()
+            .place_order(PlaceOrderRequest {
+                cents,
+                ..order.clone()
+            })
+            .await;
+        assert_eq!(answer.unwrap_err().code(), Code::InvalidArgument);
+    }
+
+    Box::pin(trio.hurried(async {
+        trio.until_count("order", "sagas WHERE state = 'ship'", 1)
+            .await;
+        trio.sql(
+            "order",
+            "UPDATE sagas SET data = '7', since = since - interval '1 h'",
+        )
+        .await;
+        trio.until_count("order", "sagas WHERE stuck", 1).await;
+        let progress = trio
+            .client()
+            .get_order(OrderId { id: id.clone() })
+            .await
+            .unwrap()
+            .into_inner();
+        assert_eq!(
+            (progress.status(), &*progress.step),
+            (OrderStatus::Stuck, "ship")
+        );
+
+        trio.sql("inventory", "UPDATE reservations SET expires_at = now()")
+            .await;
+        assert_eq!(trio.judge().await, [0, 0, 1]);
+    }))
+    .await;
+    assert_eq!(trio.books().await["refunds"][0]["idempotency_key"], id);
+}
+
+#[tokio::test]
+#[ignore = "needs jaeger: make test-all"]
+async fn jaeger_has_one_trace_of_an_order_across_grpc_and_kafka() {
+    let jaeger = LocalJaeger::start().await.unwrap();
+    let trio = Trio::start(&[("OTEL_EXPORTER_OTLP_ENDPOINT", jaeger.otlp_url())]).await;
+    trio.place(order_of("mug", VISA)).await;
+
+    let expected = [
+        "order /shop.Orders/PlaceOrder > order send",
+        "order send > inventory /shop.Inventory/Reserve",
+        "inventory /shop.Inventory/Reserve > inventory publish",
+        "inventory publish > order consume",
+        "order send > payment /shop.Payment/Charge",
+        "payment /shop.Payment/Charge > payment job",
+        "payment job > payment publish",
+        "payment publish > order consume",
+        "order send > payment /shop.Payment/Invoice",
+        "order consume > order publish",
+        "order publish > payment consume",
+    ];
+    let whole_trace = async || {
+        let found = get(format!("{}/api/traces?service=order", jaeger.query_url())).await;
+        let trace = &found["data"][0];
+        let spans = trace["spans"].as_array()?;
+        let name = |span: &serde_json::Value| {
+            let program = &trace["processes"][span["processID"].as_str()?]["serviceName"];
+            Some(format!(
+                "{} {}",
+                program.as_str()?,
+                span["operationName"].as_str()?
+            ))
+        };
+        let edges = spans.iter().filter_map(|child| {
+            let parent = spans
+                .iter()
+                .find(|it| it["spanID"] == child["references"][0]["spanID"])?;
+            Some(format!("{} > {}", name(parent)?, name(child)?))
+        });
+        let edges: BTreeSet<_> = edges.collect();
+        expected
+            .iter()
+            .all(|it| edges.contains(*it))
+            .then_some((spans.len(), edges))
+    };
+    let (spans, edges) = trio.until("one trace has all edges", whole_trace).await;
+    eprintln!("{spans} spans of {PROGRAMS:?}: {edges:#?}");
+}
+
+#[tokio::test]
+#[ignore = "slow: make test-all"]
+async fn demo_confirms_one_order_and_undoes_another() {
+    // The names of its databases are fixed, so it cannot share a server.
+    let postgres = LocalPostgres::start_with(PostgresOptions::default(), &["fsync=off"])
+        .await
+        .unwrap();
+    let mut demo = Command::new(build_folder().join("demo"));
+    demo.envs(addresses())
+        .env("POSTGRES_URL", postgres.url())
+        .stdin(Stdio::null());
+    let output = demo
+        .output()
+        .await
+        .expect("make listings builds the programs");
+    assert!(output.status.success(), "{output:?}");
+
+    let text = String::from_utf8_lossy(&output.stdout);
+    let places =
+        [VISA, "Confirmed", DECLINED, "Cancelled", "grpcurl"].map(|it| text.find(it).expect(&text));
+    assert!(places.is_sorted(), "{text}");
+}
