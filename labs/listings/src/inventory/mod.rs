@@ -7,7 +7,7 @@ pub mod stock;
 use anyhow::Result;
 use futures::future::join;
 use sqlx::PgPool;
-use tonic::{Request, service::Routes};
+use tonic::{Request, Status, service::Routes};
 
 use crate::grpc::{Answer, parse_id};
 use crate::proto::inventory_server::{Inventory, InventoryServer};
@@ -42,6 +42,10 @@ impl Inventory for Api {
     async fn reserve(&self, call: Request<ReserveRequest>) -> Answer<Ack> {
         let ReserveRequest { id, product, quantity } = call.into_inner();
         let id = parse_id(&id)?;
+        if quantity <= 0 {
+            return Err(Status::invalid_argument("quantity must be positive"));
+        }
+
         participant::execute(&self.db, id, Step::Reserve, async |tx| {
             stock::reserve(tx, id, &product, quantity).await
         })

@@ -107,6 +107,7 @@ where
 /// In a sale, orders wait here, where they hold no stock and use up no budget.
 /// Concurrent passes can each exceed the limit by one, which does no harm.
 async fn admit_next(db: &PgPool) -> Result<()> {
+    // With an order and a limit, the count uses the index even without statistics.
     let sql = "UPDATE sagas SET since = now(), due_at = now()
                 WHERE $1 > (SELECT count(*) FROM (
                             SELECT FROM sagas WHERE due_at IS NOT NULL AND NOT stuck

@@ -6,6 +6,7 @@ use std::{collections::BTreeSet, process::Stdio};
 
 use listings::proto::{OrderId, OrderStatus, PlaceOrderRequest};
 use tercet_testbed::local::{LocalJaeger, LocalPostgres, PostgresOptions};
+use tercet_testbed::short_or_long;
 use tokio::process::Command;
 use tonic::Code;
 
@@ -79,10 +80,20 @@ async fn inventory_survives_a_crash_at_each_point() {
 #[ignore = "slow: make test-all"]
 async fn each_order_of_a_sale_is_confirmed_or_refused_without_a_charge() {
     let trio = Trio::start(&[]).await;
-    for _ in 0..1000 {
+    let orders: i64 = short_or_long(150, 1000);
+    let half = orders / 2;
+    // The judge expects the same sum of both products.
+    let available = format!("CASE product WHEN 'teapot' THEN {half} ELSE 1500 - {half} END");
+    trio.sql(
+        "inventory",
+        &format!("UPDATE stock SET available = {available}"),
+    )
+    .await;
+
+    for _ in 0..orders {
         trio.place(order_of("teapot", "pm_sim_slow")).await;
     }
-    for left in (0..1000).step_by(50).rev() {
+    for left in (0..orders).rev().step_by(25) {
         let pending = trio
             .count("inventory", "reservations WHERE state = 'PENDING'")
             .await;
@@ -94,7 +105,7 @@ async fn each_order_of_a_sale_is_confirmed_or_refused_without_a_charge() {
         )
         .await;
     }
-    assert_eq!(trio.judge().await, [500, 500, 0]);
+    assert_eq!(trio.judge().await, [half, half, 0]);
 }
 
 #[tokio::test]
