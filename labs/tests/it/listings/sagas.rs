@@ -75,12 +75,13 @@ async fn lost_outcome_is_retried_or_undone() {
         let order = w.place(Order::paid_by(VISA), end).await;
         for _ in 0..steps {
             // A slow step takes nothing from the next one's budget.
-            w.make_overdue().await;
+            let slow = "UPDATE sagas SET since = now() - interval '1 h', due_at = now()";
+            w.sql(&format!("{slow} WHERE id = '{}'", order.id)).await;
             w.steps(1).await;
         }
         w.network.set(Network::LosesOutcomes);
         w.steps(1).await;
-        for expected in [state, overdue, overdue] {
+        for expected in [state, overdue, overdue, overdue] {
             w.steps(1).await;
             assert_eq!(w.state(&order).await, expected);
             w.make_overdue().await;
