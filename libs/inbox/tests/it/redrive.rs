@@ -38,13 +38,8 @@ async fn redriven_message_keeps_its_id_and_has_one_effect() {
         panic!("{letters:?}")
     };
     assert_eq!(first.envelope.ce_id(), Some(sent[0]));
-    let summaries = list_summaries(
-        &mut database.pool().acquire().await.unwrap(),
-        false,
-        None,
-        10,
-    )
-    .await;
+    let mut conn = database.pool().acquire().await.unwrap();
+    let summaries = list_summaries(&mut conn, false, None, 10).await;
     let summary = summaries.unwrap().remove(1).envelope;
     assert_eq!((summary.ce_id(), summary.payload.len()), (Some(sent[0]), 0));
 
@@ -68,7 +63,6 @@ async fn redriven_message_keeps_its_id_and_has_one_effect() {
     journal.handle(first.envelope.clone()).await.unwrap();
     assert_eq!(effects(database.pool()).await, ["a"]);
 
-    let mut conn = database.pool().acquire().await.unwrap();
     let open = list(&mut conn, false, None, 10).await.unwrap();
     assert_eq!(open, std::slice::from_ref(second));
     let all = list(&mut conn, true, Some(second.id), 10).await.unwrap();

@@ -233,7 +233,7 @@ async fn assert_nothing_outlasts_a_handler(bank: &Bank, url: &str) {
         SET app.tenant = 'a'; SET lock_timeout = 1234; SET search_path = public; SET ROLE order_service";
     let desk = bank
         .desk(no_errors(), |it| {
-            (it.pool_size, it.database_url) = (2, url.into())
+            (it.pool_size, it.database_url) = (2, url.into());
         })
         .await;
     complete::<Plain>(&desk, 4, MESS).await;
@@ -318,7 +318,7 @@ async fn limits_of_a_handler_and_its_statements_can_be_set() {
         );
         let desk = bank
             .desk(no_errors(), |it| {
-                (it.handler_timeout, it.statement_timeout) = limits
+                (it.handler_timeout, it.statement_timeout) = limits;
             })
             .await;
         let report = report(

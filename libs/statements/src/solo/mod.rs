@@ -194,7 +194,7 @@ impl Solo {
                 Err(error)
                     if is_retried(&error) && first.get_or_insert(began).elapsed() < limit =>
                 {
-                    conflict = Some(error)
+                    conflict = Some(error);
                 }
                 result => return result,
             }
