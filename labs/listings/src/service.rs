@@ -3,10 +3,10 @@
 
 use std::{env, net::SocketAddr, time::Duration};
 
-use anyhow::{Context, Result};
+use anyhow::{Context, Result, ensure};
 use futures::future::join;
 use rdkafka::ClientConfig;
-use sqlx::{PgPool, query_scalar, raw_sql};
+use sqlx::{PgPool, query, query_scalar, raw_sql};
 use tonic::service::Routes;
 use tracing::warn;
 
@@ -67,7 +67,7 @@ impl Service {
         let db = PgPool::connect(&variable("DATABASE_URL")?)
             .await
             .context("cannot connect to PostgreSQL: check DATABASE_URL")?;
-        create_tables(&db, schema).await?;
+        create_tables(&db, program.name, schema).await?;
 
         Ok(Self { db, program, kafka })
     }
@@ -107,13 +107,26 @@ impl Service {
 }
 
 /// Only in an empty database: the listings have no migrations.
-async fn create_tables(db: &PgPool, schema: &[&'static str]) -> Result<()> {
-    let sql = "SELECT to_regclass('outbox') IS NOT NULL";
-    if query_scalar(sql).fetch_one(db).await? {
+async fn create_tables(
+    db: &PgPool,
+    program: &str,
+    schema: &[&'static str],
+) -> Result<()> {
+    // Copies that start together take turns.
+    let mut tx = db.begin().await?;
+    query("SELECT pg_advisory_xact_lock(0)").execute(&mut *tx).await?;
+
+    let sql = "SELECT to_regclass('owner') IS NOT NULL";
+    if query_scalar(sql).fetch_one(&mut *tx).await? {
+        // Our relay would move another program's events to the wrong topic.
+        let owner: String =
+            query_scalar("SELECT program FROM owner").fetch_one(&mut *tx).await?;
+        ensure!(owner == program, "the database is {owner}'s: check DATABASE_URL");
         return Ok(());
     }
 
-    let mut tx = db.begin().await?;
+    let sql = "CREATE TABLE owner AS SELECT $1 AS program";
+    query(sql).bind(program).execute(&mut *tx).await?;
     for script in [&[outbox::SCHEMA, inbox::SCHEMA], schema].concat() {
         raw_sql(script).execute(&mut *tx).await?;
     }

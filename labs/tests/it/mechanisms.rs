@@ -5,7 +5,7 @@ use serde_json::Value;
 use sqlx::{PgPool, postgres::PgPoolOptions};
 use tercet_testbed::kafka;
 
-use crate::process::request;
+use crate::process::{ERROR, request};
 use crate::shop::{Order, VISA};
 use crate::world::{Network, World};
 
@@ -66,6 +66,32 @@ async fn refusal_leaves_nothing_that_it_has_written() {
     assert_eq!(w.execute(&Order::of(1, "teapot"), "reserve").await, true);
     assert_eq!(w.execute(&Order::of(500, "teapot"), "reserve").await, false);
     assert_eq!(w.points().await, 1);
+}
+
+#[tokio::test]
+async fn unknown_card_is_declined_unless_another_attempt_can_charge() {
+    let w = World::new().await;
+    let change_keys = "UPDATE payments SET round = round + 1";
+    let order = Order::paid_by("pm_card_mistyped");
+    assert_eq!(w.execute(&order, "charge").await, false);
+    w.sql(change_keys).await;
+    assert_eq!(w.execute(&order.with("card", VISA), "charge").await, ERROR);
+    assert_eq!(w.payment(&order).await.cents(), (0, 0));
+
+    let order = Order::paid_by("pm_card_mistyped");
+    let rejected = w.hold(&order.command("charge"), "processor.answered").await;
+    w.sql(change_keys).await;
+    assert_eq!(w.execute(&order.with("card", VISA), "charge").await, true);
+    assert_eq!(rejected.resume().await, ERROR);
+}
+
+#[tokio::test]
+async fn text_that_a_consumer_cannot_store_is_rejected() {
+    let w = World::new().await;
+    for field in ["customer", "product", "card"] {
+        let order = Order::paid_by(VISA).with(field, &"x".repeat(256));
+        assert_eq!(w.call(&order.place()).await, ERROR, "{field}");
+    }
 }
 
 #[tokio::test]

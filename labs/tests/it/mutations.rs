@@ -142,6 +142,11 @@ pub(crate) const BY_TEST: &[(&str, &[Mutation])] = &[
     ("mechanisms::refusal_leaves_nothing_that_it_has_written", &[
         ("refusal-rolls-back", "ROLLBACK TO step", "RELEASE step"),
     ]),
+    ("mechanisms::unknown_card_is_declined_unless_another_attempt_can_charge", &[
+        ("decline-invalid", "if is_invalid_request(&error)", "if false"),
+        ("decline-invalid", "undone = true WHERE id", "undone = false WHERE id"),
+        ("decline-invalid", "AND intent IS NULL", ""),
+    ]),
     ("mechanisms::saga_that_lacks_a_newer_field_finishes", &[
         ("default-fields", "#[serde(default)]", ""),
     ]),

@@ -3,8 +3,9 @@
 use sqlx::PgPool;
 use tonic::{Request, Response, Status};
 
+use super::orders::{Order, check_text};
 use super::plan::{End, State};
-use super::{idempotency::Keyed, orders::Order, place, saga};
+use super::{idempotency::Keyed, place, saga};
 use crate::grpc::{Answer, parse_id, unavailable};
 use crate::proto::orders_server::Orders;
 use crate::proto::{OrderId, OrderProgress, OrderStatus, PlaceOrderRequest};
@@ -21,12 +22,9 @@ impl Orders for Api {
     ) -> Answer<OrderId> {
         let PlaceOrderRequest { key, customer, product, quantity, card, cents } =
             call.into_inner();
-        if key.is_empty() {
-            return Err(Status::invalid_argument("key is required"));
-        }
         let order = Order { customer, product, quantity, card, cents };
-        order
-            .check()
+        check_text("key", &key)
+            .and(order.check())
             .map_err(|error| Status::invalid_argument(error.to_string()))?;
 
         match place(&self.db, &key, &order).await.map_err(unavailable)? {

@@ -17,6 +17,8 @@ CREATE TABLE orders (
     version bigint NOT NULL DEFAULT 1
 )";
 
+const TEXT_BYTES_MAX: usize = 255;
+
 /// Running sagas have stored this, so a field that is added later needs a default.
 /// What a new order must have belongs in `check`.
 #[derive(Default, Serialize, Deserialize)]
@@ -31,13 +33,21 @@ pub struct Order {
 
 impl Order {
     pub fn check(&self) -> Result<()> {
-        ensure!(!self.customer.is_empty(), "customer is required");
-        ensure!(!self.product.is_empty(), "product is required");
-        ensure!(!self.card.is_empty(), "card is required");
+        check_text("customer", &self.customer)?;
+        check_text("product", &self.product)?;
+        check_text("card", &self.card)?;
         ensure!(self.quantity > 0, "quantity must be positive");
         ensure!(self.cents > 0, "cents must be positive");
         Ok(())
     }
+}
+
+/// An event with a text that a consumer cannot store would block its partition.
+pub(super) fn check_text(field: &str, text: &str) -> Result<()> {
+    ensure!(!text.is_empty(), "{field} is required");
+    ensure!(text.len() <= TEXT_BYTES_MAX, "{field} exceeds {TEXT_BYTES_MAX} bytes");
+    ensure!(!text.contains('\0'), "{field} must not contain NUL");
+    Ok(())
 }
 
 pub async fn insert(

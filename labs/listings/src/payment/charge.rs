@@ -6,7 +6,7 @@ use sqlx::{PgPool, query, query_as, query_scalar};
 use tracing::info;
 use uuid::Uuid;
 
-use super::processor::{Call, Intent, IntentStatus, Processor};
+use super::processor::{Call, Intent, IntentStatus, Processor, is_invalid_request};
 
 pub const SCHEMA: &str = "
 CREATE TABLE payments (
@@ -22,7 +22,7 @@ pub enum Charge {
     Declined,
     /// A confirm may still be on its way. Call again, as after an error.
     Open,
-    /// The refund came first.
+    /// A refund or `decline` came first.
     Undone,
 }
 
@@ -33,8 +33,14 @@ pub async fn charge(
     card: &str,
     cents: i64,
 ) -> Result<Charge> {
-    let Some(intent) = saved_intent(db, processor, id, card, cents).await? else {
-        return Ok(Charge::Undone);
+    let intent = match saved_intent(db, processor, id, card, cents).await {
+        Ok(Some(intent)) => intent,
+        Ok(None) => return Ok(Charge::Undone),
+        Err(error) if is_invalid_request(&error) => {
+            info!("the processor has rejected the payment: {error:#}");
+            return decline(db, id).await;
+        }
+        Err(error) => return Err(error),
     };
 
     // No customer is here to answer a bank's challenge, so that is a decline.
@@ -88,4 +94,13 @@ async fn saved_intent(
     let sql = "UPDATE payments SET intent = coalesce(intent, $2)
                 WHERE id = $1 AND NOT undone RETURNING intent";
     Ok(query_scalar(sql).bind(id).bind(created.id).fetch_optional(db).await?)
+}
+
+/// A declined charge gets no undo, so no other attempt may have or save an intent.
+async fn decline(db: &PgPool, id: Uuid) -> Result<Charge> {
+    let sql = "UPDATE payments SET undone = true WHERE id = $1 AND intent IS NULL";
+    match query(sql).bind(id).execute(db).await?.rows_affected() {
+        0 => Ok(Charge::Open),
+        _ => Ok(Charge::Declined),
+    }
 }

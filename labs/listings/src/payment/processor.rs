@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use anyhow::{Result, ensure};
-use reqwest::{Client, RequestBuilder, Response};
+use anyhow::{Context, Error, Result};
+use reqwest::{Client, RequestBuilder, Response, StatusCode};
 use serde::{Deserialize, de::DeserializeOwned};
 use serde_json::Value;
 use sqlx::{PgPool, query, query_scalar};
@@ -94,16 +94,16 @@ impl Processor {
         crash_point("processor.answered");
 
         // A key with a stored error can never succeed, so the retry needs another.
-        let status = response.status();
+        let status = response.error_for_status_ref().map(drop);
         let is_replayed = response.headers().contains_key("Idempotent-Replayed");
-        if is_replayed && !status.is_success() {
+        if is_replayed && status.is_err() {
             let sql = "UPDATE payments SET round = $2 + 1
                         WHERE id = $1 AND round = $2";
             query(sql).bind(payment).bind(round).execute(db).await?;
         }
 
         let body: Value = response.json().await?;
-        ensure!(status.is_success(), "{status}: {}", body["error"]["message"]);
+        status.with_context(|| body["error"]["message"].to_string())?;
         Ok(body)
     }
 
@@ -111,4 +111,10 @@ impl Processor {
         let request = request.header("Stripe-Version", "2026-08-26.dahlia");
         Ok(request.bearer_auth(&self.secret).send().await?)
     }
+}
+
+/// Whether the request itself is wrong, as with an unknown card or a tiny amount.
+pub(super) fn is_invalid_request(error: &Error) -> bool {
+    let status = error.downcast_ref().and_then(reqwest::Error::status);
+    status == Some(StatusCode::BAD_REQUEST)
 }

@@ -6,7 +6,7 @@ use std::{collections::BTreeSet, process::Stdio};
 
 use listings::proto::{OrderId, OrderStatus, PlaceOrderRequest};
 use tercet_testbed::local::{LocalJaeger, LocalPostgres, PostgresOptions};
-use tercet_testbed::short_or_long;
+use tercet_testbed::{kafka, postgres::TestDatabase, short_or_long};
 use tokio::process::Command;
 use tonic::Code;
 
@@ -156,6 +156,31 @@ async fn stuck_order_with_unreadable_data_is_refunded_under_its_id() {
     }))
     .await;
     assert_eq!(trio.books().await["refunds"][0]["idempotency_key"], id);
+}
+
+#[tokio::test]
+async fn database_is_shared_by_copies_and_not_by_programs() {
+    let database = Box::pin(TestDatabase::from_sql("listings", &[])).await;
+    // A program that has its tables stops at the invalid address.
+    let error_of = async |program| {
+        let mut command = Command::new(build_folder().join(program));
+        command
+            .env("DATABASE_URL", database.url())
+            .env("KAFKA_BROKERS", kafka::brokers())
+            .env("INVENTORY_ADDR", "invalid");
+        let output = command
+            .output()
+            .await
+            .expect("make listings builds the programs");
+        String::from_utf8(output.stderr).unwrap()
+    };
+
+    let (first, second) = tokio::join!(error_of("order"), error_of("order"));
+    for error in [first, second] {
+        assert!(error.contains("must be IP:PORT"), "{error}");
+    }
+    let error = error_of("inventory").await;
+    assert!(error.contains("the database is order's"), "{error}");
 }
 
 #[tokio::test]
