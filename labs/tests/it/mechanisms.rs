@@ -103,6 +103,21 @@ async fn saga_that_lacks_a_newer_field_finishes() {
 }
 
 #[tokio::test]
+async fn saga_at_an_unknown_step_holds_up_no_other() {
+    let w = World::new().await;
+    w.place(Order::paid_by(VISA), "Confirmed").await;
+    w.sql("UPDATE sagas SET state = 'book'").await;
+    let other = w.place(Order::paid_by(VISA), "Confirmed").await;
+    w.steps(12).await;
+    assert_eq!(w.state(&other).await, "Confirmed");
+    assert_eq!(w.count("sagas WHERE stuck").await, 1);
+
+    w.sql("UPDATE sagas SET state = 'reserve' WHERE stuck")
+        .await;
+    w.judge().await;
+}
+
+#[tokio::test]
 async fn step_after_the_pivot_backs_off_and_becomes_stuck() {
     let w = World::new().await;
     let order = w.place(Order::paid_by(VISA), "Confirmed").await;

@@ -60,7 +60,11 @@ async fn handle_reply(db: &PgPool, event: Event) -> Result<()> {
     if event.name != Reply::EVENT {
         return Ok(());
     }
-    let reply = serde_json::from_value(event.payload)?;
+    // A newer program's step must not block the topic. Its saga will ask again.
+    let Ok(reply) = serde_json::from_value(event.payload) else {
+        tracing::warn!(%event.id, "skipping a reply that cannot be read");
+        return Ok(());
+    };
     inbox::once(db, "saga", event.id, async |tx| advance(tx, reply).await).await
 }
 

@@ -77,7 +77,10 @@ where
     admit_next(db).await?;
 
     let mut tx = db.begin().await?;
-    let Some(timer) = lock_due_timer(&mut tx).await? else { return Ok(Pass::Idle) };
+    let Some(timer) = lock_due_timer(&mut tx).await? else {
+        tx.commit().await?;
+        return Ok(Pass::Idle);
+    };
     let Command { saga, step, .. } = timer.command;
 
     if timer.is_overdue {
@@ -127,17 +130,27 @@ async fn lock_due_timer(tx: &mut PgTransaction<'_>) -> Result<Option<Timer>> {
         return Ok(None);
     };
 
-    let Json(step) = row.try_get("step")?;
+    let saga = row.try_get("id")?;
+    let Ok(Json(step)) = row.try_get("step") else {
+        set_aside(tx, saga).await?;
+        return Ok(None);
+    };
     Ok(Some(Timer {
-        command: Command {
-            saga: row.try_get("id")?,
-            step,
-            data: row.try_get("data")?,
-        },
+        command: Command { saga, step, data: row.try_get("data")? },
         traceparent: row.try_get("traceparent")?,
         attempts: row.try_get("attempts")?,
         is_overdue: row.try_get("is_overdue")?,
     }))
+}
+
+/// After a rollback, a saga can be at a step that only the newer program has. If
+/// its timer stayed the first one, it would hold up all others.
+async fn set_aside(tx: &mut PgTransaction<'_>, saga: Uuid) -> Result<()> {
+    error!(%saga, "saga is STUCK: deploy the program that has its step");
+    let sql = "UPDATE sagas SET stuck = true, due_at = now() + interval '1 minute'
+                WHERE id = $1";
+    query(sql).bind(saga).execute(&mut **tx).await?;
+    Ok(())
 }
 
 async fn schedule_retry(tx: &mut PgTransaction<'_>, timer: &Timer) -> Result<()> {

@@ -109,6 +109,16 @@ async fn each_order_of_a_sale_is_confirmed_or_refused_without_a_charge() {
 }
 
 #[tokio::test]
+async fn reply_for_an_unknown_step_holds_up_no_other() {
+    let trio = Trio::start(&[]).await;
+    let replies = r#"INSERT INTO outbox (aggregate, version, name, payload, traceparent)
+        SELECT n, 1, 'Reply', '{"step": "book"}', '' FROM generate_series(1, 20) AS n"#;
+    trio.sql("inventory", replies).await;
+    trio.place(order_of("mug", VISA)).await;
+    assert_eq!(trio.judge().await, [1, 0, 0]);
+}
+
+#[tokio::test]
 async fn stuck_order_with_unreadable_data_is_refunded_under_its_id() {
     let trio = Trio::start(&[]).await;
     trio.sql(
