@@ -88,7 +88,8 @@ impl<S: Saga> TransitionBuilder<'_, S> {
 
     /// When a command that was sent once is sent again.
     pub(crate) fn first_due(&self, step: &Step<S>) -> OffsetDateTime {
-        let first = later(self.instance.step_since, self.definition.timing().first_try);
+        let wait = self.definition.first_try(step, self.instance.direction);
+        let first = later(self.instance.step_since, wait);
         first.min(self.deadline(step))
     }
 

@@ -147,6 +147,15 @@ impl<S: Saga> Definition<S> {
                 .is_some_and(|(_, step)| step.wait_max.is_some() || step.is_delay())
     }
 
+    /// Only a repeated command learns that it is queued, so that must happen within a short budget too.
+    pub(crate) fn first_try(&self, step: &Step<S>, direction: Direction) -> Duration {
+        if self.rules.outlasts_rejections {
+            self.timing.first_try.min(self.budget(step, direction) / 2)
+        } else {
+            self.timing.first_try
+        }
+    }
+
     /// Whether a transition at `now` depends on [`Saved::left_out`](crate::Saved::left_out) or
     /// [`Saved::blocked`](crate::Saved::blocked). Otherwise an engine need not read the saga's timeline.
     pub fn needs_timeline<D>(&self, saga: &Instance<D>, now: OffsetDateTime) -> bool {

@@ -68,6 +68,7 @@ impl<S: Saga> Outstanding<'_, S> {
         if self.next.now >= self.next.end_of(delay) {
             // A restore during the sleep leaves no late timer.
             self.suspect_restore();
+            self.next.clear_stuck("the delay has ended");
             self.next.log(
                 Entry::StepSucceeded,
                 format!("{} has passed", self.step.name),

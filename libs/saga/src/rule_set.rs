@@ -48,7 +48,8 @@ impl Rules {
     /// **A saga that may come from a backup does not undo what it has finished in the lost time.** It gives a step up
     /// only if its participant has just acked it without an outcome. Until then it is marked as stuck, and keeps
     /// sending. A saga cannot distinguish a restore from downtime. So this holds for each one that was resumed or
-    /// retried, whose timer was more than ten seconds late, or that has slept to its limit.
+    /// retried, whose timer was more than ten seconds late, that has slept to its limit or through a delay, or whose
+    /// command was rejected.
     ///
     /// **No default cuts short a budget that a [step](crate::Step::budget) or the [`Timing`](crate::Timing) states.**
     /// Such a step is outside the default [common budget](crate::Saga::budget_before_pivot), and the default

@@ -9,7 +9,7 @@ use tercet_saga::{Failure, Notice, Rules, Verdict};
 use tercet_saga_postgres::{BoxError, OutcomeEvent};
 use uuid::Uuid;
 
-use crate::action::Results;
+use crate::{action::Results, error::ErrorKind};
 
 /// In a `StepRefused` whose step needs its undo all the same, and in the detail of its failure.
 pub(crate) const IS_RESULT_UNKNOWN: &str = "isResultUnknown";
@@ -172,9 +172,8 @@ impl Reply {
     /// An error in place of a reply that could never be saved.
     pub(crate) fn storable(self) -> crate::Result<Self> {
         if has_nul(&self.to_event().1) {
-            return Err(
-                "its reply contains the character NUL, which PostgreSQL cannot store".into(),
-            );
+            return Err(ErrorKind::Invalid
+                .error("its reply contains the character NUL, which PostgreSQL cannot store"));
         }
         Ok(self)
     }

@@ -14,7 +14,7 @@ use tercet_participant::Direction;
 use tercet_saga::{
     COMMAND_REJECTED, Class, Definition, DefinitionId, STEP_LEFT_OUT, Saga, lost_fields,
 };
-use tercet_saga_postgres::Engine;
+use tercet_saga_postgres::{Engine, admin::SagaView};
 use uuid::Uuid;
 
 use crate::{command::Command, error::Result, participant::Named};
@@ -62,6 +62,7 @@ type Panicked = HashSet<(&'static str, u32, &'static str)>;
 /// A definition, without its types.
 pub(crate) trait Kind: Send + Sync {
     fn id(&self) -> DefinitionId;
+    fn has_step(&self, name: &str) -> bool;
     fn gaps(&self, saga: &PgRow, program: &Program, panicked: &mut Panicked)
     -> Result<Vec<String>>;
 }
@@ -72,7 +73,23 @@ pub(crate) struct Program {
     pub(crate) handlers: HashMap<&'static str, Option<Vec<Named>>>,
 }
 
+impl fmt::Debug for Program {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Program").finish_non_exhaustive()
+    }
+}
+
 impl Program {
+    /// False for a saga whose definition it does not have.
+    pub(crate) fn lacks_step(&self, saga: &SagaView, step: &str) -> bool {
+        self.kinds.iter().any(|kind| {
+            let id = kind.id();
+            id.kind == saga.kind
+                && i32::try_from(id.version) == Ok(saga.definition_version)
+                && !kind.has_step(step)
+        })
+    }
+
     /// Also returns the commands that were rejected before, and that this program finds no gap for.
     pub(crate) async fn check(
         &self,
@@ -190,6 +207,10 @@ impl<S: Saga<Command = Command>> Kind for Definition<S> {
         Definition::id(self)
     }
 
+    fn has_step(&self, name: &str) -> bool {
+        self.steps().iter().any(|it| it.name() == name)
+    }
+
     fn gaps(
         &self,
         saga: &PgRow,
@@ -203,13 +224,14 @@ impl<S: Saga<Command = Command>> Kind for Definition<S> {
             serde_json::Result::Ok((
                 S::Data::deserialize(&at_start)?,
                 S::Data::deserialize(current)?,
-                lost_fields::<S>(current)?,
+                [lost_fields::<S>(&at_start)?, lost_fields::<S>(current)?],
             ))
         };
         let (at_start, current, lost) = match read() {
             Ok(read) => read,
             Err(why) => return Ok(vec![format!("its data cannot be read: {why}")]),
         };
+        let lost: HashSet<_> = lost.into_iter().flatten().collect();
         let advice = "read it with #[serde(alias)], or name it in DROPPED_FIELDS";
         let mut gaps: Vec<_> = lost
             .iter()

@@ -1,6 +1,6 @@
 //! What a program does with a service that has started.
 
-use std::{net::SocketAddr, time::Duration};
+use std::{net::SocketAddr, sync::Arc, time::Duration};
 
 use futures::TryFutureExt as _;
 use serde::Serialize;
@@ -26,6 +26,7 @@ use uuid::Uuid;
 
 use crate::{
     action::{Action, Outcome},
+    deployment::Program,
     error::{ErrorKind, Result},
     participant::{Decided, Decision, Host, early},
     report::Report,
@@ -56,6 +57,7 @@ pub struct Running {
     engine: Engine,
     host: Host,
     cancels: Host,
+    program: Arc<Program>,
     starts: Starts,
 }
 
@@ -67,6 +69,7 @@ impl Running {
         db: PgPool,
         engine: Engine,
         host: Host,
+        program: Program,
     ) -> Self {
         let log = |error: &Ended| tracing::error!(error = chain(error), "service failed");
         let (grpc_addr, solo, begun) = (application.grpc_addr, host.solo.clone(), shutdown.begun());
@@ -85,6 +88,7 @@ impl Running {
             shutdown,
             db,
             starts: Starts::new(engine.clone(), host.for_other_work()),
+            program: Arc::new(program),
             cancels: host.for_other_work(),
             engine,
             host,
@@ -232,15 +236,25 @@ impl Running {
     /// before the step waits is kept for it, and the first decision counts. A refusal before the pivot runs the step's undo.
     ///
     /// # Errors
-    /// [`ErrorKind::NotFound`], or the database is unavailable. Repeat the call then.
+    /// [`ErrorKind::NotFound`], or the database is unavailable: repeat the call then. [`ErrorKind::Invalid`] if the saga
+    /// has no such step, or another service has its handler.
     pub async fn decide_step<A, R: Serialize>(
         &self,
         subject_id: Uuid,
         step: Action<A, R>,
         outcome: Outcome<R>,
     ) -> Result<Decided> {
+        let (program, name) = (Arc::clone(&self.program), step.participant);
+        if !matches!(program.handlers.get(name), Some(Some(_))) {
+            let text = format!(
+                "decide {} at the service {name}, which has its handler",
+                step.step
+            );
+            return Err(ErrorKind::Invalid.error(text));
+        }
         let (host, step, reply) = (self.host.clone(), step.step, outcome.into_reply()?);
-        let decide = Box::pin(async move { early::decide(&host, subject_id, step, reply).await });
+        let decide =
+            Box::pin(async move { early::decide(&host, &program, subject_id, step, reply).await });
         owned(decide).await?
     }
 

@@ -86,8 +86,7 @@ CREATE TABLE tercet_decisions (
     guarded_step text,  -- null until its command waits
     reply        jsonb, -- null until it is decided
     created_at   timestamptz NOT NULL DEFAULT now(),
-    late_reply   jsonb, -- the latest that came after the first, perhaps for the subject's next saga
-    late_at      timestamptz,
+    late         jsonb[], -- the times and replies of those after the first, perhaps for the subject's next saga
     PRIMARY KEY (subject_id, step)
 );
 CREATE INDEX ON tercet_decisions (saga_id);";

@@ -134,7 +134,14 @@ pub(crate) async fn start(mut service: Service) -> Result<Running> {
     }
     retention::spawn(&mut startup, &pool, config.retention, kinds, !consumes);
     let application = startup.serve(grpc)?;
-    Ok(Running::new(application, shutdown, db, engine, host))
+    Ok(Running::new(
+        application,
+        shutdown,
+        db,
+        engine,
+        host,
+        service.program(),
+    ))
 }
 
 /// Before the workers stop, so that the relay still publishes their replies.

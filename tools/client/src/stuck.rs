@@ -3,7 +3,7 @@
 use std::fmt::Display;
 
 use tercet_order_model::saga::StepInfo;
-use tercet_saga::{CALL_QUEUED, COMMAND_REJECTED, NO_ACK, RESTORED, TIME_IS_UP};
+use tercet_saga::{CALL_QUEUED, COMMAND_REJECTED, DELAY, NO_ACK, RESTORED, TIME_IS_UP};
 
 #[doc(hidden)]
 pub use crate::compat::stuck::*;
@@ -143,6 +143,9 @@ impl<'a> Stuck<'a> {
             (COMMAND_REJECTED, _) => format!(
                 "{program} rejects the command: its log and `tercet saga show {id}` say why; if a deployment has \
                  changed the handler or its argument, roll it back or deploy a fix; {continues}"
+            ),
+            (TIME_IS_UP, Some(DELAY)) => format!(
+                "the step after its delay fails: fix the error that `tercet saga show {id}` names; {continues}"
             ),
             (TIME_IS_UP, Some(awaited)) if !self.can_compensate && !self.is_backward => format!(
                 "{program} still waits for {awaited}, and this step cannot be undone: find out its result and \

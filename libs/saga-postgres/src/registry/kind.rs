@@ -27,6 +27,8 @@ pub(crate) trait Kind: Send + Sync {
 
     fn timing(&self) -> &Timing;
 
+    fn is_delay(&self, step: &str) -> bool;
+
     fn needs_timeline(&self, row: &SagaRow) -> bool;
 
     /// [`Saga::LONG_WAITS`](tercet_saga::Saga::LONG_WAITS).

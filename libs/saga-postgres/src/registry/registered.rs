@@ -183,6 +183,11 @@ impl<S: Saga, P: Participants<S>> Kind for Registered<S, P> {
         self.definition.timing()
     }
 
+    fn is_delay(&self, step: &str) -> bool {
+        let mut steps = self.definition.steps().iter();
+        steps.any(|it| it.name() == step && it.is_delay())
+    }
+
     fn needs_timeline(&self, row: &SagaRow) -> bool {
         let state = row.state.as_ref();
         state.is_ok_and(|state| self.definition.needs_timeline(&state.instance, row.now))

@@ -1,13 +1,15 @@
 //! Sagas that cannot be run here: the row is corrupt, or was started by steps that this program does not
-//! have. Each is marked with the reason, alone, and continues once it can be run.
+//! have, or the step after its delay fails. Each is marked with the reason, alone, and continues once it can be run.
 
 use std::time::Duration;
 
 use sqlx::PgPool;
 use tercet_crash_point::commit;
-use tercet_error_chain::chain;
+use tercet_error_chain::{chain, redact};
+use tercet_saga::TIME_IS_UP;
 use uuid::Uuid;
 
+use super::run::RETRY_FAILED_AFTER;
 use crate::{
     error::Error,
     participants::OnCommit,
@@ -23,9 +25,13 @@ pub(super) async fn quarantine(pool: &PgPool, registry: &Registry, saga_id: Uuid
     let (reason, retry_after) = match why {
         // It stays due: a program that has its steps finds it immediately, and no other reads it.
         Error::UnknownDefinition { .. } => (UNKNOWN_DEFINITION, None),
+        Error::Local { .. } | Error::Panicked { .. } => (TIME_IS_UP, Some(RETRY_FAILED_AFTER)),
         _ => (CORRUPT_ROW, Some(RETRY_AFTER)),
     };
-    let detail = chain(why);
+    let detail = match why {
+        Error::Local { .. } => redact(&chain(why)),
+        _ => chain(why),
+    };
     let marked = async {
         let mut tx = pool.begin().await?;
         let mark = async {

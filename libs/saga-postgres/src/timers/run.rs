@@ -22,6 +22,7 @@ use uuid::Uuid;
 
 use super::{quarantine::quarantine, state::Timers};
 use crate::{
+    admin,
     error::Error,
     registry::AfterCommit,
     store::{self, Lease, Rival, SagaRow},
@@ -29,7 +30,7 @@ use crate::{
 };
 
 /// When a saga whose step failed is tried again.
-const RETRY_FAILED_AFTER: Duration = Duration::from_secs(5);
+pub(super) const RETRY_FAILED_AFTER: Duration = Duration::from_secs(5);
 
 /// When the timer of a paused saga is looked at again.
 const PAUSE: Duration = Duration::from_secs(20);
@@ -106,11 +107,22 @@ impl Timers {
     }
 
     async fn set_aside(&self, saga_id: Uuid, error: &Error) {
-        if error.is_about_the_row() {
+        // A delay has no budget whose end would report that the next step keeps failing.
+        let is_in_code = matches!(error, Error::Local { .. } | Error::Panicked { .. });
+        if error.is_about_the_row() || (is_in_code && self.is_at_delay(saga_id).await) {
             return self.quarantine(saga_id, error).await;
         }
         tracing::error!(tercet.saga.id = %saga_id, error = %chain(error), "saga step failed");
         self.tasks.liveness.watch(self.postpone(saga_id)).await;
+    }
+
+    async fn is_at_delay(&self, saga_id: Uuid) -> bool {
+        let find = async { admin::find(&mut *self.pool.acquire().await?, saga_id).await };
+        let Ok(Some(saga)) = self.tasks.liveness.watch(find).await else {
+            return false;
+        };
+        let mut kinds = self.registry().kinds();
+        kinds.any(|it| it.definition().kind == saga.kind && it.is_delay(&saga.step))
     }
 
     /// One transaction for these sagas.

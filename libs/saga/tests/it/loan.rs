@@ -180,6 +180,17 @@ fn time_in_the_queue_spends_no_budget() {
 }
 
 #[test]
+fn saga_learns_of_the_queue_within_a_short_budget() {
+    let timing = Timing {
+        first_try: BUDGET,
+        ..Timing::default()
+    };
+    let mut saga = Dialogue::start_with::<Loan>(false, timing);
+    saga.asks_step("score").timer_fires().asks_step("score");
+    assert_eq!(saga.answer(queued()).instance().status, Status::Running);
+}
+
+#[test]
 fn step_after_a_queued_or_rejected_one_has_its_budget() {
     for saga in [
         at("score").answer(queued()),

@@ -19,6 +19,7 @@ use uuid::Uuid;
 use super::{decision::Decision, host::Host};
 use crate::{
     command::{IS_RESULT_UNKNOWN, Reply},
+    deployment::Program,
     error::{ErrorKind, Result},
 };
 
@@ -28,9 +29,10 @@ const KEEP: &str = "
         ON CONFLICT (subject_id, step) DO UPDATE
        SET reply = CASE WHEN it.saga_id <> $3 THEN $4 ELSE coalesce(it.reply, $4) END,
            guarded_step = CASE WHEN it.saga_id <> $3 THEN NULL ELSE it.guarded_step END,
-           saga_id = coalesce($3, it.saga_id), late_at = now(),
-           late_reply = CASE WHEN $3 IS NULL AND (it.reply IS NOT NULL OR NOT EXISTS (
-               SELECT FROM waiting_commands WHERE (saga_id, step) = (it.saga_id, it.guarded_step))) THEN $4 END
+           saga_id = coalesce($3, it.saga_id),
+           late = CASE WHEN $3 IS NULL AND (it.reply IS NOT NULL OR NOT EXISTS (
+               SELECT FROM waiting_commands WHERE (saga_id, step) = (it.saga_id, it.guarded_step)))
+               THEN array_append(it.late, jsonb_build_array(extract(epoch FROM now()), $4)) END
     RETURNING saga_id, coalesce(guarded_step, step), reply, reply = $4";
 /// A participant in another database knows no saga before its command. There, a decision is for a saga that had started
 /// by then, to within the difference of two clocks.
@@ -39,8 +41,9 @@ const WAIT: &str = "
         ON CONFLICT (subject_id, step) DO UPDATE
        SET reply = CASE WHEN it.guarded_step IS NULL
                          AND coalesce(it.saga_id = $3, it.created_at > to_timestamp($5) - interval '2 s') THEN it.reply
-                        WHEN it.saga_id IS DISTINCT FROM $3 AND it.late_at > to_timestamp($5) THEN it.late_reply END,
-           late_reply = NULL, saga_id = $3, guarded_step = $4
+                        WHEN it.saga_id IS DISTINCT FROM $3
+                        THEN (SELECT one->1 FROM unnest(it.late) AS one WHERE (one->>0)::float8 > $5 LIMIT 1) END,
+           late = NULL, saga_id = $3, guarded_step = $4
     RETURNING reply";
 /// A decision that has not reached its waiting command: after a crash, or if an earlier release began that wait.
 const MISSED: &str = "SELECT reply FROM tercet_decisions WHERE (subject_id, step) = ($1, $2) AND reply IS NOT NULL
@@ -67,6 +70,7 @@ pub enum Decided {
 
 pub(crate) async fn decide(
     host: &Host,
+    program: &Program,
     subject_id: Uuid,
     step: &str,
     mut reply: Reply,
@@ -81,13 +85,19 @@ pub(crate) async fn decide(
     }
     let event = reply.storable()?.to_event();
     let saga = admin::find(&mut *host.pool.acquire().await?, subject_id).await?;
-    let (subject_id, saga_id) = match saga {
-        Some(saga) if saga.status() == Status::Running => (saga.subject_id, Some(saga.saga_id)),
+    // A saga's id would stop working with the split.
+    let saga_id = match saga.filter(|it| it.subject_id == subject_id) {
+        Some(saga) if program.lacks_step(&saga, step) => {
+            let (kind, version) = (saga.kind, saga.definition_version);
+            let text = format!("version {version} of the saga {kind} has no step {step}");
+            return Err(ErrorKind::Invalid.error(text));
+        }
+        Some(saga) if saga.status() == Status::Running => Some(saga.saga_id),
         Some(_) => return Ok(Decided::TooLate),
         None if host.engine.is_some() && !host.has_broker => {
             return Err(ErrorKind::no_saga(subject_id));
         }
-        None => (subject_id, None),
+        None => None,
     };
     let keep = sqlx::query_as(KEEP)
         .bind(subject_id)

@@ -231,13 +231,15 @@ async fn early_decision_is_kept_on_both_transports() {
     let (lender, other) = (Lender::new().await, Lender::new().await);
     let [loans, remote] = lender.split::<Loan>(&other, bank).await;
     let id = in_review::<Loan>(&loans).await;
+    let elsewhere = loans.decide_step(id, SIGN, Outcome::Done(1)).await;
+    assert_eq!(elsewhere.unwrap_err().kind(), ErrorKind::Invalid);
     decide_all(&remote, id).await;
     assert_eq!(report(&loans, id).await.results.of(SIGN).unwrap(), 7);
 
     // The participant does not know that the subject has a second saga.
     let second = loans.start::<Loan>(id, terms()).await.unwrap();
-    for step in [SIGN, REVIEW] {
-        done(&remote, id, step, 9).await;
+    for (step, result) in [(SIGN, 9), (SIGN, 10), (REVIEW, 9)] {
+        done(&remote, id, step, result).await;
     }
     asleep_at(&loans, second, "settle").await;
     // As if an earlier release had begun this wait.
@@ -251,7 +253,16 @@ async fn early_decision_is_kept_on_both_transports() {
 
     let loans = lender.whole().await;
     let id = in_review::<Loan>(&loans).await;
-    let by_id = format!("{}:sign", loans.saga(id).await.unwrap().saga_id);
+    let saga_id = loans.saga(id).await.unwrap().saga_id;
+    for (id, step, why, kind) in [
+        (id, SIGN.as_step("sing"), "", ErrorKind::Invalid),
+        (id, SIGN, "\0", ErrorKind::Invalid),
+        (saga_id, SIGN, "", ErrorKind::NotFound),
+    ] {
+        let decided = loans.decide_step(id, step, Outcome::refused("NO", why));
+        assert_eq!(decided.await.unwrap_err().kind(), kind);
+    }
+    let by_id = format!("{saga_id}:sign");
     assert_eq!(
         loans.decide(&by_id).await.unwrap_err().kind(),
         ErrorKind::TooEarly
@@ -456,6 +467,50 @@ async fn sagas_are_listed_and_errors_have_kinds() {
     ] {
         assert_eq!(error.unwrap().kind(), kind);
     }
+    stop([loans]).await;
+}
+
+#[tokio::test]
+async fn check_finds_a_lost_field_of_the_data_at_the_start() {
+    let lender = Lender::new().await;
+    let loans = lender.whole().await;
+    in_review::<Loan>(&loans).await;
+    let add = sqlx::query(r#"UPDATE sagas SET learned = data, data = data || '{"token": 1}'"#);
+    add.execute(loans.db()).await.unwrap();
+    stop([loans]).await;
+    let found = lender.release::<Loan>(bank).check_deployment().await;
+    assert!(found.unwrap().gaps[0].text.contains("field token"));
+}
+
+struct Reminder;
+
+impl Saga for Reminder {
+    const NAME: &str = "reminder";
+    type Data = ();
+    type Command = Command;
+    type Local = Local;
+    type Reply = Reply;
+
+    fn steps() -> Vec<Step<Self>> {
+        vec![
+            Step::delay("pause", Duration::from_millis(1)),
+            Step::retriable_local("remind", |()| Local::new(write, "reminded".into())),
+        ]
+    }
+}
+
+#[tokio::test]
+async fn saga_is_stuck_while_the_step_after_its_delay_fails() {
+    let lender = Lender::new().await;
+    let run = async |sql: &'static str| sqlx::query(sql).execute(lender.0.pool()).await.unwrap();
+    let loans = lender.release::<Reminder>(bank).start().await.unwrap();
+    run("ALTER TABLE effects RENAME TO gone").await;
+    let id = Uuid::now_v7();
+    loans.start::<Reminder>(id, ()).await.unwrap();
+    until(&loans, id, "stuck", |it| it.stuck_reason.is_some()).await;
+    run("ALTER TABLE gone RENAME TO effects").await;
+    until_status(&loans, id, "COMPLETED").await;
+    assert_eq!(lender.effects(id).await, ["reminded"]);
     stop([loans]).await;
 }
 
