@@ -108,7 +108,9 @@ async fn saga_at_an_unknown_step_holds_up_no_other() {
     w.place(Order::paid_by(VISA), "Confirmed").await;
     w.sql("UPDATE sagas SET state = 'book'").await;
     let other = w.place(Order::paid_by(VISA), "Confirmed").await;
-    w.steps(12).await;
+    for _ in 0..6 {
+        w.call(&request("saga")).await;
+    }
     assert_eq!(w.state(&other).await, "Confirmed");
     assert_eq!(w.count("sagas WHERE stuck").await, 1);
 

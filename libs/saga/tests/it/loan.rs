@@ -186,7 +186,7 @@ fn saga_learns_of_the_queue_within_a_short_budget() {
         ..Timing::default()
     };
     let mut saga = Dialogue::start_with::<Loan>(false, timing);
-    saga.asks_step("score").timer_fires().asks_step("score");
+    saga.asks_step("score").timer_fires();
     assert_eq!(saga.answer(queued()).instance().status, Status::Running);
 }
 
