@@ -133,15 +133,8 @@ pub(crate) async fn start(mut service: Service) -> Result<Running> {
         service.consume_replies(&mut startup, &pool, &engine, &instance, membership);
     }
     retention::spawn(&mut startup, &pool, config.retention, kinds, !consumes);
-    let application = startup.serve(grpc)?;
-    Ok(Running::new(
-        application,
-        shutdown,
-        db,
-        engine,
-        host,
-        service.program(),
-    ))
+    let (served, program) = (startup.serve(grpc)?, service.program());
+    Ok(Running::new(served, shutdown, db, engine, host, program))
 }
 
 /// Before the workers stop, so that the relay still publishes their replies.
