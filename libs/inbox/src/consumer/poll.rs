@@ -122,8 +122,7 @@ impl Poller {
             Err(error) => return Stop::Recreate(format!("stall detection cannot start: {error}")),
         };
         membership.may_join = false;
-        let (mut follow_at, mut ceiling, mut was_full) =
-            (Instant::now(), Ceiling::default(), false);
+        let (mut follow_at, mut ceiling) = (Instant::now(), Ceiling::default());
         while !self.shutdown.is_cancelled() {
             // It polls also before it may join, because only that delivers the client's errors to the health.
             let now = Instant::now();
@@ -143,7 +142,6 @@ impl Poller {
             }
             let (full, held) = drain_overflow(consumer);
             let has_room = ceiling.allows(held, now);
-            was_full |= !has_room;
             if now >= commit_at {
                 commit_at = now + self.options.commit_every;
                 commit(consumer);
@@ -152,10 +150,6 @@ impl Poller {
                 check_at = now + CHECK_EVERY;
                 if self.options.kafka.version() != *credentials {
                     return Stop::Recreate("the credentials were rotated".to_owned());
-                }
-                if std::mem::take(&mut was_full) {
-                    // A partition that has not had its turn has not stalled.
-                    *stall_detector = StallDetector::default();
                 }
                 watermarks.request(positions(consumer));
             }
@@ -170,8 +164,9 @@ impl Poller {
                 POLL.min(self.options.commit_every)
             };
             if !has_room {
+                stall_detector.record_full(now);
                 std::thread::sleep(POLL_FULL);
-            } else if let Some(stop) = receive(consumer, timeout) {
+            } else if let Some(stop) = receive(consumer, timeout, stall_detector) {
                 return stop;
             }
         }
@@ -229,9 +224,16 @@ fn positions(consumer: &BaseConsumer<Context>) -> Positions {
         .collect()
 }
 
-fn receive(consumer: &BaseConsumer<Context>, timeout: Duration) -> Option<Stop> {
+fn receive(
+    consumer: &BaseConsumer<Context>,
+    timeout: Duration,
+    stall_detector: &mut StallDetector,
+) -> Option<Stop> {
     match consumer.poll(timeout) {
-        Some(Ok(message)) => enqueue(consumer, &message),
+        Some(Ok(message)) => {
+            stall_detector.record_delivery(message.key_len() + message.payload_len());
+            enqueue(consumer, &message);
+        }
         Some(Err(KafkaError::MessageConsumptionFatal(code))) => {
             return Some(Stop::Recreate(format!("fatal client error: {code}")));
         }

@@ -7,6 +7,9 @@ use std::{
 
 use super::offsets::TopicPartition;
 
+/// Each fetch begins with the next partition, so all have had their turn after a fetch for each. This is two fetches.
+const TURN_BYTES: u64 = 32 << 20;
+
 /// The progress of one partition.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Progress {
@@ -19,13 +22,26 @@ pub(crate) struct Progress {
 /// Remembers since when each partition has made no progress.
 #[derive(Debug, Default)]
 pub(crate) struct StallDetector {
-    since: HashMap<TopicPartition, (i64, Instant)>,
+    /// The offset, the time, and what had been `delivered`.
+    since: HashMap<TopicPartition, (i64, Instant, u64)>,
+    /// In bytes, from all partitions.
+    delivered: u64,
+    full_at: Option<Instant>,
     /// The end of each partition at its last stall. If a new client gets nothing up to there either, compaction has
     /// removed those messages.
     reported: HashMap<TopicPartition, i64>,
 }
 
 impl StallDetector {
+    pub(crate) fn record_delivery(&mut self, bytes: usize) {
+        self.delivered += bytes as u64;
+    }
+
+    /// A full consumer reads slowly, so a partition may only be waiting for its turn.
+    pub(crate) fn record_full(&mut self, now: Instant) {
+        self.full_at = Some(now);
+    }
+
     /// Returns a partition that has had unread messages and made no progress for `stalled_after`. Partitions
     /// that are missing in `observed` (paused or revoked ones) start again.
     pub(crate) fn stalled(
@@ -34,7 +50,7 @@ impl StallDetector {
         stalled_after: Duration,
         observed: &HashMap<TopicPartition, Progress>,
     ) -> Option<TopicPartition> {
-        self.since.retain(|partition, (read_to, _)| {
+        self.since.retain(|partition, (read_to, ..)| {
             observed
                 .get(partition)
                 .is_some_and(|progress| progress.read_to == *read_to && progress.end > *read_to)
@@ -46,11 +62,15 @@ impl StallDetector {
             if self.reported.get(partition) == Some(&progress.end) {
                 continue;
             }
-            let (_, since) = self
-                .since
-                .entry(partition.clone())
-                .or_insert((progress.read_to, now));
-            if now.saturating_duration_since(*since) >= stalled_after {
+            let &mut (_, since, delivered) = self.since.entry(partition.clone()).or_insert((
+                progress.read_to,
+                now,
+                self.delivered,
+            ));
+            let is_long_ago = |at| now.saturating_duration_since(at) >= stalled_after;
+            let had_turn = self.full_at.is_none_or(is_long_ago)
+                || self.delivered - delivered >= TURN_BYTES * observed.len() as u64;
+            if is_long_ago(since) && had_turn {
                 self.reported.insert(partition.clone(), progress.end);
                 self.since.clear();
                 return Some(partition.clone());
@@ -83,6 +103,21 @@ mod tests {
             detector.stalled(start + MINUTE, MINUTE, &progress(5, 30)),
             Some(("t".to_owned(), 0))
         );
+    }
+
+    #[test]
+    fn partition_of_a_full_consumer_stalls_once_it_has_had_its_turn() {
+        for (full_until, megabytes_a_minute, stalled_at) in [(99, 8, 4), (99, 99, 1), (5, 0, 6)] {
+            let (mut detector, start) = (StallDetector::default(), Instant::now());
+            let first = (0..99).find(|&minute| {
+                detector.record_full(start + MINUTE * full_until.min(minute));
+                detector.record_delivery(megabytes_a_minute << 20);
+                detector
+                    .stalled(start + MINUTE * minute, MINUTE, &progress(5, 9))
+                    .is_some()
+            });
+            assert_eq!(first, Some(stalled_at));
+        }
     }
 
     #[test]
