@@ -410,6 +410,29 @@ async fn after_a_missed_event_outcomes_are_asked_for_at_once() {
     assert!(settled.is_empty());
 }
 
+/// A shutdown would wait for all of those repeats.
+#[tokio::test]
+async fn slow_ack_ends_the_early_repeats() {
+    let mut fixture = Fixture::new().await;
+    for (step, last) in [
+        ("book-hotel", Answer::Decided("DONE")),
+        ("buy-ticket", Answer::AcceptedSlowly),
+    ] {
+        for answer in [Answer::Accepted, last] {
+            fixture.participants.script_answer(step, Forward, answer);
+        }
+    }
+    let engine = fixture.engine("a");
+    let saga_id = fixture.started(&engine).await;
+    engine.drain().await;
+
+    fixture.time_passes(saga_id).await;
+    engine.fire_due_timers().await.unwrap();
+    engine.drain().await;
+    let sent = std::iter::from_fn(|| fixture.sent.try_recv().ok());
+    assert_eq!(sent.filter(|it| it.command.step == "buy-ticket").count(), 2);
+}
+
 /// A participant may report an error only once.
 #[tokio::test]
 async fn error_that_answers_an_early_repeat_reaches_the_saga() {

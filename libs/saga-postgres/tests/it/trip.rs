@@ -88,6 +88,8 @@ fn buy_ticket(trip: &Data) -> Command {
 #[derive(Clone, Debug)]
 pub(crate) enum Answer {
     Accepted,
+    /// After 2 s.
+    AcceptedSlowly,
     /// Never returns.
     Hangs,
     Decided(&'static str),
@@ -170,6 +172,10 @@ where
         drop(self.sent.send(sent)); // fails once the test has finished
         match answer {
             Answer::Accepted => Ok(Ack::Accepted),
+            Answer::AcceptedSlowly => {
+                tokio::time::sleep(std::time::Duration::from_secs(2)).await;
+                Ok(Ack::Accepted)
+            }
             Answer::Hangs => std::future::pending().await,
             Answer::Decided(says) => Ok(Ack::Decided(OutcomeEvent {
                 payload: says.as_bytes().to_vec(),

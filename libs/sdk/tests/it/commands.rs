@@ -1,7 +1,5 @@
 //! Single commands, as any orchestrator may send them.
 
-use std::time::Duration;
-
 use tercet_grpc_status::decode;
 use tercet_protocol::{
     command::command_id,
@@ -14,7 +12,7 @@ use tercet_sdk::Uuid;
 use tercet_service_kit::client::{channel, request};
 use tonic::{Code, Status};
 
-use crate::library::Library;
+use crate::library::{Library, TIMEOUT};
 
 async fn send(
     library: &Library,
@@ -40,9 +38,7 @@ async fn send(
         payload: payload.to_owned(),
     };
     let mut shelf = ParticipantServiceClient::new(channel(&library.shelf.url()).unwrap());
-    let response = shelf
-        .execute(request(message, Duration::from_secs(10)))
-        .await?;
+    let response = shelf.execute(request(message, TIMEOUT)).await?;
     Ok(response.into_inner().ack.unwrap().state())
 }
 
@@ -89,5 +85,43 @@ async fn bad_command_names_its_cause_and_leaves_nothing() {
         assert!(error.message().contains(says), "{error}");
         assert_eq!(library.journal(saga_id).await, [""; 0]);
     }
+    library.close().await;
+}
+
+/// An ack in place of these answers would let a restored saga undo finished work.
+#[tokio::test]
+async fn slow_command_gets_an_ack_only_if_its_guard_has_no_answer() {
+    let library = Library::open().await;
+    let send = |saga_id, name| send(&library, saga_id, name, r#""plain""#);
+    let [decided, retried, new] = [(); 3].map(|()| Uuid::now_v7());
+    for saga_id in [decided, retried] {
+        send(saga_id, "take").await.unwrap();
+    }
+    let retry = sqlx::query("UPDATE command_guards SET epoch = 2 WHERE saga_id = $1");
+    retry
+        .bind(retried)
+        .execute(library.shelf.db())
+        .await
+        .unwrap();
+    let mut lock = library.shelf.db().begin().await.unwrap();
+    sqlx::raw_sql(
+        "SET LOCAL idle_in_transaction_session_timeout = 0; LOCK command_guards IN EXCLUSIVE MODE",
+    )
+    .execute(&mut *lock)
+    .await
+    .unwrap();
+
+    let unlock = async {
+        // Twice, so that the others have been slow for longer than an ack takes.
+        for _ in 0..2 {
+            assert_eq!(send(new, "take").await.unwrap(), State::InProgress);
+        }
+        lock.rollback().await.unwrap();
+    };
+    let (repeated, stale, ()) =
+        tokio::join!(send(decided, "take"), send(retried, "put-back"), unlock);
+
+    assert_eq!(repeated.unwrap(), State::Decided);
+    assert_eq!(decode(&stale.unwrap_err()).reason, "STALE_EPOCH");
     library.close().await;
 }
