@@ -429,7 +429,10 @@ impl<S: Saga> Outstanding<'_, S> {
         self.next.instance.asks = 0;
         self.next.instance.wait = Wait::Sent;
         self.next.instance.waiting_reason = self.next.lasting_reason(self.step);
-        let first = self.next.definition.timing().first_try;
+        let first = self
+            .next
+            .definition
+            .first_try(self.step, self.next.instance.direction);
         self.next.set_timer(first, self.step);
         self.next.resend(self.step)
     }

@@ -246,7 +246,7 @@ impl<S: Saga> Definition<S> {
     }
 
     /// How long all steps before the pivot may take together.
-    pub fn budget_before_pivot(&self) -> Duration {
+    pub(crate) fn budget_before_pivot(&self) -> Duration {
         self.timing
             .before_pivot
             .unwrap_or_else(S::budget_before_pivot)

@@ -119,7 +119,7 @@ impl<'a, S: Saga> Saved<'a, S> {
 
     /// Whether its timeline has a [queued or rejected command](crate::LogEntry::is_blocked). Then only each step's own
     /// budget counts. An engine need not look this up until the saga is as old as
-    /// [the common one](Definition::budget_before_pivot).
+    /// [the common one](Saga::budget_before_pivot).
     #[must_use]
     pub fn blocked(self, was_blocked: bool) -> Self {
         Self {

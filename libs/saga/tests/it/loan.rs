@@ -185,9 +185,15 @@ fn saga_learns_of_the_queue_within_a_short_budget() {
         first_try: BUDGET,
         ..Timing::default()
     };
-    let mut saga = Dialogue::start_with::<Loan>(false, timing);
-    saga.asks_step("score").timer_fires();
-    assert_eq!(saga.answer(queued()).instance().status, Status::Running);
+    for is_retried in [false, true] {
+        let mut saga = Dialogue::start_with::<Loan>(false, timing.clone());
+        saga.asks_step("score");
+        if is_retried {
+            saga.is_retried();
+        }
+        saga.timer_fires();
+        assert_eq!(saga.answer(queued()).instance().status, Status::Running);
+    }
 }
 
 #[test]
