@@ -76,7 +76,11 @@ async fn webhook(
     let saga = app.signups.saga(id).await.map_err(|it| failed(&it))?;
     let decided = match saga.definition_version {
         1 => v1::decide(&app.office, saga.saga_id, outcome).await,
-        _ => app.office.decide_step(saga.subject_id, ASK, outcome).await,
+        _ => {
+            app.office
+                .decide_saga_step(saga.saga_id, ASK, outcome)
+                .await
+        }
     };
     match decided.map_err(|it| failed(&it))? {
         Decided::Applied => Ok(StatusCode::OK),

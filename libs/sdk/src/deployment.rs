@@ -82,12 +82,13 @@ impl fmt::Debug for Program {
 impl Program {
     /// False for a saga whose definition it does not have.
     pub(crate) fn lacks_step(&self, saga: &SagaView, step: &str) -> bool {
-        self.kinds.iter().any(|kind| {
-            let id = kind.id();
-            id.kind == saga.kind
-                && i32::try_from(id.version) == Ok(saga.definition_version)
-                && !kind.has_step(step)
-        })
+        let kind = self.kind(&saga.kind, saga.definition_version);
+        kind.is_some_and(|(kind, _)| !kind.has_step(step))
+    }
+
+    fn kind(&self, name: &str, version: i32) -> Option<(&dyn Kind, DefinitionId)> {
+        let mut kinds = self.kinds.iter().map(|kind| (&**kind, kind.id()));
+        kinds.find(|(_, id)| id.kind == name && id.version == version.cast_unsigned())
     }
 
     /// Also returns the commands that were rejected before, and that this program finds no gap for.
@@ -154,10 +155,7 @@ impl Program {
     fn gaps(&self, saga: &PgRow, panicked: &mut Panicked) -> Result<Vec<String>> {
         let (name, version): (&str, i32) =
             (saga.try_get("kind")?, saga.try_get("definition_version")?);
-        let mut kinds = self.kinds.iter().map(|kind| (kind, kind.id()));
-        let gaps = match kinds
-            .find(|(_, id)| id.kind == name && id.version == version.cast_unsigned())
-        {
+        let gaps = match self.kind(name, version) {
             None => vec!["it is not registered; keep its type beside the new version".to_owned()],
             Some((_, id)) if id.hash != saga.try_get::<&str, _>("definition_hash")? => {
                 vec![
@@ -224,7 +222,10 @@ impl<S: Saga<Command = Command>> Kind for Definition<S> {
             serde_json::Result::Ok((
                 S::Data::deserialize(&at_start)?,
                 S::Data::deserialize(current)?,
-                [lost_fields::<S>(&at_start)?, lost_fields::<S>(current)?],
+                [
+                    lost_fields::<S>(&at_start)?,
+                    learned.as_ref().map_or(Ok(Vec::new()), lost_fields::<S>)?,
+                ],
             ))
         };
         let (at_start, current, lost) = match read() {

@@ -20,11 +20,13 @@ use crate::{
 
 type Run = dyn for<'a> Fn(Call<'a>, Inputs) -> BoxFuture<'a, Result> + Send + Sync;
 
-/// A saga's `type Local`: a function that runs in the transaction that saves the saga. Two are equal if their function is.
+/// A saga's `type Local`: a function that runs in the transaction that saves the saga. Two are equal if they have the
+/// same function, and [`new`](Self::new) has got arguments that print the same.
 #[derive(Clone)]
 #[non_exhaustive]
 pub struct Local {
     name: &'static str,
+    argument: Option<Arc<dyn fmt::Debug + Send + Sync>>,
     needs: Needs,
     pub(crate) run: Arc<Run>,
 }
@@ -46,12 +48,13 @@ pub(crate) struct Inputs {
 impl Local {
     /// `function` is an `async fn(Call<'_>, A) -> Result`, and must change nothing but `call.db`. Its `call.id` is the
     /// saga's id. After an error the transaction is rolled back, and runs again later.
-    pub fn new<A: Clone + Send + Sync + 'static>(
+    pub fn new<A: Clone + fmt::Debug + Send + Sync + 'static>(
         function: impl for<'a> Handler<'a, A, ()>,
         argument: A,
     ) -> Self {
         Self {
             needs: Needs::Data,
+            argument: Some(Arc::new(argument.clone())),
             ..Self::with_results(function, move |_| Ok(argument.clone()))
         }
     }
@@ -67,6 +70,7 @@ impl Local {
         });
         Self {
             name: type_name::<F>(),
+            argument: None,
             needs: Needs::Results,
             run,
         }
@@ -114,6 +118,7 @@ impl From<Sql> for Local {
         });
         Self {
             name: sql,
+            argument: None,
             needs,
             run,
         }
@@ -122,12 +127,15 @@ impl From<Sql> for Local {
 
 impl PartialEq for Local {
     fn eq(&self, other: &Self) -> bool {
-        self.name == other.name
+        format!("{self:?}") == format!("{other:?}")
     }
 }
 
 impl fmt::Debug for Local {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(self.name)
+        f.write_str(self.name)?;
+        self.argument
+            .iter()
+            .try_for_each(|it| write!(f, "({it:?})"))
     }
 }

@@ -28,7 +28,10 @@ use crate::{
     action::{Action, Outcome},
     deployment::Program,
     error::{ErrorKind, Result},
-    participant::{Decided, Decision, Host, early},
+    participant::{
+        Decided, Decision, Host,
+        early::{self, Whose},
+    },
     report::Report,
     start::{
         OnRepeat::{ReturnFirst, StartAnother},
@@ -236,11 +239,32 @@ impl Running {
     /// before the step waits is kept for it, and the first decision counts. A refusal before the pivot runs the step's undo.
     ///
     /// # Errors
-    /// [`ErrorKind::NotFound`], or the database is unavailable: repeat the call then. [`ErrorKind::Invalid`] if the saga
-    /// has no such step, or another service has its handler.
+    /// [`ErrorKind::Invalid`] if the saga has no such step, or another service has its handler. After any other error,
+    /// repeat the call. A participant whose database lacks the sagas returns [`ErrorKind::TooEarly`] until the step waits.
     pub async fn decide_step<A, R: Serialize>(
         &self,
         subject_id: Uuid,
+        step: Action<A, R>,
+        outcome: Outcome<R>,
+    ) -> Result<Decided> {
+        self.decide_for(Whose::Subject(subject_id), step, outcome)
+            .await
+    }
+
+    /// [`decide_step`](Self::decide_step) for the saga with this id. So it never reaches another saga of the subject, and
+    /// is also kept by a participant whose database lacks the sagas.
+    pub async fn decide_saga_step<A, R: Serialize>(
+        &self,
+        saga_id: Uuid,
+        step: Action<A, R>,
+        outcome: Outcome<R>,
+    ) -> Result<Decided> {
+        self.decide_for(Whose::Saga(saga_id), step, outcome).await
+    }
+
+    async fn decide_for<A, R: Serialize>(
+        &self,
+        whose: Whose,
         step: Action<A, R>,
         outcome: Outcome<R>,
     ) -> Result<Decided> {
@@ -253,8 +277,12 @@ impl Running {
             return Err(ErrorKind::Invalid.error(text));
         }
         let (host, step, reply) = (self.host.clone(), step.step, outcome.into_reply()?);
-        let decide =
-            Box::pin(async move { early::decide(&host, &program, subject_id, step, reply).await });
+        let decide = Box::pin(async move {
+            match early::find_saga(&host, &program, whose, step).await? {
+                Some(saga_id) => early::decide(&host, saga_id, step, reply).await,
+                None => Ok(Decided::TooLate),
+            }
+        });
         owned(decide).await?
     }
 

@@ -78,18 +78,17 @@ CREATE TABLE tercet_granted (
 );";
 
 const DECISIONS: &str = "-- Oldest program: schema 7
--- Where a decision by subject and step meets the command that waits for it.
+-- Where a decision meets the command that waits for it.
 CREATE TABLE tercet_decisions (
-    subject_id   uuid NOT NULL,
+    saga_id      uuid NOT NULL,
     step         text NOT NULL,
-    saga_id      uuid,  -- null while no saga is known
-    guarded_step text,  -- null until its command waits
+    subject_id   uuid,  -- null until its command waits
+    guarded_step text,  -- the same
     reply        jsonb, -- null until it is decided
     created_at   timestamptz NOT NULL DEFAULT now(),
-    late         jsonb[], -- the times and replies of those after the first, perhaps for the subject's next saga
-    PRIMARY KEY (subject_id, step)
+    PRIMARY KEY (saga_id, step)
 );
-CREATE INDEX ON tercet_decisions (saga_id);";
+CREATE INDEX ON tercet_decisions (subject_id);";
 
 /// Append only: the position is the version.
 pub(crate) const LIBRARIES: [&str; 14] = [

@@ -1,12 +1,10 @@
-//! Decisions by subject and step, which may arrive before their step waits.
+//! Decisions that may arrive before their step waits.
 //!
 //! The decision and the handler that begins to wait both write one row, so the later one sees the earlier one:
 //!
 //! - The decision is committed first. If the row names a command, that is then decided. After a crash in between, the
 //!   caller has no answer, and repeats its call.
 //! - A handler's reply that it waits is replaced by a decision that the row has already.
-
-use std::time::Duration;
 
 use serde_json::{Value, json};
 use sqlx::{PgConnection, types::Json};
@@ -23,31 +21,20 @@ use crate::{
     error::{ErrorKind, Result},
 };
 
-/// The first decision counts. That for an earlier saga of the subject is replaced.
+/// The first decision counts.
 const KEEP: &str = "
-    INSERT INTO tercet_decisions AS it (subject_id, step, saga_id, reply) VALUES ($1, $2, $3, $4)
-        ON CONFLICT (subject_id, step) DO UPDATE
-       SET reply = CASE WHEN it.saga_id <> $3 THEN $4 ELSE coalesce(it.reply, $4) END,
-           guarded_step = CASE WHEN it.saga_id <> $3 THEN NULL ELSE it.guarded_step END,
-           saga_id = coalesce($3, it.saga_id),
-           late = CASE WHEN $3 IS NULL AND (it.reply IS NOT NULL OR NOT EXISTS (
-               SELECT FROM waiting_commands WHERE (saga_id, step) = (it.saga_id, it.guarded_step)))
-               THEN array_append(it.late, jsonb_build_array(extract(epoch FROM now()), $4)) END
-    RETURNING saga_id, coalesce(guarded_step, step), reply, reply = $4";
-/// A participant in another database knows no saga before its command. There, a decision is for a saga that had started
-/// by then, to within the difference of two clocks.
+    INSERT INTO tercet_decisions AS it (saga_id, step, reply) VALUES ($1, $2, $3)
+        ON CONFLICT (saga_id, step) DO UPDATE SET reply = coalesce(it.reply, $3)
+    RETURNING coalesce(guarded_step, step), reply, reply = $3";
+/// A step that an operator retries waits for a new decision.
 const WAIT: &str = "
-    INSERT INTO tercet_decisions AS it (subject_id, step, saga_id, guarded_step) VALUES ($1, $2, $3, $4)
-        ON CONFLICT (subject_id, step) DO UPDATE
-       SET reply = CASE WHEN it.guarded_step IS NULL
-                         AND coalesce(it.saga_id = $3, it.created_at > to_timestamp($5) - interval '2 s') THEN it.reply
-                        WHEN it.saga_id IS DISTINCT FROM $3
-                        THEN (SELECT one->1 FROM unnest(it.late) AS one WHERE (one->>0)::float8 > $5 LIMIT 1) END,
-           late = NULL, saga_id = $3, guarded_step = $4
+    INSERT INTO tercet_decisions AS it (saga_id, step, guarded_step, subject_id) VALUES ($1, $2, $3, $4)
+        ON CONFLICT (saga_id, step) DO UPDATE
+       SET reply = CASE WHEN it.guarded_step IS NULL THEN it.reply END, guarded_step = $3, subject_id = $4
     RETURNING reply";
-/// A decision that has not reached its waiting command: after a crash, or if an earlier release began that wait.
-const MISSED: &str = "SELECT reply FROM tercet_decisions WHERE (subject_id, step) = ($1, $2) AND reply IS NOT NULL
-    AND coalesce(saga_id = $3, created_at > to_timestamp($5)) AND coalesce(guarded_step, step) = $4";
+/// A decision that has not reached its waiting command, as after a crash.
+const MISSED: &str = "SELECT reply FROM tercet_decisions WHERE (saga_id, step, coalesce(guarded_step, step)) = ($1, $2, $3)";
+const LAST_TO_WAIT: &str = "SELECT saga_id FROM tercet_decisions WHERE (subject_id, step) = ($1, $2) ORDER BY created_at DESC LIMIT 1";
 /// No row while the step is open. Otherwise whether its outcome is the reply `$3`.
 const HAS_OUTCOME: &str = "
     SELECT (outcome->'event_type' = $3->0 AND outcome->'payload' @> ($3->1)) IS TRUE FROM command_guards
@@ -68,10 +55,56 @@ pub enum Decided {
     TooLate,
 }
 
-pub(crate) async fn decide(
+/// How a decision names its saga.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Whose {
+    Subject(Uuid),
+    Saga(Uuid),
+}
+
+/// The saga that a decision is for, or `None` if that no longer goes forward.
+pub(crate) async fn find_saga(
     host: &Host,
     program: &Program,
-    subject_id: Uuid,
+    whose: Whose,
+    step: &str,
+) -> Result<Option<Uuid>> {
+    let (Whose::Subject(id) | Whose::Saga(id)) = whose;
+    let mut conn = host.pool.acquire().await?;
+    match admin::find(&mut conn, id).await? {
+        // It would stop working with the split.
+        Some(saga)
+            if ![Whose::Subject(saga.subject_id), Whose::Saga(saga.saga_id)].contains(&whose) =>
+        {
+            Err(ErrorKind::NotFound
+                .error("decide_step takes a subject's id, and decide_saga_step a saga's"))
+        }
+        Some(saga) if program.lacks_step(&saga, step) => {
+            let (kind, version) = (saga.kind, saga.definition_version);
+            Err(ErrorKind::Invalid.error(format!(
+                "version {version} of the saga {kind} has no step {step}"
+            )))
+        }
+        Some(saga) => Ok((saga.status() == Status::Running).then_some(saga.saga_id)),
+        None if host.engine.is_some() && !host.has_broker => Err(ErrorKind::no_saga(id)),
+        None if whose == Whose::Saga(id) => Ok(Some(id)),
+        // The sagas are in another database. Kept under its subject, a cancelled saga's approval would reach the next one.
+        None => {
+            let last = sqlx::query_scalar(LAST_TO_WAIT).bind(id).bind(step);
+            let text = format!(
+                "no saga about {id} is known to wait at {step}; try again, or use decide_saga_step"
+            );
+            let saga_id = last.fetch_optional(&mut *conn).await?;
+            saga_id
+                .map(Some)
+                .ok_or_else(|| ErrorKind::TooEarly.error(text))
+        }
+    }
+}
+
+pub(crate) async fn decide(
+    host: &Host,
+    saga_id: Uuid,
     step: &str,
     mut reply: Reply,
 ) -> Result<Decided> {
@@ -84,35 +117,17 @@ pub(crate) async fn decide(
         }
     }
     let event = reply.storable()?.to_event();
-    let saga = admin::find(&mut *host.pool.acquire().await?, subject_id).await?;
-    // A saga's id would stop working with the split.
-    let saga_id = match saga.filter(|it| it.subject_id == subject_id) {
-        Some(saga) if program.lacks_step(&saga, step) => {
-            let (kind, version) = (saga.kind, saga.definition_version);
-            let text = format!("version {version} of the saga {kind} has no step {step}");
-            return Err(ErrorKind::Invalid.error(text));
-        }
-        Some(saga) if saga.status() == Status::Running => Some(saga.saga_id),
-        Some(_) => return Ok(Decided::TooLate),
-        None if host.engine.is_some() && !host.has_broker => {
-            return Err(ErrorKind::no_saga(subject_id));
-        }
-        None => None,
-    };
     let keep = sqlx::query_as(KEEP)
-        .bind(subject_id)
-        .bind(step)
         .bind(saga_id)
+        .bind(step)
         .bind(Json(&event));
-    let (saga_id, step, first, is_first): (Option<Uuid>, String, Stored, bool) =
+    let (step, first, is_first): (String, Stored, bool) =
         durable("decision.keep", keep.fetch_all(&host.pool))
             .await?
             .pop()
             .ok_or(sqlx::Error::RowNotFound)?;
 
-    if let Some(saga_id) = saga_id {
-        Decision::apply(host, saga_id, &step, &read(first)?).await?;
-    }
+    Decision::apply(host, saga_id, &step, &read(first)?).await?;
     // Its handler may have taken the decision meanwhile.
     let has_outcome = sqlx::query_scalar(HAS_OUTCOME)
         .bind(saga_id)
@@ -158,19 +173,12 @@ async fn stored(
     command: &OpenCommand,
 ) -> Result<Option<Reply>> {
     let step = command.step.split(RETRY_INFIX).next();
-    let (seconds, nanos) = command
-        .saga_id
-        .get_timestamp()
-        .map_or((0, 0), |it| it.to_unix());
     let query = sqlx::query_scalar(sql)
-        .bind(subject_id)
-        .bind(step)
         .bind(command.saga_id)
-        .bind(&command.step);
-    let reply: Option<Option<Stored>> = query
-        .bind(Duration::new(seconds, nanos).as_secs_f64())
-        .fetch_optional(conn)
-        .await?;
+        .bind(step)
+        .bind(&command.step)
+        .bind(subject_id);
+    let reply: Option<Option<Stored>> = query.fetch_optional(conn).await?;
     reply.flatten().map(read).transpose()
 }
 

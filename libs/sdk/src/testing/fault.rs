@@ -46,6 +46,8 @@ pub(super) enum Moment {
     Pause(String),
     /// The pivot or a later step waits.
     Sleep(String),
+    /// The saga has started, and this step will get a decision that can be kept.
+    Ahead(&'static str),
 }
 
 /// The handler of one step, or of its undo.
@@ -63,6 +65,7 @@ pub(super) enum Trouble {
     Cancel,
     Refuses,
     Expires,
+    DecidedEarly,
     FailsBefore(Times),
     /// As with a 504: the handler has run, and its result is replaced by an error.
     FailsAfter(Times),
@@ -91,6 +94,7 @@ impl Moment {
             Self::Send(_) => vec![Trouble::CommandLost, Trouble::ReplyLost],
             Self::Pause(_) | Self::InFlight(_) => vec![Trouble::Cancel],
             Self::Sleep(_) => vec![Trouble::Expires],
+            Self::Ahead(_) => vec![Trouble::DecidedEarly],
             Self::Inside(..) => [Times::Once, Times::Always]
                 .map(Trouble::FailsInside)
                 .to_vec(),
@@ -232,6 +236,7 @@ impl fmt::Display for Fault {
             Moment::Send(handler) => format!("send {number} of {handler}"),
             Moment::Pause(step) => format!("pause {number} at {step}"),
             Moment::Sleep(step) => format!("the wait of {step}"),
+            Moment::Ahead(step) => format!("the decision of {step}"),
             Moment::InFlight(step) => format!("send {number} of the step {step}"),
             Moment::Handler(target) => target.to_string(),
             Moment::Inside(target, name) if number == 1 => format!("the point {name} in {target}"),
@@ -244,6 +249,7 @@ impl fmt::Display for Fault {
             Trouble::ReplyLost => write!(f, "the reply to {place} is lost"),
             Trouble::Cancel => write!(f, "a cancel in {place}"),
             Trouble::Expires => write!(f, "{place} reaches its limit"),
+            Trouble::DecidedEarly => write!(f, "{place} comes before that step waits"),
             Trouble::Refuses => write!(f, "{place} refuses"),
             Trouble::FailsBefore(_) => write!(f, "{place} fails {always} before its effect"),
             Trouble::FailsAfter(_) => write!(f, "{place} fails {always} after its effect"),

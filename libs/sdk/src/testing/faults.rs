@@ -7,8 +7,12 @@ use sqlx::{PgPool, migrate::Migrator};
 use tercet_saga::{Saga, Status};
 use uuid::Uuid;
 
-use super::{process::Decide, runs::run_all};
+use super::{
+    process::{Decide, StepDecision},
+    runs::run_all,
+};
 use crate::{
+    action::{Action, Outcome},
     command::{Command, Reply},
     config::Config,
     error::Result,
@@ -27,6 +31,7 @@ type Pools = HashMap<&'static str, PgPool>;
 /// - each handler fails before its effect, or after it, once or always;
 /// - each [`fault_point`](crate::fault_point()) that a handler passes fails, once or always;
 /// - each step refuses;
+/// - each [decision](Self::decide_step) comes before its step waits;
 /// - a cancel at each step.
 ///
 /// The same faults strike while the saga compensates. If it gets stuck, the fault ends and an operator retries. After
@@ -43,6 +48,7 @@ pub struct Faults {
     pub(super) state: State,
     pub(super) preparations: Vec<Prepare>,
     pub(super) decide: Decide,
+    pub(super) decisions: Vec<StepDecision>,
     pub(super) other_data: Vec<serde_json::Value>,
 }
 
@@ -116,6 +122,7 @@ impl Faults {
             state: State::default(),
             preparations: Vec::new(),
             other_data: Vec::new(),
+            decisions: Vec::new(),
             decide: Arc::new(|decision| decision.finish(Reply::done()).boxed()),
         }
     }
@@ -188,7 +195,22 @@ impl Faults {
         self
     }
 
-    /// Your code that ends the wait of a step. By default it is finished with [`Reply::done`].
+    /// Ends the wait of this step as [`Running::decide_step`](crate::Running::decide_step) does. In one run, the decision
+    /// comes before the saga's first command.
+    pub fn decide_step<A, R: serde::Serialize>(
+        mut self,
+        step: Action<A, R>,
+        outcome: Outcome<R>,
+    ) -> Self {
+        self.decisions.push(StepDecision {
+            participant: step.participant,
+            step: step.step,
+            reply: outcome.into_reply().map_err(|why| why.to_string()),
+        });
+        self
+    }
+
+    /// Your code that ends the wait of any other step. By default it is finished with [`Reply::done`].
     pub fn decide<F>(mut self, decide: impl Fn(Decision) -> F + Send + Sync + 'static) -> Self
     where
         F: Future<Output = Result> + Send + 'static,

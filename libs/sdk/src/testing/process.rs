@@ -36,7 +36,7 @@ use crate::{
     error::{ErrorKind, Result},
     local::Local,
     orchestrator::Orchestrator,
-    participant::{Commands, Decision, Host, Named, State, request::Request},
+    participant::{Commands, Decision, Host, Named, State, early, request::Request},
     running,
     transport::{Heard, Transport, call_local},
 };
@@ -48,6 +48,13 @@ const TOPIC: &str = "faults";
 /// What the author does with a command that waits.
 pub(super) type Decide = Arc<dyn Fn(Decision) -> BoxFuture<'static, Result> + Send + Sync>;
 
+#[derive(Clone)]
+pub(super) struct StepDecision {
+    pub(super) participant: &'static str,
+    pub(super) step: &'static str,
+    pub(super) reply: std::result::Result<Reply, String>,
+}
+
 /// What a process starts from.
 pub(super) struct Plan<S: Saga> {
     pub(super) orchestrator: PgConnectOptions,
@@ -55,6 +62,7 @@ pub(super) struct Plan<S: Saga> {
     /// They run together.
     pub(super) sagas: Vec<(SagaRef, S::Data)>,
     pub(super) decide: Decide,
+    pub(super) decisions: Vec<StepDecision>,
     /// For local steps.
     pub(super) state: State,
     pub(super) script: Script,
@@ -153,6 +161,11 @@ impl Process {
                         .commit("faults.start", &start, |_| false)
                         .await?,
                 );
+                for decision in &plan.decisions {
+                    if plan.script.pass(&Moment::Ahead(decision.step)).is_some() {
+                        self.decide_step(saga.saga_id, decision).await?;
+                    }
+                }
             }
         }
         for _ in 0..ROUNDS_PER_STEP_MAX * S::steps().len() {
@@ -208,7 +221,10 @@ impl Process {
             self.retry(&saga).await?;
         } else {
             if waits {
-                self.decide(command_id, &plan.decide).await?;
+                match plan.decisions.iter().find(|it| it.step == saga.step) {
+                    Some(decision) => self.decide_step(id, decision).await?,
+                    None => self.decide(command_id, &plan.decide).await?,
+                }
                 self.engine.ask_now(id, command_id).await?;
             }
             self.engine.fire_due_timers().await?;
@@ -218,6 +234,22 @@ impl Process {
 
     async fn find(&self, id: Uuid) -> Result<Option<SagaView>> {
         Ok(admin::find(&mut *self.host.pool.acquire().await?, id).await?)
+    }
+
+    async fn decide_step(&self, id: Uuid, decision: &StepDecision) -> Result {
+        let unknown = || format!("{} is no participant of this test", decision.participant);
+        let (_, host) = self
+            .participants
+            .get(decision.participant)
+            .ok_or_else(unknown)?;
+        Box::pin(early::decide(
+            host,
+            id,
+            decision.step,
+            decision.reply.clone()?,
+        ))
+        .await
+        .map(drop)
     }
 
     /// Decides the command if it waits.

@@ -305,6 +305,7 @@ where
                     state.within(&it.1.state)
                 }),
             decide: Arc::clone(&self.faults.decide),
+            decisions: self.faults.decisions.clone(),
             script: script.clone(),
         })
     }

@@ -84,7 +84,7 @@ impl Role {
 #[derive(Clone, Copy, Debug, Hash, PartialEq, Eq, Serialize, Deserialize)]
 enum Journey {
     Approved,
-    /// By subject and step, as soon as the first step is done.
+    /// As soon as the first step is done.
     ApprovedEarly,
     /// Approved, after the airline has booked and answered 504.
     Retried,

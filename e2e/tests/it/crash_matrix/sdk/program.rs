@@ -143,10 +143,12 @@ async fn cancel_saga(running: &Running) -> Result {
 
 async fn approve_early(running: &Running) -> Result {
     const APPROVAL: Action<String> = Action::new("desk", "run").as_step("approval");
-    let spent = sqlx::query("SELECT FROM effects WHERE name = 'spent'");
-    spent.fetch_one(running.db()).await?;
+    let spent = sqlx::query_scalar(
+        "SELECT split_part(call_id, ':', 1)::uuid FROM effects WHERE name = 'spent'",
+    );
+    let saga_id = spent.fetch_one(running.db()).await?;
     running
-        .decide_step(TRIP, APPROVAL, Outcome::Done(()))
+        .decide_saga_step(saga_id, APPROVAL, Outcome::Done(()))
         .await?;
     Ok(())
 }
