@@ -191,6 +191,10 @@ fn saga_learns_of_the_queue_within_a_short_budget() {
         if is_retried {
             saga.is_retried();
         }
+        assert_eq!(
+            saga.instance().next_action_at,
+            Some(saga.now() + BUDGET / 2)
+        );
         saga.timer_fires();
         assert_eq!(saga.answer(queued()).instance().status, Status::Running);
     }
