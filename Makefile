@@ -10,7 +10,7 @@ RELEASE := $(or $(CARGO_TARGET_DIR),target)/release
 # Private servers for a command. Servers that the environment names are used instead.
 TESTBED := $(TARGET)/testbed exec --
 
-# Where tools/setup.sh puts what it builds.
+# Where scripts/setup.sh puts what it builds.
 TOOLS := $(or $(TERCET_CACHE),$(or $(XDG_CACHE_HOME),$(HOME)/.cache)/tercet)/bin
 
 # Data for incremental builds slows down the first build, and takes gigabytes. The targets that follow an edit keep
@@ -48,11 +48,11 @@ help: ## This list
 	  }' $(MAKEFILE_LIST)
 
 setup: ## Check the programs that the demo and the tests need without Docker, and offer to install the missing ones
-	@tools/setup.sh test
+	@scripts/setup.sh test
 
 .PHONY: setup-build
 setup-build:
-	@tools/setup.sh build
+	@scripts/setup.sh build
 
 build: setup-build ## Build every binary (debug)
 	$(CARGO) build --workspace --bins
@@ -63,17 +63,17 @@ WITH_DEBEZIUM := $(if $(filter-out relay debezium,$(RELAY)),$(error RELAY must b
 BROKER ?= $(if $(WITH_DEBEZIUM),kafka,embedded)
 WITH_JAEGER := $(filter-out 0 no false,$(JAEGER))
 demo: ## Place thirteen orders that finish in different ways, then audit [KEEP=1: keeps running; JAEGER=1: the same, with traces; ONLY=expired: one order; FULL=1: prints everything; BROKER=kafka; RELAY=debezium]
-	@tools/setup.sh demo $(or $(WITH_DEBEZIUM),$(BROKER)) $(if $(WITH_JAEGER),jaeger)
+	@scripts/setup.sh demo $(or $(WITH_DEBEZIUM),$(BROKER)) $(if $(WITH_JAEGER),jaeger)
 	$(CARGO) build --package tercet-cli --no-default-features --features harness $(if $(KEEP)$(WITH_JAEGER),--features console --features labs --features workbooks)
 	@$(TARGET)/tercet demo --broker $(BROKER) --relay $(RELAY) $(if $(KEEP),--keep) $(if $(WITH_JAEGER),--jaeger) $(if $(FULL),--full) $(if $(ONLY),--scenario $(ONLY))
 
 lab: ## List the labs, which show why each protection is needed [NAME=oversell: runs one; NAME=--all]
-	@tools/setup.sh demo
+	@scripts/setup.sh demo
 	$(CARGO) build --package tercet-cli --no-default-features --features harness,labs
 	@$(TARGET)/tercet lab $(if $(filter command line,$(origin NAME)),$(NAME))
 
 storefront: ## Start the example shop at http://127.0.0.1:8000, on a running system [ORDER_HTTP_ADDR=127.0.0.1:8081; STOREFRONT_PORT=8000; STRIPE_PUBLISHABLE_KEY=pk_…]
-	@tools/setup.sh storefront
+	@scripts/setup.sh storefront
 	@$(TOOLS)/storefront-python examples/storefront/shop.py
 
 WITH_TLS := $(filter-out 0 no false,$(TLS))
@@ -81,7 +81,7 @@ WITH_OBSERVABILITY := $(filter-out 0 no false,$(OBSERVABILITY))
 OVERLAY := $(if $(WITH_TLS),tls,$(WITH_DEBEZIUM))
 up: ## Run the system in Docker, with Kafka and Jaeger; returns when it is ready [TLS=1: with TLS and JWTs; OBSERVABILITY=1: with Prometheus and Grafana; RELAY=debezium]
 	$(if $(and $(WITH_TLS),$(WITH_DEBEZIUM)),$(error RELAY=debezium has no Compose file for TLS: leave one of the two out))
-	$(if $(WITH_TLS),tools/local-credentials.sh)
+	$(if $(WITH_TLS),scripts/local-credentials.sh)
 	docker compose $(if $(OVERLAY),-f docker-compose.yml -f docker-compose.$(OVERLAY).yml) $(if $(WITH_OBSERVABILITY),--profile observability) up -d --build --wait --remove-orphans
 	@echo "orders: localhost:$${ORDER_GRPC_PORT:-50051}, as JSON: localhost:$${ORDER_HTTP_PORT:-8081}, console: http://localhost:$${CONSOLE_PORT:-8080}, traces: http://localhost:$${JAEGER_PORT:-16686}; first steps: $(if $(WITH_TLS),docs/operate/access.md,docs/getting-started.md)"
 	$(if $(WITH_OBSERVABILITY),@echo "dashboard: http://localhost:$${GRAFANA_PORT:-3000}; alerts: http://localhost:$${PROMETHEUS_PORT:-9090}/alerts")
@@ -93,7 +93,7 @@ down: ## Stop the system in Docker [DATA=drop: also delete its data]
 # Only the servers: tests also run programs from their temporary folder, which /dev/shm may forbid.
 TEMPORARY := $(or $(TMPDIR),/tmp)
 SERVER_FILES = $(or $(shell df -Pk /dev/shm 2>/dev/null | awk 'NR == 2 && $$4 > 4000000 { print "/dev/shm" }'),$(TEMPORARY))
-test: export TERCET_CONTAINERS = $(shell tools/setup.sh containers)
+test: export TERCET_CONTAINERS = $(shell scripts/setup.sh containers)
 test: build-tests ## Unit, integration and the main end-to-end tests, on real PostgreSQL and Kafka: local ones, or else in Docker
 	@$(if $(TERCET_CONTAINERS),$(CARGO) run --quiet --package tercet-testbed --features containers -- exec --,TMPDIR="$(SERVER_FILES)" $(TESTBED)) \
 	  env TMPDIR="$(TEMPORARY)" $(TARGET)/suite
@@ -109,7 +109,7 @@ e2e: build-tests ## Only the main end-to-end tests, with their output
 
 # The services' variables contain the addresses. The defaults are docker-compose.yml's.
 compose-e2e: up ## Test the system in Docker: the examples of getting started, and end-to-end tests that only place orders
-	@tools/setup.sh grpcurl
+	@scripts/setup.sh grpcurl
 	docker compose up -d prometheus
 	TERCET_E2E_OUTSIDE=yes PATH="$$PATH:$(TOOLS)" $(CARGO) test --workspace --test e2e -- --include-ignored \
 	  compose:: endings:: --skip expired_reservation --skip compose::tls --skip compose::debezium
@@ -119,8 +119,8 @@ compose-e2e: up ## Test the system in Docker: the examples of getting started, a
 	PATH="$$PATH:$(TOOLS)" $(CARGO) test --workspace --test e2e -- --include-ignored compose::tls
 
 chart: ## Check the Helm chart, without a cluster
-	@tools/setup.sh helm
-	@tools/setup.sh prometheus
+	@scripts/setup.sh helm
+	@scripts/setup.sh prometheus
 	@PATH="$$PATH:$(TOOLS)" deploy/test/chart.sh
 
 IMAGES ?= localhost
@@ -173,7 +173,7 @@ bench-dbos:
 	nice -n 19 go build -C tools/harness/dbos -o "$(PEER_PROGRAM)" .
 
 bench-relays: setup ## Measure latency and CPU time with the relay and with Debezium, in release; about 4 minutes
-	@tools/setup.sh debezium
+	@scripts/setup.sh debezium
 	$(CARGO) build --release --package tercet-cli
 	for load in "--concurrency 1 --orders 300" "--rate 100 --seconds 20" "--concurrency 128 --orders 6000"; do \
 	  for relay in relay debezium; do echo "== $$relay $$load"; $(RELEASE)/tercet load --relay $$relay $$load; done; done
@@ -186,11 +186,11 @@ bench-audit: build-tests ## Measure the time and peak memory of `tercet audit`, 
 ROWS ?= 1000000
 bench-reconcile: setup build ## Measure the time and peak memory of `tercet reconcile`, in release [ROWS=1000000]
 	$(CARGO) build --release --package tercet-cli
-	$(TESTBED) e2e/bench-reconcile.sh $(RELEASE)/tercet $(ROWS)
+	$(TESTBED) scripts/bench-reconcile.sh $(RELEASE)/tercet $(ROWS)
 
 bench-import: setup build ## Measure the time and peak memory of `tercet product import` and `export`, in release [PRODUCTS="10000 100000"]
 	$(CARGO) build --release --package tercet-cli
-	$(TESTBED) e2e/bench-import.sh $(RELEASE)/tercet $(or $(PRODUCTS),10000 100000)
+	$(TESTBED) scripts/bench-import.sh $(RELEASE)/tercet $(or $(PRODUCTS),10000 100000)
 
 bench-services: build-tests ## Measure what a command costs each service
 	$(TESTBED) $(CARGO) test --workspace --lib --test it -- --ignored --nocapture --test-threads 1 cost:: throughput::
@@ -199,7 +199,7 @@ bench-console: build-tests ## Measure the console's first pages without sagas an
 	$(TESTBED) $(CARGO) test --workspace --test e2e console::benchmark -- --include-ignored --nocapture
 
 drill: build-tests ## Finish 500 stuck orders from the console alone, and from the CLI alone; each must take under two minutes
-	@tools/setup.sh browser
+	@scripts/setup.sh browser
 	TERCET_SOAK=yes $(TESTBED) $(CARGO) test --workspace --test e2e console::drill::stuck_orders -- --include-ignored --nocapture --test-threads 1
 
 kill: build-tests ## kill -9 random services while orders run [TERCET_KILL_SEED=N: repeats a run]
@@ -232,13 +232,13 @@ mixed: build-tests ## 5,000 orders of all kinds while payment-service is killed 
 CHAOS_SHORT := --seed 1 --skip-without-namespaces
 CHAOS_LONG := --faults 300 --orders 50000 --rate 25 --programs $(RELEASE)
 chaos: $(if $(SHORT),build-tests,setup build) $(if $(BASE),bench-base) ## 300 faults in a cluster under 50,000 orders, in release; about 35 minutes [SHORT=1: each kind once; SEED=N; BASE=COMMIT: beside that release; RELAY=debezium; ARGS="--bug asynchronous-standby"]
-	@tools/setup.sh $(or $(WITH_DEBEZIUM),kafka)
-	@tools/setup.sh chaos
+	@scripts/setup.sh $(or $(WITH_DEBEZIUM),kafka)
+	@scripts/setup.sh chaos
 	$(if $(SHORT),,$(CARGO) build --release --package tercet-cli)
 	$(TARGET)/chaos $(if $(SHORT),$(CHAOS_SHORT),$(CHAOS_LONG)) $(if $(SEED),--seed $(SEED)) $(if $(BASE),--base $(BASE_SOURCE)/target/release) $(addprefix --,$(WITH_DEBEZIUM)) $(ARGS)
 
 stripe-check: build ## Place orders with Stripe's test cards, and check what the simulator assumes; needs PAYMENT_GATEWAY_URL and a sandbox's PAYMENT_GATEWAY_KEY
-	@tools/setup.sh base
+	@scripts/setup.sh base
 	@$(TARGET)/stripe-check
 
 crash-matrix: build-tests ## Crash a process at every crash point [TERCET_CRASH_ONLY=outbox.mark: only at these]
@@ -284,11 +284,11 @@ ARTIFACTS := $(dir $(RELEASE))dist
 SYMBOLS_MAX := GLIBC_2.34 OPENSSL_3.0.0
 release: ## Write the program's archive, the image and the chart, with their checksums, to target/dist; needs Docker [TAG=v0.1.1: must be the version] [ARCHIVE=file: from `make dist` on RHEL 9]
 	$(if $(filter-out v$(VERSION),$(TAG)),$(error TAG is $(TAG), but Cargo.toml has the version $(VERSION)))
-	@tools/setup.sh helm
+	@scripts/setup.sh helm
 	@$(if $(ARCHIVE),,$(MAKE) --no-print-directory dist)
 	@rm -rf $(ARTIFACTS) && mkdir -p $(ARTIFACTS) && $(if $(ARCHIVE),cp $(ARCHIVE),mv $(DIST).tar.gz) $(ARTIFACTS)/$(DIST).tar.gz
 	@tar -xzOf $(ARTIFACTS)/$(DIST).tar.gz $(DIST)/tercet >$(ARTIFACTS)/tercet
-	$(if $(findstring linux,$(DIST)),tools/check-symbols.sh $(ARTIFACTS)/tercet $(SYMBOLS_MAX))
+	$(if $(findstring linux,$(DIST)),scripts/check-symbols.sh $(ARTIFACTS)/tercet $(SYMBOLS_MAX))
 	@rm $(ARTIFACTS)/tercet
 	docker build --target tercet --tag tercet:$(VERSION) $(or $(TERCET_BUILD_CONTEXT),.)
 	docker save --output $(ARTIFACTS)/tercet-image-$(VERSION).tar tercet:$(VERSION) && gzip $(ARTIFACTS)/*.tar
@@ -296,7 +296,7 @@ release: ## Write the program's archive, the image and the chart, with their che
 	cd $(ARTIFACTS) && $$(command -v sha256sum || echo shasum -a 256) tercet-* >SHA256SUMS
 
 package: setup-build ## Compile each crate from its package
-	e2e/packages.sh
+	scripts/packages.sh
 
 installs: build-tests ## Build and run each main library's example outside the workspace, with only its README's install lines [ONLY=inbox,outbox]
 	TERCET_INSTALLS=$(ONLY) $(TESTBED) $(CARGO) test --workspace --test e2e installs:: -- --ignored --nocapture
@@ -318,15 +318,15 @@ lint: setup-build ## rustfmt, clippy and rustdoc with warnings denied, shellchec
 	$(CARGO) fmt --manifest-path examples/trips/Cargo.toml --check
 	$(CARGO) fmt --all --check
 	$(CARGO) fmt $(LIBRARY_BENCH) --check
-	e2e/packages.sh --licences
-	@tools/setup.sh shellcheck
-	shellcheck .ci/bare-debian .ci/macos .ci/run deploy/test/*.sh e2e/api-check.sh e2e/bench-import.sh e2e/clients/run.sh e2e/packages.sh e2e/released-tests.sh e2e/releases.sh tools/check-symbols.sh tools/requirements.sh
+	scripts/packages.sh --licences
+	@scripts/setup.sh shellcheck
+	shellcheck .ci/bare-debian .ci/macos .ci/run deploy/test/*.sh scripts/api-check.sh scripts/bench-import.sh e2e/clients/run.sh scripts/packages.sh scripts/released-tests.sh scripts/releases.sh scripts/check-symbols.sh scripts/requirements.sh
 	if command -v go >/dev/null; then cd tools/harness/dbos && diff -u main.go <(gofmt main.go) && nice -n 19 go vet .; fi
 	if command -v go >/dev/null; then cd e2e/clients/go && diff -u main.go <(gofmt main.go); fi
-	if command -v go >/dev/null; then tools/setup.sh actionlint && $(TOOLS)/actionlint; fi
-	@tools/setup.sh python
+	if command -v go >/dev/null; then scripts/setup.sh actionlint && $(TOOLS)/actionlint; fi
+	@scripts/setup.sh python
 	cd examples/python-inventory && for tool in generate.py "-m ruff format --check" "-m ruff check" "-m mypy"; do $(TOOLS)/example-python $$tool; done
-	@tools/setup.sh storefront
+	@scripts/setup.sh storefront
 	cd examples/storefront && for tool in "ruff format --check" "ruff check" mypy; do $(TOOLS)/storefront-python -m $$tool; done
 	for tool in "format --check" check; do $(TOOLS)/storefront-python -m ruff $$tool --no-cache e2e/clients/python; done
 	for tool in "ruff format --check --no-cache" "ruff check --no-cache" "mypy --strict --cache-dir /dev/null"; do $(TOOLS)/storefront-python -m $$tool docs/book libs/spreadsheet/cldr; done
@@ -336,24 +336,24 @@ lint: setup-build ## rustfmt, clippy and rustdoc with warnings denied, shellchec
 	@$(MAKE) --no-print-directory proto
 
 api: setup-build ## Compare the public API of every package, and the migrations, with the releases
-	@e2e/api-check.sh
+	@scripts/api-check.sh
 
 released-tests: build-tests ## Run the last release's tests of services, commands and SDK against today's code [ONLY=refund: only tests with this in their name]
-	$(TESTBED) e2e/released-tests.sh $(ONLY)
+	$(TESTBED) scripts/released-tests.sh $(ONLY)
 
 deny: setup-build ## Check the dependencies' licences and sources, and the banned crates [ADVISORIES=1: also known vulnerabilities, from GitHub]
-	@tools/setup.sh deny
+	@scripts/setup.sh deny
 	$(TOOLS)/cargo-deny --locked check licenses bans sources $(if $(filter-out 0 no false,$(ADVISORIES)),advisories)
 
 book: setup-build ## Build the manual and the libraries' rustdoc as a site, in target/book/html [SOURCE_URL=https://HOST/OWNER/NAME/blob/main: where links to the code lead]
-	@tools/setup.sh mdbook
+	@scripts/setup.sh mdbook
 	$(RUSTDOC_BUILD)
 	@PATH="$$PATH:$(TOOLS)" python3 docs/book/build.py $(dir $(TARGET)) $(SOURCE_URL)
 
 proto: ## buf lint, and buf breaking against the last release
-	@tools/setup.sh buf
-	@e2e/buf.sh lint proto
-	@releases=$$(e2e/releases.sh); git archive "$${releases%% *}:proto" | e2e/buf.sh breaking proto --against '-#format=tar'
+	@scripts/setup.sh buf
+	@scripts/buf.sh lint proto
+	@releases=$$(scripts/releases.sh); git archive "$${releases%% *}:proto" | scripts/buf.sh breaking proto --against '-#format=tar'
 
 fmt: ## Format everything
 	$(CARGO) fmt --manifest-path examples/trips/Cargo.toml

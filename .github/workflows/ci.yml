@@ -30,7 +30,7 @@ jobs:
           persist-credentials: false
       - name: Free disk space for the builds
         run: sudo rm -rf /usr/local/lib/android /usr/local/.ghcup /usr/share/dotnet
-      - name: Install PgBouncer, which tools/setup.sh can fetch only on Debian
+      - name: Install PgBouncer, which scripts/setup.sh can fetch only on Debian
         run: sudo apt-get update && sudo apt-get install --yes pgbouncer
       - uses: actions/setup-go@v7
         with:
@@ -46,8 +46,8 @@ jobs:
         uses: actions/cache@v5
         with:
           path: ~/.cache/tercet
-          key: tools-${{ hashFiles('tools/setup.sh') }}-${{ env.SCOPE }}-${{ hashFiles('Cargo.lock') }}
-          restore-keys: tools-${{ hashFiles('tools/setup.sh') }}-
+          key: tools-${{ hashFiles('scripts/setup.sh') }}-${{ env.SCOPE }}-${{ hashFiles('Cargo.lock') }}
+          restore-keys: tools-${{ hashFiles('scripts/setup.sh') }}-
       - if: env.SCOPE == 'sample'
         run: .ci/run
         timeout-minutes: 90

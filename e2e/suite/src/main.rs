@@ -4,7 +4,7 @@
 //! and leaves the cores idle. cargo-nextest starts a process for each test, so tests could not share a system.
 //!
 //! A test belongs to `make test-all` by its attribute: `#[ignore = "slow: make test-all"]`, or
-//! `#[ignore = "needs PART: make test-all"]` with a part of `tools/setup.sh`. CI runs a [`sample`] of them.
+//! `#[ignore = "needs PART: make test-all"]` with a part of `scripts/setup.sh`. CI runs a [`sample`] of them.
 #![expect(clippy::print_stdout, reason = "a command")]
 
 mod capacity;
@@ -43,7 +43,7 @@ const ROUND: usize = 8;
 struct SlowTest<'a> {
     program: &'a Job,
     name: String,
-    /// Of `tools/setup.sh`.
+    /// Of `scripts/setup.sh`.
     part: Option<String>,
 }
 
@@ -162,7 +162,7 @@ fn run_slow(
         if let Some(part) = &test.part
             && !*is_installed.entry(part).or_insert_with(|| install(part))
         {
-            let reason = format!("needs {part}, which tools/setup.sh could not install");
+            let reason = format!("needs {part}, which scripts/setup.sh could not install");
             *total.skipped.entry(reason).or_default() += 1;
             continue;
         }
@@ -179,7 +179,7 @@ fn run_slow(
 
 /// The script says what it does, and what is missing.
 fn install(part: &str) -> bool {
-    let status = Command::new("tools/setup.sh").arg(part).status();
+    let status = Command::new("scripts/setup.sh").arg(part).status();
     status.is_ok_and(|it| it.success())
 }
 

@@ -20,7 +20,7 @@ const SUBJECTS: &[(&str, &[&str])] = &[
     ("circuit_breaker", &["libs/saga-postgres", "libs/service-kit"]),
     ("commits", &["libs/batching", "libs/statements", "libs/participant", "libs/saga-postgres"]),
     ("connect", &["libs/connect", "libs/service-kit", "proto/src/access.rs", "migrations/roles.sql", "migrations/setup.sql"]),
-    ("console", &["tools/console", "tools/client", "services/shared/admin", "e2e/browser", "e2e/drill.sh"]),
+    ("console", &["tools/console", "tools/client", "services/shared/admin", "e2e/browser", "scripts/drill.sh"]),
     ("database_trouble", &["libs/inbox", "libs/service-kit"]),
     ("dead_letters", &["libs/inbox", "services/order/src/operations/dead_letters"]),
     ("debezium", &["libs/outbox", "tools/inspect/src/debezium.rs", "tools/operator/src/commands/connector.rs"]),

@@ -7,7 +7,7 @@ use crate::layers::root;
 #[test]
 fn program_that_needs_a_newer_glibc_is_refused() {
     let check = |allowed: &str| {
-        Command::new(root().join("tools/check-symbols.sh"))
+        Command::new(root().join("scripts/check-symbols.sh"))
             .arg(std::env::current_exe().unwrap())
             .args([allowed, "UNUSED_1.0"])
             .output()

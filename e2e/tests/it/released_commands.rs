@@ -19,7 +19,7 @@ fn scripts_of_the_first_release_still_work() {
         let closed = SocketAddr::from(([127, 0, 0, 1], free_port()));
         let programs = program("").into_os_string();
         let path = [programs, env::var_os("PATH").unwrap()].join(&OsString::from(":"));
-        let script = Command::new(root().join("e2e/released_commands.sh"))
+        let script = Command::new(root().join("scripts/released_commands.sh"))
             .env("PATH", path)
             .envs(fixture.stack.endpoints())
             .envs(fixture.service_urls())

@@ -1,4 +1,4 @@
-//! `tools/requirements.sh` on other systems. The whole `PATH` is a folder of the test, so a program that is not in it
+//! `scripts/requirements.sh` on other systems. The whole `PATH` is a folder of the test, so a program that is not in it
 //! is not installed.
 
 use std::{fs, os::unix::fs::symlink, process::Command};
@@ -33,7 +33,7 @@ impl Machine {
 
     /// Whether all of these work in the end, and the message.
     fn check(&self, names: &str, install: &str) -> (bool, String) {
-        let output = Command::new(root().join("tools/requirements.sh"))
+        let output = Command::new(root().join("scripts/requirements.sh"))
             .args(names.split(' '))
             .env_clear()
             .env("PATH", self.0.path())

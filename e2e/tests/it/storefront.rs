@@ -79,7 +79,7 @@ async fn pay_once(journey: Option<&str>) {
     let scene = json!({
         "gateway": fixture.sources.gateway_url,
         "api": api.address,
-        "python": built("storefront-python").expect("tools/setup.sh storefront"),
+        "python": built("storefront-python").expect("scripts/setup.sh storefront"),
         "shop": root().join("examples/storefront/shop.py"),
         "port": port,
         "sku": "ONCE",
@@ -113,7 +113,7 @@ async fn visit(script: &str, publishable_key: &str, purchases: &[Purchase]) {
     let log = fixture.stack.directory().join("storefront.log");
     let mut shop = Process::start(ProcessOptions {
         name: "storefront".to_owned(),
-        program: built("storefront-python").expect("tools/setup.sh storefront"),
+        program: built("storefront-python").expect("scripts/setup.sh storefront"),
         arguments: vec![
             root()
                 .join("examples/storefront/shop.py")

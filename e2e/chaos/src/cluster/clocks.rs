@@ -18,7 +18,7 @@ pub(crate) fn faketime_library() -> anyhow::Result<PathBuf> {
     let folders = [debian.as_str(), "/usr/lib64", "/usr/lib", "/usr/local/lib"];
     let files = folders.map(|it| PathBuf::from(it).join("faketime/libfaketimeMT.so.1"));
     let found = files.into_iter().find(|it| it.is_file());
-    found.context("libfaketime is missing: tools/setup.sh chaos installs it")
+    found.context("libfaketime is missing: scripts/setup.sh chaos installs it")
 }
 
 impl Clock {

@@ -21,7 +21,7 @@ const HTTP_TIMEOUT: Duration = Duration::from_mins(1);
 
 pub(crate) fn toxiproxy_program() -> anyhow::Result<PathBuf> {
     let found = local::built("toxiproxy-server");
-    found.context("Toxiproxy is not in Tercet's cache: tools/setup.sh chaos builds it")
+    found.context("Toxiproxy is not in Tercet's cache: scripts/setup.sh chaos builds it")
 }
 
 /// Toxiproxy, with a proxy for each route. A proxy is named after its port.

@@ -35,7 +35,7 @@ fn stuck_orders_are_finished_from_the_cli_alone() {
         let mut path = program("").into_os_string();
         path.push(":");
         path.push(std::env::var_os("PATH").unwrap());
-        let mut script = tokio::process::Command::new(root().join("e2e/drill.sh"));
+        let mut script = tokio::process::Command::new(root().join("scripts/drill.sh"));
         script
             .envs(fixture.service_urls())
             .env("PATH", path)

@@ -116,7 +116,7 @@ pub(crate) async fn browse(
 
 /// Node.js with the browser's packages.
 pub(crate) fn browser() -> PathBuf {
-    built("browser-node").expect("tools/setup.sh browser has installed it")
+    built("browser-node").expect("scripts/setup.sh browser has installed it")
 }
 
 /// Follows no redirect.

@@ -24,7 +24,7 @@ fn generated_requests_get_the_documented_responses() {
             tempfile::tempdir().unwrap(),
         );
         let output =
-            Command::new(built("schemathesis-python").expect("tools/setup.sh schemathesis"))
+            Command::new(built("schemathesis-python").expect("scripts/setup.sh schemathesis"))
                 .args(["-B", "-m", "schemathesis.cli", "--config-file"])
                 .arg(settings.join("schemathesis.toml"))
                 .args(["run", &format!("{}/openapi.json", api.url)])

@@ -81,7 +81,7 @@ impl Scene {
 
     /// The participant in Python.
     pub(super) async fn start_workspaces(&self) -> Process {
-        let python = built("example-python").expect("tools/setup.sh python");
+        let python = built("example-python").expect("scripts/setup.sh python");
         let folder = self.folder.path();
         for file in fs::read_dir(root().join("examples/python-inventory")).unwrap() {
             let file = file.unwrap();

@@ -49,7 +49,7 @@ fn in_reply(place: &'static str, command_id_ending: &str, line: &str) -> Edit {
 /// A copy of the example, with these edits, in the place of inventory-service.
 async fn python(fixture: &Fixture, edits: &[Edit]) -> (Process, TempDir) {
     let (python, copy) = (
-        built("example-python").expect("tools/setup.sh python"),
+        built("example-python").expect("scripts/setup.sh python"),
         tempfile::tempdir().unwrap(),
     );
     for path in entries(&root().join("examples/python-inventory"))

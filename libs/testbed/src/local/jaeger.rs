@@ -31,7 +31,7 @@ pub struct LocalJaeger {
 }
 
 impl LocalJaeger {
-    /// Checks that Jaeger is installed: on PATH, or in Tercet's cache (`tools/setup.sh jaeger`).
+    /// Checks that Jaeger is installed: on PATH, or in Tercet's cache (`scripts/setup.sh jaeger`).
     ///
     /// # Errors
     /// It is not. The error says how to install it.

@@ -30,7 +30,7 @@ impl LocalKeycloak {
         let installed = programs::cache()?.join("keycloak");
         ensure!(
             installed.exists(),
-            "Keycloak is missing: tools/setup.sh keycloak"
+            "Keycloak is missing: scripts/setup.sh keycloak"
         );
         let folder = tempfile::Builder::new()
             .prefix("tercet-keycloak-")

@@ -57,7 +57,7 @@ impl LocalPgBouncer {
         let address = SocketAddr::from(([127, 0, 0, 1], port));
         let mut process = Process::start(ProcessOptions {
             name: "PgBouncer".to_owned(),
-            program: built("pgbouncer").context("run tools/setup.sh pgbouncer")?,
+            program: built("pgbouncer").context("run scripts/setup.sh pgbouncer")?,
             arguments: vec![format!("{}/pgbouncer.ini", path.display())],
             variables: Vec::new(),
             log: path.join("log"),

@@ -19,7 +19,7 @@ pub const JAVA_MIN: u32 = 17;
 const POSTGRES_BIN: &str = "TERCET_POSTGRES_BIN";
 const NO_MAVEN: &str = "Maven was not found: it downloads Kafka's jars, once (Debian: maven)";
 const NO_JAEGER: &str = "Jaeger was not found, neither on PATH nor in Tercet's cache: \
-    tools/setup.sh jaeger builds it there, once, with Go";
+    scripts/setup.sh jaeger builds it there, once, with Go";
 
 /// The folder of `initdb` and `postgres`: `TERCET_POSTGRES_BIN`, or the newest installed version.
 ///
@@ -124,7 +124,7 @@ pub(super) fn jaeger() -> anyhow::Result<PathBuf> {
     found.context(NO_JAEGER)
 }
 
-/// A program in Tercet's cache, if `tools/setup.sh` has built it.
+/// A program in Tercet's cache, if `scripts/setup.sh` has built it.
 pub fn built(program: &str) -> Option<PathBuf> {
     let path = cache().ok()?.join("bin").join(program);
     path.is_file().then_some(path)

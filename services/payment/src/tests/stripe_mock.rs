@@ -27,7 +27,7 @@ use crate::{
 
 /// The mock runs until the value is dropped.
 async fn start() -> (Child, String) {
-    let program = built("stripe-mock").expect("tools/setup.sh stripe has built it");
+    let program = built("stripe-mock").expect("scripts/setup.sh stripe has built it");
     let address = |port| format!("127.0.0.1:{port}");
     let (http, https) = (address(free_port()), address(free_port()));
     let mut mock = Command::new(program);

@@ -9,7 +9,7 @@ use crate::client::Sim;
 #[tokio::test]
 #[ignore = "needs stripe: make test-all"]
 async fn stripe_library_gets_the_expected_responses() {
-    let program = built("stripe-client").expect("tools/setup.sh stripe has built it");
+    let program = built("stripe-client").expect("scripts/setup.sh stripe has built it");
     let receiver = format!("127.0.0.1:{}", free_port());
     let sim = Sim::start_with(WebhookSettings {
         webhook_url: Some(format!("http://{receiver}/")),

@@ -5,7 +5,7 @@
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
-releases=$(e2e/releases.sh)
+releases=$(scripts/releases.sh)
 last=${releases%% *}
 # Later releases have most tests of the services inside the crates. So this one's stay in use, beside the last release's.
 last_with_public_tests=289cc002

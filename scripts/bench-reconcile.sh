@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Measures the time and peak memory of `tercet reconcile`, with as many payments as rows. Needs psql and GNU time.
 #
-#   testbed exec -- e2e/bench-reconcile.sh target/release/tercet 1000000
+#   testbed exec -- scripts/bench-reconcile.sh target/release/tercet 1000000
 set -euo pipefail
 tercet=${1:?the tercet program}
 rows=${2:?the number of rows}

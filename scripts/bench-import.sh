@@ -2,7 +2,7 @@
 # Measures `tercet product import` and `export` on a demo system, beside a COPY of the same file into an indexed table.
 # Then imports other prices and stock while orders are placed, and audits. Needs GNU time.
 #
-#   testbed exec -- e2e/bench-import.sh TERCET ROWS…
+#   testbed exec -- scripts/bench-import.sh TERCET ROWS…
 set -euo pipefail
 tercet=$1
 shift

@@ -57,7 +57,7 @@ fail() { printf 'setup: %s\n' "$*" >&2; exit 1; }
 need() {
   local names
   read -ra names <<<"$*"
-  [ ${#names[@]} = 0 ] || "$tools/requirements.sh" "${names[@]}"
+  [ ${#names[@]} = 0 ] || "$scripts/requirements.sh" "${names[@]}"
 }
 has_docker() { docker version >/dev/null 2>&1; }
 unless_in_containers() { [ -n "${TERCET_CONTAINERS:-}" ] || echo "$*"; }

@@ -5,7 +5,7 @@ set -euo pipefail
 cd "$(dirname "$0")/.."
 
 first=6f4737d second=d52e932
-commits=$(e2e/releases.sh)
+commits=$(scripts/releases.sh)
 read -ra releases <<<"$commits"
 published_by_first=(crash-point grpc-status idempotency inbox money outbox saga saga-postgres)
 
@@ -14,7 +14,7 @@ fail() { printf 'api-check: %s\n' "$*" >&2; exit 1; }
 edited=$(git diff --name-only --no-renames --diff-filter=DM "${releases[0]}" -- 'migrations/*/*.sql')
 [ -z "$edited" ] || fail "a released migration cannot change; add a new one instead: $edited"
 
-tools/setup.sh semver
+scripts/setup.sh semver
 home=~ # also where HOME is not set
 cache=${TERCET_CACHE:-${XDG_CACHE_HOME:-$home/.cache}/tercet}
 tool=$cache/bin/cargo-semver-checks
@@ -87,7 +87,7 @@ compare() {
 document . "$work/current"
 # A release never changes, so all checkouts share its JSON, for as long as it is made in the same way and with the
 # same dependencies.
-key=$({ rustc --version; grep '^checksum' Cargo.lock; cat e2e/api-check.sh e2e/api-inline/src/main.rs; } | cksum | cut -d' ' -f1)
+key=$({ rustc --version; grep '^checksum' Cargo.lock; cat scripts/api-check.sh e2e/api-inline/src/main.rs; } | cksum | cut -d' ' -f1)
 # Each release passed this check against the earlier ones, so a sample compares only with the last.
 [ -z "${TERCET_SAMPLE:-}" ] || releases=("${releases[0]}")
 for commit in "${releases[@]}"; do
