@@ -1,0 +1,1 @@
+../scripts/released_commands.sh
