@@ -60,7 +60,7 @@ pub(crate) fn saga<D: std::fmt::Debug>(saga: &Instance<D>, to: &mut impl Hasher)
 impl Hash for Inventory {
     #[rustfmt::skip]
     fn hash<H: Hasher>(&self, to: &mut H) {
-        let Self { guards, reservation, sold, reserved, is_restocked, of_rival: _ } = self;
+        let Self { guards, reservation, sold, reserved, is_restocked, of_competitor: _ } = self;
         (guards, reservation.as_ref().map(discriminant), sold, reserved, is_restocked).hash(to);
     }
 }

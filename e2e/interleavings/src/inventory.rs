@@ -24,10 +24,10 @@ pub(crate) fn steps(steps: &mut Steps<'_>) {
     }
 }
 
-pub(crate) fn steps_of_a_rival(steps: &mut Steps<'_>) {
+pub(crate) fn steps_of_a_competitor(steps: &mut Steps<'_>) {
     let (text, reserved) = match &steps.from.inventory {
         it if it.reserved > 0 => ("another order gives the unit back", 0),
-        it if it.of_rival == 0 => ("another order takes the unit", 1),
+        it if it.of_competitor == 0 => ("another order takes the unit", 1),
         _ => return,
     };
     steps.add(Kind::Optional, text, |world| {
@@ -122,7 +122,7 @@ impl Inventory {
 
     fn is_available(&self) -> anyhow::Result<bool> {
         let (sku, quantity) = (Sku::parse(SKU)?, Quantity::parse(1)?);
-        let available = [(sku.clone(), 1 - self.of_rival - self.units())];
+        let available = [(sku.clone(), 1 - self.of_competitor - self.units())];
         let basket = Basket::from_lines(vec![Line { sku, quantity }])?;
         Ok(last_units(&[&basket], available.into())
             .iter()

@@ -51,7 +51,7 @@ mod compat {
 #[derive(Debug, Parser)]
 #[command(name = "interleavings")]
 struct Options {
-    /// The most faults for an order that is charged directly, beside a rival that may take the unit at any moment
+    /// The most faults for an order that is charged directly, beside a competitor that may take the unit at any moment
     #[arg(long, value_name = "FAULTS", default_value_t = 1)]
     direct: u8,
 
@@ -114,11 +114,11 @@ fn check_outside_calls(options: &Options) -> anyhow::Result<Option<String>> {
 /// Returns a trace if a rule is broken.
 #[expect(clippy::print_stdout, reason = "the result is the program's output")]
 fn check_orders(options: &Options) -> anyhow::Result<Option<String>> {
-    use world::Flow::{Direct, Hold, Rival};
+    use world::Flow::{Competitor, Direct, Hold};
     let search = search::Search::default();
     let runs = [
-        ([Direct, Rival], options.direct),
-        ([Hold, Rival], options.hold),
+        ([Direct, Competitor], options.direct),
+        ([Hold, Competitor], options.hold),
         ([Direct, Direct], options.two),
         ([Direct, Hold], options.two),
         ([Hold, Hold], options.two),

@@ -53,7 +53,7 @@ pub(crate) struct Inventory {
     /// A return has taken the reservation's unit back.
     pub(crate) is_restocked: bool,
     /// The units that the other order has reserved or bought. The search sets it for each step.
-    pub(crate) of_rival: i64,
+    pub(crate) of_competitor: i64,
 }
 
 /// The rows of payment-service, and its workers.

@@ -13,7 +13,7 @@ const WAITS_MAX: u8 = 6;
 
 /// The search adds the one rule about both orders: together they have one unit at most.
 pub(crate) fn broken_by(world: &World) -> Option<String> {
-    if world.flow == Flow::Rival {
+    if world.flow == Flow::Competitor {
         return None;
     }
     if let Some(error) = &world.error {

@@ -61,7 +61,7 @@ struct Known {
 
 #[derive(Clone, Copy, Debug, PartialEq)]
 struct Edge {
-    /// Its place among the world's steps.
+    /// Its position among the world's steps.
     step: usize,
     is_fault: bool,
     is_in_inventory: bool,
@@ -155,15 +155,15 @@ impl Worlds {
     /// The order's world as it is in this state.
     fn world(&self, state: &State, order: usize) -> World {
         let mut world = self.all[state.orders[order]].world.unpack();
-        world.inventory.of_rival = self.all[state.orders[1 - order]].units;
+        world.inventory.of_competitor = self.all[state.orders[1 - order]].units;
         world
     }
 
     fn edges(&mut self, state: &State, order: usize) -> &[Edge] {
         let id = state.orders[order];
-        let rival = usize::from(self.all[state.orders[1 - order]].units > 0);
+        let competitor = usize::from(self.all[state.orders[1 - order]].units > 0);
         let faults = usize::from(state.faults_left > 0);
-        if self.all[id].edges[rival][faults].is_none() {
+        if self.all[id].edges[competitor][faults].is_none() {
             let world = self.world(state, order);
             let edge = |(step, it): (usize, Step)| Edge {
                 step,
@@ -177,9 +177,9 @@ impl Worlds {
                 .enumerate()
                 .map(edge);
             let edges = edges.filter(|it| it.to != id).collect();
-            self.all[id].edges[rival][faults] = Some(edges);
+            self.all[id].edges[competitor][faults] = Some(edges);
         }
-        self.all[id].edges[rival][faults]
+        self.all[id].edges[competitor][faults]
             .as_deref()
             .unwrap_or_default()
     }

@@ -47,7 +47,7 @@ impl World {
             waits: 0,
             error: None,
         };
-        if flow != Flow::Rival {
+        if flow != Flow::Competitor {
             world.place(flow == Flow::Hold)?;
         }
         Ok(world)
@@ -59,8 +59,8 @@ impl World {
             with_faults,
             found: Vec::new(),
         };
-        if self.flow == Flow::Rival {
-            inventory::steps_of_a_rival(&mut steps);
+        if self.flow == Flow::Competitor {
+            inventory::steps_of_a_competitor(&mut steps);
             return steps.found;
         }
         for add in [

@@ -13,7 +13,7 @@ pub(crate) enum Flow {
     Direct,
     Hold,
     /// Stands for any number of other orders: it takes the unit whenever that is free, and gives it back at any moment.
-    Rival,
+    Competitor,
 }
 
 #[derive(Clone, Debug, Hash)]

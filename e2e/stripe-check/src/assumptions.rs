@@ -69,9 +69,9 @@ async fn replay(stripe: &Stripe) -> Result<()> {
     let key = fresh_key();
     let first = create_under(stripe, &key, &[VISA]).await?.id()?;
     let second = create_under(stripe, &key, &[VISA]).await?;
-    let mark = second.headers.get("idempotent-replayed");
+    let header = second.headers.get("idempotent-replayed");
     ensure!(
-        mark.is_some_and(|mark| mark == "true"),
+        header.is_some_and(|header| header == "true"),
         "no Idempotent-Replayed: true"
     );
     second.has(200, &[("/id", &first)])

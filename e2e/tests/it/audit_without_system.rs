@@ -14,19 +14,19 @@ fn unreachable_servers_are_named_with_their_variables() {
         variables.extend(["PAYMENT_GATEWAY_URL", "KAFKA_BROKERS"].map(str::to_owned));
         let mut audit = Command::new(program("tercet"));
         audit.arg("audit").env_remove("TERCET_OUTPUT");
-        for place in &variables {
-            let scheme = match place.as_str() {
+        for variable in &variables {
+            let scheme = match variable.as_str() {
                 "KAFKA_BROKERS" => "",
                 "PAYMENT_GATEWAY_URL" => "http://",
                 _ => "postgres://",
             };
-            audit.env(place, format!("{scheme}{closed_port}"));
+            audit.env(variable, format!("{scheme}{closed_port}"));
         }
         let output = audit.output().await.unwrap();
         let printed = String::from_utf8(output.stderr).unwrap();
         assert_eq!(output.status.code(), Some(5), "{printed}");
-        for place in &variables {
-            let expected = format!("{closed_port}: connection refused ({place})");
+        for variable in &variables {
+            let expected = format!("{closed_port}: connection refused ({variable})");
             assert!(
                 printed.contains(&expected),
                 "{expected:?} is not in {printed}"

@@ -23,7 +23,7 @@ const ORDER: Part = Part::Order(0);
 const CUSTOMERS: usize = 12;
 const CONNECTIONS: &str = "8";
 /// The consumer's log line when an outcome has to wait, or the record of its first attempts.
-const HELD: [&str; 2] = [
+const BLOCKED: [&str; 2] = [
     "message failed, partition blocked until retry succeeds",
     "inbox statement failed, retrying",
 ];
@@ -81,7 +81,7 @@ fn database_trouble_creates_no_dead_letters() {
 /// repeats until an outcome had to wait, because a pool waits long enough for one recovery.
 async fn crashes(fixture: &Fixture) {
     let _waits = an_outcome_waits(fixture).await;
-    let before = held(fixture);
+    let before = blocked(fixture);
     eventually(
         "an outcome that meets the crash",
         FINISHES_WITHIN,
@@ -97,7 +97,7 @@ async fn crashes(fixture: &Fixture) {
                 sees.ping().await.is_err().then_some(())
             })
             .await;
-            (held(fixture) > before).then_some(())
+            (blocked(fixture) > before).then_some(())
         },
     )
     .await;
@@ -129,9 +129,9 @@ async fn is_read_only(fixture: &Fixture) {
         "SET default_transaction_read_only = on",
     )
     .await;
-    let before = held(fixture);
+    let before = blocked(fixture);
     waits.close().await.unwrap();
-    more_held(fixture, before).await;
+    more_blocked(fixture, before).await;
     begin_anew(fixture, &mut session, "RESET default_transaction_read_only").await;
     print_line("database faults: was read-only");
 }
@@ -149,17 +149,17 @@ async fn begin_anew(fixture: &Fixture, session: &mut PgConnection, setting: &str
 
 /// Statements wait until their timeout and occupy all connections.
 async fn is_locked(fixture: &Fixture) {
-    let before = held(fixture);
+    let before = blocked(fixture);
     let waits = an_outcome_waits(fixture).await;
-    more_held(fixture, before).await;
+    more_blocked(fixture, before).await;
     waits.close().await.unwrap();
     print_line("database faults: the inbox was locked");
 
     let waits = an_outcome_waits(fixture).await;
     let sagas = lock(fixture, "sagas").await;
-    let before = held(fixture);
+    let before = blocked(fixture);
     waits.close().await.unwrap();
-    more_held(fixture, before).await;
+    more_blocked(fixture, before).await;
     sagas.close().await.unwrap();
     print_line("database faults: the sagas were locked");
 }
@@ -176,18 +176,18 @@ async fn count(pool: &PgPool, what: &'static str) -> i64 {
     sqlx::query_scalar(what).fetch_one(pool).await.unwrap()
 }
 
-async fn more_held(fixture: &Fixture, before: usize) {
+async fn more_blocked(fixture: &Fixture, before: usize) {
     eventually("an outcome that meets the fault", SOON, async || {
-        (held(fixture) > before).then_some(())
+        (blocked(fixture) > before).then_some(())
     })
     .await;
     sleep(LASTS).await;
 }
 
 /// How often an outcome had to wait.
-fn held(fixture: &Fixture) -> usize {
+fn blocked(fixture: &Fixture) -> usize {
     let log = std::fs::read_to_string(fixture.stack.log(ORDER)).unwrap();
-    HELD.iter().map(|words| log.matches(words).count()).sum()
+    BLOCKED.iter().map(|words| log.matches(words).count()).sum()
 }
 
 async fn connect(fixture: &Fixture) -> PgConnection {

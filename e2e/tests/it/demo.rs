@@ -23,7 +23,7 @@ const HANGS_AFTER: Duration = Duration::from_mins(3);
 #[test]
 fn killed_services_restart_and_every_order_finishes() {
     fixture::run(async {
-        let _place = fixture::reserve_system().await;
+        let _permit = fixture::reserve_system().await;
         let mut demo = Demo::start();
         demo.says("✓ services").await;
         let mut victims = Service::ALL.map(|it| it.facts().program);

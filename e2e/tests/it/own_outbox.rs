@@ -40,7 +40,7 @@ type Event = (String, i64, String);
 #[test]
 fn relay_waits_for_its_schema_publishes_and_stops_cleanly() {
     fixture::run(async {
-        let _place = fixture::reserve_system().await;
+        let _permit = fixture::reserve_system().await;
         let (database, topic) = (database().await, kafka::unique("own-outbox"));
         kafka::create_topic(&topic, 1).await;
         let mut relay = Relay::start(&database.url_with_long_timeouts(ROLE), &kafka::brokers());
@@ -156,7 +156,7 @@ fn schema_upgrades_released_tables_and_keeps_their_events() {
 #[ignore = "slow: make test-all"]
 fn committed_events_arrive_in_order_despite_killed_relays_and_broker() {
     fixture::run(async {
-        let _place = fixture::reserve_system().await;
+        let _permit = fixture::reserve_system().await;
         let mut broker = LocalKafka::start().await.unwrap();
         let brokers = broker.brokers().to_owned();
         kafka::create_topic_on(&brokers, "bank", 3).await.unwrap();

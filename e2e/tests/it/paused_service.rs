@@ -171,11 +171,11 @@ async fn one_effect(fixture: &Fixture, epoch: i64) {
         .await
         .unwrap();
     assert_eq!(epochs, [epoch]);
-    let holds: Vec<String> = sqlx::query_scalar("SELECT state FROM reservations")
+    let reservations: Vec<String> = sqlx::query_scalar("SELECT state FROM reservations")
         .fetch_all(&fixture.pools.inventory)
         .await
         .unwrap();
-    assert_eq!(holds, ["COMMITTED"]);
+    assert_eq!(reservations, ["COMMITTED"]);
     let payments: Vec<String> = sqlx::query_scalar("SELECT status FROM payments")
         .fetch_all(&fixture.pools.payment)
         .await

@@ -27,7 +27,7 @@ const SKU: &str = "REPLACED";
 fn original_accounts_for_each_of_its_replacements() {
     fixture::run(async {
         let fixture = Fixture::start("replacements", |options| {
-            // A call that timed out would lose its place in the queue for a lock.
+            // A call that timed out would lose its position in the queue for a lock.
             let settings = "-c lock_timeout=0 -c statement_timeout=0";
             options.with_variable(Part::Order(0), "PGOPTIONS", settings)
         })

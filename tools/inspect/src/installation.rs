@@ -27,6 +27,6 @@ pub async fn verdict(
     let installation = Installation::find(connection).await?;
     let is_marked = installation.is_some_and(|it| it.is_restored);
     // After the members, so that each one that uses this database has a session in it.
-    let place = Place::read(connection).await?;
-    Ok(place.judge(&members, "", is_marked))
+    let location = Place::read(connection).await?;
+    Ok(location.judge(&members, "", is_marked))
 }

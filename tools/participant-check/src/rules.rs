@@ -140,7 +140,7 @@ impl Rule {
         } else {
             trial.begin(undo, 1).await?;
         }
-        // The mark is part of the undo's first transaction, so it holds while the undo is still open.
+        // The flag is part of the undo's first transaction, so it holds while the undo is still open.
         expect_error(command, &trial.send(command, 1).await?, STEP_ALREADY_UNDONE)?;
         let outcome = trial.finish(undo, 1).await?;
         if self == Self::UndoFirst {

@@ -28,7 +28,7 @@ const QUIET: Duration = Duration::from_secs(1);
 pub(super) struct Event {
     pub(super) key: String,
     pub(super) partition: i32,
-    /// Its place among the events of its key, from 1. A duplicate has that of the first publication.
+    /// Its position among the events of its key, from 1. A duplicate has that of the first publication.
     pub(super) number: usize,
     headers: BTreeMap<String, String>,
     /// `Null` if it is no JSON.

@@ -28,7 +28,7 @@ pub(crate) fn with_groups(root: Command) -> Command {
         .get_subcommands()
         .filter(|it| !it.is_hide_set())
         .collect();
-    let place = |command: &&Command| {
+    let position = |command: &&Command| {
         let mut groups = GROUPS.iter().enumerate();
         let found = groups.find_map(|(group, (_, names))| {
             Some((
@@ -38,7 +38,7 @@ pub(crate) fn with_groups(root: Command) -> Command {
         });
         found.unwrap_or((GROUPS.len() - 1, usize::MAX))
     };
-    commands.sort_by_key(place);
+    commands.sort_by_key(position);
     let mut list = String::new();
     for group in commands.chunk_by(|one, next| place(one).0 == place(next).0) {
         let title = group

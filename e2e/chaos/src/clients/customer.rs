@@ -32,7 +32,7 @@ const PAUSE_DIVISOR: u32 = 8;
 /// What all clients share.
 #[derive(Debug)]
 pub(super) struct Shop {
-    /// Each with its places for polls.
+    /// Each with its permits for polls.
     pub(super) instances: Vec<(Remote, Semaphore)>,
     pub(super) record: Arc<Record>,
     /// For the bank's page.

@@ -269,7 +269,7 @@ async fn back(system: &System) -> Vec<String> {
 }
 
 async fn old_charge(system: &System) -> Vec<String> {
-    let order = held(system).await;
+    let order = delayed(system).await;
     eventually("the refund is queried", FINISHES_WITHIN, async || {
         let forget = "UPDATE payments SET created_at = now() - interval '24 hours',
                                           gateway_intent_id = NULL
@@ -287,7 +287,7 @@ async fn old_charge(system: &System) -> Vec<String> {
 }
 
 async fn expired(system: &System) -> Vec<String> {
-    let order = held(system).await;
+    let order = delayed(system).await;
     let id = &order.reservation_id;
     let statement = "UPDATE reservations SET expires_at = now() WHERE id = $1::uuid";
     change(&system.pools.inventory, statement, id).await;
@@ -405,13 +405,13 @@ async fn cancelled(system: &System, card: &'static str) -> Vec<String> {
 }
 
 /// An order whose charge the processor holds back.
-async fn held(system: &System) -> Order {
+async fn delayed(system: &System) -> Order {
     let order = place(system, "pm_sim_confirm_held").await;
     system.charging(&order).await;
     order
 }
 
-/// The processor continues a held charge, and the order finishes.
+/// The processor continues a delayed charge, and the order finishes.
 async fn released(system: &System, order: &Order) -> Vec<String> {
     eventually("the processor continues", SOON, async || {
         system.api.release(&order.payment_id).await.then_some(())

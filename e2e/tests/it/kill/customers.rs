@@ -39,7 +39,7 @@ const CARDS: [(&str, u32, u32); 8] = [
     ("pm_sim_slow", 2, 5),
     ("pm_sim_500_stored", 1, 0),
 ];
-const HELD: &str = "pm_sim_confirm_held";
+const DELAYED: &str = "pm_sim_confirm_held";
 
 /// The running customers.
 pub(super) struct Customers {
@@ -81,7 +81,7 @@ async fn order(api: ApiClient, mut random: StdRng, leaving: watch::Receiver<bool
             ))
             .await;
             cancel(&api, &order).await;
-        } else if card == HELD {
+        } else if card == DELAYED {
             sleep(RELEASE_AFTER).await;
             // The processor may not have the payment yet. It is then held back until its budget is
             // exceeded.

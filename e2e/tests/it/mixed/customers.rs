@@ -22,7 +22,7 @@ pub(super) enum Kind {
     /// The processor does not respond, whether it charged the card or not.
     Unanswered,
     /// The charge succeeds after the reservation has expired, and the stock is still available.
-    HeldAnew,
+    ReservedAgain,
     /// The charge succeeds after the reservation has expired, and the stock is gone.
     SoldMeanwhile,
     /// By the customer, possibly too late.
@@ -82,7 +82,7 @@ const SHARES: [(Kind, usize); 28] = [
     (Kind::ChallengeCancelled, 3),
     (Kind::Free, 1),
     (Kind::Unanswered, 10),
-    (Kind::HeldAnew, 5),
+    (Kind::ReservedAgain, 5),
     (Kind::SoldMeanwhile, 5),
     (Kind::Cancelled, 5),
     (Kind::Repeated, 3),
@@ -193,7 +193,7 @@ impl<'a> Customers<'a> {
                 let card = UNANSWERED[number % UNANSWERED.len()];
                 api.place(card, &lines).await
             }
-            Kind::HeldAnew => self.pay_late(&sku, async || ()).await,
+            Kind::ReservedAgain => self.pay_late(&sku, async || ()).await,
             Kind::SoldMeanwhile => {
                 let last = format!("MIXED-LAST-{number}");
                 api.offer(&last, 1).await;
@@ -350,7 +350,7 @@ impl Kind {
             | Self::Shipped
             | Self::Paid
             | Self::Unanswered
-            | Self::HeldAnew
+            | Self::ReservedAgain
             | Self::Repeated
             | Self::StoredError
             | Self::SavedCard

@@ -44,7 +44,7 @@ fn records_arrive_byte_for_byte_in_transaction_mode() {
 }
 
 async fn arrive_despite_killed_relays(settings: &str) {
-    let _place = fixture::reserve_system().await;
+    let _permit = fixture::reserve_system().await;
     let (database, topic) = (database().await, kafka::unique("protobuf"));
     kafka::create_topic(&topic, 3).await;
     apply_schema(&database, &["--grant", ROLE]).await;

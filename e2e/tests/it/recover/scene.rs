@@ -18,7 +18,7 @@ pub(super) const SKU: &str = "E2E-RECOVER";
 pub(super) const STOCK: i64 = 20;
 pub(super) const VISA: &str = "pm_card_visa";
 /// The card processor decides when the test releases the payment.
-const HELD: &str = "pm_sim_confirm_held";
+const DELAYED: &str = "pm_sim_confirm_held";
 
 pub(super) struct Scene {
     /// Confirmed before the backup.
@@ -54,7 +54,7 @@ impl Scene {
             order
         };
         let (old, old_cancelled) = (ended(VISA).await, ended(VISA).await);
-        let (late_paid, late_cancelled) = (charging(HELD).await, charging(HELD).await);
+        let (late_paid, late_cancelled) = (charging(DELAYED).await, charging(DELAYED).await);
         back_up(fixture, lost).await;
         let scene = Self {
             old,
@@ -65,7 +65,7 @@ impl Scene {
             declined: ended("pm_card_chargeDeclined").await,
             cancelled: ended(VISA).await,
             unanswered: charging("pm_sim_confirm_acts_untold").await,
-            running: charging(HELD).await,
+            running: charging(DELAYED).await,
         };
         assert!(api.release(&scene.late_paid.payment_id).await);
         api.ended(&scene.late_paid.order_id).await;

@@ -49,7 +49,7 @@ fn example_passes_clippy() {
 fn each_trip_is_done_or_undone_once_under_kills_and_splits() {
     fixture::run(Box::pin(async {
         project::copy().await.cargo("build", &[]).await;
-        let _place = fixture::reserve_system().await;
+        let _permit = fixture::reserve_system().await;
         let mut scene = Box::pin(Scene::start()).await;
         Box::pin(scene.book_under_kills()).await;
         Box::pin(scene.judge(0..TRIPS, "trips")).await;

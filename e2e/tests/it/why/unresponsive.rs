@@ -42,15 +42,19 @@ fn unresponsive_components_are_reported() {
         // names the order.
         let gone = "postgres://nobody@127.0.0.1:1/nothing".to_owned();
         for database in [database, gone] {
-            let place = [("ORDER_DATABASE_URL", database)];
+            let variable = [("ORDER_DATABASE_URL", database)];
             let is_told = |answer: &Answer| {
                 (answer.exit, answer.cause()) == (0, "DATABASE_DOWN")
                     && answer.order_id() == order.order_id
                     && answer.says(&["CHARGED"])
             };
-            fixture.why_until(&order.payment_id, &place, is_told).await;
+            fixture
+                .why_until(&order.payment_id, &variable, is_told)
+                .await;
             let is_missed = |answer: &Answer| (answer.exit, answer.cause()) == (5, "DATABASE_DOWN");
-            fixture.why_until(&order.order_id, &place, is_missed).await;
+            fixture
+                .why_until(&order.order_id, &variable, is_missed)
+                .await;
         }
         fixture.close().await;
     });

@@ -190,8 +190,8 @@ async fn command_that_waited_for_a_rollback_takes_effect() {
         Admission::Fresh
     );
 
-    let (rival, app) = (saga.clone(), fixture.app.clone());
-    let second = tokio::spawn(async move { rival.reserve(&app, &[("TEA", 2)]).await });
+    let (concurrent, app) = (saga.clone(), fixture.app.clone());
+    let second = tokio::spawn(async move { concurrent.reserve(&app, &[("TEA", 2)]).await });
     fixture.wait_for_blocked(1).await;
     first.rollback().await.unwrap();
     accepted(second.await.unwrap());

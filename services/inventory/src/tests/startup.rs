@@ -71,8 +71,8 @@ impl Service {
         }
     }
 
-    async fn reserve(&mut self, saga_id: Uuid, hold_seconds: i64) -> CommandAck {
-        let message = reserve(saga_id, hold_seconds);
+    async fn reserve(&mut self, saga_id: Uuid, ttl_seconds: i64) -> CommandAck {
+        let message = reserve(saga_id, ttl_seconds);
         let call = async || {
             let request = request(message.clone(), WITHIN);
             self.client.clone().reserve_stock(request).await
@@ -140,7 +140,7 @@ fn context(saga_id: Uuid, step: &str, direction: Direction) -> CommandContext {
 }
 
 /// Reservation and order use the saga's id here.
-fn reserve(saga_id: Uuid, hold_seconds: i64) -> pb::ReserveStockRequest {
+fn reserve(saga_id: Uuid, ttl_seconds: i64) -> pb::ReserveStockRequest {
     let mut message = pb::ReserveStockRequest {
         context: Some(context(saga_id, "reserve-stock", Direction::Forward)),
         reservation_id: saga_id.to_string(),
@@ -151,7 +151,7 @@ fn reserve(saga_id: Uuid, hold_seconds: i64) -> pb::ReserveStockRequest {
         }],
         ..Default::default()
     };
-    message.hold_ttl.get_or_insert_default().seconds = hold_seconds;
+    message.hold_ttl.get_or_insert_default().seconds = ttl_seconds;
     message
 }
 

@@ -15,7 +15,7 @@ use crate::layers::error::Error;
 const LOOKUPS_MAX: usize = 192;
 
 impl App {
-    /// The place of the order's saga. `None` for a repeat under overload, which starts no saga.
+    /// The permit of the order's saga. `None` for a repeat under overload, which starts no saga.
     pub(super) async fn admit(&self, claim: &Claim) -> Result<Option<Admission>, Error> {
         match self.engine.admit() {
             Ok(admission) => Ok(Some(admission)),
@@ -29,20 +29,20 @@ impl App {
 #[derive(Clone, Debug)]
 pub(super) struct Repeats {
     lookups: Batcher<Lookup>,
-    places: Arc<Semaphore>,
+    permits: Arc<Semaphore>,
 }
 
 impl Repeats {
     pub(super) fn new(pool: PgPool) -> Self {
         Self {
             lookups: Batcher::new(Lookup(pool), Limits::default()),
-            places: Arc::new(Semaphore::new(LOOKUPS_MAX)),
+            permits: Arc::new(Semaphore::new(LOOKUPS_MAX)),
         }
     }
 
     /// `false` also if too many lookups wait already.
     async fn contains(&self, claim: &Claim) -> Result<bool, Error> {
-        let Ok(_place) = self.places.try_acquire() else {
+        let Ok(_permit) = self.permits.try_acquire() else {
             return Ok(false);
         };
         Ok(self.lookups.submit(claim.clone()).await?)

@@ -104,7 +104,7 @@ impl App {
             span: Span::current(),
         };
         self.once(&claim, |app| async move {
-            let _place = app.admit(&request.claim).await?;
+            let _permit = app.admit(&request.claim).await?;
             app.placer.submit(request).await?
         })
         .await

@@ -25,7 +25,7 @@ impl App {
         deadline: Option<Instant>,
     ) -> Option<Order> {
         let deadline = deadline?;
-        let _place = self.waiting.try_acquire().ok()?;
+        let _permit = self.waiting.try_acquire().ok()?;
         let mut latest = None;
         let follow = async {
             let mut watch = self.watch_order(id).await.ok()?;

@@ -113,7 +113,7 @@ pub(crate) fn cancelled(
     once(order, order.id.uuid(), topic, &event)
 }
 
-/// A refund has failed, or, if the order has no such mark any more, the customer has the money. `cause` is the
+/// A refund has failed, or, if the order has no such flag any more, the customer has the money. `cause` is the
 /// payment's event, also for the next.
 pub(crate) fn refund_failure(
     order: &Order,

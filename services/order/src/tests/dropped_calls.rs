@@ -176,7 +176,7 @@ async fn excess_calls_are_rejected_without_new_database_connections() {
     let codes: Vec<Code> = refused.map(Status::code).collect();
     // Calls above the limit get RESOURCE_EXHAUSTED. An accepted call gets UNAVAILABLE, but only after it waited
     // for a database connection until the timeout; on a busy machine its deadline may pass first. Then another call
-    // takes its place.
+    // takes its permit.
     let others = codes.iter().filter(|it| **it != Code::ResourceExhausted);
     let others: Vec<_> = others.collect();
     assert!(
@@ -186,8 +186,8 @@ async fn excess_calls_are_rejected_without_new_database_connections() {
         "{others:?}"
     );
     let acquire_timeout = pool.options().get_acquire_timeout();
-    let timeouts_per_place = usize::try_from(elapsed.as_millis() / acquire_timeout.as_millis());
-    let others_max = Limits::default().calls_max * timeouts_per_place.unwrap();
+    let timeouts_per_permit = usize::try_from(elapsed.as_millis() / acquire_timeout.as_millis());
+    let others_max = Limits::default().calls_max * timeouts_per_permit.unwrap();
     assert!(
         others.len() <= others_max,
         "{} of {} in {elapsed:?}",

@@ -24,7 +24,7 @@ fn defaults_are_valid_together() {
 }
 
 #[test]
-fn hold_must_be_longer_than_reserve_and_charge_budgets() {
+fn reservation_must_be_longer_than_reserve_and_charge_budgets() {
     let problems = parse(&["--reservation-ttl-seconds=330"]).unwrap_err();
     assert_eq!(problems.len(), 1);
     assert!(

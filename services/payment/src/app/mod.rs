@@ -18,7 +18,7 @@ mod get_payment;
 mod get_processor_details;
 mod list_disputes;
 mod list_payments;
-mod places;
+mod permits;
 mod processor_events;
 mod record_attempt;
 mod record_repayment;

@@ -32,7 +32,7 @@ use tokio_util::sync::CancellationToken;
 use super::{
     Error, Worker,
     backlog::{Backlog, CLAIM_MAX},
-    places::Places,
+    permits::Permits,
     worker_queue::{Leased, QueueReceiver},
 };
 use crate::{
@@ -53,7 +53,7 @@ const MEASURE: Duration = Duration::from_secs(10);
 #[derive(Debug, Default)]
 struct Tasks {
     running: JoinSet<bool>,
-    places: Places,
+    permits: Permits,
 }
 
 impl Tasks {
@@ -123,8 +123,8 @@ impl<G: CardProcessor> Worker<G> {
     async fn start(&self, tasks: &mut Tasks, queued: Vec<Leased>) {
         let mut paced = Vec::new();
         for Leased { record, since } in queued {
-            let free = (tasks.places).free(Phase::of(&record), self.gateway.intervals());
-            // Also with free places: older payments may wait in the table.
+            let free = (tasks.permits).free(Phase::of(&record), self.gateway.intervals());
+            // Also with free permits: older payments may wait in the table.
             if free.is_some() && record.attempts == 1 {
                 paced.push(record);
             } else if since.elapsed() < self.app.inner.lease.length / 2 {
@@ -138,10 +138,10 @@ impl<G: CardProcessor> Worker<G> {
 
     fn spawn(&self, tasks: &mut Tasks, record: Record) {
         let worker = self.clone();
-        let place = tasks.places.take(Phase::of(&record));
+        let permit = tasks.permits.take(Phase::of(&record));
         tasks.running.spawn(inherit(async move {
             let has_result = worker.advance(record).await;
-            drop(place);
+            drop(permit);
             has_result
         }));
     }
@@ -156,7 +156,7 @@ impl<G: CardProcessor> Worker<G> {
         let limit = tasks.room().min(CLAIM_MAX);
         let mut found = 0;
         for &phase in phases {
-            let free = phase.and_then(|phase| tasks.places.free(phase, intervals));
+            let free = phase.and_then(|phase| tasks.permits.free(phase, intervals));
             // Half is left for charges, if refunds alone could take all.
             let share = if phase == Some(Phase::Refund) {
                 limit.div_ceil(2)
@@ -208,7 +208,7 @@ impl<G: CardProcessor> Worker<G> {
         .await?
     }
 
-    /// Leaves payments in the table until they have a place. One statement, so that no lease ends while it waits.
+    /// Leaves payments in the table until they have a permit. One statement, so that no lease ends while it waits.
     async fn release(&self, records: Vec<Record>) {
         if let Err(error) = self.change_claims(ClaimChange::GiveBack(records)).await {
             tracing::warn!(

@@ -44,7 +44,7 @@ impl Payment {
     /// Adds a debt, and returns its event. `None` if `minor` is zero.
     pub(super) fn owe(&mut self, minor: i64, reason: Reason) -> Option<EventKind> {
         let amount = Money::new(minor, self.amount.currency()).ok()?;
-        // A debt from before a restore keeps its mark, or a saga would refund it.
+        // A debt from before a restore keeps its flag, or a saga would refund it.
         let failure = self.refund_failure.as_ref().map(Reason::as_str);
         if self.owed_minor == 0 || failure != Some(MAY_BE_REPAID) {
             self.refund_failure = Some(reason.clone());

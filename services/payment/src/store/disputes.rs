@@ -17,7 +17,7 @@ pub struct StoredDispute {
     pub dispute: Dispute,
 }
 
-/// A place in the list: the dispute's time with its payment's ID, and its own ID.
+/// A position in the list: the dispute's time with its payment's ID, and its own ID.
 pub type Position = (TimePosition, String);
 
 impl StoredDispute {

@@ -81,12 +81,12 @@ impl Progress {
         self.finish(&self.screen.message_style().bad("✗"), "");
     }
 
-    fn finish(&self, mark: &str, result: &str) {
+    fn finish(&self, symbol: &str, result: &str) {
         if let Some(bar) = &self.bar {
             bar.finish_and_clear();
         }
         let (what, took) = (&self.what, seconds(self.started.elapsed()));
-        let line = format!("{mark} {what:<34}{took:>8}  {result}");
+        let line = format!("{symbol} {what:<34}{took:>8}  {result}");
         self.screen.message(line.trim_end());
     }
 }

@@ -76,14 +76,14 @@ impl TryFrom<pb::GetDeadLetterResponse> for WholeDeadLetterView {
 impl WholeDeadLetterView {
     pub fn draw(&self, style: TextStyle) -> String {
         let letter = &self.letter;
-        let place = format!("{}/{} at {}", letter.topic, letter.partition, letter.offset);
+        let position = format!("{}/{} at {}", letter.topic, letter.partition, letter.offset);
         let mut lines = vec![
             (
                 "dead letter",
                 style.bold(&letter.dead_letter_id.to_string()),
             ),
             ("error", style.bad(&letter.error)),
-            ("read from", place),
+            ("read from", position),
             ("moved here", clock(letter.park_time.as_deref())),
             ("handled", clock(letter.redrive_time.as_deref())),
             ("key", self.key.clone()),

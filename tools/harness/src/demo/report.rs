@@ -176,7 +176,7 @@ impl Report {
     fn summary(&self, style: TextStyle) -> String {
         let mut text = String::new();
         for scenario in &self.scenarios {
-            let mark = if scenario.ok {
+            let symbol = if scenario.ok {
                 style.good("✓")
             } else {
                 style.bad("✗")
@@ -185,7 +185,7 @@ impl Report {
             let took = seconds(Duration::from_millis(took));
             let _ = writeln!(
                 text,
-                "{mark} {:>2} {} {:<62} {}",
+                "{symbol} {:>2} {} {:<62} {}",
                 scenario.number,
                 style.dim(&format!("{:<19}", scenario.name)),
                 scenario.title,

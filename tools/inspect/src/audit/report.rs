@@ -147,7 +147,7 @@ impl Report {
     pub(super) fn draw_verdicts(&self, style: TextStyle) -> String {
         let mut text = String::new();
         for verdict in &self.verdicts {
-            let mark = match (&verdict.skipped, verdict.findings.is_empty()) {
+            let symbol = match (&verdict.skipped, verdict.findings.is_empty()) {
                 (Some(_), true) => style.dim("–"),
                 (None, true) => style.good("✓"),
                 (_, false) => style.bad("✗"),
@@ -158,7 +158,7 @@ impl Report {
                 |why| format!("skipped: {why}"),
             );
             let said = hanging(&said, 2 + 30 + 1, style);
-            let _ = writeln!(text, "{mark} {name} {}", style.dim(&said));
+            let _ = writeln!(text, "{symbol} {name} {}", style.dim(&said));
             for finding in verdict.findings.iter().take(SHOWN_MAX) {
                 let _ = writeln!(text, "    {}", style.bad(&finding.sentence));
                 let _ = writeln!(text, "    {}", style.dim(&finding.id_list()));

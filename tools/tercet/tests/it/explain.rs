@@ -81,8 +81,11 @@ fn moved_and_merged_pages_keep_their_names() {
 #[test]
 fn code_with_two_meanings_says_where_each_stands() {
     let (_, text) = explain(&["INSUFFICIENT_FUNDS"]);
-    let places = ["a cancelled order", "a pending refund"].map(|it| text.find(it));
-    assert!(places[0].is_some() && places[0] < places[1], "{text}");
+    let positions = ["a cancelled order", "a pending refund"].map(|it| text.find(it));
+    assert!(
+        positions[0].is_some() && positions[0] < positions[1],
+        "{text}"
+    );
 }
 
 #[test]

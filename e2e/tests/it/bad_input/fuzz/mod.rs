@@ -101,7 +101,7 @@ fn random_calls_are_answered_and_stored_correctly() {
         let wrong = effects.compare(&fixture.pools).await;
         assert!(wrong.is_empty(), "{}", wrong.join("\n"));
         refund_part(&fixture).await;
-        no_hold_ends_soon(&fixture).await;
+        no_reservation_ends_soon(&fixture).await;
         fixture.audit().await;
 
         for call in fuzz.after_audit.take() {
@@ -313,7 +313,7 @@ async fn undos(fixture: &Fixture) -> Vec<RefundPaymentRequest> {
 }
 
 /// The audit expects that no reservation expires while it runs.
-async fn no_hold_ends_soon(fixture: &Fixture) {
+async fn no_reservation_ends_soon(fixture: &Fixture) {
     eventually("no reservation expires soon", END_WITHIN, async || {
         let soon = "SELECT count(*) FROM reservations
                      WHERE state = 'PENDING' AND expires_at < now() + interval '20 seconds'";

@@ -9,7 +9,7 @@ use tercet_operator::call;
 use tercet_testbed::eventually;
 use uuid::Uuid;
 
-use super::{held, released};
+use super::{delayed, released};
 use crate::fixture::{FINISHES_WITHIN, System};
 
 /// Repeats a call until the service answers it.
@@ -25,7 +25,7 @@ macro_rules! until_answered {
 
 /// One job retries a saga, and another one is cancelled.
 pub(super) async fn bulk_jobs(system: &System) -> Vec<String> {
-    let order = held(system).await;
+    let order = delayed(system).await;
     let [retry, cancel] = [(); 2].map(|()| Uuid::now_v7().to_string());
     for job_id in [&retry, &cancel] {
         let prepare = bulk::PrepareBulkJobRequest {

@@ -5,7 +5,7 @@ use tercet_testbed::eventually;
 use tonic::Code;
 use uuid::Uuid;
 
-use super::{change, held, released};
+use super::{change, delayed, released};
 use crate::fixture::{FINISHES_WITHIN, SOON, System};
 
 const CHARGED: &str = "tercet.events.v1.PaymentCharged";
@@ -76,7 +76,7 @@ pub(super) async fn refused(system: &System) -> Vec<String> {
 }
 
 pub(super) async fn discarded(system: &System) -> Vec<String> {
-    let order = held(system).await;
+    let order = delayed(system).await;
     let (id, headers) = (Uuid::now_v7(), of_a_charge(&order.saga_id));
     append(&system.pools.payment, DISCARDED, (id, 1), "{}", &headers).await;
     system.published().await;

@@ -7,7 +7,7 @@ use tercet_contracts::{
 };
 use tercet_testbed::eventually;
 
-use super::{change, held, released};
+use super::{change, delayed, released};
 use crate::fixture::{FINISHES_WITHIN, System};
 
 /// Sagas listed here cannot be saved.
@@ -29,7 +29,7 @@ pub(super) async fn prepare(system: &System) {
 }
 
 pub(super) async fn unreadable(system: &System) -> Vec<String> {
-    let order = held(system).await;
+    let order = delayed(system).await;
     let pool = &system.pools.order;
     let spoil = "UPDATE sagas SET data = jsonb_build_object('was', data), next_action_at = now()
                   WHERE subject_id = $1::uuid";
@@ -42,7 +42,7 @@ pub(super) async fn unreadable(system: &System) -> Vec<String> {
 }
 
 pub(super) async fn unsavable(system: &System) -> Vec<String> {
-    let order = held(system).await;
+    let order = delayed(system).await;
     let pool = &system.pools.order;
     let forbid = "INSERT INTO unsavable SELECT id FROM sagas WHERE subject_id = $1::uuid";
     change(pool, forbid, &order.order_id).await;
@@ -59,7 +59,7 @@ pub(super) async fn unsavable(system: &System) -> Vec<String> {
 }
 
 pub(super) async fn intervention(system: &System) -> Vec<String> {
-    let order = held(system).await;
+    let order = delayed(system).await;
     eventually("the saga is retried", FINISHES_WITHIN, async || {
         let version = "SELECT version FROM sagas WHERE id = $1::uuid";
         let version = sqlx::query_scalar(version).bind(&order.saga_id);

@@ -139,7 +139,7 @@ fn every_crash_point_is_survived_on_both_transports() {
     }
     crashes.retain(Crash::is_wanted);
     fixture::run(async {
-        let _place = fixture::reserve_system().await;
+        let _permit = fixture::reserve_system().await;
         let crashes = stream::iter(sample::of(crashes, CONCURRENT_CRASHES));
         crashes
             .for_each_concurrent(CONCURRENT_CRASHES, Crash::sweep)

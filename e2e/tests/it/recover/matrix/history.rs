@@ -59,7 +59,7 @@ pub(super) enum Step {
     ReturnBroken,
 }
 
-const HELD: Step = Charge("pm_sim_confirm_held");
+const DELAYED: Step = Charge("pm_sim_confirm_held");
 const DISPUTED: Step = Dispute("needs_response");
 
 const STORIES: [&[Step]; 23] = [
@@ -75,8 +75,8 @@ const STORIES: [&[Step]; 23] = [
     &[Free, Cancel],
     &[Deliver, Shard, Buy],
     &[Decline],
-    &[HELD, Expire, Release],
-    &[HELD, Cancel],
+    &[DELAYED, Expire, Release],
+    &[DELAYED, Cancel],
     &[Charge("pm_sim_cancel_forgotten"), Cancel, Release, Reopen],
     &[Buy, RefundPart, Cancel],
     &[Buy, RefundOutside, Cancel],

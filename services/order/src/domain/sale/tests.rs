@@ -132,7 +132,7 @@ fn share_has_the_tax_and_discount_of_its_line_and_a_part_of_the_order_s() {
 
 /// Where a unit is, in the plain model.
 #[derive(Clone, Copy, Debug, PartialEq)]
-enum Place {
+enum UnitState {
     Shelf,
     Customer,
     /// Returned from the shelf, as far as the order knows. A late parcel can still have it.
@@ -140,14 +140,18 @@ enum Place {
     Back,
 }
 
-impl Place {
+impl UnitState {
     fn is_refunded(self) -> bool {
         matches!(self, Self::Dropped | Self::Back)
     }
 }
 
 /// Moves so many units, each by the first of these ways that has one. `None` if there are too few.
-fn moved(units: &[Place], count: i64, ways: &[(Place, Place)]) -> Option<Vec<Place>> {
+fn moved(
+    units: &[UnitState],
+    count: i64,
+    ways: &[(UnitState, UnitState)],
+) -> Option<Vec<UnitState>> {
     let mut units = units.to_vec();
     for _ in 0..count {
         let (at, to) = ways
@@ -182,7 +186,7 @@ fn returns_agree_with_a_plain_model_of_money_and_units() {
         let goods = random.random_range(0..=all) / step * step;
         let whole = [("DISCOUNT", goods - all, ""), ("SHIPPING", shipping, "")];
         let mut sale = sale(currency, &lines, &[&own[..], &whole].concat());
-        let mut model = lines.map(|it| vec![Place::Shelf; it.1.try_into().unwrap()]);
+        let mut model = lines.map(|it| vec![UnitState::Shelf; it.1.try_into().unwrap()]);
         let (mut refunded, mut parcels) = ([0; 3], 0..);
 
         while model.iter().flatten().any(|it| !it.is_refunded()) {
@@ -190,8 +194,8 @@ fn returns_agree_with_a_plain_model_of_money_and_units() {
             let (sku, only_unshipped) = (SKUS[at], random.random_bool(0.3));
             let after = if random.random_bool(0.3) {
                 let ways = [
-                    (Place::Shelf, Place::Customer),
-                    (Place::Dropped, Place::Back),
+                    (UnitState::Shelf, UnitState::Customer),
+                    (UnitState::Dropped, UnitState::Back),
                 ];
                 let after = moved(&model[at], count, &ways);
                 let shipped = sale.ships(
@@ -203,11 +207,11 @@ fn returns_agree_with_a_plain_model_of_money_and_units() {
                 after
             } else {
                 let ways: &[_] = if only_unshipped {
-                    &[(Place::Shelf, Place::Back)]
+                    &[(UnitState::Shelf, UnitState::Back)]
                 } else {
                     &[
-                        (Place::Customer, Place::Back),
-                        (Place::Shelf, Place::Dropped),
+                        (UnitState::Customer, UnitState::Back),
+                        (UnitState::Shelf, UnitState::Dropped),
                     ]
                 };
                 let (after, is_refunded) =
@@ -226,18 +230,18 @@ fn returns_agree_with_a_plain_model_of_money_and_units() {
                 after.filter(|_| is_refunded)
             };
             model[at] = after.unwrap_or(model[at].clone());
-            let count = |place| {
+            let count = |state| {
                 model[at]
                     .iter()
-                    .map(|it| i64::from(*it == place))
+                    .map(|it| i64::from(*it == state))
                     .sum::<i64>()
             };
             assert_eq!(
                 sale.open().remove(sku).unwrap_or_default(),
-                count(Place::Shelf),
+                count(UnitState::Shelf),
                 "seed {seed}"
             );
-            let returned = count(Place::Back) + count(Place::Dropped);
+            let returned = count(UnitState::Back) + count(UnitState::Dropped);
             let exact = goods * weights[at] * returned / all / lines[at].1;
             assert!((refunded[at] - exact).abs() <= 2 * step, "seed {seed}");
         }

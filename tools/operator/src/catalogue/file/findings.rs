@@ -144,9 +144,9 @@ impl Problems {
         let mut failure =
             Failure::new(Exit::Failed, what).advise("correct the file, and import it again");
         let detail = |((row, _), problem): (&(usize, usize), &Problem)| {
-            let (place, text) = (format!("row {row}"), problem.to_string());
-            let text = text.strip_prefix(&place).unwrap_or(&text);
-            (place, text.trim_start_matches([',', ' ']).to_owned())
+            let (position, text) = (format!("row {row}"), problem.to_string());
+            let text = text.strip_prefix(&position).unwrap_or(&text);
+            (position, text.trim_start_matches([',', ' ']).to_owned())
         };
         failure.details = self.first.iter().map(detail).collect();
         Err(failure)

@@ -29,7 +29,7 @@ use crate::layers::operations::webhooks::{
 const REQUESTS_MAX: usize = 32;
 const LEASE: Duration = TIMEOUT.saturating_add(Duration::from_secs(5));
 const POLL_EVERY: Duration = Duration::from_secs(1);
-/// A failed request keeps its place for so long. Otherwise a dead endpoint with a backlog would keep the database busy.
+/// A failed request keeps its permit for so long. Otherwise a dead endpoint with a backlog would keep the database busy.
 const FAILURE_TAKES: Duration = Duration::from_secs(1);
 const RETRY_FOR: Duration = Duration::from_hours(3 * 24);
 /// At a shutdown. A request that takes longer is sent again when its lease has ended.

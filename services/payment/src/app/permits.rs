@@ -1,25 +1,25 @@
 //! How many payments the worker starts while the processor limits the rate of calls.
 //!
 //! It starts only those whose calls are sent soon. The others wait in the table without a lease: there any
-//! instance can take them, an undo can overtake a charge, and no shutdown waits for them. Refunds have places of
+//! instance can take them, an undo can overtake a charge, and no shutdown waits for them. Refunds have permits of
 //! their own, so that they never wait behind charges.
 
 use std::{sync::Arc, time::Duration};
 
 use crate::{gateway::Intervals, store::payments::Phase};
 
-/// There is a place for each call that the pace allows in this time.
+/// There is a permit for each call that the pace allows in this time.
 const HORIZON: Duration = Duration::from_secs(2);
 
-/// Each payment in progress holds a clone of its phase's `Arc`, so that a panic frees its place too.
+/// Each payment in progress holds a clone of its phase's `Arc`, so that a panic frees its permit too.
 #[derive(Debug, Default)]
-pub(super) struct Places {
+pub(super) struct Permits {
     charges: Arc<()>,
     refunds: Arc<()>,
 }
 
-impl Places {
-    /// The place is free when the result is dropped.
+impl Permits {
+    /// The permit is free when the result is dropped.
     pub(super) fn take(&self, phase: Phase) -> Arc<()> {
         Arc::clone(self.of(phase))
     }
@@ -48,18 +48,18 @@ mod tests {
     use super::*;
 
     #[test]
-    fn charges_take_no_places_of_refunds() {
-        let places = Places::default();
+    fn charges_take_no_permits_of_refunds() {
+        let permits = Permits::default();
         let interval = Some(HORIZON / 3);
         let limited = Intervals {
             charges: interval,
             refunds: interval,
         };
-        let mut taken: Vec<_> = (0..4).map(|_| places.take(Phase::Charge)).collect();
-        assert_eq!(places.free(Phase::Charge, limited), Some(0));
-        assert_eq!(places.free(Phase::Refund, limited), Some(3));
-        assert_eq!(places.free(Phase::Charge, Intervals::default()), None);
+        let mut taken: Vec<_> = (0..4).map(|_| permits.take(Phase::Charge)).collect();
+        assert_eq!(permits.free(Phase::Charge, limited), Some(0));
+        assert_eq!(permits.free(Phase::Refund, limited), Some(3));
+        assert_eq!(permits.free(Phase::Charge, Intervals::default()), None);
         taken.truncate(1);
-        assert_eq!(places.free(Phase::Charge, limited), Some(2));
+        assert_eq!(permits.free(Phase::Charge, limited), Some(2));
     }
 }
