@@ -69,7 +69,7 @@ fn certificates_and_token_work_or_are_logged_once() {
         token("sesame");
         eventually("Jaeger has the spans of all services", SOON, async || {
             fixture.confirms_an_order().await;
-            let services = reqwest::get(format!("{}/api/services", jaeger.query_url()))
+            let services = reqwest::get(format!("{}/api/v3/services", jaeger.query_url()))
                 .await
                 .ok()?;
             (services.text().await.ok()?.matches("-service").count() == 3).then_some(())

@@ -28,14 +28,11 @@ fn demo_keeps_the_trace_of_every_order_and_of_no_poll() {
         let demo = Demo::start_with("--jaeger", &[("PATH", path)]);
         let printed = demo.printed().await;
         let page = printed.lines().find_map(|it| it.strip_prefix("Traces:"));
-        let query = page
-            .expect(&printed)
-            .trim()
-            .replace("/search?", "/api/traces?");
+        let (url, _) = page.expect(&printed).trim().split_once("/search?").unwrap();
 
         // One of the thirteen orders is sold out, and never reaches payment-service.
         let traces = eventually("twelve orders with all services", SOON, async || {
-            let traces = jaeger::ask(&query).await;
+            let traces = jaeger::with_span(url, "order-service", "").await;
             let whole = traces.iter().filter(|spans| {
                 let services: BTreeSet<_> = spans.iter().map(|span| &span.service).collect();
                 services.len() == 4 && spans.iter().any(|span| is_call(span, "PlaceOrder"))
@@ -65,27 +62,25 @@ fn demo_keeps_the_trace_of_every_order_and_of_no_poll() {
 
         // A poll would begin with the call of the processor, or with the processor's side of it.
         for (service, kind) in [("payment-service", "client"), ("gateway-sim", "server")] {
-            let traces = jaeger::ask(&query.replace("order-service", service)).await;
+            let traces = jaeger::with_span(url, service, "").await;
             assert!(!traces.is_empty(), "{service}");
             for root in traces.iter().flatten().filter(|span| span.parent.is_none()) {
                 assert!(root.service != service || root.kind != kind, "{root:?}");
             }
         }
-        read_stays_in_its_callers_trace(&printed, &query).await;
+        read_stays_in_its_callers_trace(&printed, url).await;
     });
 }
 
-async fn read_stays_in_its_callers_trace(printed: &str, query: &str) {
+async fn read_stays_in_its_callers_trace(printed: &str, url: &str) {
     let products = printed.lines().find_map(|it| it.strip_prefix("HTTP/JSON:"));
     let read = reqwest::Client::new().get(products.expect(printed).trim());
     read.header("traceparent", CUSTOMERS_CALL)
         .send()
         .await
         .unwrap();
-    let (traces, _) = query.split_once('?').unwrap();
-    let url = format!("{traces}/{CUSTOMERS_TRACE}");
     eventually("the read in its caller's trace", SOON, async || {
-        let mut spans = jaeger::ask(&url).await.into_iter().flatten();
+        let mut spans = jaeger::trace(url, CUSTOMERS_TRACE).await.into_iter();
         spans.find(|span| is_call(span, "ListProducts"))
     })
     .await;

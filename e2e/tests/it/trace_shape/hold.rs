@@ -4,7 +4,11 @@ use tercet_harness::stack::Part;
 use tercet_order_model::Service;
 use tercet_testbed::{eventually, kafka, local::LocalJaeger};
 
-use super::{SKU, jaeger::with_span, traced};
+use super::{
+    SKU,
+    jaeger::{search, with_span},
+    traced,
+};
 use crate::{
     archive::scene::tables,
     fixture::{self, Fixture, SOON, checkout},
@@ -35,7 +39,7 @@ fn challenge_stays_in_its_trace_and_its_secret_is_stored_nowhere() {
             fixture.api.ended(&order.order_id).await;
         }
         eventually("one trace has all steps", SOON, async || {
-            let trace = with_span(&jaeger, "order-service", "confirm_order")
+            let trace = with_span(jaeger.query_url(), "order-service", "confirm_order")
                 .await
                 .pop()?;
             let has = |name: &&str| trace.iter().any(|it| it.name.ends_with(name));
@@ -62,11 +66,8 @@ fn challenge_stays_in_its_trace_and_its_secret_is_stored_nowhere() {
                 stored.append(&mut sqlx::query_scalar(rows).fetch_all(pool).await.unwrap());
             }
 
-            let url = format!(
-                "{}/api/traces?limit=5000&service={service}-service",
-                jaeger.query_url()
-            );
-            stored.push(reqwest::get(url).await.unwrap().text().await.unwrap());
+            let spans = search(jaeger.query_url(), service.facts().program, "", 5000).await;
+            stored.push(spans.get("result").unwrap().to_string());
             let topic = sqlx::query_scalar("SELECT min(topic) FROM outbox_events");
             let topic: String = topic.fetch_one(pool).await.unwrap();
             for it in kafka::read_all(&topic).await {

@@ -5,7 +5,7 @@
 
 mod demo;
 mod hold;
-mod jaeger;
+pub(crate) mod jaeger;
 mod names;
 mod shape;
 
@@ -178,7 +178,7 @@ async fn address(fixture: &Fixture, jaeger: &LocalJaeger, order: &Order) -> Stri
 async fn becomes(fixture: &Fixture, jaeger: &LocalJaeger, id: &str, shape: &str) -> Vec<Span> {
     let deadline = Instant::now() + SOON;
     loop {
-        let mut spans = jaeger::trace(jaeger, id).await;
+        let mut spans = jaeger::trace(jaeger.query_url(), id).await;
         // Which events share a batch depends on the machine. `sends_link_to` checks the batches.
         spans.retain(|span| !span.name.starts_with("send "));
         let seen = shape::draw(&spans, fixture.stack.topic_prefix());
@@ -200,7 +200,7 @@ async fn sends_link_to(jaeger: &LocalJaeger, id: &str, spans: &[Span]) {
         let link = (id.to_owned(), written.id.clone());
         let what = format!("{name} links to where its message was written");
         let sent = eventually(&what, SOON, async || {
-            let batches = jaeger::with_span(jaeger, &written.service, &name).await;
+            let batches = jaeger::with_span(jaeger.query_url(), &written.service, &name).await;
             let mut batches = batches.into_iter().flatten();
             batches.find(|batch| {
                 batch.name == name
@@ -260,7 +260,7 @@ async fn redriven(fixture: &Fixture, jaeger: &LocalJaeger, order: &Order, id: &s
     let wish = "tercet.inbox.v1.InboxAdminService/RedriveDeadLetter";
     let what = "the message in the trace of the wish, linked to its own";
     eventually(what, SOON, async || {
-        let traces = jaeger::with_span(jaeger, "order-service", &name).await;
+        let traces = jaeger::with_span(jaeger.query_url(), "order-service", &name).await;
         let is_linked = |span: &Span| span.links.iter().any(|(trace, _)| trace == id);
         let found = traces
             .iter()
@@ -281,7 +281,7 @@ async fn killed_in_between(fixture: &mut Fixture, jaeger: &LocalJaeger) {
         "the first process has exported its spans",
         SOON,
         async || {
-            let spans = jaeger::trace(jaeger, &id).await;
+            let spans = jaeger::trace(jaeger.query_url(), &id).await;
             let of_order = spans.iter().filter(|span| span.service == "order-service");
             let names: Vec<&str> = of_order.map(|span| span.name.as_str()).collect();
             let has_span = |end: &str| names.iter().any(|name| name.ends_with(end));

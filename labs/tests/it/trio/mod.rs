@@ -214,7 +214,15 @@ async fn jaeger_has_one_trace_of_an_order_across_grpc_and_kafka() {
         "order publish > payment consume",
     ];
     let whole_trace = async || {
-        let found = get(format!("{}/api/traces?service=order", jaeger.query_url())).await;
+        let found = get(format!(
+            "{}/api/v3/traces?query.service_name=order&query.num_traces=1\
+             &query.start_time_min=2000-01-01T00:00:00Z&query.start_time_max=2200-01-01T00:00:00Z",
+            jaeger.query_url()
+        ))
+        .await;
+        let id =
+            found["result"]["resourceSpans"][0]["scopeSpans"][0]["spans"][0]["traceId"].as_str()?;
+        let found = get(format!("{}/api/traces/{id}", jaeger.query_url())).await;
         let trace = &found["data"][0];
         let spans = trace["spans"].as_array()?;
         let name = |span: &serde_json::Value| {

@@ -92,7 +92,7 @@ impl LocalJaeger {
     ) -> anyhow::Result<Self> {
         let query_api = Ready::Http {
             address: ([127, 0, 0, 1], query).into(),
-            path: "/api/services".to_owned(),
+            path: "/api/v3/services".to_owned(),
         };
         server
             .wait_ready(READY_WITHIN, async || {
