@@ -150,6 +150,9 @@ async fn invalid_requests_are_named(api: &Api) {
     send(api.get(&format!("/v1/orders/{}", Uuid::now_v7())))
         .await
         .assert_error(404, "ORDER_NOT_FOUND");
+    for path in ["/v1/orders/", "/v1/orders/:watch", "/v1/orders/:cancel"] {
+        send(api.get(path)).await.assert_error(404, "UNIMPLEMENTED");
+    }
     let grpc = api.request(Method::POST, "/tercet.saga.v1.SagaAdminService/ListSagas");
     send(grpc).await.assert_error(404, "UNIMPLEMENTED");
     let answer = send(api.request(Method::DELETE, "/v1/orders")).await;

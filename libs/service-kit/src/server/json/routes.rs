@@ -100,6 +100,7 @@ fn capture(template: &str, (path, action): (&str, &str)) -> Option<Vec<(String, 
     for part in template.split('/') {
         let segment = percent_decode_str(segments.next()?).decode_utf8_lossy();
         match variable(part) {
+            Some(_) if segment.is_empty() => return None,
             Some(field) => values.push((field.to_owned(), segment.into_owned())),
             None if part == segment => {}
             None => return None,
