@@ -40,10 +40,10 @@ pub(crate) fn with_groups(root: Command) -> Command {
     };
     commands.sort_by_key(position);
     let mut list = String::new();
-    for group in commands.chunk_by(|one, next| place(one).0 == place(next).0) {
+    for group in commands.chunk_by(|one, next| position(one).0 == position(next).0) {
         let title = group
             .first()
-            .and_then(|it| GROUPS.get(place(it).0))
+            .and_then(|it| GROUPS.get(position(it).0))
             .map_or("", |it| it.0);
         let _ = writeln!(list, "{heading}{title}:{heading:#}");
         for command in group {
