@@ -4,7 +4,7 @@
 //! arrive after the undo. If it were executed then, nothing would undo it. So an undo always leaves the forward
 //! command's guard marked as undone. If there was no guard, that row is a *tombstone*, and it rejects the late command.
 //!
-//! The mark, the undo's own guard and its effect are one transaction. After a crash before the commit, the saga sends
+//! The flag, the undo's own guard and its effect are one transaction. After a crash before the commit, the saga sends
 //! the undo again.
 
 use sqlx::PgConnection;

@@ -101,10 +101,10 @@ pub fn keep_outcomes_in(
         "guards_decided AS (
              UPDATE command_guards g SET outcome = {outcome}
                FROM (SELECT * FROM unnest($1::uuid[], $2::text[], $3::text[], $4::jsonb[]) WITH ORDINALITY
-                      LIMIT cardinality($1)) AS decision (saga_id, step, direction, event, place)
+                      LIMIT cardinality($1)) AS decision (saga_id, step, direction, event, ordinal)
               WHERE g.saga_id = decision.saga_id AND g.step = decision.step
                 AND g.direction = decision.direction AND g.outcome IS NULL
-             RETURNING place
+             RETURNING ordinal
          )"
     );
     let part = statement.with(&part);
@@ -114,7 +114,7 @@ pub fn keep_outcomes_in(
     };
     Kept {
         commands: decisions.iter().map(command).collect(),
-        places: statement.select("ARRAY(SELECT place FROM guards_decided)"),
+        ordinals: statement.select("ARRAY(SELECT ordinal FROM guards_decided)"),
     }
 }
 
@@ -124,15 +124,15 @@ pub fn keep_outcomes_in(
 pub struct Kept {
     commands: Vec<(Uuid, String, Direction)>,
     /// Of the commands that were open, from 1.
-    places: Column<Vec<i64>>,
+    ordinals: Column<Vec<i64>>,
 }
 
 impl Kept {
     /// Returns [`Error::NotOpen`] unless each command has got its outcome. Then the caller must roll back.
     pub fn check(self, results: &Results) -> Result<(), Error> {
-        let places = results.get(self.places)?;
+        let ordinals = results.get(self.ordinals)?;
         let mut commands = (1..).zip(self.commands);
-        match commands.find(|(place, _)| !places.contains(place)) {
+        match commands.find(|(ordinal, _)| !ordinals.contains(ordinal)) {
             None => Ok(()),
             Some((_, (saga_id, step, direction))) => Err(Error::NotOpen {
                 saga_id,

@@ -10,8 +10,8 @@ pub async fn are_known(conn: &mut PgConnection, claims: &[&Claim]) -> Result<Vec
     let known = sqlx::query_scalar(
         "SELECT coalesce((SELECT expires_at >= now() FROM idempotency_keys AS k
                            WHERE k.tenant = claim.tenant AND k.method = claim.method AND k.key = claim.key), false)
-           FROM unnest($1::text[], $2::text[], $3::text[]) WITH ORDINALITY AS claim (tenant, method, key, place)
-          ORDER BY place",
+           FROM unnest($1::text[], $2::text[], $3::text[]) WITH ORDINALITY AS claim (tenant, method, key, ordinal)
+          ORDER BY ordinal",
     )
     .bind(column(|claim| &claim.tenant))
     .bind(column(|claim| &claim.method))

@@ -69,8 +69,8 @@ const ENQUEUE: &str = "outbox_clock AS MATERIALIZED (
            FROM unnest($1::uuid[], $2::text[], $3::text[], $4::bigint[], $5::text[],
                        $6::text[], $7::jsonb[], $8::jsonb[]) WITH ORDINALITY
                 AS event (event_id, aggregate_type, aggregate_id, aggregate_version, topic,
-                          event_type, body, headers, place)
-          ORDER BY place
+                          event_type, body, headers, ordinal)
+          ORDER BY ordinal
          RETURNING id, aggregate_type, aggregate_id, aggregate_version
      ), outbox_queued AS (
          INSERT INTO outbox_pending (id, partition, aggregate_type, aggregate_id, aggregate_version)

@@ -9,9 +9,9 @@ use uuid::Uuid;
 
 use crate::{Error, row::Aggregate, select::previous};
 
-/// Rows that one statement marks as blocked. Bounds its time, in which other events wait.
-const MARK_MAX: usize = 512;
-/// Aggregates that one statement checks for a needless mark.
+/// Rows that one statement flags as blocked. Bounds its time, in which other events wait.
+const FLAG_MAX: usize = 512;
+/// Aggregates that one statement checks for a needless flag.
 const CHECK_MAX: i64 = 1_000;
 
 /// Aggregates, each with the version after which work on it continues.
@@ -27,14 +27,14 @@ pub(crate) struct Unblocked {
     pub(crate) published_version: i64,
 }
 
-/// Deletes acknowledged rows, whichever relay has their partition now. If the table `has_marks`, unblocks the next
+/// Deletes acknowledged rows, whichever relay has their partition now. If the table `has_flags`, unblocks the next
 /// event of each aggregate, so that any relay finds it.
 pub(crate) async fn mark_published(
     conn: &mut PgConnection,
     ids: &[i64],
-    has_marks: bool,
+    has_flags: bool,
 ) -> Result<Vec<Unblocked>, Error> {
-    let mark = sqlx::query_as(
+    let update = sqlx::query_as(
         "WITH gone AS (
              DELETE FROM outbox_pending WHERE id = ANY ($1)
              RETURNING aggregate_type, aggregate_id, aggregate_version
@@ -53,7 +53,7 @@ pub(crate) async fn mark_published(
          )
          SELECT * FROM blocked ORDER BY id",
     )
-    .bind(ids).bind(has_marks)
+    .bind(ids).bind(has_flags)
     .fetch_all(conn);
     let unblocked = |(kind, aggregate_id, published_version, id, is_retry)| Unblocked {
         aggregate: Aggregate {
@@ -64,7 +64,7 @@ pub(crate) async fn mark_published(
         is_retry,
         published_version,
     };
-    Ok(durable("outbox.mark", mark)
+    Ok(durable("outbox.mark", update)
         .await?
         .into_iter()
         .map(unblocked)
@@ -140,13 +140,13 @@ pub(crate) async fn mark_failed(
 /// Excludes the events after these versions from the next scans, but never the lowest pending one of an aggregate.
 /// Returns the aggregates that may have more.
 ///
-/// The mark is the column `held`.
-pub(crate) async fn mark_blocked(
+/// The flag is the column `held`.
+pub(crate) async fn flag_blocked(
     conn: &mut PgConnection,
     blocked: &Positions,
 ) -> Result<Positions, Error> {
-    let share = (MARK_MAX / blocked.len().max(1)).max(8);
-    let mark = sqlx::query_as(
+    let share = (FLAG_MAX / blocked.len().max(1)).max(8);
+    let update = sqlx::query_as(
         "WITH marked AS (
              UPDATE outbox_pending SET held = true WHERE id = ANY (ARRAY(
                  SELECT later.id FROM unnest($1::text[], $2::text[], $3::bigint[]) AS a (kind, id, version)
@@ -167,7 +167,7 @@ pub(crate) async fn mark_blocked(
     .bind(blocked.values().copied().collect::<Vec<_>>())
     .bind(i64::try_from(share).unwrap_or(i64::MAX))
     .fetch_all(conn);
-    let more = durable("outbox.hold", mark).await?.into_iter();
+    let more = durable("outbox.hold", update).await?.into_iter();
     Ok(more
         .map(|(kind, id, version)| (Aggregate { kind, id }, version))
         .collect())
@@ -176,7 +176,7 @@ pub(crate) async fn mark_blocked(
 /// Unblocks rows that are marked although no event precedes them. That happens when a late delivery report
 /// deletes a row just before its successor is marked. Reads one row of [`CHECK_MAX`] aggregates, beginning with `from`.
 ///
-/// Returns the number of unblocked rows, whether the table may have marks, and where the next call begins.
+/// Returns the number of unblocked rows, whether the table may have flags, and where the next call begins.
 pub(crate) async fn unblock_first(
     conn: &mut PgConnection,
     partitions: &[i16],
@@ -184,17 +184,17 @@ pub(crate) async fn unblock_first(
 ) -> Result<(i64, bool, Aggregate), Error> {
     let release = sqlx::query_as(concat!(
         "WITH RECURSIVE lowest AS (
-             (SELECT 1 AS place, id, partition, aggregate_type, aggregate_id, aggregate_version FROM outbox_pending
+             (SELECT 1 AS ordinal, id, partition, aggregate_type, aggregate_id, aggregate_version FROM outbox_pending
                WHERE held AND (aggregate_type, aggregate_id) >= ($2, $3)
                ORDER BY aggregate_type, aggregate_id, aggregate_version LIMIT 1)
              UNION ALL
-             SELECT place + 1, next.* FROM lowest CROSS JOIN LATERAL (
+             SELECT ordinal + 1, next.* FROM lowest CROSS JOIN LATERAL (
                     SELECT p.id, p.partition, p.aggregate_type, p.aggregate_id, p.aggregate_version
                       FROM outbox_pending AS p
                      WHERE p.held AND (p.aggregate_type, p.aggregate_id)
                                     > (lowest.aggregate_type, lowest.aggregate_id)
                      ORDER BY p.aggregate_type, p.aggregate_id, p.aggregate_version LIMIT 1) AS next
-              WHERE place < $4
+              WHERE ordinal < $4
          ), unblocked AS (
              UPDATE outbox_pending SET held = false WHERE id = ANY (ARRAY(
                  SELECT p.id FROM lowest AS p ",
@@ -203,7 +203,7 @@ pub(crate) async fn unblock_first(
              RETURNING id
          )
          SELECT counted.*, EXISTS (SELECT FROM lowest), coalesce(aggregate_type, ''), coalesce(aggregate_id, '')
-           FROM (SELECT count(*) FROM unblocked) AS counted LEFT JOIN lowest ON place = $4",
+           FROM (SELECT count(*) FROM unblocked) AS counted LEFT JOIN lowest ON ordinal = $4",
     ))
     .bind(partitions)
     .bind(&from.kind)

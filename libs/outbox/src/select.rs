@@ -69,7 +69,7 @@ macro_rules! rows {
                       p.aggregate_type, p.aggregate_id, p.aggregate_version,
                       previous.aggregate_version AS previous, previous.id AS previous_id,
                       e.topic, to_char(e.created_at AT TIME ZONE 'UTC', 'YYYY-MM-DD"T"HH24:MI:SS.US"Z"') AS created_at,
-                      e.event_id, e.event_type, e.payload, e.headers, r.*, row_number() OVER so_far AS place,
+                      e.event_id, e.event_type, e.payload, e.headers, r.*, row_number() OVER so_far AS ordinal,
                       sum(coalesce(octet_length(payload), octet_length(value), 0) + octet_length(headers) + $4)
                           OVER so_far >= $3 AS is_last
                  FROM ("#,
@@ -84,7 +84,7 @@ macro_rules! rows {
             $records,
             previous!(),
             "WINDOW so_far AS (ROWS UNBOUNDED PRECEDING))
-             SELECT * FROM sized LIMIT (SELECT place FROM sized WHERE is_last LIMIT 1)"
+             SELECT * FROM sized LIMIT (SELECT ordinal FROM sized WHERE is_last LIMIT 1)"
         )
     };
 }

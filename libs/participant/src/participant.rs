@@ -240,7 +240,7 @@ async fn admit(
         BackwardAdmission::Fresh { forward_ran } => Ok((Admission::Fresh, !forward_ran)),
         BackwardAdmission::Open => Ok((Admission::Open, false)),
         BackwardAdmission::Decided(outcome) => Ok((Admission::Decided(outcome), false)),
-        // This fails the whole transaction, because a former owner's mark must be rolled back.
+        // This fails the whole transaction, because a former owner's flag must be rolled back.
         BackwardAdmission::StaleEpoch { highest } => Err(Error::StaleEpoch { highest }),
     };
     admissions.into_iter().map(admission).collect()

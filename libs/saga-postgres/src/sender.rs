@@ -56,7 +56,7 @@ const ASK_FOR_MAX: Duration = Duration::from_secs(2);
 pub(crate) struct Sender {
     queue: Arc<Queue<Queued>>,
     /// One for each send in progress.
-    places: Arc<Semaphore>,
+    permits: Arc<Semaphore>,
     send_timeout: Duration,
     unreachable: Mutex<Unreachable>,
     outcomes: Outcomes,
@@ -76,7 +76,7 @@ impl Sender {
     ) -> Self {
         Self {
             queue: Arc::clone(&transitions.queue),
-            places: Arc::new(Semaphore::new(options.sends_max.max(1))),
+            permits: Arc::new(Semaphore::new(options.sends_max.max(1))),
             send_timeout: options.send_timeout,
             unreachable: Mutex::default(),
             outcomes,
@@ -98,16 +98,18 @@ impl Sender {
     pub(crate) async fn run(self: &Arc<Self>, shutdown: &CancellationToken) {
         loop {
             let next = async {
-                let place = Arc::clone(&self.places).acquire_owned().await.ok()?;
-                Some((place, self.queue.next().await))
+                let permit = Arc::clone(&self.permits).acquire_owned().await.ok()?;
+                Some((permit, self.queue.next().await))
             };
             let next = tokio::select! {
                 biased;
                 () = shutdown.cancelled() => return,
                 next = next => next,
             };
-            let Some((place, command)) = next else { return };
-            self.spawn_send(command, place);
+            let Some((permit, command)) = next else {
+                return;
+            };
+            self.spawn_send(command, permit);
         }
     }
 
@@ -118,10 +120,10 @@ impl Sender {
         loop {
             while Instant::now() < deadline
                 && let Some(command) = self.queue.pop()
-                && let Ok(Ok(place)) =
-                    timeout_at(deadline, Arc::clone(&self.places).acquire_owned()).await
+                && let Ok(Ok(permit)) =
+                    timeout_at(deadline, Arc::clone(&self.permits).acquire_owned()).await
             {
-                self.spawn_send(command, place);
+                self.spawn_send(command, permit);
             }
             self.tasks.finish().await;
             self.answers.finish().await;
@@ -145,11 +147,11 @@ impl Sender {
         }
     }
 
-    fn spawn_send(self: &Arc<Self>, command: Queued, place: OwnedSemaphorePermit) {
+    fn spawn_send(self: &Arc<Self>, command: Queued, permit: OwnedSemaphorePermit) {
         let sender = Arc::clone(self);
         self.tasks.spawn(async move {
             sender.send(command).await;
-            drop(place);
+            drop(permit);
             sender.gate.room.notify_waiters();
         });
     }
@@ -190,7 +192,7 @@ impl Sender {
     }
 
     async fn call(&self, command: &Command) -> Result<Ack, CallError> {
-        // A participant that never answers must not keep its place, nor delay a shutdown.
+        // A participant that never answers must not keep its permit, nor delay a shutdown.
         let limit = self.send_timeout;
         // The limit starts with the send, not at the crash point before it.
         let send = async { timeout(limit, command.call()).await };
@@ -204,12 +206,12 @@ impl Sender {
 
     /// Repeats an acknowledged command until the answer is an outcome or an error. The saga gets that like any other
     /// answer, because a participant may report an error only once. The acks in between are not saved, and count as no
-    /// attempts. When other commands need the place, the saga's timer asks instead.
+    /// attempts. When other commands need the permit, the saga's timer asks instead.
     async fn ask_while_events_are_late(&self, command: &Command) -> Option<Result<Ack, CallError>> {
         let until = Instant::now() + ASK_FOR_MAX;
         for pause in ASK_AFTER_MS.map(Duration::from_millis) {
             let are_late = self.gate.window().events_are_late(Instant::now());
-            if !are_late || self.places.available_permits() == 0 || Instant::now() > until {
+            if !are_late || self.permits.available_permits() == 0 || Instant::now() > until {
                 break;
             }
             sleep(pause).await;

@@ -214,7 +214,7 @@ impl<S: Saga> Outstanding<'_, S> {
                     .clear_stuck("the participant accepts the command now");
                 (self.next.instance.step_since, self.next.instance.attempt) = (self.next.now, 0);
             }
-            // From the pivot on, the mark is all that happens at the limit.
+            // From the pivot on, the flag is all that happens at the limit.
             Some(TIME_IS_UP)
                 if !is_before_pivot && self.next.now >= self.next.deadline(self.step) => {}
             Some(TIME_IS_UP | COMMAND_REJECTED) if is_asleep => {

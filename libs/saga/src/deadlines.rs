@@ -153,7 +153,7 @@ impl<S: Saga> TransitionBuilder<'_, S> {
         self.may_give_up(step) && (!self.may_be_restored() || self.instance.wait == Wait::Acked)
     }
 
-    /// The raised epoch is the mark, because it lasts for later steps.
+    /// The raised epoch shows it, because it lasts for later steps.
     pub(crate) fn may_be_restored(&self) -> bool {
         self.definition.rules.catches_up && self.instance.epoch > 1
     }

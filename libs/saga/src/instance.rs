@@ -16,7 +16,7 @@ pub struct Instance<D> {
     pub saga_id: Uuid,
     /// Where the run stands.
     pub status: Status,
-    /// Why an operator must act. A mark on a live saga: step, direction and command stay.
+    /// Why an operator must act. A flag on a live saga: step, direction and command stay.
     pub stuck_reason: Option<String>,
     /// The step whose command is outstanding, or the last one once the saga is finished.
     pub step: String,
@@ -178,7 +178,7 @@ pub(crate) fn truncate(mut text: String, chars_max: usize) -> String {
 }
 
 enum_names! {
-    /// The status of a run. Being stuck is no status but a mark on a live saga.
+    /// The status of a run. Being stuck is no status but a flag on a live saga.
     Status, "saga status" {
         /// Going forward.
         Running = "RUNNING",

@@ -95,7 +95,7 @@ impl<A: Serialize + 'static, R: DeserializeOwned + 'static> Action<A, R> {
     }
 }
 
-/// An [`Action`] with its argument, for sagas with the data `D`. Its place relative to the pivot makes it a [`Step`].
+/// An [`Action`] with its argument, for sagas with the data `D`. Its position relative to the pivot makes it a [`Step`].
 #[must_use]
 #[non_exhaustive]
 pub struct Planned<D, R> {

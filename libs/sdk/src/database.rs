@@ -27,8 +27,8 @@ pub(crate) const STOPPED: &str = "the service was stopped during its start";
 const SESSION: &str = r#"SELECT current_user::text, ARRAY(
     SELECT CASE name WHEN '$user' THEN current_user::text ELSE name END
       FROM regexp_matches(current_setting('search_path'), '"((?:[^"]|"")*)"|([^,[:space:]]+)', 'g')
-           WITH ORDINALITY AS it (found, place), coalesce(replace(found[1], '""', '"'), lower(found[2])) AS name
-     WHERE name <> '' AND (name <> '$user' OR current_user = ANY (current_schemas(false))) ORDER BY place)"#;
+           WITH ORDINALITY AS it (found, ordinal), coalesce(replace(found[1], '""', '"'), lower(found[2])) AS name
+     WHERE name <> '' AND (name <> '$user' OR current_user = ANY (current_schemas(false))) ORDER BY ordinal)"#;
 /// Whether the schema is in use, whether it can be, and the database's name.
 const SCHEMA_STATE: &str = "SELECT
     EXISTS (SELECT FROM pg_class WHERE relnamespace = to_regnamespace($1) AND relname = '_migrations'),

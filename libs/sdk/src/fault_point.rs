@@ -8,7 +8,7 @@ pub struct InjectedFault {
     name: &'static str,
 }
 
-/// A place where a call to another system can fail. Put one before the effect of a stand-in and one after it, so that
+/// A point where a call to another system can fail. Put one before the effect of a stand-in and one after it, so that
 /// `testing::Faults` reaches the branches in which your handlers deal with errors.
 ///
 /// # Errors

@@ -93,17 +93,17 @@ impl Starts {
     ) -> Result<Started> {
         let mut saga = SagaRef::new(subject_id);
         saga.traceparent = propagation::current_headers().remove("traceparent");
-        let place = match self.engine.admit() {
+        let permit = match self.engine.admit() {
             Err(overloaded) if on_repeat == OnRepeat::StartAnother => return Err(overloaded.into()),
-            place => place,
+            permit => permit,
         };
         let start = Start::<S> {
             saga,
             data,
             on_repeat,
-            place,
+            permit,
         };
-        if start.place.is_err() {
+        if start.permit.is_err() {
             if let Some(tx) = tx {
                 tx.rollback().await?;
             }
@@ -158,14 +158,14 @@ struct Start<S: Saga> {
     data: S::Data,
     on_repeat: OnRepeat,
     /// A repeat is answered also without one.
-    place: std::result::Result<Admission, Overloaded>,
+    permit: std::result::Result<Admission, Overloaded>,
 }
 
 impl<S: Saga> Start<S> {
     /// `earlier` has the id and the data of the subject's saga.
     fn result(&self, earlier: Option<&(Uuid, Value)>) -> Result<Started> {
         let Some(&(saga_id, ref stored)) = earlier else {
-            self.place.as_ref().map_err(|overloaded| *overloaded)?;
+            self.permit.as_ref().map_err(|overloaded| *overloaded)?;
             return Ok(Started {
                 saga_id: self.saga.saga_id,
                 is_new: true,
@@ -219,7 +219,7 @@ fn agrees(stored: &Value, new: &Value, rewritten: Option<&Value>) -> bool {
     }
 }
 
-/// Answers the starts without a place. They share a query: with one each, they would take the pool from the sagas.
+/// Answers the starts without a permit. They share a query: with one each, they would take the pool from the sagas.
 struct Finder<S> {
     pool: PgPool,
     kind: PhantomData<S>,

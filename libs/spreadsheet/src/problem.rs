@@ -42,7 +42,7 @@ impl From<io::Error> for Problem {
     }
 }
 
-/// A value and its place.
+/// A value and its position.
 #[derive(Debug, Clone, Copy)]
 #[non_exhaustive]
 pub struct Cell<'a> {

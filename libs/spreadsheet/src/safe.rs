@@ -28,8 +28,8 @@ pub fn escaped(text: &str) -> String {
 ///
 /// A spreadsheet that expects semicolons or tabs splits the row there, whatever is quoted, so each such part is marked.
 pub fn marked(text: &str) -> String {
-    let mark = |part| if is_like_formula(part) { "'" } else { "" };
-    parts(text).flat_map(|part| [mark(part), part]).collect()
+    let prefix = |part| if is_like_formula(part) { "'" } else { "" };
+    parts(text).flat_map(|part| [prefix(part), part]).collect()
 }
 
 /// The same for a code such as a SKU, which must not become a number or a date either: `007`, `1E5`, `MAR-1`.
@@ -38,8 +38,8 @@ pub fn marked_code(code: &str) -> String {
     let word = code.split(|it: char| !it.is_ascii_alphabetic()).next();
     let word = word.unwrap_or_default().to_ascii_lowercase();
     let is_month = word.len() >= 3 && MONTHS.iter().any(|month| month.starts_with(&word));
-    let mark = if word.is_empty() || is_month { "'" } else { "" };
-    format!("{mark}{code}")
+    let prefix = if word.is_empty() || is_month { "'" } else { "" };
+    format!("{prefix}{code}")
 }
 
 /// Undoes [`marked`]. Other apostrophes stay, as in `'Tis the season`.
@@ -52,7 +52,7 @@ fn parts(text: &str) -> impl Iterator<Item = &str> {
     text.split_inclusive([';', '\t', '\r', '\n'])
 }
 
-/// Also after apostrophes, so that a text that has the mark already gets another one and stays what it was.
+/// Also after apostrophes, so that a text that has the prefix already gets another one and stays what it was.
 fn is_like_formula(text: &str) -> bool {
     text.trim_start_matches(['\'', '"', ' '])
         .starts_with(FORMULA_STARTS)

@@ -51,7 +51,7 @@ proptest! {
     #![proptest_config(seeded())]
 
     #[test]
-    fn any_bytes_are_read_or_refused_with_their_place(pieces in vec(select(&PIECES[..]), 0..200), noise: Vec<u8>) {
+    fn any_bytes_are_read_or_refused_with_their_position(pieces in vec(select(&PIECES[..]), 0..200), noise: Vec<u8>) {
         let _ = read(noise.as_slice());
         let file = [&b"a,b\n"[..], &pieces.concat(), &noise].concat();
         let (mut numbers, mut dates) = (Numbers::new(None, b','), Dates::new(None));

@@ -117,7 +117,7 @@ impl Part<'_> {
     }
 }
 
-/// The place of a result of type `T` in the [`Results`] of its statement.
+/// The position of a result of type `T` in the [`Results`] of its statement.
 #[derive(Debug)]
 pub struct Column<T>(usize, PhantomData<fn() -> T>);
 

@@ -139,8 +139,8 @@ pub(super) const BUGS: &[Bug] = &[
     Bug {
         name: "other events wait until a whole backlog is marked",
         file: "libs/outbox/src/pending.rs",
-        before: "(MARK_MAX / ",
-        after: "(MARK_MAX * 1_000 / ",
+        before: "(FLAG_MAX / ",
+        after: "(FLAG_MAX * 1_000 / ",
         test: It("blocked::others_are_published_before_a_long_backlog_is_marked"),
     },
     Bug {

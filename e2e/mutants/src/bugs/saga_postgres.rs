@@ -36,7 +36,7 @@ pub(super) const BUGS: &[Bug] = &[
         file: "libs/saga-postgres/src/admission/mod.rs",
         before: "|| (moved.is_asleep && !moved.was_asleep)",
         after: "",
-        test: It("sleep::sleeping_sagas_take_no_place_from_new_ones"),
+        test: It("sleep::sleeping_sagas_take_no_permit_from_new_ones"),
     },
     Bug {
         name: "a duplicate outcome is applied",

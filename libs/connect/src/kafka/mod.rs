@@ -3,21 +3,21 @@
 
 mod admin;
 mod last_records;
+#[cfg(feature = "postgres")]
+mod location;
 mod log_limit;
 mod members;
 mod observer;
-#[cfg(feature = "postgres")]
-mod place;
 mod refusal;
 mod settings;
 mod timeouts;
 mod tokens;
 
 pub use last_records::INSTALLATION_HEADER;
+#[cfg(feature = "postgres")]
+pub use location::{Place, Verdict};
 pub use log_limit::LogLimit;
 pub use members::{Members, Membership};
-#[cfg(feature = "postgres")]
-pub use place::{Place, Verdict};
 pub use settings::{KafkaSettings, Version};
 pub use timeouts::DEFAULT_SESSION_TIMEOUT;
 pub use tokens::{KafkaConsumer, Tokens};

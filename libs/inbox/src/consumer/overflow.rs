@@ -25,7 +25,7 @@ const BYTES: usize = 1_024;
 const IN_TASKS_MAX: usize = 16 * 1_024;
 
 /// The weight of all partitions together, each of which may have two messages of any size: 32 MB.
-const HELD_MAX: usize = 32 * 1_024;
+const BUFFERED_MAX: usize = 32 * 1_024;
 /// 1 MB.
 const RAISE: usize = 1_024;
 const FULL_FOR_MAX: Duration = Duration::from_secs(1);
@@ -39,15 +39,15 @@ pub(crate) struct Ceiling {
 }
 
 impl Ceiling {
-    pub(crate) fn allows(&mut self, held: usize, now: Instant) -> bool {
-        if held <= HELD_MAX {
-            self.raised_to = HELD_MAX;
+    pub(crate) fn allows(&mut self, buffered: usize, now: Instant) -> bool {
+        if buffered <= BUFFERED_MAX {
+            self.raised_to = BUFFERED_MAX;
         }
-        if held > self.raised_to {
+        if buffered > self.raised_to {
             if now - *self.full_since.get_or_insert(now) < FULL_FOR_MAX {
                 return false;
             }
-            self.raised_to = held + RAISE;
+            self.raised_to = buffered + RAISE;
         }
         self.full_since = None;
         true
@@ -124,7 +124,7 @@ impl Overflow {
     }
 
     /// The weight of its messages, and of those in its task.
-    pub(crate) fn held(&self) -> usize {
+    pub(crate) fn buffered(&self) -> usize {
         self.weight + self.in_task.load(Relaxed)
     }
 
@@ -153,16 +153,16 @@ mod tests {
 
     #[test]
     fn task_gets_large_messages_only_as_it_finishes_them() {
-        for (busy, held) in [(1, 16), (4, 4), (100, 1)] {
+        for (busy, buffered) in [(1, 16), (4, 4), (100, 1)] {
             let ((queue, mut task), mut overflow) = (mpsc::channel(256), Overflow::default());
             (0..20).for_each(|offset| overflow.push(message(offset, BYTES * BYTES)));
             overflow.drain(&queue, 100, busy);
             let in_progress = task.try_recv().unwrap();
             overflow.drain(&queue, 100, busy);
-            assert_eq!(task.len(), held - 1);
+            assert_eq!(task.len(), buffered - 1);
             drop(in_progress);
             overflow.drain(&queue, 100, busy);
-            assert_eq!(task.len(), held);
+            assert_eq!(task.len(), buffered);
         }
     }
 
@@ -181,7 +181,7 @@ mod tests {
         ] {
             let now = start + Duration::from_millis(millis);
             assert_eq!(
-                ceiling.allows(HELD_MAX + above, now),
+                ceiling.allows(BUFFERED_MAX + above, now),
                 is_allowed,
                 "{millis}"
             );

@@ -140,8 +140,8 @@ impl Poller {
             {
                 return Stop::Recreate("a partition task stopped unexpectedly".to_owned());
             }
-            let (full, held) = drain_overflow(consumer);
-            let has_room = ceiling.allows(held, now);
+            let (full, buffered) = drain_overflow(consumer);
+            let has_room = ceiling.allows(buffered, now);
             if now >= commit_at {
                 commit_at = now + self.options.commit_every;
                 commit(consumer);
@@ -263,7 +263,7 @@ fn drain_overflow(consumer: &BaseConsumer<Context>) -> (bool, usize) {
     let partitions = assigned.len();
     let busy = assigned
         .values()
-        .filter(|to| to.overflow.held() > 0)
+        .filter(|to| to.overflow.buffered() > 0)
         .count();
     for ((topic, partition), to) in assigned.iter_mut() {
         if to.overflow.drain(&to.queue, partitions, busy) {
@@ -282,7 +282,7 @@ fn drain_overflow(consumer: &BaseConsumer<Context>) -> (bool, usize) {
     let all = || assigned.values().map(|to| &to.overflow);
     (
         all().any(|it| !it.is_empty()),
-        all().map(Overflow::held).sum(),
+        all().map(Overflow::buffered).sum(),
     )
 }
 

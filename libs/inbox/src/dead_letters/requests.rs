@@ -1,7 +1,7 @@
 //! Redrives for a program that does not have the handler: it stores a request, and the consumer runs it.
 //!
-//! A request is an entry `REDRIVE` whose detail begins with [`MARK`], so it needs no table or grant of its own. It is
-//! open until the next `REDRIVE` without the mark. The consumer commits that one before it calls the handler, so a
+//! A request is an entry `REDRIVE` whose detail begins with [`PREFIX`], so it needs no table or grant of its own. It is
+//! open until the next `REDRIVE` without the prefix. The consumer commits that one before it calls the handler, so a
 //! message that crashes the process does so once, and stays a dead letter.
 
 use sqlx::{PgConnection, PgPool};
@@ -10,7 +10,7 @@ use tercet_crash_point::durable;
 use super::redrive::{CRASH_POINT, OperatorAction, Redriven, log, log_result, read_if_recent};
 use crate::{ConsumerOptions, Envelope, Error, HandleError, Handled};
 
-const MARK: &str = "[request to the consumer] ";
+const PREFIX: &str = "[request to the consumer] ";
 
 /// A stored request for a redrive.
 #[derive(Debug, Clone, Copy)]
@@ -33,7 +33,7 @@ pub async fn request_redrive(
     )
     .bind(id)
     .bind(action.actor)
-    .bind(format!("{MARK}{}", action.reason))
+    .bind(format!("{PREFIX}{}", action.reason))
     .fetch_optional(conn)
     .await?;
     let seq = seq.ok_or(Error::NoDeadLetter { id })?;
@@ -56,7 +56,7 @@ impl RedriveRequest {
         )
         .bind(self.id)
         .bind(self.seq)
-        .bind(MARK)
+        .bind(PREFIX)
         .fetch_optional(conn)
         .await?;
         let result = found.map(|(entry, detail)| match entry.as_str() {
@@ -82,7 +82,7 @@ pub(crate) async fn requested(pool: &PgPool, consumer: &str) -> Result<Vec<i64>,
                              WHERE dead_letter_id = r.dead_letter_id AND seq > r.seq AND entry = 'REDRIVE')
           ORDER BY r.seq LIMIT 10000",
     );
-    Ok(ids.bind(consumer).bind(MARK).fetch_all(pool).await?)
+    Ok(ids.bind(consumer).bind(PREFIX).fetch_all(pool).await?)
 }
 
 /// Runs the request for dead letter `id`, unless another member of the group has claimed it.
@@ -115,7 +115,7 @@ async fn claim(pool: &PgPool, id: i64, instance: &str) -> Result<Option<String>,
           WHERE starts_with(detail, $2)",
     )
     .bind(id)
-    .bind(MARK)
+    .bind(PREFIX)
     .fetch_optional(&mut *tx)
     .await?;
     if let Some(actor) = &actor {

@@ -15,7 +15,7 @@ const WRITERS: &str = "
 
 /// A row number on its way to being confirmed.
 #[derive(Debug)]
-pub(super) struct Mark {
+pub(super) struct Barrier {
     epoch: i64,
     id: i64,
     /// Transactions that may still commit an event with a lower number. `None`: not read yet.
@@ -24,12 +24,12 @@ pub(super) struct Mark {
     position: Option<i64>,
 }
 
-/// Advances `mark`, and stores what `status` proves. Returns the mark for the next call.
+/// Advances `barrier`, and stores what `status` proves. Returns the barrier for the next call.
 pub(super) async fn advance(
     conn: &mut PgConnection,
     status: &Status,
-    mut mark: Option<Mark>,
-) -> Result<Option<Mark>, Error> {
+    mut barrier: Option<Barrier>,
+) -> Result<Option<Barrier>, Error> {
     if !status.is_debezium() || status.has_gap {
         return Ok(None);
     }
@@ -37,30 +37,30 @@ pub(super) async fn advance(
         store(conn, status.epoch, None).await?;
         return Ok(None);
     }
-    mark.take_if(|it| it.epoch != status.epoch);
-    let is_passed = |it: &mut Mark| it.position.is_some_and(|it| status.slot.has_confirmed(it));
-    let passed = mark.take_if(is_passed).map(|it| it.id);
+    barrier.take_if(|it| it.epoch != status.epoch);
+    let is_passed = |it: &mut Barrier| it.position.is_some_and(|it| status.slot.has_confirmed(it));
+    let passed = barrier.take_if(is_passed).map(|it| it.id);
     if passed > status.confirmed_id {
         store(conn, status.epoch, passed).await?;
     }
-    if mark.is_none() && Some(status.last_id) > status.confirmed_id.max(passed) {
-        mark = Some(Mark {
+    if barrier.is_none() && Some(status.last_id) > status.confirmed_id.max(passed) {
+        barrier = Some(Barrier {
             epoch: status.epoch,
             id: status.last_id,
             writers: None,
             position: None,
         });
     }
-    if let Some(mark) = mark.as_mut().filter(|it| it.position.is_none()) {
+    if let Some(barrier) = barrier.as_mut().filter(|it| it.position.is_none()) {
         let now: Vec<String> = sqlx::query_scalar(WRITERS).fetch_one(&mut *conn).await?;
-        let writers = mark.writers.get_or_insert_with(|| now.clone());
+        let writers = barrier.writers.get_or_insert_with(|| now.clone());
         writers.retain(|it| now.contains(it));
         if writers.is_empty() {
             let end = sqlx::query_scalar("SELECT (pg_current_wal_insert_lsn() - '0/0')::bigint");
-            mark.position = Some(end.fetch_one(conn).await?);
+            barrier.position = Some(end.fetch_one(conn).await?);
         }
     }
-    Ok(mark)
+    Ok(barrier)
 }
 
 /// Stores a confirmed row number, or without one that the slot is lost. Nothing is confirmed beyond a gap.

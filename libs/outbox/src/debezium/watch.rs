@@ -9,7 +9,7 @@ use tokio::{sync::watch, time::timeout};
 
 use super::{
     Mode, Status,
-    confirmation::{self, Mark},
+    confirmation::{self, Barrier},
     replay::Replay,
     status,
     switch::{self, Step},
@@ -39,7 +39,7 @@ pub(crate) struct Watcher {
     wanted: Option<Mode>,
     /// The position that a connector must confirm before it gets the events: then it has written to Kafka.
     proof: Option<i64>,
-    mark: Option<Mark>,
+    barrier: Option<Barrier>,
     replay: Replay,
 }
 
@@ -56,7 +56,7 @@ impl Watcher {
             activation,
             metrics: Metrics::new(),
             proof: None,
-            mark: None,
+            barrier: None,
             replay: Replay::default(),
         }
     }
@@ -83,7 +83,7 @@ impl Watcher {
             register_idle(&mut conn, &self.options.owner).await?;
         }
         if self.replay.advance(&mut conn, &status, self.wanted).await? {
-            self.mark = confirmation::advance(&mut conn, &status, self.mark.take()).await?;
+            self.barrier = confirmation::advance(&mut conn, &status, self.barrier.take()).await?;
         }
         drop(conn);
 

@@ -80,7 +80,7 @@ async fn run_each_statement(conn: &mut PgConnection) -> usize {
     };
     let failures: Vec<Failure> = ids.iter().map(failure).collect();
     reads_at_most!(4_000, conn, mark_failed(conn, "r", 10, &failures));
-    reads_at_most!(2_000, conn, mark_blocked(conn, &blocked));
+    reads_at_most!(2_000, conn, flag_blocked(conn, &blocked));
     reads_at_most!(
         1_000,
         conn,
@@ -131,7 +131,7 @@ async fn statements_read_few_rows_of_any_backlog() {
 }
 
 #[tokio::test]
-async fn check_for_needless_marks_reaches_each_aggregate_in_turn() {
+async fn check_for_needless_flags_reaches_each_aggregate_in_turn() {
     let database = TestDatabase::from_sql("outbox", &[SCHEMA]).await;
     let mut conn = database.pool().acquire().await.unwrap();
     let marked = "SELECT FROM generate_series(1001, 2500) AS n, generate_series(1, 2) AS version,

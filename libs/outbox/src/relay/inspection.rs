@@ -31,8 +31,8 @@ const OLDEST: &str = "
 
 #[derive(Default)]
 pub(super) struct Inspection {
-    /// Where the check for needless marks continues.
-    pub(super) marks_from: Aggregate,
+    /// Where the check for needless flags continues.
+    pub(super) flags_from: Aggregate,
     /// The oldest event, and in how many further inspections it was the same.
     oldest: Option<(i64, u32)>,
 }

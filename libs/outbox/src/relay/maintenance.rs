@@ -76,11 +76,11 @@ impl<P: Publisher> Relay<P> {
     /// Unblocks events that are marked as blocked without need, measures the backlog, and inspects the tables.
     pub(super) async fn maintain(&mut self) -> Result<(), Error> {
         let (mut session, partitions) = (self.sessions.begin().await?, self.leases.usable());
-        let (released, has_marks, next) =
-            pending::unblock_first(&mut session.conn, &partitions, &self.inspection.marks_from)
+        let (released, has_flags, next) =
+            pending::unblock_first(&mut session.conn, &partitions, &self.inspection.flags_from)
                 .await?;
-        self.worklist.counted_marks(has_marks);
-        self.inspection.marks_from = next;
+        self.worklist.counted_flags(has_flags);
+        self.inspection.flags_from = next;
         if released > 0 {
             self.worklist.read_all();
             tracing::debug!(released, "blocked events released");

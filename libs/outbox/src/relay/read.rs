@@ -48,13 +48,13 @@ impl<P: Publisher> Relay<P> {
                     self.worklist
                         .scanned(&scan, (rows, stop), Instant::now(), took)
                 }
-                Next::Mark(blocked) => {
+                Next::Flag(blocked) => {
                     let mut session = self.sessions.begin().await?;
                     let more = self
-                        .while_sending(pending::mark_blocked(&mut session.conn, &blocked))
+                        .while_sending(pending::flag_blocked(&mut session.conn, &blocked))
                         .await?;
                     self.sessions.finish(session).await?;
-                    self.worklist.marked(more);
+                    self.worklist.flagged(more);
                     continue;
                 }
                 Next::Wait => return Ok(found),

@@ -8,10 +8,10 @@ use std::time::Duration;
 use crate::row::Row;
 
 /// The events in the relay's memory. A read can pass it by one event.
-pub(super) const HELD_MAX: usize = 16 << 20;
+pub(super) const BUFFERED_MAX: usize = 16 << 20;
 const READ_MIN: usize = 16 << 10;
 const READ_FIRST: usize = 512 << 10;
-const READ_MAX: usize = HELD_MAX / 4;
+const READ_MAX: usize = BUFFERED_MAX / 4;
 const READ_IS_SLOW: Duration = Duration::from_secs(1);
 /// A broker that is slow for another reason than its link still gets a thousand small events at a time.
 const SEND_MIN: usize = 1 << 20;
@@ -30,8 +30,8 @@ impl Budget {
         send: SEND_MIN,
     };
     pub(super) const WHOLE: Self = Self {
-        read: HELD_MAX,
-        send: HELD_MAX,
+        read: BUFFERED_MAX,
+        send: BUFFERED_MAX,
     };
 
     pub(super) fn has_read(&mut self, rows: &[Row], took: Duration) {
@@ -55,6 +55,6 @@ impl Budget {
         } else {
             self.send + bytes
         };
-        self.send = send.clamp(SEND_MIN, HELD_MAX);
+        self.send = send.clamp(SEND_MIN, BUFFERED_MAX);
     }
 }

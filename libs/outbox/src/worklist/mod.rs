@@ -1,8 +1,8 @@
 //! What the relay knows of the pending events, and which statement it needs next. PURE.
 //!
 //! - *Scan* the pending rows, oldest first, as many as there is room for. Each joins its aggregate's queue.
-//! - *Mark* the rows that are blocked by an earlier event, so that later scans do not return them again and again.
-//! - When the events before marked rows are published, *follow* their aggregate: read its next versions directly.
+//! - *Flag* the rows that are blocked by an earlier event, so that later scans do not return them again and again.
+//! - When the events before flagged rows are published, *follow* their aggregate: read its next versions directly.
 //!
 //! A scan does not go back by itself. So whatever drops a row, or passes over one, also says where to read again.
 
@@ -18,7 +18,7 @@ use std::mem;
 use tokio::time::Instant;
 
 use self::{
-    budget::{Budget, HELD_MAX},
+    budget::{BUFFERED_MAX, Budget},
     retries::Retries,
     scan_start::ScanStart,
 };
@@ -39,7 +39,7 @@ const RETRIES_SHARE: usize = 4;
 pub(crate) enum Next {
     Follow(Follow),
     Scan(Scan),
-    Mark(Positions),
+    Flag(Positions),
     Wait,
 }
 
@@ -47,7 +47,7 @@ pub(crate) enum Next {
 enum Stage {
     Follow,
     Scan,
-    Mark,
+    Flag,
     Wait,
 }
 
@@ -96,16 +96,16 @@ pub(crate) struct Worklist {
     retries: Retries,
     /// The latest scan has found more than there was room for.
     has_more: bool,
-    /// Aggregates with blocked events that are not marked in the table yet. They are not scanned, because they
+    /// Aggregates with blocked events that are not flagged in the table yet. They are not scanned, because they
     /// could fill a read and hide the events after them.
     blocked: Positions,
     /// From which row number scans have left those out, and whether they were looking for retries.
     skipped: Option<(i64, bool)>,
-    /// Aggregates whose marked events can be read now.
+    /// Aggregates whose flagged events can be read now.
     unblocked: Vec<Unblocked>,
-    has_marks: bool,
-    /// While events are sent, one statement marks for each that reads or stores.
-    may_mark: bool,
+    has_flags: bool,
+    /// While events are sent, one statement flags for each that reads or stores.
+    may_flag: bool,
 }
 
 impl Worklist {
@@ -113,7 +113,7 @@ impl Worklist {
         Self {
             max: Size {
                 events: events_max,
-                bytes: HELD_MAX,
+                bytes: BUFFERED_MAX,
             },
             budget: Budget::FIRST,
             stage: Stage::Follow,
@@ -127,8 +127,8 @@ impl Worklist {
             blocked: Positions::new(),
             skipped: None,
             unblocked: Vec::new(),
-            has_marks: true,
-            may_mark: false,
+            has_flags: true,
+            may_flag: false,
         }
     }
 
@@ -144,10 +144,10 @@ impl Worklist {
                 _ if partitions.is_empty() => (Stage::Follow, Some(Next::Wait)),
                 Stage::Follow => (Stage::Scan, self.follow(partitions).map(Next::Follow)),
                 Stage::Scan => (
-                    Stage::Mark,
+                    Stage::Flag,
                     self.scan(now, partitions, poll).map(Next::Scan),
                 ),
-                Stage::Mark => (Stage::Wait, self.mark().map(Next::Mark)),
+                Stage::Flag => (Stage::Wait, self.flag().map(Next::Flag)),
                 Stage::Wait => (Stage::Follow, Some(Next::Wait)),
             };
             if let Some(next) = next {
@@ -264,11 +264,11 @@ impl Worklist {
         })
     }
 
-    fn mark(&mut self) -> Option<Positions> {
-        let may_mark = mem::take(&mut self.may_mark) || self.queues.size().is_empty();
-        let marks = may_mark && !self.blocked.is_empty();
-        self.has_marks |= marks;
-        marks.then(|| self.blocked.clone())
+    fn flag(&mut self) -> Option<Positions> {
+        let may_flag = mem::take(&mut self.may_flag) || self.queues.size().is_empty();
+        let flags = may_flag && !self.blocked.is_empty();
+        self.has_flags |= flags;
+        flags.then(|| self.blocked.clone())
     }
 
     fn filter(&self, partitions: &[i16], bytes: usize) -> Filter {
@@ -299,8 +299,8 @@ impl Worklist {
         &self.failures
     }
 
-    /// Whether rows of the table may be marked.
-    pub(crate) fn has_marks(&self) -> bool {
-        self.has_marks
+    /// Whether rows of the table may be flagged.
+    pub(crate) fn has_flags(&self) -> bool {
+        self.has_flags
     }
 }

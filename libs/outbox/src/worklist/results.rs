@@ -35,18 +35,18 @@ impl Worklist {
 
     pub(crate) fn followed(&mut self, rows: Vec<Row>, took: Duration) -> Vec<Row> {
         let sends = self.queue(rows, took, AggregateQueues::refill);
-        // The marks must stay ahead of the queue: only a marked row makes the relay follow its aggregate again.
-        for (aggregate, marked) in &mut self.blocked {
+        // The flags must stay ahead of the queue: only a flagged row makes the relay follow its aggregate again.
+        for (aggregate, flagged) in &mut self.blocked {
             if let Some((_, queued)) = self.queues.queued(aggregate) {
-                *marked = queued.max(*marked);
+                *flagged = queued.max(*flagged);
             }
         }
         self.leave_unblocked_to_scans();
         sends
     }
 
-    /// `more` are the aggregates that may have further rows to mark.
-    pub(crate) fn marked(&mut self, more: Positions) {
+    /// `more` are the aggregates that may have further rows to flag.
+    pub(crate) fn flagged(&mut self, more: Positions) {
         self.blocked = more;
         if let Some((from, has_retries)) = self.skipped.take_if(|_| self.blocked.is_empty()) {
             self.read_again(from, has_retries);
@@ -58,7 +58,7 @@ impl Worklist {
         self.leave_unblocked_to_scans();
         self.published.drain(..count);
         self.queues.needs_refill &= !self.published.is_empty();
-        (self.unblocked, self.may_mark) = (unblocked, true);
+        (self.unblocked, self.may_flag) = (unblocked, true);
     }
 
     pub(crate) fn stored_failures(&mut self, now: Instant) {
@@ -81,7 +81,7 @@ impl Worklist {
         add: fn(&mut AggregateQueues, Row) -> Placement,
     ) -> Vec<Row> {
         self.budget.has_read(&rows, took);
-        self.may_mark = true;
+        self.may_flag = true;
         let published: HashSet<i64> = self.published.iter().copied().collect();
         let mut sends = Vec::new();
         for mut row in rows {
@@ -107,7 +107,7 @@ impl Worklist {
         self.skipped = Some((lowest.min(from), any || has_retries));
     }
 
-    /// Their first rows are no longer marked.
+    /// Their first rows are no longer flagged.
     pub(super) fn leave_unblocked_to_scans(&mut self) {
         if self.unblocked.is_empty() {
             return;
@@ -192,15 +192,15 @@ impl Worklist {
         }
     }
 
-    /// The relay has other partitions, whose former owner may have marked rows.
+    /// The relay has other partitions, whose former owner may have flagged rows.
     pub(crate) fn leases_changed(&mut self, is_owned: impl Fn(i16) -> bool) {
         self.queues.retain_partitions(is_owned);
-        self.has_marks = true;
+        self.has_flags = true;
         self.read_all();
     }
 
-    pub(crate) fn counted_marks(&mut self, has_marks: bool) {
-        self.has_marks = has_marks;
+    pub(crate) fn counted_flags(&mut self, has_flags: bool) {
+        self.has_flags = has_flags;
     }
 
     /// The next scan begins with the first row.

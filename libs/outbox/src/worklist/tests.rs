@@ -1,5 +1,5 @@
 //! The worklist between a model of the table and a model of the broker. Nothing here reads all rows regularly, or
-//! removes needless marks, so a row that the worklist forgets stays pending.
+//! removes needless flags, so a row that the worklist forgets stays pending.
 
 use std::{collections::BTreeMap, time::Duration};
 
@@ -9,14 +9,14 @@ use super::*;
 use crate::select::Stop;
 
 const WINDOW: i64 = 6;
-const MARKED_MAX: usize = 3;
+const FLAGGED_MAX: usize = 3;
 const BYTES: [usize; 4] = [300, 300, 200_000, 3_000_000];
 /// Longer than a scan looks back for late commits.
 const LONG: Duration = Duration::from_secs(4);
 
 struct Pending {
     row: Row,
-    is_held: bool,
+    is_flagged: bool,
     due_at: Instant,
 }
 
@@ -126,7 +126,7 @@ impl Model {
         let ready = self
             .table
             .range(scan.from..)
-            .filter(|(_, it)| !it.is_held)
+            .filter(|(_, it)| !it.is_flagged)
             .map(|(_, it)| &it.row);
         let end = ready.clone().next().map_or(i64::MAX, |it| it.id + WINDOW);
         let is_wanted = |it: &&Row| {
@@ -153,16 +153,16 @@ impl Model {
         self.rows(ids, &follow.filter, usize::MAX).0
     }
 
-    fn mark(&mut self, blocked: Positions) -> Positions {
+    fn flag(&mut self, blocked: Positions) -> Positions {
         let mut more = Positions::new();
         for (aggregate, version) in blocked {
-            let later = self.of(&aggregate, version).skip(1).take(MARKED_MAX);
-            let mut marked = later.filter_map(|it| {
-                (!mem::replace(&mut it.is_held, true)).then_some(it.row.aggregate_version)
+            let later = self.of(&aggregate, version).skip(1).take(FLAGGED_MAX);
+            let mut flagged = later.filter_map(|it| {
+                (!mem::replace(&mut it.is_flagged, true)).then_some(it.row.aggregate_version)
             });
             more.extend(
-                marked
-                    .nth(MARKED_MAX - 1)
+                flagged
+                    .nth(FLAGGED_MAX - 1)
                     .map(|last| (aggregate.clone(), last)),
             );
         }
@@ -181,10 +181,10 @@ impl Model {
             .collect();
         let mut unblocked = Vec::new();
         for (aggregate, published_version) in last {
-            let has_marks = self.list.has_marks();
+            let has_flags = self.list.has_flags();
             let next = self.of(&aggregate, published_version).next();
-            if let Some(next) = next.filter(|it| it.is_held && has_marks) {
-                next.is_held = false;
+            if let Some(next) = next.filter(|it| it.is_flagged && has_flags) {
+                next.is_flagged = false;
                 let (id, is_retry) = (next.row.id, next.row.is_retry);
                 unblocked.push(Unblocked {
                     aggregate,
@@ -204,7 +204,7 @@ impl Model {
         }
         self.list.stored_failures(self.now);
         self.list
-            .counted_marks(self.table.values().any(|it| it.is_held));
+            .counted_flags(self.table.values().any(|it| it.is_flagged));
     }
 }
 
@@ -242,7 +242,7 @@ impl Model {
             row.id,
             Pending {
                 row: row.clone(),
-                is_held: false,
+                is_flagged: false,
                 due_at: self.now,
             },
         );
@@ -256,10 +256,10 @@ impl Model {
             assert!(self.in_flight.iter().all(|it| it.id != row.id));
             self.in_flight.push(row);
         }
-        let held = self.list.queues.size();
+        let buffered = self.list.queues.size();
         assert!(
-            held.events <= self.list.max.events && held.bytes <= HELD_MAX + BYTES[3],
-            "{held:?}"
+            buffered.events <= self.list.max.events && buffered.bytes <= BUFFERED_MAX + BYTES[3],
+            "{buffered:?}"
         );
     }
 
@@ -311,10 +311,10 @@ impl Model {
                 self.report(meanwhile);
                 self.list.followed(found, took)
             }
-            Next::Mark(blocked) => {
-                let more = self.mark(blocked);
+            Next::Flag(blocked) => {
+                let more = self.flag(blocked);
                 self.report(meanwhile);
-                self.list.marked(more);
+                self.list.flagged(more);
                 Vec::new()
             }
             Next::Wait => return false,
@@ -355,8 +355,8 @@ impl Model {
             Step::Statement(meanwhile) => drop(self.statement(Poll::Due, &meanwhile)),
             Step::Store(meanwhile) => self.store(&meanwhile),
             Step::LostRead => {
-                if let Next::Mark(blocked) = self.list.next(self.now, &[0], Poll::Due) {
-                    self.mark(blocked);
+                if let Next::Flag(blocked) = self.list.next(self.now, &[0], Poll::Due) {
+                    self.flag(blocked);
                 }
                 self.list.interrupted();
             }

@@ -61,11 +61,11 @@ pub(crate) async fn rows(pool: &PgPool) -> i64 {
     rows.fetch_one(pool).await.unwrap()
 }
 
-/// Every place of the pool can be used again, all at the same time.
+/// Every permit of the pool can be used again, all at the same time.
 pub(crate) async fn assert_all_connections_usable(pool: &PgPool) {
     let mut connections = Vec::new();
     for _ in 0..CONNECTIONS {
-        let mut connection = pool.acquire().await.expect("a place is still taken");
+        let mut connection = pool.acquire().await.expect("a permit is still taken");
         let one: i32 = sqlx::query_scalar("SELECT 1")
             .fetch_one(&mut *connection)
             .await

@@ -31,9 +31,9 @@ pub(crate) const SURVEY_INTERVAL: Duration = Duration::from_millis(200);
 /// How long [`Engine::overload`](crate::Engine::overload) reports a refusal.
 const REPORT_FOR: Duration = Duration::from_secs(5);
 
-/// The place of a new saga. Keep it until [`Engine::follow_up`](crate::Engine::follow_up), or until the saga's
+/// The permit of a new saga. Keep it until [`Engine::follow_up`](crate::Engine::follow_up), or until the saga's
 /// transaction has failed.
-#[must_use = "dropping it frees the place"]
+#[must_use = "dropping it frees the permit"]
 pub struct Admission(Arc<Gate>);
 
 impl Drop for Admission {

@@ -30,7 +30,7 @@ const BEHIND_FOR: Duration = Duration::from_secs(1);
 #[derive(Debug)]
 pub(crate) struct Window {
     pub(crate) limits: AdmissionLimits,
-    sagas: HashMap<Uuid, Place>,
+    sagas: HashMap<Uuid, Permit>,
     steps: HashMap<String, Step>,
     /// Admitted, and not committed yet.
     starting: usize,
@@ -45,7 +45,7 @@ pub(crate) struct Window {
 }
 
 #[derive(Debug)]
-struct Place {
+struct Permit {
     step: String,
     since: Instant,
     /// It entered with its start, not from the backlog.
@@ -82,7 +82,7 @@ impl Window {
         }
     }
 
-    /// Holds a place for a new saga, until [`started`](Self::started).
+    /// Holds a permit for a new saga, until [`started`](Self::started).
     pub(crate) fn admit(&mut self, now: Instant) -> Result<(), Overloaded> {
         if self.live + self.starting >= self.limits.backlog_max {
             return Err(Overloaded::Backlog { waiting: self.live });
@@ -90,7 +90,7 @@ impl Window {
         let size = self.size(now);
         let in_progress = self.in_progress(now);
         let fits = if is_older(self.last_full_page, BEHIND_FOR, now) == Some(false) {
-            // Sagas that have begun wait for a place: they get three quarters of them.
+            // Sagas that have begun wait for a permit: they get three quarters of them.
             in_progress < size / 2 || self.count(now, |step| step.new_sagas) < size / 4
         } else {
             in_progress < size
@@ -107,7 +107,7 @@ impl Window {
         self.starting -= 1;
     }
 
-    /// The places for sagas whose timers are due.
+    /// The permits for sagas whose timers are due.
     pub(crate) fn room(&self, now: Instant) -> usize {
         self.size(now).saturating_sub(self.in_progress(now))
     }
@@ -122,9 +122,9 @@ impl Window {
 
     /// The longest time for which a saga in progress has been at its step.
     pub(crate) fn longest_wait(&self, now: Instant) -> Duration {
-        let places = self.sagas.values();
-        let counted = places.filter(|place| !self.is_away(&place.step, now));
-        let waits = counted.map(|place| now - place.since);
+        let permits = self.sagas.values();
+        let counted = permits.filter(|permit| !self.is_away(&permit.step, now));
+        let waits = counted.map(|permit| now - permit.since);
         waits.max().unwrap_or_default()
     }
 
@@ -146,21 +146,21 @@ impl Window {
         counts.sagas += 1;
         counts.new_sagas += usize::from(is_new);
         counts.silent_since.get_or_insert(now);
-        let place = Place {
+        let permit = Permit {
             step: step.to_owned(),
             since: now,
             is_new,
         };
-        self.sagas.insert(saga_id, place);
+        self.sagas.insert(saga_id, permit);
     }
 
-    /// Frees the saga's place. Returns whether it was a new one, if it had a place.
+    /// Frees the saga's permit. Returns whether it was a new one, if it had a permit.
     pub(crate) fn leave(&mut self, saga_id: Uuid) -> Option<bool> {
-        let place = self.sagas.remove(&saga_id)?;
-        let counts = self.steps.get_mut(&place.step)?;
+        let permit = self.sagas.remove(&saga_id)?;
+        let counts = self.steps.get_mut(&permit.step)?;
         counts.sagas -= 1;
-        counts.new_sagas -= usize::from(place.is_new);
-        Some(place.is_new)
+        counts.new_sagas -= usize::from(permit.is_new);
+        Some(permit.is_new)
     }
 
     /// Some saga got the outcome of this step. Call it after that saga has moved.
@@ -213,13 +213,13 @@ impl Window {
         self.live = live;
     }
 
-    /// Frees the places of sagas that wait for something else. The latest ones at a step that is away stay, to show
+    /// Frees the permits of sagas that wait for something else. The latest ones at a step that is away stay, to show
     /// when it is back.
     pub(crate) fn expire(&mut self, now: Instant) {
         let events_are_away = self.events_are_away(now);
-        let expired = self.sagas.iter().filter(|(_, place)| {
-            let is_away = self.is_away(&place.step, now);
-            events_are_away || now - place.since >= if is_away { AWAY_AFTER } else { STEP_MAX }
+        let expired = self.sagas.iter().filter(|(_, permit)| {
+            let is_away = self.is_away(&permit.step, now);
+            events_are_away || now - permit.since >= if is_away { AWAY_AFTER } else { STEP_MAX }
         });
         for saga_id in expired.map(|(id, _)| *id).collect::<Vec<_>>() {
             self.leave(saga_id);

@@ -18,7 +18,7 @@ const CONSUMER: &str = "saga";
 
 /// Whether to wait for a transaction that has locked a saga's row.
 #[derive(Clone, Copy)]
-pub(crate) enum Rival {
+pub(crate) enum IfLocked {
     /// Wait, then see what it committed.
     Wait,
     /// Skip the saga.
@@ -30,11 +30,11 @@ pub(crate) enum Rival {
 pub(crate) async fn lock(
     conn: &mut PgConnection,
     saga_ids: &[Uuid],
-    rival: Rival,
+    if_locked: IfLocked,
 ) -> Result<Vec<SagaRow>, Error> {
-    let skip = match rival {
-        Rival::Wait => "",
-        Rival::Skip => " SKIP LOCKED",
+    let skip = match if_locked {
+        IfLocked::Wait => "",
+        IfLocked::Skip => " SKIP LOCKED",
     };
     // One index lookup for each: a plan that was made while there were few sagas stays good when there are
     // many.
@@ -66,7 +66,7 @@ pub(crate) async fn record_and_lock(
     saga_ids: &[Uuid],
 ) -> Result<Vec<SagaRow>, Error> {
     // The array is complete before the first saga is locked. A lock returns the row's latest version, also one that a
-    // rival committed while the insert waited.
+    // concurrent transaction committed while the insert waited.
     let sql = format!(
         "WITH recorded AS ({RECORD_ALL})
          SELECT wanted, saga.*

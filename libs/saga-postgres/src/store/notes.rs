@@ -78,11 +78,11 @@ pub(crate) async fn read_histories(
     let saga_ids: Vec<Uuid> = rows.iter().map(|row| row.saga.saga_id).collect();
     let query = sqlx::query_as(
         "SELECT coalesce(left_out, '{}'), was_blocked IS TRUE
-           FROM unnest($1::uuid[]) WITH ORDINALITY AS it (id, place), LATERAL (
+           FROM unnest($1::uuid[]) WITH ORDINALITY AS it (id, ordinal), LATERAL (
                 SELECT array_agg(step) FILTER (WHERE entry = $2) AS left_out,
                        bool_or((entry, detail) = ('WAITING', $3) OR (entry = 'STUCK' AND starts_with(detail, $4))) AS was_blocked
                   FROM saga_log WHERE saga_id = it.id) AS lines
-          ORDER BY place",
+          ORDER BY ordinal",
     );
     let query = query.bind(saga_ids).bind(STEP_LEFT_OUT);
     let histories = query

@@ -42,7 +42,7 @@ pub(crate) struct SagaRow {
 /// Where a saga stands. Its definition knows the type of its data.
 pub(crate) struct State {
     pub(crate) instance: Instance<Box<JsonRawValue>>,
-    /// It could not be run here, and now it can. The instance does not have the mark.
+    /// It could not be run here, and now it can. The instance does not have the flag.
     pub(crate) was_quarantined: bool,
 }
 

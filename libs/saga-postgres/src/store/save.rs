@@ -247,8 +247,8 @@ const LOG: &str = "saga_logged AS (
          INSERT INTO saga_log (saga_id, entry, step, direction, command_id, detail)
          SELECT saga_id, entry, step, direction, command_id, detail
            FROM unnest($1::uuid[], $2::text[], $3::text[], $4::text[], $5::text[], $6::text[])
-                WITH ORDINALITY AS line (saga_id, entry, step, direction, command_id, detail, place)
-          ORDER BY place
+                WITH ORDINALITY AS line (saga_id, entry, step, direction, command_id, detail, ordinal)
+          ORDER BY ordinal
      )";
 
 /// Appends the new lines of their timelines.

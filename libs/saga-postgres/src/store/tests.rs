@@ -71,20 +71,20 @@ async fn batch_locks_sagas_in_the_order_of_their_ids() {
         insert_started(&mut conn, saga_id).await;
     }
     let mut first = database.pool().begin().await.unwrap();
-    lock(&mut first, &[low], Rival::Wait).await.unwrap();
+    lock(&mut first, &[low], IfLocked::Wait).await.unwrap();
 
     let pool = database.pool().clone();
     #[expect(clippy::disallowed_methods, reason = "awaited below")]
     let crossed = tokio::spawn(async move {
         let mut tx = pool.begin().await.unwrap();
-        let rows = lock(&mut tx, &[high, Uuid::nil(), low], Rival::Wait)
+        let rows = lock(&mut tx, &[high, Uuid::nil(), low], IfLocked::Wait)
             .await
             .unwrap();
         let ids = rows.iter().map(|row| row.saga.saga_id);
         ids.collect::<Vec<_>>()
     });
     waits_for_a_lock(database.pool()).await;
-    let free = lock(&mut first, &[high], Rival::Skip).await;
+    let free = lock(&mut first, &[high], IfLocked::Skip).await;
     assert_eq!(free.unwrap().len(), 1);
     first.commit().await.unwrap();
     assert_eq!(crossed.await.unwrap(), [low, high]);
@@ -108,13 +108,13 @@ async fn save_of_an_outdated_version_fails() {
     save(&mut winner, &[&changed()], None).await.unwrap();
     let pool = database.pool().clone();
     #[expect(clippy::disallowed_methods, reason = "awaited below")]
-    let rival = tokio::spawn(async move {
+    let concurrent = tokio::spawn(async move {
         let mut tx = pool.begin().await.unwrap();
         save(&mut tx, &[&changed()], None).await
     });
     waits_for_a_lock(database.pool()).await;
     winner.commit().await.unwrap();
-    let conflict = rival.await.unwrap();
+    let conflict = concurrent.await.unwrap();
     assert!(matches!(
         conflict,
         Err(Error::VersionConflict { version: 1, .. })
@@ -159,7 +159,7 @@ async fn plans_made_while_the_table_is_small_use_its_index() {
         .unwrap();
     let saga_id = Uuid::now_v7();
     insert_started(&mut tx, saga_id).await;
-    lock(&mut tx, &[saga_id], Rival::Wait).await.unwrap();
+    lock(&mut tx, &[saga_id], IfLocked::Wait).await.unwrap();
     save(&mut tx, &[&started(saga_id)], None).await.unwrap();
     let event_id = Uuid::now_v7();
     record_and_lock(&mut tx, &[event_id], &[saga_id])

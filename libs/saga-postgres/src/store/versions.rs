@@ -19,7 +19,7 @@ pub(crate) async fn register(pool: &PgPool, definition: &DefinitionId) -> Result
     .bind(&definition.hash)
     .execute(&mut *conn);
     durable("saga.register", insert).await?;
-    // A second statement: an insert that waited cannot see what its rival committed.
+    // A second statement: an insert that waited cannot see what the concurrent one committed.
     let stored: String =
         sqlx::query_scalar("SELECT hash FROM saga_definitions WHERE kind = $1 AND version = $2")
             .bind(&definition.kind)

@@ -9,7 +9,7 @@
 //! 3. If the saga is still due after [`store::HAND_OVER`], no such engine runs. The saga is marked as stuck, with
 //!    the cause.
 //!
-//! Only step 3 depends on memory. After a crash, the scan for orphaned sagas sets the mark.
+//! Only step 3 depends on memory. After a crash, the scan for orphaned sagas sets the flag.
 
 use std::sync::Arc;
 

@@ -25,7 +25,7 @@ use crate::{
     admin,
     error::Error,
     registry::AfterCommit,
-    store::{self, Lease, Rival, SagaRow},
+    store::{self, IfLocked, Lease, SagaRow},
     transitions::{Sharing, Tx},
 };
 
@@ -197,7 +197,7 @@ impl Timers {
         conn: &mut PgConnection,
         saga_ids: &[Uuid],
     ) -> Result<Vec<SagaRow>, Error> {
-        let mut rows = store::lock(conn, saga_ids, Rival::Skip).await?;
+        let mut rows = store::lock(conn, saga_ids, IfLocked::Skip).await?;
         if let Some(subjects) = self.paused_subjects {
             let locked = rows.iter().map(|row| row.saga.saga_id).collect();
             let paused = store::pause(conn, locked, subjects, PAUSE.as_secs_f64()).await?;

@@ -26,7 +26,7 @@ use crate::{
     participants::{OutcomeEvent, SagaRef},
     queue::Queue,
     registry::{AfterCommit, Change, Command, Kind, LocalSteps, Registry},
-    store::{self, Lease, Rival, SagaRow, Save},
+    store::{self, IfLocked, Lease, SagaRow, Save},
     watchers::Watchers,
 };
 
@@ -56,7 +56,7 @@ pub(crate) struct Queued {
 impl Transitions {
     /// The saga's row, locked until the caller's transaction ends.
     pub(crate) async fn lock(conn: &mut PgConnection, saga_id: Uuid) -> Result<SagaRow, Error> {
-        let mut rows = store::lock(conn, &[saga_id], Rival::Wait).await?;
+        let mut rows = store::lock(conn, &[saga_id], IfLocked::Wait).await?;
         rows.pop().ok_or(Error::Unknown { saga_id })
     }
 

@@ -18,7 +18,7 @@ use crate::{
     error::Error,
     participants::OutcomeEvent,
     registry::AfterCommit,
-    store::{self, Rival, SendFault},
+    store::{self, IfLocked, SendFault},
     tasks::Tasks,
 };
 
@@ -105,7 +105,7 @@ impl SaveAnswers {
         answers: &[Job<Answer>],
     ) -> Result<Vec<(Judgement, AfterCommit)>, Error> {
         let ids: Vec<Uuid> = answers.iter().map(|answer| answer.item.saga_id).collect();
-        let rows = store::lock(conn, &ids, Rival::Wait).await?.into_iter();
+        let rows = store::lock(conn, &ids, IfLocked::Wait).await?.into_iter();
         let mut rows: HashMap<Uuid, _> = rows.map(|row| (row.saga.saga_id, row)).collect();
         let faults: Vec<_> = answers
             .iter()

@@ -15,7 +15,7 @@ use crate::{
     error::Error,
     participants::OutcomeEvent,
     registry::AfterCommit,
-    store::{self, Asking, Rival},
+    store::{self, Asking, IfLocked},
 };
 
 impl Transitions {
@@ -26,7 +26,7 @@ impl Transitions {
         outcomes: &[(OutcomeEvent, Span)],
     ) -> Result<Vec<Option<AfterCommit>>, Error> {
         let ids: Vec<Uuid> = outcomes.iter().map(|(it, _)| it.saga_id).collect();
-        let rows = store::lock(conn, &ids, Rival::Wait).await?.into_iter();
+        let rows = store::lock(conn, &ids, IfLocked::Wait).await?.into_iter();
         let mut rows: HashMap<Uuid, _> = rows.map(|row| (row.saga.saga_id, row)).collect();
         self.recall(conn, rows.values_mut().collect()).await?;
         let mut changes = Vec::with_capacity(outcomes.len());

@@ -130,9 +130,9 @@ async fn later_step_is_sent_before_the_first_steps_of_newer_sagas() {
 async fn admission_counts_sagas_until_they_finish_at_any_engine() {
     let fixture = Fixture::new().await;
     let engine = fixture.engine("a");
-    let places: Vec<_> = std::iter::from_fn(|| engine.admit().ok()).collect();
-    assert_eq!(places.len(), 256);
-    drop(places);
+    let permits: Vec<_> = std::iter::from_fn(|| engine.admit().ok()).collect();
+    assert_eq!(permits.len(), 256);
+    drop(permits);
 
     let mut limits = AdmissionLimits::default();
     limits.backlog_max = 2;
@@ -150,6 +150,6 @@ async fn admission_counts_sagas_until_they_finish_at_any_engine() {
     );
     other.outcome(sold_out).await.unwrap();
     let admitted = eventually("there is room", TIMEOUT, async || engine.admit().ok());
-    let _place = admitted.await;
+    let _permit = admitted.await;
     running.stop().await;
 }

@@ -149,28 +149,30 @@ async fn duplicate_outcome_is_applied_once() {
     running.stop().await;
 }
 
-/// Second statement: the insert of the inbox row waits for a rival and cannot see what it committed.
+/// Second statement: the insert of the inbox row waits for a concurrent one and cannot see what it committed.
 #[tokio::test]
 async fn outcome_that_waited_for_its_duplicate_sees_the_commit() {
-    for rival_commits in [true, false] {
+    for concurrent_commits in [true, false] {
         let fixture = Fixture::new().await;
         let engine = fixture.engine("a");
         let (saga_id, _) = fixture.saved(&engine).await;
         let command_id = fixture.text(saga_id, "command_id").await.unwrap();
         let done = outcome(saga_id, &command_id, "DONE");
 
-        let mut rival = fixture.pool().begin().await.unwrap();
-        record(&mut rival, "saga", done.event_id).await.unwrap();
+        let mut concurrent = fixture.pool().begin().await.unwrap();
+        record(&mut concurrent, "saga", done.event_id)
+            .await
+            .unwrap();
         let second = tokio::spawn({
             let engine = engine.clone();
             async move { engine.outcome(done).await.unwrap() }
         });
         waits_for_a_lock(fixture.pool()).await;
-        let expected = if rival_commits {
-            rival.commit().await.unwrap();
+        let expected = if concurrent_commits {
+            concurrent.commit().await.unwrap();
             Delivery::Duplicate
         } else {
-            rival.rollback().await.unwrap();
+            concurrent.rollback().await.unwrap();
             Delivery::Applied
         };
         assert_eq!(second.await.unwrap(), expected);
@@ -217,12 +219,12 @@ async fn outcome_is_applied_to_a_saga_that_changed_while_it_waited() {
         let engine = fixture.engine("a");
         let (saga_id, _) = fixture.saved(&engine).await;
         let event = outcome(saga_id, &format!("{saga_id}:book-hotel:forward"), says);
-        let mut rival = fixture.locks(saga_id).await;
+        let mut concurrent = fixture.locks(saga_id).await;
         let resume = async {
             waits_for_a_lock(fixture.pool()).await;
             let resume = sqlx::query("UPDATE sagas SET epoch = 7, version = version + 1");
-            resume.execute(&mut *rival).await.unwrap();
-            rival.commit().await.unwrap();
+            resume.execute(&mut *concurrent).await.unwrap();
+            concurrent.commit().await.unwrap();
         };
         let (delivery, ()) = tokio::join!(engine.outcome(event), resume);
         assert_eq!(delivery.unwrap(), Delivery::Applied);
@@ -234,7 +236,7 @@ async fn outcome_is_applied_to_a_saga_that_changed_while_it_waited() {
     }
 }
 
-/// The lock order of all instances: the rival may need the saga next.
+/// The lock order of all instances: the concurrent transaction may need the saga next.
 #[tokio::test]
 async fn outcome_that_waits_for_its_inbox_row_has_not_locked_its_saga() {
     // An outcome that is applied, and one that is late.
@@ -243,13 +245,15 @@ async fn outcome_that_waits_for_its_inbox_row_has_not_locked_its_saga() {
         let engine = fixture.engine("a");
         let (saga_id, _) = fixture.saved(&engine).await;
         let done = outcome(saga_id, &format!("{saga_id}:{step}:forward"), "DONE");
-        let mut rival = fixture.pool().begin().await.unwrap();
-        record(&mut rival, "saga", done.event_id).await.unwrap();
+        let mut concurrent = fixture.pool().begin().await.unwrap();
+        record(&mut concurrent, "saga", done.event_id)
+            .await
+            .unwrap();
         let lock = async {
             waits_for_a_lock(fixture.pool()).await;
             let lock = sqlx::query("SELECT FROM sagas FOR UPDATE NOWAIT");
-            lock.execute(&mut *rival).await.unwrap();
-            rival.commit().await.unwrap();
+            lock.execute(&mut *concurrent).await.unwrap();
+            concurrent.commit().await.unwrap();
         };
         let (delivery, ()) = tokio::join!(engine.outcome(done), lock);
         assert_eq!(delivery.unwrap(), Delivery::Duplicate);
@@ -335,7 +339,7 @@ async fn subject_can_have_only_one_live_saga() {
         .await
         .unwrap();
 
-    let rival = tokio::spawn({
+    let concurrent = tokio::spawn({
         let (engine, pool) = (engine.clone(), fixture.pool().clone());
         let saga = tercet_saga_postgres::SagaRef {
             subject_id: first.subject_id,
@@ -350,7 +354,7 @@ async fn subject_can_have_only_one_live_saga() {
     waits_for_a_lock(fixture.pool()).await;
     held.commit().await.unwrap();
     assert!(matches!(
-        rival.await.unwrap(),
+        concurrent.await.unwrap(),
         Err(Error::SubjectBusy { .. })
     ));
 }

@@ -46,7 +46,7 @@ fn engine(fixture: &Fixture, backlog_max: usize) -> Engine {
 }
 
 async fn start(fixture: &Fixture, engine: &Engine, waits: bool) -> Uuid {
-    let (_place, saga) = (engine.admit().unwrap(), SagaRef::new(Uuid::now_v7()));
+    let (_permit, saga) = (engine.admit().unwrap(), SagaRef::new(Uuid::now_v7()));
     let mut conn = fixture.pool().acquire().await.unwrap();
     let started = engine.start::<Expense>(&mut conn, saga.clone(), waits);
     engine.follow_up(started.await.unwrap());
@@ -55,7 +55,7 @@ async fn start(fixture: &Fixture, engine: &Engine, waits: bool) -> Uuid {
 }
 
 #[tokio::test]
-async fn sleeping_sagas_take_no_place_from_new_ones() {
+async fn sleeping_sagas_take_no_permit_from_new_ones() {
     let fixture = Fixture::new().await;
     let engine = engine(&fixture, 1);
     for _ in 0..3 {

@@ -63,7 +63,7 @@ fn latest_notice_decides_whether_the_saga_is_stuck() {
 }
 
 #[test]
-fn mark_of_an_engine_without_long_waits_is_removed() {
+fn flag_of_an_engine_without_long_waits_is_removed() {
     let marked = Instance {
         stuck_reason: Some(TIME_IS_UP.to_owned()),
         ..waiting().instance().clone()

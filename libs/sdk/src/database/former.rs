@@ -46,10 +46,10 @@ pub(super) async fn migrate(
     migrations: &[Scripts<'_>],
 ) -> Attempt {
     owner.migrate(None, Tables::default(), None, role).await?;
-    for (place, &(name, scripts)) in migrations.iter().enumerate() {
+    for (position, &(name, scripts)) in migrations.iter().enumerate() {
         // A local participant has its own history, and keeps it when it becomes a service.
         let mut tables = history("", &format!("_{name}"));
-        if place == 0 && !has_table(owner, &tables.migrations).await? {
+        if position == 0 && !has_table(owner, &tables.migrations).await? {
             tables = Tables::default();
         }
         owner.migrate(None, tables, Some(scripts), role).await?;

@@ -3,7 +3,7 @@
 //! A rollback does not take back such a call, and an error does not prove that it had no effect. So each attempt has
 //! three steps:
 //!
-//! 1. Commit the attempt, with a lease. After any crash from here on, the undo finds it, and runs. If a place is
+//! 1. Commit the attempt, with a lease. After any crash from here on, the undo finds it, and runs. If a permit is
 //!    free, the first attempt shares this commit with the guard.
 //! 2. Call the handler, without a transaction or a connection. It is dropped before the lease ends, so an undo that
 //!    waits for the lease never runs beside it.
@@ -60,7 +60,7 @@ pub(crate) struct Attempts {
     stop: CancellationToken,
     state: State,
     ends: Batcher<SaveEnds>,
-    /// The ids of the commands that wait for a place or run.
+    /// The ids of the commands that wait for a permit or run.
     commands: Arc<Mutex<HashSet<String>>>,
 }
 
@@ -116,11 +116,11 @@ impl Attempts {
         let mut commands = Vec::new();
         for attempt in fresh.filter_map(|job| job.span.in_scope(|| self.reserve(named, &job.item)))
         {
-            let place = Arc::clone(&outside.places)
+            let permit = Arc::clone(&outside.permits)
                 .try_acquire_owned()
                 .ok()
                 .filter(|_| may_begin);
-            let begun = place.map(|place| attempt.begun(1, None, place));
+            let begun = permit.map(|permit| attempt.begun(1, None, permit));
             commands.extend(begun.is_some().then(|| attempt.job.item.command()));
             tx.after_commit(|| attempt.spawn(begun));
         }
@@ -140,26 +140,26 @@ impl Attempts {
 
     async fn run(&self, attempt: &Attempt, mut begun: Option<Begun>) -> Result {
         if begun.is_none() {
-            let place = Arc::clone(&attempt.outside.places).acquire_owned();
-            let Some(Ok(place)) = self.stop.run_until_cancelled(place).await else {
+            let permit = Arc::clone(&attempt.outside.permits).acquire_owned();
+            let Some(Ok(permit)) = self.stop.run_until_cancelled(permit).await else {
                 return Ok(());
             };
             let mut tx = self.host.participant.begin(1).await?;
-            let result = attempt.begin(&mut tx, place).await;
+            let result = attempt.begin(&mut tx, permit).await;
             begun = tx.commit("outside.begin", result).await?;
         }
         let Some(Begun {
             number,
             call,
             deadline,
-            place,
+            permit,
         }) = begun
         else {
             return Ok(());
         };
 
         let reply = around("outside.call", self.call(attempt, call, deadline)).await;
-        drop(place);
+        drop(permit);
 
         let mut end = attempt.end(number, reply);
         let ended = self.save(end.clone()).await;
@@ -204,7 +204,7 @@ struct Begun {
     number: i32,
     call: OutsideCall,
     deadline: Instant,
-    place: OwnedSemaphorePermit,
+    permit: OwnedSemaphorePermit,
 }
 
 impl Drop for Attempt {
@@ -249,13 +249,13 @@ impl Attempt {
     }
 
     /// Call it before the lease is written, so that the deadline is always the earlier of the two.
-    fn begun(&self, number: i32, result: Option<Value>, place: OwnedSemaphorePermit) -> Begun {
+    fn begun(&self, number: i32, result: Option<Value>, permit: OwnedSemaphorePermit) -> Begun {
         let call = OutsideCall::new(&self.job.item, &self.all.state, result);
         Begun {
             number,
             call,
             deadline: Instant::now() + self.outside.timeout,
-            place,
+            permit,
         }
     }
 
@@ -263,7 +263,7 @@ impl Attempt {
     async fn begin(
         &self,
         tx: &mut Transaction,
-        place: OwnedSemaphorePermit,
+        permit: OwnedSemaphorePermit,
     ) -> Result<Option<Begun>> {
         let command = self.job.item.command();
         lock_step(tx.conn(), command.saga_id, &command.step).await?;
@@ -283,7 +283,7 @@ impl Attempt {
                 return Ok(None);
             }
         }
-        let begun = self.begun(step.attempts.saturating_add(1), result, place);
+        let begun = self.begun(step.attempts.saturating_add(1), result, permit);
         let lease = self.outside.timeout + LEASE_MARGIN;
         store::begin_attempts(tx.last_statement(), &[command], begun.number, lease);
         Ok(Some(begun))

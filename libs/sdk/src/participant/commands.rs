@@ -158,7 +158,7 @@ impl Entry {
             .named()
             .outside
             .as_ref()
-            .is_some_and(|it| it.places.available_permits() == 0);
+            .is_some_and(|it| it.permits.available_permits() == 0);
         if let Some(attempt) = attempt.filter(|_| !progress.is_running) {
             attempt.start();
             // An attempt ends after its ack, so its error is the answer to the repetition that starts the next one. The

@@ -78,9 +78,9 @@ impl InFlight {
         match self.commands().running.entry(key) {
             // Otherwise its task was aborted.
             Entry::Occupied(other) if other.get().has_changed().is_ok() => Err(other.get().clone()),
-            place => {
+            entry => {
                 let (ended, end) = watch::channel(());
-                place.insert_entry(end);
+                entry.insert_entry(end);
                 Ok(ended)
             }
         }

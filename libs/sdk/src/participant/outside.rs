@@ -17,7 +17,7 @@ const TIMEOUT_MAX: Duration = Duration::from_hours(24);
 #[must_use]
 pub struct Outside {
     pub(super) timeout: Duration,
-    pub(super) places: Arc<Semaphore>,
+    pub(super) permits: Arc<Semaphore>,
     pub(super) refusals_cover_earlier_attempts: bool,
 }
 
@@ -26,7 +26,7 @@ impl Outside {
     pub fn new() -> Self {
         Self {
             timeout: TIMEOUT,
-            places: Arc::new(Semaphore::new(CALLS_MAX)),
+            permits: Arc::new(Semaphore::new(CALLS_MAX)),
             refusals_cover_earlier_attempts: false,
         }
     }
@@ -41,7 +41,7 @@ impl Outside {
     /// How many calls this process makes concurrently, at least one. Further commands wait, in the order of their
     /// arrival.
     pub fn calls_max(mut self, calls: usize) -> Self {
-        self.places = Arc::new(Semaphore::new(calls.clamp(1, Semaphore::MAX_PERMITS)));
+        self.permits = Arc::new(Semaphore::new(calls.clamp(1, Semaphore::MAX_PERMITS)));
         self
     }
 

@@ -25,24 +25,24 @@ impl Saga for Errand {
 }
 
 async fn work(call: Call<'_>, (): ()) -> Result<Reply> {
-    let hold = call.state::<CancellationToken>()?;
-    hold.cancelled().await;
+    let gate = call.state::<CancellationToken>()?;
+    gate.cancelled().await;
     Ok(Reply::done())
 }
 
 /// Its handler waits until the token is cancelled.
 async fn desk() -> (TestDatabase, Running, CancellationToken) {
     let database = TestDatabase::from_sql("empty", &[]).await;
-    let hold = CancellationToken::new();
-    let service = Service::new(Config::new("desk", database.url(), "")).state(hold.clone());
+    let gate = CancellationToken::new();
+    let service = Service::new(Config::new("desk", database.url(), "")).state(gate.clone());
     let service = service.command("work", work).saga::<Errand>();
-    (database, service.start().await.unwrap(), hold)
+    (database, service.start().await.unwrap(), gate)
 }
 
 #[tokio::test]
-async fn start_without_a_place_only_reads() {
-    let (_database, desk, hold) = desk().await;
-    hold.cancel();
+async fn start_without_a_permit_only_reads() {
+    let (_database, desk, gate) = desk().await;
+    gate.cancel();
     let subject = Uuid::now_v7();
     let first = desk.start_once::<Errand>(subject, 1).await.unwrap();
     let mut limits = AdmissionLimits::default();
@@ -73,14 +73,14 @@ async fn start_without_a_place_only_reads() {
 
 #[tokio::test]
 async fn start_is_still_new_when_its_committed_batch_runs_again() {
-    let (_database, desk, hold) = desk().await;
-    hold.cancel();
+    let (_database, desk, gate) = desk().await;
+    gate.cancel();
     let starter = desk.starts().unwrap().starter::<Errand>();
     let item = Start::<Errand> {
         saga: SagaRef::new(Uuid::now_v7()),
         data: 1,
         on_repeat: OnRepeat::ReturnFirst,
-        place: starter.engine.admit(),
+        permit: starter.engine.admit(),
     };
     let (saga_id, span) = (item.saga.saga_id, Span::none());
     let batch = [Job { item, span }];
@@ -93,12 +93,12 @@ async fn start_is_still_new_when_its_committed_batch_runs_again() {
 
 #[tokio::test]
 async fn finished_returns_without_waiting_for_its_next_poll() {
-    let (_database, desk, hold) = desk().await;
+    let (_database, desk, gate) = desk().await;
     let saga_id = desk.start::<Errand>(Uuid::now_v7(), 1).await.unwrap();
     let mut finished = Box::pin(desk.finished_with(saga_id, [Duration::from_hours(1); 2]));
     let early = timeout(Duration::from_millis(200), &mut finished).await;
     assert!(early.is_err(), "{early:?}");
-    hold.cancel();
+    gate.cancel();
     let saga = timeout(Duration::from_mins(3), finished).await;
     assert_eq!(saga.expect("it is woken").unwrap().status, "COMPLETED");
     desk.stop().await.unwrap();

@@ -231,7 +231,7 @@ impl fmt::Display for Target {
 impl fmt::Display for Fault {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let number = self.occurrence + 1;
-        let place = match &self.moment {
+        let point = match &self.moment {
             Moment::Point(name) => format!("{name} number {number}"),
             Moment::Send(handler) => format!("send {number} of {handler}"),
             Moment::Pause(step) => format!("pause {number} at {step}"),
@@ -244,16 +244,16 @@ impl fmt::Display for Fault {
         };
         let always = if self.lasts() { "always" } else { "once" };
         match self.trouble {
-            Trouble::Crash => write!(f, "a crash after {place}"),
-            Trouble::CommandLost => write!(f, "{place} is lost"),
-            Trouble::ReplyLost => write!(f, "the reply to {place} is lost"),
-            Trouble::Cancel => write!(f, "a cancel in {place}"),
-            Trouble::Expires => write!(f, "{place} reaches its limit"),
-            Trouble::DecidedEarly => write!(f, "{place} comes before that step waits"),
-            Trouble::Refuses => write!(f, "{place} refuses"),
-            Trouble::FailsBefore(_) => write!(f, "{place} fails {always} before its effect"),
-            Trouble::FailsAfter(_) => write!(f, "{place} fails {always} after its effect"),
-            Trouble::FailsInside(_) => write!(f, "{place} fails {always}"),
+            Trouble::Crash => write!(f, "a crash after {point}"),
+            Trouble::CommandLost => write!(f, "{point} is lost"),
+            Trouble::ReplyLost => write!(f, "the reply to {point} is lost"),
+            Trouble::Cancel => write!(f, "a cancel in {point}"),
+            Trouble::Expires => write!(f, "{point} reaches its limit"),
+            Trouble::DecidedEarly => write!(f, "{point} comes before that step waits"),
+            Trouble::Refuses => write!(f, "{point} refuses"),
+            Trouble::FailsBefore(_) => write!(f, "{point} fails {always} before its effect"),
+            Trouble::FailsAfter(_) => write!(f, "{point} fails {always} after its effect"),
+            Trouble::FailsInside(_) => write!(f, "{point} fails {always}"),
         }
     }
 }

@@ -79,8 +79,8 @@ async fn repeats_of_a_blocked_command_take_no_connections() {
     .await;
     hotel.pool_size = 4;
     let desk = hotel.whole().await;
-    let rival = "BEGIN; INSERT INTO rooms VALUES ('1')";
-    let rival = hotel.database.pool().begin_with(rival).await.unwrap();
+    let concurrent = "BEGIN; INSERT INTO rooms VALUES ('1')";
+    let concurrent = hotel.database.pool().begin_with(concurrent).await.unwrap();
     let blocked = stay(&desk, "1").await;
     until(
         &desk,
@@ -90,7 +90,7 @@ async fn repeats_of_a_blocked_command_take_no_connections() {
     )
     .await;
     until_status(&desk, stay(&desk, "2").await, "COMPLETED").await;
-    rival.rollback().await.unwrap();
+    concurrent.rollback().await.unwrap();
     until_status(&desk, blocked, "COMPLETED").await;
     stop([desk]).await;
 }

@@ -17,11 +17,11 @@ use super::{
 use crate::{admin_http::Readiness, database::is_transient, startup::Startup};
 
 const OBSERVE_EVERY: Duration = Duration::from_secs(1);
-const PLACE_TIMEOUT: Duration = Duration::from_secs(5);
+const LOCATION_TIMEOUT: Duration = Duration::from_secs(5);
 /// An instance without its database for this long may be left over from a failover. It then states that it yields, so
 /// that its successor joins. A copy still sees it.
 const DATABASE_LOST_AFTER: Duration = Duration::from_secs(10);
-/// It changes with the place, and costs less to read.
+/// It changes with the location, and costs less to read.
 const SERVER: &str = "SELECT current_database() || extract(epoch FROM pg_postmaster_start_time())";
 
 pub(crate) struct Permits {
@@ -40,7 +40,7 @@ pub(super) struct Watcher {
     database_worked_at: Instant,
     seen: Observations,
     /// `None` without a group.
-    place: Option<Place>,
+    location: Option<Place>,
     server: String,
     idle_member: Option<mpsc::Sender<()>>,
     membership: watch::Sender<Membership>,
@@ -55,11 +55,11 @@ impl Watcher {
         pool: &PgPool,
         mut claim: Claim,
     ) -> Option<Self> {
-        let mut place = None;
+        let mut location = None;
         if claim.group.is_some() {
             let read = || async { Place::read(&mut *pool.acquire().await?).await };
             match startup.retry(read, is_transient).await {
-                Ok(read) => place = Some(read?),
+                Ok(read) => location = Some(read?),
                 Err(error) => {
                     tracing::warn!(%error, "cannot identify the database: a second installation is not detected");
                     claim.group = None;
@@ -76,7 +76,7 @@ impl Watcher {
             // A rebalance can renew a dead member's session once.
             seen: Observations::new(2 * kafka.dead_member_gone()),
             kafka,
-            place,
+            location,
             server: String::new(),
             idle_member: None,
             membership: watch::Sender::default(),
@@ -107,8 +107,8 @@ impl Watcher {
                 round = self.ask_kafka();
                 None
             };
-            // After the list, because its members may have followed a change of the place already.
-            let read = timeout(PLACE_TIMEOUT, self.read_place(answers.is_some())).await;
+            // After the list, because its members may have followed a change of the location already.
+            let read = timeout(LOCATION_TIMEOUT, self.read_location(answers.is_some())).await;
             let has_ended = answers.is_some();
             if let Some((publishers, members)) = answers {
                 round = None;
@@ -149,8 +149,8 @@ impl Watcher {
         Some(round.boxed())
     }
 
-    async fn read_place(&mut self, needs_sessions: bool) -> sqlx::Result<()> {
-        let Some(place) = &mut self.place else {
+    async fn read_location(&mut self, needs_sessions: bool) -> sqlx::Result<()> {
+        let Some(location) = &mut self.location else {
             return Ok(());
         };
         let mut connection = self.pool.acquire().await?;
@@ -158,7 +158,7 @@ impl Watcher {
             .fetch_one(&mut *connection)
             .await?;
         if needs_sessions || server != self.server {
-            *place = Place::read(&mut connection).await?;
+            *location = Place::read(&mut connection).await?;
             self.server = server;
         }
         Ok(())
@@ -166,9 +166,9 @@ impl Watcher {
 
     fn record(&mut self, publishers: Members, members: Members) {
         let mut others = Vec::new();
-        if let (Members::Listed(ids), Some(place)) = (&members, &self.place) {
+        if let (Members::Listed(ids), Some(location)) = (&members, &self.location) {
             for id in ids {
-                let verdict = place.judge(
+                let verdict = location.judge(
                     std::slice::from_ref(id),
                     &self.claim.instance,
                     self.seen.is_marked,
@@ -225,7 +225,7 @@ impl Watcher {
             ..
         } = &self.claim;
         let mut membership = Membership::default();
-        if let Some(place) = &self.place {
+        if let Some(location) = &self.location {
             // Not this task's own reads, which also fail while the pool is busy.
             if !self
                 .readiness
@@ -236,7 +236,7 @@ impl Watcher {
                 self.database_worked_at = Instant::now();
             }
             let is_lost = self.database_worked_at.elapsed() > DATABASE_LOST_AFTER;
-            membership = place.membership(instance, self.seen.is_marked || is_lost);
+            membership = location.membership(instance, self.seen.is_marked || is_lost);
             membership.is_provisional = self.seen.is_marked;
         } else {
             membership.client_id.clone_from(instance);

@@ -44,9 +44,9 @@ async fn refused_process_does_not_vouch_for_a_rival_with_its_id() {
     .await;
     let seen = eventually("a tool sees the rival", TIMEOUT, async || {
         let mut connection = database.pool().acquire().await.ok()?;
-        let place = Place::read(&mut connection).await.ok()?;
+        let location = Place::read(&mut connection).await.ok()?;
         matches!(
-            place.judge(&[RIVAL.to_owned()], "", false),
+            location.judge(&[RIVAL.to_owned()], "", false),
             Verdict::Rival(_)
         )
         .then_some(())

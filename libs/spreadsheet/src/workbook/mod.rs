@@ -26,14 +26,14 @@ const CONTENT_BYTES_MAX: u64 = 512 * MIB;
 /// Of the parts beside the sheets, which are held in memory: above all, the texts.
 const SHARED_BYTES_MAX: u64 = 128 * MIB;
 /// Of a sheet's cells that are merged or were never calculated.
-const MARKS_MAX: usize = 1_000_000;
+const PLACEHOLDERS_MAX: usize = 1_000_000;
 const REMEDY: &str = "save the sheet as CSV";
 
 type Workbook = Xlsx<BufReader<File>>;
 /// A row and a column, from zero.
 type Position = (u32, u32);
 /// What these cells are read as, whatever they store.
-type Marks = BTreeMap<Position, &'static str>;
+type Placeholders = BTreeMap<Position, &'static str>;
 
 /// The only visible sheet whose start has a header, and notes for its author. `find_header` fails with `missing` if
 /// there is nothing like one.
@@ -102,15 +102,15 @@ fn survey(
     workbook: &mut Workbook,
     name: &str,
     needs_calculation: bool,
-) -> Result<(u32, Marks), Problem> {
+) -> Result<(u32, Placeholders), Problem> {
     let merged = workbook
         .merge_cells_by_sheet_name(name)
         .map_err(unreadable)?;
-    let (mut last_row, mut last_column, mut marks) = (0, 0, Marks::new());
-    let mut mark = |position, text| {
-        marks.insert(position, text);
+    let (mut last_row, mut last_column, mut placeholders) = (0, 0, Placeholders::new());
+    let mut placeholder = |position, text| {
+        placeholders.insert(position, text);
         let what = "a sheet has more than a million cells that are merged or not calculated";
-        if marks.len() > MARKS_MAX {
+        if placeholders.len() > PLACEHOLDERS_MAX {
             Err(Problem::new(what, REMEDY))
         } else {
             Ok(())
@@ -122,7 +122,7 @@ fn survey(
         let is_placeholder = cell.value == DataRef::Empty
             || (needs_calculation && cell.value == DataRef::Float(0.0));
         if cell.formula.is_some() && is_placeholder {
-            mark(cell.pos, UNCALCULATED)?;
+            placeholder(cell.pos, UNCALCULATED)?;
         } else if cell.value == DataRef::Empty {
             continue;
         }
@@ -130,20 +130,20 @@ fn survey(
     }
     for area in merged.iter().filter(|it| it.start.1 <= last_column) {
         for row in (area.start.0..=area.end.0.min(last_row)).skip(1) {
-            mark((row, area.start.1), MERGED)?;
+            placeholder((row, area.start.1), MERGED)?;
         }
     }
     if last_column as usize >= COLUMNS_MAX {
         return Err(unreadable("a row has too many cells"));
     }
-    Ok((last_column, marks))
+    Ok((last_column, placeholders))
 }
 
 /// Rows keep their numbers, and all have the same number of cells.
 fn to_csv(
     workbook: &mut Workbook,
     name: &str,
-    (last_column, marks): (u32, Marks),
+    (last_column, placeholders): (u32, Placeholders),
     budget: &mut u64,
 ) -> Result<File, Problem> {
     let mut file = tempfile::tempfile()?;
@@ -154,7 +154,7 @@ fn to_csv(
         Ok::<_, Problem>((0..times).try_for_each(|_| csv.write_all(text.as_bytes()))?)
     };
     let mut at: Option<Position> = None;
-    for_each_cell(workbook, name, marks, |(row, column), text| {
+    for_each_cell(workbook, name, placeholders, |(row, column), text| {
         let (last_row, mut from) = at.unwrap_or_default();
         if at >= Some((row, column)) {
             return Err(unreadable("its cells are out of order"));
@@ -178,14 +178,14 @@ fn to_csv(
 fn for_each_cell(
     workbook: &mut Workbook,
     name: &str,
-    marks: Marks,
+    placeholders: Placeholders,
     mut each: impl FnMut(Position, &str) -> Result<(), Problem>,
 ) -> Result<(), Problem> {
-    let mut marks = marks.into_iter().peekable();
+    let mut placeholders = placeholders.into_iter().peekable();
     let mut cells = workbook.worksheet_cells_reader(name).map_err(unreadable)?;
     while let Some((cell, style)) = cells.next_cell_with_style_id().map_err(unreadable)? {
         let (position, mut is_marked) = (cell.get_position(), false);
-        while let Some((at, text)) = marks.next_if(|(at, _)| *at <= position) {
+        while let Some((at, text)) = placeholders.next_if(|(at, _)| *at <= position) {
             each(at, text)?;
             is_marked = at == position;
         }
@@ -197,7 +197,7 @@ fn for_each_cell(
             each(position, &spell(cell.get_value(), format))?;
         }
     }
-    marks.try_for_each(|(at, text)| each(at, text))
+    placeholders.try_for_each(|(at, text)| each(at, text))
 }
 
 fn too_large(what: &str, bytes_max: u64) -> Problem {

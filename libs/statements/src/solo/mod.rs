@@ -9,7 +9,7 @@
 //!
 //! After a [conflict](is_conflict), all of it runs again.
 
-mod places;
+mod permits;
 mod settings;
 
 use std::{error::Error, iter::successors, sync::Arc, time::Duration};
@@ -20,7 +20,7 @@ use tokio::{
     time::{Instant, sleep, timeout},
 };
 
-use self::places::{Demand, Place, Places};
+use self::permits::{Demand, Permit, Permits};
 pub use self::settings::{Backend, Isolation, Settings};
 
 /// How often slow code is checked for a lock, while others wait for a connection.
@@ -100,14 +100,14 @@ pub struct Turn {
     pub is_retry: bool,
     /// All its statements have one snapshot, so none sees the commit that it has waited for.
     pub has_one_snapshot: bool,
-    _place: Arc<Place>,
+    _permit: Arc<Permit>,
 }
 
 /// Runs one kind of work, such as one handler, on a part of a pool. Cheap to clone.
 #[derive(Clone, Debug)]
 pub struct Solo {
     pool: PgPool,
-    places: Places,
+    permits: Permits,
     queue_timeout: Duration,
     settings: Arc<Settings>,
     options: Arc<Options>,
@@ -119,7 +119,7 @@ impl Solo {
         Ok(Self {
             pool: pool.clone(),
             queue_timeout: QUEUE_TIMEOUT,
-            places: Places::new(pool.options().get_max_connections() as usize),
+            permits: Permits::new(pool.options().get_max_connections() as usize),
             settings: Arc::new(Settings::read(pool, &options).await?),
             options: Arc::new(options),
         })
@@ -129,7 +129,7 @@ impl Solo {
     #[must_use]
     pub fn other_kind(&self) -> Self {
         Self {
-            places: self.places.other_kind(),
+            permits: self.permits.other_kind(),
             ..self.clone()
         }
     }
@@ -158,12 +158,12 @@ impl Solo {
 
     /// Whether several transactions are running.
     pub fn is_busy(&self) -> bool {
-        self.places.used() > 1
+        self.permits.used() > 1
     }
 
     /// Fails the transactions that have not begun, for a shutdown.
     pub fn close(&self) {
-        self.places.close();
+        self.permits.close();
     }
 
     /// Runs `work`, which ends its transaction, until it has no error that `is_retried`.
@@ -175,9 +175,9 @@ impl Solo {
         let (mut first, limit) = (None, self.options.timeout);
         let (mut pause, mut conflict) = (Duration::ZERO, None);
         loop {
-            let place = timeout(self.queue_timeout, self.places.take(conflict.is_some())).await;
-            let place = match place.unwrap_or(Err(sqlx::Error::PoolTimedOut)) {
-                Ok(place) => Arc::new(place),
+            let permit = timeout(self.queue_timeout, self.permits.take(conflict.is_some())).await;
+            let permit = match permit.unwrap_or(Err(sqlx::Error::PoolTimedOut)) {
+                Ok(permit) => Arc::new(permit),
                 Err(error) => return Err(conflict.unwrap_or_else(|| error.into())),
             };
             let (began, isolation) = (Instant::now(), *self.options.isolation.borrow());
@@ -185,10 +185,10 @@ impl Solo {
             let turn = Turn {
                 is_retry: conflict.is_some(),
                 has_one_snapshot: isolation != Isolation::ReadCommitted,
-                _place: Arc::clone(&place),
+                _permit: Arc::clone(&permit),
             };
             match IS_FIRST_OF_KIND
-                .scope(place.is_first_of_kind, Box::pin(work(tx, turn)))
+                .scope(permit.is_first_of_kind, Box::pin(work(tx, turn)))
                 .await
             {
                 Err(error)
@@ -199,8 +199,8 @@ impl Solo {
                 result => return result,
             }
             pause = (pause.max(began.elapsed()) * 2).clamp(PAUSE_MIN, PAUSE_MAX);
-            // During a short pause no other transaction takes its place, so fewer run while they conflict.
-            let _kept = (pause < CHECK_EVERY).then_some(place);
+            // During a short pause no other transaction takes its permit, so fewer run while they conflict.
+            let _kept = (pause < CHECK_EVERY).then_some(permit);
             sleep(pause.mul_f64(rand::random_range(0.3..1.0))).await;
         }
     }
@@ -274,7 +274,7 @@ impl Solo {
         let (began, mut worked) = (Instant::now(), CHECK_EVERY);
         loop {
             sleep(CHECK_EVERY).await;
-            match IS_FIRST_OF_KIND.try_with(|it| self.places.demand(*it)) {
+            match IS_FIRST_OF_KIND.try_with(|it| self.permits.demand(*it)) {
                 Ok(Demand::Urgent) => {}
                 Ok(Demand::Retries) if began.elapsed() > WAIT_BESIDE_RETRIES => {}
                 _ => continue,

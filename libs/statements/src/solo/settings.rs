@@ -106,10 +106,10 @@ impl Settings {
                 .map(|(name, value)| (*name, format!("'{value}'"))),
         );
         let (mut read, mut set, mut restore) = (Vec::new(), Vec::new(), Vec::new());
-        for (place, (name, value)) in (1..).zip(changed) {
+        for (ordinal, (name, value)) in (1..).zip(changed) {
             read.push(format!("current_setting('{name}')"));
             set.push(format!("set_config('{name}', {value}, true)"));
-            restore.push(format!("set_config('{name}', saved[{place}], true)"));
+            restore.push(format!("set_config('{name}', saved[{ordinal}], true)"));
         }
         let [read, set, restore] = [read, set, restore].map(|it| it.join(", "));
         let planner: Vec<_> = PLANNER

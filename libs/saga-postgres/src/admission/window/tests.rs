@@ -106,7 +106,7 @@ fn outcomes_that_come_only_with_acks_are_an_outage_until_an_event_arrives() {
 }
 
 #[test]
-fn backlog_leaves_a_quarter_of_the_places_to_new_sagas() {
+fn backlog_leaves_a_quarter_of_the_permits_to_new_sagas() {
     let now = Instant::now();
     let mut window = Window::new(now);
     for _ in 0..window.room(now) {
@@ -123,8 +123,8 @@ fn row_that_was_read_before_a_move_of_this_engine_is_ignored() {
     let saga_id = start(&mut window, now).unwrap();
     window.enter(now, saga_id, "ship", false);
     window.found(now, saga_id, STEP, Some("pack"));
-    let places = window.unmoved_for(now, Duration::ZERO);
-    assert_eq!(places, [(saga_id, "ship".to_owned())]);
+    let permits = window.unmoved_for(now, Duration::ZERO);
+    assert_eq!(permits, [(saga_id, "ship".to_owned())]);
 }
 
 #[test]

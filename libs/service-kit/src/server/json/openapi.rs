@@ -53,9 +53,9 @@ struct Schemas(Map<String, Value>);
 impl Schemas {
     fn operation(&mut self, route: &Route, headers: &[Header]) -> Value {
         let (method, mut parameters, mut in_body) = (&route.method, Vec::new(), 0);
-        let parameter = |name: &str, place, schema| {
-            let required = place != "query";
-            json!({"name": name, "in": place, "required": required, "schema": schema})
+        let parameter = |name: &str, location, schema| {
+            let required = location != "query";
+            json!({"name": name, "in": location, "required": required, "schema": schema})
         };
         for field in method.input().fields() {
             if route.has_variable(field.name()) {

@@ -1,7 +1,7 @@
 //! Shows whether the members of a consumer group work on this database or on another.
 //!
-//! A copy of a database has the same rows, so no stored identity distinguishes it from its original. Its *place* does:
-//! the running server, the database's name and the outbox's schema. Each member states its place and its mark in its
+//! A copy of a database has the same rows, so no stored identity distinguishes it from its original. Its *location* does:
+//! the running server, the database's name and the outbox's schema. Each member states its location and its mark in its
 //! `client.id`, and joins again when one of them changes.
 
 use sqlx::{AssertSqlSafe, PgConnection};
@@ -44,7 +44,7 @@ pub enum Verdict {
 }
 
 impl Place {
-    /// Reads the place of the connection's database. Call it outside of a transaction, because its first statement
+    /// Reads the location of the connection's database. Call it outside of a transaction, because its first statement
     /// fails on a server that withholds its system identifier.
     pub async fn read(connection: &mut PgConnection) -> sqlx::Result<Self> {
         let server = "(SELECT system_identifier FROM pg_control_system())";
@@ -81,7 +81,7 @@ impl Place {
         })
     }
 
-    /// For an instance that works on this database. The place is also in its static id, because a member that replaces
+    /// For an instance that works on this database. The location is also in its static id, because a member that replaces
     /// another of the same id would fence it, and could be listed with that one's `client.id`.
     pub fn membership(&self, instance: &str, is_marked: bool) -> Membership {
         let instance_id = self.client_id(instance);
@@ -155,10 +155,10 @@ impl Place {
     }
 }
 
-/// The instance, the place's name and the server's start time.
+/// The instance, the location's name and the server's start time.
 fn parse(client_id: &str) -> Option<(&str, &str, &str)> {
-    let (instance, place) = client_id.rsplit_once(SEPARATOR)?;
-    let (name, started) = place.split_once('.')?;
+    let (instance, location) = client_id.rsplit_once(SEPARATOR)?;
+    let (name, started) = location.split_once('.')?;
     let is_hash = name.len() == NAME_DIGITS && name.bytes().all(|it| it.is_ascii_hexdigit());
     is_hash.then_some((instance, name, started))
 }
@@ -170,7 +170,7 @@ mod tests {
         Verdict::{self, Empty, Ours, Unknown},
     };
 
-    fn place() -> Place {
+    fn location() -> Place {
         Place {
             name: "aaaaaaaaaaaaaaaa".to_owned(),
             started: "1".to_owned(),
@@ -183,7 +183,7 @@ mod tests {
     }
 
     #[test]
-    fn member_is_judged_by_place_session_and_mark() {
+    fn member_is_judged_by_location_session_and_mark() {
         let long = "x".repeat(70);
         for (member, unmarked, marked) in [
             ("far.at.aaaaaaaaaaaaaaaa.1.unmarked", Ours, Ours),
@@ -210,7 +210,8 @@ mod tests {
             ("peer.at.aaaaaaaaaaaaaaaa.2", Ours, Ours),
             ("far.at.aaaaaaaaaaaaaaaa.2", Unknown, rival("far")),
         ] {
-            let verdicts = [false, true].map(|it| place().judge(&[member.to_owned()], "own", it));
+            let verdicts =
+                [false, true].map(|it| location().judge(&[member.to_owned()], "own", it));
             assert_eq!(verdicts, [unmarked, marked], "{member}");
         }
     }
@@ -218,7 +219,7 @@ mod tests {
     #[test]
     fn group_gets_the_verdict_of_its_worst_member() {
         let mut members = Vec::new();
-        assert_eq!(place().judge(&members, "", false), Empty);
+        assert_eq!(location().judge(&members, "", false), Empty);
         for (member, verdict) in [
             ("peer", Ours),
             ("far", Unknown),
@@ -227,7 +228,7 @@ mod tests {
             ("stranger", rival("far")),
         ] {
             members.push(member.to_owned());
-            assert_eq!(place().judge(&members, "", false), verdict, "{member}");
+            assert_eq!(location().judge(&members, "", false), verdict, "{member}");
         }
     }
 
@@ -235,7 +236,10 @@ mod tests {
     fn instance_id_may_contain_the_separator() {
         for instance in ["order-1", "shop.at.cafe.1", "shop.at.sixteen-letters-.1"] {
             assert_eq!(Place::instance_of(instance), instance);
-            assert_eq!(Place::instance_of(&place().client_id(instance)), instance);
+            assert_eq!(
+                Place::instance_of(&location().client_id(instance)),
+                instance
+            );
         }
     }
 }

@@ -8,12 +8,12 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
 /// The right to use one connection.
 #[derive(Debug)]
-pub(super) struct Place {
+pub(super) struct Permit {
     pub(super) is_first_of_kind: bool,
     _permits: [OwnedSemaphorePermit; 2],
 }
 
-/// Who waits for a place.
+/// Who waits for a permit.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Demand {
     None,
@@ -23,8 +23,8 @@ pub(super) enum Demand {
 }
 
 #[derive(Clone, Debug)]
-pub(super) struct Places {
-    /// This kind's first place.
+pub(super) struct Permits {
+    /// This kind's first permit.
     first: Arc<Semaphore>,
     shared: Arc<Shared>,
 }
@@ -33,14 +33,14 @@ pub(super) struct Places {
 struct Shared {
     count: usize,
     all: Arc<Semaphore>,
-    /// The second and later places of all kinds.
+    /// The second and later permits of all kinds.
     further: Arc<Semaphore>,
     /// Each caller that waits holds a clone of one of these.
     waiting: Arc<()>,
     retrying: Arc<()>,
 }
 
-impl Places {
+impl Permits {
     pub(super) fn new(pool_size: usize) -> Self {
         let count = pool_size.max(2) - 1;
         let shared = Shared {
@@ -67,7 +67,7 @@ impl Places {
         }
     }
 
-    pub(super) async fn take(&self, is_retry: bool) -> sqlx::Result<Place> {
+    pub(super) async fn take(&self, is_retry: bool) -> sqlx::Result<Permit> {
         let _waiting = Arc::clone(if is_retry {
             &self.shared.retrying
         } else {
@@ -75,11 +75,11 @@ impl Places {
         });
         let (of_kind, is_first_of_kind) = tokio::select! {
             biased;
-            place = Arc::clone(&self.first).acquire_owned() => (place, true),
-            place = Arc::clone(&self.shared.further).acquire_owned() => (place, false),
+            permit = Arc::clone(&self.first).acquire_owned() => (permit, true),
+            permit = Arc::clone(&self.shared.further).acquire_owned() => (permit, false),
         };
         match (of_kind, Arc::clone(&self.shared.all).acquire_owned().await) {
-            (Ok(of_kind), Ok(of_all)) => Ok(Place {
+            (Ok(of_kind), Ok(of_all)) => Ok(Permit {
                 is_first_of_kind,
                 _permits: [of_kind, of_all],
             }),
@@ -91,7 +91,7 @@ impl Places {
         self.shared.count - self.shared.all.available_permits()
     }
 
-    /// A transaction that gives up its place also loses its position in the lock's queue. On a row that is always busy,
+    /// A transaction that gives up its permit also loses its position in the lock's queue. On a row that is always busy,
     /// none would ever get to the front. So one of each kind stays, unless no connection at all is left.
     pub(super) fn demand(&self, is_first_of_kind: bool) -> Demand {
         let Shared {
