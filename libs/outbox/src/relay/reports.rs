@@ -171,7 +171,7 @@ impl<P: Publisher> Relay<P> {
             let mut session = self.sessions.begin().await?;
             let published = self.worklist.published().to_vec();
             let mark =
-                pending::mark_published(&mut session.conn, &published, self.worklist.has_marks());
+                pending::mark_published(&mut session.conn, &published, self.worklist.has_flags());
             let unblocked = match reports {
                 Reports::All => mark.await?,
                 Reports::SoFar => self.while_sending(mark).await?,
