@@ -72,7 +72,7 @@ impl Report {
 fn side_by_side(headings: [&str; 2], results: &[Found; 2], style: TextStyle) -> Vec<String> {
     let width = style.columns().saturating_sub(4) / 2;
     let column = |heading: &str, found: &Found| {
-        let (mut mark, tone) = if found.is_correct {
+        let (mut symbol, tone) = if found.is_correct {
             ("✓", Tone::Good)
         } else {
             ("✗", Tone::Bad)
@@ -81,7 +81,7 @@ fn side_by_side(headings: [&str; 2], results: &[Found; 2], style: TextStyle) -> 
         for line in wrap(&found.text, width.saturating_sub(2)) {
             lines.push((
                 tone,
-                format!("{} {line}", std::mem::replace(&mut mark, " ")),
+                format!("{} {line}", std::mem::replace(&mut symbol, " ")),
             ));
         }
         lines

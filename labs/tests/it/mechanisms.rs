@@ -37,7 +37,7 @@ async fn orders_of_a_sale_wait_without_stock_or_budget() {
 async fn relay_has_no_transaction_while_it_sends() {
     let w = World::new().await;
     w.place(Order::paid_by(VISA), "Confirmed").await;
-    let _sending = w.hold(&request("relay"), "relay.sent").await;
+    let _sending = w.pause_at(&request("relay"), "relay.sent").await;
     let open =
         "pg_stat_activity WHERE datname = current_database() AND state = 'idle in transaction'";
     assert_eq!(w.count(open).await, 0);
@@ -79,7 +79,9 @@ async fn unknown_card_is_declined_unless_another_attempt_can_charge() {
     assert_eq!(w.payment(&order).await.cents(), (0, 0));
 
     let order = Order::paid_by("pm_card_mistyped");
-    let rejected = w.hold(&order.command("charge"), "processor.answered").await;
+    let rejected = w
+        .pause_at(&order.command("charge"), "processor.answered")
+        .await;
     w.sql(change_keys).await;
     assert_eq!(w.execute(&order.with("card", VISA), "charge").await, true);
     assert_eq!(rejected.resume().await, ERROR);

@@ -89,24 +89,24 @@ impl Process {
 }
 
 /// A request whose process waits for the test's next line.
-pub(crate) struct Held<'a> {
+pub(crate) struct Paused<'a> {
     w: &'a World,
     process: Process,
     next: Value,
 }
 
-impl Held<'_> {
-    /// Continues to `mark`. `Err` has the result of a request that ends before it.
-    pub(crate) async fn try_until(mut self, mark: &str) -> Result<Self, Value> {
+impl Paused<'_> {
+    /// Continues to `point`. `Err` has the result of a request that ends before it.
+    pub(crate) async fn try_until(mut self, point: &str) -> Result<Self, Value> {
         let w = self.w;
         for _ in 0..200 {
             let line = self.process.ask(&self.next.take()).await;
             if let Some(at) = line["at"].as_str() {
-                w.marks.borrow_mut().push(at.to_owned());
-                if w.crash_at.get() == Some(w.marks.borrow().len() - 1) {
+                w.reached.borrow_mut().push(at.to_owned());
+                if w.crash_at.get() == Some(w.reached.borrow().len() - 1) {
                     self.kill().await;
                     return Err(ERROR.into());
-                } else if at == mark {
+                } else if at == point {
                     return Ok(self);
                 }
             } else if let Some(command) = line.get("send") {
@@ -120,12 +120,12 @@ impl Held<'_> {
                 }));
             }
         }
-        panic!("the request does not end: {:?}", w.marks.borrow());
+        panic!("the request does not end: {:?}", w.reached.borrow());
     }
 
-    pub(crate) async fn until(self, mark: &str) -> Self {
-        let held = self.try_until(mark).await;
-        held.unwrap_or_else(|result| panic!("the request ended with {result} before {mark}"))
+    pub(crate) async fn until(self, point: &str) -> Self {
+        let paused = self.try_until(point).await;
+        paused.unwrap_or_else(|result| panic!("the request ended with {result} before {point}"))
     }
 
     pub(crate) async fn resume(self) -> Value {
@@ -154,7 +154,7 @@ impl Held<'_> {
 }
 
 impl World {
-    pub(crate) async fn begin(&self, request: &Value) -> Held<'_> {
+    pub(crate) async fn begin(&self, request: &Value) -> Paused<'_> {
         if matches!(request["do"].as_str(), Some("relay" | "consume" | "run")) {
             self.create_topic().await;
         }
@@ -163,7 +163,7 @@ impl World {
             Some(process) => process,
             None => Process::start(self).await,
         };
-        Held {
+        Paused {
             w: self,
             process,
             next: request.clone(),
@@ -174,12 +174,12 @@ impl World {
         self.begin(request).await.resume().await
     }
 
-    pub(crate) async fn hold(&self, request: &Value, mark: &str) -> Held<'_> {
-        self.begin(request).await.until(mark).await
+    pub(crate) async fn pause_at(&self, request: &Value, point: &str) -> Paused<'_> {
+        self.begin(request).await.until(point).await
     }
 
-    pub(crate) async fn crash(&self, request: &Value, mark: &str) {
-        self.hold(request, mark).await.kill().await;
+    pub(crate) async fn crash(&self, request: &Value, point: &str) {
+        self.pause_at(request, point).await.kill().await;
     }
 
     /// Executes a saga's command in another process.

@@ -138,7 +138,7 @@ impl World {
             let mut consumer = self.begin(&request("consume")).await;
             for _ in 0..lag {
                 match consumer.try_until("consumer.committed").await {
-                    Ok(held) => consumer = held,
+                    Ok(paused) => consumer = paused,
                     Err(_) => continue 'start,
                 }
             }

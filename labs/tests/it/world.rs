@@ -29,8 +29,8 @@ pub(crate) enum Network {
 pub(crate) struct World {
     pub(crate) idle: RefCell<Vec<Process>>,
     /// The crash points that any process has reached.
-    pub(crate) marks: RefCell<Vec<String>>,
-    /// The process that adds this index to `marks` is killed.
+    pub(crate) reached: RefCell<Vec<String>>,
+    /// The process that adds this index to `reached` is killed.
     pub(crate) crash_at: Cell<Option<usize>>,
     pub(crate) network: Cell<Network>,
     /// The sagas' commands.
@@ -70,7 +70,7 @@ impl World {
         let simulator = start_simulator(&folder, hang_ms, 0).await;
         let w = Self {
             idle: RefCell::default(),
-            marks: RefCell::default(),
+            reached: RefCell::default(),
             crash_at: Cell::default(),
             network: Cell::new(Network::Reliable),
             sent: RefCell::default(),
@@ -142,7 +142,7 @@ impl World {
             let list = reader.committed_offsets(list, TIMEOUT).ok()?;
             let partition = list.find_partition(&self.topic, 0)?;
             partition.error().ok()?;
-            let (_, end) = reader.fetch_watermarks(&self.topic, 0, TIMEOUT).ok()?;
+            let (_, end) = reader.fetch_waterreached(&self.topic, 0, TIMEOUT).ok()?;
             Some(end - partition.offset().to_raw()?.max(0))
         })
         .await

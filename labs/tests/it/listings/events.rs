@@ -35,7 +35,7 @@ async fn crashed_relay_sends_the_same_event_again() {
 #[tokio::test]
 async fn second_relay_does_not_overtake_the_first() {
     let w = with_confirmed_order().await;
-    let first = w.hold(&request("relay"), "relay.taken").await;
+    let first = w.pause_at(&request("relay"), "relay.taken").await;
     assert_eq!(w.call(&request("relay")).await, false);
     assert_eq!(first.resume().await, true);
     w.judge().await;
@@ -48,7 +48,7 @@ async fn refused_event_stays_and_other_orders_go_first() {
     w.sql("UPDATE outbox SET payload['padding'] = to_jsonb(repeat('x', 2000000))")
         .await;
     w.place(Order::of(1, "teapot"), "Confirmed").await;
-    let relay = w.hold(&request("relay"), "relay.taken").await;
+    let relay = w.pause_at(&request("relay"), "relay.taken").await;
     let pause_end = w.select("now() + interval '1 s'").await;
     assert_eq!(relay.resume().await, true);
     assert_eq!(w.count("outbox").await, 2, "the refused event is lost");
@@ -74,7 +74,7 @@ async fn with_one_record_left() -> World {
 async fn failed_handler_gets_its_record_again() {
     let w = with_one_record_left().await;
     w.sql("ALTER TABLE points RENAME TO missing").await;
-    let consumer = w.hold(&request("consume"), "consumer.received").await;
+    let consumer = w.pause_at(&request("consume"), "consumer.received").await;
     let result = consumer.try_until("consumer.handled").await.err();
     assert_eq!(result.expect("the consumer must stop"), ERROR);
     w.sql("ALTER TABLE missing RENAME TO points").await;
@@ -84,9 +84,9 @@ async fn failed_handler_gets_its_record_again() {
 #[tokio::test]
 async fn crashed_consumer_gets_its_record_again() {
     let w = with_one_record_left().await;
-    for mark in ["inbox.applied", "consumer.handled"] {
-        w.crash(&request("consume"), mark).await;
-        assert!(w.lag().await > 0, "the offset is committed before {mark}");
+    for point in ["inbox.applied", "consumer.handled"] {
+        w.crash(&request("consume"), point).await;
+        assert!(w.lag().await > 0, "the offset is committed before {point}");
     }
     w.judge().await;
 }
@@ -98,7 +98,7 @@ async fn two_consumers_apply_an_event_once() {
         "id": Uuid::now_v7(), "aggregate": Uuid::now_v7(), "version": 2, "name": "OrderConfirmed",
         "payload": Order::paid_by(VISA).details,
     }});
-    let first = w.hold(&handle, "inbox.applied").await;
+    let first = w.pause_at(&handle, "inbox.applied").await;
     assert_eq!(first.race(&handle).await, [json!(null), json!(null)]);
     assert_eq!(w.points().await, 10);
 }

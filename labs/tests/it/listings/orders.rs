@@ -35,20 +35,20 @@ async fn play(w: &World, (card, expires, end): Story) -> Order {
     order
 }
 
-/// Repeats `run` with a kill at its first mark, then at its second, and so on. Returns these marks.
+/// Repeats `run` with a kill at its first point, then at its second, and so on. Returns these points.
 async fn crash_everywhere(w: &World, run: impl AsyncFn()) -> Vec<String> {
     let mut killed = Vec::new();
     loop {
-        w.marks.take();
+        w.reached.take();
         w.crash_at.set(Some(killed.len()));
         run().await;
         w.crash_at.set(None);
-        let Some(mark) = w.marks.take().into_iter().nth(killed.len()) else {
+        let Some(point) = w.reached.take().into_iter().nth(killed.len()) else {
             return killed;
         };
         let (order, _) = w.expected.borrow().last().cloned().unwrap();
-        eprintln!("order {}: killed at {mark}", order.id);
-        killed.push(mark);
+        eprintln!("order {}: killed at {point}", order.id);
+        killed.push(point);
     }
 }
 
@@ -56,10 +56,10 @@ async fn crash_everywhere(w: &World, run: impl AsyncFn()) -> Vec<String> {
 async fn crash_at_any_marked_line_loses_nothing() {
     let w = World::new().await;
     let deliver = async || {
-        // The marks of the saga get their turn below.
+        // The points of the saga get their turn below.
         let crash_at = w.crash_at.take();
         play(&w, STORIES[0]).await;
-        w.marks.take();
+        w.reached.take();
         w.crash_at.set(crash_at);
         w.publish().await;
         w.consume().await;
@@ -95,11 +95,11 @@ async fn background_loops_finish_orders_of_two_products() {
     let abandoned = Order::of(3, "mug");
     assert_eq!(w.execute(&abandoned, "reserve").await, true);
     w.expire(&abandoned).await;
-    let mut loops = w.hold(&request("run"), "sweep.found").await;
+    let mut loops = w.pause_at(&request("run"), "sweep.found").await;
     w.place(Order::of(2, "mug"), "Confirmed").await;
     w.place(Order::of(1, "teapot"), "Confirmed").await;
-    for mark in ["inbox.applied", "inbox.applied", "consumer.committed"] {
-        loops = loops.until(mark).await;
+    for point in ["inbox.applied", "inbox.applied", "consumer.committed"] {
+        loops = loops.until(point).await;
     }
     loops.kill().await;
     assert_eq!(w.points().await, 20);

@@ -1,6 +1,6 @@
 //! Charges and refunds, judged by the processor's records.
 
-use crate::process::{ERROR, Held};
+use crate::process::{ERROR, Paused};
 use crate::shop::{CENTS, Order, UNDECIDED, VISA};
 use crate::world::World;
 
@@ -17,9 +17,11 @@ async fn refund(w: &World, order: &Order) {
 }
 
 /// A charge whose intent exists, and is not saved yet.
-async fn after_create(w: &World) -> (Order, Held<'_>) {
+async fn after_create(w: &World) -> (Order, Paused<'_>) {
     let order = Order::paid_by(VISA);
-    let charge = w.hold(&order.command("charge"), "processor.answered").await;
+    let charge = w
+        .pause_at(&order.command("charge"), "processor.answered")
+        .await;
     (order, charge)
 }
 
@@ -45,7 +47,9 @@ async fn key_changes_only_after_a_stored_error() {
 
     let order = Order::paid_by(UNDECIDED);
     assert_eq!(w.execute(&order, "charge").await, ERROR);
-    let slow = w.hold(&order.command("charge"), "processor.answered").await;
+    let slow = w
+        .pause_at(&order.command("charge"), "processor.answered")
+        .await;
     w.sql("UPDATE payments SET round = 5").await;
     assert_eq!(slow.resume().await, ERROR);
     assert_eq!(w.count("payments WHERE round < 5").await, 0, "set back");
@@ -101,7 +105,9 @@ async fn undo_at_any_stage_of_a_charge_keeps_no_money() {
     // The confirm arrives just before the cancel.
     let (order, charge) = after_create(&w).await;
     let confirm = charge.until("processor.calling").await;
-    let cancel = w.hold(&order.command("refund"), "processor.calling").await;
+    let cancel = w
+        .pause_at(&order.command("refund"), "processor.calling")
+        .await;
     assert_eq!(confirm.resume().await, true);
     assert_eq!(cancel.resume().await, ERROR);
     refund(&w, &order).await;

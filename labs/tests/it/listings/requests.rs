@@ -14,10 +14,10 @@ async fn key_order_event_and_saga_commit_together() {
     array.details = json!(["ada", "mug", 2, VISA, CENTS]);
     assert_eq!(w.call(&array.place()).await, ERROR);
     let order = Order::of(2, "mug");
-    for (mark, rows) in [("request.worked", 0), ("request.committed", 1)] {
-        w.crash(&order.place(), mark).await;
+    for (point, rows) in [("request.worked", 0), ("request.committed", 1)] {
+        w.crash(&order.place(), point).await;
         for table in ["requests", "orders", "outbox", "sagas"] {
-            assert_eq!(w.count(table).await, rows, "{table} after {mark}");
+            assert_eq!(w.count(table).await, rows, "{table} after {point}");
         }
     }
     w.place(order, "Confirmed").await;
@@ -28,7 +28,7 @@ async fn key_order_event_and_saga_commit_together() {
 async fn key_gives_each_customer_one_order() {
     let w = World::new().await;
     let order = Order::of(2, "mug");
-    let first = w.hold(&order.place(), "request.worked").await;
+    let first = w.pause_at(&order.place(), "request.worked").await;
     let [id, repeated] = first.race(&order.place()).await;
     assert_eq!(id, repeated);
     let other = order.with("product", "teapot");

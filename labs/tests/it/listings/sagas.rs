@@ -16,12 +16,12 @@ async fn crashed_saga_continues_and_ends_with_its_order() {
         (2, "ship")
     };
     w.steps(steps).await;
-    for mark in ["saga.taken", "saga.sent", "saga.finished"] {
+    for point in ["saga.taken", "saga.sent", "saga.finished"] {
         w.make_due().await;
         let due = w.select("due_at FROM sagas").await;
-        w.crash(&request("saga"), mark).await;
+        w.crash(&request("saga"), point).await;
         assert_ne!(w.select("due_at FROM sagas").await, due, "no new timer");
-        assert_eq!(w.state(&order).await, last, "after {mark}");
+        assert_eq!(w.state(&order).await, last, "after {point}");
         assert_eq!(w.select("status FROM orders").await, "Placed");
     }
     w.judge().await;
@@ -31,7 +31,7 @@ async fn crashed_saga_continues_and_ends_with_its_order() {
 async fn late_outcome_does_not_reopen_a_saga() {
     let w = World::new().await;
     let order = w.place(Order::paid_by(VISA), "Confirmed").await;
-    let late = w.hold(&request("saga"), "saga.sent").await;
+    let late = w.pause_at(&request("saga"), "saga.sent").await;
     w.finish_sagas().await;
     assert_eq!(late.resume().await, true);
     assert_eq!(w.state(&order).await, "Confirmed");
@@ -112,9 +112,12 @@ async fn guard_decides_once_and_undoes_once() {
         assert_eq!(w.available("teapot").await, left);
     }
     assert_eq!(w.execute(&taken, "reserve").await, ERROR);
-    // By the marks, because the reservation's state protects the stock too.
-    let marks = w.marks.take();
-    assert_eq!(marks.iter().filter(|it| *it == "guard.reversed").count(), 1);
+    // By the points, because the reservation's state protects the stock too.
+    let points = w.reached.take();
+    assert_eq!(
+        points.iter().filter(|it| *it == "guard.reversed").count(),
+        1
+    );
 }
 
 #[tokio::test]
@@ -123,7 +126,7 @@ async fn undo_before_or_during_its_command_takes_no_stock() {
     let (late, slow) = (Order::of(2, "mug"), Order::of(3, "mug"));
     assert_eq!(w.execute(&late, "release").await, true);
     assert_eq!(w.execute(&late, "reserve").await, ERROR);
-    let reserve = w.hold(&slow.command("reserve"), "guard.worked").await;
+    let reserve = w.pause_at(&slow.command("reserve"), "guard.worked").await;
     let [_, released] = reserve.race(&slow.command("release")).await;
     assert_eq!(released, true);
     assert_eq!(w.available("mug").await, 1000);

@@ -8,7 +8,7 @@ use crate::world::World;
 async fn last_item_goes_to_one_buyer() {
     let w = World::new().await;
     let [all, one] = [500, 1].map(|it| Order::of(it, "teapot").command("reserve"));
-    let first = w.hold(&all, "guard.worked").await;
+    let first = w.pause_at(&all, "guard.worked").await;
     assert_eq!(first.race(&one).await, [true, false]);
     assert_eq!(w.available("teapot").await, 0);
 }
@@ -28,7 +28,7 @@ async fn sweeper_gives_back_only_expired_unsold_stock() {
     assert_eq!(w.execute(&expired, "release").await, true);
 
     w.expire(&sold).await;
-    let sweeper = w.hold(&request("sweep"), "sweep.found").await;
+    let sweeper = w.pause_at(&request("sweep"), "sweep.found").await;
     assert_eq!(w.execute(&sold, "ship").await, true);
     assert_eq!(sweeper.resume().await, true);
     assert_eq!(stock().await, [997, 495]);
