@@ -5,14 +5,13 @@ use std::{any::type_name, fmt, time::Duration};
 use time::OffsetDateTime;
 
 use crate::{
-    delay::Delay,
     error::DefinitionError,
     input::{CALL_QUEUED, OUTCOME_PENDING},
     instance::{Direction, Instance},
     retry::{Timing, later},
     rule_set::Rules,
     rules,
-    step::{Action, BUDGET_BEFORE_PIVOT, Class, Reply, Saga, Step, WaitLimit},
+    step::{Action, BUDGET_BEFORE_PIVOT, Class, Delay, Reply, Saga, Step, WaitLimit},
 };
 
 /// A checked list of steps with its waits. Nothing runs without one.

@@ -1,6 +1,6 @@
 //! A step that only lets time pass. It is outstanding like a command, but nothing is sent, and its timer ends it.
 
-use std::time::{Duration, SystemTime};
+use std::time::SystemTime;
 
 use time::OffsetDateTime;
 
@@ -11,13 +11,8 @@ use crate::{
     input::{DELAY, Input, Judgement},
     instance::Wait,
     retry::later,
-    step::Saga,
+    step::{Delay, Saga},
 };
-
-pub(crate) enum Delay<D> {
-    For(Duration),
-    Until(fn(&D) -> SystemTime),
-}
 
 impl<S: Saga> TransitionBuilder<'_, S> {
     fn end_of(&self, delay: &Delay<S::Data>) -> OffsetDateTime {

@@ -8,7 +8,7 @@ use std::{
 
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
 
-use crate::{delay::Delay, instance::Failure, rule_set::Rules};
+use crate::{instance::Failure, rule_set::Rules};
 
 pub(crate) const BUDGET_BEFORE_PIVOT: Duration = Duration::from_mins(8);
 
@@ -166,6 +166,11 @@ pub(crate) enum Action<S: Saga> {
     Command(MakeCommand<S::Data, S::Command>),
     Local(fn(&S::Data) -> S::Local),
     Delay(Delay<S::Data>),
+}
+
+pub(crate) enum Delay<D> {
+    For(Duration),
+    Until(fn(&D) -> SystemTime),
 }
 
 pub(crate) enum Undo<S: Saga> {

@@ -1,15 +1,14 @@
 //! A handler's declaration, with which the compiler checks its step, its undo, its registration and its result.
 
-use std::{any::type_name, collections::BTreeMap, fmt, marker::PhantomData};
+use std::{any::type_name, fmt, marker::PhantomData};
 
 use serde::{Serialize, de::DeserializeOwned};
 use serde_json::Value;
 use tercet_saga::{Class, Failure, Saga, Step};
 
 use crate::{
-    command::{Command, Reply},
+    command::{Command, Reply, Results},
     error::Result,
-    participant::typed,
 };
 
 /// Declares a handler with the argument `A` and the result `R`. Make it a constant, in a module or a crate that both the
@@ -171,11 +170,6 @@ impl<R: Serialize> Outcome<R> {
     }
 }
 
-/// The results of a saga's steps so far, also of those that were undone since.
-#[derive(Clone, Debug, Default)]
-#[non_exhaustive]
-pub struct Results(pub(crate) BTreeMap<String, Value>);
-
 impl Results {
     /// The result of this step.
     ///
@@ -192,6 +186,14 @@ impl Results {
     pub fn get<A, R: DeserializeOwned>(&self, action: Action<A, R>) -> Result<Option<R>> {
         typed(self.0.get(action.step))
     }
+}
+
+pub(crate) fn typed<T: DeserializeOwned>(result: Option<&Value>) -> Result<Option<T>> {
+    let wrong_type = |error| {
+        let expected = type_name::<T>();
+        format!("the step's result is no {expected}: {error}")
+    };
+    Ok(result.map(T::deserialize).transpose().map_err(wrong_type)?)
 }
 
 // Derived implementations would demand the same of `A` and `R`.

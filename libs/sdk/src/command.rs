@@ -9,7 +9,7 @@ use tercet_saga::{Failure, Notice, Rules, Verdict};
 use tercet_saga_postgres::{BoxError, OutcomeEvent};
 use uuid::Uuid;
 
-use crate::{action::Results, error::ErrorKind};
+use crate::error::ErrorKind;
 
 /// In a `StepRefused` whose step needs its undo all the same, and in the detail of its failure.
 pub(crate) const IS_RESULT_UNKNOWN: &str = "isResultUnknown";
@@ -29,6 +29,11 @@ pub struct Command {
     pub(crate) results: Vec<(&'static str, &'static str)>,
     from_results: Option<FromResults>,
 }
+
+/// The results of a saga's steps so far, also of those that were undone since.
+#[derive(Clone, Debug, Default)]
+#[non_exhaustive]
+pub struct Results(pub(crate) BTreeMap<String, Value>);
 
 type MakePayload = dyn Fn(&Results) -> crate::Result<Value> + Send + Sync;
 

@@ -26,8 +26,8 @@ pub mod testing;
 mod topic;
 mod transport;
 
-pub use action::{Action, Outcome, Planned, Results, Undo};
-pub use command::{Command, Reply, Sql};
+pub use action::{Action, Outcome, Planned, Undo};
+pub use command::{Command, Reply, Results, Sql};
 pub use config::Config;
 pub use deployment::{Deployment, Gap};
 pub use error::{Error, ErrorKind, OtherData, Result};

@@ -12,8 +12,7 @@ use tercet_saga_postgres::admin;
 use uuid::Uuid;
 
 use crate::{
-    action::Results,
-    command::Sql,
+    command::{Results, Sql},
     error::Result,
     participant::{Call, Handler},
 };

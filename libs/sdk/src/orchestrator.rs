@@ -20,8 +20,7 @@ use tracing::{Instrument as _, Span};
 use uuid::Uuid;
 
 use crate::{
-    action::Results,
-    command::{Command, IS_RESULT_UNKNOWN, Reply, outcome_event},
+    command::{Command, IS_RESULT_UNKNOWN, Reply, Results, outcome_event},
     local::Local,
     participant::{
         Call, State, contained,

@@ -8,7 +8,7 @@ use sqlx::PgPool;
 use tercet_saga::Failure;
 use tercet_saga_postgres::admin::{self, SagaView};
 
-use crate::{action::Results, error::Result, participant::typed};
+use crate::{action::typed, command::Results, error::Result};
 
 /// A saga that is finished or stuck: see [`Running::finished_report`](crate::Running::finished_report).
 #[derive(Clone, Debug)]

@@ -11,16 +11,13 @@ use crate::{
     action::{Action, Outcome, Undo},
     command::{Command, Reply},
     config::Config,
-    database,
-    deployment::{Deployment, Kind},
+    deployment::Kind,
     error::Result,
     local::Local,
     orchestrator::Orchestrator,
     participant::{
         Handler, InTransaction, Named, Outside, OutsideCall, Returned, State, WithoutTransaction,
     },
-    running::Running,
-    startup,
 };
 
 type Register = Box<dyn FnOnce(EngineBuilder, Orchestrator) -> Result<EngineBuilder> + Send + Sync>;
@@ -242,27 +239,6 @@ impl Service {
             Box::new(|engine, orchestrator| Ok(engine.saga(definition?, orchestrator)));
         self.sagas.push((S::NAME, register));
         self
-    }
-
-    /// Waits for the database, migrates it, and starts the engine. With a broker it also starts the gRPC server, the
-    /// outbox relay and the consumer of replies.
-    ///
-    /// # Errors
-    /// A setting or a saga's steps are invalid, an address is in use, or the database refuses.
-    pub async fn start(self) -> Result<Running> {
-        Box::pin(startup::start(self)).await
-    }
-
-    /// Call it before you deploy this program, with the live database, which it only reads. Checks that the program has
-    /// the version of each live saga, reads its data without loss, and has handlers that can read its remaining commands
-    /// and undos. The handlers of [other services](Self::participant) are not checked.
-    ///
-    /// # Errors
-    /// The database is unavailable, or this service has never run on it.
-    pub async fn check_deployment(&self) -> Result<Deployment> {
-        self.check()?;
-        let mut conn = Box::pin(database::read_only(&self.config)).await?;
-        Ok(self.program().check(&mut conn).await?.0)
     }
 
     fn declared_for(mut self, participant: &'static str) -> Self {

@@ -33,7 +33,7 @@ use crate::{
     admin::SagaAdmin,
     config::POOL_SIZES,
     database,
-    deployment::Program,
+    deployment::{Deployment, Program},
     error::Result,
     installation,
     orchestrator::{Orchestrator, Outcomes},
@@ -69,7 +69,7 @@ const ROLES: Methods = &[
     ("tercet.saga.v1.SagaAdminService/CloseSaga", &[OPERATOR]),
 ];
 
-pub(crate) async fn start(mut service: Service) -> Result<Running> {
+async fn start(mut service: Service) -> Result<Running> {
     let is_whole = service.is_whole();
     if !is_whole {
         service.config.connect_to_other_services()?;
@@ -147,13 +147,34 @@ fn finish_handlers(startup: &mut Startup, host: &Host) {
 }
 
 impl Service {
+    /// Waits for the database, migrates it, and starts the engine. With a broker it also starts the gRPC server, the
+    /// outbox relay and the consumer of replies.
+    ///
+    /// # Errors
+    /// A setting or a saga's steps are invalid, an address is in use, or the database refuses.
+    pub async fn start(self) -> Result<Running> {
+        Box::pin(start(self)).await
+    }
+
+    /// Call it before you deploy this program, with the live database, which it only reads. Checks that the program has
+    /// the version of each live saga, reads its data without loss, and has handlers that can read its remaining commands
+    /// and undos. The handlers of [other services](Self::participant) are not checked.
+    ///
+    /// # Errors
+    /// The database is unavailable, or this service has never run on it.
+    pub async fn check_deployment(&self) -> Result<Deployment> {
+        self.check()?;
+        let mut conn = Box::pin(database::read_only(&self.config)).await?;
+        Ok(self.program().check(&mut conn).await?.0)
+    }
+
     /// This service and its local participants, with their names.
     fn parts(&self) -> impl Iterator<Item = (&'static str, &Self)> {
         let local = self.local_participants.iter().map(|(name, it)| (*name, it));
         iter::once((self.config.name, self)).chain(local)
     }
 
-    pub(crate) fn program(&self) -> Program {
+    fn program(&self) -> Program {
         let local = self
             .parts()
             .map(|(name, part)| (name, Some(part.commands.clone())));
@@ -184,7 +205,7 @@ impl Service {
     }
 
     /// Finds wiring that cannot work, before anything is changed.
-    pub(crate) fn check(&self) -> Result {
+    fn check(&self) -> Result {
         let name = self.config.name;
         if !POOL_SIZES.contains(&self.config.pool_size) {
             return Err(format!("the pool_size of {name} must be within {POOL_SIZES:?}").into());

@@ -11,6 +11,9 @@ use tercet_connect::{
 };
 pub use tercet_processor::client as gateway;
 
+/// For a connection, or a first answer. With TLS and a password that takes up to 16 round trips, of 200 ms from a
+/// distant laptop.
+pub(crate) const ANSWER_WITHIN: Duration = Duration::from_secs(4);
 const KAFKA_REFUSES_WITHIN: Duration = Duration::from_secs(3);
 
 pub fn database_options(url: &str) -> sqlx::Result<PgConnectOptions> {

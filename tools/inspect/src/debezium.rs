@@ -17,7 +17,10 @@ use tercet_contracts::command::{
     COMMAND_ID_HEADER, CORRELATION_ID_HEADER, OUTCOME_HEADER, SAGA_ID_HEADER,
 };
 
-use crate::{connect, health::ANSWER_WITHIN, topics};
+use crate::{
+    connect::{self, ANSWER_WITHIN},
+    topics,
+};
 
 /// Kafka Connect tries the database before it answers.
 const REGISTERED_WITHIN: Duration = Duration::from_secs(100);

@@ -20,8 +20,8 @@ use tokio::{
 };
 
 use crate::{
-    connect,
-    health::{ANSWER_WITHIN, advertised},
+    connect::{self, ANSWER_WITHIN},
+    health::advertised,
 };
 
 #[doc(hidden)]

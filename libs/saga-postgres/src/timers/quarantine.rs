@@ -9,7 +9,6 @@ use tercet_error_chain::{chain, redact};
 use tercet_saga::TIME_IS_UP;
 use uuid::Uuid;
 
-use super::run::RETRY_FAILED_AFTER;
 use crate::{
     error::Error,
     participants::OnCommit,
@@ -17,6 +16,8 @@ use crate::{
     store::{self, CORRUPT_ROW, UNKNOWN_DEFINITION},
 };
 
+/// When a saga whose step failed is tried again.
+pub(super) const RETRY_FAILED_AFTER: Duration = Duration::from_secs(5);
 /// When a corrupt row is tried again.
 const RETRY_AFTER: Duration = Duration::from_mins(5);
 

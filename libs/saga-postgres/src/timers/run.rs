@@ -20,7 +20,10 @@ use tercet_work::{write_failed, wrote};
 use time::OffsetDateTime;
 use uuid::Uuid;
 
-use super::{quarantine::quarantine, state::Timers};
+use super::{
+    quarantine::{RETRY_FAILED_AFTER, quarantine},
+    state::Timers,
+};
 use crate::{
     admin,
     error::Error,
@@ -28,9 +31,6 @@ use crate::{
     store::{self, IfLocked, Lease, SagaRow},
     transitions::{Sharing, Tx},
 };
-
-/// When a saga whose step failed is tried again.
-pub(super) const RETRY_FAILED_AFTER: Duration = Duration::from_secs(5);
 
 /// When the timer of a paused saga is looked at again.
 const PAUSE: Duration = Duration::from_secs(20);

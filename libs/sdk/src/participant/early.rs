@@ -6,15 +6,19 @@
 //!   caller has no answer, and repeats its call.
 //! - A handler's reply that it waits is replaced by a decision that the row has already.
 
-use serde_json::{Value, json};
-use sqlx::{PgConnection, types::Json};
+use serde_json::json;
+use sqlx::types::Json;
 use tercet_crash_point::durable;
 use tercet_participant::OpenCommand;
-use tercet_saga::{RETRY_INFIX, Status};
+use tercet_saga::Status;
 use tercet_saga_postgres::admin;
 use uuid::Uuid;
 
-use super::{decision::Decision, host::Host};
+use super::{
+    decision::Decision,
+    host::Host,
+    store::{self, Stored},
+};
 use crate::{
     command::{IS_RESULT_UNKNOWN, Reply},
     deployment::Program,
@@ -26,22 +30,11 @@ const KEEP: &str = "
     INSERT INTO tercet_decisions AS it (saga_id, step, reply) VALUES ($1, $2, $3)
         ON CONFLICT (saga_id, step) DO UPDATE SET reply = coalesce(it.reply, $3)
     RETURNING coalesce(guarded_step, step), reply, reply = $3";
-/// A step that an operator retries waits for a new decision.
-const WAIT: &str = "
-    INSERT INTO tercet_decisions AS it (saga_id, step, guarded_step, subject_id) VALUES ($1, $2, $3, $4)
-        ON CONFLICT (saga_id, step) DO UPDATE
-       SET reply = CASE WHEN it.guarded_step IS NULL THEN it.reply END, guarded_step = $3, subject_id = $4
-    RETURNING reply";
-/// A decision that has not reached its waiting command, as after a crash.
-const MISSED: &str = "SELECT reply FROM tercet_decisions WHERE (saga_id, step, coalesce(guarded_step, step)) = ($1, $2, $3)";
 const LAST_TO_WAIT: &str = "SELECT saga_id FROM tercet_decisions WHERE (subject_id, step) = ($1, $2) ORDER BY created_at DESC LIMIT 1";
 /// No row while the step is open. Otherwise whether its outcome is the reply `$3`.
 const HAS_OUTCOME: &str = "
     SELECT (outcome->'event_type' = $3->0 AND outcome->'payload' @> ($3->1)) IS TRUE FROM command_guards
      WHERE (saga_id, step, direction) = ($1, $2, 'FORWARD') AND (undone OR outcome IS NOT NULL)";
-
-/// The type and the body of a reply's event.
-type Stored = Json<(String, Value)>;
 
 /// The result of [`Running::decide_step`](crate::Running::decide_step).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -127,7 +120,7 @@ pub(crate) async fn decide(
             .pop()
             .ok_or(sqlx::Error::RowNotFound)?;
 
-    Decision::apply(host, saga_id, &step, &read(first)?).await?;
+    Decision::apply(host, saga_id, &step, &store::to_reply(first)?).await?;
     // Its handler may have taken the decision meanwhile.
     let has_outcome = sqlx::query_scalar(HAS_OUTCOME)
         .bind(saga_id)
@@ -142,46 +135,11 @@ pub(crate) async fn decide(
     )
 }
 
-/// Records that the command begins to wait, and returns its decision if that has come first.
-pub(super) async fn take(
-    conn: &mut PgConnection,
-    subject_id: Uuid,
-    command: &OpenCommand,
-) -> Result<Option<Reply>> {
-    stored(conn, WAIT, subject_id, command).await
-}
-
 /// Decides a waiting command whose decision is stored, and returns whether there is one.
 pub(super) async fn catch_up(host: &Host, subject_id: Uuid, command: &OpenCommand) -> Result<bool> {
-    let missed = stored(
-        &mut *host.pool.acquire().await?,
-        MISSED,
-        subject_id,
-        command,
-    )
-    .await?;
+    let missed = store::missed_decision(&host.pool, subject_id, command).await?;
     if let Some(reply) = &missed {
         Decision::apply(host, command.saga_id, &command.step, reply).await?;
     }
     Ok(missed.is_some())
-}
-
-async fn stored(
-    conn: &mut PgConnection,
-    sql: &'static str,
-    subject_id: Uuid,
-    command: &OpenCommand,
-) -> Result<Option<Reply>> {
-    let step = command.step.split(RETRY_INFIX).next();
-    let query = sqlx::query_scalar(sql)
-        .bind(command.saga_id)
-        .bind(step)
-        .bind(&command.step)
-        .bind(subject_id);
-    let reply: Option<Option<Stored>> = query.fetch_optional(conn).await?;
-    reply.flatten().map(read).transpose()
-}
-
-fn read(Json((event_type, body)): Stored) -> Result<Reply> {
-    Ok(Reply::from_event(&event_type, body.to_string().as_bytes())?)
 }

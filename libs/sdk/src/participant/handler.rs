@@ -20,7 +20,7 @@ use uuid::Uuid;
 
 use super::{outside::Outside, request::Request};
 use crate::{
-    action::{Outcome, Undo},
+    action::{Outcome, Undo, typed},
     command::Reply,
     error::{Error, Result},
 };
@@ -147,14 +147,6 @@ impl State {
         };
         Ok(self.0.get().cloned().ok_or_else(missing)?)
     }
-}
-
-pub(crate) fn typed<T: DeserializeOwned>(result: Option<&Value>) -> Result<Option<T>> {
-    let wrong_type = |error| {
-        let expected = type_name::<T>();
-        format!("the step's result is no {expected}: {error}")
-    };
-    Ok(result.map(T::deserialize).transpose().map_err(wrong_type)?)
 }
 
 /// Any `async fn(Call<'_>, A) -> Result<T>`.

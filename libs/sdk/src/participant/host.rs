@@ -16,7 +16,6 @@ use tracing::{Instrument as _, Span};
 use uuid::Uuid;
 
 use super::{
-    early,
     handler::of_author,
     request::{Follows, Request},
     store,
@@ -230,7 +229,8 @@ impl Host {
     pub(super) async fn reply(&self, tx: &mut Transaction, mut answers: Vec<Answer>) -> Result {
         for answer in &mut answers {
             if let (Reply::Waiting(_), Some(subject_id)) = (&answer.reply, answer.subject_id)
-                && let Some(decision) = early::take(tx.conn(), subject_id, &answer.command).await?
+                && let Some(decision) =
+                    store::take_decision(tx.conn(), subject_id, &answer.command).await?
             {
                 answer.reply = decision;
             }

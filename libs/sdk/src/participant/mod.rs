@@ -23,9 +23,7 @@ pub use early::Decided;
 #[cfg(feature = "testing")]
 pub(crate) use handler::AnyHandler;
 pub use handler::{Call, Handler, OutsideCall};
-pub(crate) use handler::{
-    InTransaction, Named, Returned, State, WithoutTransaction, contained, typed,
-};
+pub(crate) use handler::{InTransaction, Named, Returned, State, WithoutTransaction, contained};
 pub(crate) use host::Host;
 pub use outside::Outside;
 pub(crate) use server::Server;

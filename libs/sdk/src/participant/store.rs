@@ -1,10 +1,11 @@
-//! The rows of a step beside its guards: its wait, and its latest outside attempt. A writer locks the guards first.
+//! The rows of a step beside its guards: its wait, its decision, and its latest outside attempt. A writer locks the guards first.
 
 use std::time::Duration;
 
 use serde_json::Value;
 use sqlx::{PgConnection, PgPool, Row as _, types::Json};
 use tercet_participant::OpenCommand;
+use tercet_saga::RETRY_INFIX;
 use tercet_statements::Statement;
 use uuid::Uuid;
 
@@ -12,7 +13,19 @@ use super::{
     request::{Failed, Request},
     rules::{Forward, StepState},
 };
-use crate::command::Reply;
+use crate::{command::Reply, error::Result};
+
+/// A step that an operator retries waits for a new decision.
+const WAIT: &str = "
+    INSERT INTO tercet_decisions AS it (saga_id, step, guarded_step, subject_id) VALUES ($1, $2, $3, $4)
+        ON CONFLICT (saga_id, step) DO UPDATE
+       SET reply = CASE WHEN it.guarded_step IS NULL THEN it.reply END, guarded_step = $3, subject_id = $4
+    RETURNING reply";
+/// A decision that has not reached its waiting command, as after a crash.
+const MISSED: &str = "SELECT reply FROM tercet_decisions WHERE (saga_id, step, coalesce(guarded_step, step)) = ($1, $2, $3)";
+
+/// The type and the body of a reply's event.
+pub(super) type Stored = Json<(String, Value)>;
 
 /// The state of the command's step, and the step's result.
 pub(super) async fn read_step(
@@ -214,4 +227,41 @@ pub(super) fn begin_attempts(
         .bind(directions)
         .bind(attempt)
         .bind(lease.as_secs_f64());
+}
+
+/// Records that the command begins to wait, and returns its decision if that has come first.
+pub(super) async fn take_decision(
+    conn: &mut PgConnection,
+    subject_id: Uuid,
+    command: &OpenCommand,
+) -> Result<Option<Reply>> {
+    stored(conn, WAIT, subject_id, command).await
+}
+
+pub(super) async fn missed_decision(
+    pool: &PgPool,
+    subject_id: Uuid,
+    command: &OpenCommand,
+) -> Result<Option<Reply>> {
+    stored(&mut *pool.acquire().await?, MISSED, subject_id, command).await
+}
+
+async fn stored(
+    conn: &mut PgConnection,
+    sql: &'static str,
+    subject_id: Uuid,
+    command: &OpenCommand,
+) -> Result<Option<Reply>> {
+    let step = command.step.split(RETRY_INFIX).next();
+    let query = sqlx::query_scalar(sql)
+        .bind(command.saga_id)
+        .bind(step)
+        .bind(&command.step)
+        .bind(subject_id);
+    let reply: Option<Option<Stored>> = query.fetch_optional(conn).await?;
+    reply.flatten().map(to_reply).transpose()
+}
+
+pub(super) fn to_reply(Json((event_type, body)): Stored) -> Result<Reply> {
+    Ok(Reply::from_event(&event_type, body.to_string().as_bytes())?)
 }

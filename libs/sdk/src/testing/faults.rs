@@ -4,19 +4,15 @@ use std::{collections::HashMap, fmt, mem, sync::Arc};
 
 use futures::{FutureExt as _, future::BoxFuture};
 use sqlx::{PgPool, migrate::Migrator};
-use tercet_saga::{Saga, Status};
+use tercet_saga::Status;
 use uuid::Uuid;
 
-use super::{
-    process::{Decide, StepDecision},
-    runs::run_all,
-};
+use super::process::{Decide, StepDecision};
 use crate::{
     action::{Action, Outcome},
-    command::{Command, Reply},
+    command::Reply,
     config::Config,
     error::Result,
-    local::Local,
     participant::{Decision, State},
     service::Service,
 };
@@ -217,37 +213,6 @@ impl Faults {
     {
         self.decide = Arc::new(move |decision| decide(decision).boxed());
         self
-    }
-
-    /// For data with which the saga completes if there is no fault. Returns the number of runs.
-    ///
-    /// # Errors
-    /// `check` fails or panics, or a saga does not end. The error names the fault, and has the saga's timeline.
-    pub async fn run<S>(
-        self,
-        data: S::Data,
-        check: impl AsyncFn(&Aftermath) -> Result,
-    ) -> Result<usize>
-    where
-        S: Saga<Command = Command, Local: Into<Local>, Reply = Reply>,
-    {
-        run_all::<S>(self, data, Status::Completed, check).await
-    }
-
-    /// [`run`](Self::run) for data that a handler or a [decision](Self::decide) refuses, so that your own code for that
-    /// refusal runs.
-    ///
-    /// # Errors
-    /// Those of `run`, or the run without a fault does not compensate because of a refusal.
-    pub async fn run_refused<S>(
-        self,
-        data: S::Data,
-        check: impl AsyncFn(&Aftermath) -> Result,
-    ) -> Result<usize>
-    where
-        S: Saga<Command = Command, Local: Into<Local>, Reply = Reply>,
-    {
-        run_all::<S>(self, data, Status::Compensated, check).await
     }
 }
 

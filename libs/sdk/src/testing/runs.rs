@@ -30,8 +30,41 @@ use crate::{
     service::Service,
 };
 
+impl Faults {
+    /// For data with which the saga completes if there is no fault. Returns the number of runs.
+    ///
+    /// # Errors
+    /// `check` fails or panics, or a saga does not end. The error names the fault, and has the saga's timeline.
+    pub async fn run<S>(
+        self,
+        data: S::Data,
+        check: impl AsyncFn(&Aftermath) -> Result,
+    ) -> Result<usize>
+    where
+        S: Saga<Command = Command, Local: Into<Local>, Reply = Reply>,
+    {
+        run_all::<S>(self, data, Status::Completed, check).await
+    }
+
+    /// [`run`](Self::run) for data that a handler or a [decision](Self::decide) refuses, so that your own code for that
+    /// refusal runs.
+    ///
+    /// # Errors
+    /// Those of `run`, or the run without a fault does not compensate because of a refusal.
+    pub async fn run_refused<S>(
+        self,
+        data: S::Data,
+        check: impl AsyncFn(&Aftermath) -> Result,
+    ) -> Result<usize>
+    where
+        S: Saga<Command = Command, Local: Into<Local>, Reply = Reply>,
+    {
+        run_all::<S>(self, data, Status::Compensated, check).await
+    }
+}
+
 /// Returns the number of runs. `expected` is the end of the one without a fault.
-pub(super) async fn run_all<S>(
+async fn run_all<S>(
     faults: Faults,
     data: S::Data,
     expected: Status,

@@ -7,9 +7,8 @@ use std::time::Duration;
 
 use tercet_connect::kafka::Members;
 
-use super::Claim;
+use super::{Claim, TAKE_OVER};
 
-pub(super) const TAKE_OVER: &str = "TERCET_TAKE_OVER_TOPICS";
 /// How long a start, and the consumers of an established database, wait for Kafka's first answer.
 pub(super) const ANSWER_TIMEOUT: Duration = Duration::from_secs(10);
 /// An installation that has left its group for less than this may only be restarting.

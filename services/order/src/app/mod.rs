@@ -14,6 +14,7 @@ mod list_products;
 mod list_waiting;
 mod optional_read;
 mod place_order;
+mod place_request;
 mod refresh_payment;
 mod replacements;
 mod return_lines;

@@ -10,20 +10,20 @@
 //!
 //! Requests that arrive together share that transaction, so it works on lists. A single order is a list of one.
 
-use std::{collections::BTreeSet, sync::Arc, time::Duration};
+use std::{sync::Arc, time::Duration};
 
 use tercet_batching::{Batch, Job};
 use tercet_crash_point::durable;
-use tercet_idempotency::{Calls, Claim, Fingerprint, Key, RequestHash};
+use tercet_idempotency::{Calls, Fingerprint, Key, RequestHash};
 use tercet_order_model::saga::{Direction, stage, steps::RESERVE_STOCK};
 use tercet_outbox::enqueue_in;
 use tercet_saga_postgres::NewSaga;
 use tercet_statements::{BatchPool, Statement};
 use tracing::Span;
 
-use super::{App, Asker, Context, Response, idempotent, replacements};
+use super::{App, Asker, Context, Response, idempotent, place_request::Request, replacements};
 use crate::layers::{
-    domain::{Draft, Order, Sku},
+    domain::{Draft, Order},
     error::Error,
     messaging::events,
     saga::{self, Placing, place::PlaceOrder},
@@ -128,14 +128,6 @@ pub(super) struct Placer {
     batches: BatchPool,
 }
 
-pub(super) struct Request {
-    pub(super) claim: Claim,
-    pub(super) draft: Draft,
-    pub(super) asker: Asker,
-    /// The caller's span: the saga and the event continue its trace.
-    span: Span,
-}
-
 type Answer = Result<Response, Error>;
 
 impl Placer {
@@ -158,18 +150,6 @@ impl Batch for Placer {
     async fn run(&self, jobs: &[Job<Request>]) -> Result<Vec<Answer>, Error> {
         let requests = jobs.iter().map(|job| &job.item);
         self.place_order(requests.collect()).await
-    }
-}
-
-impl Request {
-    fn skus(&self) -> BTreeSet<Sku> {
-        self.draft.skus()
-    }
-}
-
-impl AsRef<Claim> for Request {
-    fn as_ref(&self) -> &Claim {
-        &self.claim
     }
 }
 

@@ -9,7 +9,7 @@ use sqlx::PgConnection;
 use tercet_idempotency::Key;
 use tercet_outbox::Appended;
 
-use super::{App, place_order::Request};
+use super::{App, place_request::Request};
 use crate::layers::{
     domain::{Draft, Order, OrderId},
     error::Error,

@@ -12,7 +12,8 @@ use tokio::time::{Instant, timeout};
 
 use super::{Check, Purpose, passwords, replication::Replication, requirements, restore, slot};
 use crate::{
-    health::{ANSWER_WITHIN, database_error, is_timeout},
+    connect::ANSWER_WITHIN,
+    health::{database_error, is_timeout},
     schema,
 };
 

@@ -7,9 +7,8 @@ use tokio::time::timeout;
 
 use super::{Check, Purpose, running::System};
 use crate::{
-    connect,
+    connect::{self, ANSWER_WITHIN},
     endpoints::{Endpoints, Part},
-    health::ANSWER_WITHIN,
     installation::{WITH_GROUP, verdict},
 };
 

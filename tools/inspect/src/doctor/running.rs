@@ -12,9 +12,9 @@ use tokio::time::timeout;
 
 use super::{Check, Purpose, Setup, catalogue, databases::Database};
 use crate::{
-    connect,
+    connect::{self, ANSWER_WITHIN},
     endpoints::{Endpoint, Endpoints, Part},
-    health::{self, ANSWER_WITHIN, Broker, Health, Parts, advertised, is_timeout},
+    health::{self, Broker, Health, Parts, advertised, is_timeout},
     topics,
 };
 

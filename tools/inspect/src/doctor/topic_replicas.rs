@@ -6,7 +6,7 @@ use tercet_connect::{Variables, kafka::KafkaSettings};
 
 use super::{Check, Level, Purpose};
 use crate::{
-    health::ANSWER_WITHIN,
+    connect::ANSWER_WITHIN,
     topics::{self, Cluster, Layout, MIN_INSYNC_REPLICAS},
 };
 

@@ -4,8 +4,7 @@ use std::time::Duration;
 
 use futures::future::select_ok;
 use rdkafka::metadata::Metadata;
-
-use super::connect;
+use tercet_client::probe::connect;
 
 const REMEDY: &str =
     "correct the broker's advertised.listeners, or use a listener for this network";

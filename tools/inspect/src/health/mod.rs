@@ -11,11 +11,11 @@ use tercet_client::{probe::io_error, service::PerService};
 pub use kafka::{Broker, Group};
 pub use tercet_client::probe::{bounded, connect};
 
-use crate::endpoints::{Endpoints, http_address};
+use crate::{
+    connect::ANSWER_WITHIN,
+    endpoints::{Endpoints, http_address},
+};
 
-/// For a connection, or a first answer. With TLS and a password that takes up to 16 round trips, of 200 ms from a
-/// distant laptop.
-pub(crate) const ANSWER_WITHIN: Duration = Duration::from_secs(4);
 /// The time that is left for a part to report its own timeout.
 const MARGIN: Duration = Duration::from_millis(100);
 

@@ -8,7 +8,7 @@ use tokio::time::{Instant, timeout_at};
 use uuid::Uuid;
 
 use super::database::Database;
-use crate::{endpoints::Endpoints, health::ANSWER_WITHIN};
+use crate::{connect::ANSWER_WITHIN, endpoints::Endpoints};
 
 /// Also returns whether the search was complete.
 pub(in super::super) async fn extra_charges(

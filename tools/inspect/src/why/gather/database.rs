@@ -9,7 +9,8 @@ use tokio::{sync::Mutex, time::timeout};
 
 use super::search;
 use crate::{
-    health::{ANSWER_WITHIN, database_error},
+    connect::ANSWER_WITHIN,
+    health::database_error,
     models::model,
     records, schema,
     why::{

@@ -8,9 +8,8 @@ use serde::Deserialize;
 use tercet_payment_model::Permission;
 
 use crate::{
-    connect,
+    connect::{self, ANSWER_WITHIN},
     endpoints::Endpoints,
-    health::ANSWER_WITHIN,
     why::id::{Id, Kind},
 };
 

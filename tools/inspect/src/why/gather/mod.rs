@@ -19,10 +19,7 @@ use super::{
     facts::{Facts, Ids, Missing, Rows},
     id::{self, Id},
 };
-use crate::{
-    endpoints::Endpoints,
-    health::{ANSWER_WITHIN, Parts},
-};
+use crate::{connect::ANSWER_WITHIN, endpoints::Endpoints, health::Parts};
 
 /// The order's tombstone, or its parcels and returns.
 type Beside = (Option<Tombstone>, Option<tercet_order_model::rows::Sold>);
