@@ -94,6 +94,15 @@ impl LogEntry {
     /// A detail longer than this is truncated: it may contain a participant's text.
     pub const DETAIL_CHARS_MAX: usize = 600;
 
+    /// What the timeline calls it.
+    pub fn name(&self) -> &'static str {
+        if self.is_left_out() {
+            STEP_LEFT_OUT
+        } else {
+            self.entry.as_str()
+        }
+    }
+
     /// Whether it records that the step's [condition](crate::Step::only_if) did not hold.
     pub fn is_left_out(&self) -> bool {
         self.entry == Entry::NothingToUndo && self.direction == Direction::Forward
@@ -112,12 +121,7 @@ impl LogEntry {
 /// In columns.
 impl fmt::Display for LogEntry {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let entry = if self.is_left_out() {
-            STEP_LEFT_OUT
-        } else {
-            self.entry.as_str()
-        };
-        write!(f, "{entry:<16} {:<14} {}", self.step, self.detail)
+        write!(f, "{:<16} {:<14} {}", self.name(), self.step, self.detail)
     }
 }
 

@@ -52,6 +52,7 @@ impl ErrorKind {
         use sqlx::Error as Database;
         use tercet_saga_postgres::Error as Engine;
 
+        // Unlike for the engine, a statement's timeout (57014) counts, because the caller may try again.
         let is_outage = |code: &str| {
             ["08", "25006", "53", "57"]
                 .iter()

@@ -46,11 +46,7 @@ impl<'a> From<&'a Note> for Line<'a> {
 impl<'a> From<&'a LogEntry> for Line<'a> {
     fn from(line: &'a LogEntry) -> Self {
         Self {
-            entry: if line.is_left_out() {
-                STEP_LEFT_OUT
-            } else {
-                line.entry.as_str()
-            },
+            entry: line.name(),
             step: &line.step,
             direction: line.direction,
             command_id: line.command_id.as_deref(),
