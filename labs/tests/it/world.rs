@@ -142,7 +142,7 @@ impl World {
             let list = reader.committed_offsets(list, TIMEOUT).ok()?;
             let partition = list.find_partition(&self.topic, 0)?;
             partition.error().ok()?;
-            let (_, end) = reader.fetch_waterreached(&self.topic, 0, TIMEOUT).ok()?;
+            let (_, end) = reader.fetch_watermarks(&self.topic, 0, TIMEOUT).ok()?;
             Some(end - partition.offset().to_raw()?.max(0))
         })
         .await
