@@ -158,6 +158,8 @@ impl ConsumerOptions {
             .set("topic.metadata.refresh.interval.ms", "5000")
             .set("fetch.wait.max.ms", fetch_wait.as_millis().to_string())
             .set("fetch.error.backoff.ms", "200")
+            // A fetch stays in memory until its last message is read. The broker still returns a larger record.
+            .set("fetch.max.bytes", "4194304")
             .set("queued.max.messages.kbytes", "16384")
             // A large backlog fills that queue. By default, the next fetch would then wait for a second.
             .set("fetch.queue.backoff.ms", "50")
@@ -179,6 +181,7 @@ mod tests {
         for (setting, value) in [
             ("enable.auto.commit", "false"),
             ("enable.auto.offset.store", "false"),
+            ("fetch.max.bytes", "4194304"),
             ("auto.offset.reset", "smallest"), // librdkafka's older name for earliest
             ("group.instance.id", "order-1"),
             ("session.timeout.ms", "8000"),

@@ -7,7 +7,8 @@ use std::{
 
 use super::offsets::TopicPartition;
 
-/// Each fetch begins with the next partition, so all have had their turn after a fetch for each. This is two fetches.
+/// Each fetch begins with the next partition, so all have had their turn after a fetch for each. This is eight fetches,
+/// to allow for compression.
 const TURN_BYTES: u64 = 32 << 20;
 
 /// The progress of one partition.
