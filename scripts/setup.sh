@@ -30,7 +30,7 @@
 #   setup.sh deny    cargo-deny, for `make deny`: conda-forge's build, or built by cargo, in Tercet's cache
 set -euo pipefail
 
-tools=$(dirname "$0")
+scripts=$(dirname "$0")
 home=~ # also where HOME is not set
 cache=${TERCET_CACHE:-${XDG_CACHE_HOME:-$home/.cache}/tercet}
 actionlint_version=v1.7.12
@@ -81,7 +81,7 @@ avoid_blank() {
     [[ $target != *' '* ]] || fail "$problem Set CARGO_TARGET_DIR to an absolute path without one."
     return
   fi
-  target=$(real_path "$tools/..")/target
+  target=$(real_path "$scripts/..")/target
   [[ $target == *' '* ]] || return 0
   folder=$(real_path "$cache")/target-$(cksum <<<"$target" | cut -d ' ' -f 1)
   [[ $folder != *' '* ]] || fail "$problem Set TERCET_CACHE to a folder without one."
@@ -167,7 +167,7 @@ stripe_tools() {
     echo "setup: building stripe-mock $stripe_mock_version, once"
     GOBIN="$cache/bin" go install "github.com/stripe/stripe-mock@$stripe_mock_version"
   fi
-  go build -C "$tools/gateway-sim/tests/stripe" -o "$cache/bin/stripe-client" .
+  go build -C "$scripts/../tools/gateway-sim/tests/stripe" -o "$cache/bin/stripe-client" .
 }
 
 # Unpacked and not installed: an installation would start their servers.
@@ -322,7 +322,7 @@ semver_tool() {
 python_tools() {
   need_python
   local example root file requirements=() program=$cache/bin/$1-python
-  example=$tools/../$2
+  example=$scripts/../$2
   root=$cache/python-$(cat "$example"/requirements*.txt | cksum | cut -d ' ' -f 1)
   if [ ! -f "$root/installed" ]; then
     echo "setup: installing the Python packages of $2, once"
@@ -342,7 +342,7 @@ python_tools() {
 storefront() {
   python_tools storefront examples/storefront
   local python=$cache/bin/storefront-python shop
-  shop=$tools/../examples/storefront
+  shop=$scripts/../examples/storefront
   if [ "$shop/tercet/client.py" -nt "$shop/openapi.json" ]; then return; fi
   # The generator formats its output with ruff.
   PATH=$("$python" -c 'import sys; print(sys.prefix)')/bin:$PATH openapi-python-client generate \

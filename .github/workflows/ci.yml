@@ -18,11 +18,26 @@ env:
   TERCET_INSTALL: "yes"
 
 jobs:
-  checks:
+  plan:
     runs-on: ubuntu-24.04
-    timeout-minutes: 360
-    env:
-      SCOPE: ${{ (github.event_name == 'pull_request' || (github.event_name == 'push' && github.ref_type == 'branch')) && 'sample' || 'all' }}
+    outputs:
+      jobs: ${{ steps.all.outputs.jobs || '["sample"]' }}
+    steps:
+      - uses: actions/checkout@v7
+        with:
+          persist-credentials: false
+      - id: all
+        if: github.event_name != 'pull_request' && !(github.event_name == 'push' && github.ref_type == 'branch')
+        run: echo "jobs=$(.ci/run --all list | jq -cRn '[inputs]')" >>"$GITHUB_OUTPUT"
+
+  checks:
+    needs: plan
+    runs-on: ubuntu-24.04
+    timeout-minutes: 90
+    strategy:
+      fail-fast: false
+      matrix:
+        job: ${{ fromJSON(needs.plan.outputs.jobs) }}
     steps:
       - uses: actions/checkout@v7
         with:
@@ -30,6 +45,8 @@ jobs:
           persist-credentials: false
       - name: Free disk space for the builds
         run: sudo rm -rf /usr/local/lib/android /usr/local/.ghcup /usr/share/dotnet
+      - name: Allow user namespaces, for chaos
+        run: sudo sysctl --write kernel.apparmor_restrict_unprivileged_userns=0
       - name: Install PgBouncer, which scripts/setup.sh can fetch only on Debian
         run: sudo apt-get update && sudo apt-get install --yes pgbouncer
       - uses: actions/setup-go@v7
@@ -39,22 +56,20 @@ jobs:
       - run: rustup toolchain install
       - uses: Swatinem/rust-cache@v2
         with:
-          key: ${{ env.SCOPE }}
           cache-on-failure: true
-          save-if: ${{ github.ref == 'refs/heads/main' }}
+          save-if: ${{ github.ref == 'refs/heads/main' && matrix.job == 'sample' }}
       - name: Cache the tools and the releases' API
         uses: actions/cache@v5
         with:
           path: ~/.cache/tercet
-          key: tools-${{ hashFiles('scripts/setup.sh') }}-${{ env.SCOPE }}-${{ hashFiles('Cargo.lock') }}
+          key: tools-${{ hashFiles('scripts/setup.sh') }}-${{ (matrix.job == 'sample' || matrix.job == 'api') && matrix.job }}-${{ hashFiles('Cargo.lock') }}
           restore-keys: tools-${{ hashFiles('scripts/setup.sh') }}-
-      - if: env.SCOPE == 'sample'
+      - if: matrix.job == 'sample'
         run: .ci/run
-        timeout-minutes: 90
         env:
           TERCET_BASE: ${{ github.event.pull_request.base.sha || github.event.before }}
-      - if: env.SCOPE == 'all'
-        run: make check-all
+      - if: matrix.job != 'sample'
+        run: make check-all JOBS=${{ matrix.job }}
         env:
           ADVISORIES: "1"
 

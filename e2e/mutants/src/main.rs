@@ -38,6 +38,7 @@ async fn run(filter: &str) -> anyhow::Result<bool> {
         [bug.file, bug.name, bug.folder()]
             .iter()
             .any(|it| it.contains(filter))
+            && tercet_suite::is_in_slice(bug.name)
     };
     let (started, mut tried, mut caught) = (Instant::now(), 0, 0);
     let checkout = Checkout::create().await?;

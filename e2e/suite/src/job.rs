@@ -36,10 +36,39 @@ pub(crate) struct Job {
 }
 
 impl Job {
-    /// Every test program. The large ones run longest and come first, so that the small ones fill the time beside them.
-    pub(crate) fn of_programs(capacity: Capacity) -> anyhow::Result<Vec<Self>> {
+    pub(crate) fn of_workspace(capacity: Capacity) -> anyhow::Result<Vec<Self>> {
+        Self::build(&["--workspace"], capacity)
+    }
+
+    /// The tests of the three services, of all our crates that they depend on, and the main end-to-end tests.
+    pub(crate) fn of_mission(capacity: Capacity) -> anyhow::Result<Vec<Self>> {
+        let tree = Command::new("cargo")
+            .args(["tree", "--edges=normal", "--prefix=none", "--color=never"])
+            .args(["order", "payment", "inventory"].map(|it| format!("--package=tercet-{it}")))
+            .stderr(Stdio::inherit())
+            .output()
+            .context("cannot run cargo")?;
+        ensure!(
+            tree.status.success(),
+            "the services' crates cannot be listed"
+        );
+        let tree = String::from_utf8(tree.stdout)?;
+        let names = tree.lines().filter_map(|line| line.split(' ').next());
+        let ours = names.filter(|name| name.starts_with("tercet-"));
+        let selection: Vec<_> = ours
+            .flat_map(|name| ["--package", name])
+            .chain(["--tests"])
+            .collect();
+        let mut jobs = Self::build(&["--workspace", "--test=mission"], capacity)?;
+        jobs.extend(Self::build(&selection, capacity)?);
+        Ok(jobs)
+    }
+
+    /// The large programs run longest and come first, so that the small ones fill the time beside them.
+    fn build(selection: &[&str], capacity: Capacity) -> anyhow::Result<Vec<Self>> {
         let cargo = Command::new("cargo")
-            .args(["test", "--workspace", "--no-run", "--quiet"])
+            .args(["test", "--no-run"])
+            .args(selection)
             .args(["--message-format", "json-render-diagnostics"])
             .stderr(Stdio::inherit())
             .output()
@@ -81,7 +110,7 @@ impl Job {
                 package: folder.strip_prefix(root).unwrap_or(folder).to_owned(),
                 modules: modules.strip_prefix(root).unwrap_or(modules).to_owned(),
             },
-            threads: if target == "e2e" {
+            threads: if folder.ends_with("e2e") {
                 E2E_THREADS_PER_SYSTEM * capacity.systems
             } else {
                 capacity.threads
@@ -159,6 +188,7 @@ impl Job {
             .current_dir(&self.folder)
             .env("RUST_TEST_THREADS", self.threads.to_string())
             .env(SYSTEMS_VARIABLE, self.systems.to_string())
+            .env_remove(tercet_suite::SLICE)
             .stdin(Stdio::null());
         command
     }

@@ -1,4 +1,4 @@
-//! The program that `make test` and `make test-all` run inside `testbed exec`.
+//! The program that `make test`, `make test-workspace` and `make test-all` run inside `testbed exec`.
 //!
 //! Most tests wait for a timer or a server. `cargo test` runs one program after the other, with one test for each core,
 //! and leaves the cores idle. cargo-nextest starts a process for each test, so tests could not share a system.
@@ -48,26 +48,31 @@ struct SlowTest<'a> {
 }
 
 fn main() -> anyhow::Result<ExitCode> {
-    let (has_first, has_later) = match std::env::args().nth(1).as_deref() {
-        None => (true, false),
-        Some("--all") => (true, true),
-        Some("--rest") => (false, true),
-        Some(_) => bail!("usage: testbed exec -- suite [--all | --rest]"),
+    let (capacity, scope) = (
+        Capacity::of_machine()?,
+        std::env::args().nth(1).unwrap_or_default(),
+    );
+    let mut programs = match &*scope {
+        "--mission" => Job::of_mission(capacity)?,
+        "" | "--others" | "--all" | "--rest" => Job::of_workspace(capacity)?,
+        _ => bail!("usage: testbed exec -- suite [--mission | --others | --all | --rest]"),
     };
+    if scope == "--others" {
+        let mission = Job::of_mission(capacity)?;
+        programs.retain(|program| mission.iter().all(|it| it.name != program.name));
+    }
     let began = Instant::now();
     let logs = std::env::current_exe()?.with_file_name("test-logs");
     fs::create_dir_all(&logs).with_context(|| format!("cannot create {}", logs.display()))?;
 
-    let capacity = Capacity::of_machine()?;
-    let mut programs = Job::of_programs(capacity)?;
     let mut total = Results::default();
     containers::skip_local_tests(&mut programs, &mut total);
-    if has_first {
-        let jobs = [Job::of_docs(capacity)].into_iter();
-        let jobs = jobs.chain(programs.iter().cloned());
+    if scope != "--rest" {
+        let docs = (scope != "--mission").then(|| Job::of_docs(capacity));
+        let jobs = docs.into_iter().chain(programs.iter().cloned());
         total.add(run(jobs.collect(), &logs, capacity)?);
     }
-    if has_later {
+    if scope == "--rest" || scope == "--all" {
         total.skipped.retain(|reason, _| !reason.ends_with(LATER));
         let tests = slow_tests(&programs)?;
         total.add(match Sample::of_environment()? {
@@ -83,7 +88,9 @@ fn slow_tests(programs: &[Job]) -> anyhow::Result<Vec<SlowTest<'_>>> {
     let mut tests = Vec::new();
     for program in programs {
         for (name, reason) in program.ignored()? {
-            if let Some(reason) = reason.strip_suffix(LATER) {
+            if let Some(reason) = reason.strip_suffix(LATER)
+                && tercet_suite::is_in_slice(&name)
+            {
                 let part = reason.strip_prefix("needs ").map(str::to_owned);
                 tests.push(SlowTest {
                     program,

@@ -139,3 +139,21 @@ fn minimum_versions_are_those_of_the_testbed() {
         );
     }
 }
+
+#[test]
+fn make_takes_options_with_common_names_only_from_its_command_line() {
+    for (target, name) in [
+        ("listings", "RULES"),
+        ("lab", "NAME"),
+        ("check-all", "JOBS"),
+    ] {
+        let mut make = Command::new("make");
+        make.current_dir(root()).env_remove("MAKEFLAGS");
+        make.args(["--dry-run", target]).env(name, "chosen");
+        let is_taken = |make: &mut Command| {
+            String::from_utf8_lossy(&make.output().unwrap().stdout).contains("chosen")
+        };
+        assert!(!is_taken(&mut make), "{name}");
+        assert!(is_taken(make.arg(format!("{name}=chosen"))), "{name}");
+    }
+}

@@ -20,7 +20,7 @@
 //!   further fault, it must reach its next step within three such rounds.
 //!
 //! In the safe setups, an undo leaves a tombstone at the third party even if no object exists yet, so that a late
-//! request creates nothing. With `--outside 2`, as in `make test`, `plain` has 66,371 states, `stored-refusals` 66,281
+//! request creates nothing. With `--outside 2`, as in `cargo test`, `plain` has 66,371 states, `stored-refusals` 66,281
 //! and `db-undo` 37,230. With three faults `plain` has 958,650, and the three take about 80 s of CPU time and 450 MB on
 //! a virtual machine with two cores.
 //!

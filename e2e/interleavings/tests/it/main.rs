@@ -1,4 +1,4 @@
-//! The bounds for `make test`. `make mutants ONLY=interleavings` shows with planted bugs that they can fail.
+//! The bounds for `cargo test`. `make mutants ONLY=interleavings` shows with planted bugs that they can fail.
 
 use std::{io, process::Command};
 

@@ -1,0 +1,18 @@
+//! The end-to-end tests of `make test`: every way in which an order ends, and a crash during a refund.
+#![allow(
+    clippy::unwrap_used,
+    clippy::expect_used,
+    clippy::panic,
+    clippy::indexing_slicing,
+    reason = "tests"
+)]
+#![allow(
+    dead_code,
+    unused_imports,
+    reason = "main.rs has the fixture's other users"
+)]
+
+mod endings;
+mod evidence;
+mod fixture;
+mod refund_crash;
