@@ -63,6 +63,7 @@ Examples:
         action: OperatorAction,
     },
     /// Show a job with the result of each item
+    #[command(alias = "get")]
     Show {
         /// The job's id
         job_id: Uuid,

@@ -31,6 +31,7 @@ pub enum Inbox {
     /// List the dead letters: messages that could not take effect, the newest first
     List(List),
     /// Show a whole dead letter, and what operators did about it
+    #[command(alias = "get")]
     Show {
         /// Its number in the list
         #[arg(value_name = "DEAD_LETTER")]

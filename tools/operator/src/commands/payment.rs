@@ -35,6 +35,7 @@ pub enum Payment {
         limit: Limit,
     },
     /// Show one payment: its money, a pending refund, and the card processor's errors and request ids
+    #[command(alias = "show")]
     Get {
         /// The payment's id
         payment_id: Uuid,

@@ -43,6 +43,7 @@ pub enum Product {
 #[derive(Debug, Subcommand)]
 pub enum One {
     /// Show a product, also a retired one
+    #[command(alias = "show")]
     Get {
         /// The stock keeping unit
         sku: String,

@@ -26,6 +26,7 @@ pub enum Saga {
     /// Count the live sagas by kind and version; a version that is not listed can be removed
     Versions,
     /// Show one saga with its data, steps and timeline
+    #[command(alias = "get")]
     Show {
         /// The saga's id, its subject's, or an order's reference
         #[arg(value_name = "SAGA_ID")]

@@ -28,6 +28,7 @@ pub enum Stock {
         limit: Limit,
     },
     /// Show the stock of one SKU
+    #[command(alias = "show")]
     Get {
         /// The stock keeping unit
         sku: String,

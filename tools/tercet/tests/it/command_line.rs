@@ -88,6 +88,14 @@ fn usage_line_of_every_command_lists_only_required_options() {
 }
 
 #[test]
+fn get_and_show_are_the_same_command_everywhere() {
+    for (words, command) in commands() {
+        let name = |verb| command.find_subcommand(verb).map(clap::Command::get_name);
+        assert_eq!(name("get"), name("show"), "tercet{words}");
+    }
+}
+
+#[test]
 fn bash_completes_every_command_and_option() {
     let file = tempfile::NamedTempFile::new().unwrap();
     std::fs::write(&file, tercet("completions bash", "json").stdout).unwrap();
