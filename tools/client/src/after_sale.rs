@@ -13,6 +13,7 @@ use tokio::time::{Instant, sleep};
 use crate::{
     call,
     failure::{Exit, Failure},
+    references,
     remote::Remote,
     view::{CancelView, WholeOrderView},
 };
@@ -187,7 +188,7 @@ impl LinkOptions {
             let amount = amount.map(|text| Money::parse(text, currency)).transpose();
             let amount = amount.map_err(|error| Failure::usage(format!("{word}: {error}")))?;
             replacements.push(message!(pb::PaidReplacement {
-                order_id: id.unwrap_or(word).to_owned(),
+                order_id: references::replacement_id(remote, order_id, id.unwrap_or(word)).await?,
                 amount_minor: amount.map(|it| it.minor)
             }));
         }

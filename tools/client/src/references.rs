@@ -1,4 +1,4 @@
-//! People know an order by its reference, the shop's own number. The services know it by its id.
+//! People know an order by its reference, the shop's own number, or else by its short name, the end of its id.
 
 use tercet_contracts::{current::order::v1 as pb, message};
 use uuid::Uuid;
@@ -12,7 +12,7 @@ use crate::{
 
 const CANDIDATES_MAX: i32 = 10;
 
-/// The id of the order that `text` names, by its id or by its reference.
+/// The id of the order that `text` names, by its id, its reference or its short name.
 pub async fn order_id(remote: &Remote, text: &str) -> Result<String, Failure> {
     match find(remote, text).await {
         Ok(Some(id)) => Ok(id),
@@ -26,7 +26,7 @@ pub async fn order_id(remote: &Remote, text: &str) -> Result<String, Failure> {
     }
 }
 
-/// For an argument that may also name something else: `text` as it is, unless it is the reference of an order.
+/// For an argument that may also name something else: `text` as it is, unless it names an order.
 pub async fn order_id_or_itself(remote: &Remote, text: &str) -> Result<String, Failure> {
     match find(remote, text).await {
         Ok(Some(id)) => Ok(id),
@@ -36,7 +36,43 @@ pub async fn order_id_or_itself(remote: &Remote, text: &str) -> Result<String, F
     }
 }
 
-/// A reference need not be unique: a second attempt and a replacement often share it.
+/// `text` as it is, unless it is the end of the id of exactly one replacement of the order `of`.
+pub async fn replacement_id(remote: &Remote, of: &str, text: &str) -> Result<String, Failure> {
+    if let Some(end) = id_end(text) {
+        let order = WholeOrderView::fetch(remote, of.to_owned()).await?;
+        let ids = order.replacement_order_ids.iter();
+        if let [id] = ids.filter(|id| id.ends_with(&end)).collect::<Vec<_>>()[..] {
+            return Ok(id.clone());
+        }
+    }
+    Ok(text.to_owned())
+}
+
+/// `82cf3622` for the short name `…82cf3622`.
+fn id_end(text: &str) -> Option<String> {
+    let end = text.trim_start_matches(['…', '.']);
+    (end.len() == 8 && end.bytes().all(|it| it.is_ascii_hexdigit())).then(|| end.to_lowercase())
+}
+
+async fn with_short_name(remote: &Remote, text: &str) -> Result<Vec<pb::Order>, Failure> {
+    let mut orders = Vec::new();
+    let Some(end) = id_end(text) else {
+        return Ok(orders);
+    };
+    let mut request = message!(pb::SearchOrdersRequest { query: end.clone() });
+    // The search also finds customers and parcels, whose orders may fill a page.
+    loop {
+        let page = call!(remote, order_report_service.search_orders, request.clone()).await?;
+        let found = page.orders.into_iter();
+        orders.extend(found.filter(|it| it.reference.is_empty() && it.order_id.ends_with(&end)));
+        request.page_token = page.next_page_token;
+        if request.page_token.is_empty() {
+            return Ok(orders);
+        }
+    }
+}
+
+/// A name need not be unique: a second attempt and a replacement often share a reference, and ids may end alike.
 async fn find(remote: &Remote, text: &str) -> Result<Option<String>, Failure> {
     // The services' own ids are of version 7. One order's reference must never redirect a command for another's id.
     let uuid = Uuid::try_parse(text).ok();
@@ -52,16 +88,23 @@ async fn find(remote: &Remote, text: &str) -> Result<Option<String>, Failure> {
         Err(failure) if uuid.is_some() || failure.has_reason("INVALID_REQUEST") => return Ok(None),
         Err(failure) => return Err(failure),
     };
+    // A reference such as `10004711` must also work with a role or an earlier release that has no search.
+    let no_search = ["PERMISSION_DENIED", "UNIMPLEMENTED", "INVALID_REQUEST"];
+    let by_short_name = match with_short_name(remote, text).await {
+        Err(failure) if no_search.iter().any(|it| failure.has_reason(it)) => Vec::new(),
+        found => found?,
+    };
     // A service of an earlier release ignores the filter.
     let orders = page
         .orders
         .into_iter()
-        .filter(|it| it.reference.ends_with(text));
+        .filter(|it| it.reference.ends_with(text))
+        .chain(by_short_name);
     let mut orders: Vec<_> = orders.map(WholeOrderView::from).collect();
     if orders.len() <= 1 {
         return Ok(orders.pop().map(|it| it.order_id));
     }
-    let what = format!("several orders have the reference {text:?}, so nothing was done");
+    let what = format!("several orders have the name {text:?}, so nothing was done");
     let mut failure = Failure::usage(what).advise("repeat the command with the id of one");
     let describe = |it: WholeOrderView| {
         let (total, placed) = (

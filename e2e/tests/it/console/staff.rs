@@ -143,9 +143,39 @@ fn commands_take_a_reference_and_name_several_candidates() {
             run(&fixture, &format!("order get {grace}")).await.1["order_id"],
             grace
         );
+        short_name_is_taken_unless_it_is_ambiguous(&fixture).await;
         fixture.all_ended(FINISHES_WITHIN).await;
         fixture.close().await;
     });
+}
+
+async fn short_name_is_taken_unless_it_is_ambiguous(fixture: &Fixture) {
+    let place = async |customer: &str, reference: &str| {
+        let mut request = request("pm_card_visa", LINES);
+        (request.customer_id, request.reference) = (customer.into(), reference.into());
+        let placed = fixture.check_out(request).await;
+        fixture.api.ended(&placed.order_id).await.order_id
+    };
+    let prints = async |line: String, code, id: &str| {
+        let (exit, output) = fixture.tercet(&line, &[("USER", "ann")]).await;
+        assert!(exit == code && output.contains(id), "{line}: {output}");
+    };
+    let id = place("ada", "").await;
+    let end = id.get(28..).unwrap();
+    // The search finds this customer's order too.
+    place(end, "").await;
+    for name in [end.to_uppercase(), format!("…{end}"), format!("...{end}")] {
+        for command in ["order get", "saga show", "why"] {
+            prints(format!("{command} {name} --json"), 0, &id).await;
+        }
+    }
+    let (_, new) = run(fixture, &format!("order replace {end} MUG-STONE=1")).await;
+    let new = new["order_id"].as_str().unwrap().get(28..).unwrap();
+    let exchange = format!("order return {end} MUG-STONE=1 --amount 0 --replacement {new}");
+    prints(exchange, 0, &id).await;
+
+    let other = place("bob", end).await;
+    prints(format!("order cancel {end}"), 2, &other).await;
 }
 
 #[test]
@@ -165,7 +195,9 @@ fn latency_leaves_out_an_order_that_waited_at_the_bank() {
         let page = super::http().get(&console.url).send().await.unwrap();
         let page = page.text().await.unwrap();
         assert!(
-            page.contains("36.80 EUR") && page.contains("1 confirmed order<"),
+            page.contains("36.80 EUR")
+                && page.contains("1 confirmed order<")
+                && page.matches(" confirmed").count() == 1,
             "{page}"
         );
 

@@ -33,7 +33,7 @@ pub const MODEL: Model = Model {
 /// - The ids of a payment and a reservation are chosen with their order. A `UUIDv7` begins with its time, so only the
 ///   orders within 10 s of it are read. A search for a payment is left to payment-service.
 /// - The id of an event that is [derived from its fact](crate::domain::EventId::of_fact) begins like its order's.
-/// - Of the orders with one reference, the newest comes first.
+/// - Of the orders with one reference, the newest comes first. The end of an id counts only if one order has it.
 /// - Trace ids are searched in the latest 100,000 sagas.
 /// - An idempotency key is found for any tenant, also without the prefix of the keys that `tercet order` makes. If
 ///   several tenants have it, the oldest counts. The index begins with the tenant. Without authentication there is
@@ -54,6 +54,10 @@ const FIND_ID: &str = "
      UNION ALL SELECT 'BULK_JOB', id::text, NULL, NULL, NULL, NULL FROM bulk_jobs WHERE id = $2
      UNION ALL SELECT 'DEAD_LETTER', id::text, NULL, NULL, NULL, NULL FROM dead_letters
                 WHERE $1 IN (id::text, message_id)
+     UNION ALL SELECT 'ORDER', id::text, 'order', id, NULL, id
+                 FROM (SELECT id, count(*) OVER () FROM orders WHERE details->>'reference' IS NULL
+                          AND right(id::text, 8) = substring(lower($1), '^[^[:alnum:]]{0,3}([0-9a-f]{8})$')) AS named
+                WHERE count = 1
      UNION ALL SELECT CASE WHEN reservation_id = $2 THEN 'ORDER' END, id::text,
                       CASE WHEN reservation_id = $2 THEN 'reservation' ELSE 'payment' END, id, NULL, id
                  FROM orders,

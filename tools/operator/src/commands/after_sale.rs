@@ -11,6 +11,7 @@ use tercet_client::{
     },
     call,
     failure::{Exit, Failure},
+    references,
     remote::{Remote, required, with_operator},
     screen::Screen,
     send,
@@ -111,7 +112,7 @@ tercet order get shows the ids. A new link replaces the return's former one.")]
 
 #[derive(Debug, Args)]
 pub struct Target {
-    /// The order's id or reference
+    /// The order's id, reference or short name
     #[arg(value_name = "ORDER_ID")]
     order_id: String,
     /// Why you do it, for the audit log
@@ -262,6 +263,8 @@ impl Return {
         let mut message = self
             .options
             .request(self.target.order_id.clone(), self.lines);
+        let replacement = &mut message.replacement_order_id;
+        *replacement = references::replacement_id(remote, &message.order_id, replacement).await?;
         message.amount_minor = self.amount.minor(remote, &self.target.order_id).await?;
         if self.dry_run {
             message.validate_only = true;

@@ -92,7 +92,7 @@ pub struct Place {
 
 #[derive(Debug, Args)]
 pub struct OrderId {
-    /// The order's id or reference
+    /// The order's id, reference or short name
     #[arg(value_name = "ORDER_ID")]
     order_id: String,
 }
@@ -107,7 +107,7 @@ pub struct List {
 
 #[derive(Debug, Args)]
 pub struct Cancel {
-    /// The order's id or reference
+    /// The order's id, reference or short name
     #[arg(value_name = "ORDER_ID")]
     order_id: String,
     /// Why an operator does it; with it or with an operator's credential, the cancellation is recorded as an operator's

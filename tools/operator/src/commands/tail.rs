@@ -19,7 +19,7 @@ const POLL_EVERY: Duration = Duration::from_millis(300);
 
 #[derive(Debug, Args)]
 pub struct Tail {
-    /// Only of the order with this id or reference
+    /// Only of the order with this id, reference or short name
     #[arg(long, value_name = "ORDER_ID")]
     order: Option<String>,
     /// Begin so far in the past, at most an hour

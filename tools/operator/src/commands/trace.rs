@@ -29,7 +29,8 @@ const TIMEOUT: Duration = Duration::from_secs(2);
 #[derive(Debug, Args)]
 #[command(after_help = "\
 ID is that of an order, of its saga or of a command. Any other that `tercet why` knows is looked up in the
-databases, with the same variables.
+databases, with the same variables. An order's id gives the trace of its latest saga. That of a cancel or a
+return links to the placing.
 
 Services export their spans if OTEL_EXPORTER_OTLP_ENDPOINT is set; the trace has its id in any case, and
 log lines have it as trace_id.
@@ -38,7 +39,7 @@ Examples:
   tercet trace 01a22e25-74f5-764f-9d7f-74b1eeaa7d93
   xdg-open $(tercet trace 01a22e25-74f5-764f-9d7f-74b1eeaa7d93)")]
 pub struct Trace {
-    /// The order's id or reference
+    /// The order's id, reference or short name
     #[arg(value_name = "ID")]
     id: String,
     /// Where Jaeger's web page is

@@ -22,7 +22,7 @@ pub enum Webhook {
     Resend {
         /// Its name in the list; with --from, the endpoint that gets the deliveries
         endpoint: String,
-        /// Only those of the order with this id or reference
+        /// Only those of the order with this id, reference or short name
         #[arg(long, value_name = "ORDER_ID")]
         order: Option<String>,
         #[command(flatten)]
