@@ -5,7 +5,7 @@ const { Operator, nameOf } = require("./operator");
 
 Operator.run(async (me, { inventoryPid }) => {
   await me.visit("/");
-  await me.inspect("picture-overview", "7 confirmed, 6 cancelled, 0 unfinished", "0 unfinished now");
+  await me.inspect("picture-overview", "6 confirmed orders", "7 succeeded, 6 failed, 0 unfinished", "0 unfinished now");
   await me.go("Playground");
   await me.inspect("playground", "inventory-service");
   await confirmed(me);

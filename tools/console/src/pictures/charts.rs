@@ -9,9 +9,10 @@ use super::percent;
 /// A name, a CSS class, and a minute's part of the column. The first is at the bottom.
 type Series = (&'static str, &'static str, fn(&Minute) -> f64);
 
+/// Not named like the states: an order that was cancelled later has succeeded here, and is missing from the sales.
 const ENDINGS: &[Series] = &[
-    ("confirmed", "good", |it| it.confirmed_count.into()),
-    ("cancelled", "bad", |it| it.cancelled_count.into()),
+    ("succeeded", "good", |it| it.confirmed_count.into()),
+    ("failed", "bad", |it| it.cancelled_count.into()),
     ("unfinished", "warn", |it| it.unfinished_count.into()),
 ];
 const LATENCY: &[Series] = &[
@@ -40,13 +41,9 @@ pub(crate) fn of(minutes: &[Minute]) -> Vec<Value> {
     );
     let backlog = minutes.last().map_or(0, |it| it.backlog_count);
     vec![
-        chart(
-            "Orders by ending",
-            &endings.join(", "),
-            minutes,
-            ENDINGS,
-            |it| it.to_string(),
-        ),
+        chart("Checkouts", &endings.join(", "), minutes, ENDINGS, |it| {
+            it.to_string()
+        }),
         chart("Latency", &latency, minutes, LATENCY, seconds),
         chart(
             "Backlog",
@@ -117,7 +114,7 @@ mod tests {
             })
         };
         let chart = &of(&[minute(3, 1), minute(0, 0), minute(2, 0)])[0];
-        assert_eq!(chart["summary"], "5 confirmed, 1 cancelled, 0 unfinished");
+        assert_eq!(chart["summary"], "5 succeeded, 1 failed, 0 unfinished");
         assert_eq!(chart["ticks"], json!(["4", "2", "0"]));
         assert_eq!(
             [1.0, 7.0, 130.0].map(|it| axis_top(it).to_string()),
