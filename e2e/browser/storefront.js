@@ -75,6 +75,7 @@ Operator.run(async (stranger, scene, open) => {
   await stranger.inspect("storefront-basket", "Pay €24.90");
   await passed.inspect("storefront-order", "2 × PASSED", "Total\n€24.90");
   await passed.press("Back to the shop");
-  await passed.waitsFor("Pay €4.90");
+  await passed.waitsFor("Choose a product first");
+  assert.doesNotMatch(await passed.page.locator("#basket").innerText(), /Pay|Shipping|Total/);
   await abandoned.waitsFor("Your order is cancelled");
 });

@@ -56,6 +56,8 @@ function showBill(list, lines, totalMinor, currency) {
 }
 
 function showBasket() {
+  $("empty").hidden = chosen().length > 0;
+  $("bill").hidden = $("pay").hidden = !chosen().length;
   showBill($("bill"), chosen(), total(), offer.currency);
   $("pay").textContent = `Pay ${money(total(), offer.currency)}`;
   card?.setAmount(total());
@@ -155,7 +157,7 @@ async function authenticate(path) {
 $("basket").onsubmit = async (event) => {
   event.preventDefault();
   report({ message: "" });
-  if (!chosen().length) return report({ message: "Choose a product first." });
+  if (!chosen().length) return;
   try {
     const counts = Object.fromEntries(chosen().map((it) => [it.sku, it.quantity]));
     const checkout = { after: basket.after, quantities: counts, total_minor: total() };
