@@ -1,6 +1,6 @@
 //! The README's order, and docs/getting-started.md, "With Docker" and "Your own products": each command runs as written and prints the output shown below it.
 
-use std::fs;
+use std::{collections::BTreeSet, fs};
 
 use serde_json::Value;
 use tercet_operator::service::Service;
@@ -10,6 +10,7 @@ use crate::{
     fixture::{self, SOON},
     layers::root,
     readme::answers_as_it_shows,
+    trace_shape::jaeger,
 };
 
 const GETTING_STARTED: &str = "docs/getting-started.md";
@@ -42,6 +43,16 @@ fn section(page: &str, heading: &str) -> String {
 }
 
 #[test]
+fn every_order_of_the_pages_has_its_own_key() {
+    let pages = ["README.md", GETTING_STARTED, "docs/operate/access.md"];
+    let pages = pages.map(|it| fs::read_to_string(root().join(it)).unwrap());
+    let (text, mut keys) = (pages.concat().to_lowercase(), BTreeSet::new());
+    for rest in text.split("idempotency-key: ").skip(1) {
+        assert!(keys.insert(rest.split(['\'', '"']).next()), "{rest:.30}");
+    }
+}
+
+#[test]
 #[ignore = "needs the system in Docker: make compose-e2e"]
 fn readme_commands_print_the_shown_output() {
     answers_as_it_shows(&section(GETTING_STARTED, "With Docker\n"));
@@ -54,21 +65,20 @@ fn order_of_the_readme_has_a_trace_with_all_services() {
     let section = section("README.md", "One order, and its trace\n");
     answers_as_it_shows(&section);
     let page = section.split(' ').find(|word| word.contains("/search?"));
-    let page = page.unwrap().trim_end_matches('.');
+    let (jaeger, _) = page.unwrap().split_once("/search?").unwrap();
     let json = async |url: &str| reqwest::get(url).await.ok()?.json::<Value>().await.ok();
     fixture::run(async {
         let orders = json("http://localhost:8081/v1/orders?customerId=ada")
             .await
             .unwrap();
-        let id = &orders["orders"][0]["orderId"];
-        assert!(id.is_string(), "{orders}");
-        let query = page.replace(
-            "/search?",
-            &format!(r#"/api/traces?tags={{"tercet.order.id":{id}}}&"#),
-        );
+        let id = orders["orders"][0]["orderId"].as_str().unwrap();
+        let names_order = |span: &jaeger::Span| span.attributes.values().any(|it| it == id);
         eventually("the trace has all services", SOON, async || {
-            let processes = json(&query).await?["data"][0]["processes"].to_string();
-            let has = |service: &Service| processes.contains(service.facts().program);
+            let place = "tercet.order.v1.OrderService/PlaceOrder";
+            let traces = jaeger::with_span(jaeger, "order-service", place).await;
+            let spans = traces.iter().find(|it| it.iter().any(names_order))?;
+            let has =
+                |service: &Service| spans.iter().any(|it| it.service == service.facts().program);
             Service::ALL.iter().all(has).then_some(())
         })
         .await;
