@@ -1,6 +1,6 @@
 //! `tercet load` measures what it claims to measure.
 
-use std::time::Duration;
+use std::{fs, os::unix::fs::PermissionsExt as _, time::Duration};
 
 use serde_json::Value;
 use tercet_harness::broker::EmbeddedBroker;
@@ -17,7 +17,7 @@ const HANGS_AFTER: Duration = Duration::from_mins(3);
 #[ignore = "slow: make test-all"]
 fn load_reports_its_cost_and_audits() {
     fixture::run(async {
-        let _place = fixture::reserve_system().await;
+        let _permit = fixture::reserve_system().await;
         let output = load(
             &kafka::brokers(),
             &[
@@ -92,7 +92,7 @@ fn independent_arrivals_are_all_counted() {
 
 /// Of a run that must succeed, with an audit.
 async fn audited_report(arguments: &str) -> Value {
-    let _place = fixture::reserve_system().await;
+    let _permit = fixture::reserve_system().await;
     let output = load(&kafka::brokers(), &arguments.split(' ').collect::<Vec<_>>()).await;
     let printed = String::from_utf8_lossy(&output.stderr);
     assert!(
@@ -140,7 +140,7 @@ fn latency_measures_the_cost_of_an_order() {
 #[ignore = "slow: make test-all"]
 fn aged_tables_are_measured_after_a_checkpoint() {
     fixture::run(async {
-        let _place = fixture::reserve_system().await;
+        let _permit = fixture::reserve_system().await;
         let arguments = "--scenario aged --orders 5 --rate 10 --seconds 8";
         let output = load(&kafka::brokers(), &arguments.split(' ').collect::<Vec<_>>()).await;
         assert!(output.status.success(), "{output:?}");
@@ -150,6 +150,41 @@ fn aged_tables_are_measured_after_a_checkpoint() {
         assert!(aged["cost"]["wal_bytes"].as_f64() > Some(1_000.0), "{aged}");
         // The server is not its own.
         assert!(aged["compressed"].is_null());
+    });
+}
+
+/// On private servers, because only those are counted.
+#[test]
+#[ignore = "slow: make test-all"]
+fn slower_base_is_seen_in_every_round_and_both_sides_are_counted() {
+    fixture::run(async {
+        let _permit = fixture::reserve_system().await;
+        let base = tempfile::tempdir().unwrap();
+        let services = Service::ALL.map(|it| it.facts().program);
+        for name in services.into_iter().chain(["gateway-sim"]) {
+            let (program, path) = (fixture::program(name), base.path().join(name));
+            let program = program.display();
+            let script = format!("#!/bin/sh\nGATEWAY_SLOW_MS=2000 exec '{program}' \"$@\"\n");
+            fs::write(&path, script).unwrap();
+            fs::set_permissions(path, fs::Permissions::from_mode(0o755)).unwrap();
+        }
+        let arguments = "load --json --scenario base --rounds 2 --orders 3 --rate 5 --seconds 8 --card-delay-ms 1 --base";
+        let mut command = Command::new(fixture::program("tercet"));
+        command.args(arguments.split(' ')).arg(base.path());
+        let output = timeout(HANGS_AFTER * 3, command.kill_on_drop(true).output()).await;
+        let output = output.expect("it hangs").unwrap();
+        assert!(output.status.success(), "{output:?}");
+        let report: Value = serde_json::from_slice(&output.stdout).unwrap();
+        let spread = |name: &str| {
+            let figure = format!("{name} of one order alone, beside the base");
+            let mut rows = report["targets"].as_array().unwrap().iter();
+            let row = rows.find(|it| it["figure"] == figure).expect(name);
+            [0, 1].map(|end| row["spread"][end].as_f64().unwrap())
+        };
+        assert!(spread("p50")[1] < 1.0, "{report:#}");
+        for count in ["statements", "commits", "WAL bytes", "Kafka requests"] {
+            assert!(spread(count)[0] > 0.0, "{report:#}");
+        }
     });
 }
 
@@ -164,6 +199,7 @@ fn bad_options_are_named_before_anything_starts() {
             ("--waiting 5", "--scenario"),
             ("--scenario flood", "overload-10"),
             ("--scenario latency --base /nowhere", "--base: /nowhere/"),
+            ("--scenario base", "--base"),
             ("--scenario all", "cannot use --kafka-brokers"),
         ] {
             let output = load(&kafka::brokers(), &arguments.split(' ').collect::<Vec<_>>()).await;

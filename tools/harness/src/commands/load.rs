@@ -70,9 +70,17 @@ pub struct Load {
     /// Number of open challenges in the checkout
     #[arg(long, value_name = "N", default_value_t = 5_000, value_parser = value_parser!(u32).range(1..=50_000), requires = "scenario")]
     challenges: u32,
-    /// Also measure the service programs and gateway-sim in this folder
-    #[arg(long, value_name = "FOLDER", requires = "scenario")]
+    /// Compare with the service programs and gateway-sim in this folder, which run at the same time
+    #[arg(
+        long,
+        value_name = "FOLDER",
+        requires = "scenario",
+        required_if_eq("scenario", "base")
+    )]
     base: Option<PathBuf>,
+    /// Rounds beside --base; the sides swap servers after each, so use an even number
+    #[arg(long, value_name = "N", default_value_t = 4, value_parser = value_parser!(u32).range(2..=100), requires = "base")]
+    rounds: u32,
     /// Write bench.json and the plot bench.svg into this folder
     #[arg(long, value_name = "FOLDER", requires = "scenario")]
     results: Option<PathBuf>,
@@ -175,6 +183,7 @@ impl Load {
             waiting: count(self.waiting),
             challenges: count(self.challenges),
             base: self.base.clone(),
+            rounds: self.rounds,
             more,
             results: self.results.clone(),
         };

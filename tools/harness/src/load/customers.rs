@@ -21,6 +21,7 @@ use tercet_grpc_status::{Code, code_name, decode};
 use super::{
     Round,
     finished_orders::{Finished, FinishedOrders},
+    round::Lockstep,
 };
 use crate::{
     challenge,
@@ -126,9 +127,12 @@ impl Shop {
     pub(super) async fn serve(
         &self,
         round: Round,
+        lockstep: &Lockstep,
         progress: &Progress,
     ) -> anyhow::Result<Vec<Duration>> {
-        let orders = (0..round.orders).map(|number| self.order(number));
+        let orders = lockstep
+            .numbers(round.orders)
+            .map(|number| self.order(number));
         let mut finished = stream::iter(orders).buffer_unordered(round.concurrency);
         let mut latencies = Vec::with_capacity(round.orders);
         while let Some(latency) = finished.next().await {

@@ -17,7 +17,7 @@ use super::{
     database::Counters,
     peer,
     report::Cost,
-    round::{Round, rate},
+    round::{Lockstep, Round, rate},
     sql_baseline,
     summary::Summary,
     traffic,
@@ -130,7 +130,7 @@ pub(super) async fn warm_up(
         ..round
     };
     let progress = screen.progress_of("warm-up", warm_up.orders);
-    shop.serve(warm_up, &progress).await?;
+    shop.serve(warm_up, &Lockstep::of(1), &progress).await?;
     system::all_published(&system.stack).await?;
     progress.done("not measured");
     Ok(())
@@ -152,25 +152,39 @@ pub(super) async fn measure_warm(
     round: Round,
     screen: &Screen,
 ) -> anyhow::Result<Report> {
+    measure_in(&Lockstep::of(1), system, shop, round, screen).await
+}
+
+pub(super) async fn measure_in(
+    lockstep: &Lockstep,
+    system: &System,
+    shop: &Shop,
+    round: Round,
+    screen: &Screen,
+) -> anyhow::Result<Report> {
+    lockstep.wait().await;
     shop.take_delays();
     let progress = screen.progress_of("load", round.orders);
     let (counted, before) = (Counters::read(system).await?, Snapshot::take(system));
+    // A snapshot blocks this thread, so none is taken while another system is timed.
+    lockstep.wait().await;
     let started = Instant::now();
-    let latencies = shop.serve(round, &progress).await?;
-    let seconds = started.elapsed().as_secs_f64();
+    let latencies = shop.serve(round, lockstep, &progress).await?;
+    let (orders, seconds) = (latencies.len(), started.elapsed().as_secs_f64());
+    lockstep.wait().await;
     let after = Snapshot::take(system);
-    let database = Counters::read(system).await?.since(&counted, round.orders);
-    progress.done(&format!("{} orders confirmed", round.orders));
+    let database = Counters::read(system).await?.since(&counted, orders);
+    progress.done(&format!("{orders} orders confirmed"));
 
     let cost = |(process, used): (&str, Option<Duration>)| Cost {
         process: process.to_owned(),
-        cpu_ms: used.map(|used| 1_000.0 / rate(round.orders, used.as_secs_f64())),
+        cpu_ms: used.map(|used| 1_000.0 / rate(orders, used.as_secs_f64())),
     };
     Ok(Report {
-        orders: round.orders,
+        orders,
         concurrency: round.concurrency,
         seconds,
-        orders_per_second: rate(round.orders, seconds),
+        orders_per_second: rate(orders, seconds),
         place_to_confirmed_ms: Percentiles::of(latencies),
         written_to_read_ms: Percentiles::of(shop.take_delays()),
         processes: after.cpu_since(&before).map(cost).collect(),

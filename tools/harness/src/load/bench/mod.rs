@@ -2,10 +2,12 @@
 //! them with the project's targets, and `plot` draws them.
 
 mod aged;
+mod base;
 mod capacity;
 mod checkout;
 mod cost;
 mod disturbances;
+mod kafka_requests;
 mod plot;
 mod results;
 mod scenarios;
@@ -35,11 +37,13 @@ use super::{Comparisons, Setup};
 pub(crate) enum Scenario {
     /// Every scenario
     All,
-    /// 32 and 128 customers, beside the SQL baseline, --peer and --base; then --old-orders and --backlog
+    /// These services and those of --base at the same time; with --base, customers and latency include it
+    Base,
+    /// 32 and 128 customers, beside the SQL baseline and --peer; then --old-orders and --backlog
     Customers,
     /// Holds and JSON beside direct orders over gRPC; 100 orders per second beside open challenges
     Checkout,
-    /// The cost of an order at 25 per second, the latency at 100 and alone, beside --base and --peer
+    /// The cost of an order at 25 per second, the latency at 100 and alone, beside --peer
     Latency,
     /// Kafka is killed and restarted, at 50 orders per second
     KafkaOutage,
@@ -90,12 +94,19 @@ pub(crate) struct Bench {
     pub(crate) challenges: usize,
     /// The folder with the programs of another commit.
     pub(crate) base: Option<PathBuf>,
+    /// Of the comparison with the base.
+    pub(crate) rounds: u32,
     pub(crate) more: Comparisons,
     /// The folder for the JSON and the plot.
     pub(crate) results: Option<PathBuf>,
 }
 
 impl Bench {
+    /// A part of the duration, in whole seconds.
+    fn fraction(&self, divisor: u64) -> Duration {
+        Duration::from_secs(self.duration.as_secs().div_ceil(divisor))
+    }
+
     /// Whether the scenario runs. The capacity is searched for if another scenario needs it.
     pub(crate) fn has(&self, scenario: Scenario) -> bool {
         let is_named = |it| self.scenarios.contains(&it) || self.scenarios.contains(&Scenario::All);
@@ -107,6 +118,10 @@ impl Bench {
         ];
         match scenario {
             Scenario::All => false,
+            Scenario::Base => {
+                let including = [Scenario::Base, Scenario::Customers, Scenario::Latency];
+                self.base.is_some() && including.into_iter().any(is_named)
+            }
             Scenario::Capacity => {
                 self.capacity.is_none() && needs_capacity.into_iter().any(is_named)
             }

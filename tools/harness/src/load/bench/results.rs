@@ -28,12 +28,16 @@ pub(super) struct Results {
     pub(super) peer_alone: Option<Peer>,
     /// Orders per second, by the number of customers.
     pub(super) beside_base: BTreeMap<usize, Sides<f64>>,
+    /// All figures of those rounds.
+    pub(super) customer_rounds: BTreeMap<usize, Sides<Report>>,
+    /// Whether PostgreSQL's counts in the rounds beside the base are those of both sides.
+    pub(super) shares_postgres: bool,
     pub(super) flows: Option<Flows>,
     pub(super) challenges: Option<Challenges>,
     pub(super) latency_rounds: Sides<Latency>,
     /// The base's last round.
     pub(super) base_latency: Option<Latency>,
-    /// Our last round.
+    /// With the machine to itself.
     pub(super) latency: Option<Latency>,
     pub(super) kafka_outage: Option<Disturbance>,
     pub(super) payment_outage: Option<Disturbance>,
@@ -50,6 +54,8 @@ pub(super) struct Results {
 pub(super) struct Latency {
     pub(super) cost: Cost,
     pub(super) alone: Report,
+    /// For each order of `alone`. They are counted only beside a base.
+    pub(super) kafka_requests: Option<f64>,
     pub(super) steady: Summary,
 }
 
@@ -58,6 +64,13 @@ pub(super) struct Latency {
 pub(super) struct Sides<T> {
     pub(super) ours: Vec<T>,
     pub(super) base: Vec<T>,
+}
+
+impl<T> Sides<T> {
+    pub(super) fn push(&mut self, ours: T, base: T) {
+        self.ours.push(ours);
+        self.base.push(base);
+    }
 }
 
 impl<T> Default for Sides<T> {
@@ -107,9 +120,8 @@ impl Results {
     pub(super) fn highest_rate(&self) -> f64 {
         let customers = self.customers.values();
         let customers = customers.map(|it| it.report.orders_per_second);
-        let rounds = self.beside_base.values().flat_map(|it| &it.ours).copied();
         let loads = self.loads().map(|it| it.confirmed_per_second);
-        loads.chain(customers).chain(rounds).fold(0.0, f64::max)
+        loads.chain(customers).fold(0.0, f64::max)
     }
 
     /// Of every process in every scenario with independent arrivals, and in the drain.

@@ -1,6 +1,6 @@
 //! Runs the scenarios. One that fails is recorded, and the next one runs.
 
-use std::{path::Path, sync::Arc, time::Duration};
+use std::sync::Arc;
 
 use anyhow::{Context as _, anyhow};
 use clap::ValueEnum as _;
@@ -13,12 +13,13 @@ use tercet_client::{
 use super::{
     Bench, Scenario,
     aged::Aged,
+    base::Comparison,
     capacity::{self, Length},
     checkout,
     cost::{Cost, STRIPE_RATE},
     disturbances::{self, Away},
-    results::{Disturbance, Failed, Latency, Results, Sides},
-    sizes::{FEW_CUSTOMERS, MANY_CUSTOMERS, ORDERS_ALONE_MAX},
+    results::{Disturbance, Failed, Latency, Results},
+    sizes::{FEW_CUSTOMERS, MANY_CUSTOMERS, ORDERS_ALONE_MAX, STEADY_RATE},
 };
 use crate::{
     load::{
@@ -32,11 +33,6 @@ use crate::{
     system::System,
 };
 
-/// Whether a round is the base's. In this order, a machine that gets slower or faster favours neither side.
-const BASE_ROUNDS: [bool; 8] = [true, false, false, true, false, true, true, false];
-/// So many of them for the latency, whose rounds are longer.
-const LATENCY_ROUNDS: usize = 4;
-const STEADY_RATE: u32 = 100;
 const OUTAGE_RATE: u32 = 50;
 
 pub(super) struct Runner<'a> {
@@ -111,12 +107,10 @@ impl<'a> Runner<'a> {
         let screen = self.screen;
         match scenario {
             Scenario::All => {}
-            Scenario::Customers => {
-                self.customers().await?;
-                self.beside_base().await?;
-            }
+            Scenario::Base => self.beside_base().await?,
+            Scenario::Customers => self.customers().await?,
             Scenario::Checkout => self.checkout().await?,
-            Scenario::Latency => self.latencies().await?,
+            Scenario::Latency => self.latency().await?,
             Scenario::Aged => self.aged().await?,
             Scenario::Capacity => self.capacity().await?,
             Scenario::KafkaOutage => {
@@ -155,7 +149,7 @@ impl<'a> Runner<'a> {
             ..
         } = *self;
         for concurrency in [FEW_CUSTOMERS, MANY_CUSTOMERS] {
-            self.renew(Programs::find()?).await?;
+            self.renew().await?;
             let round = Round {
                 orders: bench.orders,
                 concurrency,
@@ -173,7 +167,7 @@ impl<'a> Runner<'a> {
             self.results.customers.insert(concurrency, it);
         }
         if bench.more.old_orders.or(bench.more.backlog).is_some() {
-            self.renew(Programs::find()?).await?;
+            self.renew().await?;
             let round = Round::of(bench.orders, MANY_CUSTOMERS);
             let more = Comparisons {
                 peer: None,
@@ -187,34 +181,27 @@ impl<'a> Runner<'a> {
     }
 
     async fn beside_base(&mut self) -> Result<(), Failure> {
-        let (bench, screen) = (self.bench, self.screen);
-        let Some(folder) = &bench.base else {
-            return Ok(());
+        let (setup, bench, screen) = (self.setup, self.bench, self.screen);
+        let folder = bench.base.as_ref().context("--base is missing")?;
+        let comparison = Comparison {
+            folder,
+            setup,
+            bench,
+            screen,
         };
-        for is_base in BASE_ROUNDS {
-            let shop = self.warm_shop(programs(folder, is_base)?).await?;
-            let shop = shop.with_flow(&self.system.stack, Flow::Unwatched)?;
-            for customers in [FEW_CUSTOMERS, MANY_CUSTOMERS] {
-                let round = Round::of(bench.orders, customers);
-                let measured = run::measure_warm(self.system, &shop, round, screen).await?;
-                let Sides { ours, base } = self.results.beside_base.entry(customers).or_default();
-                if is_base { base } else { ours }.push(measured.orders_per_second);
-            }
-            // The audit needs this commit's schema.
-            if !is_base {
-                run::audit(self.system, screen).await?;
-            }
-        }
-        Ok(())
+        self.is_unused = false;
+        let compare =
+            async |second: &mut System| comparison.run(self.system, second, self.results).await;
+        Box::pin(setup.run(screen, compare)).await
     }
 
     /// It has a stack of its own, so that its orders do not slow the later scenarios down.
     async fn checkout(&mut self) -> Result<(), Failure> {
         let (bench, screen) = (self.bench, self.screen);
-        self.renew(Programs::find()?).await?;
+        self.renew().await?;
         let shop = Arc::new(self.setup.open_shop(self.system, screen).await?);
         self.results.flows = Some(checkout::flows(self.system, &shop, bench.orders, screen).await?);
-        let (rate, duration) = (bench.rate.unwrap_or(STEADY_RATE), self.fraction(3));
+        let (rate, duration) = (bench.rate.unwrap_or(STEADY_RATE), bench.fraction(3));
         let measured =
             checkout::challenges(self.system, &shop, bench.challenges, rate, duration, screen);
         self.results.challenges = Some(measured.await?);
@@ -234,57 +221,26 @@ impl<'a> Runner<'a> {
         peer
     }
 
-    /// Beside a base, each round has a stack of its own.
-    async fn latencies(&mut self) -> Result<(), Failure> {
+    async fn latency(&mut self) -> anyhow::Result<()> {
         let alone = Round::of(self.bench.orders.min(ORDERS_ALONE_MAX), 1);
-        if let Some(folder) = &self.bench.base {
-            for is_base in BASE_ROUNDS.into_iter().take(LATENCY_ROUNDS) {
-                let measured = async {
-                    let shop = self.warm_shop(programs(folder, is_base)?).await?;
-                    self.latency(&shop, alone, is_base).await
-                };
-                let measured = measured.await;
-                if is_base {
-                    let measured = measured.context("the base cannot be measured");
-                    self.record(Some(Scenario::Latency), measured);
-                } else {
-                    measured?;
-                    run::audit(self.system, self.screen).await?;
-                }
-            }
-        } else {
-            let shop = self.shared_shop().await?;
-            self.latency(&shop, alone, false).await?;
-        }
-        self.results.peer_alone = self.peer(Scenario::Latency, alone).await;
-        Ok(())
-    }
-
-    async fn latency(
-        &mut self,
-        shop: &Arc<Shop>,
-        alone: Round,
-        is_base: bool,
-    ) -> anyhow::Result<()> {
+        let (bench, shop) = (self.bench, &self.shared_shop().await?);
         let (rate, screen) = (self.bench.rate.unwrap_or(STEADY_RATE), self.screen);
         // The steady load comes first: it also warms up the code for small batches.
-        let steady = traffic::offer(self.system, shop, rate, self.fraction(6), screen).await?;
+        let steady = traffic::offer(self.system, shop, rate, bench.fraction(6), screen).await?;
         steady.ensure_finished()?;
         let low_rate = rate.min(STRIPE_RATE);
         let latency = Latency {
             steady,
+            kafka_requests: None,
             alone: run::measure_warm(self.system, shop, alone, screen).await?,
-            cost: Cost::measure(self.system, shop, low_rate, self.fraction(4), screen).await?,
+            cost: Cost::measure(self.system, shop, low_rate, bench.fraction(4), screen).await?,
         };
-        let results = &mut *self.results;
-        let Sides { ours, base } = &mut results.latency_rounds;
-        let (title, rounds, last) = if is_base {
-            ("latency of the base", base, &mut results.base_latency)
-        } else {
-            ("latency", ours, &mut results.latency)
-        };
-        show(screen, title, |style| latency.draw(style));
-        rounds.push(last.insert(latency).clone());
+        show(screen, "latency", |style| latency.draw(style));
+        if bench.base.is_none() {
+            self.results.latency_rounds.ours.push(latency.clone());
+        }
+        self.results.latency = Some(latency);
+        self.results.peer_alone = self.peer(Scenario::Latency, alone).await;
         Ok(())
     }
 
@@ -293,9 +249,9 @@ impl<'a> Runner<'a> {
         if self.shop.take().is_some() {
             run::audit(self.system, self.screen).await?;
         }
-        let shop = self.warm_shop(Programs::find()?).await?;
+        let shop = self.warm_shop().await?;
         let rate = self.bench.rate.unwrap_or(STRIPE_RATE);
-        let (orders, duration) = (self.bench.orders, self.fraction(4));
+        let (orders, duration) = (self.bench.orders, self.bench.fraction(4));
         let measured = Aged::measure(self.system, &shop, orders, rate, duration, self.screen);
         let it = self.results.aged.insert(measured.await?);
         show(self.screen, "aged tables", |style| it.draw(style));
@@ -310,7 +266,7 @@ impl<'a> Runner<'a> {
 
     async fn capacity(&mut self) -> anyhow::Result<()> {
         let shop = self.shared_shop().await?;
-        let (short, long) = (self.fraction(15), self.fraction(4));
+        let (short, long) = (self.bench.fraction(15), self.bench.fraction(4));
         let Self {
             system,
             results,
@@ -343,22 +299,17 @@ impl<'a> Runner<'a> {
         disturbances::overload(self.system, &shop, capacity, factor, duration, screen).await
     }
 
-    /// A part of the duration, in whole seconds.
-    fn fraction(&self, divisor: u64) -> Duration {
-        Duration::from_secs(self.bench.duration.as_secs().div_ceil(divisor))
-    }
-
     async fn shared_shop(&mut self) -> anyhow::Result<Arc<Shop>> {
         let shop = match self.shop.take() {
             Some(shop) => shop,
-            None => self.warm_shop(Programs::find()?).await?,
+            None => self.warm_shop().await?,
         };
         traffic::wait_until_idle(self.system).await?;
         Ok(Arc::clone(self.shop.insert(shop)))
     }
 
-    async fn warm_shop(&mut self, programs: Programs) -> anyhow::Result<Arc<Shop>> {
-        self.renew(programs).await?;
+    async fn warm_shop(&mut self) -> anyhow::Result<Arc<Shop>> {
+        self.renew().await?;
         let shop = self.setup.open_shop(self.system, self.screen).await?;
         let round = Round::of(self.bench.orders, WARM_UP_CUSTOMERS);
         let unwatched = shop.with_flow(&self.system.stack, Flow::Unwatched)?;
@@ -367,22 +318,14 @@ impl<'a> Runner<'a> {
     }
 
     /// Provides a stack without orders.
-    async fn renew(&mut self, programs: Programs) -> anyhow::Result<()> {
-        if std::mem::take(&mut self.is_unused) && matches!(programs, Programs::Tercet(_)) {
+    async fn renew(&mut self) -> anyhow::Result<()> {
+        if std::mem::take(&mut self.is_unused) {
             return Ok(());
         }
         let progress = self.screen.progress("new databases and services");
-        self.system.renew(programs).await?;
+        self.system.renew(Programs::find()?).await?;
         progress.done("");
         Ok(())
-    }
-}
-
-fn programs(base: &Path, is_base: bool) -> anyhow::Result<Programs> {
-    if is_base {
-        Ok(Programs::Folder(base.to_owned()))
-    } else {
-        Programs::find()
     }
 }
 

@@ -14,13 +14,19 @@ use super::{
 };
 use crate::load::{Report, round::float, usage::Usage};
 
-type Figure = fn(&Latency) -> f64;
+type Figure = fn(&Latency) -> Option<f64>;
+
+/// For what an order costs, relative to the base.
+const NO_WORSE: Target = AtMost(1.05);
 
 #[derive(Debug, Serialize)]
 pub(super) struct Row {
     figure: String,
     /// In the unit of the target.
     value: Option<f64>,
+    /// The lowest and the highest ratio of a round beside the base.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    spread: Option<[f64; 2]>,
     measured: String,
     target: String,
     verdict: Option<Verdict>,
@@ -72,6 +78,7 @@ impl Row {
         Self {
             figure: figure.into(),
             value: Some(value),
+            spread: None,
             measured: format!("{value:.decimals$}{unit}"),
             target,
             verdict: is_met.map(|it| if it { Verdict::Met } else { Verdict::Missed }),
@@ -88,11 +95,34 @@ impl Row {
         row
     }
 
+    /// `None` unless every round has the figure.
+    fn beside_base<T>(
+        name: &str,
+        sides: &Sides<T>,
+        figure: impl Fn(&T) -> Option<f64>,
+        unit: &str,
+        target: Target,
+    ) -> Option<Self> {
+        let rounds = sides.ours.iter().zip(&sides.base);
+        let rounds = rounds.map(|(ours, base)| figure(ours).zip(figure(base)));
+        let rounds: Vec<_> = rounds.collect::<Option<_>>()?;
+        let ratios = rounds.iter().map(|(ours, base)| ours / base);
+        let (low, high) = (ratios.clone().reduce(f64::min)?, ratios.reduce(f64::max)?);
+        let (ours, base) = (mean(&rounds, |it| it.0), mean(&rounds, |it| it.1));
+        let row = Self::ratio(format!("{name}, beside the base"), ours, base, unit, target);
+        Some(Self {
+            spread: Some([low, high]),
+            measured: format!("{}, rounds {low:.2} to {high:.2}", row.measured),
+            ..row
+        })
+    }
+
     fn without_target(figure: String, value: Option<f64>, verdict: Option<Verdict>) -> Self {
         let measured = value.map(|it| format!("{it:.0}")).unwrap_or_default();
         Self {
             figure,
             value,
+            spread: None,
             measured,
             target: String::new(),
             verdict,
@@ -182,51 +212,57 @@ fn under_load(results: &Results, rows: &mut Vec<Row>) {
 }
 
 fn beside_base(results: &Results, rows: &mut Vec<Row>) {
-    for (customers, Sides { ours, base }) in &results.beside_base {
-        let [ours, base] = [ours, base].map(|it| mean(it, |rate| *rate));
-        let figure = format!("orders per second, {customers} customers, beside the base");
-        rows.push(Row::ratio(figure, ours, base, "", AtLeast(0.95)));
+    for (customers, sides) in &results.customer_rounds {
+        let name = format!("orders per second, {customers} customers");
+        let rate = |it: &Report| Some(it.orders_per_second);
+        rows.extend(Row::beside_base(&name, sides, rate, "", AtLeast(0.95)));
+        // A side that needs more CPU time can take it from the other, and keep its rate.
+        let name = format!("CPU time of an order, {customers} customers");
+        let cpu = |it: &Report| Some(it.cpu_ms());
+        rows.extend(Row::beside_base(&name, sides, cpu, " ms", NO_WORSE));
     }
+    let sides = &results.latency_rounds;
+    for (name, figure) in sides.ours.first().into_iter().flat_map(times) {
+        rows.extend(Row::beside_base(&name, sides, figure, " ms", Target::None));
+    }
+    let mut cost = |name, unit, figure: Figure| {
+        let name = format!("{name} of one order alone");
+        rows.extend(Row::beside_base(&name, sides, figure, unit, NO_WORSE));
+    };
+    cost("CPU time", " ms", |it| Some(it.alone.cpu_ms()));
+    if !results.shares_postgres {
+        cost("statements", "", |it| it.alone.database.round_trips);
+        cost("commits", "", |it| Some(it.alone.database.transactions));
+        cost("WAL bytes", "", |it| Some(it.alone.database.wal_bytes));
+    }
+    cost("Kafka requests", "", |it| it.kafka_requests);
+}
+
+fn times(round: &Latency) -> [(String, Figure); 4] {
+    let [low, steady] =
+        [&round.cost.load, &round.steady].map(|it| format!("at {} per second", it.rate));
+    let alone: Figure = |it| Some(it.alone.place_to_confirmed_ms.p50);
+    [
+        (format!("CPU time of an order {low}"), |it| {
+            Some(it.cost.cpu_ms)
+        }),
+        ("p50 of one order alone".to_owned(), alone),
+        (format!("p50 {low}"), |it| Some(it.cost.load.latency_ms.p50)),
+        (format!("p50 {steady}"), |it| Some(it.steady.latency_ms.p50)),
+    ]
 }
 
 fn of_one_order(results: &Results, rows: &mut Vec<Row>) {
-    let Sides { ours, base } = &results.latency_rounds;
-    let Some(first) = ours.first() else { return };
-    let alone: Figure = |it| it.alone.place_to_confirmed_ms.p50;
-    let cpu = format!(
-        "CPU time of an order at {} per second",
-        first.cost.load.rate
-    );
-    let [low, steady] =
-        [&first.cost.load, &first.steady].map(|it| format!("p50 at {} per second", it.rate));
-    let times: [(&str, Figure); 4] = [
-        (&cpu, |it| it.cost.cpu_ms),
-        ("p50 of one order alone", alone),
-        (&low, |it| it.cost.load.latency_ms.p50),
-        (&steady, |it| it.steady.latency_ms.p50),
-    ];
-    rows.extend(times.map(|(name, figure)| {
-        let ours = mean(ours, figure);
-        if base.is_empty() {
-            return Row::without_target(format!("{name}, ms"), Some(ours), None);
-        }
-        let name = format!("{name}, beside the base");
-        Row::ratio(name, ours, mean(base, figure), " ms", Target::None)
-    }));
-    let bytes: [(_, Figure); 2] = [
-        ("WAL of an order", |it| it.cost.wal_bytes),
-        ("stored for an order", |it| it.cost.stored_bytes),
-    ];
-    rows.extend(bytes.map(|(name, figure)| kilobytes(name, mean(ours, figure))));
+    let Some(it) = &results.latency else { return };
+    for (name, figure) in times(it) {
+        rows.push(Row::without_target(format!("{name}, ms"), figure(it), None));
+    }
+    rows.push(kilobytes("WAL of an order", it.cost.wal_bytes));
+    rows.push(kilobytes("stored for an order", it.cost.stored_bytes));
     if let Some(other) = results.peer_alone.and_then(|it| it.p50_ms) {
         let figure = "p50 of one order alone, beside the peer";
-        rows.push(Row::ratio(
-            figure,
-            mean(ours, alone),
-            other,
-            " ms",
-            Target::None,
-        ));
+        let ours = it.alone.place_to_confirmed_ms.p50;
+        rows.push(Row::ratio(figure, ours, other, " ms", Target::None));
     }
 }
 

@@ -1,8 +1,8 @@
 use super::{
-    super::{Scenario, cost::Cost, results::Failed},
+    super::{Scenario, results::Failed},
     *,
 };
-use crate::load::{Percentiles, comparisons, summary::Summary, usage::Memory};
+use crate::load::{Cost, Percentiles, comparisons, summary::Summary, usage::Memory};
 
 fn overload(
     confirmed_per_second: f64,
@@ -42,17 +42,8 @@ fn table(results: &Results) -> Vec<String> {
 
 #[test]
 fn table_has_met_missed_and_failed_rows() {
-    let sides = |ours: &[f64], base: &[f64]| Sides {
-        ours: ours.to_vec(),
-        base: base.to_vec(),
-    };
     let results = Results {
         capacity: Some(500),
-        beside_base: [
-            (32, sides(&[90.0, 100.0], &[80.0, 120.0])),
-            (128, sides(&[200.0, 176.0], &[190.0, 210.0])),
-        ]
-        .into(),
         overload_3: Some(overload(450.0, 3_000.0, 100.0, Some(5.5))),
         overload_10: Some(overload(360.0, 61_000.0, 130.0, None)),
         failures: vec![Failed {
@@ -72,8 +63,6 @@ fn table_has_met_missed_and_failed_rows() {
             "confirmed per second at 10 × capacity|0.72 × (360 / 500)||",
             "confirmed per second at 10 × capacity, beside the highest|0.80 × (360 / 450)|≥ 0.85 ×|missed",
             "p99 of accepted orders at 10 × capacity|61.0 s|≤ 3 s|missed",
-            "orders per second, 32 customers, beside the base|0.95 × (95 / 100)|≥ 0.95 ×|met",
-            "orders per second, 128 customers, beside the base|0.94 × (188 / 200)|≥ 0.95 ×|missed",
             "peak memory of order-service|130.0 MB|≤ 128 MB|missed",
             "memory after 10 ×, beside 3 × capacity|1.30 × (130 / 100 MB)|≤ 1.1 ×|missed",
             "overload-10|||failed",
@@ -83,16 +72,12 @@ fn table_has_met_missed_and_failed_rows() {
 }
 
 #[test]
-fn highest_rate_is_also_that_of_customers_but_never_the_bases() {
+fn highest_rate_is_also_that_of_customers_but_never_the_peers() {
     let mut results = Results {
         overload_10: Some(overload(300.0, 0.0, 0.0, None)),
         ..Results::default()
     };
     let beside = |results: &Results| rows(results)[0].measured.clone();
-    let (ours, base) = (vec![100.0, 400.0], vec![900.0]);
-    results.beside_base.insert(32, Sides { ours, base });
-    assert_eq!(beside(&results), "0.75 × (300 / 400)");
-
     let customers = comparisons::Results {
         report: Report {
             orders_per_second: 600.0,
@@ -109,45 +94,24 @@ fn highest_rate_is_also_that_of_customers_but_never_the_bases() {
 }
 
 #[test]
-fn latency_compares_the_means_of_both_sides() {
-    let p50 = |p50| Percentiles {
-        p50,
-        ..Percentiles::default()
+fn equal_rates_do_not_hide_more_cpu_time() {
+    let round = |orders_per_second, cpu_ms| Report {
+        orders_per_second,
+        processes: vec![Cost {
+            process: String::new(),
+            cpu_ms: Some(cpu_ms),
+        }],
+        ..Report::default()
     };
-    let at = |rate, ms| Summary {
-        rate,
-        latency_ms: p50(ms),
-        ..Summary::default()
-    };
-    let round = |cpu_ms, alone, steady| Latency {
-        cost: Cost {
-            cpu_ms,
-            wal_bytes: 30_000.0,
-            stored_bytes: 12_000.0,
-            load: at(25, 2.0 * cpu_ms),
-        },
-        alone: Report {
-            place_to_confirmed_ms: p50(alone),
-            ..Report::default()
-        },
-        steady: at(100, steady),
-    };
-    let latency_rounds = Sides {
-        ours: vec![round(10.0, 20.0, 60.0), round(30.0, 40.0, 80.0)],
-        base: vec![round(40.0, 30.0, 50.0)],
-    };
+    let mut results = Results::default();
+    let sides = results.customer_rounds.entry(32).or_default();
+    sides.push(round(90.0, 24.0), round(100.0, 20.0));
+    sides.push(round(210.0, 12.0), round(200.0, 10.0));
     assert_eq!(
-        table(&Results {
-            latency_rounds,
-            ..Results::default()
-        }),
+        table(&results),
         [
-            "CPU time of an order at 25 per second, beside the base|0.50 × (20.0 / 40.0 ms)||",
-            "p50 of one order alone, beside the base|1.00 × (30.0 / 30.0 ms)||",
-            "p50 at 25 per second, beside the base|0.50 × (40.0 / 80.0 ms)||",
-            "p50 at 100 per second, beside the base|1.40 × (70.0 / 50.0 ms)||",
-            "WAL of an order|30.0 kB||",
-            "stored for an order|12.0 kB||",
+            "orders per second, 32 customers, beside the base|1.00 × (150 / 150), rounds 0.90 to 1.05|≥ 0.95 ×|met",
+            "CPU time of an order, 32 customers, beside the base|1.20 × (18.0 / 15.0 ms), rounds 1.20 to 1.20|≤ 1.05 ×|missed",
         ]
     );
 }
