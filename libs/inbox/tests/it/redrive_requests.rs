@@ -115,3 +115,16 @@ async fn failed_attempt_keeps_the_dead_letter_until_the_next_request() {
     let mut conn = pool.acquire().await.unwrap();
     assert_eq!(list(&mut conn, false, None, 10).await.unwrap().len(), 4);
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn stop_waits_for_the_running_redrive() {
+    let (database, group, script) = (database().await, kafka::unique("group"), Script::default());
+    let (pool, mut options) = (database.pool(), options(&group, &group, "a"));
+    options.revoke_timeout = Duration::from_mins(1);
+    script.set("slow", Act::Slow);
+    request(pool, dead_letter(pool, &group, "slow", 0).await).await;
+    let running = start(pool, &script, options);
+    script.is_called(1).await;
+    running.stop().await;
+    assert_eq!(effects(pool).await, ["slow"]);
+}

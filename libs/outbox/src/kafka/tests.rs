@@ -113,12 +113,8 @@ async fn records_are_collected_only_under_load_and_are_purged_too() {
     let mut collected = Box::pin(publisher.publish(record()));
     assert!(futures::poll!(&mut collected).is_pending());
     publisher.rebuild().await.unwrap();
-    assert!(
-        tokio::time::timeout(LONG, collected)
-            .await
-            .unwrap()
-            .is_err()
-    );
+    let report = tokio::time::timeout(LONG, collected).await.unwrap();
+    assert!(format!("{report:?}").contains("Purge"), "{report:?}");
 
     drop(in_flight);
     eventually("it sends immediately", LONG, async || {

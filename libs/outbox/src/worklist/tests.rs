@@ -390,6 +390,27 @@ proptest! {
 }
 
 #[test]
+fn rows_may_be_blocked_after_a_takeover() {
+    let mut list = Worklist::new(8, Instant::now());
+    list.counted_flags(false);
+    list.leases_changed(|_| true);
+    assert!(list.has_flags());
+}
+
+#[test]
+fn empty_queue_of_a_backlog_is_refilled_without_a_pause() {
+    let mut model = Model::new(256);
+    for _ in 0..1_000 {
+        model.commit(0, 1);
+    }
+    model.poll();
+    while !model.in_flight.is_empty() {
+        model.report(&[(0, Answer::Ack)]);
+    }
+    assert!(model.list.queues().needs_refill && model.list.is_urgent());
+}
+
+#[test]
 fn a_quarter_is_retried_at_a_time_and_each_event_in_turn() {
     let mut model = Model::new(8);
     for aggregate in 0..5 {

@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use tercet_testbed::eventually;
+use tokio_util::sync::CancellationToken;
 
 use crate::support::{
     Broker, add_backlog, beside_a, committed, database, long_lease, options, pending, refused,
@@ -98,6 +99,21 @@ async fn others_are_published_before_a_long_backlog_is_marked() {
     assert!(0 < marked && marked < BACKLOG / 2, "{marked}");
 }
 
+#[tokio::test]
+async fn shutdown_drains_a_blocked_backlog() {
+    let (database, broker) = (database().await, Broker::default());
+    add_backlog(database.pool(), "orders", 1_000).await;
+    let mut options = long_lease("r");
+    options.drain = SOON * 10;
+    let mut relay = relay(database.pool(), &broker, options);
+    relay.one_pass().await.unwrap();
+    assert!(!blocked(database.pool()).await.is_empty());
+    let stop = CancellationToken::new();
+    stop.cancel();
+    relay.run(stop).await;
+    assert_eq!(pending(database.pool()).await, 0);
+}
+
 /// The relay releases it within five seconds.
 #[tokio::test]
 async fn event_blocked_without_need_is_released() {
@@ -109,7 +125,7 @@ async fn event_blocked_without_need_is_released() {
         .unwrap();
 
     let (stop, relay) = (
-        tokio_util::sync::CancellationToken::new(),
+        CancellationToken::new(),
         relay(database.pool(), &broker, options("r")),
     );
     let running = tokio::task::spawn(relay.run(stop.clone()));
@@ -150,7 +166,7 @@ async fn long_backlogs_stay_in_order_while_sends_fail() {
     broker.flaky(400);
     let mut small = long_lease("r");
     small.in_flight_max = 256;
-    let stop = tokio_util::sync::CancellationToken::new();
+    let stop = CancellationToken::new();
     let running = tokio::spawn(relay(database.pool(), &broker, small).run(stop.clone()));
     eventually("all are published", SOON * 2, async || {
         (pending(database.pool()).await == 0).then_some(())
