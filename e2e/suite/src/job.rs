@@ -189,6 +189,8 @@ impl Job {
             .env("RUST_TEST_THREADS", self.threads.to_string())
             .env(SYSTEMS_VARIABLE, self.systems.to_string())
             .env_remove(tercet_suite::SLICE)
+            // With it, the end-to-end tests would build all programs.
+            .env_remove("CARGO")
             .stdin(Stdio::null());
         command
     }

@@ -12,6 +12,7 @@
     reason = "main.rs has the fixture's other users"
 )]
 
+mod confirmed_order;
 mod endings;
 mod evidence;
 mod fixture;
