@@ -13,6 +13,7 @@ use crate::error::ErrorKind;
 
 /// In a `StepRefused` whose step needs its undo all the same, and in the detail of its failure.
 pub(crate) const IS_RESULT_UNKNOWN: &str = "isResultUnknown";
+const DECISION_BYTES_MAX: usize = 990_000;
 
 /// A saga's `type Command`: a call of one handler of one participant.
 #[derive(Clone, Debug, PartialEq)]
@@ -181,6 +182,17 @@ impl Reply {
                 .error("its reply contains the character NUL, which PostgreSQL cannot store"));
         }
         Ok(self)
+    }
+
+    /// A decision is final, so one that fits neither a Kafka record nor an ack would leave its saga asleep.
+    pub(crate) fn require_publishable(&self) -> crate::Result {
+        let bytes = self.to_event().1.to_string().len();
+        if bytes > DECISION_BYTES_MAX {
+            return Err(ErrorKind::Invalid.error(format!(
+                "the decision has {bytes} bytes as JSON, and the limit is {DECISION_BYTES_MAX}; pass a reference instead"
+            )));
+        }
+        Ok(())
     }
 
     /// The type and the body of its event.

@@ -239,8 +239,9 @@ impl Running {
     /// before the step waits is kept for it, and the first decision counts. A refusal before the pivot runs the step's undo.
     ///
     /// # Errors
-    /// [`ErrorKind::Invalid`] if the saga has no such step, or another service has its handler. After any other error,
-    /// repeat the call. A participant whose database lacks the sagas returns [`ErrorKind::TooEarly`] until the step waits.
+    /// [`ErrorKind::Invalid`] if the saga has no such step, another service has its handler, or the outcome exceeds
+    /// 990 kB. After any other error, repeat the call. A participant whose database lacks the sagas keeps no early
+    /// decision: it returns [`ErrorKind::TooEarly`], or [`Decided::TooLate`] if an earlier saga of the subject has waited there.
     pub async fn decide_step<A, R: Serialize>(
         &self,
         subject_id: Uuid,

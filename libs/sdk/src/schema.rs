@@ -80,12 +80,11 @@ CREATE TABLE tercet_granted (
 const DECISIONS: &str = "-- Oldest program: schema 7
 -- Where a decision meets the command that waits for it.
 CREATE TABLE tercet_decisions (
-    saga_id      uuid NOT NULL,
-    step         text NOT NULL,
-    subject_id   uuid,  -- null until its command waits
-    guarded_step text,  -- the same
-    reply        jsonb, -- null until it is decided
-    created_at   timestamptz NOT NULL DEFAULT now(),
+    saga_id    uuid NOT NULL,
+    step       text NOT NULL, -- as in its guard, so an operator's retry has a row of its own
+    subject_id uuid,          -- null until its command waits
+    reply      jsonb,         -- null until it is decided
+    created_at timestamptz NOT NULL DEFAULT now(),
     PRIMARY KEY (saga_id, step)
 );
 CREATE INDEX ON tercet_decisions (subject_id);";

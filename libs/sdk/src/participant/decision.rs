@@ -119,6 +119,9 @@ impl Decision {
         if let Reply::Waiting(_) = reply {
             return Err(ErrorKind::Invalid.error("a decision must be done or refused"));
         }
+        if self.host.engine.is_none() {
+            reply.require_publishable()?;
+        }
         let (host, finish) = (self.host.clone(), Box::pin(self.commit(reply.storable()?)));
         host.reported("decision", async { owned(finish).await? })
             .await

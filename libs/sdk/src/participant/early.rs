@@ -10,7 +10,7 @@ use serde_json::json;
 use sqlx::types::Json;
 use tercet_crash_point::durable;
 use tercet_participant::OpenCommand;
-use tercet_saga::Status;
+use tercet_saga::{RETRY_INFIX, Status};
 use tercet_saga_postgres::admin;
 use uuid::Uuid;
 
@@ -25,12 +25,21 @@ use crate::{
     error::{ErrorKind, Result},
 };
 
-/// The first decision counts.
+/// The first decision counts. It is for the step's latest retry, whose name has the infix `$4` and a number.
 const KEEP: &str = "
-    INSERT INTO tercet_decisions AS it (saga_id, step, reply) VALUES ($1, $2, $3)
+    INSERT INTO tercet_decisions AS it (saga_id, step, reply)
+    SELECT $1, step, $3 FROM (SELECT step FROM command_guards WHERE saga_id = $1
+                              UNION ALL SELECT split_part(command_id, ':', 2) FROM sagas WHERE id = $1
+                              UNION ALL SELECT $2) AS known
+     WHERE split_part(step, $4, 1) = $2 ORDER BY length(step) DESC, step DESC LIMIT 1
         ON CONFLICT (saga_id, step) DO UPDATE SET reply = coalesce(it.reply, $3)
-    RETURNING coalesce(guarded_step, step), reply, reply = $3";
-const LAST_TO_WAIT: &str = "SELECT saga_id FROM tercet_decisions WHERE (subject_id, step) = ($1, $2) ORDER BY created_at DESC LIMIT 1";
+    RETURNING step, reply, reply = $3";
+/// The subject's last saga that has waited at the step, or null if that step is no longer open.
+const LAST_TO_WAIT: &str = "
+    SELECT (SELECT saga_id FROM command_guards
+             WHERE (saga_id, split_part(step, $3, 1), direction) = (it.saga_id, $2, 'FORWARD')
+               AND outcome IS NULL AND NOT undone LIMIT 1)
+      FROM tercet_decisions AS it WHERE (subject_id, split_part(step, $3, 1)) = ($1, $2) ORDER BY created_at DESC LIMIT 1";
 /// No row while the step is open. Otherwise whether its outcome is the reply `$3`.
 const HAS_OUTCOME: &str = "
     SELECT (outcome->'event_type' = $3->0 AND outcome->'payload' @> ($3->1)) IS TRUE FROM command_guards
@@ -83,14 +92,15 @@ pub(crate) async fn find_saga(
         None if whose == Whose::Saga(id) => Ok(Some(id)),
         // The sagas are in another database. Kept under its subject, a cancelled saga's approval would reach the next one.
         None => {
-            let last = sqlx::query_scalar(LAST_TO_WAIT).bind(id).bind(step);
+            let last = sqlx::query_scalar(LAST_TO_WAIT)
+                .bind(id)
+                .bind(step)
+                .bind(RETRY_INFIX);
             let text = format!(
                 "no saga about {id} is known to wait at {step}; try again, or use decide_saga_step"
             );
             let saga_id = last.fetch_optional(&mut *conn).await?;
-            saga_id
-                .map(Some)
-                .ok_or_else(|| ErrorKind::TooEarly.error(text))
+            saga_id.ok_or_else(|| ErrorKind::TooEarly.error(text))
         }
     }
 }
@@ -109,11 +119,13 @@ pub(crate) async fn decide(
             return Err(ErrorKind::Invalid.error("a decision must be done or refused"));
         }
     }
+    reply.require_publishable()?;
     let event = reply.storable()?.to_event();
     let keep = sqlx::query_as(KEEP)
         .bind(saga_id)
         .bind(step)
-        .bind(Json(&event));
+        .bind(Json(&event))
+        .bind(RETRY_INFIX);
     let (step, first, is_first): (String, Stored, bool) =
         durable("decision.keep", keep.fetch_all(&host.pool))
             .await?

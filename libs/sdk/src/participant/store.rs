@@ -5,7 +5,6 @@ use std::time::Duration;
 use serde_json::Value;
 use sqlx::{PgConnection, PgPool, Row as _, types::Json};
 use tercet_participant::OpenCommand;
-use tercet_saga::RETRY_INFIX;
 use tercet_statements::Statement;
 use uuid::Uuid;
 
@@ -15,14 +14,12 @@ use super::{
 };
 use crate::{command::Reply, error::Result};
 
-/// A step that an operator retries waits for a new decision.
 const WAIT: &str = "
-    INSERT INTO tercet_decisions AS it (saga_id, step, guarded_step, subject_id) VALUES ($1, $2, $3, $4)
-        ON CONFLICT (saga_id, step) DO UPDATE
-       SET reply = CASE WHEN it.guarded_step IS NULL THEN it.reply END, guarded_step = $3, subject_id = $4
+    INSERT INTO tercet_decisions (saga_id, step, subject_id) VALUES ($1, $2, $3)
+        ON CONFLICT (saga_id, step) DO UPDATE SET subject_id = $3
     RETURNING reply";
 /// A decision that has not reached its waiting command, as after a crash.
-const MISSED: &str = "SELECT reply FROM tercet_decisions WHERE (saga_id, step, coalesce(guarded_step, step)) = ($1, $2, $3)";
+const MISSED: &str = "SELECT reply FROM tercet_decisions WHERE (saga_id, step) = ($1, $2)";
 
 /// The type and the body of a reply's event.
 pub(super) type Stored = Json<(String, Value)>;
@@ -252,10 +249,8 @@ async fn stored(
     subject_id: Uuid,
     command: &OpenCommand,
 ) -> Result<Option<Reply>> {
-    let step = command.step.split(RETRY_INFIX).next();
     let query = sqlx::query_scalar(sql)
         .bind(command.saga_id)
-        .bind(step)
         .bind(&command.step)
         .bind(subject_id);
     let reply: Option<Option<Stored>> = query.fetch_optional(conn).await?;

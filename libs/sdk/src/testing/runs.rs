@@ -73,6 +73,11 @@ async fn run_all<S>(
 where
     S: Saga<Command = Command, Local: Into<Local>, Reply = Reply>,
 {
+    for step in faults.decisions.iter().map(|it| it.step) {
+        if !S::steps().iter().any(|it| it.name() == step) {
+            return Err(format!("Faults::decide_step: the saga has no step {step}").into());
+        }
+    }
     let server: PgConnectOptions = faults.server_url.parse()?;
     let mut sweep = Sweep::<S, _> {
         faults,

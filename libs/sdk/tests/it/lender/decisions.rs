@@ -1,6 +1,11 @@
 //! Decisions that come early, late, or with their step.
 
+use std::sync::LazyLock;
+
+use tokio::sync::Barrier;
+
 use super::*;
+use crate::office::retry;
 
 #[tokio::test]
 async fn early_decision_is_kept_on_both_transports() {
@@ -13,11 +18,19 @@ async fn early_decision_is_kept_on_both_transports() {
     assert_eq!(report(&loans, id).await.results.of(SIGN).unwrap(), 7);
 
     let second = loans.start::<Loan>(id, terms()).await.unwrap();
+    assert_eq!(done(&remote, id, SIGN, 7).await, Decided::TooLate);
     for (name, step) in [("review", REVIEW), ("sign", SIGN)] {
         asleep_at(&loans, second, name).await;
         assert_eq!(done(&remote, id, step, 9).await, Decided::Applied);
     }
     asleep_at(&loans, second, "settle").await;
+    let large = remote
+        .decide(&format!("{second}:settle"))
+        .await
+        .unwrap()
+        .unwrap()
+        .finish(Reply::Done("x".repeat(1_000_000).into()));
+    assert_eq!(large.await.unwrap_err().kind(), ErrorKind::Invalid);
     // As if an earlier release had begun this wait.
     sqlx::query("DELETE FROM tercet_decisions")
         .execute(remote.db())
@@ -36,6 +49,7 @@ async fn early_decision_is_kept_on_both_transports() {
     for (id, step, why, kind) in [
         (id, SIGN.as_step("sing"), "", ErrorKind::Invalid),
         (id, SIGN, "\0", ErrorKind::Invalid),
+        (id, SIGN, &*"x".repeat(1_000_000), ErrorKind::Invalid),
         (saga_id, SIGN, "", ErrorKind::NotFound),
     ] {
         let decided = loans.decide_step(id, step, Outcome::refused("NO", why));
@@ -127,4 +141,82 @@ async fn fault_test_tries_an_early_decision_on_both_transports() {
             "{why}"
         );
     }
+}
+
+#[tokio::test]
+async fn fault_test_refuses_a_decision_for_a_step_that_the_saga_lacks() {
+    let faults = Faults::new(&server_url()).decide_step(SIGN, Outcome::Done(7));
+    let why = faults
+        .run::<Payout>((), async |_| Ok(()))
+        .await
+        .unwrap_err();
+    assert!(why.to_string().contains("no step sign"), "{why}");
+}
+
+const QUOTE: Action<(), f64> = Action::new("bank", "quote");
+
+struct Rate;
+
+impl Saga for Rate {
+    const NAME: &str = "rate";
+    type Data = ();
+    type Command = Command;
+    type Local = Local;
+    type Reply = Reply;
+
+    fn steps() -> Vec<Step<Self>> {
+        vec![QUOTE.with(|()| ()).retriable().may_wait(WEEK)]
+    }
+}
+
+#[tokio::test]
+async fn retried_step_keeps_a_new_decision_with_every_digit() {
+    static IN_RETRY: LazyLock<Barrier> = LazyLock::new(|| Barrier::new(2));
+    fn quotes(config: Config) -> Service {
+        Service::new(config).handle_outside(
+            QUOTE,
+            &Outside::new(),
+            |call: OutsideCall, ()| async move {
+                if call.id.contains("retry") {
+                    IN_RETRY.wait().await;
+                    IN_RETRY.wait().await;
+                }
+                Ok(Outcome::waiting("PERSON"))
+            },
+        )
+    }
+    let (one, lender, other) = (
+        Lender::new().await,
+        Lender::new().await,
+        Lender::new().await,
+    );
+    let mut config = Config::new("loans", one.0.url(), "");
+    config.always_listens = true;
+    let whole = Service::new(config)
+        .local_participant("bank", quotes)
+        .saga_with::<Rate>(quick())
+        .start()
+        .await
+        .unwrap();
+    let [split, remote] = lender.split::<Rate>(&other, quotes).await;
+    for (loans, bank) in [(&whole, &whole), (&split, &remote)] {
+        let (id, rate) = (Uuid::now_v7(), 1.0 / 11.0);
+        let saga_id = loans.start::<Rate>(id, ()).await.unwrap();
+        let decide = async |outcome| bank.decide_step(id, QUOTE, outcome).await.unwrap();
+        asleep_at(loans, id, "quote").await;
+        decide(Outcome::refused("CLOSED", "")).await;
+        until(loans, id, "stuck", |it| it.stuck_reason.is_some()).await;
+        assert_eq!(decide(Outcome::Done(0.5)).await, Decided::TooLate);
+
+        retry(loans, saga_id).await;
+        IN_RETRY.wait().await;
+        assert_eq!(decide(Outcome::Done(rate)).await, Decided::Kept);
+        IN_RETRY.wait().await;
+        until_status(loans, id, "COMPLETED").await;
+        assert_eq!(
+            report(loans, id).await.results.get(QUOTE).unwrap(),
+            Some(rate)
+        );
+    }
+    stop([whole, split, remote]).await;
 }
