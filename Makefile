@@ -113,7 +113,7 @@ storefront: ## Start the example shop at http://127.0.0.1:8000, on a running sys
 
 ## More tests
 
-test-workspace: build-tests ## Also the SDK, the tools, the labs, the docs and more end-to-end tests: all of `cargo test --workspace` [REST=1: only these]
+test-workspace: build-tests ## Also the SDK, the tools, the labs, the docs and more end-to-end tests: all of `cargo test --workspace` [REST=1: without the programs of `make test`]
 	@$(SUITE_RUN) $(if $(REST),--others)
 
 test-all: build-tests ## Also the slow tests, and those that need Jaeger, Stripe's mock, Prometheus or a browser [REST=1: only these]
@@ -251,7 +251,7 @@ book: setup-build ## Build the manual and the libraries' rustdoc as a site, in t
 ## Benchmarks
 
 bench: setup ## Measure capacity, overload, outages and latency, in release [PEER=dbos or PROGRAM; BASE=COMMIT; SCENARIO=capacity,drain; ORDERS=3000; OLD_ORDERS=5000000; BACKLOG=1000000] [SCENARIO=sdk: the SDK beside DBOS; ARGS="--seconds 5 --rounds 3"] [SCENARIO=outbox: the relay beside a hand-written loop, and the inbox; ARGS="--events 20000 --shape one"]
-	@scripts/bench.sh scenarios
+	@scripts/bench.sh scenarios $(ARGS)
 
 bench-base bench-dbos: setup-build
 	@scripts/bench.sh $(@:bench-%=%)
@@ -284,4 +284,4 @@ dist: ## Write an archive with the release build of `tercet`; unpacked anywhere,
 	@scripts/release.sh dist
 
 release: ## Write the program's archive, the image and the chart, with their checksums, to target/dist; needs Docker [TAG=v0.1.1: must be the version] [ARCHIVE=file: from `make dist` on RHEL 9]
-	@$(WITH_TOOLS) scripts/release.sh release
+	@$(WITH_TOOLS) scripts/release.sh release $(ARCHIVE)

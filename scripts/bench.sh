@@ -4,7 +4,7 @@ set -euo pipefail
 cd "$(dirname "$0")/.."
 cargo=${CARGO:-cargo}
 mkdir -p "${CARGO_TARGET_DIR:-target}"
-target=$(cd "${CARGO_TARGET_DIR:-target}" && pwd)
+target=$(cd "${CARGO_TARGET_DIR:-target}" && pwd -P)
 
 # Builds the services of another commit from the git history, and prints their folder.
 base() {
@@ -50,7 +50,7 @@ scenarios() {
   done
   [ -z "$of_libraries" ] || build_libraries
   [ -z "$of_shop" ] || shop $of_shop
-  [ -z "$of_libraries" ] || "$target/debug/testbed" exec -- "$target/release/library-bench" $of_libraries ${ARGS:-}
+  [ -z "$of_libraries" ] || "$target/debug/testbed" exec -- "$target/release/library-bench" $of_libraries "$@"
 }
 
 # shellcheck disable=SC2086 # a list of words

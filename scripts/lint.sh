@@ -22,14 +22,14 @@ fi
 
 # check_python FOLDER PYTHON MYPY_ARGUMENT…
 check_python() (cd "$1" && $2 -m ruff format --check --no-cache && $2 -m ruff check --no-cache && $2 -m mypy "${@:3}")
-(cd examples/python-inventory && example-python generate.py)
+(cd examples/python-inventory && example-python generate.py) || false
 check_python examples/python-inventory example-python
 check_python examples/storefront storefront-python
 for folder in docs/book libs/spreadsheet/cldr; do check_python $folder storefront-python --strict --cache-dir /dev/null .; done
 storefront-python -m ruff format --check --no-cache e2e/clients/python
 storefront-python -m ruff check --no-cache e2e/clients/python
 if has npm tsc; then
-  (cd examples/storefront && npm install --silent --no-audit --no-package-lock --ignore-scripts && npm run --silent check)
+  (cd examples/storefront && npm install --silent --no-audit --no-package-lock --ignore-scripts && npm run --silent check) || false
 fi
 
 $cargo clippy --workspace --all-targets -- -D warnings

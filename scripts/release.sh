@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# release.sh dist|release: the two targets of these names. Their options are variables.
+# release.sh dist | release [ARCHIVE]: the two targets of these names.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 target=${CARGO_TARGET_DIR:-target}
@@ -22,9 +22,9 @@ release() {
   version=$(sed -n 's/^version = "\(.*\)"/\1/p' Cargo.toml)
   [ "${TAG:-v$version}" = "v$version" ] || { echo "TAG is $TAG, but Cargo.toml has the version $version" >&2; exit 2; }
   scripts/setup.sh helm
-  [ -n "${ARCHIVE:-}" ] || dist
+  [ $# = 1 ] || dist
   rm -rf "$folder" && mkdir -p "$folder"
-  if [ -n "${ARCHIVE:-}" ]; then cp "$ARCHIVE" "$folder/$name.tar.gz"; else mv "$name.tar.gz" "$folder"; fi
+  if [ $# = 1 ]; then cp "$1" "$folder/$name.tar.gz"; else mv "$name.tar.gz" "$folder"; fi
   tar -xzOf "$folder/$name.tar.gz" "$name/tercet" >"$folder/tercet"
   # The libraries of RHEL 9, the oldest system that the manual names for the archive.
   # shellcheck disable=SC2086 # one word for each library
@@ -36,4 +36,4 @@ release() {
   cd "$folder" && $(command -v sha256sum || echo shasum -a 256) tercet-* >SHA256SUMS
 }
 
-"$1"
+"$@"

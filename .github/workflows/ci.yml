@@ -62,13 +62,15 @@ jobs:
         uses: actions/cache@v5
         with:
           path: ~/.cache/tercet
-          key: tools-${{ hashFiles('scripts/setup.sh') }}-${{ (matrix.job == 'sample' || matrix.job == 'api') && matrix.job }}-${{ hashFiles('Cargo.lock') }}
+          key: tools-${{ hashFiles('scripts/setup.sh') }}-${{ startsWith(matrix.job, 'slow') && 'sample' || (matrix.job == 'sample' || matrix.job == 'api') && matrix.job || 'other' }}-${{ hashFiles('Cargo.lock') }}
           restore-keys: tools-${{ hashFiles('scripts/setup.sh') }}-
       - if: matrix.job == 'sample'
         run: .ci/run
         env:
           TERCET_BASE: ${{ github.event.pull_request.base.sha || github.event.before }}
-      - if: matrix.job != 'sample'
+      - if: matrix.job == 'bare-debian'
+        run: sudo apt-get install --yes debian-archive-keyring && sudo --preserve-env env "PATH=$PATH" .ci/bare-debian
+      - if: matrix.job != 'sample' && matrix.job != 'bare-debian'
         run: make check-all JOBS=${{ matrix.job }}
         env:
           ADVISORIES: "1"

@@ -40,7 +40,7 @@ impl Job {
         Self::build(&["--workspace"], capacity)
     }
 
-    /// The tests of the three services, of all our crates that they depend on, and the main end-to-end tests.
+    /// The tests of the three services, of our crates that they depend on, and the main end-to-end tests.
     pub(crate) fn of_mission(capacity: Capacity) -> anyhow::Result<Vec<Self>> {
         let tree = Command::new("cargo")
             .args(["tree", "--edges=normal", "--prefix=none", "--color=never"])
@@ -54,7 +54,8 @@ impl Job {
         );
         let tree = String::from_utf8(tree.stdout)?;
         let names = tree.lines().filter_map(|line| line.split(' ').next());
-        let ours = names.filter(|name| name.starts_with("tercet-"));
+        // Of the SDK they use only the admin API and the protocol, which order's tests cover.
+        let ours = names.filter(|name| name.starts_with("tercet-") && *name != "tercet-sdk");
         let selection: Vec<_> = ours
             .flat_map(|name| ["--package", name])
             .chain(["--tests"])

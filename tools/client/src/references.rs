@@ -104,7 +104,8 @@ async fn find(remote: &Remote, text: &str) -> Result<Option<String>, Failure> {
     if orders.len() <= 1 {
         return Ok(orders.pop().map(|it| it.order_id));
     }
-    let what = format!("several orders have the name {text:?}, so nothing was done");
+    let name = id_end(text).map_or("reference", |_| "name");
+    let what = format!("several orders have the {name} {text:?}, so nothing was done");
     let mut failure = Failure::usage(what).advise("repeat the command with the id of one");
     let describe = |it: WholeOrderView| {
         let (total, placed) = (

@@ -182,7 +182,8 @@ async fn without_a_crash(
 fn is_wanted(journey: impl Debug, point: &str) -> bool {
     let journey = format!("{journey:?}");
     std::env::var("TERCET_CRASH_ONLY").map_or_else(
-        |_| sample::has((&journey, point), SAMPLE_RATIO),
+        // A slice has all journeys of a point, because a later one stands in if the first does not come to it.
+        |_| tercet_suite::is_in_slice(point) && sample::has((&journey, point), SAMPLE_RATIO),
         |only| {
             let mut only = only.split(',');
             only.any(|it| point.starts_with(it) || journey == it)

@@ -115,3 +115,53 @@ fn equal_rates_do_not_hide_more_cpu_time() {
         ]
     );
 }
+
+#[test]
+fn latency_compares_the_means_of_both_sides() {
+    let p50 = |p50| Percentiles {
+        p50,
+        ..Percentiles::default()
+    };
+    let at = |rate, ms| Summary {
+        rate,
+        latency_ms: p50(ms),
+        ..Summary::default()
+    };
+    let round = |cpu_ms, alone, steady| Latency {
+        kafka_requests: None,
+        cost: super::super::cost::Cost {
+            cpu_ms,
+            wal_bytes: 30_000.0,
+            stored_bytes: 12_000.0,
+            load: at(25, 2.0 * cpu_ms),
+        },
+        alone: Report {
+            place_to_confirmed_ms: p50(alone),
+            ..Report::default()
+        },
+        steady: at(100, steady),
+    };
+    let latency_rounds = Sides {
+        ours: vec![round(10.0, 20.0, 60.0), round(30.0, 40.0, 80.0)],
+        base: vec![round(40.0, 30.0, 50.0); 2],
+    };
+    let latency = latency_rounds.ours.first().cloned();
+    let table = table(&Results {
+        latency,
+        latency_rounds,
+        ..Results::default()
+    });
+    for row in [
+        "CPU time of an order at 25 per second, beside the base|0.50 × (20.0 / 40.0 ms)",
+        "p50 of one order alone, beside the base|1.00 × (30.0 / 30.0 ms)",
+        "p50 at 25 per second, beside the base|0.50 × (40.0 / 80.0 ms)",
+        "p50 at 100 per second, beside the base|1.40 × (70.0 / 50.0 ms)",
+        "WAL of an order|30.0 kB",
+        "stored for an order|12.0 kB",
+    ] {
+        assert!(
+            table.iter().any(|it| it.starts_with(row)),
+            "{row}: {table:#?}"
+        );
+    }
+}
