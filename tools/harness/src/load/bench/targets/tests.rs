@@ -147,8 +147,8 @@ fn latency_compares_the_means_of_both_sides() {
     };
     let latency = latency_rounds.ours.first().cloned();
     let table = table(&Results {
-        latency,
         latency_rounds,
+        latency,
         ..Results::default()
     });
     for row in [
