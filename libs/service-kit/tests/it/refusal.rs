@@ -74,7 +74,7 @@ async fn refusal_after_a_start_without_kafka_ends_the_service() {
     .await;
     let proxy = NetworkProxy::to(brokers.split(',').next().unwrap()).await;
     proxy.cut();
-    let database = TestDatabase::from_sql("empty", &[]).await;
+    let database = TestDatabase::from_sql("outbox", &[tercet_outbox::SCHEMA]).await;
     let (mut startup, pool) = begin(&database).await;
     let mut claim = Claim::new(
         &proxy.address().to_string(),
@@ -84,7 +84,8 @@ async fn refusal_after_a_start_without_kafka_ends_the_service() {
     );
     claim.group = Some(name);
     claim.is_marked = tokio::sync::watch::channel(true).1;
-    let membership = startup.enter(&pool, claim).await.unwrap().unwrap();
+    let entered = tokio::time::timeout(TIMEOUT, startup.enter(&pool, claim)).await;
+    let membership = entered.unwrap().unwrap().unwrap();
 
     proxy.restore();
     let ended = tokio::time::timeout(TIMEOUT, startup.tasks.run()).await;
