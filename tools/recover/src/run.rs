@@ -182,7 +182,10 @@ impl<'a> Run<'a> {
                 (changed, fewest) = (Instant::now(), fewest.min(cases.len()));
             } else if changed.elapsed() > Duration::from_secs(self.options.wait_seconds) {
                 progress.failed();
-                return Ok(Some(cases));
+                // Only a read of all orders finds their replacements.
+                let mut left = self.find(outside, None).await?;
+                left.retain(|it| agreed.contains_key(&it.facts.id));
+                return Ok(Some(left));
             }
             self.databases.pause_stock(&cases, self.screen).await?;
             self.execute(&cases).await?;

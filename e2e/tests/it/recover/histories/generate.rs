@@ -15,7 +15,7 @@ use crate::{
     recover::scene::VISA,
 };
 
-const REFUNDS_PEND: &str = "pm_sim_refund_held";
+pub(super) const REFUNDS_PEND: &str = "pm_sim_refund_held";
 pub(super) const CHARGE_WAITS: &str = "pm_sim_confirm_held";
 pub(super) const REFUNDS_ARE_REFUSED: &str = "pm_sim_refund_refused";
 /// With their weights.

@@ -37,9 +37,10 @@ use std::collections::BTreeSet;
 
 use futures::{StreamExt as _, stream};
 use rand::{SeedableRng as _, rngs::StdRng};
+use tercet_order_model::Service;
 
 use crate::fixture::{self, print_line};
-use history::Setup;
+use history::{Basket, Caller, History, Operation, Phase, Setup, Step};
 use report::Failure;
 use settings::Settings;
 
@@ -60,6 +61,55 @@ fn without_a_restore_every_history_keeps_the_rules() {
 #[ignore = "takes minutes: make histories"]
 fn with_a_restore_every_history_keeps_the_rules() {
     fixture::run(Box::pin(check(Settings::with_restore())));
+}
+
+#[test]
+#[ignore = "slow: make test-all"]
+fn failed_exchange_is_named_while_another_case_waits() {
+    let step = |&(phase, operation): &_| Step {
+        caller: Caller::Staff,
+        phase,
+        operation,
+        is_awaited: true,
+    };
+    let history = |card, steps: &[_]| History {
+        card,
+        basket: Basket {
+            quantities: [2, 0],
+            ..Basket::default()
+        },
+        steps: steps.iter().map(step).collect(),
+        ..History::default()
+    };
+    let exchange = Operation::Exchange {
+        line: 0,
+        new_units: 1,
+        paid_minor: fixture::PRICE_MINOR,
+        is_linked: true,
+    };
+    let histories = vec![
+        history(
+            "pm_card_visa",
+            &[
+                (Phase::BeforeBackup, Operation::Place),
+                (Phase::AfterBackup, exchange),
+            ],
+        ),
+        history(
+            generate::REFUNDS_PEND,
+            &[(Phase::AfterBackup, Operation::Place)],
+        ),
+    ];
+    let setup = Setup {
+        order_instances: 1,
+        databases: vec![Service::Order],
+        start_order: Service::ALL.into(),
+        ..Setup::default()
+    };
+    fixture::run(async {
+        let (failures, _) = Box::pin(batch::run(histories, &setup)).await;
+        assert!(failures.is_empty(), "{}", report::by_rule(&failures));
+    });
 }
 
 async fn check(settings: Settings) {
