@@ -184,6 +184,13 @@ impl Reply {
         Ok(self)
     }
 
+    pub(crate) fn into_decision(self) -> crate::Result<Self> {
+        match self {
+            Self::Waiting(_) => Err(ErrorKind::Invalid.error("a decision must be done or refused")),
+            _ => self.storable(),
+        }
+    }
+
     /// A decision is final, so one that fits neither a Kafka record nor an ack would leave its saga asleep.
     pub(crate) fn require_publishable(&self) -> crate::Result {
         let bytes = self.to_event().1.to_string().len();

@@ -240,8 +240,9 @@ impl Running {
     ///
     /// # Errors
     /// [`ErrorKind::Invalid`] if the saga has no such step, another service has its handler, or the outcome exceeds
-    /// 990 kB. After any other error, repeat the call. A participant whose database lacks the sagas keeps no early
-    /// decision: it returns [`ErrorKind::TooEarly`], or [`Decided::TooLate`] if an earlier saga of the subject has waited there.
+    /// 990 kB. [`ErrorKind::NotFound`] without a saga. After any other error, repeat the call. A participant whose
+    /// database lacks the sagas keeps no early decision: it returns [`ErrorKind::TooEarly`] until the step waits, or
+    /// `NotFound` if a saga of the subject has left that step.
     pub async fn decide_step<A, R: Serialize>(
         &self,
         subject_id: Uuid,

@@ -147,7 +147,7 @@ impl Entry {
             .await
             .map_err(Error::from)?;
         if let Some(reason) = progress.waiting_reason {
-            if early::catch_up(&self.executor.host, request.subject_id, &request.command()).await? {
+            if early::catch_up(&self.executor.host, &request.command()).await? {
                 return Ok(Response::Ack(
                     Arc::clone(self).transaction(request.clone()).await?,
                 ));

@@ -116,13 +116,10 @@ impl Decision {
     /// # Errors
     /// After a [conflict](Error::is_conflict), decide again.
     pub async fn finish(self, reply: Reply) -> Result {
-        if let Reply::Waiting(_) = reply {
-            return Err(ErrorKind::Invalid.error("a decision must be done or refused"));
-        }
-        if self.host.engine.is_none() {
-            reply.require_publishable()?;
-        }
-        let (host, finish) = (self.host.clone(), Box::pin(self.commit(reply.storable()?)));
+        let (host, finish) = (
+            self.host.clone(),
+            Box::pin(self.commit(reply.into_decision()?)),
+        );
         host.reported("decision", async { owned(finish).await? })
             .await
     }

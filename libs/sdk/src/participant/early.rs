@@ -96,11 +96,17 @@ pub(crate) async fn find_saga(
                 .bind(id)
                 .bind(step)
                 .bind(RETRY_INFIX);
-            let text = format!(
-                "no saga about {id} is known to wait at {step}; try again, or use decide_saga_step"
-            );
-            let saga_id = last.fetch_optional(&mut *conn).await?;
-            saga_id.ok_or_else(|| ErrorKind::TooEarly.error(text))
+            match last.fetch_optional(&mut *conn).await? {
+                Some(Some(saga_id)) => Ok(Some(saga_id)),
+                // Its caller would drop it after `TooLate`. After `TooEarly` it would repeat it until the next saga waits.
+                Some(None) => Err(ErrorKind::NotFound.error(format!(
+                    "a saga about {id} has left {step}, and this decision may be late for it or early for the next; \
+                     it was not kept, so use decide_saga_step"
+                ))),
+                None => Err(ErrorKind::TooEarly.error(format!(
+                    "no saga about {id} is known to wait at {step}; try again, or use decide_saga_step"
+                ))),
+            }
         }
     }
 }
@@ -111,16 +117,13 @@ pub(crate) async fn decide(
     step: &str,
     mut reply: Reply,
 ) -> Result<Decided> {
-    match &mut reply {
-        Reply::Done(_) => {}
+    if let Reply::Refused(failure) = &mut reply {
         // The step's handler has run, and only its undo knows what to remove.
-        Reply::Refused(failure) => failure.detail = json!({ IS_RESULT_UNKNOWN: true }),
-        Reply::Waiting(_) => {
-            return Err(ErrorKind::Invalid.error("a decision must be done or refused"));
-        }
+        failure.detail = json!({ IS_RESULT_UNKNOWN: true });
     }
+    // Already here, because a kept decision cannot be replaced.
     reply.require_publishable()?;
-    let event = reply.storable()?.to_event();
+    let event = reply.into_decision()?.to_event();
     let keep = sqlx::query_as(KEEP)
         .bind(saga_id)
         .bind(step)
@@ -148,8 +151,8 @@ pub(crate) async fn decide(
 }
 
 /// Decides a waiting command whose decision is stored, and returns whether there is one.
-pub(super) async fn catch_up(host: &Host, subject_id: Uuid, command: &OpenCommand) -> Result<bool> {
-    let missed = store::missed_decision(&host.pool, subject_id, command).await?;
+pub(super) async fn catch_up(host: &Host, command: &OpenCommand) -> Result<bool> {
+    let missed = store::missed_decision(&host.pool, command).await?;
     if let Some(reply) = &missed {
         Decision::apply(host, command.saga_id, &command.step, reply).await?;
     }

@@ -238,6 +238,9 @@ impl Host {
         let applied = self.apply(tx, &answers).await?;
         for (answer, is_applied) in answers.into_iter().zip(applied) {
             let (event, is_published) = (answer.event(), self.has_broker && !is_applied);
+            if answer.subject_id.is_none() && !is_applied {
+                answer.reply.require_publishable()?;
+            }
             let Answer {
                 command,
                 reply,

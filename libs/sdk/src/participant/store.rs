@@ -14,13 +14,6 @@ use super::{
 };
 use crate::{command::Reply, error::Result};
 
-const WAIT: &str = "
-    INSERT INTO tercet_decisions (saga_id, step, subject_id) VALUES ($1, $2, $3)
-        ON CONFLICT (saga_id, step) DO UPDATE SET subject_id = $3
-    RETURNING reply";
-/// A decision that has not reached its waiting command, as after a crash.
-const MISSED: &str = "SELECT reply FROM tercet_decisions WHERE (saga_id, step) = ($1, $2)";
-
 /// The type and the body of a reply's event.
 pub(super) type Stored = Json<(String, Value)>;
 
@@ -232,29 +225,23 @@ pub(super) async fn take_decision(
     subject_id: Uuid,
     command: &OpenCommand,
 ) -> Result<Option<Reply>> {
-    stored(conn, WAIT, subject_id, command).await
+    let upsert = sqlx::query_scalar(
+        "INSERT INTO tercet_decisions (saga_id, step, subject_id) VALUES ($1, $2, $3)
+             ON CONFLICT (saga_id, step) DO UPDATE SET subject_id = $3
+         RETURNING reply",
+    );
+    let upsert = upsert.bind(command.saga_id).bind(&command.step);
+    let reply: Option<Stored> = upsert.bind(subject_id).fetch_one(conn).await?;
+    reply.map(to_reply).transpose()
 }
 
-pub(super) async fn missed_decision(
-    pool: &PgPool,
-    subject_id: Uuid,
-    command: &OpenCommand,
-) -> Result<Option<Reply>> {
-    stored(&mut *pool.acquire().await?, MISSED, subject_id, command).await
-}
-
-async fn stored(
-    conn: &mut PgConnection,
-    sql: &'static str,
-    subject_id: Uuid,
-    command: &OpenCommand,
-) -> Result<Option<Reply>> {
-    let query = sqlx::query_scalar(sql)
-        .bind(command.saga_id)
-        .bind(&command.step)
-        .bind(subject_id);
-    let reply: Option<Option<Stored>> = query.fetch_optional(conn).await?;
-    reply.flatten().map(to_reply).transpose()
+/// A decision that has not reached its waiting command, as after a crash.
+pub(super) async fn missed_decision(pool: &PgPool, command: &OpenCommand) -> Result<Option<Reply>> {
+    let query = sqlx::query_scalar(
+        "SELECT reply FROM tercet_decisions WHERE (saga_id, step) = ($1, $2) AND reply IS NOT NULL",
+    );
+    let query = query.bind(command.saga_id).bind(&command.step);
+    query.fetch_optional(pool).await?.map(to_reply).transpose()
 }
 
 pub(super) fn to_reply(Json((event_type, body)): Stored) -> Result<Reply> {

@@ -10,7 +10,8 @@ use crate::office::retry;
 #[tokio::test]
 async fn early_decision_is_kept_on_both_transports() {
     let (lender, other) = (Lender::new().await, Lender::new().await);
-    let [loans, remote] = lender.split::<Loan>(&other, bank).await;
+    let with_own_saga = |config| bank(config).saga::<Payout>();
+    let [loans, remote] = lender.split::<Loan>(&other, with_own_saga).await;
     let id = in_review::<Loan>(&loans).await;
     let elsewhere = loans.decide_step(id, SIGN, Outcome::Done(1)).await;
     assert_eq!(elsewhere.unwrap_err().kind(), ErrorKind::Invalid);
@@ -18,7 +19,8 @@ async fn early_decision_is_kept_on_both_transports() {
     assert_eq!(report(&loans, id).await.results.of(SIGN).unwrap(), 7);
 
     let second = loans.start::<Loan>(id, terms()).await.unwrap();
-    assert_eq!(done(&remote, id, SIGN, 7).await, Decided::TooLate);
+    let ambiguous = remote.decide_step(id, SIGN, Outcome::Done(7)).await;
+    assert_eq!(ambiguous.unwrap_err().kind(), ErrorKind::NotFound);
     for (name, step) in [("review", REVIEW), ("sign", SIGN)] {
         asleep_at(&loans, second, name).await;
         assert_eq!(done(&remote, id, step, 9).await, Decided::Applied);
@@ -78,6 +80,21 @@ async fn decision_that_races_with_its_step_is_never_lost() {
         until_status(&loans, id, "COMPLETED").await;
     };
     join_all((0..20).map(one)).await;
+    stop([loans]).await;
+}
+
+#[tokio::test]
+async fn decision_that_was_only_stored_is_applied_when_the_saga_asks() {
+    let lender = Lender::new().await;
+    let loans = lender.whole().await;
+    let id = in_review::<Loan>(&loans).await;
+    done(&loans, id, SETTLE, 7).await;
+    let as_after_a_crash = sqlx::raw_sql(
+        "UPDATE tercet_decisions SET reply = (SELECT reply FROM tercet_decisions WHERE step = 'settle');
+         UPDATE sagas SET next_action_at = now()",
+    );
+    as_after_a_crash.execute(loans.db()).await.unwrap();
+    asleep_at(&loans, id, "sign").await;
     stop([loans]).await;
 }
 
@@ -206,7 +223,8 @@ async fn retried_step_keeps_a_new_decision_with_every_digit() {
         asleep_at(loans, id, "quote").await;
         decide(Outcome::refused("CLOSED", "")).await;
         until(loans, id, "stuck", |it| it.stuck_reason.is_some()).await;
-        assert_eq!(decide(Outcome::Done(0.5)).await, Decided::TooLate);
+        let late = bank.decide_saga_step(saga_id, QUOTE, Outcome::Done(0.5));
+        assert_eq!(late.await.unwrap(), Decided::TooLate);
 
         retry(loans, saga_id).await;
         IN_RETRY.wait().await;
@@ -219,4 +237,28 @@ async fn retried_step_keeps_a_new_decision_with_every_digit() {
         );
     }
     stop([whole, split, remote]).await;
+}
+
+#[tokio::test]
+async fn decision_is_kept_for_a_retry_that_has_no_guard_yet() {
+    let lender = Lender::new().await;
+    let mut config = Config::new("loans", lender.0.url(), "");
+    config.always_listens = true;
+    let service = Service::new(config).local_participant("bank", |it| {
+        Service::new(it).handle(Action::new("bank", "quote"), wait)
+    });
+    let loans = service.saga::<Rate>().start().await.unwrap();
+    let id = Uuid::now_v7();
+    let saga_id = loans.start::<Rate>(id, ()).await.unwrap();
+    let decide = async |outcome| loans.decide_step(id, QUOTE, outcome).await.unwrap();
+    decide(Outcome::refused("CLOSED", "")).await;
+    until(&loans, id, "stuck", |it| it.stuck_reason.is_some()).await;
+
+    let execute = async |sql: &'static str| sqlx::raw_sql(sql).execute(loans.db()).await.unwrap();
+    execute("ALTER TABLE command_guards ADD CONSTRAINT no_retry CHECK (step = 'quote')").await;
+    retry(&loans, saga_id).await;
+    assert_eq!(decide(Outcome::Done(0.5)).await, Decided::Kept);
+    execute("ALTER TABLE command_guards DROP CONSTRAINT no_retry").await;
+    until_status(&loans, id, "COMPLETED").await;
+    stop([loans]).await;
 }
