@@ -1,16 +1,19 @@
 //! A Kafka client that delivers no messages although there are some.
 
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use rdkafka::{
-    mocking::MockCluster, producer::DefaultProducerContext, types::RDKafkaApiKey,
+    ClientConfig,
+    mocking::MockCluster,
+    producer::{DefaultProducerContext, FutureProducer, FutureRecord},
+    types::RDKafkaApiKey,
     types::RDKafkaRespErr::RD_KAFKA_RESP_ERR_NOT_LEADER_FOR_PARTITION as NOT_LEADER,
     types::RDKafkaRespErr::RD_KAFKA_RESP_ERR_UNSUPPORTED_COMPRESSION_TYPE as UNSUPPORTED_CODEC,
 };
 use tercet_inbox::Health;
 use tercet_testbed::eventually;
 
-use crate::support::{Script, database, effects_are, options, send_to, start};
+use crate::support::{Act, Script, database, effects_are, options, send_to, start};
 
 /// A real broker cannot be configured to fail only fetch requests.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -65,5 +68,53 @@ async fn lasting_fetch_error_shows_in_health_with_its_cause() {
     cluster.clear_request_errors(RDKafkaApiKey::Fetch);
     assert_eq!(effects_are(database.pool(), 1, 60).await, ["late"]);
     eventually("the consumer is ready", minute, async || health().ok()).await;
+    running.stop().await;
+}
+
+/// A full consumer with a blocked handler reads one of these messages a second, and two partitions have had their turn
+/// after 16 of them.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: make test-all"]
+async fn full_consumer_reports_a_stall_once_the_partition_has_had_its_turn() {
+    let cluster: MockCluster<'static, DefaultProducerContext> = MockCluster::new(2).unwrap();
+    cluster.create_topic("full", 2, 2).unwrap();
+    // The second partition is read from a replica that has only its first message.
+    cluster.partition_leader("full", 0, Some(1)).unwrap();
+    cluster.partition_leader("full", 1, Some(1)).unwrap();
+    cluster.partition_follower("full", 1, 2).unwrap();
+    cluster
+        .follower_watermarks("full", 1, Some(0), Some(0))
+        .unwrap();
+    let mut options = options("group", "full", "a");
+    options.brokers = cluster.bootstrap_servers();
+    options.stalled_after = Duration::from_secs(4);
+    options.queue_max = 1_000_000;
+    let producer: FutureProducer = ClientConfig::new()
+        .set("bootstrap.servers", &options.brokers)
+        .set("compression.type", "zstd")
+        .set("message.max.bytes", "5000000")
+        .create()
+        .unwrap();
+    let large = "x".repeat(4 << 20);
+    for partition in [1, 1].into_iter().chain([0; 100]) {
+        let record = FutureRecord::to("full").partition(partition).key("k");
+        producer.send(record.payload(&large), None).await.unwrap();
+    }
+    let (database, script) = (database().await, Script::default());
+    script.set(&large, Act::Fail);
+
+    let began = Instant::now();
+    let mut running = start(database.pool(), &script, options);
+    let stalled = running
+        .health
+        .wait_for(|it| matches!(it, Health::NotReady(why) if why.contains("full/1 has stalled")));
+    let stalled = tokio::time::timeout(Duration::from_secs(90), stalled).await;
+    stalled
+        .expect("it is detected while the consumer is full")
+        .unwrap();
+    assert!(
+        began.elapsed() > Duration::from_secs(18),
+        "it was too early"
+    );
     running.stop().await;
 }
