@@ -52,7 +52,7 @@ impl Capacity {
     }
 
     /// It does not grow beyond four cores, because all tests share the connections of one PostgreSQL server.
-    fn of_cores(cores: usize, free_percent_min: Option<usize>) -> Self {
+    pub(crate) fn of_cores(cores: usize, free_percent_min: Option<usize>) -> Self {
         let (programs, threads, systems, compilers) = match cores {
             0 | 1 => (2, 2, 1, 1),
             2 | 3 => (3, 2, 2, 1),

@@ -4,8 +4,11 @@ use std::{
     cmp::Reverse,
     collections::BTreeSet,
     fs::{self, File},
+    io::Write as _,
     path::{Path, PathBuf},
     process::{Command, Stdio},
+    thread,
+    time::Duration,
 };
 
 use anyhow::{Context as _, ensure};
@@ -21,6 +24,9 @@ use crate::{
 const E2E_THREADS_PER_SYSTEM: usize = 6;
 /// Slow tests put servers under load, and some have deadlines.
 const IGNORED_THREADS: usize = 2;
+/// A program prints a line for each test that ends. Without a limit, one that hangs would hide all later results.
+pub(crate) const SILENCE_MAX: Duration = Duration::from_mins(15);
+const WATCH_EVERY: Duration = Duration::from_millis(50);
 
 #[derive(Debug, Clone)]
 pub(crate) struct Job {
@@ -133,10 +139,23 @@ impl Job {
         }
     }
 
-    pub(crate) fn skip(&mut self, names: &[&str]) {
-        self.arguments.push("--exact".to_owned());
+    pub(crate) fn skip(&mut self, names: &[impl AsRef<str>]) {
+        if self.arguments.is_empty() {
+            self.arguments.push("--exact".to_owned());
+        }
         self.arguments
-            .extend(names.iter().map(|it| format!("--skip={it}")));
+            .extend(names.iter().map(|it| format!("--skip={}", it.as_ref())));
+    }
+
+    /// Leaves out the tests that one of `others` has too, and returns whether any is left. By their names, because
+    /// a program may have more tests with the workspace's features.
+    pub(crate) fn without(&mut self, others: &[Self]) -> anyhow::Result<bool> {
+        for other in others {
+            if other.sources.modules == self.sources.modules {
+                self.skip(&other.list(&[])?);
+            }
+        }
+        Ok(!self.list(&[])?.is_empty())
     }
 
     /// The same program with these ignored tests.
@@ -151,33 +170,57 @@ impl Job {
 
     /// The name and the reason of each ignored test. `--list` has no reasons, but a run that selects only them has.
     pub(crate) fn ignored(&self) -> anyhow::Result<Vec<(String, String)>> {
-        let output = |arguments: &[&str]| {
-            let output = self.command().args(arguments).output()?;
-            ensure!(
-                output.status.success(),
-                "{} cannot list its tests",
-                self.name
-            );
-            Ok(String::from_utf8(output.stdout)?)
-        };
-        let list = output(&["--list", "--ignored"])?;
-        let names: Vec<&str> = list
-            .lines()
-            .filter_map(|it| it.strip_suffix(": test"))
-            .collect();
+        let names = self.list(&["--ignored"])?;
         if names.is_empty() {
             return Ok(Vec::new());
         }
-        Ok(results::ignored(&output(&[&["--exact"], &*names].concat())?).collect())
+        let names = names.iter().map(String::as_str);
+        let arguments: Vec<_> = names.chain(["--exact"]).collect();
+        Ok(results::ignored(&self.output(&arguments)?).collect())
+    }
+
+    fn list(&self, options: &[&str]) -> anyhow::Result<Vec<String>> {
+        let list = self.output(&[&["--list"], options].concat())?;
+        let names = list.lines().filter_map(|it| it.strip_suffix(": test"));
+        Ok(names.map(str::to_owned).collect())
+    }
+
+    fn output(&self, arguments: &[&str]) -> anyhow::Result<String> {
+        let output = self.command().args(arguments).output()?;
+        ensure!(
+            output.status.success(),
+            "{} cannot list its tests",
+            self.name
+        );
+        Ok(String::from_utf8(output.stdout)?)
     }
 
     /// Returns whether it succeeded, and its output. That goes to a file: a pipe would stay open for as long as any
     /// process that a test has left behind.
-    pub(crate) fn run(&self, log: &Path) -> anyhow::Result<(bool, String)> {
+    pub(crate) fn run(&self, log: &Path, silence_max: Duration) -> anyhow::Result<(bool, String)> {
         let file = File::create(log).with_context(|| format!("cannot write {}", log.display()))?;
         let mut command = self.command();
-        let status = command.stdout(file.try_clone()?).stderr(file).status();
-        let status = status.with_context(|| format!("cannot run {}", self.program.display()))?;
+        let child = command
+            .stdout(file.try_clone()?)
+            .stderr(file.try_clone()?)
+            .spawn();
+        let mut child = child.with_context(|| format!("cannot run {}", self.program.display()))?;
+        let (mut printed, mut silence) = (0, Duration::ZERO);
+        while child.try_wait()?.is_none() {
+            thread::sleep(WATCH_EVERY);
+            silence += WATCH_EVERY;
+            let length = file.metadata()?.len();
+            if length > printed {
+                (printed, silence) = (length, Duration::ZERO);
+            } else if silence > silence_max {
+                writeln!(
+                    &file,
+                    "\nkilled, because no test has ended for {silence_max:?}"
+                )?;
+                child.kill()?;
+            }
+        }
+        let status = child.wait()?;
         let output = String::from_utf8_lossy(&fs::read(log)?).into_owned();
         Ok((status.success(), output))
     }
@@ -194,5 +237,37 @@ impl Job {
             .env_remove("CARGO")
             .stdin(Stdio::null());
         command
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn job(program: impl Into<PathBuf>, arguments: &[&str]) -> Job {
+        Job {
+            program: program.into(),
+            arguments: arguments.iter().map(ToString::to_string).collect(),
+            ..Job::of_docs(Capacity::of_cores(1, None))
+        }
+    }
+
+    #[test]
+    fn silent_program_is_killed() {
+        let log = std::env::current_exe().unwrap().with_extension("log");
+        let (is_success, output) = job("sleep", &["60"]).run(&log, WATCH_EVERY).unwrap();
+        assert!(!is_success && output.contains("killed"), "{output}");
+    }
+
+    #[test]
+    fn each_test_runs_in_one_of_two_programs() {
+        let this = std::env::current_exe().unwrap();
+        let (all, part) = (job(&this, &[]), [job(&this, &["sample::"])]);
+        let mut rest = all.clone();
+        assert!(rest.without(&part).unwrap());
+        let mut both = [&rest, &part[0]].map(|it| it.list(&[]).unwrap()).concat();
+        both.sort();
+        assert_eq!(both, all.list(&[]).unwrap());
+        assert!(!rest.without(&[all]).unwrap());
     }
 }

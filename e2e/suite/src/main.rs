@@ -47,19 +47,37 @@ struct SlowTest<'a> {
     part: Option<String>,
 }
 
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Scope {
+    Mission,
+    /// `Workspace` without `Mission`.
+    Others,
+    Workspace,
+    Slow,
+    All,
+}
+
 fn main() -> anyhow::Result<ExitCode> {
-    let (capacity, scope) = (
-        Capacity::of_machine()?,
-        std::env::args().nth(1).unwrap_or_default(),
-    );
-    let mut programs = match &*scope {
-        "--mission" => Job::of_mission(capacity)?,
-        "" | "--others" | "--all" | "--rest" => Job::of_workspace(capacity)?,
+    let scope = match std::env::args().nth(1).as_deref() {
+        Some("--mission") => Scope::Mission,
+        Some("--others") => Scope::Others,
+        None => Scope::Workspace,
+        Some("--rest") => Scope::Slow,
+        Some("--all") => Scope::All,
         _ => bail!("usage: testbed exec -- suite [--mission | --others | --all | --rest]"),
     };
-    if scope == "--others" {
+    let capacity = Capacity::of_machine()?;
+    let mut programs = match scope {
+        Scope::Mission => Job::of_mission(capacity)?,
+        _ => Job::of_workspace(capacity)?,
+    };
+    if scope == Scope::Others {
         let mission = Job::of_mission(capacity)?;
-        programs.retain(|program| mission.iter().all(|it| it.name != program.name));
+        for mut program in std::mem::take(&mut programs) {
+            if program.without(&mission)? {
+                programs.push(program);
+            }
+        }
     }
     let began = Instant::now();
     let logs = std::env::current_exe()?.with_file_name("test-logs");
@@ -67,12 +85,12 @@ fn main() -> anyhow::Result<ExitCode> {
 
     let mut total = Results::default();
     containers::skip_local_tests(&mut programs, &mut total);
-    if scope != "--rest" {
-        let docs = (scope != "--mission").then(|| Job::of_docs(capacity));
+    if scope != Scope::Slow {
+        let docs = (scope != Scope::Mission).then(|| Job::of_docs(capacity));
         let jobs = docs.into_iter().chain(programs.iter().cloned());
         total.add(run(jobs.collect(), &logs, capacity)?);
     }
-    if scope == "--rest" || scope == "--all" {
+    if matches!(scope, Scope::Slow | Scope::All) {
         total.skipped.retain(|reason, _| !reason.ends_with(LATER));
         let tests = slow_tests(&programs)?;
         total.add(match Sample::of_environment()? {
@@ -211,7 +229,7 @@ fn run(jobs: VecDeque<Job>, logs: &Path, capacity: Capacity) -> anyhow::Result<R
         while let Some(job) = next() {
             let log = logs.join(format!("{}.log", job.name));
             let began = Instant::now();
-            let ended = job.run(&log);
+            let ended = job.run(&log, job::SILENCE_MAX);
             running.fetch_sub(1, Ordering::SeqCst);
             let (is_success, output) = ended?;
             let results = Results::parse(&output, is_success);
