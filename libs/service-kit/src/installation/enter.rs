@@ -7,7 +7,7 @@ use super::{
     CHECK, Claim, Membership,
     decision::{ANSWER_TIMEOUT, Decision},
     has_published, takes_over_topics,
-    watcher::{Permits, Watcher},
+    watcher::{Signals, Watcher},
 };
 use crate::{database::is_transient, startup::Startup};
 
@@ -29,10 +29,10 @@ impl Startup {
             Err(_) if claim.is_established => false,
             Err(invalid) => return Some(Err(invalid)),
         };
-        let permits = Box::pin(self.watch_installation(pool, claim)).await?;
-        Some(permits.map(|permits| {
-            self.decision = permits.decision;
-            permits.membership
+        let signals = Box::pin(self.watch_installation(pool, claim)).await?;
+        Some(signals.map(|signals| {
+            self.decision = signals.decision;
+            signals.membership
         }))
     }
 
@@ -40,9 +40,9 @@ impl Startup {
         &mut self,
         pool: &PgPool,
         claim: Claim,
-    ) -> Option<Result<Permits, String>> {
+    ) -> Option<Result<Signals, String>> {
         let mut watcher = Watcher::new(self, pool, claim).await?;
-        let mut permits = watcher.permits();
+        let mut signals = watcher.signals();
         let intake = self.shutdown.intake();
         watcher.apply();
         // Its error ends the process only if the start has continued.
@@ -52,10 +52,10 @@ impl Startup {
                 .await
                 .map_or(Ok(()), Err)
         });
-        let decisions = &mut permits.decision;
+        let decisions = &mut signals.decision;
         let decided = async {
             // Without Kafka the start continues, because orders do not need it.
-            drop(timeout(ANSWER_TIMEOUT, permits.has_asked.wait_for(|it| *it)).await);
+            drop(timeout(ANSWER_TIMEOUT, signals.has_asked.wait_for(|it| *it)).await);
             drop(
                 decisions
                     .wait_for(|it| !matches!(it, Decision::Wait(Some(_))))
@@ -66,7 +66,7 @@ impl Startup {
         Some(
             match self.shutdown.begun().run_until_cancelled(decided).await? {
                 Decision::Refuse(reason) => Err(reason),
-                _ => Ok(permits),
+                _ => Ok(signals),
             },
         )
     }

@@ -24,7 +24,7 @@ const DATABASE_LOST_AFTER: Duration = Duration::from_secs(10);
 /// It changes with the location, and costs less to read.
 const SERVER: &str = "SELECT current_database() || extract(epoch FROM pg_postmaster_start_time())";
 
-pub(crate) struct Permits {
+pub(crate) struct Signals {
     pub(crate) membership: watch::Receiver<Membership>,
     pub(super) decision: watch::Receiver<Decision>,
     /// The first round has ended, or the start does not depend on it.
@@ -85,8 +85,8 @@ impl Watcher {
         })
     }
 
-    pub(super) fn permits(&self) -> Permits {
-        Permits {
+    pub(super) fn signals(&self) -> Signals {
+        Signals {
             membership: self.membership.subscribe(),
             decision: self.decision.subscribe(),
             has_asked: self.has_asked.subscribe(),
