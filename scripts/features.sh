@@ -3,7 +3,7 @@
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
-for feature in crash-point/enabled connect/{clap,grpc,http,kafka,postgres,rustls,tls} {inbox,outbox,sdk}/tls \
+for feature in crash-point/enabled connect/{clap,grpc,http,kafka,kafka-tls,postgres,rustls,tls} {inbox,outbox,sdk}/tls \
   {saga,sdk}/testing spreadsheet/{clap,workbooks} testbed/containers; do
   ${CARGO:-cargo} check --package "tercet-${feature%/*}" --features "${feature#*/}"
 done

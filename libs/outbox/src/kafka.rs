@@ -87,9 +87,6 @@ impl KafkaPublisher {
         settings: KafkaSettings,
         delivery_timeout: Duration,
     ) -> Result<Self, Error> {
-        // Before librdkafka does. OpenSSL would otherwise free its state at the exit, while a client is being dropped.
-        #[cfg(feature = "tls")]
-        openssl_sys::init();
         let (number, version) = get_rdkafka_version();
         if number < LIBRARY_MIN {
             return Err(Error::LibraryTooOld { version });

@@ -134,9 +134,6 @@ impl Startup {
         admin: Option<SocketAddr>,
         shutdown: Shutdown,
     ) -> std::io::Result<Self> {
-        // Before librdkafka does. OpenSSL would otherwise free its state at the exit, while a client is being dropped.
-        #[cfg(feature = "tls")]
-        openssl_sys::init();
         let invalid = |problems: Vec<String>| std::io::Error::other(problems.join("; "));
         let security = Security::read(variables).map_err(invalid)?;
         let retention = Retention::read(variables).map_err(invalid)?;

@@ -46,6 +46,7 @@ pub struct Version(Arc<ClientConfig>);
 impl KafkaSettings {
     /// Reads the variables, and checks them with their files.
     pub fn read(variables: &Variables) -> Result<Self, Invalid> {
+        keep_openssl_at_exit();
         let files = FILES.map(|name| variables.file(name));
         let secrets = SECRETS.map(|name| variables.secret_file(name));
         let copy = variables.clone();
@@ -125,6 +126,7 @@ impl KafkaSettings {
 
 impl Default for KafkaSettings {
     fn default() -> Self {
+        keep_openssl_at_exit();
         Self {
             variables: Variables::default(),
             security: Reloading::fixed(ClientConfig::new()),
@@ -217,6 +219,13 @@ fn check_sasl(config: &ClientConfig, variables: &Variables) -> Result<(), Invali
         return Err(Invalid::new(MECHANISM, NO_TLS));
     }
     Ok(())
+}
+
+/// Before the first client. As librdkafka initialises it, OpenSSL frees its state at the exit. A client's thread that
+/// still runs then crashes the process, also without TLS, because it takes its random numbers from there.
+fn keep_openssl_at_exit() {
+    #[cfg(feature = "kafka-tls")]
+    openssl_sys::init();
 }
 
 /// Not by the feature `tls`, because an application may turn on rdkafka's `ssl` itself.

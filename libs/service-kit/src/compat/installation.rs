@@ -102,7 +102,7 @@ impl Startup {
         let mark = tokio::sync::watch::Sender::new(group.role == Role::Restored);
         claim.is_marked = mark.subscribe();
         let mut membership = match self.watch_installation(pool, claim).await? {
-            Ok(permits) => permits.membership,
+            Ok(signals) => signals.membership,
             Err(reason) => return Some(Err(reason)),
         };
         let entry = Entry {

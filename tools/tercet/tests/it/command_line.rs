@@ -139,3 +139,23 @@ fn scripts_of_the_other_shells_name_every_command() {
         }
     }
 }
+
+/// Its client's threads use OpenSSL, which by default frees its state at the exit. Then about one run in thirty crashes.
+#[test]
+#[ignore = "slow: make test-all"]
+fn command_that_gives_up_on_kafka_exits_without_a_crash() {
+    let closed = std::net::TcpListener::bind("127.0.0.1:0")
+        .unwrap()
+        .local_addr();
+    let mut command = Command::new(TERCET);
+    command
+        .args(["topic", "create", "--wait", "1"])
+        .env("KAFKA_BROKERS", closed.unwrap().to_string())
+        .stderr(std::process::Stdio::null());
+    for _ in 0..15 {
+        for mut child in [(); 15].map(|()| command.spawn().unwrap()) {
+            let status = child.wait().unwrap();
+            assert_eq!(status.code(), Some(5), "{status}");
+        }
+    }
+}
