@@ -13,7 +13,6 @@ use crate::error::ErrorKind;
 
 /// In a `StepRefused` whose step needs its undo all the same, and in the detail of its failure.
 pub(crate) const IS_RESULT_UNKNOWN: &str = "isResultUnknown";
-const DECISION_BYTES_MAX: usize = 990_000;
 
 /// A saga's `type Command`: a call of one handler of one participant.
 #[derive(Clone, Debug, PartialEq)]
@@ -189,17 +188,6 @@ impl Reply {
             Self::Waiting(_) => Err(ErrorKind::Invalid.error("a decision must be done or refused")),
             _ => self.storable(),
         }
-    }
-
-    /// A decision is final, so one that fits neither a Kafka record nor an ack would leave its saga asleep.
-    pub(crate) fn require_publishable(&self) -> crate::Result {
-        let bytes = self.to_event().1.to_string().len();
-        if bytes > DECISION_BYTES_MAX {
-            return Err(ErrorKind::Invalid.error(format!(
-                "the decision has {bytes} bytes as JSON, and the limit is {DECISION_BYTES_MAX}; pass a reference instead"
-            )));
-        }
-        Ok(())
     }
 
     /// The type and the body of its event.

@@ -17,7 +17,7 @@ pub type Result<T = ()> = std::result::Result<T, Error>;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum ErrorKind {
-    /// There is no such saga: 404.
+    /// There is no such saga, or none that a decision is known to be for: 404.
     NotFound,
     /// The request can never succeed, for example because its data is too large: 400.
     Invalid,

@@ -119,6 +119,7 @@ async fn start(mut service: Service) -> Result<Running> {
         tasks: TaskTracker::new(),
         engine: replies_directly.then(|| engine.clone()),
         has_broker: config.has_broker(),
+        record_bytes_max: startup.security.kafka.record_bytes_max(),
     };
 
     finish_handlers(&mut startup, &host);

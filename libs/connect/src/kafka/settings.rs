@@ -97,6 +97,11 @@ impl KafkaSettings {
         self.set_socket_timeouts(config);
     }
 
+    /// The largest record that a producer sends: `KAFKA_MESSAGE_MAX_BYTES`, or librdkafka's default.
+    pub fn record_bytes_max(&self) -> usize {
+        self.message_max.unwrap_or(1_000_000) as usize
+    }
+
     fn set_socket_timeouts(&self, config: &mut ClientConfig) {
         for (name, timeout) in [(SOCKET, self.timeouts.socket), (SETUP, self.timeouts.setup)] {
             config.extend(timeout.map(|it| (property(name), it.as_millis().to_string())));

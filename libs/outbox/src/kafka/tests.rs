@@ -93,6 +93,7 @@ async fn record_above_a_megabyte_is_queued_only_with_a_higher_limit() {
 
     let variables = tercet_connect::Variables::from_iter([("KAFKA_MESSAGE_MAX_BYTES", "2000000")]);
     let settings = KafkaSettings::read(&variables).unwrap();
+    assert_eq!(settings.record_bytes_max(), 2_000_000);
     let publisher = KafkaPublisher::with_settings("127.0.0.1:1", "test", LONG, settings).unwrap();
     assert!(futures::poll!(Box::pin(publisher.publish(large()))).is_pending());
 }

@@ -114,7 +114,8 @@ impl Decision {
     /// its handler has left.
     ///
     /// # Errors
-    /// After a [conflict](Error::is_conflict), decide again.
+    /// After a [conflict](Error::is_conflict), decide again. [`ErrorKind::Invalid`] if the reply goes through Kafka,
+    /// and does not fit a record: 990 kB by default.
     pub async fn finish(self, reply: Reply) -> Result {
         let (host, finish) = (
             self.host.clone(),

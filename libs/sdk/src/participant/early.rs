@@ -73,6 +73,17 @@ pub(crate) async fn find_saga(
 ) -> Result<Option<Uuid>> {
     let (Whose::Subject(id) | Whose::Saga(id)) = whose;
     let mut conn = host.pool.acquire().await?;
+    let mut last_to_wait: Option<Option<Uuid>> = None;
+    if whose == Whose::Subject(id) {
+        let query = sqlx::query_scalar(LAST_TO_WAIT).bind(id).bind(step);
+        last_to_wait = query.bind(RETRY_INFIX).fetch_optional(&mut *conn).await?;
+    }
+    // First, because this service may have a saga of its own about the subject.
+    if let Some(Some(saga_id)) = last_to_wait
+        && admin::find(&mut conn, saga_id).await?.is_none()
+    {
+        return Ok(Some(saga_id));
+    }
     match admin::find(&mut conn, id).await? {
         // It would stop working with the split.
         Some(saga)
@@ -91,23 +102,14 @@ pub(crate) async fn find_saga(
         None if host.engine.is_some() && !host.has_broker => Err(ErrorKind::no_saga(id)),
         None if whose == Whose::Saga(id) => Ok(Some(id)),
         // The sagas are in another database. Kept under its subject, a cancelled saga's approval would reach the next one.
-        None => {
-            let last = sqlx::query_scalar(LAST_TO_WAIT)
-                .bind(id)
-                .bind(step)
-                .bind(RETRY_INFIX);
-            match last.fetch_optional(&mut *conn).await? {
-                Some(Some(saga_id)) => Ok(Some(saga_id)),
-                // Its caller would drop it after `TooLate`. After `TooEarly` it would repeat it until the next saga waits.
-                Some(None) => Err(ErrorKind::NotFound.error(format!(
-                    "a saga about {id} has left {step}, and this decision may be late for it or early for the next; \
-                     it was not kept, so use decide_saga_step"
-                ))),
-                None => Err(ErrorKind::TooEarly.error(format!(
-                    "no saga about {id} is known to wait at {step}; try again, or use decide_saga_step"
-                ))),
-            }
-        }
+        None if last_to_wait.is_none() => Err(ErrorKind::TooEarly.error(format!(
+            "no saga about {id} is known to wait at {step}; try again, or use decide_saga_step"
+        ))),
+        // Its caller would drop it after `TooLate`. After `TooEarly` it would repeat it until the next saga waits.
+        None => Err(ErrorKind::NotFound.error(format!(
+            "a saga about {id} has left {step}, and this decision may be late for it or early for the next; \
+             it was not kept, so use decide_saga_step"
+        ))),
     }
 }
 
@@ -122,7 +124,7 @@ pub(crate) async fn decide(
         failure.detail = json!({ IS_RESULT_UNKNOWN: true });
     }
     // Already here, because a kept decision cannot be replaced.
-    reply.require_publishable()?;
+    host.require_publishable(&reply)?;
     let event = reply.into_decision()?.to_event();
     let keep = sqlx::query_as(KEEP)
         .bind(saga_id)

@@ -22,11 +22,13 @@ use super::{
 };
 use crate::{
     command::{Reply, outcome_event},
-    error::Result,
+    error::{ErrorKind, Result},
 };
 
 /// PostgreSQL's answer to every statement after one that has failed.
 const IN_FAILED_TRANSACTION: &str = "25P02";
+/// Of a record, for its key and its headers.
+const HEADER_BYTES: usize = 10_000;
 
 /// Cheap to clone.
 #[derive(Clone, Debug)]
@@ -40,6 +42,7 @@ pub(crate) struct Host {
     /// The engine of the sagas in the same database.
     pub(crate) engine: Option<Engine>,
     pub(crate) has_broker: bool,
+    pub(crate) record_bytes_max: usize,
 }
 
 /// A transaction that the author's code has.
@@ -239,7 +242,7 @@ impl Host {
         for (answer, is_applied) in answers.into_iter().zip(applied) {
             let (event, is_published) = (answer.event(), self.has_broker && !is_applied);
             if answer.subject_id.is_none() && !is_applied {
-                answer.reply.require_publishable()?;
+                self.require_publishable(&answer.reply)?;
             }
             let Answer {
                 command,
@@ -262,6 +265,18 @@ impl Host {
             } else {
                 tx.finish_unpublished(command, event);
             }
+        }
+        Ok(())
+    }
+
+    /// A decision is final, so one that does not fit a Kafka record would leave its saga asleep.
+    pub(super) fn require_publishable(&self, decision: &Reply) -> Result {
+        let bytes = decision.to_event().1.to_string().len();
+        let limit = self.record_bytes_max - HEADER_BYTES.min(self.record_bytes_max / 2);
+        if bytes > limit {
+            return Err(ErrorKind::Invalid.error(format!(
+                "the decision has {bytes} bytes as JSON, and the limit is {limit}; pass a reference instead"
+            )));
         }
         Ok(())
     }

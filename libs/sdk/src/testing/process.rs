@@ -15,6 +15,7 @@ use sqlx::{
     Postgres, Transaction,
     postgres::{PgConnectOptions, PgPoolOptions},
 };
+use tercet_connect::kafka::KafkaSettings;
 use tercet_crash_point::{durable, halt_this_thread_after};
 use tercet_outbox::Wake;
 use tercet_participant::Participant;
@@ -318,6 +319,7 @@ async fn host(database: PgConnectOptions) -> Result<Host> {
         tasks: TaskTracker::new(),
         pool,
         has_broker: true,
+        record_bytes_max: KafkaSettings::default().record_bytes_max(),
         engine: None,
     })
 }

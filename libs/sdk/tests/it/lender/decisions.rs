@@ -21,6 +21,7 @@ async fn early_decision_is_kept_on_both_transports() {
     let second = loans.start::<Loan>(id, terms()).await.unwrap();
     let ambiguous = remote.decide_step(id, SIGN, Outcome::Done(7)).await;
     assert_eq!(ambiguous.unwrap_err().kind(), ErrorKind::NotFound);
+    remote.start::<Payout>(id, ()).await.unwrap();
     for (name, step) in [("review", REVIEW), ("sign", SIGN)] {
         asleep_at(&loans, second, name).await;
         assert_eq!(done(&remote, id, step, 9).await, Decided::Applied);
