@@ -158,8 +158,8 @@ impl<'a> Run<'a> {
         }
     }
 
-    /// Works on these orders and no others, and refunds no more than their plan says. Returns their cases if those
-    /// have stopped changing.
+    /// Works on these orders and no others, and refunds no more than their plan says. Returns all cases if these
+    /// have stopped changing, and no other can advance.
     pub(crate) async fn end(
         &mut self,
         outside: &Outside,
@@ -183,9 +183,9 @@ impl<'a> Run<'a> {
             } else if changed.elapsed() > Duration::from_secs(self.options.wait_seconds) {
                 progress.failed();
                 // Only a read of all orders finds their replacements.
-                let mut left = self.find(outside, None).await?;
-                left.retain(|it| agreed.contains_key(&it.facts.id));
-                return Ok(Some(left));
+                let left = self.find(outside, None).await?;
+                let is_new = |it: &Case| it.can_advance() && !agreed.contains_key(&it.facts.id);
+                return Ok((!left.iter().any(is_new)).then_some(left));
             }
             self.databases.pause_stock(&cases, self.screen).await?;
             self.execute(&cases).await?;
