@@ -16,6 +16,8 @@ async fn main() -> ExitCode {
         .map(String::as_str)
         .chain(["GATEWAY_", "CONSOLE_"]);
     tercet_connect::environment::unquote_all(&prefixes.collect::<Vec<_>>());
+    // It initialises OpenSSL, which must happen before the harness creates a client without these settings.
+    drop(tercet_connect::kafka::KafkaSettings::default());
     #[cfg(feature = "harness")]
     tercet_harness::stack::use_this_program();
     tercet_cli::run().await
