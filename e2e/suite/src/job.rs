@@ -215,7 +215,7 @@ impl Job {
             } else if silence > silence_max {
                 writeln!(
                     &file,
-                    "\nkilled, because no test has ended for {silence_max:?}"
+                    "\nkilled, because it has printed nothing for {silence_max:?}"
                 )?;
                 child.kill()?;
             }

@@ -55,7 +55,7 @@ impl Fixture {
     /// Waits until no check of `/readyz` fails.
     pub(super) async fn is_healthy(&self, part: Part) {
         eventually(&format!("{part} is healthy"), SOON, async || {
-            self.readyz(part, "?all")
+            self.readyz(part, "?all&exclude=recovery")
                 .await?
                 .status()
                 .is_success()

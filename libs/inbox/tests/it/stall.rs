@@ -72,7 +72,7 @@ async fn lasting_fetch_error_shows_in_health_with_its_cause() {
 }
 
 /// A full consumer with a blocked handler reads one of these messages a second, and two partitions have had their turn
-/// after 16 of them.
+/// after 32 of them. The first 16 fill it.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: make test-all"]
 async fn full_consumer_reports_a_stall_once_the_partition_has_had_its_turn() {
@@ -95,16 +95,17 @@ async fn full_consumer_reports_a_stall_once_the_partition_has_had_its_turn() {
         .set("message.max.bytes", "5000000")
         .create()
         .unwrap();
-    let large = "x".repeat(4 << 20);
-    for partition in [1, 1].into_iter().chain([0; 100]) {
+    let large = "x".repeat(2 << 20);
+    for partition in [1, 1].into_iter().chain([0; 130]) {
         let record = FutureRecord::to("full").partition(partition).key("k");
         producer.send(record.payload(&large), None).await.unwrap();
     }
     let (database, script) = (database().await, Script::default());
     script.set(&large, Act::Fail);
 
-    let began = Instant::now();
     let mut running = start(database.pool(), &script, options);
+    script.is_called(1).await;
+    let began = Instant::now();
     let stalled = running
         .health
         .wait_for(|it| matches!(it, Health::NotReady(why) if why.contains("full/1 has stalled")));
@@ -113,7 +114,7 @@ async fn full_consumer_reports_a_stall_once_the_partition_has_had_its_turn() {
         .expect("it is detected while the consumer is full")
         .unwrap();
     assert!(
-        began.elapsed() > Duration::from_secs(18),
+        began.elapsed() > Duration::from_secs(14),
         "it was too early"
     );
     running.stop().await;
