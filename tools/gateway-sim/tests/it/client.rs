@@ -101,6 +101,14 @@ impl Sim {
         response.await.unwrap()
     }
 
+    /// Posts as soon as the key is free. A request keeps its key for a moment after its effect is visible.
+    pub(crate) async fn repeat(&self, path: &str, key: &str, form: &[(&str, &str)]) -> ApiResponse {
+        eventually("the key is free", TIMEOUT, async || {
+            Some(self.post(path, key, form).await).filter(|it| it.status != StatusCode::CONFLICT)
+        })
+        .await
+    }
+
     /// Sends a confirm or refund that gets no response, and gives up some time after it was received.
     pub(crate) async fn post_without_response(&self, path: &str, key: &str, form: &[(&str, &str)]) {
         let calls = if path.ends_with("/refunds") {
@@ -117,7 +125,7 @@ impl Sim {
             sleep(GIVE_UP_AFTER).await;
         };
         tokio::select! {
-            response = self.post(path, key, form) => panic!("unexpected response: {}", response.body),
+            response = self.repeat(path, key, form) => panic!("unexpected response: {}", response.body),
             () = give_up => {}
         }
     }

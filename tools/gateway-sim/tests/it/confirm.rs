@@ -58,7 +58,7 @@ async fn repeated_confirm_gets_the_response_that_timed_out() {
     sim.post_without_response(&confirm(&id), "charge:p1", &[])
         .await;
     assert_eq!(sim.captures().await, 1);
-    let again = sim.post(&confirm(&id), "charge:p1", &[]).await;
+    let again = sim.repeat(&confirm(&id), "charge:p1", &[]).await;
     assert!(again.replayed);
     assert_eq!(again.text("/status"), "succeeded");
     assert_eq!(sim.captures().await, 1);
@@ -76,7 +76,7 @@ async fn confirm_times_out_until_the_payment_is_released() {
     let too_late = sim.post(&cancel(&id), "cancel:p1", &[]).await;
     assert_eq!(too_late.text("/error/payment_intent/status"), "succeeded");
     sim.post("/sim/release/p1", "r", &[]).await;
-    let released = sim.post(&confirm(&id), "charge:p1", &[]).await;
+    let released = sim.repeat(&confirm(&id), "charge:p1", &[]).await;
     assert!(released.replayed);
     assert_eq!(released.text("/status"), "succeeded");
     assert_eq!(sim.captures().await, 1);
@@ -109,7 +109,7 @@ async fn late_confirm_keeps_its_key_in_use_and_then_captures() {
     assert_eq!(busy.text("/error/code"), "idempotency_key_in_use");
 
     eventually(async || sim.captures().await == 1).await;
-    assert!(sim.post(&confirm(&id), "charge:p1", &[]).await.replayed);
+    assert!(sim.repeat(&confirm(&id), "charge:p1", &[]).await.replayed);
 }
 
 #[tokio::test]
@@ -126,11 +126,7 @@ async fn cancel_prevents_a_late_capture() {
     );
 
     // Once its key is free again, the late confirm has been processed.
-    eventually(async || {
-        sim.post(&confirm(&id), "charge:p1", &[]).await.status != StatusCode::CONFLICT
-    })
-    .await;
-    let late = sim.post(&confirm(&id), "charge:p1", &[]).await;
+    let late = sim.repeat(&confirm(&id), "charge:p1", &[]).await;
     assert_eq!(late.text("/error/payment_intent/status"), "canceled");
     assert_eq!(sim.captures().await, 0);
 }
@@ -161,11 +157,8 @@ async fn cancel_ends_a_held_confirm() {
             .text("/status"),
         "canceled"
     );
-    eventually(async || {
-        let late = sim.post(&confirm(&id), "charge:p1", &[]).await;
-        late.text("/error/payment_intent/status") == "canceled"
-    })
-    .await;
+    let late = sim.repeat(&confirm(&id), "charge:p1", &[]).await;
+    assert_eq!(late.text("/error/payment_intent/status"), "canceled");
     assert_eq!(sim.captures().await, 0);
 }
 

@@ -74,7 +74,7 @@ async fn repeated_refund_gets_the_response_that_timed_out() {
     ];
     sim.post_without_response("/v1/refunds", "p1", &form).await;
     assert_eq!(statuses(&sim, &intent).await, ["succeeded"]);
-    assert!(refund(&sim, &intent, "p1").await.replayed);
+    assert!(sim.repeat("/v1/refunds", "p1", &form).await.replayed);
     assert_eq!(statuses(&sim, &intent).await, ["succeeded"]);
 }
 
