@@ -71,6 +71,8 @@ pub(crate) struct Program {
     pub(crate) kinds: Vec<Arc<dyn Kind>>,
     /// By participant. `None` for another service.
     pub(crate) handlers: HashMap<&'static str, Option<Vec<Named>>>,
+    /// The participant that other services can call.
+    pub(crate) served: Option<&'static str>,
 }
 
 impl fmt::Debug for Program {

@@ -240,9 +240,9 @@ impl Running {
     ///
     /// # Errors
     /// [`ErrorKind::Invalid`] if the saga has no such step, another service has its handler, or the outcome exceeds
-    /// 990 kB. [`ErrorKind::NotFound`] without a saga. After any other error, repeat the call. A participant whose
-    /// database lacks the sagas keeps no early decision: it returns [`ErrorKind::TooEarly`] until the step waits, or
-    /// `NotFound` if a saga of the subject has left that step.
+    /// 990 kB. [`ErrorKind::NotFound`] without a saga. After any other error, repeat the call. A separate service whose
+    /// database lacks the saga, or that runs sagas too, keeps no early decision: it returns [`ErrorKind::TooEarly`] until
+    /// the step waits, or `NotFound` if a saga of the subject has left that step.
     pub async fn decide_step<A, R: Serialize>(
         &self,
         subject_id: Uuid,
@@ -271,16 +271,9 @@ impl Running {
         outcome: Outcome<R>,
     ) -> Result<Decided> {
         let (program, name) = (Arc::clone(&self.program), step.participant);
-        if !matches!(program.handlers.get(name), Some(Some(_))) {
-            let text = format!(
-                "decide {} at the service {name}, which has its handler",
-                step.step
-            );
-            return Err(ErrorKind::Invalid.error(text));
-        }
         let (host, step, reply) = (self.host.clone(), step.step, outcome.into_reply()?);
         let decide = Box::pin(async move {
-            match early::find_saga(&host, &program, whose, step).await? {
+            match early::find_saga(&host, &program, whose, name, step).await? {
                 Some(saga_id) => early::decide(&host, saga_id, step, reply).await,
                 None => Ok(Decided::TooLate),
             }

@@ -183,6 +183,7 @@ impl Service {
         Program {
             kinds: self.kinds.clone(),
             handlers: local.chain(remote).collect(),
+            served: (self.config.has_broker() || self.kinds.is_empty()).then_some(self.config.name),
         }
     }
 

@@ -7,7 +7,7 @@
 //! - A handler's reply that it waits is replaced by a decision that the row has already.
 
 use serde_json::json;
-use sqlx::types::Json;
+use sqlx::{PgConnection, types::Json};
 use tercet_crash_point::durable;
 use tercet_participant::OpenCommand;
 use tercet_saga::{RETRY_INFIX, Status};
@@ -34,12 +34,15 @@ const KEEP: &str = "
      WHERE split_part(step, $4, 1) = $2 ORDER BY length(step) DESC, step DESC LIMIT 1
         ON CONFLICT (saga_id, step) DO UPDATE SET reply = coalesce(it.reply, $3)
     RETURNING step, reply, reply = $3";
-/// The subject's last saga that has waited at the step, or null if that step is no longer open.
 const LAST_TO_WAIT: &str = "
-    SELECT (SELECT saga_id FROM command_guards
-             WHERE (saga_id, split_part(step, $3, 1), direction) = (it.saga_id, $2, 'FORWARD')
-               AND outcome IS NULL AND NOT undone LIMIT 1)
-      FROM tercet_decisions AS it WHERE (subject_id, split_part(step, $3, 1)) = ($1, $2) ORDER BY created_at DESC LIMIT 1";
+    SELECT it.saga_id,
+           coalesce(sagas.status = 'RUNNING', true) AND EXISTS (
+               SELECT FROM command_guards
+                WHERE (saga_id, split_part(step, $3, 1), direction) = (it.saga_id, $2, 'FORWARD')
+                  AND outcome IS NULL AND NOT undone),
+           sagas.id IS NULL
+      FROM tercet_decisions AS it LEFT JOIN sagas ON sagas.id = it.saga_id
+     WHERE (it.subject_id, split_part(it.step, $3, 1)) = ($1, $2) ORDER BY it.created_at DESC LIMIT 1";
 /// No row while the step is open. Otherwise whether its outcome is the reply `$3`.
 const HAS_OUTCOME: &str = "
     SELECT (outcome->'event_type' = $3->0 AND outcome->'payload' @> ($3->1)) IS TRUE FROM command_guards
@@ -64,34 +67,59 @@ pub(crate) enum Whose {
     Saga(Uuid),
 }
 
+/// A subject's last saga that has waited at a step.
+#[derive(Clone, Copy)]
+struct LastToWait {
+    saga_id: Uuid,
+    waits: bool,
+    /// In another database.
+    is_elsewhere: bool,
+}
+
+impl LastToWait {
+    async fn read(conn: &mut PgConnection, subject_id: Uuid, step: &str) -> Result<Option<Self>> {
+        let query = sqlx::query_as(LAST_TO_WAIT).bind(subject_id).bind(step);
+        let row = query.bind(RETRY_INFIX).fetch_optional(conn).await?;
+        Ok(row.map(|(saga_id, waits, is_elsewhere)| Self {
+            saga_id,
+            waits,
+            is_elsewhere,
+        }))
+    }
+}
+
 /// The saga that a decision is for, or `None` if that no longer goes forward.
 pub(crate) async fn find_saga(
     host: &Host,
     program: &Program,
     whose: Whose,
+    participant: &str,
     step: &str,
 ) -> Result<Option<Uuid>> {
+    let is_served = program.served == Some(participant);
+    if !is_served && !matches!(program.handlers.get(participant), Some(Some(_))) {
+        return Err(ErrorKind::Invalid.error(format!(
+            "decide {step} at the service {participant}, which has its handler"
+        )));
+    }
     let (Whose::Subject(id) | Whose::Saga(id)) = whose;
     let mut conn = host.pool.acquire().await?;
-    let mut last_to_wait: Option<Option<Uuid>> = None;
-    if whose == Whose::Subject(id) {
-        let query = sqlx::query_scalar(LAST_TO_WAIT).bind(id).bind(step);
-        last_to_wait = query.bind(RETRY_INFIX).fetch_optional(&mut *conn).await?;
-    }
-    // First, because this service may have a saga of its own about the subject.
-    if let Some(Some(saga_id)) = last_to_wait
-        && admin::find(&mut conn, saga_id).await?.is_none()
+    let saga = admin::find(&mut conn, id).await?;
+    // It would stop working with the split.
+    if let Some(saga) = &saga
+        && ![Whose::Subject(saga.subject_id), Whose::Saga(saga.saga_id)].contains(&whose)
     {
-        return Ok(Some(saga_id));
+        return Err(ErrorKind::NotFound
+            .error("decide_step takes a subject's id, and decide_saga_step a saga's"));
     }
-    match admin::find(&mut conn, id).await? {
-        // It would stop working with the split.
-        Some(saga)
-            if ![Whose::Subject(saga.subject_id), Whose::Saga(saga.saga_id)].contains(&whose) =>
-        {
-            Err(ErrorKind::NotFound
-                .error("decide_step takes a subject's id, and decide_saga_step a saga's"))
+    if is_served && whose == Whose::Subject(id) {
+        let last = LastToWait::read(&mut conn, id, step).await?;
+        // The sagas here are its caller's only if it runs none itself.
+        if saga.is_none() || !program.kinds.is_empty() || last.is_some_and(|it| it.is_elsewhere) {
+            return require_waiting(last, id, step).map(Some);
         }
+    }
+    match saga {
         Some(saga) if program.lacks_step(&saga, step) => {
             let (kind, version) = (saga.kind, saga.definition_version);
             Err(ErrorKind::Invalid.error(format!(
@@ -99,16 +127,23 @@ pub(crate) async fn find_saga(
             )))
         }
         Some(saga) => Ok((saga.status() == Status::Running).then_some(saga.saga_id)),
-        None if host.engine.is_some() && !host.has_broker => Err(ErrorKind::no_saga(id)),
-        None if whose == Whose::Saga(id) => Ok(Some(id)),
-        // The sagas are in another database. Kept under its subject, a cancelled saga's approval would reach the next one.
-        None if last_to_wait.is_none() => Err(ErrorKind::TooEarly.error(format!(
-            "no saga about {id} is known to wait at {step}; try again, or use decide_saga_step"
-        ))),
+        None if is_served => Ok(Some(id)),
+        None => Err(ErrorKind::no_saga(id)),
+    }
+}
+
+/// For a subject whose saga may be in another database.
+fn require_waiting(last: Option<LastToWait>, subject_id: Uuid, step: &str) -> Result<Uuid> {
+    match last {
+        Some(last) if last.waits => Ok(last.saga_id),
         // Its caller would drop it after `TooLate`. After `TooEarly` it would repeat it until the next saga waits.
-        None => Err(ErrorKind::NotFound.error(format!(
-            "a saga about {id} has left {step}, and this decision may be late for it or early for the next; \
+        Some(_) => Err(ErrorKind::NotFound.error(format!(
+            "a saga about {subject_id} has left {step}, and this decision may be late for it or early for the next; \
              it was not kept, so use decide_saga_step"
+        ))),
+        // Kept under its subject, a cancelled saga's approval would reach the next one.
+        None => Err(ErrorKind::TooEarly.error(format!(
+            "no saga about {subject_id} is known to wait at {step}; try again, or use decide_saga_step"
         ))),
     }
 }

@@ -15,7 +15,7 @@ use sqlx::{
     Postgres, Transaction,
     postgres::{PgConnectOptions, PgPoolOptions},
 };
-use tercet_connect::kafka::KafkaSettings;
+use tercet_connect::{Variables, kafka::KafkaSettings};
 use tercet_crash_point::{durable, halt_this_thread_after};
 use tercet_outbox::Wake;
 use tercet_participant::Participant;
@@ -45,6 +45,7 @@ use crate::{
 /// Each round sends a command. A saga that needs more never ends.
 const ROUNDS_PER_STEP_MAX: usize = 30;
 const TOPIC: &str = "faults";
+const RECORD_LIMIT: &str = "KAFKA_MESSAGE_MAX_BYTES";
 
 /// What the author does with a command that waits.
 pub(super) type Decide = Arc<dyn Fn(Decision) -> BoxFuture<'static, Result> + Send + Sync>;
@@ -312,6 +313,10 @@ async fn host(database: PgConnectOptions) -> Result<Host> {
     let pool = PgPoolOptions::new().connect_lazy_with(database);
     let mut options = solo::Options::default();
     options.search_path = Some(paths().application);
+    // Kafka's other variables may be the application's own.
+    let limit = Variables::from_env()
+        .get(RECORD_LIMIT)
+        .map(|it| (RECORD_LIMIT, it.to_owned()));
     Ok(Host {
         board: tercet_work::Board::current(),
         participant: Participant::new(pool.clone(), Wake::default(), TOPIC),
@@ -319,7 +324,7 @@ async fn host(database: PgConnectOptions) -> Result<Host> {
         tasks: TaskTracker::new(),
         pool,
         has_broker: true,
-        record_bytes_max: KafkaSettings::default().record_bytes_max(),
+        record_bytes_max: KafkaSettings::read(&limit.into_iter().collect())?.record_bytes_max(),
         engine: None,
     })
 }

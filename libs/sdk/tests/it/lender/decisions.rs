@@ -1,6 +1,6 @@
 //! Decisions that come early, late, or with their step.
 
-use std::sync::LazyLock;
+use std::{env, process, sync::LazyLock};
 
 use tokio::sync::Barrier;
 
@@ -136,6 +136,82 @@ async fn participant_without_the_sagas_does_not_guess_whose_a_decision_is() {
 }
 
 #[tokio::test]
+async fn participant_does_not_judge_a_decision_by_its_own_saga() {
+    let (lender, other) = (Lender::new().await, Lender::new().await);
+    let with_own_saga = |config| bank(config).saga_with::<Loan>(quick());
+    let [loans, remote] = lender.split::<Loan>(&other, with_own_saga).await;
+    let id = in_review::<Loan>(&remote).await;
+    let error_at = async |step| {
+        let decided = remote.decide_step(id, step, Outcome::Done(1));
+        decided.await.unwrap_err().kind()
+    };
+    assert_eq!(error_at(SIGN).await, ErrorKind::TooEarly);
+    remote.cancel(id, Failure::new("GONE", "")).await.unwrap();
+    until_status(&remote, id, "COMPENSATED").await;
+    assert_eq!(error_at(SIGN).await, ErrorKind::TooEarly);
+    assert_eq!(error_at(REVIEW).await, ErrorKind::NotFound);
+
+    loans.start::<Loan>(id, terms()).await.unwrap();
+    asleep_at(&loans, id, "review").await;
+    assert_eq!(done(&remote, id, REVIEW, 1).await, Decided::Applied);
+    asleep_at(&loans, id, "sign").await;
+    stop([loans, remote]).await;
+}
+
+#[tokio::test]
+async fn participant_on_its_callers_database_keeps_a_decision_by_subject() {
+    let (lender, other) = (Lender::new().await, Lender::new().await);
+    let [loans, remote] = lender.split::<Loan>(&lender, bank).await;
+    let id = in_review::<Loan>(&loans).await;
+    assert_eq!(done(&remote, id, SIGN, 7).await, Decided::Kept);
+    assert_eq!(done(&remote, id, REVIEW, 7).await, Decided::Applied);
+    assert_eq!(done(&remote, id, REVIEW, 8).await, Decided::TooLate);
+    asleep_at(&loans, id, "settle").await;
+
+    let mut config = Config::new("leases", other.0.url(), &kafka::brokers());
+    config.topic_prefix = kafka::unique("leases");
+    let leases = Service::new(config).participant("bank", remote.url());
+    let leases = leases.saga_with::<Loan>(quick()).start().await.unwrap();
+    leases.start::<Loan>(id, terms()).await.unwrap();
+    asleep_at(&leases, id, "review").await;
+    assert_eq!(done(&remote, id, REVIEW, 8).await, Decided::Applied);
+    stop([loans, leases, remote]).await;
+}
+
+/// It runs itself as a process with that variable.
+#[tokio::test]
+async fn limit_of_a_decision_follows_that_of_kafka() {
+    if env::var_os("KAFKA_MESSAGE_MAX_BYTES").is_none() {
+        let output = process::Command::new(env::current_exe().unwrap())
+            .arg("decisions::limit_of_a_decision")
+            .env("KAFKA_MESSAGE_MAX_BYTES", "1040000")
+            .output()
+            .unwrap();
+        let text = String::from_utf8_lossy(&output.stdout);
+        return assert!(text.contains("1 passed"), "{text}");
+    }
+    let refusal = |bytes| Outcome::refused("NO", "x".repeat(bytes));
+    let (lender, other) = (Lender::new().await, Lender::new().await);
+    let [loans, remote] = lender.split::<Loan>(&other, bank).await;
+    let id = in_review::<Loan>(&loans).await;
+    remote
+        .decide_step(id, REVIEW, refusal(1_010_000))
+        .await
+        .unwrap();
+    until_status(&loans, id, "COMPENSATED").await;
+    stop([loans, remote]).await;
+
+    let faults = Faults::new(&server_url())
+        .participant("bank", bank)
+        .decide_step(SETTLE, refusal(1_040_000));
+    let why = faults
+        .run::<Payout>((), async |_| Ok(()))
+        .await
+        .unwrap_err();
+    assert!(why.to_string().contains("the limit is 1030000"), "{why}");
+}
+
+#[tokio::test]
 async fn fault_test_tries_an_early_decision_on_both_transports() {
     for add in [Faults::participant, Faults::local_participant] {
         let faults =
@@ -254,6 +330,7 @@ async fn decision_is_kept_for_a_retry_that_has_no_guard_yet() {
     let decide = async |outcome| loans.decide_step(id, QUOTE, outcome).await.unwrap();
     decide(Outcome::refused("CLOSED", "")).await;
     until(&loans, id, "stuck", |it| it.stuck_reason.is_some()).await;
+    assert_eq!(decide(Outcome::Done(0.5)).await, Decided::TooLate);
 
     let execute = async |sql: &'static str| sqlx::raw_sql(sql).execute(loans.db()).await.unwrap();
     execute("ALTER TABLE command_guards ADD CONSTRAINT no_retry CHECK (step = 'quote')").await;
