@@ -159,7 +159,7 @@ impl<'a> Run<'a> {
     }
 
     /// Works on these orders and no others, and refunds no more than their plan says. Returns all cases if these
-    /// have stopped changing, and no other can advance.
+    /// have stopped changing.
     pub(crate) async fn end(
         &mut self,
         outside: &Outside,
@@ -183,9 +183,7 @@ impl<'a> Run<'a> {
             } else if changed.elapsed() > Duration::from_secs(self.options.wait_seconds) {
                 progress.failed();
                 // Only a read of all orders finds their replacements.
-                let left = self.find(outside, None).await?;
-                let is_new = |it: &Case| it.can_advance() && !agreed.contains_key(&it.facts.id);
-                return Ok((!left.iter().any(is_new)).then_some(left));
+                return self.find(outside, None).await.map(Some);
             }
             self.databases.pause_stock(&cases, self.screen).await?;
             self.execute(&cases).await?;
