@@ -89,4 +89,48 @@ pub(super) const BUGS: &[Bug] = &[
             "participant::in_flight::tests::waiting_repeat_gets_the_error_only_if_the_first_caller_is_gone",
         ),
     },
+    Bug {
+        name: "a participant's own saga takes its caller's decision",
+        file: "libs/sdk/src/participant/early.rs",
+        before: "|| !program.kinds.is_empty()",
+        after: "",
+        test: It("lender::decisions::participant_does_not_judge_a_decision_by_its_own_saga"),
+    },
+    Bug {
+        name: "a cancelled saga still waits for its decision",
+        file: "libs/sdk/src/participant/early.rs",
+        before: "sagas.status = 'RUNNING'",
+        after: "true",
+        test: It("lender::decisions::participant_does_not_judge_a_decision_by_its_own_saga"),
+    },
+    Bug {
+        name: "a saga in this database hides the one that waits",
+        file: "libs/sdk/src/participant/early.rs",
+        before: "sagas.id IS NULL",
+        after: "false",
+        test: It(
+            "lender::decisions::participant_on_its_callers_database_keeps_a_decision_by_subject",
+        ),
+    },
+    Bug {
+        name: "a retry without a guard gets no decision",
+        file: "libs/sdk/src/participant/early.rs",
+        before: "FROM sagas WHERE id = $1",
+        after: "FROM sagas WHERE false",
+        test: It("lender::decisions::decision_is_kept_for_a_retry_that_has_no_guard_yet"),
+    },
+    Bug {
+        name: "a crash loses a stored decision",
+        file: "libs/sdk/src/participant/early.rs",
+        before: "= &missed {",
+        after: "= missed.as_ref().filter(|_| false) {",
+        test: It("lender::decisions::decision_that_was_only_stored_is_applied_when_the_saga_asks"),
+    },
+    Bug {
+        name: "a decision is too large for Kafka",
+        file: "libs/sdk/src/participant/host.rs",
+        before: "answer.subject_id.is_none() && !is_applied",
+        after: "false",
+        test: It("lender::decisions::early_decision_is_kept_on_both_transports"),
+    },
 ];
