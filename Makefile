@@ -113,7 +113,7 @@ storefront: ## Start the example shop at http://127.0.0.1:8000, on a running sys
 
 ## More tests
 
-test-workspace: build-tests ## Also the SDK, the tools, the labs, the docs and more end-to-end tests: all of `cargo test --workspace` [REST=1: without the programs of `make test`]
+test-workspace: build-tests ## Also the SDK, the tools, the labs, the docs and more end-to-end tests: all of `cargo test --workspace` [REST=1: without the tests of `make test`]
 	@$(SUITE_RUN) $(if $(REST),--others)
 
 test-all: build-tests ## Also the slow tests, and those that need Jaeger, Stripe's mock, Prometheus or a browser [REST=1: only these]

@@ -20,7 +20,9 @@ fn recovery_sends_saga_commands_with_the_orchestrator_token() {
         let (files, issuer) = (Files::new(), Issuer::es256());
         let keys = [("AUTH_JWKS_FILE", files.write("jwks", &issuer.jwks()))];
         fixture.restart_with(Part::Inventory, &keys).await;
-        fixture.is_healthy(Part::Inventory).await;
+        fixture
+            .passes(Part::Inventory, "?all&exclude=recovery")
+            .await;
         let orchestrator = files.write("token", &issuer.token("order-service", "service"));
         let tokens = [
             ("TERCET_TOKEN", issuer.token("ann", "operator")),

@@ -54,8 +54,12 @@ impl Fixture {
 
     /// Waits until no check of `/readyz` fails.
     pub(super) async fn is_healthy(&self, part: Part) {
+        self.passes(part, "?all").await;
+    }
+
+    pub(super) async fn passes(&self, part: Part, query: &str) {
         eventually(&format!("{part} is healthy"), SOON, async || {
-            self.readyz(part, "?all&exclude=recovery")
+            self.readyz(part, query)
                 .await?
                 .status()
                 .is_success()

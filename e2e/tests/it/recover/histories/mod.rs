@@ -89,7 +89,7 @@ fn failed_exchange_is_named_while_another_case_waits() {
     };
     let histories = vec![
         history(
-            "pm_card_visa",
+            super::scene::VISA,
             &[
                 (Phase::BeforeBackup, Operation::Place),
                 (Phase::AfterBackup, exchange),
