@@ -18,7 +18,7 @@ WITH_TOOLS := PATH="$$PATH:$(TOOLS)"
 
 # Data for incremental builds slows down the first build, and takes gigabytes. The targets that follow an edit keep
 # cargo's default, so that they share their build with a plain `cargo test`.
-demo lab package features: export CARGO_INCREMENTAL ?= 0
+demo test lab package features: export CARGO_INCREMENTAL ?= 0
 # With huge pages for its allocator, rustc needs about a tenth less time. Only Linux has them.
 ifeq ($(shell uname -s),Linux)
 export MALLOC_CONF ?= thp:always,metadata_thp:always
