@@ -36,7 +36,7 @@ pub(super) const BUGS: &[Bug] = &[
         file: "libs/sdk/src/participant/host.rs",
         before: "self.has_broker && !is_applied",
         after: "self.has_broker || is_applied",
-        test: It("one_process::it_opens_no_port_and_leaves_no_event"),
+        test: It("one_process::it_has_no_address_and_leaves_no_event"),
     },
     Bug {
         name: "a restored saga gives up without an answer",

@@ -66,8 +66,11 @@ fn challenge_stays_in_its_trace_and_its_secret_is_stored_nowhere() {
                 stored.append(&mut sqlx::query_scalar(rows).fetch_all(pool).await.unwrap());
             }
 
-            let spans = search(jaeger.query_url(), service.facts().program, "", 5000).await;
-            stored.push(spans.get("result").unwrap().to_string());
+            let spans = eventually("its spans are exported", SOON, async || {
+                let found = search(jaeger.query_url(), service.facts().program, "", 5000).await;
+                found.get("result").map(ToString::to_string)
+            });
+            stored.push(spans.await);
             let topic = sqlx::query_scalar("SELECT min(topic) FROM outbox_events");
             let topic: String = topic.fetch_one(pool).await.unwrap();
             for it in kafka::read_all(&topic).await {

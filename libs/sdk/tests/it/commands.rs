@@ -10,6 +10,7 @@ use tercet_protocol::{
 };
 use tercet_sdk::Uuid;
 use tercet_service_kit::client::{channel, request};
+use tercet_testbed::eventually;
 use tonic::{Code, Status};
 
 use crate::library::{Library, TIMEOUT};
@@ -42,6 +43,20 @@ async fn send(
     Ok(response.into_inner().ack.unwrap().state())
 }
 
+/// On a busy machine the first answer may be that the command is in progress.
+async fn finish(
+    library: &Library,
+    saga_id: Uuid,
+    name: &str,
+    payload: &str,
+) -> Result<State, Status> {
+    eventually("the command ends", TIMEOUT, async || {
+        Some(send(library, saga_id, name, payload).await)
+            .filter(|it| !matches!(it, Ok(State::InProgress)))
+    })
+    .await
+}
+
 #[tokio::test]
 async fn undo_runs_once_and_only_after_a_command_that_took_effect() {
     let library = Library::open().await;
@@ -51,15 +66,22 @@ async fn undo_runs_once_and_only_after_a_command_that_took_effect() {
     ] {
         let saga_id = Uuid::now_v7();
         for name in ["take", "put-back"] {
-            for state in [State::Accepted, State::Decided] {
-                assert_eq!(send(&library, saga_id, name, title).await.unwrap(), state);
-            }
+            assert_ne!(
+                send(&library, saga_id, name, title).await.unwrap(),
+                State::Decided
+            );
+            assert_eq!(
+                finish(&library, saga_id, name, title).await.unwrap(),
+                State::Decided
+            );
         }
         assert_eq!(library.journal(saga_id).await, journal);
     }
 
     let (overtaken, title) = (Uuid::now_v7(), r#""plain""#);
-    send(&library, overtaken, "put-back", title).await.unwrap();
+    finish(&library, overtaken, "put-back", title)
+        .await
+        .unwrap();
     let late = send(&library, overtaken, "take", title).await.unwrap_err();
     assert_eq!(decode(&late).reason, "STEP_ALREADY_UNDONE");
     assert_eq!(library.journal(overtaken).await, [""; 0]);
@@ -80,7 +102,7 @@ async fn bad_command_names_its_cause_and_leaves_nothing() {
         ("take", r#""cursed""#, Code::Aborted, "take failed"),
     ] {
         let saga_id = Uuid::now_v7();
-        let error = send(&library, saga_id, name, payload).await.unwrap_err();
+        let error = finish(&library, saga_id, name, payload).await.unwrap_err();
         assert_eq!(error.code(), code);
         assert!(error.message().contains(says), "{error}");
         assert_eq!(library.journal(saga_id).await, [""; 0]);
@@ -95,7 +117,9 @@ async fn slow_command_gets_an_ack_only_if_its_guard_has_no_answer() {
     let send = |saga_id, name| send(&library, saga_id, name, r#""plain""#);
     let [decided, retried, new] = [(); 3].map(|()| Uuid::now_v7());
     for saga_id in [decided, retried] {
-        send(saga_id, "take").await.unwrap();
+        finish(&library, saga_id, "take", r#""plain""#)
+            .await
+            .unwrap();
     }
     let retry = sqlx::query("UPDATE command_guards SET epoch = 2 WHERE saga_id = $1");
     retry

@@ -17,7 +17,7 @@ async fn decision(service: &Running, saga_id: Uuid) -> Decision {
 }
 
 #[tokio::test]
-async fn it_opens_no_port_and_leaves_no_event() {
+async fn it_has_no_address_and_leaves_no_event() {
     let hotel = Hotel::new(Timing::default()).await;
     let desk = hotel.whole().await;
     until_status(&desk, stay(&desk, "1").await, "COMPLETED").await;

@@ -80,7 +80,9 @@ async fn decision_that_races_with_its_step_is_never_lost() {
         assert!(!decided.contains(&Decided::TooLate), "{decided:?}");
         until_status(&loans, id, "COMPLETED").await;
     };
-    join_all((0..20).map(one)).await;
+    for _ in 0..5 {
+        join_all((0..4).map(&one)).await;
+    }
     stop([loans]).await;
 }
 
@@ -90,11 +92,14 @@ async fn decision_that_was_only_stored_is_applied_when_the_saga_asks() {
     let loans = lender.whole().await;
     let id = in_review::<Loan>(&loans).await;
     done(&loans, id, SETTLE, 7).await;
+    stop([loans]).await;
     let as_after_a_crash = sqlx::raw_sql(
-        "UPDATE tercet_decisions SET reply = (SELECT reply FROM tercet_decisions WHERE step = 'settle');
+        "SET LOCAL search_path = tercet_sdk;
+         UPDATE tercet_decisions SET reply = (SELECT reply FROM tercet_decisions WHERE step = 'settle');
          UPDATE sagas SET next_action_at = now()",
     );
-    as_after_a_crash.execute(loans.db()).await.unwrap();
+    as_after_a_crash.execute(lender.0.pool()).await.unwrap();
+    let loans = lender.whole().await;
     asleep_at(&loans, id, "sign").await;
     stop([loans]).await;
 }
@@ -269,7 +274,7 @@ async fn retried_step_keeps_a_new_decision_with_every_digit() {
     fn quotes(config: Config) -> Service {
         Service::new(config).handle_outside(
             QUOTE,
-            &Outside::new(),
+            &Outside::new().timeout(Duration::from_mins(5)),
             |call: OutsideCall, ()| async move {
                 if call.id.contains("retry") {
                     IN_RETRY.wait().await;

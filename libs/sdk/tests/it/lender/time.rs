@@ -182,7 +182,7 @@ async fn common_budget_spares_a_saga_that_was_queued_or_rejected() {
         age.bind(id).execute(loans.db()).await.unwrap();
         let before = loans.saga(id).await.unwrap().attempt;
         let saga = until(&loans, id, "its timer has fired", |it| {
-            it.attempt > before + 1 || it.command_id.is_none()
+            (status == Status::Running && it.attempt > before + 1) || it.command_id.is_none()
         })
         .await;
         assert_eq!(saga.status(), status, "{detail}");
