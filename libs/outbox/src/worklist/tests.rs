@@ -398,6 +398,17 @@ fn rows_may_be_blocked_after_a_takeover() {
 }
 
 #[test]
+fn flags_stay_ahead_of_a_refilled_queue() {
+    let mut model = Model::new(256);
+    let [first, _, last] = [(); 3].map(|()| model.commit(0, 1));
+    model.poll();
+    let flagged_to = |row: &Row| Positions::from([(row.aggregate(), row.aggregate_version)]);
+    model.list.flagged(flagged_to(&first));
+    model.list.followed(Vec::new(), Duration::ZERO);
+    assert_eq!(model.list.blocked, flagged_to(&last));
+}
+
+#[test]
 fn empty_queue_of_a_backlog_is_refilled_without_a_pause() {
     let mut model = Model::new(256);
     for _ in 0..1_000 {
