@@ -98,6 +98,14 @@ pub enum DefinitionError {
         /// The step.
         step: &'static str,
     },
+    /// Its participant would still take a decision after a cancel.
+    #[error(
+        "step {step}: may wait, so it needs .undo(..), which ends the wait after a cancel; that handler may be empty"
+    )]
+    WaitWithoutUndo {
+        /// The step.
+        step: &'static str,
+    },
 }
 
 impl DefinitionError {

@@ -106,6 +106,9 @@ pub(crate) fn undos<S: Saga>(steps: &[Step<S>]) -> Result<(), DefinitionError> {
             }
             _ => {}
         }
+        if step.wait_needs_undo && step.has_wait_limit() && !step.has_undo() {
+            return Err(DefinitionError::WaitWithoutUndo { step: step.name });
+        }
         // A saga may compensate while the command is in flight. If it were undone only here, the command
         // would arrive later and never be undone.
         if let (Action::Command(_), Some(Undo::By(Action::Local(_)))) = (&step.forward, &step.undo)

@@ -142,6 +142,7 @@ pub struct Step<S: Saga> {
     pub(crate) budget: Option<Duration>,
     pub(crate) attempts_max: Option<u32>,
     pub(crate) wait_max: Option<WaitLimit<S::Data>>,
+    pub(crate) wait_needs_undo: bool,
     pub(crate) condition: Option<fn(&S::Data) -> bool>,
 }
 
@@ -258,6 +259,7 @@ impl<S: Saga> Step<S> {
             budget: None,
             attempts_max: None,
             wait_max: None,
+            wait_needs_undo: false,
             condition: None,
         }
     }
@@ -297,6 +299,16 @@ impl<S: Saga> Step<S> {
         Self {
             undo: Some(Undo::Nothing),
             ..self
+        }
+    }
+
+    /// [`nothing_to_undo`](Self::nothing_to_undo), and the definition is refused if the step [may wait](Self::may_wait).
+    /// Only an undo tells a participant that its saga has stopped waiting.
+    #[must_use]
+    pub fn nothing_to_undo_and_no_wait(self) -> Self {
+        Self {
+            wait_needs_undo: true,
+            ..self.nothing_to_undo()
         }
     }
 
@@ -437,6 +449,7 @@ impl<S: Saga> Step<S> {
             budget: self.budget,
             attempts_max: self.attempts_max,
             wait_max: self.wait_max,
+            wait_needs_undo: self.wait_needs_undo,
             condition: self.condition,
         }
     }

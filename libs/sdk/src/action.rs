@@ -114,9 +114,9 @@ impl<D: 'static, R: DeserializeOwned + 'static> Planned<D, R> {
             .undo_by(move |data| undo.0.command(&argument(data)))
     }
 
-    /// A step before the pivot that leaves nothing behind.
+    /// A step before the pivot that leaves nothing behind. One that [may wait](Step::may_wait) needs an undo.
     pub fn nothing_to_undo<S: Saga<Data = D, Command = Command>>(self) -> Step<S> {
-        self.of(Class::Compensatable).nothing_to_undo()
+        self.of(Class::Compensatable).nothing_to_undo_and_no_wait()
     }
 
     /// The step that cannot be undone.

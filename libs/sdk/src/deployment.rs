@@ -208,7 +208,9 @@ impl<S: Saga<Command = Command>> Kind for Definition<S> {
     }
 
     fn has_step(&self, name: &str) -> bool {
-        self.steps().iter().any(|it| it.name() == name)
+        self.steps()
+            .iter()
+            .any(|it| it.name() == name && !it.is_local() && !it.is_delay())
     }
 
     fn gaps(

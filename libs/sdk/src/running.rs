@@ -240,9 +240,9 @@ impl Running {
     ///
     /// # Errors
     /// [`ErrorKind::Invalid`] if the saga has no such step, another service has its handler, or the outcome exceeds
-    /// 990 kB. [`ErrorKind::NotFound`] without a saga. After any other error, repeat the call. A separate service whose
-    /// database lacks the saga, or that runs sagas too, keeps no early decision: it returns [`ErrorKind::TooEarly`] until
-    /// the step waits, or `NotFound` if a saga of the subject has left that step.
+    /// 990 kB. [`ErrorKind::NotFound`] without a saga. After any other error, repeat the call. A service whose database lacks
+    /// the saga keeps no early decision, and neither does one with a broker, sagas and handlers of its own. These return
+    /// [`ErrorKind::TooEarly`] until the step waits, or `NotFound` if a saga of the subject has left that step.
     pub async fn decide_step<A, R: Serialize>(
         &self,
         subject_id: Uuid,

@@ -180,10 +180,11 @@ impl Service {
             .parts()
             .map(|(name, part)| (name, Some(part.commands.clone())));
         let remote = self.participants.iter().map(|(name, _)| (*name, None));
+        let has_callers = self.config.has_broker() || self.kinds.is_empty();
         Program {
             kinds: self.kinds.clone(),
             handlers: local.chain(remote).collect(),
-            served: (self.config.has_broker() || self.kinds.is_empty()).then_some(self.config.name),
+            served: (has_callers && !self.commands.is_empty()).then_some(self.config.name),
         }
     }
 
@@ -262,6 +263,9 @@ impl Service {
         }
         let mut topics = self.participants_topics();
         topics.push(config.topic_of(config.name));
+        // It may be its own participant, and Kafka refuses a request that names a topic twice.
+        topics.sort();
+        topics.dedup();
         topic::create(&startup.security.kafka, &config.brokers, &topics).await;
         let source = format!("//{}/{}", config.topic_prefix, config.name);
         Ok(startup.relay(pool, &config.brokers, instance, &source)?)

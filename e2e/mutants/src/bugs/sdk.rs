@@ -133,4 +133,18 @@ pub(super) const BUGS: &[Bug] = &[
         after: "false",
         test: It("lender::decisions::early_decision_is_kept_on_both_transports"),
     },
+    Bug {
+        name: "a step waits without an undo",
+        file: "libs/sdk/src/action.rs",
+        before: ".nothing_to_undo_and_no_wait()",
+        after: ".nothing_to_undo()",
+        test: It("lender::decisions::wait_needs_an_undo_because_that_ends_it_on_another_database"),
+    },
+    Bug {
+        name: "a service that calls itself has no topic",
+        file: "libs/sdk/src/startup.rs",
+        before: "topics.dedup();",
+        after: "",
+        test: It("lender::decisions::service_that_names_its_own_url_gets_its_decisions_by_kafka"),
+    },
 ];

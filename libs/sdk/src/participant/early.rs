@@ -97,9 +97,10 @@ pub(crate) async fn find_saga(
     step: &str,
 ) -> Result<Option<Uuid>> {
     let is_served = program.served == Some(participant);
-    if !is_served && !matches!(program.handlers.get(participant), Some(Some(_))) {
+    if !is_served && !matches!(program.handlers.get(participant), Some(Some(it)) if !it.is_empty())
+    {
         return Err(ErrorKind::Invalid.error(format!(
-            "decide {step} at the service {participant}, which has its handler"
+            "this service has no handlers of {participant}; decide {step} where its handler is"
         )));
     }
     let (Whose::Subject(id) | Whose::Saga(id)) = whose;
@@ -123,7 +124,7 @@ pub(crate) async fn find_saga(
         Some(saga) if program.lacks_step(&saga, step) => {
             let (kind, version) = (saga.kind, saga.definition_version);
             Err(ErrorKind::Invalid.error(format!(
-                "version {version} of the saga {kind} has no step {step}"
+                "version {version} of the saga {kind} has no step {step} with a handler"
             )))
         }
         Some(saga) => Ok((saga.status() == Status::Running).then_some(saga.saga_id)),

@@ -66,10 +66,8 @@ async fn undo_runs_once_and_only_after_a_command_that_took_effect() {
     ] {
         let saga_id = Uuid::now_v7();
         for name in ["take", "put-back"] {
-            assert_ne!(
-                send(&library, saga_id, name, title).await.unwrap(),
-                State::Decided
-            );
+            let first = send(&library, saga_id, name, title).await.unwrap();
+            assert!(matches!(first, State::Accepted | State::InProgress));
             assert_eq!(
                 finish(&library, saga_id, name, title).await.unwrap(),
                 State::Decided

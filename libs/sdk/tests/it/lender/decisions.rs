@@ -13,8 +13,10 @@ async fn early_decision_is_kept_on_both_transports() {
     let with_own_saga = |config| bank(config).saga::<Payout>();
     let [loans, remote] = lender.split::<Loan>(&other, with_own_saga).await;
     let id = in_review::<Loan>(&loans).await;
-    let elsewhere = loans.decide_step(id, SIGN, Outcome::Done(1)).await;
-    assert_eq!(elsewhere.unwrap_err().kind(), ErrorKind::Invalid);
+    for step in [SIGN, Action::new("loans", "sign")] {
+        let elsewhere = loans.decide_step(id, step, Outcome::Done(1)).await;
+        assert_eq!(elsewhere.unwrap_err().kind(), ErrorKind::Invalid);
+    }
     decide_all(&loans, &remote, id).await;
     assert_eq!(report(&loans, id).await.results.of(SIGN).unwrap(), 7);
 
@@ -51,6 +53,8 @@ async fn early_decision_is_kept_on_both_transports() {
     let saga_id = loans.saga(id).await.unwrap().saga_id;
     for (id, step, why, kind) in [
         (id, SIGN.as_step("sing"), "", ErrorKind::Invalid),
+        (id, SIGN.as_step("cool-off"), "", ErrorKind::Invalid),
+        (id, SIGN.as_step("close"), "", ErrorKind::Invalid),
         (id, SIGN, "\0", ErrorKind::Invalid),
         (id, SIGN, &*"x".repeat(1_000_000), ErrorKind::Invalid),
         (saga_id, SIGN, "", ErrorKind::NotFound),
@@ -181,6 +185,56 @@ async fn participant_on_its_callers_database_keeps_a_decision_by_subject() {
     asleep_at(&leases, id, "review").await;
     assert_eq!(done(&remote, id, REVIEW, 8).await, Decided::Applied);
     stop([loans, leases, remote]).await;
+}
+
+#[tokio::test]
+async fn wait_needs_an_undo_because_that_ends_it_on_another_database() {
+    struct Careless;
+
+    impl Saga for Careless {
+        const NAME: &str = "careless";
+        type Data = ();
+        type Command = Command;
+        type Local = Local;
+        type Reply = Reply;
+
+        fn steps() -> Vec<Step<Self>> {
+            vec![SIGN.with(|()| ()).nothing_to_undo().may_wait(WEEK)]
+        }
+    }
+
+    let (lender, other) = (Lender::new().await, Lender::new().await);
+    let why = lender.release::<Careless>(bank).start().await.unwrap_err();
+    assert!(why.to_string().contains("needs .undo"), "{why}");
+
+    let [loans, remote] = lender.split::<Loan>(&other, bank).await;
+    let id = in_review::<Loan>(&loans).await;
+    done(&remote, id, REVIEW, 1).await;
+    asleep_at(&loans, id, "sign").await;
+    loans.cancel(id, Failure::new("GONE", "")).await.unwrap();
+    let saga_id = report(&loans, id).await.saga.saga_id;
+    let by_saga = remote.decide_saga_step(saga_id, SIGN, Outcome::Done(1));
+    assert_eq!(by_saga.await.unwrap(), Decided::TooLate);
+    let by_subject = remote.decide_step(id, SIGN, Outcome::Done(1));
+    assert_eq!(by_subject.await.unwrap_err().kind(), ErrorKind::NotFound);
+    stop([loans, remote]).await;
+}
+
+#[tokio::test]
+async fn service_that_names_its_own_url_gets_its_decisions_by_kafka() {
+    let lender = Lender::new().await;
+    let mut config = Config::new("bank", lender.0.url(), &kafka::brokers());
+    config.topic_prefix = kafka::unique("lender");
+    config
+        .grpc_addr
+        .set_port(tercet_testbed::local::free_port());
+    let url = format!("http://{}", config.grpc_addr);
+    let service = bank(config).participant("bank", url).saga::<Loan>();
+    let loans = service.start().await.unwrap();
+    let id = in_review::<Loan>(&loans).await;
+    assert_eq!(done(&loans, id, REVIEW, 1).await, Decided::Applied);
+    asleep_at(&loans, id, "sign").await;
+    stop([loans]).await;
 }
 
 /// It runs itself as a process with that variable.

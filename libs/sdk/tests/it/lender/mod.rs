@@ -89,7 +89,10 @@ where
             Step::compensatable_local("flag", |_| Local::new(write, "flagged".into()))
                 .undo_local(|_| Local::new(write, "unflagged".into()))
                 .only_if(|_| INSURES),
-            REVIEW.with(|_| ()).nothing_to_undo().may_wait(WEEK),
+            // Without an undo, its guard stays open after a cancel.
+            Step::compensatable("review", |_| REVIEW.command(&()))
+                .nothing_to_undo()
+                .may_wait(WEEK),
             SIGN.with(|_| ())
                 .undo(VOID, |_| "voided".into())
                 .may_wait(WEEK),
