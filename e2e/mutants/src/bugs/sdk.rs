@@ -94,23 +94,21 @@ pub(super) const BUGS: &[Bug] = &[
         file: "libs/sdk/src/participant/early.rs",
         before: "|| !program.kinds.is_empty()",
         after: "",
-        test: It("lender::decisions::participant_does_not_judge_a_decision_by_its_own_saga"),
+        test: It("lender::split::participant_does_not_judge_a_decision_by_its_own_saga"),
     },
     Bug {
         name: "a cancelled saga still waits for its decision",
         file: "libs/sdk/src/participant/early.rs",
         before: "sagas.status = 'RUNNING'",
         after: "true",
-        test: It("lender::decisions::participant_does_not_judge_a_decision_by_its_own_saga"),
+        test: It("lender::split::participant_does_not_judge_a_decision_by_its_own_saga"),
     },
     Bug {
         name: "a saga in this database hides the one that waits",
         file: "libs/sdk/src/participant/early.rs",
         before: "sagas.id IS NULL",
         after: "false",
-        test: It(
-            "lender::decisions::participant_on_its_callers_database_keeps_a_decision_by_subject",
-        ),
+        test: It("lender::split::participant_on_its_callers_database_keeps_a_decision_by_subject"),
     },
     Bug {
         name: "a retry without a guard gets no decision",
@@ -138,13 +136,13 @@ pub(super) const BUGS: &[Bug] = &[
         file: "libs/sdk/src/action.rs",
         before: ".nothing_to_undo_and_no_wait()",
         after: ".nothing_to_undo()",
-        test: It("lender::decisions::wait_needs_an_undo_because_that_ends_it_on_another_database"),
+        test: It("lender::split::wait_needs_an_undo_because_that_ends_it_on_another_database"),
     },
     Bug {
         name: "a service that calls itself has no topic",
         file: "libs/sdk/src/startup.rs",
         before: "topics.dedup();",
         after: "",
-        test: It("lender::decisions::service_that_names_its_own_url_gets_its_decisions_by_kafka"),
+        test: It("lender::split::service_that_names_its_own_url_gets_its_decisions_by_kafka"),
     },
 ];

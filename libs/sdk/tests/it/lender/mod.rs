@@ -3,6 +3,7 @@
 mod api;
 mod decisions;
 mod deployments;
+mod split;
 mod time;
 
 use std::{

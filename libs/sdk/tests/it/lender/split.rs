@@ -1,0 +1,153 @@
+//! Decisions at a participant that is a service of its own.
+
+use std::{env, process};
+
+use super::*;
+
+#[tokio::test]
+async fn participant_without_the_sagas_does_not_guess_whose_a_decision_is() {
+    let (lender, other) = (Lender::new().await, Lender::new().await);
+    let [loans, remote] = lender.split::<Loan>(&other, bank).await;
+    let id = in_review::<Loan>(&loans).await;
+    let by_subject = remote.decide_step(id, SIGN, Outcome::Done(1)).await;
+    assert_eq!(by_subject.unwrap_err().kind(), ErrorKind::TooEarly);
+    let first = loans.saga(id).await.unwrap().saga_id;
+    remote
+        .decide_saga_step(first, SIGN, Outcome::Done(1))
+        .await
+        .unwrap();
+    loans.cancel(id, Failure::new("GONE", "")).await.unwrap();
+    until_status(&loans, id, "COMPENSATED").await;
+
+    loans.start::<Loan>(id, terms()).await.unwrap();
+    asleep_at(&loans, id, "review").await;
+    decide_all(&loans, &remote, id).await;
+    assert_eq!(report(&loans, id).await.results.of(SIGN).unwrap(), 7);
+    stop([loans, remote]).await;
+}
+
+#[tokio::test]
+async fn participant_does_not_judge_a_decision_by_its_own_saga() {
+    let (lender, other) = (Lender::new().await, Lender::new().await);
+    let with_own_saga = |config| bank(config).saga_with::<Loan>(quick());
+    let [loans, remote] = lender.split::<Loan>(&other, with_own_saga).await;
+    let id = in_review::<Loan>(&remote).await;
+    let error_at = async |step| {
+        let decided = remote.decide_step(id, step, Outcome::Done(1));
+        decided.await.unwrap_err().kind()
+    };
+    assert_eq!(error_at(SIGN).await, ErrorKind::TooEarly);
+    remote.cancel(id, Failure::new("GONE", "")).await.unwrap();
+    until_status(&remote, id, "COMPENSATED").await;
+    assert_eq!(error_at(SIGN).await, ErrorKind::TooEarly);
+    assert_eq!(error_at(REVIEW).await, ErrorKind::NotFound);
+
+    loans.start::<Loan>(id, terms()).await.unwrap();
+    asleep_at(&loans, id, "review").await;
+    assert_eq!(done(&remote, id, REVIEW, 1).await, Decided::Applied);
+    asleep_at(&loans, id, "sign").await;
+    stop([loans, remote]).await;
+}
+
+#[tokio::test]
+async fn participant_on_its_callers_database_keeps_a_decision_by_subject() {
+    let (lender, other) = (Lender::new().await, Lender::new().await);
+    let [loans, remote] = lender.split::<Loan>(&lender, bank).await;
+    let id = in_review::<Loan>(&loans).await;
+    assert_eq!(done(&remote, id, SIGN, 7).await, Decided::Kept);
+    assert_eq!(done(&remote, id, REVIEW, 7).await, Decided::Applied);
+    assert_eq!(done(&remote, id, REVIEW, 8).await, Decided::TooLate);
+    asleep_at(&loans, id, "settle").await;
+
+    let mut config = Config::new("leases", other.0.url(), &kafka::brokers());
+    config.topic_prefix = kafka::unique("leases");
+    let leases = Service::new(config).participant("bank", remote.url());
+    let leases = leases.saga_with::<Loan>(quick()).start().await.unwrap();
+    leases.start::<Loan>(id, terms()).await.unwrap();
+    asleep_at(&leases, id, "review").await;
+    assert_eq!(done(&remote, id, REVIEW, 8).await, Decided::Applied);
+    stop([loans, leases, remote]).await;
+}
+
+#[tokio::test]
+async fn wait_needs_an_undo_because_that_ends_it_on_another_database() {
+    struct Careless;
+
+    impl Saga for Careless {
+        const NAME: &str = "careless";
+        type Data = ();
+        type Command = Command;
+        type Local = Local;
+        type Reply = Reply;
+
+        fn steps() -> Vec<Step<Self>> {
+            vec![SIGN.with(|()| ()).nothing_to_undo().may_wait(WEEK)]
+        }
+    }
+
+    let (lender, other) = (Lender::new().await, Lender::new().await);
+    let why = lender.release::<Careless>(bank).start().await.unwrap_err();
+    assert!(why.to_string().contains("needs .undo"), "{why}");
+
+    let [loans, remote] = lender.split::<Loan>(&other, bank).await;
+    let id = in_review::<Loan>(&loans).await;
+    done(&remote, id, REVIEW, 1).await;
+    asleep_at(&loans, id, "sign").await;
+    loans.cancel(id, Failure::new("GONE", "")).await.unwrap();
+    let saga_id = report(&loans, id).await.saga.saga_id;
+    let by_saga = remote.decide_saga_step(saga_id, SIGN, Outcome::Done(1));
+    assert_eq!(by_saga.await.unwrap(), Decided::TooLate);
+    let by_subject = remote.decide_step(id, SIGN, Outcome::Done(1));
+    assert_eq!(by_subject.await.unwrap_err().kind(), ErrorKind::NotFound);
+    stop([loans, remote]).await;
+}
+
+#[tokio::test]
+async fn service_that_names_its_own_url_gets_its_decisions_by_kafka() {
+    let lender = Lender::new().await;
+    let mut config = Config::new("bank", lender.0.url(), &kafka::brokers());
+    config.topic_prefix = kafka::unique("lender");
+    config
+        .grpc_addr
+        .set_port(tercet_testbed::local::free_port());
+    let url = format!("http://{}", config.grpc_addr);
+    let service = bank(config).participant("bank", url).saga::<Loan>();
+    let loans = service.start().await.unwrap();
+    let id = in_review::<Loan>(&loans).await;
+    assert_eq!(done(&loans, id, REVIEW, 1).await, Decided::Applied);
+    asleep_at(&loans, id, "sign").await;
+    stop([loans]).await;
+}
+
+/// It runs itself as a process with that variable.
+#[tokio::test]
+async fn limit_of_a_decision_follows_that_of_kafka() {
+    if env::var_os("KAFKA_MESSAGE_MAX_BYTES").is_none() {
+        let output = process::Command::new(env::current_exe().unwrap())
+            .arg("split::limit_of_a_decision")
+            .env("KAFKA_MESSAGE_MAX_BYTES", "1040000")
+            .output()
+            .unwrap();
+        let text = String::from_utf8_lossy(&output.stdout);
+        return assert!(text.contains("1 passed"), "{text}");
+    }
+    let refusal = |bytes| Outcome::refused("NO", "x".repeat(bytes));
+    let (lender, other) = (Lender::new().await, Lender::new().await);
+    let [loans, remote] = lender.split::<Loan>(&other, bank).await;
+    let id = in_review::<Loan>(&loans).await;
+    remote
+        .decide_step(id, REVIEW, refusal(1_010_000))
+        .await
+        .unwrap();
+    until_status(&loans, id, "COMPENSATED").await;
+    stop([loans, remote]).await;
+
+    let faults = Faults::new(&server_url())
+        .participant("bank", bank)
+        .decide_step(SETTLE, refusal(1_040_000));
+    let why = faults
+        .run::<Payout>((), async |_| Ok(()))
+        .await
+        .unwrap_err();
+    assert!(why.to_string().contains("the limit is 1030000"), "{why}");
+}
