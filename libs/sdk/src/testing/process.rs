@@ -115,7 +115,7 @@ impl Process {
             participants: OnceLock::new(),
             script: plan.script.clone(),
         });
-        let mut local = host(plan.orchestrator.clone()).await?;
+        let mut local = host(plan.orchestrator.clone(), &KafkaSettings::default()).await?;
         let orchestrator = Orchestrator {
             transport: Arc::clone(&transport) as Arc<dyn Transport>,
             pool: local.pool.clone(),
@@ -308,15 +308,19 @@ async fn cancel(engine: &Engine, host: &Host, saga_id: Uuid) -> Result {
     .map(drop)
 }
 
-/// Of a participant that runs no sagas.
-async fn host(database: PgConnectOptions) -> Result<Host> {
-    let pool = PgPoolOptions::new().connect_lazy_with(database);
-    let mut options = solo::Options::default();
-    options.search_path = Some(paths().application);
-    // Kafka's other variables may be the application's own.
+/// For a separate participant. Kafka's other variables, and an invalid limit, may be the application's own.
+fn with_record_limit() -> KafkaSettings {
     let limit = Variables::from_env()
         .get(RECORD_LIMIT)
         .map(|it| (RECORD_LIMIT, it.to_owned()));
+    KafkaSettings::read(&limit.into_iter().collect()).unwrap_or_default()
+}
+
+/// Of a participant that runs no sagas.
+async fn host(database: PgConnectOptions, kafka: &KafkaSettings) -> Result<Host> {
+    let pool = PgPoolOptions::new().connect_lazy_with(database);
+    let mut options = solo::Options::default();
+    options.search_path = Some(paths().application);
     Ok(Host {
         board: tercet_work::Board::current(),
         participant: Participant::new(pool.clone(), Wake::default(), TOPIC),
@@ -324,7 +328,7 @@ async fn host(database: PgConnectOptions) -> Result<Host> {
         tasks: TaskTracker::new(),
         pool,
         has_broker: true,
-        record_bytes_max: KafkaSettings::read(&limit.into_iter().collect())?.record_bytes_max(),
+        record_bytes_max: kafka.record_bytes_max(),
         engine: None,
     })
 }
@@ -332,7 +336,7 @@ async fn host(database: PgConnectOptions) -> Result<Host> {
 impl Handlers {
     async fn start(&self, local: &Host, script: &Script) -> Result<(Commands, Host)> {
         let host = match self.database.clone() {
-            Some(database) => host(database).await?,
+            Some(database) => host(database, &with_record_limit()).await?,
             None => local.clone(),
         };
         // As if the time had passed in which a crashed process may still have been calling.

@@ -1,6 +1,6 @@
 //! Decisions at a participant that is a service of its own.
 
-use std::{env, process};
+use std::{env, process, thread};
 
 use super::*;
 
@@ -119,17 +119,39 @@ async fn service_that_names_its_own_url_gets_its_decisions_by_kafka() {
     stop([loans]).await;
 }
 
-/// It runs itself as a process with that variable.
+const LIMIT: &str = "KAFKA_MESSAGE_MAX_BYTES";
+
+/// Runs the current test as a process with this limit.
+fn passes_with_limit(limit: &str) {
+    let output = process::Command::new(env::current_exe().unwrap())
+        .args([thread::current().name().unwrap(), "--exact"])
+        .env(LIMIT, limit)
+        .output()
+        .unwrap();
+    let text = String::from_utf8_lossy(&output.stdout);
+    assert!(text.contains("1 passed"), "{text}");
+}
+
+#[tokio::test]
+async fn fault_test_ignores_a_limit_that_is_the_applications_own() {
+    let add = match env::var(LIMIT).as_deref() {
+        Ok("1000") => Faults::local_participant,
+        Ok("1MB") => Faults::participant,
+        _ => return ["1000", "1MB"].into_iter().for_each(passes_with_limit),
+    };
+    let faults = add(Faults::new(&server_url()), "bank", bank)
+        .decide_step(SETTLE, Outcome::refused("NO", "x".repeat(1_000_000)));
+    let why = faults
+        .run::<Payout>((), async |_| Ok(()))
+        .await
+        .unwrap_err();
+    assert!(why.to_string().contains("the limit is 990000"), "{why}");
+}
+
 #[tokio::test]
 async fn limit_of_a_decision_follows_that_of_kafka() {
-    if env::var_os("KAFKA_MESSAGE_MAX_BYTES").is_none() {
-        let output = process::Command::new(env::current_exe().unwrap())
-            .arg("split::limit_of_a_decision")
-            .env("KAFKA_MESSAGE_MAX_BYTES", "1040000")
-            .output()
-            .unwrap();
-        let text = String::from_utf8_lossy(&output.stdout);
-        return assert!(text.contains("1 passed"), "{text}");
+    if env::var(LIMIT).as_deref() != Ok("1040000") {
+        return passes_with_limit("1040000");
     }
     let refusal = |bytes| Outcome::refused("NO", "x".repeat(bytes));
     let (lender, other) = (Lender::new().await, Lender::new().await);
