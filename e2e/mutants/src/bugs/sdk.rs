@@ -141,8 +141,15 @@ pub(super) const BUGS: &[Bug] = &[
     Bug {
         name: "a service that calls itself has no topic",
         file: "libs/sdk/src/startup.rs",
-        before: "topics.dedup();",
+        before: "topics.sort();",
         after: "",
         test: It("lender::split::service_that_names_its_own_url_gets_its_decisions_by_kafka"),
+    },
+    Bug {
+        name: "a participant without a broker has no callers",
+        file: "libs/sdk/src/startup.rs",
+        before: "|| self.kinds.is_empty()",
+        after: "",
+        test: It("lender::split::participant_without_a_broker_does_not_look_for_its_callers_saga"),
     },
 ];

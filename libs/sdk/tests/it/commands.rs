@@ -77,6 +77,11 @@ async fn undo_runs_once_and_only_after_a_command_that_took_effect() {
     }
 
     let (overtaken, title) = (Uuid::now_v7(), r#""plain""#);
+    eventually("a quick command is accepted", TIMEOUT, async || {
+        let first = send(&library, Uuid::now_v7(), "take", title).await;
+        (first.unwrap() == State::Accepted).then_some(())
+    })
+    .await;
     finish(&library, overtaken, "put-back", title)
         .await
         .unwrap();

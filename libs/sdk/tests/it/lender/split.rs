@@ -27,6 +27,18 @@ async fn participant_without_the_sagas_does_not_guess_whose_a_decision_is() {
 }
 
 #[tokio::test]
+async fn participant_without_a_broker_does_not_look_for_its_callers_saga() {
+    let lender = Lender::new().await;
+    let remote = bank(Config::new("bank", lender.0.url(), ""))
+        .start()
+        .await
+        .unwrap();
+    let early = remote.decide_saga_step(Uuid::now_v7(), SIGN, Outcome::Done(1));
+    assert_eq!(early.await.unwrap(), Decided::Kept);
+    stop([remote]).await;
+}
+
+#[tokio::test]
 async fn participant_does_not_judge_a_decision_by_its_own_saga() {
     let (lender, other) = (Lender::new().await, Lender::new().await);
     let with_own_saga = |config| bank(config).saga_with::<Loan>(quick());
@@ -81,7 +93,8 @@ async fn wait_needs_an_undo_because_that_ends_it_on_another_database() {
         type Reply = Reply;
 
         fn steps() -> Vec<Step<Self>> {
-            vec![SIGN.with(|()| ()).nothing_to_undo().may_wait(WEEK)]
+            let shared: Step<Payout> = SIGN.with(|()| ()).nothing_to_undo();
+            vec![shared.for_version().may_wait(WEEK)]
         }
     }
 
@@ -111,7 +124,10 @@ async fn service_that_names_its_own_url_gets_its_decisions_by_kafka() {
         .grpc_addr
         .set_port(tercet_testbed::local::free_port());
     let url = format!("http://{}", config.grpc_addr);
-    let service = bank(config).participant("bank", url).saga::<Loan>();
+    let service = bank(config)
+        .participant("bank", &url)
+        .participant("notary", url)
+        .saga::<Loan>();
     let loans = service.start().await.unwrap();
     let id = in_review::<Loan>(&loans).await;
     assert_eq!(done(&loans, id, REVIEW, 1).await, Decided::Applied);
