@@ -30,22 +30,22 @@ fn backlog_of(aggregates: i64) -> String {
     )
 }
 
-macro_rules! reads_at_most {
-    ($rows:expr, $conn:ident, $statement:expr) => {{
-        let before = rows_read($conn).await;
-        let result = $statement.await.unwrap();
-        let read = rows_read($conn).await - before;
-        assert!(
-            read <= $rows + ROLLED_BACK,
-            "{} read {read} rows",
-            stringify!($statement)
-        );
-        result
-    }};
-}
-
 /// Returns the number of events that a scan has found.
-async fn run_each_statement(conn: &mut PgConnection) -> usize {
+async fn run_each_statement(conn: &mut PgConnection, rolled_back: i64) -> usize {
+    macro_rules! reads_at_most {
+        ($rows:expr, $conn:ident, $statement:expr) => {{
+            let before = rows_read($conn).await;
+            let result = $statement.await.unwrap();
+            let read = rows_read($conn).await - before;
+            assert!(
+                read <= $rows + rolled_back,
+                "{} read {read} rows",
+                stringify!($statement)
+            );
+            result
+        }};
+    }
+
     let filter = || Filter {
         partitions: (0..32).collect(),
         known: Vec::new(),
@@ -111,20 +111,20 @@ async fn statements_read_few_rows_of_any_backlog() {
         let idle =
             "UPDATE outbox_partitions SET owner = 'r'; ANALYZE outbox_pending, outbox_events";
         sqlx::raw_sql(idle).execute(&mut *tx).await.unwrap();
-        assert_eq!(run_each_statement(&mut tx).await, 0);
+        assert_eq!(run_each_statement(&mut tx, 0).await, 0);
         sqlx::raw_sql(AssertSqlSafe(backlog_of(aggregates)))
             .execute(&mut *tx)
             .await
             .unwrap();
-        for plans in [
-            "SELECT",
-            "DISCARD PLANS",
-            "ANALYZE outbox_pending, outbox_events",
+        for (plans, rolled_back) in [
+            ("SELECT", 0),
+            ("DISCARD PLANS", ROLLED_BACK / 2),
+            ("ANALYZE outbox_pending, outbox_events", ROLLED_BACK),
         ] {
             eprintln!("{aggregates} aggregates, after {plans}");
             let mut undone = tx.begin().await.unwrap();
             sqlx::raw_sql(plans).execute(&mut *undone).await.unwrap();
-            assert_eq!(run_each_statement(&mut undone).await, BATCH);
+            assert_eq!(run_each_statement(&mut undone, rolled_back).await, BATCH);
             undone.rollback().await.unwrap();
         }
     }

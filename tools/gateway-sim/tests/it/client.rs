@@ -60,7 +60,8 @@ impl Sim {
             slow_ms: 50,
             late_ms: u32::try_from(LATE.as_millis()).unwrap(),
             pending_ms: 200,
-            hang_ms: 60_000,
+            // Longer than any test waits.
+            hang_ms: 3_600_000,
             command: None,
         };
         let application = build(settings).await.unwrap().with_webhooks(webhooks);
