@@ -1,6 +1,6 @@
 //! The deployment files have each service of the list, with its default ports.
 
-use std::fs;
+use std::{fs, process::Command};
 
 use serde_yaml_ng::Value;
 use tercet_operator::service::Service;
@@ -40,6 +40,22 @@ fn assert_callers(containers: &Value, service: Service, url: &str) {
     if service.is_participant() {
         let order = Service::Order.facts().program;
         assert_variable(containers, order, facts.participant_url_variable, url);
+    }
+}
+
+#[test]
+#[ignore = "needs the system in Docker: make compose-e2e"]
+fn database_without_its_role_is_not_healthy() {
+    let check = &containers("docker-compose.yml")["order-db"]["healthcheck"]["test"][1];
+    let check = check.as_str().unwrap().replace("$$", "$");
+    for (database, is_healthy) in [("POSTGRES_DB=order", true), ("POSTGRES_DB=postgres", false)] {
+        let output = Command::new("docker")
+            .args(["compose", "exec", "-T", "-e", database, "order-db"])
+            .args(["sh", "-c", &check])
+            .current_dir(root())
+            .output()
+            .unwrap();
+        assert_eq!(output.status.success(), is_healthy, "{output:?}");
     }
 }
 

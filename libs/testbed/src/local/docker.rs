@@ -153,3 +153,22 @@ async fn docker(arguments: &[&str]) -> anyhow::Result<()> {
     ensure!(output.status.success(), "docker {line}: {}", error.trim());
     Ok(())
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test]
+    #[ignore = "needs the system in Docker: make compose-e2e"]
+    async fn servers_work_until_they_are_dropped() {
+        let postgres = DockerPostgres::start(&["wal_level=logical"]).await.unwrap();
+        let mut conn = PgConnection::connect(postgres.url()).await.unwrap();
+        let level = || sqlx::query_scalar::<_, String>("SHOW wal_level");
+        assert_eq!(level().fetch_one(&mut conn).await.unwrap(), "logical");
+        let (brokers, broker) = kafka().await.unwrap();
+
+        drop((postgres, broker));
+        level().fetch_one(&mut conn).await.unwrap_err();
+        std::net::TcpStream::connect(brokers).unwrap_err();
+    }
+}
