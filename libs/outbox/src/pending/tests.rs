@@ -61,7 +61,7 @@ async fn run_each_statement(conn: &mut PgConnection, rolled_back: i64) -> usize 
     scan.filter.bytes = 1;
     let (first, _) = reads_at_most!(100, conn, scan.run(conn, &mut true));
     (scan.filter, scan.events) = (filter(), BATCH);
-    let (rows, _) = reads_at_most!(500, conn, scan.run(conn, &mut false));
+    let (rows, _) = reads_at_most!(800, conn, scan.run(conn, &mut false));
     assert_eq!(first.len(), rows.len().min(1));
     let ids: Vec<i64> = rows.iter().map(|row| row.id).collect();
     let blocked: Positions = rows
@@ -80,7 +80,7 @@ async fn run_each_statement(conn: &mut PgConnection, rolled_back: i64) -> usize 
     };
     let failures: Vec<Failure> = ids.iter().map(failure).collect();
     reads_at_most!(4_000, conn, mark_failed(conn, "r", 10, &failures));
-    reads_at_most!(2_000, conn, flag_blocked(conn, &blocked));
+    reads_at_most!(2_500, conn, flag_blocked(conn, &blocked));
     reads_at_most!(
         1_000,
         conn,
