@@ -5,6 +5,8 @@ SHELL := /usr/bin/env bash -euo pipefail
 # No target is a file.
 .PHONY: $(shell sed -n 's/^\([a-z0-9-]*\):.*/\1/p' Makefile)
 
+# Empty if the switch of this name is off.
+on = $(filter-out 0 no false,$($1))
 CARGO ?= cargo
 TARGET := $(or $(CARGO_TARGET_DIR),target)/debug
 RELEASE := $(or $(CARGO_TARGET_DIR),target)/release
@@ -32,11 +34,11 @@ export PATH := $(if $(findstring $(RUST_BIN),$(PATH)),,$(RUST_BIN):)$(PATH)
 RELAY ?= relay
 WITH_DEBEZIUM := $(if $(filter-out relay debezium,$(RELAY)),$(error RELAY must be relay or debezium),$(filter debezium,$(RELAY)))
 BROKER ?= $(if $(WITH_DEBEZIUM),kafka,embedded)
-WITH_JAEGER := $(filter-out 0 no false,$(JAEGER))
+WITH_JAEGER := $(call on,JAEGER)
 demo: ## Place thirteen orders that finish in different ways, then audit [KEEP=1: keeps running; JAEGER=1: the same, with traces; ONLY=expired: one order; FULL=1: prints everything; BROKER=kafka; RELAY=debezium]
 	@scripts/setup.sh demo $(or $(WITH_DEBEZIUM),$(BROKER)) $(if $(WITH_JAEGER),jaeger)
-	$(CARGO) build --package tercet-cli --no-default-features --features harness $(if $(KEEP)$(WITH_JAEGER),--features console --features labs --features workbooks)
-	@$(TARGET)/tercet demo --broker $(BROKER) --relay $(RELAY) $(if $(KEEP),--keep) $(if $(WITH_JAEGER),--jaeger) $(if $(FULL),--full) $(if $(ONLY),--scenario $(ONLY))
+	$(CARGO) build --package tercet-cli --no-default-features --features harness $(if $(call on,KEEP)$(WITH_JAEGER),--features console --features labs --features workbooks)
+	@$(TARGET)/tercet demo --broker $(BROKER) --relay $(RELAY) $(if $(call on,KEEP),--keep) $(if $(WITH_JAEGER),--jaeger) $(if $(call on,FULL),--full) $(if $(ONLY),--scenario $(ONLY))
 
 # The tests create and drop hundreds of databases, so their servers keep the files in memory if 4 GB are free there.
 # Only the servers: tests also run programs from their temporary folder, which /dev/shm may forbid.
@@ -62,8 +64,8 @@ fmt: ## Format everything
 	$(CARGO) fmt --all
 	$(CARGO) fmt --manifest-path e2e/library-bench/Cargo.toml
 
-WITH_TLS := $(filter-out 0 no false,$(TLS))
-WITH_OBSERVABILITY := $(filter-out 0 no false,$(OBSERVABILITY))
+WITH_TLS := $(call on,TLS)
+WITH_OBSERVABILITY := $(call on,OBSERVABILITY)
 OVERLAY := $(if $(WITH_TLS),tls,$(WITH_DEBEZIUM))
 up: ## Run the system in Docker, with Kafka and Jaeger; returns when it is ready [TLS=1: with TLS and JWTs; OBSERVABILITY=1: with Prometheus and Grafana; RELAY=debezium]
 	$(if $(and $(WITH_TLS),$(WITH_DEBEZIUM)),$(error RELAY=debezium has no Compose file for TLS: leave one of the two out))
@@ -114,10 +116,10 @@ storefront: ## Start the example shop at http://127.0.0.1:8000, on a running sys
 ## More tests
 
 test-workspace: build-tests ## Also the SDK, the tools, the labs, the docs and more end-to-end tests: all of `cargo test --workspace` [REST=1: without the tests of `make test`]
-	@$(SUITE_RUN) $(if $(REST),--others)
+	@$(SUITE_RUN) $(if $(call on,REST),--others)
 
 test-all: build-tests ## Also the slow tests, and those that need Jaeger, Stripe's mock, Prometheus or a browser [REST=1: only these]
-	@$(TESTBED) $(TARGET)/suite $(if $(REST),--rest,--all)
+	@$(TESTBED) $(TARGET)/suite $(if $(call on,REST),--rest,--all)
 
 e2e: build-tests ## Only the end-to-end tests that are not slow, with their output
 	$(TESTBED) $(CARGO) test --workspace --test e2e -- --nocapture
@@ -184,10 +186,10 @@ mixed: build-tests ## 5,000 orders of all kinds while payment-service is killed 
 	TERCET_SOAK=yes $(E2E) mixed::mixed_orders_finish_while_$(or $(WITH_DEBEZIUM),payment)
 
 CHAOS_LONG := --faults 300 --orders 50000 --rate 25 --programs $(RELEASE)
-chaos: $(if $(SHORT),build-tests,build build-release) $(if $(BASE),bench-base) ## 300 faults in a cluster under 50,000 orders, in release; about 35 minutes [SHORT=1: each kind once; SEED=N; BASE=COMMIT: beside that release; RELAY=debezium; ARGS="--bug asynchronous-standby"]
+chaos: $(if $(call on,SHORT),build-tests,build build-release) $(if $(BASE),bench-base) ## 300 faults in a cluster under 50,000 orders, in release; about 35 minutes [SHORT=1: each kind once; SEED=N; BASE=COMMIT: beside that release; RELAY=debezium; ARGS="--bug asynchronous-standby"]
 	@scripts/setup.sh $(or $(WITH_DEBEZIUM),kafka)
 	@scripts/setup.sh chaos
-	$(TARGET)/chaos $(if $(SHORT),--seed 1,$(CHAOS_LONG)) $(if $(SEED),--seed $(SEED)) $(if $(BASE),--base "$$(scripts/bench.sh base)") $(addprefix --,$(WITH_DEBEZIUM)) $(ARGS)
+	$(TARGET)/chaos $(if $(call on,SHORT),--seed 1,$(CHAOS_LONG)) $(if $(SEED),--seed $(SEED)) $(if $(BASE),--base "$$(scripts/bench.sh base)") $(addprefix --,$(WITH_DEBEZIUM)) $(ARGS)
 
 fuzz: export TERCET_FUZZ_INPUTS ?= 100000
 fuzz: export TERCET_FUZZ_SEED ?= $(shell date +%s)
@@ -220,7 +222,7 @@ chart: ## Check the Helm chart, without a cluster
 
 deny: setup-build ## Check the dependencies' licences and sources, and the banned crates [ADVISORIES=1: also known vulnerabilities, from GitHub]
 	@scripts/setup.sh deny
-	$(TOOLS)/cargo-deny --locked check licenses bans sources $(if $(filter-out 0 no false,$(ADVISORIES)),advisories)
+	$(TOOLS)/cargo-deny --locked check licenses bans sources $(if $(call on,ADVISORIES),advisories)
 
 package: setup-build ## Compile each crate from its package
 	scripts/packages.sh
@@ -250,7 +252,7 @@ book: setup-build ## Build the manual and the libraries' rustdoc as a site, in t
 
 ## Benchmarks
 
-bench: setup ## Measure capacity, overload, outages and latency, in release [PEER=dbos or PROGRAM; BASE=COMMIT; SCENARIO=capacity,drain; ORDERS=3000; OLD_ORDERS=5000000; BACKLOG=1000000] [SCENARIO=sdk: the SDK beside DBOS; ARGS="--seconds 5 --rounds 3"] [SCENARIO=outbox: the relay beside a hand-written loop, and the inbox; ARGS="--events 20000 --shape one"]
+bench: setup ## Measure capacity, overload, outages and latency, in release [PEER=dbos or PROGRAM; BASE=COMMIT; SCENARIO=capacity,drain; ORDERS=3000; OLD_ORDERS=5000000; BACKLOG=1000000; ARGS="--seconds 24"] [SCENARIO=sdk: the SDK beside DBOS; ARGS="--seconds 5 --rounds 3"] [SCENARIO=outbox: the relay beside a hand-written loop, and the inbox; ARGS="--events 20000 --shape one"]
 	@scripts/bench.sh scenarios $(ARGS)
 
 bench-base bench-dbos: setup-build

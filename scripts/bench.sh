@@ -38,7 +38,7 @@ shop() {
   [ -z "${BASE:-}" ] || programs=$(base)
   [ "${PEER:-}" != dbos ] || dbos
   $cargo build --release --package tercet-cli
-  "$target/release/tercet" load "${@/#/--scenario=}" --orders "${ORDERS:-3000}" --results "$target/bench" \
+  "$target/release/tercet" load "$@" --orders "${ORDERS:-3000}" --results "$target/bench" \
     ${PEER:+"--peer=$PEER"} ${programs:+"--base=$programs"} ${OLD_ORDERS:+"--old-orders=$OLD_ORDERS"} ${BACKLOG:+"--backlog=$BACKLOG"}
 }
 
@@ -46,11 +46,13 @@ shop() {
 scenarios() {
   local name of_shop='' of_libraries='' all=${SCENARIO:-all}
   for name in ${all//,/ }; do
-    case $name in sdk | outbox) of_libraries+=" $name" ;; *) of_shop+=" $name" ;; esac
+    case $name in sdk | outbox) of_libraries+=" $name" ;; *) of_shop+=" --scenario=$name" ;; esac
   done
-  [ -z "$of_libraries" ] || build_libraries
+  # The arguments are for the libraries' benchmark, if it runs.
+  [ -n "$of_libraries" ] || { shop $of_shop "$@"; return; }
+  build_libraries
   [ -z "$of_shop" ] || shop $of_shop
-  [ -z "$of_libraries" ] || "$target/debug/testbed" exec -- "$target/release/library-bench" $of_libraries "$@"
+  "$target/debug/testbed" exec -- "$target/release/library-bench" $of_libraries "$@"
 }
 
 # shellcheck disable=SC2086 # a list of words
@@ -61,4 +63,5 @@ relays() {
   done
 }
 
+declare -F -- "${1:-}" >/dev/null || { sed -n '2s/#/usage:/p' scripts/bench.sh >&2; exit 2; }
 "$@"

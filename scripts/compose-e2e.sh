@@ -12,4 +12,4 @@ make --no-print-directory up RELAY=debezium
 TERCET_E2E_OUTSIDE=yes run compose::debezium
 make --no-print-directory down up TLS=1
 run compose::tls
-${CARGO:-cargo} test --workspace --lib --quiet -- --ignored local::docker::
+${CARGO:-cargo} test --workspace --lib -- --ignored --nocapture local::docker:: | grep ' 1 passed'

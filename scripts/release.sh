@@ -36,4 +36,5 @@ release() {
   cd "$folder" && $(command -v sha256sum || echo shasum -a 256) tercet-* >SHA256SUMS
 }
 
+declare -F -- "${1:-}" >/dev/null || { sed -n '2s/#/usage:/p' scripts/release.sh >&2; exit 2; }
 "$@"
