@@ -150,9 +150,9 @@ fn passes_with_limit(limit: &str) {
 
 #[tokio::test]
 async fn fault_test_ignores_a_limit_that_is_the_applications_own() {
-    let add = match env::var(LIMIT).as_deref() {
-        Ok("1000") => Faults::local_participant,
-        Ok("1MB") => Faults::participant,
+    let add = match env::var_os(LIMIT).unwrap_or_default().to_str() {
+        Some("1000") => Faults::local_participant,
+        Some("1MB") => Faults::participant,
         _ => return ["1000", "1MB"].into_iter().for_each(passes_with_limit),
     };
     let faults = add(Faults::new(&server_url()), "bank", bank)
@@ -166,7 +166,7 @@ async fn fault_test_ignores_a_limit_that_is_the_applications_own() {
 
 #[tokio::test]
 async fn limit_of_a_decision_follows_that_of_kafka() {
-    if env::var(LIMIT).as_deref() != Ok("1040000") {
+    if env::var_os(LIMIT).is_none_or(|it| it != "1040000") {
         return passes_with_limit("1040000");
     }
     let refusal = |bytes| Outcome::refused("NO", "x".repeat(bytes));
