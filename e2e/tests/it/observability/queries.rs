@@ -68,13 +68,6 @@ fn dashboard_and_alerts_select_metrics_that_are_exported() {
             .await;
 
         check_dashboard(&prometheus).await;
-        for rule in alerts::rules() {
-            let selectors = selectors(rule["expr"].as_str().unwrap());
-            assert!(!selectors.is_empty(), "{rule}");
-            for selector in selectors {
-                prometheus.labels_of(selector).await;
-            }
-        }
         check_documented(&fixture).await;
 
         let firing = prometheus
@@ -82,6 +75,7 @@ fn dashboard_and_alerts_select_metrics_that_are_exported() {
             .await;
         assert_eq!(firing["result"], "missing_there", "{firing}");
         fixture.audit().await;
+        check_alerts(&fixture, &prometheus).await;
         let down = r#"ALERTS{alertname="ServiceDown",job="inventory-service"}"#;
         prometheus.labels_of(&format!("absent({down})")).await;
         let panel = instances_down();
@@ -133,6 +127,22 @@ async fn check_dashboard(prometheus: &Prometheus) {
                 labels[label].is_string(),
                 "{query} has no {label}: {labels}"
             );
+        }
+    }
+}
+
+/// Every metric of every alert is exported. That of the mark appears only with a mark.
+async fn check_alerts(fixture: &Fixture, prometheus: &Prometheus) {
+    let as_if_restored = "UPDATE installation SET location = 'elsewhere'";
+    as_owner(fixture, Service::Inventory, as_if_restored).await;
+    prometheus
+        .labels_of(r#"ALERTS{alertname="DatabaseMarked"}"#)
+        .await;
+    for rule in alerts::rules() {
+        let selectors = selectors(rule["expr"].as_str().unwrap());
+        assert!(!selectors.is_empty(), "{rule}");
+        for selector in selectors {
+            prometheus.labels_of(selector).await;
         }
     }
 }
