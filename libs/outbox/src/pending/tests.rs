@@ -13,7 +13,7 @@ use crate::{
 const EVENTS: i64 = 30_000;
 const BATCH: usize = 100;
 /// The index entries that earlier rounds have left.
-const ROLLED_BACK: i64 = 4_000;
+const ROLLED_BACK: i64 = 2_000;
 
 /// The first third is published. Until the transaction ends, its deleted rows stay in the indexes, as during a backup.
 fn backlog_of(aggregates: i64) -> String {
@@ -118,7 +118,7 @@ async fn statements_read_few_rows_of_any_backlog() {
             .unwrap();
         for (plans, rolled_back) in [
             ("SELECT", 0),
-            ("DISCARD PLANS", ROLLED_BACK / 2),
+            ("DISCARD PLANS", ROLLED_BACK),
             ("ANALYZE outbox_pending, outbox_events", ROLLED_BACK),
         ] {
             eprintln!("{aggregates} aggregates, after {plans}");
