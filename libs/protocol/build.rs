@@ -70,6 +70,14 @@ fn generate(files: FileDescriptorSet, out: &Path, can_grow: bool) -> Result<(), 
                 format!("crate::fixed::{name}"),
             );
         }
+    } else {
+        for name in [
+            "AbandonStepsRequest",
+            "AbandonStepsResponse",
+            "AbandonedStep",
+        ] {
+            prost.type_attribute(name, "#[non_exhaustive]");
+        }
     }
     let tonic = tonic_prost_build::configure()
         .out_dir(out)

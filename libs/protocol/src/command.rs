@@ -41,6 +41,13 @@ pub struct Context {
     pub epoch: i64,
 }
 
+/// Whether a step can have this name.
+pub fn is_step(name: &str) -> bool {
+    let is_kebab_case =
+        |byte: u8| byte.is_ascii_lowercase() || byte.is_ascii_digit() || byte == b'-';
+    (1..=STEP_LEN_MAX).contains(&name.len()) && name.bytes().all(is_kebab_case)
+}
+
 /// `{saga_id}:{step}:{forward|backward}`.
 pub fn command_id(saga_id: Uuid, step: &str, direction: Direction) -> String {
     let direction = if direction == Direction::Backward {
@@ -65,9 +72,7 @@ impl CommandContext {
         let saga_id = Uuid::try_parse(&this.saga_id).map_err(|_| "must be a UUID");
         let saga_id = violations.take("context.saga_id", saga_id);
         let step = &this.step;
-        let is_kebab_case =
-            |byte: u8| byte.is_ascii_lowercase() || byte.is_ascii_digit() || byte == b'-';
-        let is_step = (1..=STEP_LEN_MAX).contains(&step.len()) && step.bytes().all(is_kebab_case);
+        let is_step = is_step(step);
         let description = "must be kebab-case, 1 to 63 characters";
         violations.check(is_step, "context.step", description);
         let description = format!("must be {}", expected.as_str_name());

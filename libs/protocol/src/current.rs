@@ -8,9 +8,11 @@ use prost::{DecodeError, Message};
 /// The commands of sagas, their outcomes, and the administration of sagas.
 pub mod v1 {
     pub use crate::fixed::{
-        CommandAck, CommandContext, DecidedOutcome, Direction, ExecuteRequest, ExecuteResponse,
-        SagaFilter, SagaIntervention, SagaLogEntry, SagaStuck, StepDone, StepRefused, StepWaiting,
-        StuckGroup, Wish, command_ack, participant_service_client, participant_service_server,
+        AbandonStepsRequest, AbandonStepsResponse, AbandonedStep, CommandAck, CommandContext,
+        DecidedOutcome, Direction, ExecuteRequest, ExecuteResponse, SagaFilter, SagaIntervention,
+        SagaLogEntry, SagaStuck, StepDone, StepRefused, StepWaiting, StuckGroup, Wish, command_ack,
+        participant_service_client, participant_service_server, wait_service_client,
+        wait_service_server,
     };
 
     tonic::include_proto!("current/tercet.saga.v1");

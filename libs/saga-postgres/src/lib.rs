@@ -34,7 +34,7 @@ pub use intervention::{Action, Intervention, Refusal};
 pub use options::EngineOptions;
 pub use outline::{Outline, StepOutline};
 pub use participants::{
-    Ack, BoxError, CallError, LocalStep, OnCommit, OtherVersion, OutcomeEvent, Outgoing,
+    Abandoned, Ack, BoxError, CallError, LocalStep, OnCommit, OtherVersion, OutcomeEvent, Outgoing,
     Participants, ParticipantsFn, ReadError, SagaRef, SendError, Stuck, participants_fn,
 };
 pub use store::{CORRUPT_ROW, UNKNOWN_DEFINITION};

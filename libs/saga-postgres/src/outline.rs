@@ -44,20 +44,12 @@ impl Outline {
         participants: &impl Participants<S>,
         saga: &Instance<S::Data>,
     ) -> Self {
-        let outline = |step: &Step<S>| {
-            // A later step may unwrap what the saga has yet to learn. Its participant is unknown then.
-            let command = catch_unwind(AssertUnwindSafe(|| {
-                step.applies_to(saga.current())
-                    .then(|| step.command(saga.current()))?
-            }));
-            let command = command.ok().flatten();
-            StepOutline {
-                name: step.name(),
-                class: step.class(),
-                is_local: step.is_local() || step.is_delay(),
-                has_undo: step.has_undo(),
-                participant: command.and_then(|command| participants.participant_of(&command)),
-            }
+        let outline = |step: &Step<S>| StepOutline {
+            name: step.name(),
+            class: step.class(),
+            is_local: step.is_local() || step.is_delay(),
+            has_undo: step.has_undo(),
+            participant: participant_of(step, participants, saga),
         };
         Self {
             steps: definition.steps().iter().map(outline).collect(),
@@ -67,4 +59,17 @@ impl Outline {
             not_run_if_undone: definition.left_out(saga, EndState::Undone),
         }
     }
+}
+
+pub(crate) fn participant_of<S: Saga>(
+    step: &Step<S>,
+    participants: &impl Participants<S>,
+    saga: &Instance<S::Data>,
+) -> Option<&'static str> {
+    // A later step may unwrap what the saga has yet to learn. Its participant is unknown then.
+    let command = catch_unwind(AssertUnwindSafe(|| {
+        (step.name() == saga.step || step.applies_to(saga.current()))
+            .then(|| step.command(saga.current()))?
+    }));
+    participants.participant_of(&command.ok()??)
 }

@@ -98,7 +98,7 @@ pub enum DefinitionError {
         /// The step.
         step: &'static str,
     },
-    /// Its participant would still take a decision after a cancel.
+    /// Its participant could still take a decision after a cancel.
     #[error(
         "step {step}: may wait, so it needs .undo(..), which ends the wait after a cancel; that handler may be empty"
     )]

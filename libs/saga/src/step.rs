@@ -303,7 +303,7 @@ impl<S: Saga> Step<S> {
     }
 
     /// [`nothing_to_undo`](Self::nothing_to_undo), and the definition is refused if the step [may wait](Self::may_wait).
-    /// Only an undo tells a participant that its saga has stopped waiting.
+    /// Only with an undo does a cancelled saga stay live until its participant has stopped waiting.
     #[must_use]
     pub fn nothing_to_undo_and_no_wait(self) -> Self {
         Self {

@@ -1,6 +1,7 @@
 #![doc = include_str!("../README.md")]
 #![warn(missing_docs)]
 
+mod abandoned;
 mod action;
 pub mod admin;
 mod command;

@@ -11,15 +11,17 @@ use tercet_participant::{self as guard, CommandKey};
 use tercet_protocol::current::v1 as pb;
 use tercet_saga::{CALL_QUEUED, Class, Direction, Saga, Step};
 use tercet_saga_postgres::{
-    Ack, BoxError, CallError, Engine, LocalStep, OnCommit, OutcomeEvent, Outgoing, Participants,
-    ReadError, SagaRef, SendError, Stuck, admin,
+    Abandoned, Ack, BoxError, CallError, Engine, LocalStep, OnCommit, OutcomeEvent, Outgoing,
+    Participants, ReadError, SagaRef, SendError, Stuck, admin,
 };
 use tercet_statements::solo::Solo;
 use tercet_telemetry::spans;
+use tokio::sync::watch;
 use tracing::{Instrument as _, Span};
 use uuid::Uuid;
 
 use crate::{
+    abandoned,
     command::{Command, IS_RESULT_UNKNOWN, Reply, Results, outcome_event},
     local::Local,
     participant::{
@@ -75,6 +77,8 @@ pub(crate) struct Orchestrator {
     /// Its own topic, for stuck sagas. `None` without a broker.
     pub(crate) topic: Option<String>,
     pub(crate) wake: Wake,
+    /// Changes with each [abandoned] step.
+    pub(crate) abandoned: watch::Sender<()>,
 }
 
 impl Orchestrator {
@@ -264,6 +268,16 @@ impl<S: Saga<Command = Command, Local: Into<Local>, Reply = Reply>> Participants
         tercet_outbox::enqueue(conn, event).await?;
         let wake = self.wake.clone();
         Ok(OnCommit::new(move || wake.notify()))
+    }
+
+    async fn abandoned(
+        &self,
+        conn: &mut PgConnection,
+        it: &Abandoned,
+    ) -> Result<OnCommit, BoxError> {
+        abandoned::store(conn, &[it.saga_id], &[it.step], it.participant).await?;
+        let stored = self.abandoned.clone();
+        Ok(OnCommit::new(move || stored.send_replace(())))
     }
 
     fn span(&self, saga: &SagaRef, occasion: &'static str) -> Span {

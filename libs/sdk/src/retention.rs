@@ -74,6 +74,7 @@ const DELETE: &str = "
          interventions AS (DELETE FROM saga_interventions WHERE saga_id = ANY (ARRAY(SELECT id FROM own))),
          waits AS (DELETE FROM waiting_commands WHERE saga_id = ANY ($1)),
          decisions AS (DELETE FROM tercet_decisions WHERE saga_id = ANY ($1)),
+         abandoned AS (DELETE FROM tercet_abandoned WHERE saga_id = ANY ($1)),
          calls AS (DELETE FROM outside_calls WHERE saga_id = ANY ($1)),
          guards AS (DELETE FROM command_guards WHERE saga_id = ANY ($1) RETURNING saga_id)
     INSERT INTO deleted_guards AS stored (newest_saga_id) SELECT saga_id FROM guards ORDER BY saga_id DESC LIMIT 1

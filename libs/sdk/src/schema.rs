@@ -89,8 +89,18 @@ CREATE TABLE tercet_decisions (
 );
 CREATE INDEX ON tercet_decisions (subject_id);";
 
+const ABANDONED: &str = "-- Oldest program: schema 7
+-- Steps that their sagas have left without an outcome. They take no decision.
+CREATE TABLE tercet_abandoned (
+    saga_id uuid NOT NULL,
+    step    text NOT NULL,
+    untold  text, -- the participant, until it has confirmed this row
+    PRIMARY KEY (saga_id, step)
+);
+CREATE INDEX ON tercet_abandoned (untold, saga_id, step) WHERE untold IS NOT NULL;";
+
 /// Append only: the position is the version.
-pub(crate) const LIBRARIES: [&str; 14] = [
+pub(crate) const LIBRARIES: [&str; 15] = [
     tercet_outbox::SCHEMA,
     tercet_outbox::debezium::SCHEMA,
     tercet_inbox::INBOX_SCHEMA,
@@ -105,6 +115,7 @@ pub(crate) const LIBRARIES: [&str; 14] = [
     SWITCH_RIGHTS,
     GRANTED,
     DECISIONS,
+    ABANDONED,
 ];
 pub(crate) const FIRST_OWN_VERSION: i64 = 1001;
 

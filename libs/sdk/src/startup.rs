@@ -17,6 +17,7 @@ use tercet_protocol::{
     ERRORS, FILE_DESCRIPTOR_SET, OPERATOR, ORCHESTRATOR,
     current::v1::participant_service_server::ParticipantServiceServer,
     current::v1::saga_admin_service_server::SagaAdminServiceServer,
+    current::v1::wait_service_server::WaitServiceServer,
 };
 use tercet_saga_postgres::Engine;
 use tercet_service_kit::{
@@ -30,6 +31,7 @@ use tercet_service_kit::{
 use tokio_util::task::TaskTracker;
 
 use crate::{
+    abandoned,
     admin::SagaAdmin,
     config::POOL_SIZES,
     database,
@@ -52,6 +54,7 @@ const OUTCOME_CONNECTIONS: u32 = 2;
 /// They apply if authentication is on.
 const ROLES: Methods = &[
     (EXECUTE, &[ORCHESTRATOR]),
+    ("tercet.saga.v1.WaitService/AbandonSteps", &[ORCHESTRATOR]),
     ("tercet.saga.v1.SagaAdminService/ListSagas", &[OPERATOR]),
     ("tercet.saga.v1.SagaAdminService/SearchSagas", &[OPERATOR]),
     (
@@ -100,6 +103,7 @@ async fn start(mut service: Service) -> Result<Running> {
         state: service.state.clone(),
         topic: config.has_broker().then(|| topic.clone()),
         wake: wake.clone(),
+        abandoned: abandoned::spawn(&mut startup, &pool, &routes),
     };
     let (kinds, sagas): (Vec<_>, Vec<_>) = mem::take(&mut service.sagas).into_iter().unzip();
     let mut engine = Engine::builder(pool.clone(), &*instance)
@@ -310,6 +314,7 @@ impl Service {
             pool: host.pool.clone(),
             retention: self.config.retention,
         });
+        let grpc = grpc.service(WaitServiceServer::new(abandoned::Server(host.pool.clone())));
         Ok(grpc.service(server.max_decoding_message_size(MESSAGE_BYTES_MAX)))
     }
 

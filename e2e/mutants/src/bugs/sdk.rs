@@ -132,6 +132,20 @@ pub(super) const BUGS: &[Bug] = &[
         test: It("lender::decisions::early_decision_is_kept_on_both_transports"),
     },
     Bug {
+        name: "a participant is not told of an abandoned step",
+        file: "libs/sdk/src/orchestrator.rs",
+        before: "&[it.step], it.participant)",
+        after: "&[it.step], None)",
+        test: It("lender::abandoned::skip_and_close_end_the_wait_on_another_database"),
+    },
+    Bug {
+        name: "a failed report of an abandoned step counts",
+        file: "libs/sdk/src/abandoned.rs",
+        before: "client.abandon_steps(request)).await??;",
+        after: "client.abandon_steps(request)).await.ok();",
+        test: It("lender::abandoned::skipped_undo_ends_the_wait_although_the_first_report_fails"),
+    },
+    Bug {
         name: "a step waits without an undo",
         file: "libs/sdk/src/action.rs",
         before: ".nothing_to_undo_and_no_wait()",

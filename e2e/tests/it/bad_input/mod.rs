@@ -104,10 +104,10 @@ fn tables(known: &KnownData) -> Vec<MethodTable> {
 fn requests() -> BTreeMap<String, MessageDescriptor> {
     let contracts = DescriptorPool::decode(FILE_DESCRIPTOR_SET).unwrap();
     let mut requests = BTreeMap::new();
-    // Only the SDK's services have this one.
+    // Only the SDK's services have these.
     for service in contracts
         .services()
-        .filter(|it| it.name() != "ParticipantService")
+        .filter(|it| !matches!(it.name(), "ParticipantService" | "WaitService"))
     {
         for method in service.methods() {
             let name = format!("{}/{}", service.full_name(), method.name());

@@ -35,8 +35,8 @@ fn table_has_exactly_the_methods_of_the_protos() {
         );
     }
     let mut listed: Vec<&str> = METHODS.iter().map(|(method, _)| *method).collect();
-    // Only the SDK's services have it.
-    methods.retain(|it| !it.starts_with("tercet.saga.v1.ParticipantService/"));
+    // Only the SDK's services have these.
+    methods.retain(|it| !it.contains(".ParticipantService/") && !it.contains(".WaitService/"));
     methods.sort();
     listed.sort_unstable();
     assert_eq!(listed, methods);

@@ -92,6 +92,16 @@ pub trait Participants<S: Saga>: Send + Sync + 'static {
         async { Ok(OnCommit::default()) }
     }
 
+    /// Called in the transaction in which a saga leaves a step without the outcome of its command or its undo: an
+    /// operator skips it or closes the saga, or it is given up and has no undo. The saga's row is locked.
+    fn abandoned(
+        &self,
+        _conn: &mut PgConnection,
+        _step: &Abandoned,
+    ) -> impl Future<Output = Result<OnCommit, BoxError>> + Send {
+        async { Ok(OnCommit::default()) }
+    }
+
     /// The span for the saga's log lines and its trace where there is no caller's span. The `occasion` is
     /// `timer`, `resume`, or `answer` (to a command).
     fn span(&self, _saga: &SagaRef, _occasion: &'static str) -> Span {
@@ -137,6 +147,18 @@ pub struct Stuck {
     pub step: String,
     /// Why, `UPPER_SNAKE`.
     pub reason: String,
+}
+
+/// A step whose command may still be open at its participant.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Abandoned {
+    /// The saga that has left it.
+    pub saga_id: Uuid,
+    /// Its name.
+    pub step: &'static str,
+    /// [`Participants::participant_of`] its command.
+    pub participant: Option<&'static str>,
 }
 
 /// A local step to be run, with its saga.

@@ -8,8 +8,8 @@ use tercet_saga::Saga;
 use tracing::Span;
 
 use super::contract::{
-    Ack, BoxError, CallError, LocalStep, OnCommit, OutcomeEvent, Outgoing, Participants, ReadError,
-    SagaRef, SendError, Stuck,
+    Abandoned, Ack, BoxError, CallError, LocalStep, OnCommit, OutcomeEvent, Outgoing, Participants,
+    ReadError, SagaRef, SendError, Stuck,
 };
 
 /// The participants of the saga `S`, for any other version of it that has the same data, commands and replies.
@@ -60,6 +60,14 @@ where
 
     async fn stuck(&self, conn: &mut PgConnection, stuck: &Stuck) -> Result<OnCommit, BoxError> {
         self.participants.stuck(conn, stuck).await
+    }
+
+    async fn abandoned(
+        &self,
+        conn: &mut PgConnection,
+        step: &Abandoned,
+    ) -> Result<OnCommit, BoxError> {
+        self.participants.abandoned(conn, step).await
     }
 
     async fn run_local(

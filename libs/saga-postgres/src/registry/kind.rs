@@ -17,7 +17,7 @@ use tracing::Span;
 use crate::{
     error::Error,
     outline::Outline,
-    participants::{Ack, BoxError, CallError, OnCommit, OutcomeEvent, SagaRef, Stuck},
+    participants::{Abandoned, Ack, BoxError, CallError, OnCommit, OutcomeEvent, SagaRef, Stuck},
     store::{SagaRow, Save},
 };
 
@@ -61,11 +61,10 @@ pub(crate) trait Kind: Send + Sync {
         steps: Vec<LocalSteps>,
     ) -> BoxFuture<'a, Result<OnCommit, BoxError>>;
 
-    /// [`Participants::stuck`](crate::Participants::stuck).
-    fn stuck<'a>(
+    fn report<'a>(
         &'a self,
         conn: &'a mut PgConnection,
-        stuck: &'a Stuck,
+        report: &'a Report,
     ) -> BoxFuture<'a, Result<OnCommit, BoxError>>;
 
     /// [`Participants::span`](crate::Participants::span).
@@ -82,9 +81,15 @@ pub(crate) struct Change {
     pub(crate) save: Option<Save>,
     /// [`LocalSteps::steps`].
     pub(crate) local_steps: Option<Box<dyn Any + Send>>,
-    /// It became stuck, or has a new reason.
-    pub(crate) stuck: Option<Stuck>,
+    pub(crate) reports: Vec<Report>,
     pub(crate) after_commit: AfterCommit,
+}
+
+/// What the [`Participants`](crate::Participants) learn in the transaction that saves a transition.
+pub(crate) enum Report {
+    /// It became stuck, or has a new reason.
+    Stuck(Stuck),
+    Abandoned(Abandoned),
 }
 
 /// The local steps of one transition, in order.

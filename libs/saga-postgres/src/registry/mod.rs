@@ -7,7 +7,7 @@ use std::{any::TypeId, sync::Arc};
 
 use tercet_saga::{DefinitionId, Saga};
 
-pub(crate) use kind::{AfterCommit, Change, Command, Kind, LocalSteps};
+pub(crate) use kind::{AfterCommit, Change, Command, Kind, LocalSteps, Report};
 pub(crate) use registered::Registered;
 
 use crate::{error::Error, store::SagaRow};

@@ -16,14 +16,15 @@ use time::OffsetDateTime;
 use tokio::time::Instant;
 use tracing::Span;
 
-use super::kind::{AfterCommit, Change, Command, Kind, LocalSteps};
+use super::kind::{AfterCommit, Change, Command, Kind, LocalSteps, Report};
 use crate::{
     error::Error,
     intervention::Refusal,
-    outline::Outline,
+    outline::{Outline, participant_of},
     parking::{PARKED_MAX, Retries},
     participants::{
-        BoxError, LocalStep, OnCommit, OutcomeEvent, Outgoing, Participants, SagaRef, Stuck,
+        Abandoned, BoxError, LocalStep, OnCommit, OutcomeEvent, Outgoing, Participants, SagaRef,
+        Stuck,
     },
     store::{History, Note, STEP_RESULT, SagaRow, Save, State},
 };
@@ -72,13 +73,39 @@ impl<S: Saga, P: Participants<S>> Registered<S, P> {
             transition.log.insert(0, end_of_quarantine(before));
         }
         let was_asleep = self.definition.is_asleep(before);
+        let abandoned = self.abandoned(before, &transition);
         let mut change =
             self.change(stored.saga.clone(), before.version, transition, stored.now)?;
         change.after_commit.was_asleep = was_asleep;
+        change.reports.extend(abandoned.map(Report::Abandoned));
         if let Some(save) = &mut change.save {
             save.note = note;
         }
         Ok(change)
+    }
+
+    fn abandoned(
+        &self,
+        before: &Instance<S::Data>,
+        transition: &Transition<S>,
+    ) -> Option<Abandoned> {
+        let after = &transition.instance;
+        let stays = after.step == before.step && after.status.is_live() == before.status.is_live();
+        let outcomes = [
+            Entry::StepSucceeded,
+            Entry::StepRefused,
+            Entry::UndoSucceeded,
+        ];
+        if stays || transition.log.iter().any(|it| outcomes.contains(&it.entry)) {
+            return None;
+        }
+        let mut steps = self.definition.steps().iter();
+        let step = steps.find(|it| it.name() == before.step && !it.is_local() && !it.is_delay())?;
+        Some(Abandoned {
+            saga_id: before.saga_id,
+            step: step.name(),
+            participant: participant_of(step, &self.participants, before),
+        })
     }
 
     /// The transition without its types. `version` is that of the saga before it.
@@ -144,7 +171,7 @@ impl<S: Saga, P: Participants<S>> Registered<S, P> {
             local_steps: (!locals.is_empty())
                 .then(|| Box::new((data, locals)) as Box<dyn Any + Send>),
             save: save.changes_anything().then_some(save),
-            stuck,
+            reports: stuck.map(Report::Stuck).into_iter().collect(),
             after_commit,
         })
     }
@@ -302,12 +329,15 @@ impl<S: Saga, P: Participants<S>> Kind for Registered<S, P> {
         run.boxed()
     }
 
-    fn stuck<'a>(
+    fn report<'a>(
         &'a self,
         conn: &'a mut PgConnection,
-        stuck: &'a Stuck,
+        report: &'a Report,
     ) -> BoxFuture<'a, Result<OnCommit, BoxError>> {
-        self.participants.stuck(conn, stuck).boxed()
+        match report {
+            Report::Stuck(stuck) => self.participants.stuck(conn, stuck).boxed(),
+            Report::Abandoned(step) => self.participants.abandoned(conn, step).boxed(),
+        }
     }
 
     fn span(&self, saga: &SagaRef, occasion: &'static str) -> Span {

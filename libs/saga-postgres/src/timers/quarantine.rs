@@ -12,7 +12,7 @@ use uuid::Uuid;
 use crate::{
     error::Error,
     participants::OnCommit,
-    registry::Registry,
+    registry::{Registry, Report},
     store::{self, CORRUPT_ROW, UNKNOWN_DEFINITION},
 };
 
@@ -47,7 +47,7 @@ pub(super) async fn quarantine(pool: &PgPool, registry: &Registry, saga_id: Uuid
             let Some(kind) = kind else {
                 return Ok(Some(OnCommit::default()));
             };
-            let report = kind.stuck(&mut tx, &stuck).await.map(Some);
+            let report = kind.report(&mut tx, &Report::Stuck(stuck)).await.map(Some);
             report.map_err(|source| Error::Local { saga_id, source })
         };
         let marked = mark.await;

@@ -152,23 +152,23 @@ pub(super) fn only<T>(results: Vec<T>) -> Result<T, Error> {
     result.ok_or(Error::Database(sqlx::Error::RowNotFound))
 }
 
-/// The second half of transitions, once they are saved: local steps, and the reports of stuck sagas. Sagas of one kind
-/// run their local steps together.
+/// The second half of transitions, once they are saved: local steps, and reports. Sagas of one kind run their local
+/// steps together.
 pub(super) async fn run_own_code(
     conn: &mut PgConnection,
     changes: Vec<(Change, Span)>,
 ) -> Result<Vec<(Judgement, AfterCommit)>, Error> {
     let mut done = Vec::with_capacity(changes.len());
     let mut waiting = Vec::new();
-    let mut stuck = Vec::new();
+    let mut reports = Vec::new();
     for (change, span) in changes {
         let after_commit = change.after_commit;
         let saga = &after_commit.saga;
         if let Some(save) = change.save {
             span.in_scope(|| log_timeline(saga.saga_id, &save.log));
         }
-        if let Some(report) = change.stuck {
-            stuck.push((done.len(), report, span.clone()));
+        for report in change.reports {
+            reports.push((done.len(), report, span.clone()));
         }
         if let Some(steps) = change.local_steps {
             let saga = saga.clone();
@@ -193,12 +193,16 @@ pub(super) async fn run_own_code(
             first.on_commit = on_commit;
         }
     }
-    for (index, stuck, span) in stuck {
+    for (index, report, span) in reports {
         let Some((_, after_commit)) = done.get_mut(index) else {
             continue;
         };
-        let saga_id = stuck.saga.saga_id;
-        let report = after_commit.kind.stuck(conn, &stuck).instrument(span).await;
+        let saga_id = after_commit.saga.saga_id;
+        let report = after_commit
+            .kind
+            .report(conn, &report)
+            .instrument(span)
+            .await;
         let on_commit = report.map_err(|source| Error::Local { saga_id, source })?;
         after_commit.on_commit = mem::take(&mut after_commit.on_commit).then(on_commit);
     }

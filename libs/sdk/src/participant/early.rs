@@ -20,6 +20,7 @@ use super::{
     store::{self, Stored},
 };
 use crate::{
+    abandoned,
     command::{IS_RESULT_UNKNOWN, Reply},
     deployment::Program,
     error::{ErrorKind, Result},
@@ -39,7 +40,8 @@ const LAST_TO_WAIT: &str = "
            coalesce(sagas.status = 'RUNNING', true) AND EXISTS (
                SELECT FROM command_guards
                 WHERE (saga_id, split_part(step, $3, 1), direction) = (it.saga_id, $2, 'FORWARD')
-                  AND outcome IS NULL AND NOT undone),
+                  AND outcome IS NULL AND NOT undone)
+               AND NOT EXISTS (SELECT FROM tercet_abandoned WHERE (saga_id, step) = (it.saga_id, $2)),
            sagas.id IS NULL
       FROM tercet_decisions AS it LEFT JOIN sagas ON sagas.id = it.saga_id
      WHERE (it.subject_id, split_part(it.step, $3, 1)) = ($1, $2) ORDER BY it.created_at DESC LIMIT 1";
@@ -56,7 +58,7 @@ pub enum Decided {
     Applied,
     /// The step does not wait yet, and gets this outcome as soon as it does.
     Kept,
-    /// The step has another decision or was undone, or its saga is finished or compensates.
+    /// The step has another decision or was undone or skipped, or its saga is finished or compensates.
     TooLate,
 }
 
@@ -162,6 +164,9 @@ pub(crate) async fn decide(
     // Already here, because a kept decision cannot be replaced.
     host.require_publishable(&reply)?;
     let event = reply.into_decision()?.to_event();
+    if abandoned::exists(&host.pool, saga_id, step).await? {
+        return Ok(Decided::TooLate);
+    }
     let keep = sqlx::query_as(KEEP)
         .bind(saga_id)
         .bind(step)

@@ -123,6 +123,7 @@ impl Process {
             state: plan.state.clone(),
             topic: Some(TOPIC.to_owned()),
             wake: Wake::default(),
+            abandoned: tokio::sync::watch::Sender::new(()),
         };
         let definition = Definition::<S>::build(without_waits())?.without_delays();
         let mut options = EngineOptions::new("faults");

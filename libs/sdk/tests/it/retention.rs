@@ -179,6 +179,7 @@ async fn start_is_idempotent_until_its_finished_saga_is_deleted() {
         "INSERT INTO saga_interventions (saga_id, actor, action, reason, version) VALUES ('{old}', '', '', '', 1);
          UPDATE command_guards SET outcome = NULL WHERE step = 'pay';
          INSERT INTO waiting_commands VALUES ('{old}', 'pay', 'APPROVAL');
+         INSERT INTO tercet_abandoned VALUES ('{old}', 'pay');
          INSERT INTO outside_calls VALUES ('{old}', 'pay', 'FORWARD', 1);
          UPDATE sagas SET updated_at = now() - interval '36 hours'"
     );
@@ -194,7 +195,7 @@ async fn start_is_idempotent_until_its_finished_saga_is_deleted() {
     }
 
     purge(db, service(Some(DAY))).await;
-    let tables = "sagas saga_log saga_interventions command_guards waiting_commands outside_calls";
+    let tables = "sagas saga_log saga_interventions command_guards waiting_commands outside_calls tercet_abandoned";
     for table in tables.split(' ') {
         assert_eq!(count(db, table).await, 0, "{table}");
     }

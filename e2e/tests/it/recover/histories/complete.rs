@@ -22,7 +22,7 @@ const EXCUSED: &[(&str, &[&str])] = &[
         "ChargePayment", "HoldPayment", "CapturePayment", "RefundPayment", "RefundReturn",
         "ReserveStock", "CommitReservation", "ReleaseReservation", "ReturnStock", "RestockLines",
     ]),
-    ("only a saga of the SDK has it", &["Execute", "SkipStep"]),
+    ("only a saga of the SDK has it", &["Execute", "AbandonSteps", "SkipStep"]),
     ("an order keeps the prices that it was placed with", &[
         "CreateProduct", "UpdateProduct", "RetireProduct", "RestoreProduct", "ImportProducts",
     ]),

@@ -1,5 +1,6 @@
 //! A typed saga that lives for weeks: its decisions, its time, and the deployments that it meets.
 
+mod abandoned;
 mod api;
 mod decisions;
 mod deployments;
@@ -182,10 +183,19 @@ impl Lender {
         other: &Self,
         handlers: fn(Config) -> Service,
     ) -> [Running; 2] {
-        let prefix = kafka::unique("lender");
+        self.split_under::<S>(&kafka::unique("lender"), other, handlers)
+            .await
+    }
+
+    async fn split_under<S: Saga<Command = Command, Local = Local, Reply = Reply>>(
+        &self,
+        prefix: &str,
+        other: &Self,
+        handlers: fn(Config) -> Service,
+    ) -> [Running; 2] {
         let config = |name, it: &Self| {
             let mut config = Config::new(name, it.0.url(), &kafka::brokers());
-            config.topic_prefix.clone_from(&prefix);
+            config.topic_prefix = prefix.into();
             config
         };
         let bank = handlers(config("bank", other)).start().await.unwrap();
