@@ -16,12 +16,15 @@ use rdkafka::{
     client::OAuthToken,
     config::RDKafkaLogLevel,
     error::{KafkaError, RDKafkaErrorCode},
-    message::{Header, OwnedHeaders},
-    producer::{FutureProducer, FutureRecord, Producer as _},
+    message::{Header, Message as _, OwnedHeaders},
+    producer::{BaseProducer, BaseRecord, DeliveryResult, Producer as _, ProducerContext},
     util::get_rdkafka_version,
 };
 use tercet_connect::kafka::{KafkaSettings, LogLimit, Tokens, Version, is_name_character};
-use tokio::{sync::Semaphore, time::Instant};
+use tokio::{
+    sync::{Semaphore, oneshot},
+    time::Instant,
+};
 
 use self::{
     producer::{Producer, SMALL_BATCH},
@@ -124,7 +127,7 @@ impl KafkaPublisher {
     /// Returns the future of the broker's answer.
     fn queue(
         &self,
-        producer: &FutureProducer<Log>,
+        producer: &BaseProducer<Log>,
         record: &Record,
         level: usize,
     ) -> Result<impl Future<Output = Result<(), PublishError>>, PublishError> {
@@ -137,12 +140,13 @@ impl KafkaPublisher {
                 })
             },
         );
-        let mut message = FutureRecord::to(&record.topic)
+        let (sender, report) = oneshot::channel();
+        let mut message = BaseRecord::with_opaque_to(&record.topic, Box::new(sender))
             .key(&record.key)
             .headers(headers);
         message.payload = record.value();
-        let queued = producer.send_result(message);
-        let report = queued.map_err(|(error, _)| classify(producer, &record.topic, &error))?;
+        let queued = producer.send(message);
+        queued.map_err(|(error, _)| classify(producer, &record.topic, &error))?;
         let within = self.link.timeout(level) + REPORT_OVERDUE;
         Ok(async move {
             let report = tokio::time::timeout(within, report).await.map_err(|_| {
@@ -152,12 +156,12 @@ impl KafkaPublisher {
                 // Then no broker has acknowledged it. The client has concluded from sequence numbers that it
                 // was written before, which may be wrong (confluentinc/librdkafka#4134). A duplicate is better
                 // than a lost event.
-                Ok(Ok(delivery)) if delivery.offset < 0 => Err(PublishError::Unavailable(format!(
+                Ok(Ok(offset)) if offset < 0 => Err(PublishError::Unavailable(format!(
                     "{}: acknowledged without an offset",
                     record.topic
                 ))),
                 Ok(Ok(_)) => Ok(()),
-                Ok(Err((error, _))) => Err(classify(producer, &record.topic, &error)),
+                Ok(Err(error)) => Err(classify(producer, &record.topic, &error)),
                 Err(_) => Err(PublishError::Unavailable(
                     "the producer was closed".to_owned(),
                 )),
@@ -342,7 +346,7 @@ fn check_topic(name: &str) -> Result<(), PublishError> {
 }
 
 /// Only the listed errors are caused by the record. All others mean that the broker is unavailable.
-fn classify(producer: &FutureProducer<Log>, topic: &str, error: &KafkaError) -> PublishError {
+fn classify(producer: &BaseProducer<Log>, topic: &str, error: &KafkaError) -> PublishError {
     if let Some((_, reason)) = producer.client().fatal_error() {
         return PublishError::Fatal(reason);
     }
@@ -368,7 +372,7 @@ fn classify(producer: &FutureProducer<Log>, topic: &str, error: &KafkaError) -> 
     }
 }
 
-/// Passes librdkafka's log to `tracing`, and answers its requests for a token.
+/// Passes librdkafka's log to `tracing` and its reports to their records, and answers its requests for a token.
 #[derive(Debug, Clone, Default)]
 struct Log {
     /// Whether a broker was connected, and not all have been reported as down since.
@@ -376,6 +380,18 @@ struct Log {
     /// For connection failures, which librdkafka logs many times a second.
     failures: LogLimit,
     tokens: Tokens,
+}
+
+impl ProducerContext for Log {
+    /// Takes the record's offset.
+    type DeliveryOpaque = Box<oneshot::Sender<Result<i64, KafkaError>>>;
+
+    fn delivery(&self, report: &DeliveryResult<'_>, sender: Self::DeliveryOpaque) {
+        let _ = sender.send(match report {
+            Ok(message) => Ok(message.offset()),
+            Err((error, _)) => Err(error.clone()),
+        });
+    }
 }
 
 impl ClientContext for Log {

@@ -27,8 +27,8 @@ pub(super) const BUGS: &[Bug] = &[
     Bug {
         name: "a record without an offset counts as acknowledged",
         file: "libs/outbox/src/kafka.rs",
-        before: "Ok(Ok(delivery)) if delivery.offset < 0 =>",
-        after: "Ok(Ok(delivery)) if delivery.offset == i64::MIN =>",
+        before: "Ok(Ok(offset)) if offset < 0 =>",
+        after: "Ok(Ok(offset)) if offset == i64::MIN =>",
         test: It("kafka::record_without_a_real_acknowledgement_is_sent_again"),
     },
     Bug {
@@ -39,10 +39,10 @@ pub(super) const BUGS: &[Bug] = &[
         test: Unit("kafka::tests::producer_that_reports_nothing_has_failed"),
     },
     Bug {
-        name: "a replaced producer is dropped on the runtime",
+        name: "the runtime waits for a replaced producer",
         file: "libs/outbox/src/kafka/producer.rs",
-        before: "drop(std::thread::Builder::new().spawn(move || drop(client)));",
-        after: "drop(client);",
+        before: "self.purge();",
+        after: "drop(self.handle.flush(None));",
         test: Unit("kafka::tests::last_record_of_a_replaced_producer_does_not_wait_for_its_thread"),
     },
     Bug {

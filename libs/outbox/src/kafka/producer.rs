@@ -17,7 +17,7 @@ use rdkafka::{
     ClientConfig,
     config::FromClientConfigAndContext,
     error::KafkaError,
-    producer::{FutureProducer, Producer as _, PurgeConfig},
+    producer::{BaseProducer, Producer as _, PurgeConfig},
 };
 use tercet_connect::kafka::KafkaSettings;
 use tokio::time::Instant;
@@ -31,6 +31,9 @@ pub(super) const SMALL_BATCH: usize = 16_384;
 const BUSY_ABOVE: usize = 64;
 /// It stays busy between one batch's reports and the next batch.
 const BUSY_LASTS: Duration = Duration::from_millis(50);
+/// Reports are delivered at once, within a poll. But rdkafka 0.39 spins through each poll's last millisecond, so its own
+/// `FutureProducer`, with ten polls a second, takes up to 1 % of a core.
+const POLL_LASTS: Duration = Duration::from_secs(1);
 const RETRY_AFTER: Duration = Duration::from_secs(5);
 /// Then a topic gets large batches again, because the cause may have been a single record.
 const SMALLER_LASTS: Duration = Duration::from_mins(1);
@@ -90,7 +93,7 @@ impl Producer {
         }))
     }
 
-    pub(super) fn immediate(&self) -> &FutureProducer<Log> {
+    pub(super) fn immediate(&self) -> &BaseProducer<Log> {
         &self.immediate.handle
     }
 
@@ -110,7 +113,7 @@ impl Producer {
     pub(super) fn client(
         self: &Arc<Self>,
         batches: Batches,
-    ) -> Result<&FutureProducer<Log>, PublishError> {
+    ) -> Result<&BaseProducer<Log>, PublishError> {
         let (slot, setting, value) = match batches {
             Batches::Large => return Ok(self.for_next_record()),
             Batches::Small => (&self.small, "batch.size", SMALL_BATCH),
@@ -124,7 +127,7 @@ impl Producer {
         &self,
         level: usize,
         timeout: Duration,
-    ) -> Result<&FutureProducer<Log>, PublishError> {
+    ) -> Result<&BaseProducer<Log>, PublishError> {
         let slot = self.patient.get(level - 1).unwrap_or(&self.single);
         let millis = &timeout.as_millis().to_string();
         self.client_in(
@@ -141,7 +144,7 @@ impl Producer {
         &self,
         slot: &'a OnceLock<Client>,
         settings: &[(&str, &str)],
-    ) -> Result<&'a FutureProducer<Log>, PublishError> {
+    ) -> Result<&'a BaseProducer<Log>, PublishError> {
         if let Some(client) = slot.get() {
             return Ok(&client.handle);
         }
@@ -154,7 +157,7 @@ impl Producer {
         Ok(&slot.get_or_init(|| client).handle)
     }
 
-    pub(super) fn for_next_record(self: &Arc<Self>) -> &FutureProducer<Log> {
+    pub(super) fn for_next_record(self: &Arc<Self>) -> &BaseProducer<Log> {
         let now = Instant::now();
         let mut busy_until = self
             .busy_until
@@ -208,27 +211,42 @@ impl Producer {
             .filter_map(OnceLock::get)
             .chain([&self.immediate])
         {
-            client
-                .handle
-                .purge(PurgeConfig::default().queue().inflight().non_blocking());
+            client.purge();
         }
     }
 }
 
-/// Fields are dropped in this order, so `handle` is never the last one.
-struct Client {
-    handle: FutureProducer<Log>,
-    _last: LastHandle,
+/// Its thread delivers the reports. That thread also drops the last handle, which waits for librdkafka's threads. They
+/// may hang, and that must stop neither the runtime nor the shutdown.
+pub(super) struct Client {
+    pub(super) handle: Arc<BaseProducer<Log>>,
 }
 
 impl Client {
-    fn new(config: &ClientConfig, log: &Log) -> Result<Self, KafkaError> {
-        let handle = FutureProducer::from_config_and_context(config, log.clone())
-            .map_err(name_missing_feature)?;
-        Ok(Self {
-            _last: LastHandle(Some(handle.clone())),
-            handle,
-        })
+    pub(super) fn new(config: &ClientConfig, log: &Log) -> Result<Self, KafkaError> {
+        let producer = BaseProducer::from_config_and_context(config, log.clone());
+        let handle = Arc::new(producer.map_err(name_missing_feature)?);
+        let last = Arc::clone(&handle);
+        let thread = std::thread::Builder::new().name("kafka-reports".to_owned());
+        let spawned = thread.spawn(move || {
+            while Arc::strong_count(&last) > 1 {
+                last.poll(POLL_LASTS);
+            }
+        });
+        spawned.map_err(|error| KafkaError::ClientCreation(error.to_string()))?;
+        Ok(Self { handle })
+    }
+
+    fn purge(&self) {
+        self.handle
+            .purge(PurgeConfig::default().queue().inflight().non_blocking());
+    }
+}
+
+/// Otherwise it would go on sending until its poll ends.
+impl Drop for Client {
+    fn drop(&mut self) {
+        self.purge();
     }
 }
 
@@ -247,15 +265,4 @@ fn name_missing_feature(error: KafkaError) -> KafkaError {
         _ => return error,
     };
     KafkaError::ClientCreation(format!("{setting}: {}", tercet_connect::NO_TLS))
-}
-
-/// Dropping it waits for the client's threads, which may hang. That must stop neither the runtime nor the shutdown.
-struct LastHandle(Option<FutureProducer<Log>>);
-
-impl Drop for LastHandle {
-    fn drop(&mut self) {
-        let client = self.0.take();
-        // Without a thread, it is dropped here.
-        drop(std::thread::Builder::new().spawn(move || drop(client)));
-    }
 }
