@@ -157,3 +157,28 @@ fn make_takes_options_with_common_names_only_from_its_command_line() {
         assert!(is_taken(make.arg(format!("{name}=chosen"))), "{name}");
     }
 }
+
+#[test]
+fn switch_of_make_can_be_set_to_off() {
+    for (value, is_on) in [("1", true), ("0", false), ("no", false), ("false", false)] {
+        let mut make = Command::new("make");
+        make.current_dir(root()).env_remove("MAKEFLAGS");
+        make.args(["--dry-run", "demo", &format!("KEEP={value}")]);
+        let commands = String::from_utf8(make.output().unwrap().stdout).unwrap();
+        assert_eq!(commands.contains("--keep"), is_on, "{value}");
+    }
+}
+
+#[test]
+fn benchmark_of_the_shop_gets_its_arguments() {
+    let Machine(target) = Machine::with("tercet", r#"echo "$@""#);
+    symlink(".", target.path().join("release")).unwrap();
+    let mut bench = Command::new(root().join("scripts/bench.sh"));
+    bench
+        .env_clear()
+        .envs([("PATH", "/usr/bin:/bin"), ("CARGO", "true")]);
+    bench.env("CARGO_TARGET_DIR", target.path());
+    let output = bench.args(["scenarios", "--seconds=24"]).output().unwrap();
+    let arguments = String::from_utf8_lossy(&output.stdout);
+    assert!(arguments.contains(" --seconds=24 "), "{output:?}");
+}
