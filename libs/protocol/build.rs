@@ -75,6 +75,8 @@ fn generate(files: FileDescriptorSet, out: &Path, can_grow: bool) -> Result<(), 
             "AbandonStepsRequest",
             "AbandonStepsResponse",
             "AbandonedStep",
+            "GetEndedWaitsRequest",
+            "GetEndedWaitsResponse",
         ] {
             prost.type_attribute(name, "#[non_exhaustive]");
         }

@@ -9,10 +9,10 @@ use prost::{DecodeError, Message};
 pub mod v1 {
     pub use crate::fixed::{
         AbandonStepsRequest, AbandonStepsResponse, AbandonedStep, CommandAck, CommandContext,
-        DecidedOutcome, Direction, ExecuteRequest, ExecuteResponse, SagaFilter, SagaIntervention,
-        SagaLogEntry, SagaStuck, StepDone, StepRefused, StepWaiting, StuckGroup, Wish, command_ack,
-        participant_service_client, participant_service_server, wait_service_client,
-        wait_service_server,
+        DecidedOutcome, Direction, ExecuteRequest, ExecuteResponse, GetEndedWaitsRequest,
+        GetEndedWaitsResponse, SagaFilter, SagaIntervention, SagaLogEntry, SagaStuck, StepDone,
+        StepRefused, StepWaiting, StuckGroup, Wish, command_ack, participant_service_client,
+        participant_service_server, wait_service_client, wait_service_server,
     };
 
     tonic::include_proto!("current/tercet.saga.v1");

@@ -213,7 +213,9 @@ impl Config {
             _ if self.has_broker() => {}
             // A program may choose to rely on repeated commands, but a missing variable is an oversight.
             None => {
-                tracing::warn!("no broker: sagas are slow, and miss decisions while they sleep");
+                tracing::warn!(
+                    "no broker: replies arrive only when sagas repeat their commands, which is slow"
+                );
             }
             Some("") => return Err(Invalid::new("KAFKA_BROKERS", missing).into()),
             given => {

@@ -26,6 +26,7 @@ mod startup;
 pub mod testing;
 mod topic;
 mod transport;
+mod waits;
 
 pub use action::{Action, Outcome, Planned, Undo};
 pub use command::{Command, Reply, Results, Sql};

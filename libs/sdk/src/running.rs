@@ -282,7 +282,7 @@ impl Running {
     }
 
     /// Begins to decide a command whose handler has replied that it waits. `id` is that handler's
-    /// [`Call::id`](crate::Call::id). `None` if it is decided or undone already.
+    /// [`Call::id`](crate::Call::id). `None` if it is decided or undone already, or if its saga has left the step.
     ///
     /// # Errors
     /// The database is unavailable, or the step [does not wait yet](ErrorKind::TooEarly). Try again then.

@@ -28,10 +28,10 @@ use tercet_service_kit::{
     shutdown::Shutdown,
     startup::Startup,
 };
+use tokio::sync::watch;
 use tokio_util::task::TaskTracker;
 
 use crate::{
-    abandoned,
     admin::SagaAdmin,
     config::POOL_SIZES,
     database,
@@ -45,6 +45,7 @@ use crate::{
     service::Service,
     topic,
     transport::{EXECUTE, Local, Routes},
+    waits::{self, Waits},
 };
 
 const SHUTDOWN_GRACE: Duration = Duration::from_secs(20);
@@ -55,6 +56,7 @@ const OUTCOME_CONNECTIONS: u32 = 2;
 const ROLES: Methods = &[
     (EXECUTE, &[ORCHESTRATOR]),
     ("tercet.saga.v1.WaitService/AbandonSteps", &[ORCHESTRATOR]),
+    ("tercet.saga.v1.WaitService/GetEndedWaits", &[ORCHESTRATOR]),
     ("tercet.saga.v1.SagaAdminService/ListSagas", &[OPERATOR]),
     ("tercet.saga.v1.SagaAdminService/SearchSagas", &[OPERATOR]),
     (
@@ -103,7 +105,7 @@ async fn start(mut service: Service) -> Result<Running> {
         state: service.state.clone(),
         topic: config.has_broker().then(|| topic.clone()),
         wake: wake.clone(),
-        abandoned: abandoned::spawn(&mut startup, &pool, &routes),
+        abandoned: watch::Sender::new(()),
     };
     let (kinds, sagas): (Vec<_>, Vec<_>) = mem::take(&mut service.sagas).into_iter().unzip();
     let mut engine = Engine::builder(pool.clone(), &*instance)
@@ -131,6 +133,7 @@ async fn start(mut service: Service) -> Result<Running> {
     if has_sagas {
         engine.register().await?;
         service.run_sagas(&mut startup, &host, &engine, &routes)?;
+        Waits::new(&host, &engine, orchestrator.abandoned).spawn(&mut startup, &routes);
         let admin = SagaAdminServiceServer::new(SagaAdmin::new(pool.clone(), engine.clone()));
         grpc = grpc.service(admin.max_decoding_message_size(MESSAGE_BYTES_MAX));
     }
@@ -314,7 +317,7 @@ impl Service {
             pool: host.pool.clone(),
             retention: self.config.retention,
         });
-        let grpc = grpc.service(WaitServiceServer::new(abandoned::Server(host.pool.clone())));
+        let grpc = grpc.service(WaitServiceServer::new(waits::Server(host.pool.clone())));
         Ok(grpc.service(server.max_decoding_message_size(MESSAGE_BYTES_MAX)))
     }
 
@@ -358,7 +361,7 @@ impl Service {
         pool: &PgPool,
         engine: &Engine,
         instance: &str,
-        membership: tokio::sync::watch::Receiver<Membership>,
+        membership: watch::Receiver<Membership>,
     ) {
         let config = &self.config;
         let group = config.consumer_group();

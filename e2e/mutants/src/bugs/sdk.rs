@@ -140,10 +140,17 @@ pub(super) const BUGS: &[Bug] = &[
     },
     Bug {
         name: "a failed report of an abandoned step counts",
-        file: "libs/sdk/src/abandoned.rs",
+        file: "libs/sdk/src/waits.rs",
         before: "client.abandon_steps(request)).await??;",
         after: "client.abandon_steps(request)).await.ok();",
         test: It("lender::abandoned::skipped_undo_ends_the_wait_although_the_first_report_fails"),
+    },
+    Bug {
+        name: "only the first page of sleeping sagas is checked",
+        file: "libs/sdk/src/waits.rs",
+        before: "checked_add(1)",
+        after: "checked_add(u128::MAX)",
+        test: It("lender::split::sleeping_sagas_get_their_decisions_without_a_broker"),
     },
     Bug {
         name: "a step waits without an undo",

@@ -16,6 +16,7 @@ use super::{
     store,
 };
 use crate::{
+    abandoned,
     command::Reply,
     error::{Error, ErrorKind, Result},
 };
@@ -77,6 +78,9 @@ impl Decision {
     async fn lock(mut self) -> Result<Option<Self>> {
         let (step_id, tx, command) = (self.id(), &mut self.tx, &self.command);
         lock_step(tx.conn(), command.saga_id, &command.step).await?;
+        if abandoned::exists(tx.conn(), command.saga_id, &command.step).await? {
+            return Ok(None);
+        }
         match store::read_step(tx.conn(), command).await {
             Ok((step, _)) if step.forward == Forward::Waiting && !step.is_undone => {}
             // A third party's callback can be faster than the call that asked for it.

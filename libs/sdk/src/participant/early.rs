@@ -115,6 +115,8 @@ pub(crate) async fn find_saga(
         return Err(ErrorKind::NotFound
             .error("decide_step takes a subject's id, and decide_saga_step a saga's"));
     }
+    // A service with sagas and without a broker expects no callers, until one has sent a command.
+    let is_served = is_served || (saga.is_none() && store::has_rows_of(&mut conn, id).await?);
     if is_served && whose == Whose::Subject(id) {
         let last = LastToWait::read(&mut conn, id, step).await?;
         // The sagas here are its caller's only if it runs none itself.

@@ -87,6 +87,15 @@ pub(super) async fn goes_forward(
         .await
 }
 
+/// Whether a saga with this id has sent a command, or one about this subject has waited.
+pub(super) async fn has_rows_of(conn: &mut PgConnection, id: Uuid) -> sqlx::Result<bool> {
+    let query = sqlx::query_scalar(
+        "SELECT EXISTS (SELECT FROM command_guards WHERE saga_id = $1)
+             OR EXISTS (SELECT FROM tercet_decisions WHERE subject_id = $1)",
+    );
+    query.bind(id).fetch_one(conn).await
+}
+
 pub(super) async fn lock_saga(conn: &mut PgConnection, saga_id: Uuid) -> sqlx::Result<()> {
     sqlx::query("SELECT FROM sagas WHERE id = $1 FOR UPDATE")
         .bind(saga_id)

@@ -82,11 +82,13 @@ async fn takes_no_decision(loans: &Running, remote: &Running, id: Uuid, step: Ac
 async fn skip_and_close_end_the_wait_on_another_database() {
     let (lender, other, id) = (Lender::new().await, Lender::new().await, Uuid::now_v7());
     let [loans, remote] = lender.split::<Overdue>(&other, bank).await;
-    loans.start::<Overdue>(id, ()).await.unwrap();
+    let saga_id = loans.start::<Overdue>(id, ()).await.unwrap();
     for (name, step, end) in [("sign", SIGN, None), ("settle", SETTLE, Some(End::Done))] {
         asleep_at(&loans, id, name).await;
         give_up(&loans, id, end).await;
         takes_no_decision(&loans, &remote, id, step).await;
+        let call_id = format!("{saga_id}:{name}");
+        assert!(remote.decide(&call_id).await.unwrap().is_none());
     }
 
     loans.start::<Overdue>(id, ()).await.unwrap();

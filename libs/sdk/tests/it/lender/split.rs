@@ -39,6 +39,38 @@ async fn participant_without_a_broker_does_not_look_for_its_callers_saga() {
 }
 
 #[tokio::test]
+async fn sleeping_sagas_get_their_decisions_without_a_broker() {
+    let (lender, other) = (Lender::new().await, Lender::new().await);
+    let mut config = Config::new("bank", other.0.url(), "");
+    config.always_listens = true;
+    let remote = bank(config).saga::<Payout>().start().await.unwrap();
+    let orchestrator = |brokers| {
+        let mut config = Config::new("loans", lender.0.url(), brokers);
+        config.topic_prefix = kafka::unique("lender");
+        let service = Service::new(config).participant("bank", remote.url());
+        service.saga_with::<Loan>(quick()).start()
+    };
+    let loans = orchestrator("").await.unwrap();
+    // They fill the first page of live sagas.
+    let others = "INSERT INTO sagas SELECT (jsonb_populate_record(it, jsonb_build_object(
+                      'id', gen_random_uuid(), 'subject_id', lpad(n::text, 32, '0'), 'waiting_reason', 'DELAY'))).*
+                    FROM sagas AS it, generate_series(0, 500) AS n";
+    let id = in_review::<Loan>(&loans).await;
+    sqlx::query(others).execute(loans.db()).await.unwrap();
+    assert_eq!(done(&remote, id, REVIEW, 1).await, Decided::Applied);
+    asleep_at(&loans, id, "sign").await;
+    let saga_id = loans.saga(id).await.unwrap().saga_id;
+    stop([loans]).await;
+
+    let decided = remote.decide_saga_step(saga_id, SIGN, Outcome::Done(1));
+    assert_eq!(decided.await.unwrap(), Decided::Applied);
+    let brokers = kafka::brokers();
+    let loans = orchestrator(&brokers).await.unwrap();
+    asleep_at(&loans, id, "settle").await;
+    stop([loans, remote]).await;
+}
+
+#[tokio::test]
 async fn participant_does_not_judge_a_decision_by_its_own_saga() {
     let (lender, other) = (Lender::new().await, Lender::new().await);
     let with_own_saga = |config| bank(config).saga_with::<Loan>(quick());
@@ -130,6 +162,9 @@ async fn service_that_names_its_own_url_gets_its_decisions_by_kafka() {
         .saga::<Loan>();
     let loans = service.start().await.unwrap();
     let id = in_review::<Loan>(&loans).await;
+    // Otherwise the orchestrator would find the decision by asking.
+    let hide = sqlx::query("UPDATE sagas SET wait = 'ACKED'");
+    hide.execute(loans.db()).await.unwrap();
     assert_eq!(done(&loans, id, REVIEW, 1).await, Decided::Applied);
     asleep_at(&loans, id, "sign").await;
     stop([loans]).await;

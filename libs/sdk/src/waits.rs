@@ -1,0 +1,216 @@
+//! Both sides of `WaitService`, which keeps a sleeping saga and a participant in another service in agreement.
+//!
+//! A sleeping saga does not repeat its command. So the orchestrator reports the steps that sagas have [abandoned], and
+//! asks which waits have ended. That finds the decisions whose events do not arrive, as without a broker.
+
+use std::time::Duration;
+
+use futures::future::{join, join_all};
+use sqlx::PgPool;
+use tercet_grpc_status::FieldViolations;
+use tercet_protocol::{
+    ERRORS,
+    command::is_step,
+    current::v1::{
+        self as pb, wait_service_client::WaitServiceClient, wait_service_server::WaitService,
+    },
+    message,
+};
+use tercet_saga::DELAY;
+use tercet_saga_postgres::{BoxError, Engine};
+use tercet_service_kit::{client::Peer, server::unavailable, startup::Startup};
+use tokio::{
+    sync::watch,
+    time::{Instant, sleep, timeout},
+};
+use tonic::{Code, Request, Response, Status};
+use uuid::Uuid;
+
+use crate::{
+    abandoned,
+    participant::Host,
+    protocol::{
+        client::{DEADLINE, LIMIT},
+        server::complete,
+    },
+    transport::Routes,
+};
+
+const PAGE: i32 = 500;
+const PAUSE: Duration = Duration::from_secs(1);
+/// For a participant without the RPC, whose next release may have it. And between questions if there is a broker.
+const LONG_PAUSE: Duration = Duration::from_mins(1);
+/// A pause between questions is this many times as long as they took, which bounds the load of many sleeping sagas.
+const PAUSE_FACTOR: u32 = 30;
+
+/// A page of live sagas, with the commands of those that wait for a decision. A stuck one repeats its command anyway.
+const LIVE: &str = "
+    SELECT subject_id, id, CASE WHEN wait = 'ASLEEP' AND waiting_reason <> $3 AND stuck_reason IS NULL THEN command_id END
+      FROM sagas WHERE status IN ('RUNNING', 'COMPENSATING') AND subject_id >= $1 ORDER BY subject_id LIMIT $2";
+
+/// The orchestrator's side. Its calls do not use `Peer::call`, because their errors must affect neither the circuit
+/// breaker of the commands nor `/readyz`.
+pub(crate) struct Waits {
+    pool: PgPool,
+    engine: Engine,
+    has_broker: bool,
+    /// Changes with each abandoned step. Those of other replicas are found after a pause.
+    abandoned: watch::Sender<()>,
+}
+
+impl Waits {
+    pub(crate) fn new(host: &Host, engine: &Engine, abandoned: watch::Sender<()>) -> Self {
+        Self {
+            pool: host.pool.clone(),
+            engine: engine.clone(),
+            has_broker: host.has_broker,
+            abandoned,
+        }
+    }
+
+    pub(crate) fn spawn(self, startup: &mut Startup, routes: &Routes) {
+        let (remote, stop) = (routes.remote.clone(), startup.shutdown.intake());
+        startup.tasks.intake("waits", async move {
+            let each = remote.iter().map(|(name, peer)| {
+                join(
+                    self.keep_reporting(name, peer),
+                    self.keep_asking(name, peer),
+                )
+            });
+            stop.run_until_cancelled(join_all(each)).await;
+            stop.cancelled().await;
+        });
+    }
+
+    async fn keep_reporting(&self, participant: &str, peer: &Peer) {
+        let (mut changes, mut has_warned) = (self.abandoned.subscribe(), false);
+        loop {
+            let reported = self.report(participant, peer).await;
+            let pause = match &reported {
+                Ok(true) => Duration::ZERO,
+                Err(error) if lacks_rpc(error) => LONG_PAUSE,
+                _ => PAUSE,
+            };
+            if let (Err(error), false) = (&reported, has_warned) {
+                tracing::warn!(participant, %error, "cannot report abandoned steps, will retry");
+            }
+            has_warned = reported.is_err();
+            let _ = timeout(pause, changes.changed()).await;
+        }
+    }
+
+    /// Returns whether there was a step to report.
+    async fn report(&self, participant: &str, peer: &Peer) -> Result<bool, BoxError> {
+        let rows = abandoned::untold(&self.pool, participant, PAGE).await?;
+        if rows.is_empty() {
+            return Ok(false);
+        }
+        let steps = rows.iter().map(|(saga_id, step)| {
+            let (saga_id, step) = (saga_id.to_string(), step.clone());
+            message!(pb::AbandonedStep { saga_id, step })
+        });
+        let steps = steps.collect();
+        let request = peer.request(message!(pb::AbandonStepsRequest { steps }), DEADLINE);
+        let mut client = WaitServiceClient::new(peer.channel());
+        timeout(LIMIT, client.abandon_steps(request)).await??;
+        abandoned::set_told(&self.pool, rows).await?;
+        Ok(true)
+    }
+
+    async fn keep_asking(&self, participant: &str, peer: &Peer) {
+        loop {
+            let (began, asked) = (Instant::now(), self.ask(peer).await);
+            let is_rare = self.has_broker || asked.as_ref().is_err_and(lacks_rpc);
+            let pause = if is_rare { LONG_PAUSE } else { PAUSE };
+            if let Err(error) = asked {
+                // `/readyz` and the sagas' commands report an outage.
+                tracing::debug!(participant, %error, "cannot check the sleeping sagas, will retry");
+            }
+            sleep((began.elapsed() * PAUSE_FACTOR).clamp(pause, pause * 10)).await;
+        }
+    }
+
+    /// Makes each saga whose wait has ended repeat its command, because the ack has the outcome.
+    async fn ask(&self, peer: &Peer) -> Result<(), BoxError> {
+        let mut from = Some(Uuid::nil());
+        while let Some(first) = from {
+            let page = sqlx::query_as(LIVE).bind(first).bind(PAGE).bind(DELAY);
+            let page: Vec<(Uuid, Uuid, Option<String>)> = page.fetch_all(&self.pool).await?;
+            from = (page.last()).and_then(|it| it.0.as_u128().checked_add(1).map(Uuid::from_u128));
+            let command_ids: Vec<_> = page.iter().filter_map(|it| it.2.clone()).collect();
+            if command_ids.is_empty() {
+                continue;
+            }
+            let request =
+                peer.request(message!(pb::GetEndedWaitsRequest { command_ids }), DEADLINE);
+            let mut client = WaitServiceClient::new(peer.channel());
+            let ended = timeout(LIMIT, client.get_ended_waits(request)).await??;
+            for (_, saga_id, command_id) in page {
+                if let Some(it) = command_id.filter(|it| ended.get_ref().command_ids.contains(it)) {
+                    self.engine.ask_now(saga_id, &it).await?;
+                }
+            }
+        }
+        Ok(())
+    }
+}
+
+/// With authentication, an older SDK denies the methods that it does not know.
+fn lacks_rpc(error: &BoxError) -> bool {
+    let code = error.downcast_ref().map(Status::code);
+    matches!(code, Some(Code::Unimplemented | Code::PermissionDenied))
+}
+
+/// The participant's side.
+pub(crate) struct Server(pub(crate) PgPool);
+
+#[tonic::async_trait]
+impl WaitService for Server {
+    async fn abandon_steps(
+        &self,
+        call: Request<pb::AbandonStepsRequest>,
+    ) -> Result<Response<pb::AbandonStepsResponse>, Status> {
+        let steps = call.get_ref().steps.iter().map(|it| {
+            match (Uuid::try_parse(&it.saga_id), is_step(&it.step)) {
+                (Ok(saga_id), true) => Ok((saga_id, &*it.step)),
+                _ => Err("each must have a saga's UUID and the name of a step"),
+            }
+        });
+        let mut violations = FieldViolations::default();
+        let steps = violations.take("steps", steps.collect::<Result<(Vec<_>, Vec<_>), _>>());
+        let (saga_ids, steps) = complete(steps, violations)?;
+        let stored = async {
+            abandoned::store(&mut *self.0.acquire().await?, &saga_ids, &steps, None).await
+        };
+        stored.await.map_err(|error| unavailable(ERRORS, &error))?;
+        Ok(Response::new(pb::AbandonStepsResponse::default()))
+    }
+
+    async fn get_ended_waits(
+        &self,
+        call: Request<pb::GetEndedWaitsRequest>,
+    ) -> Result<Response<pb::GetEndedWaitsResponse>, Status> {
+        let command_ids = &call.get_ref().command_ids;
+        let saga_ids = command_ids.iter().map(|id| match id.split_once(':') {
+            Some((saga_id, _)) if !id.contains('\0') => Uuid::try_parse(saga_id).ok(),
+            _ => None,
+        });
+        let saga_ids = (saga_ids.collect::<Option<Vec<_>>>()).ok_or("each must be a command's id");
+        let mut violations = FieldViolations::default();
+        let saga_ids = complete(violations.take("command_ids", saga_ids), violations)?;
+        let ended = sqlx::query_scalar(
+            "SELECT command_id FROM command_guards
+               JOIN unnest($1::uuid[], $2::text[]) AS it (saga_id, command_id) USING (saga_id, command_id)
+              WHERE outcome IS NOT NULL",
+        );
+        let ended = ended
+            .bind(saga_ids)
+            .bind(command_ids)
+            .fetch_all(&self.0)
+            .await;
+        let command_ids = ended.map_err(|error| unavailable(ERRORS, &error))?;
+        Ok(Response::new(message!(pb::GetEndedWaitsResponse {
+            command_ids
+        })))
+    }
+}
