@@ -46,6 +46,13 @@ pub(super) const BUGS: &[Bug] = &[
         test: Unit("kafka::tests::last_record_of_a_replaced_producer_does_not_wait_for_its_thread"),
     },
     Bug {
+        name: "only the first aggregates lose needless flags",
+        file: "libs/outbox/src/pending.rs",
+        before: "LEFT JOIN lowest ON ordinal = $4",
+        after: "LEFT JOIN lowest ON false",
+        test: Unit("pending::tests::check_for_needless_flags_reaches_each_aggregate_in_turn"),
+    },
+    Bug {
         name: "a wrong clock quarantines events",
         file: "libs/outbox/src/kafka.rs",
         before: "InvalidTimestamp) => PublishError::Unavailable(",
