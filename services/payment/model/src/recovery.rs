@@ -79,6 +79,8 @@ row! {
         pub open_refund_minor: i64,
         /// The refund that is open.
         pub open_refund_id: Option<Uuid>,
+        /// How often the card processor has refused it.
+        pub open_refund_refusals: i64,
         /// The refunds that operators have asked for.
         pub operator_refund_ids: Vec<Uuid>,
     }
@@ -133,9 +135,13 @@ pub async fn payments(
                 returned_minor, goodwill_minor, lease_until = 'infinity' AS is_paused,
                 pending_outside_minor + (status = 'REFUNDING')::int * delayed_refund_minor AS pending_minor,
                 open_refund_id, coalesce(open_refund_minor, 0) AS open_refund_minor,
+                coalesce(refusals, 0) AS open_refund_refusals,
                 coalesce(operator_refund_ids, '{}') AS operator_refund_ids
          FROM payments
-              LEFT JOIN (SELECT payment_id, refund_id AS open_refund_id, amount_minor AS open_refund_minor
+              LEFT JOIN (SELECT payment_id, refund_id AS open_refund_id, amount_minor AS open_refund_minor,
+                                (SELECT count(*) FROM gateway_attempts
+                                  WHERE payment_id = refunds.payment_id AND recorded_at > refunds.created_at
+                                    AND (operation, result) = ('REFUND', 'REFUSED')) AS refusals
                            FROM refunds WHERE status = 'OPEN') AS open_refunds USING (payment_id)
               LEFT JOIN (SELECT payment_id, array_agg(refund_id) AS operator_refund_ids FROM operator_actions
                           WHERE refund_id IS NOT NULL GROUP BY payment_id) AS by_operators USING (payment_id)

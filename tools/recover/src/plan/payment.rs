@@ -151,6 +151,19 @@ fn stored(
         {
             None
         }
+        // The first refusal may be an old one, which the card processor has stored under the key.
+        (Status::Refunding, Wanted::Undone)
+            if payment.open_refund_refusals > 1 && !payment.is_paused =>
+        {
+            let amount = money(payment.open_refund_minor, &payment.currency);
+            Some(ask(
+                format!("the card processor refuses to refund {amount}"),
+                format!(
+                    "settle it there, and run this again; payment {} keeps trying",
+                    payment.id
+                ),
+            ))
+        }
         (Status::Refunding, Wanted::Undone) => Some(Step::Wait("its payment is being refunded")),
         _ if payment.is_being_checked => Some(Step::Wait("its payment is being checked")),
         _ if charge.is_some_and(|it| has_missed(payment, it)) => Some(Step::CheckPayment),

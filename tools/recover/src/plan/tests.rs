@@ -177,6 +177,23 @@ fn voided_payment_with_a_capture_is_refunded() {
 }
 
 #[test]
+fn refund_that_is_refused_again_is_left_to_an_operator() {
+    for (refusals, is_paused, step) in [
+        (1, false, "WAIT"),
+        (2, false, "ASK_OPERATOR"),
+        (2, true, "CHECK_PAYMENT"),
+    ] {
+        let steps = after(|it| {
+            cancel(it);
+            let payment = payment(it);
+            payment.state = "REFUNDING".to_owned();
+            (payment.open_refund_refusals, payment.is_paused) = (refusals, is_paused);
+        });
+        assert_eq!(steps, step);
+    }
+}
+
+#[test]
 fn doubtful_money_is_left_to_an_operator() {
     let changes: [fn(&mut Facts); 4] = [
         |it| it.charges.push(charge("pi_2")),

@@ -63,16 +63,14 @@ fn with_a_restore_every_history_keeps_the_rules() {
     fixture::run(Box::pin(check(Settings::with_restore())));
 }
 
-#[test]
-#[ignore = "slow: make test-all"]
-fn failed_exchange_is_named_while_another_case_waits() {
+fn by_staff(card: &'static str, steps: &[(Phase, Operation)]) -> History {
     let step = |&(phase, operation): &_| Step {
         caller: Caller::Staff,
         phase,
         operation,
         is_awaited: true,
     };
-    let history = |card, steps: &[_]| History {
+    History {
         card,
         basket: Basket {
             quantities: [2, 0],
@@ -80,7 +78,26 @@ fn failed_exchange_is_named_while_another_case_waits() {
         },
         steps: steps.iter().map(step).collect(),
         ..History::default()
-    };
+    }
+}
+
+#[test]
+#[ignore = "slow: make test-all"]
+fn lost_order_with_a_partly_lost_dispute_is_left_to_a_person() {
+    let steps = [
+        Operation::Place,
+        Operation::Dispute("lost", fixture::PRICE_MINOR),
+    ];
+    let history = by_staff(
+        super::scene::VISA,
+        &steps.map(|it| (Phase::AfterBackup, it)),
+    );
+    keeps_the_rules(vec![history], &Service::ALL, 1);
+}
+
+#[test]
+#[ignore = "slow: make test-all"]
+fn failed_exchange_is_named_while_another_case_waits() {
     let exchange = Operation::Exchange {
         line: 0,
         new_units: 1,
@@ -88,27 +105,32 @@ fn failed_exchange_is_named_while_another_case_waits() {
         is_linked: true,
     };
     let histories = vec![
-        history(
+        by_staff(
             super::scene::VISA,
             &[
                 (Phase::BeforeBackup, Operation::Place),
                 (Phase::AfterBackup, exchange),
             ],
         ),
-        history(
+        by_staff(
             generate::REFUNDS_PEND,
             &[(Phase::AfterBackup, Operation::Place)],
         ),
     ];
+    keeps_the_rules(histories, &[Service::Order], 0);
+}
+
+fn keeps_the_rules(histories: Vec<History>, restored: &[Service], left_to_a_person: usize) {
     let setup = Setup {
         order_instances: 1,
-        databases: vec![Service::Order],
+        databases: restored.into(),
         start_order: Service::ALL.into(),
         ..Setup::default()
     };
     fixture::run(async {
-        let (failures, _) = Box::pin(batch::run(histories, &setup)).await;
+        let (failures, with_person) = Box::pin(batch::run(histories, &setup)).await;
         assert!(failures.is_empty(), "{}", report::by_rule(&failures));
+        assert_eq!(with_person, left_to_a_person);
     });
 }
 
