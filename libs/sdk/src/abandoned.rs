@@ -38,12 +38,19 @@ pub(crate) async fn exists(
 pub(crate) async fn untold(
     pool: &PgPool,
     participant: &str,
+    kinds: &[&str],
     limit: i32,
 ) -> sqlx::Result<Vec<(Uuid, String)>> {
     let query = sqlx::query_as(
-        "SELECT saga_id, step FROM tercet_abandoned WHERE untold = $1 ORDER BY saga_id, step LIMIT $2",
+        "SELECT saga_id, step FROM tercet_abandoned
+          WHERE untold = $1 AND (SELECT kind FROM sagas WHERE id = saga_id) = ANY ($2) ORDER BY saga_id, step LIMIT $3",
     );
-    query.bind(participant).bind(limit).fetch_all(pool).await
+    query
+        .bind(participant)
+        .bind(kinds)
+        .bind(limit)
+        .fetch_all(pool)
+        .await
 }
 
 pub(crate) async fn set_told(pool: &PgPool, steps: Vec<(Uuid, String)>) -> sqlx::Result<()> {

@@ -17,6 +17,7 @@ use crate::{
     orchestrator::Orchestrator,
     participant::{
         Handler, InTransaction, Named, Outside, OutsideCall, Returned, State, WithoutTransaction,
+        early,
     },
 };
 
@@ -235,8 +236,11 @@ impl Service {
         if let Ok(steps) = Definition::<S>::build(Timing::default()) {
             self.kinds.push(Arc::new(steps));
         }
-        let register: Register =
-            Box::new(|engine, orchestrator| Ok(engine.saga(definition?, orchestrator)));
+        let register: Register = Box::new(|engine, orchestrator| {
+            let definition = definition?;
+            early::require_short_names(definition.steps())?;
+            Ok(engine.saga(definition, orchestrator))
+        });
         self.sagas.push((S::NAME, register));
         self
     }

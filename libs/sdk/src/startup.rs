@@ -133,7 +133,7 @@ async fn start(mut service: Service) -> Result<Running> {
     if has_sagas {
         engine.register().await?;
         service.run_sagas(&mut startup, &host, &engine, &routes)?;
-        Waits::new(&host, &engine, orchestrator.abandoned).spawn(&mut startup, &routes);
+        Waits::new(&host, &engine, &kinds, orchestrator.abandoned).spawn(&mut startup, &routes);
         let admin = SagaAdminServiceServer::new(SagaAdmin::new(pool.clone(), engine.clone()));
         grpc = grpc.service(admin.max_decoding_message_size(MESSAGE_BYTES_MAX));
     }

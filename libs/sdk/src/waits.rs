@@ -16,7 +16,7 @@ use tercet_protocol::{
     },
     message,
 };
-use tercet_saga::DELAY;
+use tercet_saga::TIME_IS_UP;
 use tercet_saga_postgres::{BoxError, Engine};
 use tercet_service_kit::{client::Peer, server::unavailable, startup::Startup};
 use tokio::{
@@ -43,9 +43,9 @@ const LONG_PAUSE: Duration = Duration::from_mins(1);
 /// A pause between questions is this many times as long as they took, which bounds the load of many sleeping sagas.
 const PAUSE_FACTOR: u32 = 30;
 
-/// A page of live sagas, with the commands of those that wait for a decision. A stuck one repeats its command anyway.
+/// A page of live sagas, with the commands of those that wait for a decision. Another reason than `$3` stops a saga.
 const LIVE: &str = "
-    SELECT subject_id, id, CASE WHEN wait = 'ASLEEP' AND waiting_reason <> $3 AND stuck_reason IS NULL THEN command_id END
+    SELECT subject_id, id, CASE WHEN wait = 'ASLEEP' AND coalesce(stuck_reason, $3) = $3 THEN command_id END
       FROM sagas WHERE status IN ('RUNNING', 'COMPENSATING') AND subject_id >= $1 ORDER BY subject_id LIMIT $2";
 
 /// The orchestrator's side. Its calls do not use `Peer::call`, because their errors must affect neither the circuit
@@ -54,16 +54,24 @@ pub(crate) struct Waits {
     pool: PgPool,
     engine: Engine,
     has_broker: bool,
+    /// Another orchestrator in this database may have another participant of the same name.
+    kinds: Vec<&'static str>,
     /// Changes with each abandoned step. Those of other replicas are found after a pause.
     abandoned: watch::Sender<()>,
 }
 
 impl Waits {
-    pub(crate) fn new(host: &Host, engine: &Engine, abandoned: watch::Sender<()>) -> Self {
+    pub(crate) fn new(
+        host: &Host,
+        engine: &Engine,
+        kinds: &[&'static str],
+        abandoned: watch::Sender<()>,
+    ) -> Self {
         Self {
             pool: host.pool.clone(),
             engine: engine.clone(),
             has_broker: host.has_broker,
+            kinds: kinds.to_vec(),
             abandoned,
         }
     }
@@ -74,11 +82,12 @@ impl Waits {
             let each = remote.iter().map(|(name, peer)| {
                 join(
                     self.keep_reporting(name, peer),
-                    self.keep_asking(name, peer),
+                    self.keep_asking(name, Some(peer)),
                 )
             });
-            stop.run_until_cancelled(join_all(each)).await;
-            stop.cancelled().await;
+            // A local participant's step may have been decided by another service, before or after a split.
+            let all = join(join_all(each), self.keep_asking("local", None));
+            stop.run_until_cancelled(all).await;
         });
     }
 
@@ -101,7 +110,7 @@ impl Waits {
 
     /// Returns whether there was a step to report.
     async fn report(&self, participant: &str, peer: &Peer) -> Result<bool, BoxError> {
-        let rows = abandoned::untold(&self.pool, participant, PAGE).await?;
+        let rows = abandoned::untold(&self.pool, participant, &self.kinds, PAGE).await?;
         if rows.is_empty() {
             return Ok(false);
         }
@@ -117,10 +126,10 @@ impl Waits {
         Ok(true)
     }
 
-    async fn keep_asking(&self, participant: &str, peer: &Peer) {
+    async fn keep_asking(&self, participant: &str, peer: Option<&Peer>) {
         loop {
             let (began, asked) = (Instant::now(), self.ask(peer).await);
-            let is_rare = self.has_broker || asked.as_ref().is_err_and(lacks_rpc);
+            let is_rare = self.has_broker || peer.is_none() || asked.as_ref().is_err_and(lacks_rpc);
             let pause = if is_rare { LONG_PAUSE } else { PAUSE };
             if let Err(error) = asked {
                 // `/readyz` and the sagas' commands report an outage.
@@ -131,28 +140,55 @@ impl Waits {
     }
 
     /// Makes each saga whose wait has ended repeat its command, because the ack has the outcome.
-    async fn ask(&self, peer: &Peer) -> Result<(), BoxError> {
+    async fn ask(&self, peer: Option<&Peer>) -> Result<(), BoxError> {
         let mut from = Some(Uuid::nil());
         while let Some(first) = from {
-            let page = sqlx::query_as(LIVE).bind(first).bind(PAGE).bind(DELAY);
+            let page = sqlx::query_as(LIVE).bind(first).bind(PAGE).bind(TIME_IS_UP);
             let page: Vec<(Uuid, Uuid, Option<String>)> = page.fetch_all(&self.pool).await?;
             from = (page.last()).and_then(|it| it.0.as_u128().checked_add(1).map(Uuid::from_u128));
-            let command_ids: Vec<_> = page.iter().filter_map(|it| it.2.clone()).collect();
-            if command_ids.is_empty() {
-                continue;
-            }
-            let request =
-                peer.request(message!(pb::GetEndedWaitsRequest { command_ids }), DEADLINE);
-            let mut client = WaitServiceClient::new(peer.channel());
-            let ended = timeout(LIMIT, client.get_ended_waits(request)).await??;
-            for (_, saga_id, command_id) in page {
-                if let Some(it) = command_id.filter(|it| ended.get_ref().command_ids.contains(it)) {
-                    self.engine.ask_now(saga_id, &it).await?;
+            let asleep = page.into_iter().filter_map(|it| Some((it.1, it.2?)));
+            let (saga_ids, command_ids): (Vec<_>, Vec<_>) = asleep.unzip();
+            let ended = match peer {
+                _ if saga_ids.is_empty() => continue,
+                None => ended(&self.pool, &saga_ids, &command_ids).await?,
+                Some(peer) => {
+                    let request =
+                        peer.request(message!(pb::GetEndedWaitsRequest { command_ids }), DEADLINE);
+                    let mut client = WaitServiceClient::new(peer.channel());
+                    timeout(LIMIT, client.get_ended_waits(request))
+                        .await??
+                        .into_inner()
+                        .command_ids
                 }
+            };
+            for command_id in ended {
+                let saga_id = saga_of(&command_id).ok_or("it has named an invalid command")?;
+                self.engine.ask_now(saga_id, &command_id).await?;
             }
         }
         Ok(())
     }
+}
+
+fn saga_of(command_id: &str) -> Option<Uuid> {
+    let (saga_id, rest) = command_id.split_once(':')?;
+    Uuid::try_parse(saga_id)
+        .ok()
+        .filter(|_| !rest.contains('\0'))
+}
+
+/// Those of the commands that have an outcome in this database.
+async fn ended(
+    pool: &PgPool,
+    saga_ids: &[Uuid],
+    command_ids: &[String],
+) -> sqlx::Result<Vec<String>> {
+    let query = sqlx::query_scalar(
+        "SELECT command_id FROM command_guards
+           JOIN unnest($1::uuid[], $2::text[]) AS it (saga_id, command_id) USING (saga_id, command_id)
+          WHERE outcome IS NOT NULL",
+    );
+    query.bind(saga_ids).bind(command_ids).fetch_all(pool).await
 }
 
 /// With authentication, an older SDK denies the methods that it does not know.
@@ -191,23 +227,11 @@ impl WaitService for Server {
         call: Request<pb::GetEndedWaitsRequest>,
     ) -> Result<Response<pb::GetEndedWaitsResponse>, Status> {
         let command_ids = &call.get_ref().command_ids;
-        let saga_ids = command_ids.iter().map(|id| match id.split_once(':') {
-            Some((saga_id, _)) if !id.contains('\0') => Uuid::try_parse(saga_id).ok(),
-            _ => None,
-        });
-        let saga_ids = (saga_ids.collect::<Option<Vec<_>>>()).ok_or("each must be a command's id");
+        let saga_ids: Option<Vec<_>> = command_ids.iter().map(|id| saga_of(id)).collect();
+        let saga_ids = saga_ids.ok_or("each must be a command's id");
         let mut violations = FieldViolations::default();
         let saga_ids = complete(violations.take("command_ids", saga_ids), violations)?;
-        let ended = sqlx::query_scalar(
-            "SELECT command_id FROM command_guards
-               JOIN unnest($1::uuid[], $2::text[]) AS it (saga_id, command_id) USING (saga_id, command_id)
-              WHERE outcome IS NOT NULL",
-        );
-        let ended = ended
-            .bind(saga_ids)
-            .bind(command_ids)
-            .fetch_all(&self.0)
-            .await;
+        let ended = ended(&self.0, &saga_ids, command_ids).await;
         let command_ids = ended.map_err(|error| unavailable(ERRORS, &error))?;
         Ok(Response::new(message!(pb::GetEndedWaitsResponse {
             command_ids

@@ -136,6 +136,27 @@ async fn skipped_undo_ends_the_wait_although_the_first_report_fails() {
 }
 
 #[tokio::test]
+async fn orchestrator_reports_only_the_steps_of_its_own_sagas() {
+    let (lender, other, id) = (Lender::new().await, Lender::new().await, Uuid::now_v7());
+    let loans = lender.whole().await;
+    let loan = in_review::<Loan>(&loans).await;
+    loans.cancel(loan, Failure::new("GONE", "")).await.unwrap();
+    stop([loans]).await;
+
+    let [leases, remote] = lender.split::<Overdue>(&other, bank).await;
+    let saga_id = leases.start::<Overdue>(id, ()).await.unwrap();
+    asleep_at(&leases, id, "sign").await;
+    give_up(&leases, id, None).await;
+    let reported = eventually("a step is reported", TIMEOUT, async || {
+        let all = sqlx::query_scalar("SELECT saga_id FROM tercet_abandoned");
+        let all: Vec<Uuid> = all.fetch_all(remote.db()).await.unwrap();
+        (!all.is_empty()).then_some(all)
+    });
+    assert_eq!(reported.await, [saga_id]);
+    stop([leases, remote]).await;
+}
+
+#[tokio::test]
 async fn cancel_without_an_undo_is_reported_after_an_outage_of_both_services() {
     let (lender, other) = (Lender::new().await, Lender::new().await);
     let prefix = kafka::unique("lender");

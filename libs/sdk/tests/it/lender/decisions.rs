@@ -251,3 +251,25 @@ async fn decision_is_kept_for_a_retry_that_has_no_guard_yet() {
     until_status(&loans, id, "COMPLETED").await;
     stop([loans]).await;
 }
+
+#[tokio::test]
+async fn step_whose_retry_would_take_no_decision_is_refused() {
+    struct Wordy;
+
+    impl Saga for Wordy {
+        const NAME: &str = "wordy";
+        type Data = ();
+        type Command = Command;
+        type Local = Local;
+        type Reply = Reply;
+
+        fn steps() -> Vec<Step<Self>> {
+            let step = SETTLE.as_step("wait-for-the-settlement-by-the-correspondent-bank-abroad");
+            vec![step.with(|()| ()).retriable().may_wait(WEEK)]
+        }
+    }
+
+    let lender = Lender::new().await;
+    let why = lender.release::<Wordy>(bank).start().await.unwrap_err();
+    assert!(why.to_string().contains("shorten its name"), "{why}");
+}

@@ -53,7 +53,7 @@ async fn sleeping_sagas_get_their_decisions_without_a_broker() {
     let loans = orchestrator("").await.unwrap();
     // They fill the first page of live sagas.
     let others = "INSERT INTO sagas SELECT (jsonb_populate_record(it, jsonb_build_object(
-                      'id', gen_random_uuid(), 'subject_id', lpad(n::text, 32, '0'), 'waiting_reason', 'DELAY'))).*
+                      'id', gen_random_uuid(), 'subject_id', lpad(n::text, 32, '0'), 'wait', 'ACKED'))).*
                     FROM sagas AS it, generate_series(0, 500) AS n";
     let id = in_review::<Loan>(&loans).await;
     sqlx::query(others).execute(loans.db()).await.unwrap();
@@ -68,6 +68,22 @@ async fn sleeping_sagas_get_their_decisions_without_a_broker() {
     let loans = orchestrator(&brokers).await.unwrap();
     asleep_at(&loans, id, "settle").await;
     stop([loans, remote]).await;
+}
+
+#[tokio::test]
+async fn overdue_saga_gets_its_decision_after_a_split_is_rolled_back() {
+    let lender = Lender::new().await;
+    let [loans, remote] = lender.split::<Loan>(&lender, bank).await;
+    let id = in_review::<Loan>(&loans).await;
+    stop([loans]).await;
+    let overdue = sqlx::query("UPDATE sagas SET stuck_reason = 'TIME_IS_UP'");
+    overdue.execute(remote.db()).await.unwrap();
+    assert_eq!(done(&remote, id, REVIEW, 1).await, Decided::Applied);
+    stop([remote]).await;
+
+    let loans = lender.whole().await;
+    asleep_at(&loans, id, "sign").await;
+    stop([loans]).await;
 }
 
 #[tokio::test]
