@@ -4,13 +4,14 @@
 //! and [a task](crate::waits) copies it to a participant that is another service. The saga does not wait for that,
 //! because operators must be able to close sagas whose participant is gone.
 
-use sqlx::{PgConnection, PgExecutor, PgPool};
+use sqlx::{PgExecutor, PgPool};
+use tercet_crash_point::durable;
 use tercet_saga::RETRY_INFIX;
 use uuid::Uuid;
 
 /// `untold` is their participant, also a local one, which may become a service.
 pub(crate) async fn store(
-    conn: &mut PgConnection,
+    db: impl PgExecutor<'_>,
     saga_ids: &[Uuid],
     steps: &[&str],
     untold: Option<&str>,
@@ -19,7 +20,7 @@ pub(crate) async fn store(
         "INSERT INTO tercet_abandoned SELECT *, $3 FROM unnest($1::uuid[], $2::text[]) ON CONFLICT DO NOTHING",
     );
     let insert = insert.bind(saga_ids).bind(steps).bind(untold);
-    insert.execute(conn).await.map(drop)
+    insert.execute(db).await.map(drop)
 }
 
 /// `step` may be that of an operator's retry.
@@ -59,5 +60,7 @@ pub(crate) async fn set_told(pool: &PgPool, steps: Vec<(Uuid, String)>) -> sqlx:
         "UPDATE tercet_abandoned SET untold = NULL WHERE (saga_id, step) IN (SELECT * FROM unnest($1::uuid[], $2::text[]))",
     );
     let update = update.bind(saga_ids).bind(steps);
-    update.execute(pool).await.map(drop)
+    durable("abandoned.told", update.execute(pool))
+        .await
+        .map(drop)
 }

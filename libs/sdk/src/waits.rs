@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use futures::future::{join, join_all};
 use sqlx::PgPool;
+use tercet_crash_point::durable;
 use tercet_grpc_status::FieldViolations;
 use tercet_protocol::{
     ERRORS,
@@ -215,9 +216,10 @@ impl WaitService for Server {
         let mut violations = FieldViolations::default();
         let steps = violations.take("steps", steps.collect::<Result<(Vec<_>, Vec<_>), _>>());
         let (saga_ids, steps) = complete(steps, violations)?;
-        let stored = async {
-            abandoned::store(&mut *self.0.acquire().await?, &saga_ids, &steps, None).await
-        };
+        let stored = durable(
+            "abandoned.store",
+            abandoned::store(&self.0, &saga_ids, &steps, None),
+        );
         stored.await.map_err(|error| unavailable(ERRORS, &error))?;
         Ok(Response::new(pb::AbandonStepsResponse::default()))
     }

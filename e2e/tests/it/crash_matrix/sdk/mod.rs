@@ -22,7 +22,7 @@ use crate::{
     fixture::{self, FINISHES_WITHIN, SOON, print_line, sample},
     trips::airline::Airline,
 };
-use Journey::{Approved, ApprovedEarly, Cancelled, Rejected, Retried};
+use Journey::{Abandoned, Approved, ApprovedEarly, Cancelled, Rejected, Retried};
 use Role::{Both, Orchestrator, Participant};
 use program::{EFFECTS, Settings, TRIP};
 
@@ -65,6 +65,8 @@ const POINTS: &[(Journey, &str, &[Role], RangeInclusive<u32>)] = &[
     (Cancelled, "orchestrator.cancel", SAGAS, 1..=1),
     (Cancelled, "saga.send", SAGAS, 4..=6),
     (Cancelled, "participant.execute", HANDLERS, 4..=6),
+    (Abandoned, "abandoned.store", &[Participant], 1..=1),
+    (Abandoned, "abandoned.told", &[Orchestrator], 1..=1),
 ];
 
 #[derive(Clone, Copy, Debug, Hash, PartialEq, Eq, Serialize, Deserialize)]
@@ -91,6 +93,8 @@ enum Journey {
     Rejected,
     /// While it waits for the decision.
     Cancelled,
+    /// The same at a step without an undo. Its wait must end too.
+    Abandoned,
 }
 
 impl Journey {
@@ -101,6 +105,7 @@ impl Journey {
             ApprovedEarly => ("asked done issued requested spent", (1, 1)),
             Rejected => ("asked credited decided requested spent undone", (1, 0)),
             Cancelled => ("asked credited requested spent undone withdrawn", (1, 0)),
+            Abandoned => ("asked credited ended requested spent undone", (1, 0)),
         }
     }
 }
@@ -227,7 +232,9 @@ impl Crash {
                 }
             }
             // Done or undone.
-            let is_finished = effects(&databases).await.contains("done");
+            let found = effects(&databases).await;
+            let is_finished =
+                found.contains("done") && (self.journey != Abandoned || found.contains("ended"));
             (is_finished && (has_crashed || !must_crash)).then_some(())
         })
         .await;

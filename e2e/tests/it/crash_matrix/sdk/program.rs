@@ -25,9 +25,9 @@ pub(super) struct Settings {
     pub(super) desk_url: String,
 }
 
-struct Trip;
+struct Trip<const WITHDRAWS: bool>;
 
-impl Saga for Trip {
+impl<const WITHDRAWS: bool> Saga for Trip<WITHDRAWS> {
     const NAME: &str = "trip";
     type Data = ();
     type Command = Command;
@@ -35,14 +35,18 @@ impl Saga for Trip {
     type Reply = Reply;
 
     fn steps() -> Vec<Step<Self>> {
+        let approval = Step::compensatable("approval", |()| Command::new("desk", "run", "asked"))
+            .may_wait(Duration::from_hours(1));
         vec![
             Step::compensatable("expense", |()| Command::new("desk", "run", "spent"))
                 .undo(|()| Command::new("desk", "undo", "credited")),
             Step::compensatable("flight", |()| Command::new("desk", "book", ()))
                 .undo(|()| Command::new("desk", "cancel", ())),
-            Step::compensatable("approval", |()| Command::new("desk", "run", "asked"))
-                .undo(|()| Command::new("desk", "undo", "withdrawn"))
-                .may_wait(Duration::from_hours(1)),
+            if WITHDRAWS {
+                approval.undo(|()| Command::new("desk", "undo", "withdrawn"))
+            } else {
+                approval.nothing_to_undo()
+            },
             Step::pivot("ticket", |()| Command::new("desk", "run", "issued")),
             Step::retriable_local("end", |()| Sql("INSERT INTO effects VALUES ('done')")),
         ]
@@ -99,10 +103,17 @@ async fn cancel(call: OutsideCall, (): ()) -> Result {
 }
 
 pub(super) async fn serve(settings: Settings) -> Result {
+    match settings.journey {
+        Journey::Abandoned => Box::pin(serve_saga::<false>(settings)).await,
+        _ => Box::pin(serve_saga::<true>(settings)).await,
+    }
+}
+
+async fn serve_saga<const WITHDRAWS: bool>(settings: Settings) -> Result {
     let (role, journey) = (settings.role, settings.journey);
     let config = Config::from_env(role.service())?;
     let _log = config.telemetry()?;
-    let trips = Service::new(config.clone()).saga::<Trip>();
+    let trips = Service::new(config.clone()).saga::<Trip<WITHDRAWS>>();
     let service = match role {
         Role::Both => trips.local_participant("desk", desk),
         Role::Orchestrator => trips.participant("desk", &settings.desk_url),
@@ -111,15 +122,16 @@ pub(super) async fn serve(settings: Settings) -> Result {
     let running = service.state(settings).start().await?;
     if role != Role::Participant {
         eventually("the start", NEVER, async || {
-            Box::pin(start(&running)).await.ok()
+            Box::pin(start::<WITHDRAWS>(&running)).await.ok()
         })
         .await;
     }
     let end_wait = async || match (journey, role) {
-        (Journey::Cancelled, Role::Both | Role::Orchestrator) => {
+        (Journey::Cancelled | Journey::Abandoned, Role::Both | Role::Orchestrator) => {
             Box::pin(cancel_saga(&running)).await.ok()
         }
         (Journey::Cancelled, _) | (_, Role::Orchestrator) => Some(()),
+        (Journey::Abandoned, _) => Box::pin(record_end_of_wait(&running)).await.ok(),
         (Journey::ApprovedEarly, _) => Box::pin(approve_early(&running)).await.ok(),
         _ => Box::pin(decide(&running, journey)).await.ok(),
     };
@@ -127,10 +139,12 @@ pub(super) async fn serve(settings: Settings) -> Result {
     pending().await
 }
 
-async fn start(running: &Running) -> Result {
+async fn start<const WITHDRAWS: bool>(running: &Running) -> Result {
     let mut tx = running.db().begin().await?;
     record(&mut tx, "requested", "").await?;
-    running.commit_and_start_once::<Trip>(tx, TRIP, ()).await?;
+    running
+        .commit_and_start_once::<Trip<WITHDRAWS>>(tx, TRIP, ())
+        .await?;
     Ok(())
 }
 
@@ -139,6 +153,17 @@ async fn cancel_saga(running: &Running) -> Result {
     asleep.fetch_one(running.db()).await?;
     let why = Failure::new("CANCELLED", "the traveller is ill");
     running.cancel(TRIP, why).await.map(drop)
+}
+
+async fn record_end_of_wait(running: &Running) -> Result {
+    let asked = sqlx::query_scalar("SELECT call_id FROM effects WHERE name = 'asked'");
+    let id: String = asked.fetch_one(running.db()).await?;
+    if running.decide(&id).await?.is_some() {
+        return Err("it still waits".into());
+    }
+    let once = sqlx::query("INSERT INTO effects SELECT 'ended' EXCEPT SELECT name FROM effects");
+    once.execute(running.db()).await?;
+    Ok(())
 }
 
 async fn approve_early(running: &Running) -> Result {
