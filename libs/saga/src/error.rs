@@ -106,6 +106,12 @@ pub enum DefinitionError {
         /// The step.
         step: &'static str,
     },
+    /// An operator's retry of it would be named by its number, and no decision would find that.
+    #[error("step {step}: may wait from the pivot on, so shorten its name to 50 characters")]
+    WaitWithLongName {
+        /// The step.
+        step: &'static str,
+    },
 }
 
 impl DefinitionError {

@@ -6,11 +6,14 @@ use sha2::{Digest, Sha256};
 
 use crate::{
     error::DefinitionError,
+    operator::RETRY_INFIX,
     step::{Action, Class, Reply as _, Saga, Step, Undo, WaitLimit},
 };
 
 /// Participants reject a longer step.
 pub(crate) const NAME_LEN_MAX: usize = 63;
+/// It leaves room for a retry's number of four digits.
+const RETRIED_NAME_LEN_MAX: usize = NAME_LEN_MAX - RETRY_INFIX.len() - 4;
 
 /// Names are kebab-case and unique, there is a step, and versions count from 1.
 pub(crate) fn names<S: Saga>(
@@ -127,8 +130,13 @@ pub(crate) fn waits<S: Saga>(steps: &[Step<S>]) -> Result<(), DefinitionError> {
         let is_zero = matches!(step.wait_max, Some(WaitLimit::Fixed(Duration::ZERO)));
         is_zero || (step.wait_max.is_some() && !is_allowed)
     };
-    match steps.iter().find(cannot_wait) {
-        Some(step) => Err(DefinitionError::CannotWait { step: step.name }),
+    if let Some(step) = steps.iter().find(cannot_wait) {
+        return Err(DefinitionError::CannotWait { step: step.name });
+    }
+    let can_be_retried = |it: &&Step<S>| it.has_wait_limit() && it.class != Class::Compensatable;
+    let mut names = steps.iter().filter(can_be_retried).map(Step::name);
+    match names.find(|it| it.len() > RETRIED_NAME_LEN_MAX) {
+        Some(step) => Err(DefinitionError::WaitWithLongName { step }),
         None => Ok(()),
     }
 }

@@ -342,7 +342,7 @@ impl<S: Saga> Step<S> {
     /// [common one](Saga::budget_before_pivot).
     ///
     /// Under [`Rules::SDK`], the pivot and later steps may wait too. They cannot be undone, so at their limit the saga
-    /// is marked as stuck, and still takes the outcome.
+    /// is marked as stuck, and still takes the outcome. Their names may have up to 50 characters.
     #[must_use]
     pub fn may_wait(self, limit: Duration) -> Self {
         Self {

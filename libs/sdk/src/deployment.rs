@@ -12,7 +12,7 @@ use serde_json::Value;
 use sqlx::{PgConnection, PgPool, Row as _, postgres::PgRow};
 use tercet_participant::Direction;
 use tercet_saga::{
-    COMMAND_REJECTED, Class, Definition, DefinitionId, STEP_LEFT_OUT, Saga, lost_fields,
+    COMMAND_REJECTED, Class, Definition, DefinitionId, STEP_LEFT_OUT, Saga, Step, lost_fields,
 };
 use tercet_saga_postgres::{Engine, admin::SagaView};
 use uuid::Uuid;
@@ -23,6 +23,11 @@ use crate::{command::Command, error::Result, participant::Named};
 const LIVE: &str = "
     SELECT *, ARRAY(SELECT step FROM saga_log WHERE saga_id = sagas.id AND entry = $2) AS left_out FROM sagas
      WHERE status IN ('RUNNING', 'COMPENSATING') AND subject_id >= $1 ORDER BY subject_id LIMIT 500";
+
+/// Where the page of live sagas after this one's begins.
+pub(crate) fn next_subject(subject_id: Uuid) -> Option<Uuid> {
+    subject_id.as_u128().checked_add(1).map(Uuid::from_u128)
+}
 
 /// The result of [`Service::check_deployment`](crate::Service::check_deployment).
 #[derive(Clone, Debug, Default)]
@@ -63,6 +68,7 @@ type Panicked = HashSet<(&'static str, u32, &'static str)>;
 pub(crate) trait Kind: Send + Sync {
     fn id(&self) -> DefinitionId;
     fn has_step(&self, name: &str) -> bool;
+    fn may_wait(&self) -> bool;
     fn gaps(&self, saga: &PgRow, program: &Program, panicked: &mut Panicked)
     -> Result<Vec<String>>;
 }
@@ -126,11 +132,7 @@ impl Program {
                         .sagas += 1;
                 }
                 live_sagas += 1;
-                from = saga
-                    .try_get::<Uuid, _>("subject_id")?
-                    .as_u128()
-                    .checked_add(1)
-                    .map(Uuid::from_u128);
+                from = next_subject(saga.try_get("subject_id")?);
             }
         }
         Ok((
@@ -211,6 +213,10 @@ impl<S: Saga<Command = Command>> Kind for Definition<S> {
         self.steps()
             .iter()
             .any(|it| it.name() == name && !it.is_local() && !it.is_delay())
+    }
+
+    fn may_wait(&self) -> bool {
+        self.steps().iter().any(Step::has_wait_limit)
     }
 
     fn gaps(

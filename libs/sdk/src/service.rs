@@ -17,7 +17,6 @@ use crate::{
     orchestrator::Orchestrator,
     participant::{
         Handler, InTransaction, Named, Outside, OutsideCall, Returned, State, WithoutTransaction,
-        early,
     },
 };
 
@@ -38,6 +37,8 @@ pub struct Service {
     pub(crate) sagas: Vec<(&'static str, Register)>,
     /// Those of them that are valid.
     pub(crate) kinds: Vec<Arc<dyn Kind>>,
+    /// Why the first of the others is not.
+    pub(crate) invalid: Option<DefinitionError>,
 }
 
 impl Service {
@@ -52,6 +53,7 @@ impl Service {
             local_participants: Vec::new(),
             sagas: Vec::new(),
             kinds: Vec::new(),
+            invalid: None,
         }
     }
 
@@ -236,11 +238,9 @@ impl Service {
         if let Ok(steps) = Definition::<S>::build(Timing::default()) {
             self.kinds.push(Arc::new(steps));
         }
-        let register: Register = Box::new(|engine, orchestrator| {
-            let definition = definition?;
-            early::require_short_names(definition.steps())?;
-            Ok(engine.saga(definition, orchestrator))
-        });
+        self.invalid = self.invalid.or(definition.as_ref().err().cloned());
+        let register: Register =
+            Box::new(|engine, orchestrator| Ok(engine.saga(definition?, orchestrator)));
         self.sagas.push((S::NAME, register));
         self
     }

@@ -133,7 +133,9 @@ async fn start(mut service: Service) -> Result<Running> {
     if has_sagas {
         engine.register().await?;
         service.run_sagas(&mut startup, &host, &engine, &routes)?;
-        Waits::new(&host, &engine, &kinds, orchestrator.abandoned).spawn(&mut startup, &routes);
+        let may_wait = service.kinds.iter().any(|it| it.may_wait());
+        let waits = Waits::new(&host, &engine, &kinds, orchestrator.abandoned);
+        waits.spawn(&mut startup, &routes, may_wait);
         let admin = SagaAdminServiceServer::new(SagaAdmin::new(pool.clone(), engine.clone()));
         grpc = grpc.service(admin.max_decoding_message_size(MESSAGE_BYTES_MAX));
     }
@@ -169,9 +171,10 @@ impl Service {
     /// and undos. The handlers of [other services](Self::participant) are not checked.
     ///
     /// # Errors
-    /// The database is unavailable, or this service has never run on it.
+    /// A saga's steps are invalid, the database is unavailable, or this service has never run on it.
     pub async fn check_deployment(&self) -> Result<Deployment> {
         self.check()?;
+        self.invalid.clone().map_or(Ok(()), Err)?;
         let mut conn = Box::pin(database::read_only(&self.config)).await?;
         Ok(self.program().check(&mut conn).await?.0)
     }
@@ -383,5 +386,28 @@ impl Service {
     fn participants_topics(&self) -> Vec<String> {
         let names = self.participants.iter().map(|(name, _)| name);
         names.map(|name| self.config.topic_of(name)).collect()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use prost_reflect::DescriptorPool;
+
+    use super::*;
+
+    #[test]
+    fn each_method_has_the_role_of_its_caller() {
+        let pool = DescriptorPool::decode(FILE_DESCRIPTOR_SET).unwrap();
+        let mut methods = 0;
+        for service in pool.services() {
+            let is_admin = service.name() == "SagaAdminService";
+            let role = [if is_admin { OPERATOR } else { ORCHESTRATOR }];
+            for method in service.methods() {
+                let path = format!("{}/{}", service.full_name(), method.name());
+                assert!(ROLES.contains(&(&path, &role)), "{path}");
+                methods += 1;
+            }
+        }
+        assert_eq!(methods, ROLES.len());
     }
 }

@@ -29,6 +29,7 @@ use uuid::Uuid;
 
 use crate::{
     abandoned,
+    deployment::next_subject,
     participant::Host,
     protocol::{
         client::{DEADLINE, LIMIT},
@@ -49,8 +50,8 @@ const LIVE: &str = "
     SELECT subject_id, id, CASE WHEN wait = 'ASLEEP' AND coalesce(stuck_reason, $3) = $3 THEN command_id END
       FROM sagas WHERE status IN ('RUNNING', 'COMPENSATING') AND subject_id >= $1 ORDER BY subject_id LIMIT $2";
 
-/// The orchestrator's side. Its calls do not use `Peer::call`, because their errors must affect neither the circuit
-/// breaker of the commands nor `/readyz`.
+/// The orchestrator's side. It uses neither `Peer::call` nor `Rounds`, because its errors must affect neither the
+/// circuit breaker of the commands nor `/readyz`.
 pub(crate) struct Waits {
     pool: PgPool,
     engine: Engine,
@@ -77,18 +78,20 @@ impl Waits {
         }
     }
 
-    pub(crate) fn spawn(self, startup: &mut Startup, routes: &Routes) {
+    /// Only a program with a step that `may_wait` asks.
+    pub(crate) fn spawn(self, startup: &mut Startup, routes: &Routes, may_wait: bool) {
         let (remote, stop) = (routes.remote.clone(), startup.shutdown.intake());
         startup.tasks.intake("waits", async move {
-            let each = remote.iter().map(|(name, peer)| {
-                join(
-                    self.keep_reporting(name, peer),
-                    self.keep_asking(name, Some(peer)),
-                )
-            });
+            let reporting = remote
+                .iter()
+                .map(|(name, it)| self.keep_reporting(name, it));
             // A local participant's step may have been decided by another service, before or after a split.
-            let all = join(join_all(each), self.keep_asking("local", None));
+            let peers = remote.iter().map(|(name, it)| (*name, Some(it)));
+            let peers = peers.chain([("local", None)]).filter(|_| may_wait);
+            let asking = peers.map(|(name, it)| self.keep_asking(name, it));
+            let all = join(join_all(reporting), join_all(asking));
             stop.run_until_cancelled(all).await;
+            stop.cancelled().await;
         });
     }
 
@@ -128,14 +131,15 @@ impl Waits {
     }
 
     async fn keep_asking(&self, participant: &str, peer: Option<&Peer>) {
+        let mut has_warned = false;
         loop {
             let (began, asked) = (Instant::now(), self.ask(peer).await);
             let is_rare = self.has_broker || peer.is_none() || asked.as_ref().is_err_and(lacks_rpc);
             let pause = if is_rare { LONG_PAUSE } else { PAUSE };
-            if let Err(error) = asked {
-                // `/readyz` and the sagas' commands report an outage.
-                tracing::debug!(participant, %error, "cannot check the sleeping sagas, will retry");
+            if let (Err(error), false) = (&asked, has_warned) {
+                tracing::warn!(participant, %error, "cannot check the sleeping sagas, will retry");
             }
+            has_warned = asked.is_err();
             sleep((began.elapsed() * PAUSE_FACTOR).clamp(pause, pause * 10)).await;
         }
     }
@@ -146,7 +150,7 @@ impl Waits {
         while let Some(first) = from {
             let page = sqlx::query_as(LIVE).bind(first).bind(PAGE).bind(TIME_IS_UP);
             let page: Vec<(Uuid, Uuid, Option<String>)> = page.fetch_all(&self.pool).await?;
-            from = (page.last()).and_then(|it| it.0.as_u128().checked_add(1).map(Uuid::from_u128));
+            from = (page.last()).and_then(|it| next_subject(it.0));
             let asleep = page.into_iter().filter_map(|it| Some((it.1, it.2?)));
             let (saga_ids, command_ids): (Vec<_>, Vec<_>) = asleep.unzip();
             let ended = match peer {

@@ -147,7 +147,7 @@ pub(super) const BUGS: &[Bug] = &[
     },
     Bug {
         name: "only the first page of sleeping sagas is checked",
-        file: "libs/sdk/src/waits.rs",
+        file: "libs/sdk/src/deployment.rs",
         before: "checked_add(1)",
         after: "checked_add(u128::MAX)",
         test: It("lender::split::sleeping_sagas_get_their_decisions_without_a_broker"),

@@ -10,7 +10,7 @@ use serde_json::json;
 use sqlx::{PgConnection, types::Json};
 use tercet_crash_point::durable;
 use tercet_participant::OpenCommand;
-use tercet_saga::{Class, RETRY_INFIX, Saga, Status, Step};
+use tercet_saga::{RETRY_INFIX, Status};
 use tercet_saga_postgres::admin;
 use uuid::Uuid;
 
@@ -87,19 +87,6 @@ impl LastToWait {
             waits,
             is_elsewhere,
         }))
-    }
-}
-
-/// A retry of a step with a longer name is named by its number, and no decision would find it.
-pub(crate) fn require_short_names<S: Saga>(steps: &[Step<S>]) -> Result {
-    const LEN_MAX: usize = 50;
-    let can_be_retried = |it: &&Step<S>| it.has_wait_limit() && it.class() != Class::Compensatable;
-    let mut names = steps.iter().filter(can_be_retried).map(Step::name);
-    match names.find(|it| it.len() > LEN_MAX) {
-        Some(name) => Err(ErrorKind::Invalid.error(format!(
-            "step {name}: may wait from the pivot on, so shorten its name to {LEN_MAX} characters"
-        ))),
-        None => Ok(()),
     }
 }
 

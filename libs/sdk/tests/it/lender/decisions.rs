@@ -264,12 +264,19 @@ async fn step_whose_retry_would_take_no_decision_is_refused() {
         type Reply = Reply;
 
         fn steps() -> Vec<Step<Self>> {
-            let step = SETTLE.as_step("wait-for-the-settlement-by-the-correspondent-bank-abroad");
+            let step = SETTLE.as_step("wait-for-the-settlement-by-a-correspondent-bank-too");
             vec![step.with(|()| ()).retriable().may_wait(WEEK)]
         }
     }
 
     let lender = Lender::new().await;
-    let why = lender.release::<Wordy>(bank).start().await.unwrap_err();
-    assert!(why.to_string().contains("shorten its name"), "{why}");
+    let release = lender.release::<Wordy>(bank);
+    let faults = Faults::new(&server_url()).local_participant("bank", bank);
+    for why in [
+        faults.run::<Wordy>((), async |_| Ok(())).await.unwrap_err(),
+        release.check_deployment().await.unwrap_err(),
+        release.start().await.unwrap_err(),
+    ] {
+        assert!(why.to_string().contains("shorten its name"), "{why}");
+    }
 }

@@ -6,10 +6,13 @@ mod decisions;
 mod deployments;
 mod split;
 mod time;
+mod wait_service;
 
 use std::{
     collections::BTreeMap,
+    env,
     marker::PhantomData,
+    process, thread,
     time::{Duration, SystemTime},
 };
 
@@ -246,6 +249,21 @@ async fn decide_all(loans: &Running, bank: &Running, id: Uuid) {
             assert_eq!(decided.await.unwrap(), expected);
         }
     }
+}
+
+/// Runs the current test as a process with this variable.
+fn passes_with(name: &str, value: &str) {
+    let output = process::Command::new(env::current_exe().unwrap())
+        .args([
+            thread::current().name().unwrap(),
+            "--exact",
+            "--include-ignored",
+        ])
+        .env(name, value)
+        .output()
+        .unwrap();
+    let text = String::from_utf8_lossy(&output.stdout);
+    assert!(text.contains("1 passed"), "{text}");
 }
 
 struct Payout;

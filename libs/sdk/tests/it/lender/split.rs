@@ -1,7 +1,5 @@
 //! Decisions at a participant that is a service of its own.
 
-use std::{env, process, thread};
-
 use super::*;
 
 #[tokio::test]
@@ -76,7 +74,9 @@ async fn overdue_saga_gets_its_decision_after_a_split_is_rolled_back() {
     let [loans, remote] = lender.split::<Loan>(&lender, bank).await;
     let id = in_review::<Loan>(&loans).await;
     stop([loans]).await;
-    let overdue = sqlx::query("UPDATE sagas SET stuck_reason = 'TIME_IS_UP'");
+    // A handler may give the reason that a delay has.
+    let overdue =
+        sqlx::query("UPDATE sagas SET stuck_reason = 'TIME_IS_UP', waiting_reason = 'DELAY'");
     overdue.execute(remote.db()).await.unwrap();
     assert_eq!(done(&remote, id, REVIEW, 1).await, Decided::Applied);
     stop([remote]).await;
@@ -188,23 +188,16 @@ async fn service_that_names_its_own_url_gets_its_decisions_by_kafka() {
 
 const LIMIT: &str = "KAFKA_MESSAGE_MAX_BYTES";
 
-/// Runs the current test as a process with this limit.
-fn passes_with_limit(limit: &str) {
-    let output = process::Command::new(env::current_exe().unwrap())
-        .args([thread::current().name().unwrap(), "--exact"])
-        .env(LIMIT, limit)
-        .output()
-        .unwrap();
-    let text = String::from_utf8_lossy(&output.stdout);
-    assert!(text.contains("1 passed"), "{text}");
-}
-
 #[tokio::test]
 async fn fault_test_ignores_a_limit_that_is_the_applications_own() {
     let add = match env::var_os(LIMIT).unwrap_or_default().to_str() {
         Some("1000") => Faults::local_participant,
         Some("1MB") => Faults::participant,
-        _ => return ["1000", "1MB"].into_iter().for_each(passes_with_limit),
+        _ => {
+            return ["1000", "1MB"]
+                .into_iter()
+                .for_each(|it| passes_with(LIMIT, it));
+        }
     };
     let faults = add(Faults::new(&server_url()), "bank", bank)
         .decide_step(SETTLE, Outcome::refused("NO", "x".repeat(1_000_000)));
@@ -218,7 +211,7 @@ async fn fault_test_ignores_a_limit_that_is_the_applications_own() {
 #[tokio::test]
 async fn limit_of_a_decision_follows_that_of_kafka() {
     if env::var_os(LIMIT).is_none_or(|it| it != "1040000") {
-        return passes_with_limit("1040000");
+        return passes_with(LIMIT, "1040000");
     }
     let refusal = |bytes| Outcome::refused("NO", "x".repeat(bytes));
     let (lender, other) = (Lender::new().await, Lender::new().await);

@@ -1,0 +1,122 @@
+//! The calls that keep a sleeping saga and its participant in agreement.
+
+use std::{
+    fs::{self, File},
+    time::Instant,
+};
+
+use tercet_protocol::{
+    current::v1::{self as pb, wait_service_client::WaitServiceClient},
+    message,
+};
+use tercet_service_kit::client::{channel, request};
+use tercet_testbed::{eventually, local::free_port};
+use tonic::Code;
+
+use super::*;
+use crate::library::TIMEOUT;
+
+const LONG_PAUSE: Duration = Duration::from_mins(1);
+
+/// After the next of the rare rounds.
+async fn reaches_sign(loans: &Running, id: Uuid) {
+    eventually("the decision is found", LONG_PAUSE * 3, async || {
+        (loans.saga(id).await.ok()?.step == "sign").then_some(())
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn invalid_ids_are_refused() {
+    let (lender, id) = (Lender::new().await, Uuid::now_v7().to_string());
+    let remote = bank(Config::new("bank", lender.0.url(), ""));
+    let remote = remote.start().await.unwrap();
+    let mut client = WaitServiceClient::new(channel(&remote.url()).unwrap());
+    let invalid = Some(Code::InvalidArgument);
+    for (saga_id, step, code) in [
+        (&*id, "sign", None),
+        ("7", "sign", invalid),
+        (&id, "si\0gn", invalid),
+    ] {
+        let command_ids = vec![format!("{saga_id}:{step}:fwd")];
+        let ask = message!(pb::GetEndedWaitsRequest { command_ids });
+        let asked = client.get_ended_waits(request(ask, TIMEOUT)).await;
+        assert_eq!(asked.err().map(|it| it.code()), code, "{saga_id} {step}");
+
+        let (saga_id, step) = (saga_id.into(), step.into());
+        let steps = vec![message!(pb::AbandonedStep { saga_id, step })];
+        let report = message!(pb::AbandonStepsRequest { steps });
+        let reported = client.abandon_steps(request(report, TIMEOUT)).await;
+        assert_eq!(reported.err().map(|it| it.code()), code);
+    }
+    stop([remote]).await;
+}
+
+#[tokio::test]
+#[ignore = "takes a minute: make test-all"]
+async fn running_program_finds_what_another_service_on_its_database_has_decided() {
+    let lender = Lender::new().await;
+    let loans = lender.whole().await;
+    let id = in_review::<Loan>(&loans).await;
+    let remote = bank(Config::new("bank", lender.0.url(), ""));
+    let remote = remote.start().await.unwrap();
+    assert_eq!(done(&remote, id, REVIEW, 1).await, Decided::Applied);
+    reaches_sign(&loans, id).await;
+    stop([loans, remote]).await;
+}
+
+#[tokio::test]
+#[ignore = "takes a minute: make test-all"]
+async fn participant_without_the_service_is_logged_and_called_rarely_until_it_has_it() {
+    let Some(log) = env::var_os("LENDER_LOG") else {
+        let log = format!("{}/{}", env!("CARGO_TARGET_TMPDIR"), Uuid::now_v7());
+        passes_with("LENDER_LOG", &log);
+        return fs::remove_file(log).unwrap();
+    };
+    let (lender, other) = (Lender::new().await, Lender::new().await);
+    let mut config = Config::new("bank", other.0.url(), "");
+    config.always_listens = true;
+    config.grpc_addr.set_port(free_port());
+    let orchestrator = || {
+        let service = Service::new(Config::new("loans", lender.0.url(), ""));
+        let service = service.participant("bank", format!("http://{}", config.grpc_addr));
+        service.saga_with::<Loan>(quick()).start()
+    };
+    let remote = bank(config.clone()).start().await.unwrap();
+    let loans = orchestrator().await.unwrap();
+    let (gone, live) = (
+        in_review::<Loan>(&loans).await,
+        in_review::<Loan>(&loans).await,
+    );
+    stop([remote]).await;
+    loans.cancel(gone, Failure::new("GONE", "")).await.unwrap();
+    until_status(&loans, gone, "COMPENSATED").await;
+    stop([loans]).await;
+
+    let file = File::create(&log).unwrap();
+    tracing_subscriber::fmt().with_writer(file).init();
+    let (older, began) = (Service::new(config.clone()).start().await, Instant::now());
+    let loans = orchestrator().await.unwrap();
+    for warning in ["cannot report abandoned", "cannot check the sleeping"] {
+        eventually(warning, TIMEOUT, async || {
+            fs::read_to_string(&log).unwrap().find(warning)
+        })
+        .await;
+    }
+    stop([older.unwrap()]).await;
+
+    let remote = bank(config.clone()).start().await.unwrap();
+    assert_eq!(done(&remote, live, REVIEW, 1).await, Decided::Applied);
+    let is_told = eventually("the participant is told", LONG_PAUSE * 3, async || {
+        let told = sqlx::query("SELECT FROM tercet_abandoned");
+        told.fetch_optional(remote.db()).await.unwrap()?;
+        Some(began.elapsed())
+    });
+    let is_found = async {
+        reaches_sign(&loans, live).await;
+        began.elapsed()
+    };
+    let (told, found) = tokio::join!(is_told, is_found);
+    assert!(told.min(found) >= LONG_PAUSE, "{told:?}, {found:?}");
+    stop([loans, remote]).await;
+}
