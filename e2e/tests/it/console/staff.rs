@@ -131,7 +131,7 @@ fn commands_take_a_reference_and_name_several_candidates() {
         }
         let (exit, output) = tercet("order get A-1003").await;
         assert!(
-            exit == 2 && output.contains("no order has the id or the reference"),
+            exit == 2 && output.contains("no order has the id, the reference or the short name"),
             "{output}"
         );
 
