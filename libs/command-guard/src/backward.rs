@@ -2,7 +2,7 @@
 //!
 //! A saga that gives up a step sends its undo without knowing whether the command was executed. The command may even
 //! arrive after the undo. If it were executed then, nothing would undo it. So an undo always leaves the forward
-//! command's guard marked as undone. If there was no guard, that row is a *tombstone*, and it rejects the late command.
+//! command's guard flagged as undone. If there was no guard, that row is a *tombstone*, and it rejects the late command.
 //!
 //! The flag, the undo's own guard and its effect are one transaction. After a crash before the commit, the saga sends
 //! the undo again.
@@ -11,16 +11,16 @@ use sqlx::PgConnection;
 
 use crate::{BackwardAdmission, CommandKey, Direction, Error, row};
 
-/// Marks the forward command as undone, then inserts the undo's own guard, in the caller's transaction,
+/// Flags the forward command as undone, then inserts the undo's own guard, in the caller's transaction,
 /// which must be READ COMMITTED.
 ///
-/// 1. Insert the *forward* command's guard, marked `undone`. If it is inserted, the forward command was
-///    never executed. If not, the insert has waited for the forward command's transaction, and has marked the
+/// 1. Insert the *forward* command's guard, flagged `undone`. If it is inserted, the forward command was
+///    never executed. If not, the insert has waited for the forward command's transaction, and has flagged the
 ///    row that it committed. A forward command that finds `undone` is never executed.
 /// 2. Insert the undo's own guard. If it exists, a second statement reads what became of the first undo.
 /// 3. The caller executes the undo in the same transaction.
 ///
-/// On [`BackwardAdmission::StaleEpoch`] roll back: the forward command may be marked already.
+/// On [`BackwardAdmission::StaleEpoch`] roll back: the forward command may be flagged already.
 pub async fn admit_backward(
     conn: &mut PgConnection,
     command: &CommandKey,

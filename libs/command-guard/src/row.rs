@@ -15,7 +15,7 @@ use crate::{CommandKey, Direction, Error, admission::Existing, outcome};
 /// transaction committed, so only [`read_guard`] shows why a row was not inserted. Rows are inserted in the order
 /// of their keys, so that two batches never wait for each other.
 ///
-/// With `undone`, a guard that exists is marked too, unless its epoch is higher. That waits for a transaction that
+/// With `undone`, a guard that exists is flagged too, unless its epoch is higher. That waits for a transaction that
 /// has the row locked, for example to store its outcome.
 pub(crate) async fn insert_guards(
     conn: &mut PgConnection,

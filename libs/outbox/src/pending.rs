@@ -17,7 +17,7 @@ const CHECK_MAX: i64 = 1_000;
 /// Aggregates, each with the version after which work on it continues.
 pub(crate) type Positions = BTreeMap<Aggregate, i64>;
 
-/// An aggregate whose next event was marked as blocked. More may follow it.
+/// An aggregate whose next event was flagged as blocked. More may follow it.
 #[derive(Debug)]
 pub(crate) struct Unblocked {
     pub(crate) aggregate: Aggregate,
@@ -29,7 +29,7 @@ pub(crate) struct Unblocked {
 
 /// Deletes acknowledged rows, whichever relay has their partition now. If the table `has_flags`, unblocks the next
 /// event of each aggregate, so that any relay finds it.
-pub(crate) async fn mark_published(
+pub(crate) async fn set_published(
     conn: &mut PgConnection,
     ids: &[i64],
     has_flags: bool,
@@ -84,7 +84,7 @@ pub(crate) struct Failure {
 
 /// Sets the next attempt of failed events, and quarantines those with `attempts_max` counted attempts.
 /// Returns the row numbers and event ids of the quarantined ones.
-pub(crate) async fn mark_failed(
+pub(crate) async fn set_failed(
     conn: &mut PgConnection,
     owner: &str,
     attempts_max: u32,
@@ -147,7 +147,7 @@ pub(crate) async fn flag_blocked(
 ) -> Result<Positions, Error> {
     let share = (FLAG_MAX / blocked.len().max(1)).max(8);
     let update = sqlx::query_as(
-        "WITH marked AS (
+        "WITH flagged AS (
              UPDATE outbox_pending SET held = true WHERE id = ANY (ARRAY(
                  SELECT later.id FROM unnest($1::text[], $2::text[], $3::bigint[]) AS a (kind, id, version)
                   CROSS JOIN LATERAL (
@@ -158,7 +158,7 @@ pub(crate) async fn flag_blocked(
                   WHERE NOT later.held AND later.quarantined_at IS NULL))
              RETURNING aggregate_type, aggregate_id, aggregate_version
          )
-         SELECT aggregate_type, aggregate_id, max(aggregate_version) FROM marked
+         SELECT aggregate_type, aggregate_id, max(aggregate_version) FROM flagged
           GROUP BY aggregate_type, aggregate_id HAVING count(*) >= $4
           LIMIT 64 -- a scan finds the others again",
     )
@@ -173,8 +173,8 @@ pub(crate) async fn flag_blocked(
         .collect())
 }
 
-/// Unblocks rows that are marked although no event precedes them. That happens when a late delivery report
-/// deletes a row just before its successor is marked. Reads one row of [`CHECK_MAX`] aggregates, beginning with `from`.
+/// Unblocks rows that are flagged although no event precedes them. That happens when a late delivery report
+/// deletes a row just before its successor is flagged. Reads one row of [`CHECK_MAX`] aggregates, beginning with `from`.
 ///
 /// Returns the number of unblocked rows, whether the table may have flags, and where the next call begins.
 pub(crate) async fn unblock_first(

@@ -19,7 +19,7 @@ use crate::{
 };
 
 /// Keeps an aggregate with a long backlog from taking the room of the others. Further events stay in the table,
-/// marked as blocked.
+/// flagged as blocked.
 const QUEUE_MAX: Size = Size {
     events: 64,
     bytes: 2 << 20,

@@ -242,7 +242,7 @@ impl Scan {
     }
 }
 
-/// Reads the wanted events, also those that are marked as blocked. Retries are left to a [`Scan`].
+/// Reads the wanted events, also those that are flagged as blocked. Retries are left to a [`Scan`].
 #[derive(Debug)]
 pub(crate) struct Follow {
     pub(crate) filter: Filter,

@@ -14,7 +14,7 @@ pub enum Delivery {
     /// the saga sends the command, the participant returns the outcome again.
     Early,
     /// Its saga cannot run here, so no inbox row was written. The saga is due: an engine that can run it sends the
-    /// command again, and the participant returns the outcome again. If none does, it is marked as stuck.
+    /// command again, and the participant returns the outcome again. If none does, it is flagged as stuck.
     Unrunnable,
     /// Its saga was started by a definition that is not registered with this engine. It is due, as with
     /// `Unrunnable`. If this process has the other engine, give it the outcome.

@@ -6,10 +6,10 @@
 //!
 //! - The step succeeded: the saga goes on to the next step, or to the next undo.
 //! - The step was refused, so it left no effect: the saga undoes the steps before it. If an undo or a step after the
-//!   pivot is refused, there is no way back, and the saga is marked as stuck for an operator.
+//!   pivot is refused, there is no way back, and the saga is flagged as stuck for an operator.
 //! - Nothing is known: the timer sends the command again under the same id, which the participant executes once. When
 //!   its time or its attempts are spent, a step before the pivot is given up. It is undone too, because it may have
-//!   taken effect. The pivot, later steps and undos are never given up: the saga is marked as stuck, and keeps sending.
+//!   taken effect. The pivot, later steps and undos are never given up: the saga is flagged as stuck, and keeps sending.
 //!
 //! An answer can be older than the saga's state. So each method for an answer first checks that its command is still
 //! the outstanding one.
@@ -71,7 +71,7 @@ impl<S: Saga> Outstanding<'_, S> {
             }
             Verdict::Info(Notice::Stuck(why)) => {
                 self.end_long_wait();
-                self.next.mark_stuck(&why, "reported by the participant");
+                self.next.flag_stuck(&why, "reported by the participant");
             }
             Verdict::Succeeded => self.succeeded(reply),
             Verdict::Refused(failure)
@@ -167,7 +167,7 @@ impl<S: Saga> Outstanding<'_, S> {
         } else {
             // An undo, or a step after the pivot, has one outcome: done. For any other an operator must act,
             // and the command stays outstanding.
-            self.next.mark_stuck(&failure.reason, &failure.message);
+            self.next.flag_stuck(&failure.reason, &failure.message);
         }
     }
 
@@ -266,7 +266,7 @@ impl<S: Saga> Outstanding<'_, S> {
                 let wait = self.next.jitter.of(ceiling);
                 self.next.set_timer(wait, self.step);
                 if let SendFailure::Rejected(why) = kind {
-                    self.next.mark_stuck(COMMAND_REJECTED, &why);
+                    self.next.flag_stuck(COMMAND_REJECTED, &why);
                 } else if self
                     .next
                     .definition
@@ -295,7 +295,7 @@ impl<S: Saga> Outstanding<'_, S> {
             let message = format!("{}: {detail}", self.step.name);
             self.give_up(Failure::new(NO_ACK, message));
         } else if self.next.instance.stuck_reason.is_none() {
-            self.next.mark_stuck(NO_ACK, &detail);
+            self.next.flag_stuck(NO_ACK, &detail);
         }
     }
 
@@ -323,7 +323,7 @@ impl<S: Saga> Outstanding<'_, S> {
         self.next.set_wait(Wait::NoAck, None);
         let cap = self.next.definition.timing().cap_elsewhere;
         self.next.instance.next_action_at = Some(later(self.next.now, cap));
-        self.next.mark_stuck(
+        self.next.flag_stuck(
             RESTORED,
             "the participant undid this step, but not for this saga",
         );
@@ -393,7 +393,7 @@ impl<S: Saga> Outstanding<'_, S> {
         if self.next.instance.stuck_reason.is_none() {
             let budget = self.next.describe_budget(self.step);
             let detail = format!("no outcome within {budget}; the command is still resent");
-            self.next.mark_stuck(TIME_IS_UP, &detail);
+            self.next.flag_stuck(TIME_IS_UP, &detail);
         }
         self.next.retry(self.step)
     }

@@ -319,7 +319,7 @@ impl<'a, S: Saga> TransitionBuilder<'a, S> {
 
     /// Marks the live saga for an operator. The same reason is logged once. [`RESTORED`] is not replaced by
     /// another reason: only an outcome or an operator removes it.
-    pub(crate) fn mark_stuck(&mut self, reason: &str, why: &str) {
+    pub(crate) fn flag_stuck(&mut self, reason: &str, why: &str) {
         let reason = truncate(reason.to_owned(), Failure::REASON_CHARS_MAX);
         let before = self.instance.stuck_reason.as_deref();
         if before != Some(&reason) && before != Some(RESTORED) {

@@ -1,7 +1,7 @@
 //! How long to wait, and when to stop waiting. Pure: jitter is a parameter.
 //!
 //! Three waits, three settings. *No ack*: send again, up to a number of attempts. *Acked, no outcome yet*:
-//! send again, never counted. *Budget spent*: the step is given up, or marked stuck, in both cases.
+//! send again, never counted. *Budget spent*: the step is given up, or flagged stuck, in both cases.
 //!
 //! Not a backoff crate: those keep their state in memory and read the clock, while a saga's is in its row.
 
@@ -25,7 +25,7 @@ pub struct Timing {
     pub cap_elsewhere: Duration,
     /// The longest wait while the participant cannot be connected to.
     pub cap_cannot_connect: Duration,
-    /// Consecutive sends without an ack before the step is given up or marked stuck.
+    /// Consecutive sends without an ack before the step is given up or flagged stuck.
     ///
     /// Under [`Rules::SDK`](crate::Rules::SDK), 12 counts as not set, and does not end a step with a stated budget.
     /// [`Step::attempts_max`](crate::Step::attempts_max) does.

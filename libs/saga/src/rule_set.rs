@@ -46,7 +46,7 @@ impl Rules {
     /// Otherwise a slow failure would never back off, nor reach its limit of errors.
     ///
     /// **A saga that may come from a backup does not undo what it has finished in the lost time.** It gives a step up
-    /// only if its participant has just acked it without an outcome. Until then it is marked as stuck, and keeps
+    /// only if its participant has just acked it without an outcome. Until then it is flagged as stuck, and keeps
     /// sending. A saga cannot distinguish a restore from downtime. So this holds for each one that was resumed or
     /// retried, whose timer was more than ten seconds late, that has slept to its limit or through a delay, or whose
     /// command was rejected.

@@ -24,7 +24,7 @@ pub trait Saga: Send + Sync + 'static + Sized {
     /// [`cap_elsewhere`](crate::Timing::cap_elsewhere) apart. The participant must monitor such waits itself.
     const LONG_WAITS: &'static [&'static str] = &[];
     /// If a stored saga has [a field that `Data` ignores](crate::lost_fields), for example after a rename, the engine
-    /// marks it as stuck and changes nothing else. Otherwise it continues without that field.
+    /// flags it as stuck and changes nothing else. Otherwise it continues without that field.
     const KEEPS_FIELDS: bool = false;
     /// The fields that were removed from `Data` on purpose. A nested one is named as in `payee.iban`.
     const DROPPED_FIELDS: &'static [&'static str] = &[];
@@ -313,7 +313,7 @@ impl<S: Saga> Step<S> {
     }
 
     /// How long the step may be outstanding. Then the saga compensates if the step is before the pivot;
-    /// otherwise it is marked stuck, and the command is still resent. [`Timing`](crate::Timing) can override
+    /// otherwise it is flagged stuck, and the command is still resent. [`Timing`](crate::Timing) can override
     /// it.
     ///
     /// The [common budget](Saga::budget_before_pivot) and the limit of errors can end the step earlier. In the SDK they
@@ -326,7 +326,7 @@ impl<S: Saga> Step<S> {
         }
     }
 
-    /// After so many errors the step is given up or marked stuck, even if some of its budget is left. The limit
+    /// After so many errors the step is given up or flagged stuck, even if some of its budget is left. The limit
     /// replaces [`Timing::attempts_max`](crate::Timing::attempts_max) for the step and for its undo.
     #[must_use]
     pub fn attempts_max(self, attempts: u32) -> Self {
@@ -342,7 +342,7 @@ impl<S: Saga> Step<S> {
     /// [common one](Saga::budget_before_pivot).
     ///
     /// Under [`Rules::SDK`], the pivot and later steps may wait too. They cannot be undone, so at their limit the saga
-    /// is marked as stuck, and still takes the outcome. Their names may have up to 50 characters.
+    /// is flagged as stuck, and still takes the outcome. Their names may have up to 50 characters.
     #[must_use]
     pub fn may_wait(self, limit: Duration) -> Self {
         Self {

@@ -6,7 +6,7 @@
 //! 1. The guards of a saga are deleted all together, and that commit raises `deleted_guards.newest_saga_id`.
 //! 2. [`check`] rejects the commands of a saga that has no guard and is not newer than that. So a saga that has one
 //!    guard has all of them. The limit is stored, because the setting can change and can differ between replicas.
-//! 3. [`check`] first marks a guard as used, so that none is deleted between the check and the command.
+//! 3. [`check`] first flags a guard as used, so that none is deleted between the check and the command.
 
 use std::time::Duration;
 
@@ -213,13 +213,13 @@ pub(crate) async fn check(
 async fn keep_guards(pool: &PgPool, saga_id: Uuid) -> sqlx::Result<bool> {
     // Only one row, so that it cannot deadlock with a command. It waits for a purge that has locked that row, and the
     // next statement then sees what the purge has committed.
-    let mark = sqlx::query(
+    let flag = sqlx::query(
         "UPDATE command_guards SET used_at = now()
           WHERE saga_id = $1 AND greatest(created_at, used_at) < now() - interval '1 hour'
             AND (step, direction) =
                 (SELECT step, direction FROM command_guards WHERE saga_id = $1 ORDER BY step, direction LIMIT 1)",
     );
-    durable("retention.keep", mark.bind(saga_id).execute(pool)).await?;
+    durable("retention.keep", flag.bind(saga_id).execute(pool)).await?;
     let are_complete = sqlx::query_scalar::<_, bool>(
         "SELECT EXISTS (SELECT FROM command_guards WHERE saga_id = $1)
              OR NOT EXISTS (SELECT FROM deleted_guards WHERE newest_saga_id >= $1)",

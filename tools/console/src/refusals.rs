@@ -49,7 +49,7 @@ pub(crate) fn close_as_undone_refusal(whole: &WholeSagaView) -> Option<&'static 
 
 /// What prevents every action that needs the saga's definition.
 fn change_refusal(whole: &WholeSagaView) -> Option<&'static str> {
-    // A sleeping saga is not marked as stuck yet. But an orchestrator that sends data also sends an outline if it can.
+    // A sleeping saga is not flagged as stuck yet. But an orchestrator that sends data also sends an outline if it can.
     let lacks_definition = whole.outline.is_none()
         && (whole.data.is_some() || is_unrunnable(&whole.saga.stuck_reason));
     retry_refusal(whole).or(lacks_definition

@@ -99,7 +99,7 @@ pub(super) async fn log_result(
     result
 }
 
-/// Adds an entry to the log, and marks the dead letter as redriven if it was processed.
+/// Adds an entry to the log, and flags the dead letter as redriven if it was processed.
 pub(super) async fn log(
     database: impl PgExecutor<'_>,
     id: i64,

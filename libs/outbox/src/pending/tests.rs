@@ -79,14 +79,14 @@ async fn run_each_statement(conn: &mut PgConnection, rolled_back: i64) -> usize 
         error: String::new(),
     };
     let failures: Vec<Failure> = ids.iter().map(failure).collect();
-    reads_at_most!(4_000, conn, mark_failed(conn, "r", 10, &failures));
+    reads_at_most!(4_000, conn, set_failed(conn, "r", 10, &failures));
     reads_at_most!(2_500, conn, flag_blocked(conn, &blocked));
     reads_at_most!(
         1_000,
         conn,
         unblock_first(conn, &filter().partitions, &Aggregate::default())
     );
-    let unblocked = reads_at_most!(1_000, conn, mark_published(conn, &ids, true));
+    let unblocked = reads_at_most!(1_000, conn, set_published(conn, &ids, true));
     let wanted = |it: Unblocked| Wanted {
         aggregate: it.aggregate,
         after_version: it.published_version,
@@ -134,10 +134,10 @@ async fn statements_read_few_rows_of_any_backlog() {
 async fn check_for_needless_flags_reaches_each_aggregate_in_turn() {
     let database = TestDatabase::from_sql("outbox", &[SCHEMA]).await;
     let mut conn = database.pool().acquire().await.unwrap();
-    let marked = "SELECT FROM generate_series(1001, 2500) AS n, generate_series(1, 2) AS version,
+    let flagged = "SELECT FROM generate_series(1001, 2500) AS n, generate_series(1, 2) AS version,
                       outbox_append(gen_random_uuid(), 'a', n::text, version, 't', 'Changed', '{}', '{}');
                   UPDATE outbox_pending SET held = aggregate_version = 2 OR aggregate_id = '2500'";
-    sqlx::raw_sql(marked).execute(&mut *conn).await.unwrap();
+    sqlx::raw_sql(flagged).execute(&mut *conn).await.unwrap();
     let (partitions, start): (Vec<i16>, _) = ((0..32).collect(), Aggregate::default());
     let (unblocked, _, next) = unblock_first(&mut conn, &partitions, &start).await.unwrap();
     assert_eq!((unblocked, &*next.id), (0, "2000"));

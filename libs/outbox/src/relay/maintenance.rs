@@ -73,7 +73,7 @@ impl<P: Publisher> Relay<P> {
         Ok(())
     }
 
-    /// Unblocks events that are marked as blocked without need, measures the backlog, and inspects the tables.
+    /// Unblocks events that are flagged as blocked without need, measures the backlog, and inspects the tables.
     pub(super) async fn maintain(&mut self) -> Result<(), Error> {
         let (mut session, partitions) = (self.sessions.begin().await?, self.leases.usable());
         let (released, has_flags, next) =

@@ -170,11 +170,11 @@ impl<P: Publisher> Relay<P> {
             self.problems.broker_available();
             let mut session = self.sessions.begin().await?;
             let published = self.worklist.published().to_vec();
-            let mark =
-                pending::mark_published(&mut session.conn, &published, self.worklist.has_flags());
+            let store =
+                pending::set_published(&mut session.conn, &published, self.worklist.has_flags());
             let unblocked = match reports {
-                Reports::All => mark.await?,
-                Reports::SoFar => self.while_sending(mark).await?,
+                Reports::All => store.await?,
+                Reports::SoFar => self.while_sending(store).await?,
             };
             self.sessions.finish(session).await?;
             self.worklist.stored_published(published.len(), unblocked);
@@ -184,7 +184,7 @@ impl<P: Publisher> Relay<P> {
             let mut session = self.sessions.begin().await?;
             let (owner, attempts_max) = (&self.options.owner, self.options.attempts_max);
             let quarantined =
-                pending::mark_failed(&mut session.conn, owner, attempts_max, failures).await?;
+                pending::set_failed(&mut session.conn, owner, attempts_max, failures).await?;
             self.sessions.finish(session).await?;
             for (id, event_id) in quarantined {
                 let failure = failures.iter().find(|failure| failure.id == id);

@@ -73,7 +73,7 @@ async fn long_backlog_of_one_aggregate_delays_no_other() {
     );
 }
 
-/// A long backlog is marked in parts, and the other events of its partition are published in between.
+/// A long backlog is flagged in parts, and the other events of its partition are published in between.
 #[tokio::test]
 async fn others_are_published_before_a_long_backlog_is_marked() {
     const BACKLOG: i64 = 10_000;
@@ -95,8 +95,8 @@ async fn others_are_published_before_a_long_backlog_is_marked() {
         relay.one_pass().await.unwrap().published.pop()
     });
     assert_eq!(published.await, other);
-    let marked = i64::try_from(blocked(pool).await.len()).unwrap();
-    assert!(0 < marked && marked < BACKLOG / 2, "{marked}");
+    let flagged = i64::try_from(blocked(pool).await.len()).unwrap();
+    assert!(0 < flagged && flagged < BACKLOG / 2, "{flagged}");
 }
 
 #[tokio::test]
@@ -153,7 +153,7 @@ async fn event_after_a_gap_in_the_versions_waits_for_the_one_before_the_gap() {
     assert_eq!(blocked(database.pool()).await, [2]);
 }
 
-/// The backlogs are longer than the relay's room, so they are marked and followed, while reports arrive.
+/// The backlogs are longer than the relay's room, so they are flagged and followed, while reports arrive.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn long_backlogs_stay_in_order_while_sends_fail() {
     let (database, broker) = (database().await, Broker::default());

@@ -82,7 +82,7 @@ pub trait Participants<S: Saga>: Send + Sync + 'static {
         }
     }
 
-    /// Called in the transaction that marks a saga as stuck, or gives it a new reason: the place to write an event to
+    /// Called in the transaction that flags a saga as stuck, or gives it a new reason: the place to write an event to
     /// an outbox. The saga's row is locked.
     fn stuck(
         &self,

@@ -14,7 +14,7 @@ pub(crate) use interventions::{Request, record_intervention};
 pub(crate) use live::{Live, live, live_by_definition, steps_of_awake};
 pub(crate) use lock::{IfLocked, lock, read, record_and_lock};
 pub(crate) use notes::{History, Note, STEP_RESULT, SendFault, read_histories, record_errors};
-pub(crate) use quarantine::{HAND_OVER, corrupt_rows, mark_quarantined};
+pub(crate) use quarantine::{HAND_OVER, corrupt_rows, flag_quarantined};
 pub use row::{CORRUPT_ROW, UNKNOWN_DEFINITION};
 pub(crate) use row::{SagaRow, State};
 pub(crate) use save::{Lease, New, Save, insert, insert_in, save};

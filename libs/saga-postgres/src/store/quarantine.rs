@@ -1,4 +1,4 @@
-//! Marks a saga that cannot be run.
+//! Flags a saga that cannot be run.
 
 use std::time::Duration;
 
@@ -8,13 +8,13 @@ use uuid::Uuid;
 use super::row::{CORRUPT_ROW, saga_ref};
 use crate::participants::Stuck;
 
-/// How long a saga that was [asked](super::Asking::UntilAnswered) stays due and unmarked, so that an engine that can run
+/// How long a saga that was [asked](super::Asking::UntilAnswered) stays due and unflagged, so that an engine that can run
 /// it gets it. Engines look for due timers four times in a second.
 pub(crate) const HAND_OVER: Duration = Duration::from_secs(3);
 
 /// Leaves the rest of the row as it is, its version too: once repaired, the saga is live. If its timer is no
 /// longer due, another engine has run it meanwhile. Returns the saga if the reason is new.
-pub(crate) async fn mark_quarantined(
+pub(crate) async fn flag_quarantined(
     conn: &mut PgConnection,
     saga_id: Uuid,
     reason: &str,
@@ -29,7 +29,7 @@ pub(crate) async fn mark_quarantined(
                      - make_interval(secs => CASE wait WHEN 'NO_ACK' THEN $5::float8 ELSE 0 END))
                 AND ($4::float8 IS NOT NULL OR stuck_reason IS DISTINCT FROM $2)
                 FOR UPDATE SKIP LOCKED
-         ), marked AS (
+         ), flagged AS (
              UPDATE sagas SET stuck_reason = $2,
                     next_action_at = coalesce(clock_timestamp() + make_interval(secs => $4),
                                               next_action_at)
@@ -57,7 +57,7 @@ pub(crate) async fn mark_quarantined(
     }))
 }
 
-/// The sagas that are marked as corrupt, with their outstanding commands.
+/// The sagas that are flagged as corrupt, with their outstanding commands.
 pub(crate) async fn corrupt_rows(conn: &mut PgConnection) -> sqlx::Result<Vec<(Uuid, String)>> {
     let query = sqlx::query_as(
         "SELECT id, command_id FROM sagas WHERE status IN ('RUNNING', 'COMPENSATING') AND stuck_reason = $1",

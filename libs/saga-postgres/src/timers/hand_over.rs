@@ -6,7 +6,7 @@
 //!
 //! 1. It makes the saga due, before the reply's offset is committed. The participant still has the reply in its guard.
 //! 2. An engine that can run the saga fires the timer, sends the command again, and gets the reply with the ack.
-//! 3. If the saga is still due after [`store::HAND_OVER`], no such engine runs. The saga is marked as stuck, with
+//! 3. If the saga is still due after [`store::HAND_OVER`], no such engine runs. The saga is flagged as stuck, with
 //!    the cause.
 //!
 //! Only step 3 depends on memory. After a crash, the scan for orphaned sagas sets the flag.

@@ -1,5 +1,5 @@
 //! Sagas that cannot be run here: the row is corrupt, or was started by steps that this program does not
-//! have, or the step after its delay fails. Each is marked with the reason, alone, and continues once it can be run.
+//! have, or the step after its delay fails. Each is flagged with the reason, alone, and continues once it can be run.
 
 use std::time::Duration;
 
@@ -21,7 +21,7 @@ pub(super) const RETRY_FAILED_AFTER: Duration = Duration::from_secs(5);
 /// When a corrupt row is tried again.
 const RETRY_AFTER: Duration = Duration::from_mins(5);
 
-/// Marks the saga, and reports it if the reason is new.
+/// Flags the saga, and reports it if the reason is new.
 pub(super) async fn quarantine(pool: &PgPool, registry: &Registry, saga_id: Uuid, why: &Error) {
     let (reason, retry_after) = match why {
         // It stays due: a program that has its steps finds it immediately, and no other reads it.
@@ -33,11 +33,11 @@ pub(super) async fn quarantine(pool: &PgPool, registry: &Registry, saga_id: Uuid
         Error::Local { .. } => redact(&chain(why)),
         _ => chain(why),
     };
-    let marked = async {
+    let flagged = async {
         let mut tx = pool.begin().await?;
-        let mark = async {
-            let mark = store::mark_quarantined(&mut tx, saga_id, reason, &detail, retry_after);
-            let Some(stuck) = mark.await? else {
+        let flag = async {
+            let flag = store::flag_quarantined(&mut tx, saga_id, reason, &detail, retry_after);
+            let Some(stuck) = flag.await? else {
                 return Ok(None);
             };
             // Any version of its kind can report it.
@@ -50,10 +50,10 @@ pub(super) async fn quarantine(pool: &PgPool, registry: &Registry, saga_id: Uuid
             let report = kind.report(&mut tx, &Report::Stuck(stuck)).await.map(Some);
             report.map_err(|source| Error::Local { saga_id, source })
         };
-        let marked = mark.await;
-        commit("saga.set_aside", tx, marked).await
+        let flagged = flag.await;
+        commit("saga.set_aside", tx, flagged).await
     };
-    match marked.await {
+    match flagged.await {
         Ok(Some(on_commit)) => {
             tracing::error!(
                 tercet.saga.id = %saga_id,

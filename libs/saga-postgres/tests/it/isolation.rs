@@ -7,7 +7,7 @@ use crate::{
     trip::{BUG, outcome},
 };
 
-/// Each defect of a row, and the reason that it is marked with.
+/// Each defect of a row, and the reason that it is flagged with.
 const BROKEN: [(&str, &str); 3] = [
     (
         "UPDATE sagas SET definition_version = 9 WHERE id = $1",

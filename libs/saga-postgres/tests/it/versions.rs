@@ -97,7 +97,7 @@ async fn changed_steps_under_the_same_version_are_refused() {
     assert!(refused.to_string().contains("raise the version"));
 }
 
-/// The new program does not have the steps of the old one. The saga is marked once, and continues as soon as
+/// The new program does not have the steps of the old one. The saga is flagged once, and continues as soon as
 /// a program has its steps.
 #[tokio::test]
 async fn saga_with_unknown_steps_is_quarantined_until_a_program_has_them() {

@@ -64,13 +64,13 @@ fn latest_notice_decides_whether_the_saga_is_stuck() {
 
 #[test]
 fn flag_of_an_engine_without_long_waits_is_removed() {
-    let marked = Instance {
+    let flagged = Instance {
         stuck_reason: Some(TIME_IS_UP.to_owned()),
         ..waiting().instance().clone()
     };
     let definition = tercet_saga::Definition::<Trip>::build(Timing::default()).unwrap();
-    let due = marked.next_action_at.unwrap();
-    let after = advance(&definition, &marked, Input::Timer, due, Jitter::NONE).unwrap();
+    let due = flagged.next_action_at.unwrap();
+    let after = advance(&definition, &flagged, Input::Timer, due, Jitter::NONE).unwrap();
     assert_eq!(after.instance.stuck_reason, None);
 }
 

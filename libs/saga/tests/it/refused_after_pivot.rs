@@ -36,7 +36,7 @@ fn refused(saga: &Instance<Data>) -> Instance<Data> {
     after(&plain(), saga, outcome)
 }
 
-fn marked(mut saga: Instance<Data>, reason: &str) -> Instance<Data> {
+fn flagged(mut saga: Instance<Data>, reason: &str) -> Instance<Data> {
     saga.stuck_reason = Some(reason.to_owned());
     saga
 }
@@ -62,7 +62,7 @@ fn retry_replaces_a_command_only_after_its_refusal() {
         saga.command_id
     );
     let still_open = ["TIME_IS_UP", NO_ACK, "COMMAND_REJECTED", "RESTORED"];
-    let still_open = still_open.map(|reason| marked(first.clone(), reason));
+    let still_open = still_open.map(|reason| flagged(first.clone(), reason));
     let undo = refused(at_refund_card().instance());
     for saga in still_open.into_iter().chain([first, undo]) {
         assert_eq!(
@@ -83,7 +83,7 @@ fn only_a_stuck_step_after_the_pivot_is_skipped() {
     assert_eq!(skipped(&refused(&at_send_ticket())).effects, effects);
 
     let earlier = [at_charge_card(), at_buy_ticket()];
-    let earlier = earlier.map(|saga| marked(saga.instance().clone(), NO_ACK));
+    let earlier = earlier.map(|saga| flagged(saga.instance().clone(), NO_ACK));
     for saga in earlier.into_iter().chain([at_send_ticket()]) {
         let transition = skipped(&saga);
         assert_eq!(
@@ -104,7 +104,7 @@ fn skipped_undo_is_recorded_and_the_earlier_ones_run() {
     assert!(matches!(&first.effects[1], Effect::Send(it) if it.command == Command::CancelHotel));
     assert_eq!(skipped(&first.instance).judgement, Judgement::TooEarly);
 
-    let second = skipped(&marked(first.instance, NO_ACK));
+    let second = skipped(&flagged(first.instance, NO_ACK));
     let effects = [
         Effect::RunLocal(Local::GiveUpTrip),
         Effect::Finish(Status::Compensated),

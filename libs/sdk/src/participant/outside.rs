@@ -49,7 +49,7 @@ impl Outside {
     /// repeated key with its first result, and the handler refuses only for such a result.
     ///
     /// Without this, a refusal after an attempt with an unknown result proves nothing. A step before the pivot is then
-    /// undone. The pivot and later steps have no undo, so their saga is marked as stuck, and the attempts continue.
+    /// undone. The pivot and later steps have no undo, so their saga is flagged as stuck, and the attempts continue.
     pub fn refusals_cover_earlier_attempts(mut self) -> Self {
         self.refusals_cover_earlier_attempts = true;
         self

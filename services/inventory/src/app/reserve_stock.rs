@@ -112,7 +112,7 @@ impl Handler for Reserve {
 }
 
 /// One conditional update reserves the baskets if there is enough stock for all. If not, the earlier baskets get the
-/// last units, and the statement runs again with the others marked as refused.
+/// last units, and the statement runs again with the others flagged as refused.
 async fn reserve_baskets(
     conn: &mut PgConnection,
     mut wanted: Vec<Wanted<'_>>,

@@ -80,7 +80,7 @@ async fn committed_reservation_cannot_be_released() {
     accepted(saga.commit(&fixture.app).await);
     let wrong = saga.release(&fixture.app).await;
     assert!(matches!(wrong, Err(Error::WrongState(_))), "{wrong:?}");
-    // The failed undo has not marked the command as undone.
+    // The failed undo has not flagged the command as undone.
     decided(saga.reserve(&fixture.app, &[("TEA", 2)]).await);
     assert_eq!(fixture.stock("TEA").await, (8, 0));
     fixture.check_invariants().await;

@@ -151,7 +151,7 @@ pub async fn mark_complete(connection: &mut PgConnection, ids: &[Uuid]) -> sqlx:
     Ok(())
 }
 
-/// The next archived orders after `after` that are not marked complete.
+/// The next archived orders after `after` that are not flagged complete.
 pub async fn incomplete(
     connection: &mut PgConnection,
     after: Uuid,

@@ -127,7 +127,7 @@ impl App {
             .start::<cancel::CancelOrder>(conn, saga, order.into());
         let started = start.await?;
         if asker.is_operator() {
-            orders::mark_operator_cancel(conn, order.id).await?;
+            orders::flag_operator_cancel(conn, order.id).await?;
         }
         Ok(started)
     }

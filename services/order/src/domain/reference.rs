@@ -32,9 +32,9 @@ fn with_prefix(prefix: &str, sent: &str) -> String {
     if sent.is_empty() {
         return String::new();
     }
-    let marked = prefix.chars().chain(sent.chars());
-    let marked: String = marked.take(CHARS_MAX).collect();
-    marked.trim_end().to_owned()
+    let prefixed = prefix.chars().chain(sent.chars());
+    let prefixed: String = prefixed.take(CHARS_MAX).collect();
+    prefixed.trim_end().to_owned()
 }
 
 #[cfg(test)]
@@ -48,9 +48,9 @@ mod tests {
         assert_eq!(customers_reference(""), "");
         assert_eq!(customers_reference("A-1001"), "customer:A-1001");
         for longest in ["𝄞".repeat(64), "x".repeat(54) + " 123456789"] {
-            let marked = customers_reference(&longest);
-            assert!(marked.starts_with(CUSTOMER_PREFIX), "{marked}");
-            assert_eq!(check_reference(&marked), Ok(()), "{marked}");
+            let prefixed = customers_reference(&longest);
+            assert!(prefixed.starts_with(CUSTOMER_PREFIX), "{prefixed}");
+            assert_eq!(check_reference(&prefixed), Ok(()), "{prefixed}");
         }
     }
 }

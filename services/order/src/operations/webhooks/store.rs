@@ -53,7 +53,7 @@ pub(super) struct Resend {
     pub(super) order_id: Option<Uuid>,
 }
 
-/// Adds the endpoints that are new, and marks all others as removed.
+/// Adds the endpoints that are new, and flags all others as removed.
 ///
 /// A new name that comes while another one goes may be a rename. It takes over the start time of the old name, because
 /// otherwise neither would get the events that the consumer has not read yet.

@@ -130,13 +130,13 @@ pub(crate) async fn begin_cancel(
 }
 
 /// Records that an operator has started the order's latest cancel saga.
-pub(crate) async fn mark_operator_cancel(
+pub(crate) async fn flag_operator_cancel(
     conn: &mut PgConnection,
     id: OrderId,
 ) -> Result<(), Error> {
-    let mark =
+    let flag =
         sqlx::query("UPDATE orders SET operator_cancel_saga_id = cancel_saga_id WHERE id = $1");
-    mark.bind(id.uuid()).execute(conn).await?;
+    flag.bind(id.uuid()).execute(conn).await?;
     Ok(())
 }
 
@@ -145,11 +145,11 @@ pub(crate) async fn cancel_reason(
     conn: &mut PgConnection,
     id: OrderId,
 ) -> Result<CancelReason, Error> {
-    let marked = sqlx::query(
+    let flagged = sqlx::query(
         "SELECT FROM orders WHERE id = $1 AND operator_cancel_saga_id = cancel_saga_id",
     );
-    let marked = marked.bind(id.uuid()).fetch_optional(conn).await?;
-    Ok(marked.map_or_else(CancelReason::by_customer, |_| CancelReason::by_operator()))
+    let flagged = flagged.bind(id.uuid()).fetch_optional(conn).await?;
+    Ok(flagged.map_or_else(CancelReason::by_customer, |_| CancelReason::by_operator()))
 }
 
 /// CANCELLING becomes CONFIRMED again. The version is raised with the event that has the reason.
