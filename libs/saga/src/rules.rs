@@ -12,8 +12,8 @@ use crate::{
 
 /// Participants reject a longer step.
 pub(crate) const NAME_LEN_MAX: usize = 63;
-/// It leaves room for a retry's number of four digits.
-const RETRIED_NAME_LEN_MAX: usize = NAME_LEN_MAX - RETRY_INFIX.len() - 4;
+/// It leaves room for a retry's number of five digits.
+const RETRIED_NAME_LEN_MAX: usize = NAME_LEN_MAX - RETRY_INFIX.len() - 5;
 
 /// Names are kebab-case and unique, there is a step, and versions count from 1.
 pub(crate) fn names<S: Saga>(
