@@ -12,9 +12,9 @@ use serde_json::Value;
 use sqlx::{PgConnection, PgPool, Row as _, postgres::PgRow};
 use tercet_participant::Direction;
 use tercet_saga::{
-    COMMAND_REJECTED, Class, Definition, DefinitionId, STEP_LEFT_OUT, Saga, Step, lost_fields,
+    COMMAND_REJECTED, Class, Definition, DefinitionId, STEP_LEFT_OUT, Saga, lost_fields,
 };
-use tercet_saga_postgres::{Engine, admin::SagaView};
+use tercet_saga_postgres::{Engine, Error::StepsChanged, admin::SagaView};
 use uuid::Uuid;
 
 use crate::{command::Command, error::Result, participant::Named};
@@ -68,7 +68,6 @@ type Panicked = HashSet<(&'static str, u32, &'static str)>;
 pub(crate) trait Kind: Send + Sync {
     fn id(&self) -> DefinitionId;
     fn has_step(&self, name: &str) -> bool;
-    fn may_wait(&self) -> bool;
     fn gaps(&self, saga: &PgRow, program: &Program, panicked: &mut Panicked)
     -> Result<Vec<String>>;
 }
@@ -144,6 +143,19 @@ impl Program {
         ))
     }
 
+    /// The start refuses changed steps under a known version, also if none of its sagas is live.
+    pub(crate) async fn check_versions(&self, conn: &mut PgConnection) -> Result {
+        let stored = sqlx::query_as("SELECT kind, version, hash FROM saga_definitions");
+        let stored: Vec<(String, i32, String)> = stored.fetch_all(conn).await?;
+        for (kind, version, hash) in stored {
+            if let Some((_, id)) = self.kind(&kind, version).filter(|(_, id)| id.hash != hash) {
+                let version = id.version;
+                return Err(StepsChanged { kind, version }.into());
+            }
+        }
+        Ok(())
+    }
+
     /// After a start. This program may be the fix for rejected commands, so it sends them without their backoff.
     pub(crate) async fn warn_and_resend(&self, pool: &PgPool, engine: &Engine) -> Result {
         let (deployment, rejected) = self.check(&mut *pool.acquire().await?).await?;
@@ -213,10 +225,6 @@ impl<S: Saga<Command = Command>> Kind for Definition<S> {
         self.steps()
             .iter()
             .any(|it| it.name() == name && !it.is_local() && !it.is_delay())
-    }
-
-    fn may_wait(&self) -> bool {
-        self.steps().iter().any(Step::has_wait_limit)
     }
 
     fn gaps(

@@ -133,9 +133,7 @@ async fn start(mut service: Service) -> Result<Running> {
     if has_sagas {
         engine.register().await?;
         service.run_sagas(&mut startup, &host, &engine, &routes)?;
-        let may_wait = service.kinds.iter().any(|it| it.may_wait());
-        let waits = Waits::new(&host, &engine, &kinds, orchestrator.abandoned);
-        waits.spawn(&mut startup, &routes, may_wait);
+        Waits::new(&host, &engine, &kinds, orchestrator.abandoned).spawn(&mut startup, &routes);
         let admin = SagaAdminServiceServer::new(SagaAdmin::new(pool.clone(), engine.clone()));
         grpc = grpc.service(admin.max_decoding_message_size(MESSAGE_BYTES_MAX));
     }
@@ -171,12 +169,17 @@ impl Service {
     /// and undos. The handlers of [other services](Self::participant) are not checked.
     ///
     /// # Errors
-    /// A saga's steps are invalid, the database is unavailable, or this service has never run on it.
+    /// A saga's steps are invalid or need a new version, the database is unavailable, or this service has never run on it.
     pub async fn check_deployment(&self) -> Result<Deployment> {
         self.check()?;
         self.invalid.clone().map_or(Ok(()), Err)?;
         let mut conn = Box::pin(database::read_only(&self.config)).await?;
-        Ok(self.program().check(&mut conn).await?.0)
+        let program = self.program();
+        let (deployment, _) = program.check(&mut conn).await?;
+        if deployment.gaps.is_empty() {
+            program.check_versions(&mut conn).await?;
+        }
+        Ok(deployment)
     }
 
     /// This service and its local participants, with their names.

@@ -78,20 +78,19 @@ impl Waits {
         }
     }
 
-    /// Only a program with a step that `may_wait` asks.
-    pub(crate) fn spawn(self, startup: &mut Startup, routes: &Routes, may_wait: bool) {
+    /// Also for a program without a step that may wait: its sagas may sleep since a release that had one.
+    pub(crate) fn spawn(self, startup: &mut Startup, routes: &Routes) {
         let (remote, stop) = (routes.remote.clone(), startup.shutdown.intake());
         startup.tasks.intake("waits", async move {
-            let reporting = remote
-                .iter()
-                .map(|(name, it)| self.keep_reporting(name, it));
+            let each = remote.iter().map(|(name, peer)| {
+                join(
+                    self.keep_reporting(name, peer),
+                    self.keep_asking(name, Some(peer)),
+                )
+            });
             // A local participant's step may have been decided by another service, before or after a split.
-            let peers = remote.iter().map(|(name, it)| (*name, Some(it)));
-            let peers = peers.chain([("local", None)]).filter(|_| may_wait);
-            let asking = peers.map(|(name, it)| self.keep_asking(name, it));
-            let all = join(join_all(reporting), join_all(asking));
+            let all = join(join_all(each), self.keep_asking("local", None));
             stop.run_until_cancelled(all).await;
-            stop.cancelled().await;
         });
     }
 

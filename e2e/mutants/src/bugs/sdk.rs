@@ -180,11 +180,4 @@ pub(super) const BUGS: &[Bug] = &[
         after: "",
         test: It("lender::decisions::step_whose_retry_would_take_no_decision_is_refused"),
     },
-    Bug {
-        name: "a program whose steps wait does not ask",
-        file: "libs/sdk/src/deployment.rs",
-        before: "any(Step::has_wait_limit)",
-        after: "all(Step::has_wait_limit)",
-        test: It("lender::split::sleeping_sagas_get_their_decisions_without_a_broker"),
-    },
 ];

@@ -103,3 +103,26 @@ async fn check_finds_a_lost_field_of_the_data_at_the_start() {
     let found = lender.release::<Loan>(bank).check_deployment().await;
     assert!(found.unwrap().gaps[0].text.contains("field token"));
 }
+
+#[tokio::test]
+async fn changed_steps_are_named_although_no_saga_is_live() {
+    struct Hasty;
+
+    impl Saga for Hasty {
+        const NAME: &str = Payout::NAME;
+        type Data = ();
+        type Command = Command;
+        type Local = Local;
+        type Reply = Reply;
+
+        fn steps() -> Vec<Step<Self>> {
+            vec![SETTLE.with(|()| ()).pivot()]
+        }
+    }
+
+    let lender = Lender::new().await;
+    stop([lender.release::<Payout>(bank).start().await.unwrap()]).await;
+    let why = lender.release::<Hasty>(bank).check_deployment().await;
+    let why = why.unwrap_err().to_string();
+    assert!(why.contains("payout version 1 has other steps"), "{why}");
+}

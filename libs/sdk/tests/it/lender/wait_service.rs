@@ -18,6 +18,21 @@ use crate::library::TIMEOUT;
 
 const LONG_PAUSE: Duration = Duration::from_mins(1);
 
+struct Transfer<const WAITS: bool>;
+
+impl<const WAITS: bool> Saga for Transfer<WAITS> {
+    const NAME: &str = "transfer";
+    type Data = ();
+    type Command = Command;
+    type Local = Local;
+    type Reply = Reply;
+
+    fn steps() -> Vec<Step<Self>> {
+        let step = SETTLE.with(|()| ()).pivot();
+        vec![if WAITS { step.may_wait(WEEK) } else { step }]
+    }
+}
+
 /// After the next of the rare rounds.
 async fn reaches_sign(loans: &Running, id: Uuid) {
     eventually("the decision is found", LONG_PAUSE * 3, async || {
@@ -50,6 +65,24 @@ async fn invalid_ids_are_refused() {
         assert_eq!(reported.err().map(|it| it.code()), code);
     }
     stop([remote]).await;
+}
+
+#[tokio::test]
+async fn sleeping_saga_gets_its_decision_from_a_release_whose_step_no_longer_waits() {
+    let (lender, id) = (Lender::new().await, Uuid::now_v7());
+    let remote = bank(Config::new("bank", lender.0.url(), ""));
+    let remote = remote.start().await.unwrap();
+    let config = Config::new("loans", lender.0.url(), "");
+    let release = || Service::new(config.clone()).participant("bank", remote.url());
+    let loans = release().saga::<Transfer<true>>().start().await.unwrap();
+    loans.start::<Transfer<true>>(id, ()).await.unwrap();
+    asleep_at(&loans, id, "settle").await;
+    stop([loans]).await;
+
+    let loans = release().saga::<Transfer<false>>().start().await.unwrap();
+    assert_eq!(done(&remote, id, SETTLE, 1).await, Decided::Applied);
+    until_status(&loans, id, "COMPLETED").await;
+    stop([loans, remote]).await;
 }
 
 #[tokio::test]
