@@ -19,7 +19,8 @@ pub async fn order_id(remote: &Remote, text: &str) -> Result<String, Failure> {
         // The command's own call says what is wrong with that id.
         Ok(None) if Uuid::try_parse(text).is_ok() => Ok(text.to_owned()),
         Ok(None) => {
-            let what = format!("no order has the id, the reference or the short name {text:?}");
+            let what =
+                format!("no order has the id or the reference {text:?}, nor that short name");
             Err(Failure::usage(what).advise("tercet order list"))
         }
         Err(failure) => Err(failure),

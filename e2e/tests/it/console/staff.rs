@@ -130,10 +130,8 @@ fn commands_take_a_reference_and_name_several_candidates() {
             assert!(exit == 2 && output.contains(grace), "{line}: {output}");
         }
         let (exit, output) = tercet("order get A-1003").await;
-        assert!(
-            exit == 2 && output.contains("no order has the id, the reference or the short name"),
-            "{output}"
-        );
+        let unknown = r#"no order has the id or the reference "A-1003", nor that short name"#;
+        assert!(exit == 2 && output.contains(unknown), "{output}");
 
         // A reference that is another order's id does not take that order's place.
         let mut impostor = request("pm_card_visa", LINES);
