@@ -243,3 +243,15 @@ impl WaitService for Server {
         })))
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn denied_call_may_mean_an_older_participant_and_an_outage_does_not() {
+        let lacks = |code| lacks_rpc(&Status::new(code, "").into());
+        assert!(lacks(Code::Unimplemented) && lacks(Code::PermissionDenied));
+        assert!(!lacks(Code::Unavailable) && !lacks(Code::Unauthenticated));
+    }
+}

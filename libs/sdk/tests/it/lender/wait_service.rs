@@ -86,7 +86,7 @@ async fn sleeping_saga_gets_its_decision_from_a_release_whose_step_no_longer_wai
 }
 
 #[tokio::test]
-#[ignore = "takes a minute: make test-all"]
+#[ignore = "slow: make test-all"]
 async fn running_program_finds_what_another_service_on_its_database_has_decided() {
     let lender = Lender::new().await;
     let loans = lender.whole().await;
@@ -99,7 +99,7 @@ async fn running_program_finds_what_another_service_on_its_database_has_decided(
 }
 
 #[tokio::test]
-#[ignore = "takes a minute: make test-all"]
+#[ignore = "slow: make test-all"]
 async fn participant_without_the_service_is_logged_and_called_rarely_until_it_has_it() {
     let Some(log) = env::var_os("LENDER_LOG") else {
         let log = format!("{}/{}", env!("CARGO_TARGET_TMPDIR"), Uuid::now_v7());
