@@ -39,8 +39,8 @@ pub use input::{
     OUTCOME_PENDING, RESTORED, SendFailure, TIME_IS_UP,
 };
 pub use instance::{Direction, Failure, Instance, Status, Wait, command_id};
-pub use operator::RETRY_INFIX;
 pub use retry::{Jitter, Timing};
 pub use rule_set::Rules;
+pub use rules::RETRY_INFIX;
 pub use step::{Class, Notice, Reply, Saga, Step, Verdict};
 pub use transition::{Saved, advance, skip, start};

@@ -8,13 +8,9 @@ use crate::{
     error::Unrunnable,
     input::{COMMAND_REJECTED, Closing, EndState, Judgement, NO_ACK, RESTORED, TIME_IS_UP},
     instance::{Direction, Instance, Status, command_id},
-    rules::NAME_LEN_MAX,
+    rules::{NAME_LEN_MAX, RETRY_INFIX},
     step::{Action, Class, Saga, Step, Undo},
 };
-
-/// In the id of a command that replaces a refused one, between the step and a number. No step's name has two hyphens
-/// in a row, so the id is never that of another step.
-pub const RETRY_INFIX: &str = "--retry-";
 
 /// What an operator may do, and what follows from it.
 impl<S: Saga> Definition<S> {
