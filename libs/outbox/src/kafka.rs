@@ -1,33 +1,31 @@
 //! The publisher for Kafka.
 
+mod log;
 mod producer;
 mod slow_link;
 
 use std::{
-    sync::{
-        Arc, Mutex, PoisonError,
-        atomic::{AtomicBool, Ordering},
-    },
+    sync::{Arc, Mutex, PoisonError, atomic::Ordering},
     time::Duration,
 };
 
 use rdkafka::{
-    ClientConfig, ClientContext,
-    client::OAuthToken,
+    ClientConfig,
     config::RDKafkaLogLevel,
     error::{KafkaError, RDKafkaErrorCode},
-    message::{Header, Message as _, OwnedHeaders},
-    producer::{BaseProducer, BaseRecord, DeliveryResult, Producer as _, ProducerContext},
+    message::{Header, OwnedHeaders},
+    producer::{BaseProducer, BaseRecord, Producer as _},
     util::get_rdkafka_version,
 };
-use tercet_connect::kafka::{KafkaSettings, LogLimit, Tokens, Version, is_name_character};
+use tercet_connect::kafka::{KafkaSettings, Version, is_name_character};
 use tokio::{
     sync::{Semaphore, oneshot},
     time::Instant,
 };
 
 use self::{
-    producer::{Producer, SMALL_BATCH},
+    log::Log,
+    producer::{METADATA_TIMEOUT, Producer, SMALL_BATCH},
     slow_link::SlowLink,
 };
 use crate::{Error, PublishError, Publisher, Record};
@@ -35,7 +33,6 @@ use crate::{Error, PublishError, Publisher, Record};
 /// Before 1.9, librdkafka could drop an acknowledged record as a duplicate.
 const LIBRARY_MIN: i32 = 0x0109_0000;
 const TOPIC_LENGTH_MAX: usize = 249;
-const METADATA_TIMEOUT: Duration = Duration::from_secs(2);
 /// After the delivery timeout. librdkafka's threads sleep by the wall clock, so one that is set back can stop them.
 const REPORT_OVERDUE: Duration = Duration::from_secs(30);
 
@@ -369,62 +366,6 @@ fn classify(producer: &BaseProducer<Log>, topic: &str, error: &KafkaError) -> Pu
             | RDKafkaErrorCode::PolicyViolation,
         ) => PublishError::Refused(format!("{topic}: {error}")),
         _ => PublishError::Unavailable(format!("{topic}: {error}")),
-    }
-}
-
-/// Passes librdkafka's log to `tracing` and its reports to their records, and answers its requests for a token.
-#[derive(Debug, Clone, Default)]
-struct Log {
-    /// Whether a broker was connected, and not all have been reported as down since.
-    connected: Arc<AtomicBool>,
-    /// For connection failures, which librdkafka logs many times a second.
-    failures: LogLimit,
-    tokens: Tokens,
-}
-
-impl ProducerContext for Log {
-    /// Takes the record's offset.
-    type DeliveryOpaque = Box<oneshot::Sender<Result<i64, KafkaError>>>;
-
-    fn delivery(&self, report: &DeliveryResult<'_>, sender: Self::DeliveryOpaque) {
-        let _ = sender.send(match report {
-            Ok(message) => Ok(message.offset()),
-            Err((error, _)) => Err(error.clone()),
-        });
-    }
-}
-
-impl ClientContext for Log {
-    const ENABLE_REFRESH_OAUTH_TOKEN: bool = true;
-
-    fn generate_oauth_token(
-        &self,
-        config: Option<&str>,
-    ) -> Result<OAuthToken, Box<dyn std::error::Error>> {
-        self.tokens.generate_oauth_token(config)
-    }
-
-    fn log(&self, level: RDKafkaLogLevel, facility: &str, message: &str) {
-        if self.failures.should_warn(level, facility) {
-            tracing::warn!(facility, "kafka producer: {message}");
-        } else {
-            tracing::debug!(facility, "kafka producer: {message}");
-        }
-    }
-
-    fn error(&self, error: KafkaError, reason: &str) {
-        // Reported at each attempt to connect, many times a second. `log` has the reason.
-        match error.rdkafka_error_code() {
-            Some(RDKafkaErrorCode::AllBrokersDown) => {
-                self.connected.store(false, Ordering::Relaxed);
-            }
-            Some(
-                RDKafkaErrorCode::BrokerTransportFailure
-                | RDKafkaErrorCode::Authentication
-                | RDKafkaErrorCode::SSL,
-            ) => {}
-            _ => tracing::warn!(%error, "kafka producer: {reason}"),
-        }
     }
 }
 

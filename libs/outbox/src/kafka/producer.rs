@@ -22,11 +22,12 @@ use rdkafka::{
 use tercet_connect::kafka::KafkaSettings;
 use tokio::time::Instant;
 
-use super::{Log, METADATA_TIMEOUT, slow_link::LEVELS};
+use super::{log::Log, slow_link::LEVELS};
 use crate::PublishError;
 
 /// The default of Kafka's Java client.
 pub(super) const SMALL_BATCH: usize = 16_384;
+pub(super) const METADATA_TIMEOUT: Duration = Duration::from_secs(2);
 /// With more records in flight, the producer is busy.
 const BUSY_ABOVE: usize = 64;
 /// It stays busy between one batch's reports and the next batch.
