@@ -165,6 +165,13 @@ pub(super) const BUGS: &[Bug] = &[
         test: Unit("worklist::tests::everything_is_published_without_a_regular_full_scan"),
     },
     Bug {
+        name: "the flags fall behind a refilled queue",
+        file: "libs/outbox/src/worklist/results.rs",
+        before: "queued.max(*flagged)",
+        after: "queued.min(*flagged)",
+        test: Unit("worklist::tests::flags_stay_ahead_of_a_refilled_queue"),
+    },
+    Bug {
         name: "rows that were skipped during marking are not read again",
         file: "libs/outbox/src/worklist/results.rs",
         before: "self.read_again(from, has_retries);",
