@@ -160,12 +160,12 @@ fn make_takes_options_with_common_names_only_from_its_command_line() {
 
 #[test]
 fn switch_of_make_can_be_set_to_off() {
-    for (value, is_on) in [("1", true), ("0", false), ("no", false), ("false", false)] {
+    for value in ["1", "0", "no", "false", "off"] {
         let mut make = Command::new("make");
         make.current_dir(root()).env_remove("MAKEFLAGS");
         make.args(["--dry-run", "demo", &format!("KEEP={value}")]);
         let commands = String::from_utf8(make.output().unwrap().stdout).unwrap();
-        assert_eq!(commands.contains("--keep"), is_on, "{value}");
+        assert_eq!(commands.contains("--keep"), value == "1", "{value}");
     }
 }
 
