@@ -182,6 +182,12 @@ fn slower_base_is_seen_in_every_round_and_both_sides_are_counted() {
             [0, 1].map(|end| row["spread"][end].as_f64().unwrap())
         };
         assert!(spread("p50")[1] < 1.0, "{report:#}");
+        // With so few orders, equal builds can have such a ratio too.
+        for round in [0, 1] {
+            let base = &report["latency_rounds"]["base"][round]["alone"];
+            let p50 = base["place_to_confirmed_ms"]["p50"].as_f64();
+            assert!(p50 >= Some(2_000.0), "{base:#}");
+        }
         for count in ["statements", "commits", "WAL bytes", "Kafka requests"] {
             assert!(spread(count)[0] > 0.0, "{report:#}");
         }
