@@ -4,6 +4,7 @@ use clap::Args;
 use serde::Serialize;
 use serde_json::{Value, json};
 use tercet_client::{
+    call,
     failure::Failure,
     remote::Remote,
     screen::{Record, Screen, Tone},
@@ -19,19 +20,12 @@ pub(super) async fn show(
     screen: &Screen,
     order_id: String,
 ) -> Result<(), Failure> {
-    let get = async |request| {
-        remote
-            .order_history_service()
-            .get_order_history(request)
-            .await
-    };
-    let history = remote
-        .call(
-            "GetOrderHistory",
-            message!(pb::GetOrderHistoryRequest { order_id }),
-            get,
-        )
-        .await?;
+    let history = call!(
+        remote,
+        order_history_service.get_order_history,
+        message!(pb::GetOrderHistoryRequest { order_id })
+    )
+    .await?;
     let cut = history_cut(history.events.len());
     screen.list(
         &history
@@ -68,19 +62,12 @@ impl Rebuild {
             return Err(Failure::usage(what).advise("add --yes to do it"));
         }
         let OperatorAction { reason, actor } = self.action;
-        let rebuild = async |request| {
-            remote
-                .order_history_service()
-                .rebuild_order_history(request)
-                .await
-        };
-        remote
-            .call(
-                "RebuildOrderHistory",
-                message!(pb::RebuildOrderHistoryRequest { actor, reason }),
-                rebuild,
-            )
-            .await?;
+        call!(
+            remote,
+            order_history_service.rebuild_order_history,
+            message!(pb::RebuildOrderHistoryRequest { actor, reason })
+        )
+        .await?;
         screen.one(&json!({ "rebuilding": true }), |_, _| {
             "history deleted; order-service reads the topics again".to_owned()
         });

@@ -6,6 +6,7 @@ use clap::{Args, Subcommand};
 use sqlx::PgConnection;
 use tercet_admin::dead_letters::{view, whole_view};
 use tercet_client::{
+    call,
     failure::{Exit, Failure},
     remote::{PAGE_SIZE_MAX, Remote},
     screen::Screen,
@@ -118,8 +119,7 @@ impl List {
                 page_token,
                 include_redriven: self.all,
             };
-            let list = async |request| remote.inbox().list_dead_letters(request).await;
-            let page = remote.call("ListDeadLetters", message, list).await?;
+            let page = call!(remote, inbox.list_dead_letters, message).await?;
             Ok((page.dead_letters, page.next_page_token))
         })
         .await
@@ -160,8 +160,7 @@ async fn show(
     } else {
         let remote = Remote::order(global)?;
         let message = pb::GetDeadLetterRequest { dead_letter_id: id };
-        let get = async |request| remote.inbox().get_dead_letter(request).await;
-        let whole = remote.call("GetDeadLetter", message, get).await;
+        let whole = call!(remote, inbox.get_dead_letter, message).await;
         whole.map_err(|failure| suggest_database(failure).advise("tercet inbox list --all"))?
     };
     let letter = WholeDeadLetterView::try_from(whole);
@@ -186,8 +185,7 @@ async fn redrive(
         actor: action.actor,
         reason: action.reason,
     };
-    let redrive = async |request| remote.inbox().redrive_dead_letter(request).await;
-    let redriven = remote.call("RedriveDeadLetter", message, redrive).await;
+    let redriven = call!(remote, inbox.redrive_dead_letter, message).await;
     Ok(redriven.map_err(suggest_database)?.dead_letter)
 }
 

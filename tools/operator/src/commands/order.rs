@@ -6,6 +6,7 @@ use clap::{Args, Subcommand};
 use tercet_client::{
     admin::{AcceptRestored, OrderFilter},
     after_sale::parse_units,
+    call,
     failure::{Exit, Failure},
     references,
     remote::{Remote, with_operator},
@@ -174,8 +175,7 @@ impl Place {
             reference: self.reference.unwrap_or_default()
         });
         if self.dry_run {
-            let place = async |request| remote.order_service().place_order(request).await;
-            let answer = remote.call("PlaceOrder", message, place).await?;
+            let answer = call!(remote, order_service.place_order, message).await?;
             let order = WholeOrderView::of(answer.order)?;
             screen.one(&order, |order, _| {
                 let total = money(order.total_minor, &order.currency);

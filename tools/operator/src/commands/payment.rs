@@ -150,8 +150,7 @@ impl Refund {
             actor: self.action.actor,
             reason: self.action.reason,
         });
-        let refund = async |request| remote.payment_service().refund_part(request).await;
-        let answer = remote.call("RefundPart", message, refund).await;
+        let answer = call!(remote, payment_service.refund_part, message).await;
         let answer = answer.map_err(|failure| failure.advise_retry(&format!("--id {id}")))?;
         screen.list(&[RefundView::from(answer.refund.unwrap_or_default())]);
         screen.suggest(&format!("tercet payment get {}", self.payment_id));
@@ -163,8 +162,9 @@ async fn get(remote: &Remote, payment_id: Uuid) -> Result<PaymentDetails, Failur
     let message = message!(pb::GetPaymentRequest {
         payment_id: payment_id.to_string(),
     });
-    let get = async |request| remote.payment_service().get_payment(request).await;
-    Ok(remote.call("GetPayment", message, get).await?.into())
+    Ok(call!(remote, payment_service.get_payment, message)
+        .await?
+        .into())
 }
 
 /// In the payment's currency.
@@ -268,8 +268,7 @@ async fn failed_refunds(remote: &Remote, screen: &Screen, limit: Limit) -> Resul
             page_size,
             page_token,
         });
-        let list = async |request| remote.payment_service().list_failed_refunds(request).await;
-        let page = remote.call("ListFailedRefunds", message, list).await?;
+        let page = call!(remote, payment_service.list_failed_refunds, message).await?;
         Ok((page.payments, page.next_page_token))
     })
     .await?;
@@ -291,8 +290,7 @@ async fn repaid(
         actor,
         reason,
     });
-    let record = async |request| remote.payment_service().record_repayment(request).await;
-    let answer = remote.call("RecordRepayment", message, record).await?;
+    let answer = call!(remote, payment_service.record_repayment, message).await?;
     Ok(answer.payment.unwrap_or_default().into())
 }
 
@@ -307,7 +305,6 @@ pub(super) async fn reopen(
         actor,
         reason,
     });
-    let call = async |request| remote.payment_service().doubt_payment(request).await;
-    let answer = remote.call("DoubtPayment", message, call).await?;
+    let answer = call!(remote, payment_service.doubt_payment, message).await?;
     Ok(answer.payment.unwrap_or_default().into())
 }

@@ -176,8 +176,7 @@ async fn list(remote: &Remote, screen: &Screen, limit: Limit) -> Result<(), Fail
             page_size,
             page_token,
         };
-        let list = async |request| remote.stock().list_stock(request).await;
-        let page = remote.call("ListStock", message, list).await?;
+        let page = call!(remote, stock.list_stock, message).await?;
         Ok((page.stock, page.next_page_token))
     })
     .await?;

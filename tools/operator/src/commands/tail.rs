@@ -5,6 +5,7 @@ use std::time::Duration;
 use clap::Args;
 use serde::Serialize;
 use tercet_client::{
+    call,
     failure::{Exit, Failure},
     references,
     remote::{Remote, required},
@@ -85,8 +86,7 @@ impl Tail {
             cursor_time,
             order_id: self.order.clone().unwrap_or_default(),
         });
-        let list = async |request| remote.order_history_service().list_activity(request).await;
-        remote.call("ListActivity", message, list).await
+        call!(remote, order_history_service.list_activity, message).await
     }
 }
 
