@@ -2,8 +2,11 @@
 //!
 //! Each module has the former names of the module that re-exports it.
 
+use tonic::{Request, Response, Status};
+
 use crate::{
     failure::Failure,
+    remote::Remote,
     screen::{Screen, TextStyle},
     timeline::Who,
 };
@@ -122,4 +125,18 @@ impl Who {
         reason = "it was a variant, and still works as a pattern"
     )]
     pub const Person: Self = Self::Operator;
+}
+
+impl Remote {
+    /// Sends a message to `method`, and explains a failure.
+    pub async fn call<Q, A>(
+        &self,
+        method: &str,
+        message: Q,
+        send: impl AsyncFnOnce(Request<Q>) -> Result<Response<A>, Status>,
+    ) -> Result<A, Failure> {
+        let answer = send(self.request(message)).await;
+        let answer = answer.map_err(|status| self.failure(method, &status))?;
+        Ok(answer.into_inner())
+    }
 }

@@ -43,7 +43,7 @@ use tercet_contracts::{
     },
 };
 use tonic::{
-    Request, Response, Status,
+    Request, Status,
     metadata::{Ascii, MetadataValue},
     transport::{Channel, Endpoint},
 };
@@ -310,18 +310,6 @@ impl Remote {
         let mut request = self.request(message);
         request.metadata_mut().insert(IDEMPOTENCY_KEY, value);
         Ok(request)
-    }
-
-    /// Sends a message to `method`, and explains a failure.
-    pub async fn call<Q, A>(
-        &self,
-        method: &str,
-        message: Q,
-        send: impl AsyncFnOnce(Request<Q>) -> Result<Response<A>, Status>,
-    ) -> Result<A, Failure> {
-        let answer = send(self.request(message)).await;
-        let answer = answer.map_err(|status| self.failure(method, &status))?;
-        Ok(answer.into_inner())
     }
 
     /// Explains a failed call of `method`.
