@@ -37,7 +37,7 @@ pub async fn order_id_or_itself(remote: &Remote, text: &str) -> Result<String, F
     }
 }
 
-/// `text` as it is, unless it is the end of the id of exactly one replacement of the order `of`.
+/// `text` as it is, unless it is a short name. That must fit exactly one replacement of the order `of`.
 pub async fn replacement_id(remote: &Remote, of: &str, text: &str) -> Result<String, Failure> {
     if let Some(end) = id_end(text) {
         let order = WholeOrderView::fetch(remote, of.to_owned()).await?;
@@ -45,6 +45,8 @@ pub async fn replacement_id(remote: &Remote, of: &str, text: &str) -> Result<Str
         if let [id] = ids.filter(|id| id.ends_with(&end)).collect::<Vec<_>>()[..] {
             return Ok(id.clone());
         }
+        let what = format!("no single replacement of this order has the short name {text:?}");
+        return Err(Failure::usage(what).advise(format!("tercet order get {of}")));
     }
     Ok(text.to_owned())
 }

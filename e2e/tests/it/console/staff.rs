@@ -170,6 +170,8 @@ async fn short_name_is_taken_unless_it_is_ambiguous(fixture: &Fixture) {
     let (_, new) = run(fixture, &format!("order replace {end} MUG-STONE=1")).await;
     let new = new["order_id"].as_str().unwrap().get(28..).unwrap();
     let exchange = format!("order return {end} MUG-STONE=1 --amount 0 --replacement {new}");
+    prints(exchange.replace(new, "deadbeef"), 2, "short name").await;
+    prints("saga show deadbeef".into(), 2, "short name").await;
     prints(exchange, 0, &id).await;
 
     let other = place("bob", end).await;

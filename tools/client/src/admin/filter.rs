@@ -43,7 +43,7 @@ pub struct SagaFilter {
 pub struct SagaSearch {
     #[command(flatten)]
     pub filter: SagaFilter,
-    /// Only those about this subject: its id, or an order's reference
+    /// Only those about this subject: its id, or an order's reference or short name
     #[arg(long, value_name = "ID")]
     pub subject: Option<String>,
     /// Only those of this version of their kind

@@ -18,7 +18,7 @@ const REPEATS_MAX: usize = 5;
 
 #[derive(Debug, Args)]
 pub struct Intervention {
-    /// The saga's id, its subject's, or an order's reference
+    /// The saga's id, its subject's, or an order's reference or short name
     #[arg(value_name = "SAGA_ID")]
     saga_id: String,
     /// Why you do it; stored permanently, and never shown to customers
@@ -175,10 +175,16 @@ fn position(saga: &SagaView) -> (&str, &str, i64) {
     (&saga.command_id, &saga.stuck_reason, saga.epoch)
 }
 
-/// By its own id, its subject's, or an order's reference.
+/// By its own id, its subject's, or an order's reference or short name.
 pub(super) async fn fetch(remote: &Remote, id: &str) -> Result<WholeSagaView, Failure> {
     let saga = remote
         .saga(&references::order_id_or_itself(remote, id).await?)
         .await;
-    saga.map_err(|failure| failure.advise("tercet saga list"))
+    saga.map_err(|mut failure| {
+        if failure.has_reason("INVALID_REQUEST") {
+            failure =
+                failure.advise("give an id, or the reference or short name of an existing order");
+        }
+        failure.advise("tercet saga list")
+    })
 }

@@ -28,7 +28,7 @@ pub enum Saga {
     /// Show one saga with its data, steps and timeline
     #[command(alias = "get")]
     Show {
-        /// The saga's id, its subject's, or an order's reference
+        /// The saga's id, its subject's, or an order's reference or short name
         #[arg(value_name = "SAGA_ID")]
         saga_id: String,
     },
