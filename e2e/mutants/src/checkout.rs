@@ -69,15 +69,16 @@ impl Checkout {
         })
     }
 
-    /// Returns the tests of these bugs that pass without a bug. All bugs must be of one crate.
+    /// Returns the tests of these bugs that pass without a bug.
     pub(crate) async fn passing_tests(
         &self,
         bugs: &[&Bug],
     ) -> anyhow::Result<BTreeSet<&'static str>> {
         let mut passing = BTreeSet::new();
-        let is_unit = |bug: &&Bug| matches!(bug.test, Test::Unit(_));
-        let (unit, it): (Vec<&Bug>, Vec<&Bug>) = bugs.iter().copied().partition(is_unit);
-        for bugs in [unit, it] {
+        let program_of = |bug: &&Bug| (bug.folder(), matches!(bug.test, Test::Unit(_)));
+        let mut bugs = bugs.to_vec();
+        bugs.sort_by_key(program_of);
+        for bugs in bugs.chunk_by(|a, b| program_of(a) == program_of(b)) {
             let Some(bug) = bugs.first() else { continue };
             let program = self.build(bug).await?.map_err(anyhow::Error::msg)?;
             let names: BTreeSet<&str> = bugs.iter().map(|bug| bug.test.name()).collect();

@@ -3,7 +3,7 @@
 //! The bugs are likely mistakes, in Rust or in SQL, that break one of the guarantees. Tools that generate
 //! mutants do not find them. If the test still passes, the guarantee is not tested.
 //!
-//! The bugs are listed in `bugs/`, with a file for each crate, and `outside_calls.rs` for rules that span two crates.
+//! The bugs are listed in `bugs/`, with a file for each crate, and for each subject that spans several.
 //! To add one, append an entry there. A unit test checks that the code and the test of every entry exist.
 
 mod bug;
@@ -43,8 +43,8 @@ async fn run(filter: &str) -> anyhow::Result<bool> {
     let (started, mut tried, mut caught) = (Instant::now(), 0, 0);
     let checkout = Checkout::create().await?;
     let interleavings = bugs::for_interleavings();
-    for of_a_crate in bugs::ALL.iter().copied().chain([&interleavings[..]]) {
-        let bugs: Vec<&Bug> = of_a_crate.iter().filter(|bug| is_selected(bug)).collect();
+    for of_a_file in bugs::ALL.iter().copied().chain([&interleavings[..]]) {
+        let bugs: Vec<&Bug> = of_a_file.iter().filter(|bug| is_selected(bug)).collect();
         let passing = checkout.passing_tests(&bugs).await?;
         for bug in bugs {
             let started = Instant::now();
