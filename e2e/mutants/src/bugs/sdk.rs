@@ -101,7 +101,7 @@ pub(super) const BUGS: &[Bug] = &[
         file: "libs/sdk/src/participant/early.rs",
         before: "sagas.status = 'RUNNING'",
         after: "true",
-        test: It("lender::split::participant_does_not_judge_a_decision_by_its_own_saga"),
+        test: It("lender::split::cancelled_saga_takes_no_decision_while_its_undo_fails"),
     },
     Bug {
         name: "a saga in this database hides the one that waits",

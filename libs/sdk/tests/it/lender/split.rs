@@ -110,6 +110,22 @@ async fn participant_does_not_judge_a_decision_by_its_own_saga() {
 }
 
 #[tokio::test]
+async fn cancelled_saga_takes_no_decision_while_its_undo_fails() {
+    let (lender, other) = (Lender::new().await, Lender::new().await);
+    let with_own_saga = |config| bank(config).saga_with::<Loan>(quick());
+    let [loans, remote] = lender.split::<Loan>(&other, with_own_saga).await;
+    let undo_fails = sqlx::raw_sql("ALTER TABLE effects ADD CHECK (what <> 'voided')");
+    undo_fails.execute(other.0.pool()).await.unwrap();
+    let id = in_review::<Loan>(&remote).await;
+    done(&remote, id, REVIEW, 1).await;
+    asleep_at(&remote, id, "sign").await;
+    remote.cancel(id, Failure::new("GONE", "")).await.unwrap();
+    let decided = remote.decide_step(id, SIGN, Outcome::Done(1)).await;
+    assert_eq!(decided.unwrap_err().kind(), ErrorKind::NotFound);
+    stop([loans, remote]).await;
+}
+
+#[tokio::test]
 async fn participant_on_its_callers_database_keeps_a_decision_by_subject() {
     let (lender, other) = (Lender::new().await, Lender::new().await);
     let [loans, remote] = lender.split::<Loan>(&lender, bank).await;
