@@ -103,9 +103,9 @@ async fn full_consumer_reports_a_stall_once_the_partition_has_had_its_turn() {
     let (database, script) = (database().await, Script::default());
     script.set(&large, Act::Fail);
 
+    let began = Instant::now();
     let mut running = start(database.pool(), &script, options);
     script.is_called(1).await;
-    let began = Instant::now();
     let stalled = running
         .health
         .wait_for(|it| matches!(it, Health::NotReady(why) if why.contains("full/1 has stalled")));

@@ -8,15 +8,18 @@ use tempfile::{TempDir, tempdir};
 use tercet_gateway_sim::{Settings, build, settings::WebhookSettings};
 use tercet_telemetry::LogFormat;
 use tercet_testbed::eventually;
-use tokio::{task::JoinSet, time::sleep};
+use tokio::{
+    task::JoinSet,
+    time::{Instant, sleep},
+};
 use tokio_util::sync::{CancellationToken, DropGuard};
 
 /// How long a test waits for a response that must not come.
 const GIVE_UP_AFTER: Duration = Duration::from_millis(300);
 /// Time limit for everything else, long enough for a busy machine.
 pub(crate) const TIMEOUT: Duration = Duration::from_mins(1);
-/// Delay of the card that captures late: long enough to do something before, on a busy machine too.
-const LATE: Duration = Duration::from_secs(6);
+/// Delay of the card that captures late.
+const LATE: Duration = Duration::from_secs(2);
 
 pub(crate) struct Sim {
     pub(crate) addr: SocketAddr,
@@ -44,6 +47,24 @@ impl ApiResponse {
 impl Sim {
     pub(crate) async fn start() -> Self {
         Self::start_with(WebhookSettings::default()).await
+    }
+
+    /// Confirms an intent with the late card, and posts to `path` before that acts. If the machine is too slow for
+    /// this, it starts again. Returns the intent's id and the response.
+    pub(crate) async fn during_a_late_confirm(
+        path: fn(&str) -> String,
+        key: &str,
+    ) -> (Self, String, ApiResponse) {
+        eventually("a request comes before the capture", TIMEOUT, async || {
+            let sim = Self::start().await;
+            let id = sim.intent("p1", "pm_sim_confirm_acts_late").await;
+            let began = Instant::now();
+            sim.post_without_response(&confirm(&id), "charge:p1", &[])
+                .await;
+            let response = sim.post(&path(&id), key, &[]).await;
+            (began.elapsed() < LATE).then_some((sim, id, response))
+        })
+        .await
     }
 
     pub(crate) async fn start_with(webhooks: WebhookSettings) -> Self {

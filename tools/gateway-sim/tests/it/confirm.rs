@@ -100,11 +100,7 @@ async fn confirm_that_timed_out_without_capture_captures_when_repeated() {
 
 #[tokio::test]
 async fn late_confirm_keeps_its_key_in_use_and_then_captures() {
-    let sim = Sim::start().await;
-    let id = sim.intent("p1", "pm_sim_confirm_acts_late").await;
-    sim.post_without_response(&confirm(&id), "charge:p1", &[])
-        .await;
-    let busy = sim.post(&confirm(&id), "charge:p1", &[]).await;
+    let (sim, id, busy) = Sim::during_a_late_confirm(confirm, "charge:p1").await;
     assert_eq!(busy.status, StatusCode::CONFLICT);
     assert_eq!(busy.text("/error/code"), "idempotency_key_in_use");
 
@@ -114,16 +110,8 @@ async fn late_confirm_keeps_its_key_in_use_and_then_captures() {
 
 #[tokio::test]
 async fn cancel_prevents_a_late_capture() {
-    let sim = Sim::start().await;
-    let id = sim.intent("p1", "pm_sim_confirm_acts_late").await;
-    sim.post_without_response(&confirm(&id), "charge:p1", &[])
-        .await;
-    assert_eq!(
-        sim.post(&cancel(&id), "cancel:p1", &[])
-            .await
-            .text("/status"),
-        "canceled"
-    );
+    let (sim, id, cancelled) = Sim::during_a_late_confirm(cancel, "cancel:p1").await;
+    assert_eq!(cancelled.text("/status"), "canceled");
 
     // Once its key is free again, the late confirm has been processed.
     let late = sim.repeat(&confirm(&id), "charge:p1", &[]).await;
