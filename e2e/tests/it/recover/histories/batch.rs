@@ -46,8 +46,8 @@ struct Batch {
     _files: Files,
 }
 
-/// Also returns how many histories were left to a person.
-pub(super) async fn run(histories: Vec<History>, setup: &Setup) -> (Vec<Failure>, usize) {
+/// Also returns how many histories were left to a person, and for how many a recovery waited in vain.
+pub(super) async fn run(histories: Vec<History>, setup: &Setup) -> (Vec<Failure>, usize, usize) {
     let began = Instant::now();
     let mut batch = Box::pin(Batch::start(histories, setup)).await;
     if setup.databases.is_empty() {
@@ -67,11 +67,13 @@ pub(super) async fn run(histories: Vec<History>, setup: &Setup) -> (Vec<Failure>
         failures.len(),
         began.elapsed()
     ));
+    let plays = batch.plays.iter();
+    let awaited = plays.filter(|it| it.world.was_awaited_in_vain).count();
     // Otherwise its databases and logs stay.
     if failures.is_empty() {
         batch.fixture.remove().await;
     }
-    (failures, with_person)
+    (failures, with_person, awaited)
 }
 
 impl Batch {

@@ -92,7 +92,7 @@ fn lost_order_with_a_partly_lost_dispute_is_left_to_a_person() {
         super::scene::VISA,
         &steps.map(|it| (Phase::AfterBackup, it)),
     );
-    keeps_the_rules(vec![history], &Service::ALL, 1);
+    keeps_the_rules(vec![history], &Service::ALL, (1, 0));
 }
 
 #[test]
@@ -117,10 +117,11 @@ fn failed_exchange_is_named_while_another_case_waits() {
             &[(Phase::AfterBackup, Operation::Place)],
         ),
     ];
-    keeps_the_rules(histories, &[Service::Order], 0);
+    keeps_the_rules(histories, &[Service::Order], (0, 1));
 }
 
-fn keeps_the_rules(histories: Vec<History>, restored: &[Service], left_to_a_person: usize) {
+/// `counts` are those of [`batch::run`].
+fn keeps_the_rules(histories: Vec<History>, restored: &[Service], counts: (usize, usize)) {
     let setup = Setup {
         order_instances: 1,
         databases: restored.into(),
@@ -128,9 +129,9 @@ fn keeps_the_rules(histories: Vec<History>, restored: &[Service], left_to_a_pers
         ..Setup::default()
     };
     fixture::run(async {
-        let (failures, with_person) = Box::pin(batch::run(histories, &setup)).await;
+        let (failures, with_person, awaited) = Box::pin(batch::run(histories, &setup)).await;
         assert!(failures.is_empty(), "{}", report::by_rule(&failures));
-        assert_eq!(with_person, left_to_a_person);
+        assert_eq!((with_person, awaited), counts);
     });
 }
 
@@ -152,7 +153,7 @@ async fn check(settings: Settings) {
                 (0..count).map(|_| generate::history(&mut random, !restored.is_empty()));
             let histories = histories.collect();
             async move {
-                let (found, with_person) = Box::pin(batch::run(histories, &setup)).await;
+                let (found, with_person, _) = Box::pin(batch::run(histories, &setup)).await;
                 // Printed now, because a later batch may panic.
                 print_line(&report::by_rule(&found));
                 (setup, found, with_person)
@@ -193,7 +194,7 @@ async fn shrink_all(mut open: Vec<Failure>, setup: &Setup, rounds: usize) -> Vec
         if candidates.is_empty() {
             break;
         }
-        let (found, _) = Box::pin(batch::run(candidates, setup)).await;
+        let (found, ..) = Box::pin(batch::run(candidates, setup)).await;
         for failure in std::mem::take(&mut open) {
             match shrink::shorter(&failure, &found) {
                 Some(shorter) => open.push(shorter),

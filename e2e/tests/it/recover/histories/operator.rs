@@ -79,6 +79,7 @@ async fn run_until_unchanged(fixture: &Fixture, plays: &mut [Play]) -> Vec<Value
         let is_exchange = |it: &&Value| it["action"].to_string().contains("tercet order replace");
         play.world.has_open_case = !lines.iter().all(is_exchange);
         play.world.is_exchange_named = lines.iter().any(is_exchange);
+        play.world.was_awaited_in_vain |= lines.iter().any(|it| it["state"] == "UNFINISHED");
         play.world.unfinished = play.world.unfinished.take().or(stalled);
     }
     left
