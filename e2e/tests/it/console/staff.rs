@@ -171,7 +171,7 @@ async fn short_name_is_taken_unless_it_is_ambiguous(fixture: &Fixture) {
     let new = new["order_id"].as_str().unwrap().get(28..).unwrap();
     let exchange = format!("order return {end} MUG-STONE=1 --amount 0 --replacement {new}");
     prints(exchange.replace(new, "deadbeef"), 2, "short name").await;
-    prints("saga show deadbeef".into(), 2, "short name").await;
+    prints("saga show deadbeef".into(), 4, "short name").await;
     prints(exchange, 0, &id).await;
 
     let other = place("bob", end).await;
