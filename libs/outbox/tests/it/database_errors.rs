@@ -64,9 +64,11 @@ async fn relay_reconnects_after_its_server_was_demoted() {
     let (database, broker) = (database().await, Broker::default());
     let demotion = "
         CREATE TABLE demoted (pid integer);
+        CREATE SEQUENCE rejections;
         CREATE FUNCTION reject() RETURNS trigger LANGUAGE plpgsql AS $$
         BEGIN
             IF pg_backend_pid() IN (SELECT pid FROM demoted) THEN
+                PERFORM nextval('rejections');
                 RAISE read_only_sql_transaction;
             END IF;
             RETURN NULL;
@@ -87,6 +89,11 @@ async fn relay_reconnects_after_its_server_was_demoted() {
     sqlx::query(demote).execute(database.pool()).await.unwrap();
     committed(database.pool(), "A", 2).await;
     all_published(database.pool(), SOON).await;
+    // On a busy machine, that wait can outlast the lifetime of a connection.
+    let counts = "SELECT last_value, (SELECT count(*) FROM demoted) FROM rejections";
+    let counts = sqlx::query_as(counts).fetch_one(database.pool()).await;
+    let (rejections, connections): (i64, i64) = counts.unwrap();
+    assert!(rejections <= connections, "{rejections} rejections");
     stop.cancel();
     running.await.unwrap();
 }
