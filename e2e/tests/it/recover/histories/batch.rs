@@ -46,7 +46,7 @@ struct Batch {
     _files: Files,
 }
 
-/// Also returns how many histories were left to a person, and for how many a recovery waited in vain.
+/// Also returns how many histories were left to a person, and how many failed exchanges were named while a case waited.
 pub(super) async fn run(histories: Vec<History>, setup: &Setup) -> (Vec<Failure>, usize, usize) {
     let began = Instant::now();
     let mut batch = Box::pin(Batch::start(histories, setup)).await;
@@ -68,12 +68,14 @@ pub(super) async fn run(histories: Vec<History>, setup: &Setup) -> (Vec<Failure>
         began.elapsed()
     ));
     let plays = batch.plays.iter();
-    let awaited = plays.filter(|it| it.world.was_awaited_in_vain).count();
+    let named = plays
+        .filter(|it| it.world.was_exchange_named_beside_a_wait)
+        .count();
     // Otherwise its databases and logs stay.
     if failures.is_empty() {
         batch.fixture.remove().await;
     }
-    (failures, with_person, awaited)
+    (failures, with_person, named)
 }
 
 impl Batch {

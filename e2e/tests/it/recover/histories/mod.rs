@@ -129,9 +129,9 @@ fn keeps_the_rules(histories: Vec<History>, restored: &[Service], counts: (usize
         ..Setup::default()
     };
     fixture::run(async {
-        let (failures, with_person, awaited) = Box::pin(batch::run(histories, &setup)).await;
+        let (failures, with_person, named) = Box::pin(batch::run(histories, &setup)).await;
         assert!(failures.is_empty(), "{}", report::by_rule(&failures));
-        assert_eq!((with_person, awaited), counts);
+        assert_eq!((with_person, named), counts);
     });
 }
 

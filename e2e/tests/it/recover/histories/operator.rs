@@ -64,6 +64,11 @@ async fn run_until_unchanged(fixture: &Fixture, plays: &mut [Play]) -> Vec<Value
         let has_repeated = round > 0 && repeat_unknown_returns(plays, &left).await;
         let before = left;
         left = run(fixture, plays, EXECUTE).await;
+        let has_waited = left.iter().any(|it| it["state"] == "UNFINISHED");
+        for play in plays.iter_mut().filter(|_| has_waited) {
+            play.world.was_exchange_named_beside_a_wait |=
+                lines_about(&left, play).iter().any(is_exchange);
+        }
         let books = scene::books(fixture).await;
         stalled = plays
             .iter()
@@ -76,13 +81,15 @@ async fn run_until_unchanged(fixture: &Fixture, plays: &mut [Play]) -> Vec<Value
     }
     for (play, stalled) in plays.iter_mut().zip(stalled) {
         let lines = lines_about(&left, play);
-        let is_exchange = |it: &&Value| it["action"].to_string().contains("tercet order replace");
         play.world.has_open_case = !lines.iter().all(is_exchange);
         play.world.is_exchange_named = lines.iter().any(is_exchange);
-        play.world.was_awaited_in_vain |= lines.iter().any(|it| it["state"] == "UNFINISHED");
         play.world.unfinished = play.world.unfinished.take().or(stalled);
     }
     left
+}
+
+fn is_exchange(line: &&Value) -> bool {
+    line["action"].to_string().contains("tercet order replace")
 }
 
 /// What the run says of the play's case, if that has not ended although the card processor delays nothing.

@@ -41,8 +41,8 @@ pub(super) struct World {
     pub(super) has_open_case: bool,
     /// Whether that run has named a failed exchange. That alone is no open case.
     pub(super) is_exchange_named: bool,
-    /// Whether any run has stopped waiting for its case.
-    pub(super) was_awaited_in_vain: bool,
+    /// Whether any run that stopped waiting for a case has named it.
+    pub(super) was_exchange_named_beside_a_wait: bool,
     /// Whether any plan of `tercet recover` has had the order.
     pub(super) was_named: bool,
     /// What any run has said of a case that it could neither end nor put to a person.
