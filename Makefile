@@ -6,7 +6,7 @@ SHELL := /usr/bin/env bash -euo pipefail
 .PHONY: $(shell sed -n 's/^\([a-z0-9-]*\):.*/\1/p' Makefile)
 
 # Empty if the switch of this name is off.
-on = $(filter-out 0 no false off,$($1))
+on = $(filter-out 0 n N no No NO false False FALSE off Off OFF,$($1))
 CARGO ?= cargo
 TARGET := $(or $(CARGO_TARGET_DIR),target)/debug
 RELEASE := $(or $(CARGO_TARGET_DIR),target)/release
