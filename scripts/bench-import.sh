@@ -4,7 +4,7 @@
 #
 #   testbed exec -- scripts/bench-import.sh TERCET ROWS…
 set -euo pipefail
-tercet=$1
+tercet=${1:?the tercet program}
 shift
 gnu_time=$(type -P gtime || echo /usr/bin/time)
 "$gnu_time" --version >/dev/null 2>&1 || { echo "GNU time is missing (Debian: time, Homebrew: gnu-time)" >&2; exit 1; }
