@@ -39,7 +39,9 @@ impl Remote {
         let subject_id = match &search.subject {
             Some(text) => {
                 let id = references::order_id_or_itself(self, text).await?;
-                let what = format!("--subject must be a UUID or a known reference, not {text:?}");
+                let what = format!(
+                    "--subject must be a UUID or a known reference or short name, not {text:?}"
+                );
                 Uuid::try_parse(&id)
                     .map_err(|_| Failure::usage(what))?
                     .to_string()
