@@ -71,9 +71,9 @@ pub async fn undo(
     let sql = "INSERT INTO guards (saga, step, undone) VALUES ($1, $2, true)
                ON CONFLICT (saga, step) DO UPDATE SET undone = true
                WHERE NOT guards.undone RETURNING outcome";
-    let mark = query_scalar(sql).bind(saga).bind(step.to_string());
+    let undo = query_scalar(sql).bind(saga).bind(step.to_string());
     let earlier: Option<Json<Outcome>> =
-        mark.fetch_optional(&mut **tx).await?.flatten();
+        undo.fetch_optional(&mut **tx).await?.flatten();
 
     if earlier == Some(Json(Outcome::Succeeded)) {
         reverse(tx).await?;

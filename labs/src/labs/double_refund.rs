@@ -20,14 +20,14 @@ pub(super) const LAB: Lab = Lab {
     headings: NAIVE_AND_PROTECTED,
     cases: &[
         Case {
-            what: "The service crashes before the mark, and gets the command again.",
+            what: "The service crashes before the save, and gets the command again.",
             sides: [
                 |db| Box::pin(crash(db, NO_KEY)),
                 |db| Box::pin(crash(db, DERIVED_KEY)),
             ],
         },
         Case {
-            what: "Two instances get the command, and both check before either marks.",
+            what: "Two instances get the command, and both check before either saves.",
             sides: [
                 |db| Box::pin(both(db, NO_KEY)),
                 |db| Box::pin(both(db, DERIVED_KEY)),
@@ -35,7 +35,7 @@ pub(super) const LAB: Lab = Lab {
         },
     ],
     in_tercet: "Tercet checks the status, and also passes the payment's id as the idempotency key. It needs both: \
-                the key covers the time before the mark, and the status covers the time after the card processor \
+                the key covers the time before the save, and the status covers the time after the card processor \
                 has expired the key.",
     files: &[
         "services/payment/src/app/refund_payment.rs",

@@ -60,7 +60,7 @@ pub(super) const BUGS: &[Bug] = &[
         test: It("kafka::refused_timestamp_counts_as_an_outage"),
     },
     Bug {
-        name: "an event is marked as published before it is acknowledged",
+        name: "an event is flagged as published before it is acknowledged",
         file: "libs/outbox/src/relay/reports.rs",
         before: "let queued_at = Instant::now();",
         after: "let queued_at = Instant::now(); self.worklist.acknowledged(&sent);",
@@ -144,7 +144,7 @@ pub(super) const BUGS: &[Bug] = &[
         test: It("backlog::database_backup_does_not_slow_the_relay"),
     },
     Bug {
-        name: "other events wait until a whole backlog is marked",
+        name: "other events wait until a whole backlog is flagged",
         file: "libs/outbox/src/pending.rs",
         before: "(FLAG_MAX / ",
         after: "(FLAG_MAX * 1_000 / ",
@@ -172,7 +172,7 @@ pub(super) const BUGS: &[Bug] = &[
         test: Unit("worklist::tests::flags_stay_ahead_of_a_refilled_queue"),
     },
     Bug {
-        name: "rows that were skipped during marking are not read again",
+        name: "rows that were skipped during flagging are not read again",
         file: "libs/outbox/src/worklist/results.rs",
         before: "self.read_again(from, has_retries);",
         after: "",

@@ -45,7 +45,7 @@ pub async fn refund(
     processor: &Processor,
     id: Uuid,
 ) -> Result<Refund> {
-    // The mark comes first, because it stops a charge that has no intent yet.
+    // The tombstone comes first: it stops a charge that has no intent yet.
     let sql = "INSERT INTO payments (id, undone) VALUES ($1, true)
                ON CONFLICT (id) DO UPDATE SET undone = true RETURNING intent";
     let intent: Option<String> = query_scalar(sql).bind(id).fetch_one(db).await?;
