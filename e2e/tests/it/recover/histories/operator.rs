@@ -67,7 +67,7 @@ async fn run_until_unchanged(fixture: &Fixture, plays: &mut [Play]) -> Vec<Value
         let has_waited = left.iter().any(|it| it["state"] == "UNFINISHED");
         for play in plays.iter_mut().filter(|_| has_waited) {
             play.world.was_exchange_named_beside_a_wait |=
-                lines_about(&left, play).iter().any(is_exchange);
+                lines_about(&left, play).into_iter().any(is_exchange);
         }
         let books = scene::books(fixture).await;
         stalled = plays
@@ -81,14 +81,14 @@ async fn run_until_unchanged(fixture: &Fixture, plays: &mut [Play]) -> Vec<Value
     }
     for (play, stalled) in plays.iter_mut().zip(stalled) {
         let lines = lines_about(&left, play);
-        play.world.has_open_case = !lines.iter().all(is_exchange);
-        play.world.is_exchange_named = lines.iter().any(is_exchange);
+        play.world.has_open_case = !lines.iter().copied().all(is_exchange);
+        play.world.is_exchange_named = lines.iter().copied().any(is_exchange);
         play.world.unfinished = play.world.unfinished.take().or(stalled);
     }
     left
 }
 
-fn is_exchange(line: &&Value) -> bool {
+fn is_exchange(line: &Value) -> bool {
     line["action"].to_string().contains("tercet order replace")
 }
 
