@@ -160,7 +160,7 @@ fn make_takes_options_with_common_names_only_from_its_command_line() {
 
 #[test]
 fn switch_of_make_can_be_set_to_off() {
-    for value in ["1", "0", "n", "No", "false", "OFF"] {
+    for value in ["1", "0", "n", "no", "No", "false", "off", "OFF"] {
         let mut make = Command::new("make");
         make.current_dir(root()).env_remove("MAKEFLAGS");
         make.args(["--dry-run", "demo", &format!("KEEP={value}")]);
