@@ -152,14 +152,12 @@ fn judge(brokers: usize, topic: Replication) -> Check {
 
 #[cfg(test)]
 mod tests {
-    use rdkafka::mocking::MockCluster;
-
     use super::*;
 
     /// The embedded broker is this one.
     #[tokio::test]
     async fn broker_without_topic_settings_causes_no_warning() {
-        let cluster = MockCluster::new(1).unwrap();
+        let cluster = topics::tests::mock_cluster();
         for topic in topics::names("t") {
             cluster.create_topic(&topic, 3, 1).unwrap();
         }

@@ -192,10 +192,7 @@ impl Client {
 
 #[cfg(test)]
 mod tests {
-    use rdkafka::{
-        mocking::MockCluster,
-        types::{RDKafkaApiKey, RDKafkaRespErr},
-    };
+    use rdkafka::types::{RDKafkaApiKey, RDKafkaRespErr};
 
     use super::*;
 
@@ -203,7 +200,7 @@ mod tests {
     #[tokio::test]
     async fn topics_are_known_before_the_group_has_a_coordinator() {
         const LONG: Duration = Duration::from_mins(1);
-        let cluster = MockCluster::new(1).unwrap();
+        let cluster = topics::tests::mock_cluster();
         let topic = "t.payment.events.v1";
         cluster.create_topic(topic, 3, 1).unwrap();
         let not_yet = [RDKafkaRespErr::RD_KAFKA_RESP_ERR_COORDINATOR_NOT_AVAILABLE; 1_000];
