@@ -221,6 +221,10 @@ impl Job {
             }
         }
         let status = child.wait()?;
+        // After a crash at the exit, its own output ends with "ok".
+        if status.code().is_none() {
+            writeln!(&file, "\nended by {status}")?;
+        }
         let output = String::from_utf8_lossy(&fs::read(log)?).into_owned();
         Ok((status.success(), output))
     }
@@ -257,6 +261,16 @@ mod tests {
         let log = std::env::current_exe().unwrap().with_extension("log");
         let (is_success, output) = job("sleep", &["60"]).run(&log, WATCH_EVERY).unwrap();
         assert!(!is_success && output.contains("killed"), "{output}");
+    }
+
+    #[test]
+    fn signal_that_ends_a_program_is_named() {
+        let log = std::env::current_exe()
+            .unwrap()
+            .with_extension("signal.log");
+        let crashing = job("sh", &["-c", "echo ok; kill -TERM $$"]);
+        let (is_success, output) = crashing.run(&log, SILENCE_MAX).unwrap();
+        assert!(!is_success && output.contains("SIGTERM"), "{output}");
     }
 
     #[test]
