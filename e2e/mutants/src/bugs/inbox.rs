@@ -46,6 +46,13 @@ pub(super) const BUGS: &[Bug] = &[
         test: It("leaving::partitions_of_leaving_members_move_without_a_session_timeout"),
     },
     Bug {
+        name: "a partition that waits for its turn counts as stalled",
+        file: "libs/inbox/src/consumer/poll.rs",
+        before: "stall_detector.record_full(now);",
+        after: "stall_detector.record_delivery(0);",
+        test: It("stall::full_consumer_reports_a_stall_once_the_partition_has_had_its_turn"),
+    },
+    Bug {
         name: "a consumer does not rewind after a restore",
         file: "libs/inbox/src/consumer/rewind.rs",
         before: "Offset::Beginning",

@@ -1,7 +1,17 @@
 //! A Kafka client that delivers no messages although there are some.
 
-use std::time::{Duration, Instant};
+use std::{
+    sync::{
+        Arc,
+        atomic::{AtomicI64, Ordering},
+    },
+    time::Duration,
+};
 
+use opentelemetry::{
+    InstrumentationScope, KeyValue,
+    metrics::{Gauge, InstrumentBuilder, InstrumentProvider, Meter, MeterProvider, SyncInstrument},
+};
 use rdkafka::{
     ClientConfig,
     mocking::MockCluster,
@@ -71,6 +81,35 @@ async fn lasting_fetch_error_shows_in_health_with_its_cause() {
     running.stop().await;
 }
 
+/// Keeps the last value of `tercet.inbox.lag` for the group "full".
+#[derive(Clone, Default)]
+struct Lag(Arc<AtomicI64>);
+
+impl MeterProvider for Lag {
+    fn meter_with_scope(&self, _: InstrumentationScope) -> Meter {
+        Meter::new(Arc::new(self.clone()))
+    }
+}
+
+impl InstrumentProvider for Lag {
+    fn i64_gauge(&self, gauge: InstrumentBuilder<'_, Gauge<i64>>) -> Gauge<i64> {
+        let is_lag = gauge.name == "tercet.inbox.lag";
+        Gauge::new(Arc::new(if is_lag {
+            self.clone()
+        } else {
+            Self::default()
+        }))
+    }
+}
+
+impl SyncInstrument<i64> for Lag {
+    fn measure(&self, unread: i64, labels: &[KeyValue]) {
+        if labels.contains(&KeyValue::new("consumer", "full")) {
+            self.0.store(unread, Ordering::SeqCst);
+        }
+    }
+}
+
 /// A full consumer with a blocked handler reads one of these messages a second, and two partitions have had their turn
 /// after 32 of them. The first 16 fill it.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -85,7 +124,7 @@ async fn full_consumer_reports_a_stall_once_the_partition_has_had_its_turn() {
     cluster
         .follower_watermarks("full", 1, Some(0), Some(0))
         .unwrap();
-    let mut options = options("group", "full", "a");
+    let mut options = options("full", "full", "a");
     options.brokers = cluster.bootstrap_servers();
     options.stalled_after = Duration::from_secs(4);
     options.queue_max = 1_000_000;
@@ -103,7 +142,8 @@ async fn full_consumer_reports_a_stall_once_the_partition_has_had_its_turn() {
     let (database, script) = (database().await, Script::default());
     script.set(&large, Act::Fail);
 
-    let began = Instant::now();
+    let lag = Lag::default();
+    opentelemetry::global::set_meter_provider(lag.clone());
     let mut running = start(database.pool(), &script, options);
     script.is_called(1).await;
     let stalled = running
@@ -113,9 +153,10 @@ async fn full_consumer_reports_a_stall_once_the_partition_has_had_its_turn() {
     stalled
         .expect("it is detected while the consumer is full")
         .unwrap();
+    let read = 132 - lag.0.load(Ordering::SeqCst);
     assert!(
-        began.elapsed() > Duration::from_secs(14),
-        "it was too early"
+        (32..132).contains(&read),
+        "it was reported after {read} messages"
     );
     running.stop().await;
 }
