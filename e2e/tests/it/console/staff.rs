@@ -172,6 +172,7 @@ async fn short_name_is_taken_unless_it_is_ambiguous(fixture: &Fixture) {
     let exchange = format!("order return {end} MUG-STONE=1 --amount 0 --replacement {new}");
     prints(exchange.replace(new, "deadbeef"), 2, "short name").await;
     prints("saga show deadbeef".into(), 4, "short name").await;
+    prints("saga list --subject deadbeef".into(), 2, "short name").await;
     prints(exchange, 0, &id).await;
 
     let other = place("bob", end).await;

@@ -46,8 +46,14 @@ struct Batch {
     _files: Files,
 }
 
-/// Also returns how many histories were left to a person, and how many failed exchanges were named while a case waited.
-pub(super) async fn run(histories: Vec<History>, setup: &Setup) -> (Vec<Failure>, usize, usize) {
+/// Numbers of histories.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) struct Counts {
+    pub(super) with_person: usize,
+    pub(super) exchange_named_beside_a_wait: usize,
+}
+
+pub(super) async fn run(histories: Vec<History>, setup: &Setup) -> (Vec<Failure>, Counts) {
     let began = Instant::now();
     let mut batch = Box::pin(Batch::start(histories, setup)).await;
     if setup.databases.is_empty() {
@@ -68,14 +74,16 @@ pub(super) async fn run(histories: Vec<History>, setup: &Setup) -> (Vec<Failure>
         began.elapsed()
     ));
     let plays = batch.plays.iter();
-    let named = plays
-        .filter(|it| it.world.was_exchange_named_beside_a_wait)
-        .count();
+    let named = plays.filter(|it| it.world.was_exchange_named_beside_a_wait);
+    let counts = Counts {
+        with_person,
+        exchange_named_beside_a_wait: named.count(),
+    };
     // Otherwise its databases and logs stay.
     if failures.is_empty() {
         batch.fixture.remove().await;
     }
-    (failures, with_person, named)
+    (failures, counts)
 }
 
 impl Batch {

@@ -92,7 +92,11 @@ fn lost_order_with_a_partly_lost_dispute_is_left_to_a_person() {
         super::scene::VISA,
         &steps.map(|it| (Phase::AfterBackup, it)),
     );
-    keeps_the_rules(vec![history], &Service::ALL, (1, 0));
+    let expected = batch::Counts {
+        with_person: 1,
+        exchange_named_beside_a_wait: 0,
+    };
+    keeps_the_rules(vec![history], &Service::ALL, expected);
 }
 
 #[test]
@@ -117,11 +121,14 @@ fn failed_exchange_is_named_while_another_case_waits() {
             &[(Phase::AfterBackup, Operation::Place)],
         ),
     ];
-    keeps_the_rules(histories, &[Service::Order], (0, 1));
+    let expected = batch::Counts {
+        with_person: 0,
+        exchange_named_beside_a_wait: 1,
+    };
+    keeps_the_rules(histories, &[Service::Order], expected);
 }
 
-/// `counts` are those of [`batch::run`].
-fn keeps_the_rules(histories: Vec<History>, restored: &[Service], counts: (usize, usize)) {
+fn keeps_the_rules(histories: Vec<History>, restored: &[Service], expected: batch::Counts) {
     let setup = Setup {
         order_instances: 1,
         databases: restored.into(),
@@ -129,9 +136,9 @@ fn keeps_the_rules(histories: Vec<History>, restored: &[Service], counts: (usize
         ..Setup::default()
     };
     fixture::run(async {
-        let (failures, with_person, named) = Box::pin(batch::run(histories, &setup)).await;
+        let (failures, counts) = Box::pin(batch::run(histories, &setup)).await;
         assert!(failures.is_empty(), "{}", report::by_rule(&failures));
-        assert_eq!((with_person, named), counts);
+        assert_eq!(counts, expected);
     });
 }
 
@@ -153,10 +160,10 @@ async fn check(settings: Settings) {
                 (0..count).map(|_| generate::history(&mut random, !restored.is_empty()));
             let histories = histories.collect();
             async move {
-                let (found, with_person, _) = Box::pin(batch::run(histories, &setup)).await;
+                let (found, counts) = Box::pin(batch::run(histories, &setup)).await;
                 // Printed now, because a later batch may panic.
                 print_line(&report::by_rule(&found));
-                (setup, found, with_person)
+                (setup, found, counts.with_person)
             }
         });
     let batches: Vec<_> = stream::iter(batches)
