@@ -9,7 +9,10 @@ use rdkafka::client::DefaultClientContext;
 use rdkafka::config::ClientConfig;
 use rdkafka::consumer::{BaseConsumer, Consumer};
 use rdkafka::message::{BorrowedMessage, Headers};
+use rdkafka::mocking::MockCluster;
+use rdkafka::producer::DefaultProducerContext;
 use rdkafka::topic_partition_list::{Offset, TopicPartitionList};
+use tercet_connect::kafka::KafkaSettings;
 use uuid::Uuid;
 
 use crate::eventually;
@@ -41,7 +44,20 @@ pub struct Record {
 
 /// The test brokers: those of [`BROKERS_VARIABLE`], or else a shared one, which is started if it is not running.
 pub fn brokers() -> String {
+    before_first_client();
     Shared::Kafka.address()
+}
+
+/// librdkafka's own brokers in this process, for faults that a real one cannot be made to have.
+pub fn mock_cluster(brokers: i32) -> MockCluster<'static, DefaultProducerContext> {
+    before_first_client();
+    MockCluster::new(brokers).unwrap()
+}
+
+/// The settings keep OpenSSL from freeing its state at the exit. Otherwise a client that a test has left running can
+/// crash the program after its last test.
+fn before_first_client() {
+    drop(KafkaSettings::default());
 }
 
 /// Checks that the brokers respond to a metadata request.
@@ -208,12 +224,14 @@ async fn wait_for_partitions(brokers: &str, topic: &str, partitions: usize) {
 }
 
 fn admin(brokers: &str) -> anyhow::Result<AdminClient<DefaultClientContext>> {
+    before_first_client();
     Ok(ClientConfig::new()
         .set("bootstrap.servers", brokers)
         .create()?)
 }
 
 fn reader(brokers: &str) -> anyhow::Result<BaseConsumer> {
+    before_first_client();
     Ok(ClientConfig::new()
         .set("bootstrap.servers", brokers)
         .set("group.id", "testbed") // required, but never joined: partitions are assigned manually

@@ -222,16 +222,8 @@ fn options() -> AdminOptions {
 }
 
 #[cfg(test)]
-pub(crate) mod tests {
-    use rdkafka::{mocking::MockCluster, producer::DefaultProducerContext};
-
+mod tests {
     use super::*;
-
-    /// The settings must come before the first client, or a client that still runs at the exit can crash the tests.
-    pub(crate) fn mock_cluster() -> MockCluster<'static, DefaultProducerContext> {
-        drop(KafkaSettings::default());
-        MockCluster::new(1).unwrap()
-    }
 
     #[test]
     fn default_replication_keeps_two_copies_where_it_can() {

@@ -2,7 +2,6 @@
 
 use std::{collections::BTreeMap, time::Duration};
 
-use rdkafka::mocking::MockCluster;
 use tercet_connect::kafka::{KafkaSettings, Members, Membership};
 use tercet_inbox::{Consumer, Health};
 use tercet_testbed::{eventually, kafka};
@@ -88,7 +87,7 @@ async fn unreachable_kafka_is_reported_before_joining() {
 
 #[tokio::test]
 async fn mock_cluster_is_recognised_as_embedded() {
-    let cluster = MockCluster::new(1).unwrap();
+    let cluster = kafka::mock_cluster(1);
     let (settings, brokers) = (KafkaSettings::default(), cluster.bootstrap_servers());
     eventually("the mock is recognised", SOON, async || {
         (settings.members(&brokers, "g").await == Members::Embedded).then_some(())

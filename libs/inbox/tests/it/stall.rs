@@ -14,14 +14,13 @@ use opentelemetry::{
 };
 use rdkafka::{
     ClientConfig,
-    mocking::MockCluster,
-    producer::{DefaultProducerContext, FutureProducer, FutureRecord},
+    producer::{FutureProducer, FutureRecord},
     types::RDKafkaApiKey,
     types::RDKafkaRespErr::RD_KAFKA_RESP_ERR_NOT_LEADER_FOR_PARTITION as NOT_LEADER,
     types::RDKafkaRespErr::RD_KAFKA_RESP_ERR_UNSUPPORTED_COMPRESSION_TYPE as UNSUPPORTED_CODEC,
 };
 use tercet_inbox::Health;
-use tercet_testbed::eventually;
+use tercet_testbed::{eventually, kafka::mock_cluster};
 
 use crate::support::{Act, Script, database, effects_are, options, send_to, start};
 
@@ -29,7 +28,7 @@ use crate::support::{Act, Script, database, effects_are, options, send_to, start
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: make test-all"]
 async fn stalled_client_is_recreated() {
-    let cluster: MockCluster<'static, DefaultProducerContext> = MockCluster::new(1).unwrap();
+    let cluster = mock_cluster(1);
     cluster.create_topic("stalls", 1, 1).unwrap();
     let brokers = cluster.bootstrap_servers();
     let database = database().await;
@@ -59,7 +58,7 @@ async fn stalled_client_is_recreated() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: make test-all"]
 async fn lasting_fetch_error_shows_in_health_with_its_cause() {
-    let cluster: MockCluster<'static, DefaultProducerContext> = MockCluster::new(1).unwrap();
+    let cluster = mock_cluster(1);
     cluster.create_topic("codecs", 1, 1).unwrap();
     cluster.request_errors(RDKafkaApiKey::Fetch, &vec![UNSUPPORTED_CODEC; 10_000]);
     let database = database().await;
@@ -115,7 +114,7 @@ impl SyncInstrument<i64> for Lag {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: make test-all"]
 async fn full_consumer_reports_a_stall_once_the_partition_has_had_its_turn() {
-    let cluster: MockCluster<'static, DefaultProducerContext> = MockCluster::new(2).unwrap();
+    let cluster = mock_cluster(2);
     cluster.create_topic("full", 2, 2).unwrap();
     // The second partition is read from a replica that has only its first message.
     cluster.partition_leader("full", 0, Some(1)).unwrap();

@@ -119,7 +119,6 @@ pub(super) fn is_available(
 mod tests {
     use rdkafka::{
         ClientConfig,
-        mocking::MockCluster,
         producer::{BaseProducer, Producer as _},
     };
 
@@ -128,7 +127,7 @@ mod tests {
     /// A single real broker cannot lose only one leader.
     #[test]
     fn topic_with_an_unreachable_leader_gets_no_more_time() {
-        let cluster = MockCluster::new(2).unwrap();
+        let cluster = tercet_testbed::kafka::mock_cluster(2);
         for (topic, leader) in [("near", 1), ("cut-off", 2)] {
             cluster.create_topic(topic, 1, 1).unwrap();
             cluster.partition_leader(topic, 0, Some(leader)).unwrap();

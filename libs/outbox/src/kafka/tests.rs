@@ -118,7 +118,7 @@ async fn record_above_a_megabyte_is_queued_only_with_a_higher_limit() {
 
 #[tokio::test]
 async fn records_are_collected_only_under_load_and_are_purged_too() {
-    let cluster = rdkafka::mocking::MockCluster::new(1).unwrap();
+    let cluster = tercet_testbed::kafka::mock_cluster(1);
     let publisher = KafkaPublisher::new(&cluster.bootstrap_servers(), "test", LONG * 10).unwrap();
     let producer = publisher.producer();
     let is_immediate = || std::ptr::eq(producer.for_next_record(), producer.immediate());

@@ -5,7 +5,6 @@ use std::{collections::BTreeMap, time::Duration};
 use rdkafka::{
     ClientConfig,
     admin::{AdminClient, AdminOptions, NewTopic, TopicReplication},
-    mocking::MockCluster,
     types::{RDKafkaApiKey, RDKafkaRespErr},
 };
 use tercet_outbox::{
@@ -98,7 +97,7 @@ async fn refused_timestamp_counts_as_an_outage() {
 async fn producer_is_recreated_after_a_fatal_error() {
     let database = database().await;
     // A real broker cannot be made to return errors.
-    let cluster = MockCluster::new(1).unwrap();
+    let cluster = kafka::mock_cluster(1);
     cluster.create_topic("orders", 1, 1).unwrap();
     let brokers = cluster.bootstrap_servers();
     let publisher = KafkaPublisher::new(&brokers, "test", DELIVERY_TIMEOUT).unwrap();
@@ -130,7 +129,7 @@ async fn producer_is_recreated_after_a_fatal_error() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn record_without_a_real_acknowledgement_is_sent_again() {
     let database = database().await;
-    let cluster = MockCluster::new(1).unwrap();
+    let cluster = kafka::mock_cluster(1);
     cluster.create_topic("orders", 1, 1).unwrap();
     let brokers = cluster.bootstrap_servers();
     let publisher = KafkaPublisher::new(&brokers, "test", DELIVERY_TIMEOUT).unwrap();

@@ -1,8 +1,9 @@
+use std::process::Command;
 use std::time::Duration;
 
 use rdkafka::ClientConfig;
 use rdkafka::message::{Header, OwnedHeaders};
-use rdkafka::producer::{FutureProducer, FutureRecord};
+use rdkafka::producer::{BaseProducer, FutureProducer, FutureRecord};
 use tercet_testbed::kafka;
 
 #[tokio::test]
@@ -46,4 +47,35 @@ async fn read_all_returns_what_was_produced() {
             .await
             .is_err()
     );
+}
+
+#[test]
+#[ignore = "a process that the other test starts"]
+fn leaves_clients_running() {
+    drop(kafka::mock_cluster(1));
+    let (started, has_started) = std::sync::mpsc::channel();
+    for started in vec![started; 16] {
+        std::thread::spawn(move || {
+            // With TLS, the creation of a client spends most of its time in OpenSSL.
+            let mut config = ClientConfig::new();
+            config.set("security.protocol", "ssl");
+            config.set("ssl.ca.location", ".");
+            loop {
+                let _: BaseProducer = config.create().unwrap();
+                let _ = started.send(());
+            }
+        });
+    }
+    has_started.iter().nth(16).unwrap();
+}
+
+#[test]
+fn client_that_is_left_running_does_not_crash_the_exit() {
+    let mut child = Command::new(std::env::current_exe().unwrap());
+    child.args(["--ignored", "--exact", "kafka::leaves_clients_running"]);
+    for _ in 0..30 {
+        let output = child.output().unwrap();
+        let has_run = String::from_utf8_lossy(&output.stdout).contains(" 1 passed");
+        assert!(output.status.success() && has_run, "{output:?}");
+    }
 }

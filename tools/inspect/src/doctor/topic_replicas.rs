@@ -152,12 +152,14 @@ fn judge(brokers: usize, topic: Replication) -> Check {
 
 #[cfg(test)]
 mod tests {
+    use tercet_testbed::kafka::mock_cluster;
+
     use super::*;
 
     /// The embedded broker is this one.
     #[tokio::test]
     async fn broker_without_topic_settings_causes_no_warning() {
-        let cluster = topics::tests::mock_cluster();
+        let cluster = mock_cluster(1);
         for topic in topics::names("t") {
             cluster.create_topic(&topic, 3, 1).unwrap();
         }

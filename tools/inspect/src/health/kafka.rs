@@ -193,6 +193,7 @@ impl Client {
 #[cfg(test)]
 mod tests {
     use rdkafka::types::{RDKafkaApiKey, RDKafkaRespErr};
+    use tercet_testbed::kafka::mock_cluster;
 
     use super::*;
 
@@ -200,7 +201,7 @@ mod tests {
     #[tokio::test]
     async fn topics_are_known_before_the_group_has_a_coordinator() {
         const LONG: Duration = Duration::from_mins(1);
-        let cluster = topics::tests::mock_cluster();
+        let cluster = mock_cluster(1);
         let topic = "t.payment.events.v1";
         cluster.create_topic(topic, 3, 1).unwrap();
         let not_yet = [RDKafkaRespErr::RD_KAFKA_RESP_ERR_COORDINATOR_NOT_AVAILABLE; 1_000];
