@@ -37,6 +37,20 @@ pub async fn order_id_or_itself(remote: &Remote, text: &str) -> Result<String, F
     }
 }
 
+/// The id of a saga's subject. Only the shop's subjects are orders, which have other names too.
+pub(crate) async fn subject_id(remote: &Remote, text: &str) -> Result<Uuid, Failure> {
+    let no_orders = ["PERMISSION_DENIED", "UNIMPLEMENTED"];
+    let found = match find(remote, text).await {
+        Err(failure) if no_orders.iter().any(|it| failure.has_reason(it)) => None,
+        found => found?,
+    };
+    Uuid::try_parse(found.as_deref().unwrap_or(text)).map_err(|_| {
+        Failure::usage(format!(
+            "--subject must be a UUID or a known reference or short name, not {text:?}"
+        ))
+    })
+}
+
 /// `text` as it is, unless it is a short name. That must fit exactly one replacement of the order `of`.
 pub async fn replacement_id(remote: &Remote, of: &str, text: &str) -> Result<String, Failure> {
     if let Some(end) = id_end(text) {

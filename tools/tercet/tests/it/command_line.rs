@@ -1,4 +1,4 @@
-//! Usage errors and completions of every command. No command gets as far as connecting to anything.
+//! Usage errors and completions of every command. No command reaches a running system.
 
 use std::process::{Command, Output};
 
@@ -137,6 +137,15 @@ fn scripts_of_the_other_shells_name_every_command() {
                 "{shell}:{words}"
             );
         }
+    }
+}
+
+#[test]
+fn name_of_an_order_is_not_called_wrong_while_its_service_is_down() {
+    for command in ["saga list --subject", "saga show", "order get"] {
+        let line = format!("{command} deadbeef --order-url http://127.0.0.1:1");
+        let output = tercet(&line, "table");
+        assert_eq!(output.status.code(), Some(5), "{line}: {output:?}");
     }
 }
 
