@@ -54,8 +54,8 @@ pub fn mock_cluster(brokers: i32) -> MockCluster<'static, DefaultProducerContext
     MockCluster::new(brokers).unwrap()
 }
 
-/// The settings keep OpenSSL from freeing its state at the exit. Otherwise a client that a test has left running can
-/// crash the program after its last test.
+/// With their feature `kafka-tls`, the settings keep OpenSSL from freeing its state at the exit. Otherwise a client that
+/// a test has left running can crash the program after its last test.
 fn before_first_client() {
     drop(KafkaSettings::default());
 }

@@ -56,6 +56,8 @@ impl std::fmt::Debug for EmbeddedBroker {
 impl EmbeddedBroker {
     /// Starts a broker on `port` (0: any free one), with the topics of each prefix.
     pub async fn start(port: u16, prefixes: &[String]) -> anyhow::Result<Self> {
+        // It initialises OpenSSL, which must happen before the process's first client.
+        drop(tercet_connect::kafka::KafkaSettings::default());
         let cluster = MockCluster::new(BROKERS).context("cannot start the embedded broker")?;
         for topic in prefixes.iter().flat_map(|prefix| topics::names(prefix)) {
             cluster

@@ -49,10 +49,16 @@ async fn read_all_returns_what_was_produced() {
     );
 }
 
+const FIRST_CALL: &str = "TERCET_TEST_FIRST_CALL";
+
 #[test]
 #[ignore = "a process that the other test starts"]
 fn leaves_clients_running() {
-    drop(kafka::mock_cluster(1));
+    match std::env::var(FIRST_CALL).as_deref() {
+        Ok("mock_cluster") => drop(kafka::mock_cluster(1)),
+        Ok("brokers") => drop(kafka::brokers()),
+        _ => return,
+    }
     let (started, has_started) = std::sync::mpsc::channel();
     for started in vec![started; 16] {
         std::thread::spawn(move || {
@@ -69,12 +75,14 @@ fn leaves_clients_running() {
     has_started.iter().nth(16).unwrap();
 }
 
+/// Without the protection, about one process in five crashes.
 #[test]
 fn client_that_is_left_running_does_not_crash_the_exit() {
     let mut child = Command::new(std::env::current_exe().unwrap());
     child.args(["--ignored", "--exact", "kafka::leaves_clients_running"]);
-    for _ in 0..30 {
-        let output = child.output().unwrap();
+    child.env(kafka::BROKERS_VARIABLE, "127.0.0.1:1");
+    for first_call in ["mock_cluster", "brokers"].repeat(20) {
+        let output = child.env(FIRST_CALL, first_call).output().unwrap();
         let has_run = String::from_utf8_lossy(&output.stdout).contains(" 1 passed");
         assert!(output.status.success() && has_run, "{output:?}");
     }
