@@ -11,7 +11,7 @@ pub(super) const LAB: Lab = Lab {
     name: "double-refund",
     summary: "derived key: a status check alone lets a refund through twice",
     story: "A customer is owed 20 EUR of a larger payment. The service checks that the payment is not refunded \
-            yet, calls the card processor, and saves it. Between the call and the save, the status is wrong.",
+            yet, calls the card processor, and saves the new status. Until the save, the status is wrong.",
     schema: &[
         "CREATE TABLE payments (id text PRIMARY KEY, status text NOT NULL);
          INSERT INTO payments VALUES ('payment-1', 'CHARGED')",
