@@ -267,9 +267,9 @@ async fn lists_select_and_count(shell: &Shell, subject: Uuid) {
     shell
         .says("saga list", 0, &[&format!("hire v1 {subject}")])
         .await;
-    shell
-        .says("saga list --subject=", 2, &["must be a UUID"])
-        .await;
+    for line in ["saga list --subject=", "saga list --subject ada"] {
+        shell.says(line, 2, &["must be a UUID"]).await;
+    }
     shell.says("saga versions", 0, &["hire 1 3 3"]).await;
     shell
         .says("overview", 0, &["up", "hire v1: 3 live, 3 stuck"])
