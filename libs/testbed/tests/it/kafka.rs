@@ -53,6 +53,7 @@ const FIRST_CALL: &str = "TERCET_TEST_FIRST_CALL";
 
 #[test]
 #[ignore = "a process that the other test starts"]
+#[expect(clippy::disallowed_methods, reason = "a test's own switch")]
 fn leaves_clients_running() {
     match std::env::var(FIRST_CALL).as_deref() {
         Ok("mock_cluster") => drop(kafka::mock_cluster(1)),
