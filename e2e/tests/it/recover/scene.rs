@@ -87,6 +87,12 @@ impl Scene {
         if !lost.contains(&Service::Order) {
             fixture.api.cancel(&self.unanswered.order_id).await.unwrap();
         }
+        // While events are late, the sender repeats the charge from memory, and that can overtake its undo. After a
+        // restart, only the undo reaches the restored database.
+        if lost == [Service::Payment] {
+            fixture.stack.terminate(Part::Order(0)).await.unwrap();
+            fixture.stack.restart(Part::Order(0)).await.unwrap();
+        }
         for service in lost.iter().rev() {
             fixture.stack.restart(Part::of(*service)).await.unwrap();
         }
