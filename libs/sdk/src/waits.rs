@@ -187,10 +187,11 @@ async fn ended(
     saga_ids: &[Uuid],
     command_ids: &[String],
 ) -> sqlx::Result<Vec<String>> {
+    // OFFSET keeps it one index lookup for each command. As a join, it may scan the guards of all finished sagas.
     let query = sqlx::query_scalar(
-        "SELECT command_id FROM command_guards
-           JOIN unnest($1::uuid[], $2::text[]) AS it (saga_id, command_id) USING (saga_id, command_id)
-          WHERE outcome IS NOT NULL",
+        "SELECT command_id FROM unnest($1::uuid[], $2::text[]) AS it (saga_id, command_id)
+          WHERE EXISTS (SELECT FROM command_guards
+                         WHERE saga_id = it.saga_id AND command_id = it.command_id AND outcome IS NOT NULL OFFSET 0)",
     );
     query.bind(saga_ids).bind(command_ids).fetch_all(pool).await
 }
