@@ -19,7 +19,8 @@ use tercet_protocol::{
 };
 use tercet_saga::TIME_IS_UP;
 use tercet_saga_postgres::{BoxError, Engine};
-use tercet_service_kit::{client::Peer, server::unavailable, startup::Startup};
+use tercet_service_kit::{client::Peer, owned, server::unavailable, startup::Startup};
+use tercet_statements::begin_for;
 use tokio::{
     sync::watch,
     time::{Instant, sleep, timeout},
@@ -154,7 +155,7 @@ impl Waits {
             let (saga_ids, command_ids): (Vec<_>, Vec<_>) = asleep.unzip();
             let ended = match peer {
                 _ if saga_ids.is_empty() => continue,
-                None => ended(&self.pool, &saga_ids, &command_ids).await?,
+                None => ended(self.pool.clone(), saga_ids, command_ids).await?,
                 Some(peer) => {
                     let request =
                         peer.request(message!(pb::GetEndedWaitsRequest { command_ids }), DEADLINE);
@@ -183,17 +184,23 @@ fn saga_of(command_id: &str) -> Option<Uuid> {
 
 /// Those of the commands that have an outcome in this database.
 async fn ended(
-    pool: &PgPool,
-    saga_ids: &[Uuid],
-    command_ids: &[String],
-) -> sqlx::Result<Vec<String>> {
-    // OFFSET keeps it one index lookup for each command. As a join, it may scan the guards of all finished sagas.
+    pool: PgPool,
+    saga_ids: Vec<Uuid>,
+    command_ids: Vec<String>,
+) -> Result<Vec<String>, BoxError> {
+    // One lookup for each command, by OFFSET: a join may scan the guards of all finished sagas. Each uses the index, by
+    // `begin_for`: the plan may be made while the table is small.
     let query = sqlx::query_scalar(
         "SELECT command_id FROM unnest($1::uuid[], $2::text[]) AS it (saga_id, command_id)
           WHERE EXISTS (SELECT FROM command_guards
                          WHERE saga_id = it.saga_id AND command_id = it.command_id AND outcome IS NOT NULL OFFSET 0)",
     );
-    query.bind(saga_ids).bind(command_ids).fetch_all(pool).await
+    let query = query.bind(saga_ids).bind(command_ids);
+    let read = async move {
+        let mut tx = begin_for(&pool, 1, Duration::ZERO).await?;
+        query.fetch_all(&mut *tx).await
+    };
+    Ok(owned(read).await??)
 }
 
 /// With authentication, an older SDK denies the methods that it does not know.
@@ -232,13 +239,13 @@ impl WaitService for Server {
         &self,
         call: Request<pb::GetEndedWaitsRequest>,
     ) -> Result<Response<pb::GetEndedWaitsResponse>, Status> {
-        let command_ids = &call.get_ref().command_ids;
+        let command_ids = call.into_inner().command_ids;
         let saga_ids: Option<Vec<_>> = command_ids.iter().map(|id| saga_of(id)).collect();
         let saga_ids = saga_ids.ok_or("each must be a command's id");
         let mut violations = FieldViolations::default();
         let saga_ids = complete(violations.take("command_ids", saga_ids), violations)?;
-        let ended = ended(&self.0, &saga_ids, command_ids).await;
-        let command_ids = ended.map_err(|error| unavailable(ERRORS, &error))?;
+        let ended = ended(self.0.clone(), saga_ids, command_ids).await;
+        let command_ids = ended.map_err(|error| unavailable(ERRORS, &*error))?;
         Ok(Response::new(message!(pb::GetEndedWaitsResponse {
             command_ids
         })))

@@ -67,6 +67,33 @@ async fn invalid_ids_are_refused() {
     stop([remote]).await;
 }
 
+/// The plan outlives the small table, and would then read all guards for each command.
+#[tokio::test]
+async fn guards_are_looked_up_by_index_also_while_they_are_few() {
+    let lender = Lender::new().await;
+    let remote = bank(Config::new("bank", lender.0.url(), ""));
+    let remote = remote.start().await.unwrap();
+    let few = "INSERT INTO command_guards
+               SELECT gen_random_uuid(), 'sign', 'FORWARD', '', 1 FROM generate_series(1, 20); ANALYZE command_guards";
+    sqlx::raw_sql(few).execute(remote.db()).await.unwrap();
+
+    let command_ids = vec![format!("{}:sign:fwd", Uuid::now_v7()); 500];
+    let ask = request(message!(pb::GetEndedWaitsRequest { command_ids }), TIMEOUT);
+    let mut client = WaitServiceClient::new(channel(&remote.url()).unwrap());
+    client.get_ended_waits(ask).await.unwrap();
+    // A session reports its reads when it ends, at the latest.
+    stop([remote]).await;
+
+    let db = sqlx::PgPool::connect(lender.0.url()).await.unwrap();
+    let by_index: i64 = eventually("the reads are counted", TIMEOUT, async || {
+        let reads = "SELECT idx_scan FROM pg_stat_user_tables WHERE relname = 'command_guards' AND idx_scan + seq_scan >= 500";
+        let reads = sqlx::query_scalar(reads);
+        reads.fetch_optional(&db).await.unwrap()
+    })
+    .await;
+    assert!(by_index >= 500, "{by_index}");
+}
+
 #[tokio::test]
 async fn sleeping_saga_gets_its_decision_from_a_release_whose_step_no_longer_waits() {
     let (lender, id) = (Lender::new().await, Uuid::now_v7());
