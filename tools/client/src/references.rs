@@ -5,7 +5,7 @@ use uuid::Uuid;
 
 use crate::{
     call,
-    failure::{Exit, Failure},
+    failure::Failure,
     remote::Remote,
     view::{WholeOrderView, clock, money, one_line},
 };
@@ -29,26 +29,13 @@ pub async fn order_id(remote: &Remote, text: &str) -> Result<String, Failure> {
 
 /// For an argument that may also name something else: `text` as it is, unless it names an order.
 pub async fn order_id_or_itself(remote: &Remote, text: &str) -> Result<String, Failure> {
-    match find(remote, text).await {
-        Ok(Some(id)) => Ok(id),
-        Err(several) if several.exit == Exit::Usage => Err(several),
-        // An orchestrator of your own has no orders.
-        Ok(None) | Err(_) => Ok(text.to_owned()),
-    }
-}
-
-/// The id of a saga's subject. Only the shop's subjects are orders, which have other names too.
-pub(crate) async fn subject_id(remote: &Remote, text: &str) -> Result<Uuid, Failure> {
+    // An orchestrator of your own has no orders. Any other failure leaves open what `text` names.
     let no_orders = ["PERMISSION_DENIED", "UNIMPLEMENTED"];
     let found = match find(remote, text).await {
         Err(failure) if no_orders.iter().any(|it| failure.has_reason(it)) => None,
         found => found?,
     };
-    Uuid::try_parse(found.as_deref().unwrap_or(text)).map_err(|_| {
-        Failure::usage(format!(
-            "--subject must be a UUID or a known reference or short name, not {text:?}"
-        ))
-    })
+    Ok(found.unwrap_or_else(|| text.to_owned()))
 }
 
 /// `text` as it is, unless it is a short name. That must fit exactly one replacement of the order `of`.

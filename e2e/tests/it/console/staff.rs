@@ -143,6 +143,16 @@ fn commands_take_a_reference_and_name_several_candidates() {
         );
         short_name_is_taken_unless_it_is_ambiguous(&fixture).await;
         fixture.all_ended(FINISHES_WITHIN).await;
+
+        // A lookup that fails says nothing about the name, although the command's own call would be answered.
+        let mut migration = fixture.pools.order.begin().await.unwrap();
+        let lock = sqlx::query("LOCK orders");
+        lock.execute(&mut *migration).await.unwrap();
+        for command in ["saga show", "saga list --subject", "audit-log --target"] {
+            let (exit, output) = tercet(&format!("{command} A-1001 --timeout 1")).await;
+            assert_eq!(exit, 5, "{command}: {output}");
+        }
+        migration.rollback().await.unwrap();
         fixture.close().await;
     });
 }

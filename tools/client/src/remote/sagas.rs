@@ -8,6 +8,7 @@ use tercet_contracts::{
     },
     message,
 };
+use uuid::Uuid;
 
 use super::{Remote, required};
 use crate::{
@@ -36,7 +37,15 @@ impl Remote {
         page_token: String,
     ) -> Result<(Vec<SagaView>, String), Failure> {
         let subject_id = match &search.subject {
-            Some(text) => references::subject_id(self, text).await?.to_string(),
+            Some(text) => {
+                let id = references::order_id_or_itself(self, text).await?;
+                let what = format!(
+                    "--subject must be a UUID or a known reference or short name, not {text:?}"
+                );
+                Uuid::try_parse(&id)
+                    .map_err(|_| Failure::usage(what))?
+                    .to_string()
+            }
             None => String::new(),
         };
         let request = message!(pb::SearchSagasRequest {

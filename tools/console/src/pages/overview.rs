@@ -132,7 +132,7 @@ async fn path_of_orders(visit: &Visit, text: &str) -> Result<Option<String>, Fai
 
 async fn is_shared_reference(visit: &Visit, text: &str) -> bool {
     let id = references::order_id_or_itself(&visit.remotes.order, text);
-    id.await.is_err()
+    id.await.is_err_and(|failure| failure.exit == Exit::Usage)
 }
 
 /// It would also parse as a UUID without hyphens.
