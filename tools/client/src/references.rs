@@ -29,13 +29,18 @@ pub async fn order_id(remote: &Remote, text: &str) -> Result<String, Failure> {
 
 /// For an argument that may also name something else: `text` as it is, unless it names an order.
 pub async fn order_id_or_itself(remote: &Remote, text: &str) -> Result<String, Failure> {
-    // An orchestrator of your own has no orders. Any other failure leaves open what `text` names.
-    let no_orders = ["PERMISSION_DENIED", "UNIMPLEMENTED"];
     let found = match find(remote, text).await {
-        Err(failure) if no_orders.iter().any(|it| failure.has_reason(it)) => None,
+        Err(failure) if offers_no_orders(&failure) => None,
         found => found?,
     };
     Ok(found.unwrap_or_else(|| text.to_owned()))
+}
+
+/// As an orchestrator of your own does. Any other failure leaves open whether an order has the name.
+fn offers_no_orders(failure: &Failure) -> bool {
+    let answer = failure.endpoint.as_deref().unwrap_or_default();
+    let codes = ["UNIMPLEMENTED", "PERMISSION_DENIED", "UNAUTHENTICATED"];
+    codes.iter().any(|code| answer.contains(code))
 }
 
 /// `text` as it is, unless it is a short name. That must fit exactly one replacement of the order `of`.
@@ -89,7 +94,8 @@ async fn find(remote: &Remote, text: &str) -> Result<Option<String>, Failure> {
     });
     let page = match call!(remote, order_service.list_orders, request).await {
         Ok(page) => page,
-        Err(failure) if uuid.is_some() || failure.has_reason("INVALID_REQUEST") => return Ok(None),
+        Err(failure) if uuid.is_some() && offers_no_orders(&failure) => return Ok(None),
+        Err(failure) if failure.has_reason("INVALID_REQUEST") => return Ok(None),
         Err(failure) => return Err(failure),
     };
     // A reference such as `10004711` must also work with a role or an earlier release that has no search.

@@ -149,9 +149,13 @@ fn commands_take_a_reference_and_name_several_candidates() {
         let lock = sqlx::query("LOCK orders");
         lock.execute(&mut *migration).await.unwrap();
         for command in ["saga show", "saga list --subject", "audit-log --target"] {
-            let (exit, output) = tercet(&format!("{command} A-1001 --timeout 1")).await;
-            assert_eq!(exit, 5, "{command}: {output}");
+            for name in ["A-1001", "6f1c2a9e-3b7d-4c55-9a10-2e8d7f4b6c01"] {
+                let (exit, output) = tercet(&format!("{command} {name} --timeout 1")).await;
+                assert_eq!(exit, 5, "{command} {name}: {output}");
+            }
         }
+        let (_, output) = tercet(&format!("trace orders/{ada} --timeout 1")).await;
+        assert!(!output.contains("ListOrders"), "{output}");
         migration.rollback().await.unwrap();
         fixture.close().await;
     });

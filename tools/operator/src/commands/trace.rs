@@ -60,7 +60,12 @@ struct Address {
 impl Trace {
     pub async fn run(self, global: &Global, screen: &Screen) -> Result<(), Failure> {
         let remote = Remote::order(global)?;
-        let saga = match id::parse(&references::order_id_or_itself(&remote, &self.id).await?).0 {
+        let id = match references::order_id_or_itself(&remote, &self.id).await {
+            // Most ids need no lookup, and `look_up` finds a reference too.
+            Err(failure) if failure.exit != Exit::Usage => self.id.clone(),
+            id => id?,
+        };
+        let saga = match id::parse(&id).0 {
             Id::Uuid(id, None | Some(Kind::Order | Kind::Saga)) | Id::Command(id) => {
                 saga(&remote, id).await?
             }
