@@ -39,7 +39,7 @@ pub async fn order_id_or_itself(remote: &Remote, text: &str) -> Result<String, F
 /// As an orchestrator of your own does. Any other failure leaves open whether an order has the name.
 fn offers_no_orders(failure: &Failure) -> bool {
     let answer = failure.endpoint.as_deref().unwrap_or_default();
-    let codes = ["UNIMPLEMENTED", "PERMISSION_DENIED", "UNAUTHENTICATED"];
+    let codes = ["UNIMPLEMENTED", "PERMISSION_DENIED"];
     codes.iter().any(|code| answer.contains(code))
 }
 
