@@ -135,3 +135,24 @@ async fn find(remote: &Remote, text: &str) -> Result<Option<String>, Failure> {
     }
     Err(failure)
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn missing_token_or_an_outage_does_not_mean_that_there_are_no_orders() {
+        for (answer, has_none) in [
+            ("UNIMPLEMENTED", true),
+            ("PERMISSION_DENIED", true),
+            ("PERMISSION_DENIED ITS_OWN_REASON", true),
+            ("UNAUTHENTICATED", false),
+            ("RESOURCE_EXHAUSTED", false),
+            ("UNAVAILABLE", false),
+        ] {
+            let mut failure = Failure::usage("");
+            failure.endpoint = Some(format!("order-service, ListOrders: {answer}"));
+            assert_eq!(offers_no_orders(&failure), has_none, "{answer}");
+        }
+    }
+}
