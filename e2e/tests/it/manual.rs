@@ -55,7 +55,7 @@ fn each_listing_is_one_whole_block_of_a_chapter() {
     let shown: Vec<_> = chapters.iter().flat_map(|(_, text)| blocks(text)).collect();
     let sources = shown.iter().filter_map(|block| block.source);
     let listings: BTreeSet<_> = sources
-        .filter(|source| source.starts_with("labs/listings/"))
+        .filter(|source| source.starts_with("mini/"))
         .collect();
     assert!(listings.len() >= 20, "{listings:?}");
     for listing in listings {

@@ -34,7 +34,7 @@ pub(super) const LAB: Lab = Lab {
     files: &[
         "libs/inbox/src/dedupe.rs",
         "libs/idempotency/src/claim.rs",
-        "labs/listings/src/inbox.rs",
+        "mini/src/inbox.rs",
     ],
 };
 

@@ -50,7 +50,7 @@ pub(super) const LAB: Lab = Lab {
     files: &[
         "services/order/src/saga/place.rs",
         "services/order/src/operations/history/app/project.rs",
-        "labs/listings/src/order/saga.rs",
+        "mini/src/order/saga.rs",
     ],
 };
 

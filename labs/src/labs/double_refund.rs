@@ -40,7 +40,7 @@ pub(super) const LAB: Lab = Lab {
     files: &[
         "services/payment/src/app/refund_payment.rs",
         "services/payment/src/app/attempt",
-        "labs/listings/src/payment/refund.rs",
+        "mini/src/payment/refund.rs",
     ],
 };
 

@@ -42,7 +42,7 @@ pub(super) const LAB: Lab = Lab {
     files: &[
         "libs/idempotency/src/claim.rs",
         "services/order/src/app/place_order.rs",
-        "labs/listings/src/order/idempotency.rs",
+        "mini/src/order/idempotency.rs",
     ],
 };
 

@@ -46,8 +46,8 @@ pub(super) const LAB: Lab = Lab {
     files: &[
         "libs/outbox/src/enqueue.rs",
         "libs/outbox/src/relay/mod.rs",
-        "labs/listings/src/outbox.rs",
-        "labs/listings/src/relay.rs",
+        "mini/src/outbox.rs",
+        "mini/src/relay.rs",
     ],
 };
 

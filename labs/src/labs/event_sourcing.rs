@@ -30,7 +30,7 @@ pub(super) const LAB: Lab = Lab {
     files: &[
         "services/order/src/store/orders/mod.rs",
         "services/order/src/operations/history/app/project.rs",
-        "labs/listings/src/outbox.rs",
+        "mini/src/outbox.rs",
     ],
 };
 

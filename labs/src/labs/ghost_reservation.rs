@@ -33,7 +33,7 @@ pub(super) const LAB: Lab = Lab {
     files: &[
         "services/inventory/src/app/expire_reservations.rs",
         "services/inventory/src/app/commit_reservation.rs",
-        "labs/listings/src/inventory/stock.rs",
+        "mini/src/inventory/stock.rs",
     ],
 };
 

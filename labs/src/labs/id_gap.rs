@@ -32,7 +32,7 @@ pub(super) const LAB: Lab = Lab {
     files: &[
         "libs/outbox/schema.sql",
         "libs/outbox/src/pending.rs",
-        "labs/listings/src/relay.rs",
+        "mini/src/relay.rs",
     ],
 };
 

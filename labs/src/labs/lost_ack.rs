@@ -34,7 +34,7 @@ pub(super) const LAB: Lab = Lab {
     }],
     in_tercet: "Tercet uses an inbox: the consumer inserts the event's id in the transaction of its effect. \
                 A repeated event finds its id there.",
-    files: &["libs/inbox/src/dedupe.rs", "labs/listings/src/inbox.rs"],
+    files: &["libs/inbox/src/dedupe.rs", "mini/src/inbox.rs"],
 };
 
 // Naive: every record counts as a new event.

@@ -32,7 +32,7 @@ pub(super) const LAB: Lab = Lab {
     files: &[
         "services/inventory/src/app/release_reservation.rs",
         "services/inventory/src/store/stock.rs",
-        "labs/listings/src/inventory/stock.rs",
+        "mini/src/inventory/stock.rs",
     ],
 };
 

@@ -32,7 +32,7 @@ pub(super) const LAB: Lab = Lab {
                 on its newest version. No changed row means sold out.",
     files: &[
         "services/inventory/src/store/reservations/reserve.rs",
-        "labs/listings/src/inventory/stock.rs",
+        "mini/src/inventory/stock.rs",
     ],
 };
 

@@ -40,7 +40,7 @@ pub(super) const LAB: Lab = Lab {
                 acknowledged. Other aggregates do not wait.",
     files: &[
         "libs/outbox/src/publish_order.rs",
-        "labs/listings/src/relay.rs",
+        "mini/src/relay.rs",
     ],
 };
 

@@ -30,7 +30,7 @@ pub(super) const LAB: Lab = Lab {
         "services/order/src/saga/place.rs",
         "libs/saga-postgres/src/transitions/advance.rs",
         "labs/src/kit/shop.rs",
-        "labs/listings/src/order/saga.rs",
+        "mini/src/order/saga.rs",
     ],
 };
 

@@ -34,7 +34,7 @@ pub(super) const LAB: Lab = Lab {
     files: &[
         "services/payment/src/app/advance_payment.rs",
         "services/payment/src/app/attempt",
-        "labs/listings/src/payment/charge.rs",
+        "mini/src/payment/charge.rs",
     ],
 };
 

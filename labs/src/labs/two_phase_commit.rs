@@ -32,7 +32,7 @@ pub(super) const LAB: Lab = Lab {
     files: &[
         "services/order/src/saga/place.rs",
         "libs/saga/README.md",
-        "labs/listings/src/order/saga.rs",
+        "mini/src/order/saga.rs",
     ],
 };
 

@@ -35,7 +35,7 @@ pub(super) const LAB: Lab = Lab {
     files: &[
         "libs/command-guard/src/backward.rs",
         "libs/command-guard/src/forward.rs",
-        "labs/listings/src/guard.rs",
+        "mini/src/guard.rs",
     ],
 };
 

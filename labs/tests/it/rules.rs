@@ -17,7 +17,7 @@ fn root() -> &'static Path {
 
 /// The library's files, each with its path below `src`.
 fn sources() -> Vec<(PathBuf, String)> {
-    let src = root().join("labs/listings/src");
+    let src = root().join("mini/src");
     let (mut paths, mut files) = (vec![src.clone()], Vec::new());
     while let Some(path) = paths.pop() {
         if path.is_file() {
@@ -98,13 +98,13 @@ fn last_chapter_leads_from_each_file_to_the_production_code() {
     let chapter = fs::read_to_string(root().join("docs/learn/9-three-programs.md")).unwrap();
     let (_, table) = chapter.split_once("## In the production code").unwrap();
     for (file, _) in sources() {
-        let link = format!("labs/listings/src/{})", file.display());
+        let link = format!("mini/src/{})", file.display());
         assert!(table.contains(&link) || file.ends_with("lib.rs"), "{link}");
     }
 }
 
 fn manifest() -> String {
-    fs::read_to_string(root().join("labs/listings/Cargo.toml")).unwrap()
+    fs::read_to_string(root().join("mini/Cargo.toml")).unwrap()
 }
 
 /// The driver is its program. It has the workspace's versions, features and profiles, so that the built
@@ -121,8 +121,8 @@ fn write_package(package: &Path) {
     for (from, to) in [
         ("Cargo.lock", "Cargo.lock"),
         ("labs/driver.rs", "src/main.rs"),
-        ("labs/listings/build.rs", "build.rs"),
-        ("labs/listings/shop.proto", "shop.proto"),
+        ("mini/build.rs", "build.rs"),
+        ("mini/shop.proto", "shop.proto"),
     ] {
         fs::copy(root().join(from), package.join(to)).unwrap();
     }
