@@ -60,10 +60,6 @@ for package in libs/sdk tools/tercet; do
   extract "$last" $package/tests/it "$package/tests/from_release_crate_$last"
 done
 extract "$last" e2e/tests/it "e2e/tests/from_release_e2e_$last"
-# These two demand that the release's own tests cover every command and field, so they are given those added since.
-edit "e2e/tests/from_release_e2e_$last/every_command.rs" 's/\.chain(ENDLESS);/.chain(ENDLESS).chain(\&["order link"]);/'
-edit "e2e/tests/from_release_e2e_$last/recover/histories/complete.rs" \
-  's/let mut excused: .*/& excused.extend(["AbandonSteps", "LinkReturn", "ReturnLines.replacement_order_id"]);/'
 
 # --workspace resolves the features of `make test`.
 run() { cargo test --workspace --no-fail-fast --test "from_release_$1*" "${@:2}"; }
