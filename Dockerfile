@@ -1,6 +1,9 @@
 # Two images: `tercet` has the services and the operators' command with the web console, `gateway-sim` the card processor
 # simulator. docker-compose.yml selects the program to run.
 FROM rust:1.95-bookworm AS build
+# Cargo's profile. docker-compose.yml chooses `dev`, which builds in a third of the time, and whose programs say that they
+# are unoptimised.
+ARG PROFILE=release
 WORKDIR /tercet
 COPY . .
 # All checkouts on this machine share the caches, and cargo compares modification times. So the copied files
@@ -9,10 +12,12 @@ COPY . .
 RUN --mount=type=cache,target=/usr/local/cargo/registry,sharing=locked \
     --mount=type=cache,target=/tercet/target,sharing=locked \
     find . -path ./target -prune -o -type f -exec touch {} + \
- && cargo build --release --locked --bins --no-default-features --features console,mimalloc,tls,workbooks --package tercet-cli --package tercet-gateway-sim \
+ && folder=$PROFILE \
+ && if [ "$PROFILE" = dev ]; then export folder=debug CARGO_INCREMENTAL=0 TERCET_UNOPTIMISED=yes; fi \
+ && cargo build --profile "$PROFILE" --locked --bins --no-default-features --features console,mimalloc,tls,workbooks --package tercet-cli --package tercet-gateway-sim \
     $(ls services/*/src/main.rs | cut -d/ -f2 | sed 's/^/--package tercet-/') \
  && mkdir /programs /simulator \
- && cd target/release \
+ && cd "target/$folder" \
  && cp tercet ./*-service /programs/ \
  && cp gateway-sim /simulator/
 

@@ -9,7 +9,7 @@ x-service: &service
     connectors: { condition: service_completed_successfully }
 
 x-job: &job
-  image: tercet
+  image: tercet:${TERCET_PROFILE:-dev}
   pull_policy: never
   restart: "no"
   cap_drop: [ALL]

@@ -1,6 +1,7 @@
 # The whole system, without any configuration: `make up`, or `docker compose up -d --build --wait`.
 #
 # Every port is bound to the loopback interface. A variable changes it: `ORDER_GRPC_PORT=60051 make up`.
+# The programs are built quickly, without optimisation. `export TERCET_PROFILE=release` gives the optimised ones.
 # The passwords are those of migrations/roles.sql, for local use only.
 name: tercet
 
@@ -10,10 +11,15 @@ x-any: &any
   # Podman has this driver too.
   logging: { driver: json-file, options: { max-size: 10m, max-file: "3" } }
 
+x-build: &build
+  context: ${TERCET_BUILD_CONTEXT:-.}
+  args:
+    PROFILE: ${TERCET_PROFILE:-dev}
+
 # The services and the operators' command are in one image, which `topics` builds.
 x-ours: &ours
   <<: *any
-  image: tercet
+  image: tercet:${TERCET_PROFILE:-dev}
   # Never pulled: on a registry, this name may belong to another project.
   pull_policy: never
   read_only: true
@@ -133,8 +139,8 @@ services:
   # The card processor.
   gateway-sim:
     <<: *ours
-    image: tercet-gateway-sim
-    build: { context: "${TERCET_BUILD_CONTEXT:-.}", target: gateway-sim }
+    image: tercet-gateway-sim:${TERCET_PROFILE:-dev}
+    build: { <<: *build, target: gateway-sim }
     command: [gateway-sim]
     environment:
       GATEWAY_ADDR: 0.0.0.0:8090
@@ -206,7 +212,7 @@ services:
   # Creates the topics and exits. All services wait for it.
   topics:
     <<: *ours
-    build: { context: "${TERCET_BUILD_CONTEXT:-.}", target: tercet }
+    build: { <<: *build, target: tercet }
     command: [tercet, topic, create]
     environment: *kafka
     restart: "no"

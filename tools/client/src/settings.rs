@@ -14,6 +14,9 @@ use crate::{
 /// `0.1.1 (commit)`; packagers set `TERCET_COMMIT` when they build.
 pub const VERSION: &str = match option_env!("TERCET_COMMIT") {
     Some(commit) => commit,
+    None if option_env!("TERCET_UNOPTIMISED").is_some() => {
+        concat!(env!("CARGO_PKG_VERSION"), " (unoptimised)")
+    }
     None => env!("CARGO_PKG_VERSION"),
 };
 

@@ -129,6 +129,26 @@ fn images_are_pinned_and_containers_are_limited() {
     }
 }
 
+/// A Dockerfile's default applies to `docker build`, and so to the chart's image and to releases.
+#[test]
+fn only_compose_builds_without_optimisation_and_says_so_in_the_tag() {
+    let read = |name| fs::read_to_string(root().join(name)).unwrap();
+    assert!(read("Dockerfile").contains("\nARG PROFILE=release\n"));
+    let profile = "${TERCET_PROFILE:-dev}";
+    for (name, service) in services() {
+        if service["pull_policy"] == "never" {
+            let image = service["image"].as_str().unwrap();
+            assert!(image.ends_with(&format!(":{profile}")), "{name}");
+            let build = &service["build"];
+            assert!(
+                build.is_null() || build["args"]["PROFILE"] == profile,
+                "{name}"
+            );
+        }
+    }
+    assert!(read("docker-compose.debezium.yml").contains(&format!("image: tercet:{profile}\n")));
+}
+
 /// A container's user may be unable to read it: its mode depends on the umask of the clone.
 #[test]
 fn no_file_of_the_clone_is_mounted() {
