@@ -62,13 +62,15 @@ lint: setup-build proto ## rustfmt, clippy and rustdoc with warnings denied, she
 fmt: ## Format everything
 	$(CARGO) fmt --manifest-path examples/trips/Cargo.toml
 	$(CARGO) fmt --all
+	$(CARGO) fmt --manifest-path mini/Cargo.toml
 	$(CARGO) fmt --manifest-path e2e/library-bench/Cargo.toml
 
 WITH_TLS := $(call on,TLS)
 WITH_OBSERVABILITY := $(call on,OBSERVABILITY)
 OVERLAY := $(if $(WITH_TLS),tls,$(WITH_DEBEZIUM))
-up: ## Run the system in Docker, with Kafka and Jaeger; returns when it is ready [TLS=1: with TLS and JWTs; OBSERVABILITY=1: with Prometheus and Grafana; RELAY=debezium]
+up: ## Run the system in Docker, with Kafka and Jaeger; returns when it is ready [TLS=1: with TLS and JWTs; OBSERVABILITY=1: with Prometheus and Grafana; RELAY=debezium; TERCET_PROFILE=release: optimised programs]
 	$(if $(and $(WITH_TLS),$(WITH_DEBEZIUM)),$(error RELAY=debezium has no Compose file for TLS: leave one of the two out))
+	@scripts/requirements.sh compose buildx
 	$(if $(WITH_TLS),scripts/local-credentials.sh)
 	docker compose $(if $(OVERLAY),-f docker-compose.yml -f docker-compose.$(OVERLAY).yml) $(if $(WITH_OBSERVABILITY),--profile observability) up -d --build --wait --remove-orphans
 	@echo "orders: localhost:$${ORDER_GRPC_PORT:-50051}, as JSON: localhost:$${ORDER_HTTP_PORT:-8081}, console: http://localhost:$${CONSOLE_PORT:-8080}, traces: http://localhost:$${JAEGER_PORT:-16686}; first steps: $(if $(WITH_TLS),docs/operate/access.md,docs/getting-started.md)"
@@ -91,10 +93,14 @@ setup-build:
 build: setup-build ## Build every binary (debug)
 	$(CARGO) build --workspace --bins
 
+# mini is not a member of the workspace. With the labs' example it gets the features of the tests, and shares their build.
+BUILD_MINI = $(CARGO) build --package tercet-labs --package tercet-listings --bins --example listings
+
 # One build for everything that is run afterwards, to use all cores. Every call covers the whole
 # workspace: `-p` would resolve features differently, and build dependencies again.
 build-tests: setup
 	@$(CARGO) build --workspace --bins --examples --tests
+	@$(BUILD_MINI)
 
 build-release: setup
 	$(CARGO) build --release --package tercet-cli
@@ -104,8 +110,8 @@ lab: ## List the labs, which show why each protection is needed [NAME=oversell: 
 	$(CARGO) build --package tercet-cli --no-default-features --features harness,labs
 	@$(TARGET)/tercet lab $(if $(filter command line,$(origin NAME)),$(NAME))
 
-BUILD_LISTINGS = $(CARGO) build --package tercet-labs --package tercet-listings --package tercet-testbed --bins --example listings
-listings-demo: setup ## Start the book's three small programs, and place an order that succeeds and one that is undone
+BUILD_LISTINGS = $(BUILD_MINI) --package tercet-testbed
+listings-demo: setup ## Start the programs of mini/ without Docker, and place an order that is confirmed, one that is declined and one that is refunded
 	$(BUILD_LISTINGS)
 	@$(TESTBED) sh -c 'POSTGRES_URL=$$TERCET_TEST_POSTGRES_URL exec "$$0"' $(TARGET)/demo
 
@@ -129,6 +135,11 @@ released-tests: build-tests ## Run the last release's tests of services, command
 
 compose-e2e: up ## Test the system in Docker: the examples of getting started, and end-to-end tests that only place orders
 	$(WITH_TOOLS) scripts/compose-e2e.sh
+
+mini-e2e: setup-build ## Follow the README of mini/ in a copy of that folder: Compose, each ending, the kill, its tests and the fourth program; needs Docker
+	@scripts/requirements.sh compose buildx
+	@scripts/setup.sh grpcurl
+	$(WITH_TOOLS) $(CARGO) test --workspace --test e2e -- --ignored compose::mini::
 
 IMAGES ?= localhost
 k8s-e2e: ## Install, scale, upgrade and roll back under load, on kubectl's cluster [LOAD="kind load docker-image"; or IMAGES=REGISTRY LOAD="docker push"]

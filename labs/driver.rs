@@ -12,7 +12,7 @@ use listings::payment::charge::{Charge, charge};
 use listings::payment::refund::{Refund, refund};
 use listings::payment::{self, invoices, points, processor::Processor};
 use listings::polling::{Pass, repeat};
-use listings::step::{Outcome, Reply, Step};
+use listings::step::{Outcome, Reason, Reply, Step};
 use listings::{consumer, guard, inbox, outbox, producer, relay, trace};
 use rdkafka::{ClientConfig, producer::FutureProducer};
 use serde::{Deserialize, de::DeserializeOwned};
@@ -101,7 +101,7 @@ impl Driver {
                     &json!({ "send": { "id": id, "command": step, "order": order } }),
                 ) {
                     Value::Bool(true) => Ok(Outcome::Succeeded),
-                    Value::Bool(false) => Ok(Outcome::Refused),
+                    Value::Bool(false) => Ok(Outcome::Refused(Reason::Other)),
                     _ => bail!("no outcome"),
                 };
                 json!(self.saga(send).await? == Pass::Worked)
@@ -155,7 +155,7 @@ impl Driver {
             Step::Charge => {
                 match charge(db, &self.processor, id, &order.card, order.cents).await? {
                     Charge::Paid => Ok(Outcome::Succeeded),
-                    Charge::Declined => Ok(Outcome::Refused),
+                    Charge::Declined => Ok(Outcome::Refused(Reason::CardDeclined)),
                     other => bail!("the charge is {other:?}"),
                 }
             }
@@ -200,7 +200,7 @@ impl Driver {
 
     async fn consume(&self) -> Result<Pass> {
         let handle = |event| points::handle(&self.db, event);
-        let Err(error) = consumer::run(&self.consumer_settings(), &self.topic, handle).await;
-        Err(error)
+        consumer::run(&self.consumer_settings(), &self.topic, handle).await?;
+        Ok(Pass::Idle)
     }
 }

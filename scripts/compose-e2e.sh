@@ -7,7 +7,9 @@ run() { ${CARGO:-cargo} test --workspace --test e2e -- --include-ignored "$@"; }
 
 scripts/setup.sh grpcurl
 docker compose up -d prometheus
-TERCET_E2E_OUTSIDE=yes run compose:: endings:: --skip expired_reservation --skip compose::tls --skip compose::debezium
+TERCET_E2E_OUTSIDE=yes run compose:: endings:: --skip expired_reservation --skip compose::tls --skip compose::debezium \
+  --skip compose::mini --skip after_a_kill
+TERCET_E2E_OUTSIDE=yes run compose::readme::order_is_confirmed_after_a_kill
 make --no-print-directory up RELAY=debezium
 TERCET_E2E_OUTSIDE=yes run compose::debezium
 make --no-print-directory down up TLS=1

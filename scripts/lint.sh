@@ -7,7 +7,7 @@ has() { command -v "$1" >/dev/null || { echo "lint: skipped $2, because $1 is mi
 trap 'echo "lint: failed: $BASH_COMMAND" >&2' ERR
 
 $cargo fmt --all --check
-for package in examples/trips e2e/library-bench; do $cargo fmt --manifest-path $package/Cargo.toml --check; done
+for package in examples/trips e2e/library-bench mini; do $cargo fmt --manifest-path $package/Cargo.toml --check; done
 scripts/packages.sh --licences
 for part in shellcheck python storefront; do scripts/setup.sh $part; done
 # The three that are left out are older than this check.
@@ -34,3 +34,4 @@ fi
 
 $cargo clippy --workspace --all-targets -- -D warnings
 $cargo clippy --workspace --test mission -- -D warnings
+$cargo clippy --manifest-path mini/Cargo.toml --target-dir "${CARGO_TARGET_DIR:-target}" --locked --all-targets -- -D warnings

@@ -26,7 +26,11 @@ work=$build/packages
 rm -rf "$work"
 cargo fetch --locked
 names+=(tercet-test-features)
-cargo package --quiet --offline --no-verify --allow-dirty --target-dir "$work" "${names[@]/#/--package=}"
+package() { cargo package --quiet --offline --no-verify --allow-dirty --exclude-lockfile --target-dir "$work" "$@"; }
+package "${names[@]/#/--package=}"
+# The labs need it, and it is no member of the workspace.
+package --manifest-path mini/Cargo.toml
+names+=(tercet-listings)
 
 # Cargo's own verification takes the other packages from a temporary registry, and a registry's crate is cached by its
 # version, which does not change with each commit here. So the packages are unpacked into a workspace instead.

@@ -20,6 +20,8 @@ maven      | Maven, which downloads Kafka                             | maven   
 ps         | ps and pgrep                                             | procps               | procps-ng            | procps-ng            |
 curl       | curl                                                     | curl                 | curl                 | curl                 | curl
 jaeger     | a running Docker, or jaeger 2 on the PATH (https://www.jaegertracing.io/download) | | | |
+compose    | Docker with its plugin Compose (https://docs.docker.com/compose/install) | | | |
+buildx     | the Docker plugin buildx 0.17 or newer, which Compose 5 needs to build (from Homebrew: also link it into ~/.docker/cli-plugins) | | | docker-buildx | docker-buildx
 shellcheck | ShellCheck                                               | shellcheck           | ShellCheck           | shellcheck           | shellcheck
 chromium   | chromium or google-chrome on the PATH                    | chromium             | chromium             | chromium             |
 venv       | the module venv of Python                                | python3-venv         | python3              | python               | python
@@ -72,6 +74,12 @@ has_java() {
   at_least 17 '([0-9]+)' "$java" --version
 }
 
+# Compose 2 has a builder of its own. Some builds of Compose 5 report their version as "dev".
+can_compose_build() {
+  ! works compose || [[ $(docker compose version --short) =~ ^v?2\. ]] ||
+    at_least 1 'buildx v?([0-9]+)' docker buildx version || at_least 17 'buildx v?0\.([0-9]+)' docker buildx version
+}
+
 # Each is run, because it may be too old, or only a placeholder, as java and cc are on a new Mac.
 works() {
   case $1 in
@@ -84,6 +92,8 @@ works() {
     maven) mvn --version ;;
     ps) ps -p $$ && have pgrep ;;
     jaeger) jaeger version || docker version ;;
+    compose) docker compose version ;;
+    buildx) can_compose_build ;;
     chromium) chromium --version || chromium-browser --version || google-chrome --version ;;
     venv) python3 -c 'import ensurepip' ;;
     nft | ip) PATH=$PATH:/usr/sbin:/sbin "$1" -V ;;

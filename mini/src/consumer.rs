@@ -1,16 +1,18 @@
 //! Gives each event of a topic to a handler, at least once.
 
-use std::{convert::Infallible, sync::Arc};
+use std::sync::Arc;
 
-use anyhow::Result;
+use anyhow::{Error, Result};
 use rdkafka::consumer::{CommitMode, Consumer, StreamConsumer};
 use rdkafka::message::{Headers, OwnedMessage};
 use rdkafka::{ClientConfig, Message, Offset, TopicPartitionList};
+use sqlx::error::DatabaseError;
 use tokio::task::spawn_blocking;
-use tracing::{Instrument, info_span};
+use tracing::{Instrument, error, info_span};
 
-use crate::{crash::crash_point, outbox::Event, trace};
+use crate::{crash::crash_point, outbox::Event, shutdown, trace};
 
+/// Adds the settings without which a consumer can lose records.
 pub fn settings(mut kafka: ClientConfig, group: &str) -> ClientConfig {
     kafka.set("group.id", group);
     // An automatic commit would include a record that is not handled yet.
@@ -20,12 +22,13 @@ pub fn settings(mut kafka: ClientConfig, group: &str) -> ClientConfig {
     kafka
 }
 
-/// Runs until an error. The next call continues at the committed offset.
+/// Runs until the shutdown or an error. The next call continues at the committed
+/// offset.
 pub async fn run<F>(
     settings: &ClientConfig,
     topic: &str,
     handle: impl Fn(Event) -> F,
-) -> Result<Infallible>
+) -> Result<()>
 where
     F: Future<Output = Result<()>>,
 {
@@ -33,15 +36,14 @@ where
     consumer.subscribe(&[topic])?;
 
     // It must not go on after an error: the next offset would cover this record.
-    let error = loop {
-        if let Err(error) = handle_next(&consumer, &handle).await {
-            break error;
-        }
-    };
+    let mut result = Ok(());
+    while result.is_ok() && !shutdown::is_requested() {
+        result = handle_next(&consumer, &handle).await;
+    }
 
     // Closing and committing block their thread until the broker answers.
     spawn_blocking(move || drop(consumer)).await?;
-    Err(error)
+    result
 }
 
 async fn handle_next<F>(
@@ -51,14 +53,21 @@ async fn handle_next<F>(
 where
     F: Future<Output = Result<()>>,
 {
-    let record = consumer.recv().await?.detach();
+    let record = tokio::select! {
+        record = consumer.recv() => record?.detach(),
+        () = shutdown::requested() => return Ok(()),
+    };
     crash_point("consumer.received");
 
-    let event: Event =
-        serde_json::from_slice(record.payload().unwrap_or_default())?;
-    let parent = traceparent(&record).unwrap_or_default();
-    let span = trace::resume(parent, info_span!("consume", event.name));
-    handle(event).instrument(span).await?;
+    if let Err(error) = deliver(&record, handle).await {
+        let (topic, partition, offset) =
+            (record.topic(), record.partition(), record.offset());
+        if !is_unreadable(&error) {
+            let place = format!("partition {partition}, offset {offset}");
+            return Err(error.context(place));
+        }
+        error!(topic, partition, offset, "unreadable record skipped: {error:#}");
+    }
     crash_point("consumer.handled");
 
     // The offset comes last, so that a crash repeats the event and never skips it.
@@ -67,8 +76,28 @@ where
     Ok(())
 }
 
+async fn deliver<F>(record: &OwnedMessage, handle: impl Fn(Event) -> F) -> F::Output
+where
+    F: Future<Output = Result<()>>,
+{
+    let event: Event =
+        serde_json::from_slice(record.payload().unwrap_or_default())?;
+    let parent = traceparent(record).unwrap_or_default();
+    let span = trace::resume(parent, info_span!("consume", event.name));
+    handle(event).instrument(span).await
+}
+
+/// Whether the record itself is at fault, so that no retry can succeed: its JSON
+/// does not fit, or PostgreSQL finds a value invalid (22…) or too large (54000).
+fn is_unreadable(error: &Error) -> bool {
+    let refusal = error.downcast_ref().and_then(sqlx::Error::as_database_error);
+    let code = refusal.and_then(DatabaseError::code).unwrap_or_default();
+    error.is::<serde_json::Error>() || code.starts_with("22") || code == "54000"
+}
+
 fn traceparent(record: &OwnedMessage) -> Option<&str> {
-    let header = record.headers()?.iter().find(|it| it.key == trace::HEADER)?;
+    let mut headers = record.headers()?.iter();
+    let header = headers.find(|header| header.key == trace::HEADER)?;
     str::from_utf8(header.value?).ok()
 }
 

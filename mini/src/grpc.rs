@@ -1,15 +1,17 @@
 //! What all gRPC clients and servers of the shop have in common.
 
-use std::{net::SocketAddr, time::Duration};
+use std::time::Duration;
 
-use anyhow::{Context, Error, Result};
-use tonic::transport::{Channel, Server};
-use tonic::{Request, Response, Status, codegen::http, service::Routes};
+use anyhow::{Error, Result};
+use tokio::net::TcpListener;
+use tonic::transport::{Channel, Server, server::TcpIncoming};
+use tonic::{Request, Response, Status, service::Routes};
 use tonic_reflection::server::Builder;
-use tracing::{Span, info_span, warn};
+use tower::layer::layer_fn;
+use tracing::warn;
 use uuid::Uuid;
 
-use crate::{proto::DESCRIPTORS, trace};
+use crate::{layer::Traced, proto::DESCRIPTORS, shutdown, trace};
 
 /// A call only waits for one transaction, so its time limit can be short.
 const TIMEOUT: Duration = Duration::from_secs(2);
@@ -17,12 +19,12 @@ const TIMEOUT: Duration = Duration::from_secs(2);
 pub type Answer<T> = Result<Response<T>, Status>;
 
 /// Connects at the first call, so the programs can start in any order.
-pub fn channel(address: SocketAddr) -> Result<Channel> {
+pub fn channel(address: &str) -> Result<Channel> {
     let endpoint = Channel::from_shared(format!("http://{address}"))?;
     Ok(endpoint.connect_timeout(TIMEOUT).connect_lazy())
 }
 
-/// A request with a deadline, as a part of the current trace.
+/// Makes a request with a deadline, as a part of the current trace.
 pub fn request<T>(message: T) -> Request<T> {
     let mut request = Request::new(message);
     request.set_timeout(TIMEOUT);
@@ -32,26 +34,24 @@ pub fn request<T>(message: T) -> Request<T> {
     request
 }
 
-/// Serves `api` with reflection, by which grpcurl learns its messages.
-pub async fn serve(address: SocketAddr, api: Routes) -> Result<()> {
+/// Serves the service `name` until the shutdown, and then finishes its open calls.
+pub async fn serve(listener: TcpListener, name: &str, api: Routes) -> Result<()> {
+    // By reflection, grpcurl learns the messages without the .proto file.
     let reflection = Builder::configure()
         .register_encoded_file_descriptor_set(DESCRIPTORS)
+        .with_service_name(name)
         .build_v1()?;
 
+    let connections = TcpIncoming::from(listener).with_nodelay(Some(true));
     Server::builder()
-        .trace_fn(span_of_call)
+        .layer(layer_fn(Traced))
         .add_routes(api.add_service(reflection))
-        .serve(address)
-        .await
-        .with_context(|| format!("cannot serve gRPC at {address}"))
+        .serve_with_incoming_shutdown(connections, shutdown::requested())
+        .await?;
+    Ok(())
 }
 
-fn span_of_call(call: &http::Request<()>) -> Span {
-    let parent = call.headers().get(trace::HEADER).and_then(|it| it.to_str().ok());
-    let span = info_span!("call", otel.name = call.uri().path());
-    trace::resume(parent.unwrap_or_default(), span)
-}
-
+/// Reads an order's id, or gives the status with which to reject the call.
 pub fn parse_id(id: &str) -> Result<Uuid, Status> {
     id.parse().map_err(|_| Status::invalid_argument("id must be a UUID"))
 }

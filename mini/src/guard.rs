@@ -35,7 +35,7 @@ pub async fn run(
     // A refused step gets no undo, so nothing that it has written may remain.
     query("SAVEPOINT step").execute(&mut **tx).await?;
     let outcome = work(tx).await?;
-    if outcome == Outcome::Refused {
+    if let Outcome::Refused(_) = outcome {
         query("ROLLBACK TO step").execute(&mut **tx).await?;
     }
 

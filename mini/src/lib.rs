@@ -19,6 +19,7 @@ pub mod relay;
 // The way of a command.
 pub mod grpc;
 pub mod guard;
+pub mod layer;
 pub mod participant;
 pub mod step;
 
@@ -26,6 +27,7 @@ pub mod step;
 pub mod crash;
 pub mod polling;
 pub mod service;
+pub mod shutdown;
 pub mod trace;
 
 #[allow(clippy::pedantic, reason = "generated from shop.proto")]

@@ -36,6 +36,7 @@ pub struct Event {
     pub payload: Value,
 }
 
+/// Stores an event, which is published only if `tx` commits.
 pub async fn append(
     tx: &mut PgTransaction<'_>,
     aggregate: &str,

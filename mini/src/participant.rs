@@ -10,6 +10,7 @@ use crate::grpc::{Answer, unavailable};
 use crate::step::{Outcome, Reply, Step};
 use crate::{guard, proto::Ack};
 
+/// Executes `step` once, and replies with its outcome.
 pub async fn execute(
     db: &PgPool,
     saga: Uuid,

@@ -7,6 +7,8 @@ use futures::future::join_all;
 use tokio::{sync::Mutex, time::sleep};
 use tracing::warn;
 
+use crate::shutdown;
+
 const PAUSE_WHEN_IDLE: Duration = Duration::from_millis(100);
 const PAUSE_AFTER_ERROR: Duration = Duration::from_secs(1);
 const LONGEST_BACKOFF: Duration = Duration::from_mins(1);
@@ -18,7 +20,8 @@ pub enum Pass {
     Idle,
 }
 
-/// Repeats `pass` for ever, in so many concurrent loops.
+/// Repeats `pass` in so many concurrent loops. At the shutdown, each finishes the
+/// pass that it has begun.
 pub async fn repeat<F>(workers: usize, pass: impl Fn() -> F)
 where
     F: Future<Output = Result<Pass>>,
@@ -27,7 +30,7 @@ where
     let turns = Mutex::new(());
 
     let worker = |_| async {
-        loop {
+        while !shutdown::is_requested() {
             match pass().await {
                 Ok(Pass::Worked) => {}
                 Ok(Pass::Idle) => {
@@ -44,7 +47,7 @@ where
     join_all((0..workers).map(worker)).await;
 }
 
-/// The pause after so many attempts: 2 s, 4 s, 8 s, and so on up to a minute.
+/// Returns the pause after so many attempts: 2 s, 4 s, and so on up to a minute.
 pub fn backoff(attempts: i32) -> Duration {
     let seconds = 2_u64.saturating_pow(attempts.unsigned_abs());
     Duration::from_secs(seconds).min(LONGEST_BACKOFF)

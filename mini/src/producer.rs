@@ -6,9 +6,11 @@ use anyhow::Result;
 use rdkafka::ClientConfig;
 use rdkafka::message::{Header, OwnedHeaders};
 use rdkafka::producer::{FutureProducer, FutureRecord};
+use tracing::info;
 
 use crate::{outbox::Event, trace};
 
+/// Adds the settings without which a delivery report means too little.
 pub fn settings(mut kafka: ClientConfig) -> ClientConfig {
     // A record that only the leader has would be lost with the leader.
     kafka.set("acks", "all");
@@ -16,6 +18,7 @@ pub fn settings(mut kafka: ClientConfig) -> ClientConfig {
     kafka
 }
 
+/// Sends the event, and waits for its delivery report.
 pub async fn send(
     producer: &FutureProducer,
     topic: &str,
@@ -31,5 +34,6 @@ pub async fn send(
         .payload(&json);
 
     producer.send(record, Duration::ZERO).await.map_err(|(error, _)| error)?;
+    info!(topic, %event.id, "event published");
     Ok(())
 }

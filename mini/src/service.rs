@@ -1,21 +1,26 @@
 //! What every program has: a database with an outbox and an inbox, a topic for
 //! its events, and a gRPC port.
 
-use std::{env, net::SocketAddr, time::Duration};
+use std::{env, time::Duration};
 
 use anyhow::{Context, Result, ensure};
-use futures::future::join;
+use opentelemetry_sdk::trace::SdkTracerProvider;
 use rdkafka::ClientConfig;
 use sqlx::{PgPool, query, query_scalar, raw_sql};
+use tokio::{net::TcpListener, task::spawn_blocking, time::sleep};
 use tonic::service::Routes;
-use tracing::warn;
+use tracing::{info, warn};
 
 use crate::outbox::{self, Event};
-use crate::{consumer, grpc, inbox, polling::repeat, producer, relay, trace};
+use crate::polling::repeat;
+use crate::{consumer, grpc, inbox, producer, relay, shutdown, trace};
 
-pub const ORDER: Program = Program { name: "order", port: 7101 };
-pub const PAYMENT: Program = Program { name: "payment", port: 7102 };
-pub const INVENTORY: Program = Program { name: "inventory", port: 7103 };
+pub const ORDER: Program =
+    Program { name: "order", api: "shop.Orders", port: 7101 };
+pub const PAYMENT: Program =
+    Program { name: "payment", api: "shop.Payment", port: 7102 };
+pub const INVENTORY: Program =
+    Program { name: "inventory", api: "shop.Inventory", port: 7103 };
 
 /// The programs whose replies the saga reads.
 pub const PARTICIPANTS: &[Program] = &[PAYMENT, INVENTORY];
@@ -27,27 +32,45 @@ const PAUSE_BEFORE_REJOINING: Duration = Duration::from_secs(1);
 #[derive(Debug, Clone, Copy)]
 pub struct Program {
     pub name: &'static str,
+    /// The name of its service in shop.proto.
+    api: &'static str,
     port: u16,
 }
 
 impl Program {
-    /// On this machine, unless a variable such as `ORDER_ADDR` says otherwise.
-    pub fn address(self) -> Result<SocketAddr> {
+    /// Returns where the program is called: on this machine, unless a variable
+    /// such as `ORDER_ADDR` says otherwise.
+    pub fn address(self) -> Result<String> {
         let name = format!("{}_ADDR", self.name.to_uppercase());
-        match env::var(&name) {
-            Ok(text) => text.parse().context(format!("{name} must be IP:PORT")),
-            Err(_) => Ok(([127, 0, 0, 1], self.port).into()),
-        }
+        let address = env::var(&name).unwrap_or(format!("127.0.0.1:{}", self.port));
+
+        let is_valid = address.rsplit_once(':').is_some_and(|(host, port)| {
+            !host.is_empty() && !host.contains('/') && port.parse::<u16>().is_ok()
+        });
+        ensure!(is_valid, "{name} must be HOST:PORT, and is {address:?}");
+        Ok(address)
     }
 
+    /// Returns the topic to which the program's outbox is published.
     pub fn topic(self) -> String {
         let prefix = env::var("TOPIC_PREFIX").unwrap_or("shop".to_owned());
         format!("{prefix}.{}", self.name)
     }
 }
 
+/// Reads a variable that must be set.
 pub fn variable(name: &str) -> Result<String> {
     env::var(name).with_context(|| format!("set {name}: see README.md"))
+}
+
+/// Listens at `LISTEN_ADDR`, or else at `default`.
+pub async fn listen(default: String) -> Result<TcpListener> {
+    let address = env::var("LISTEN_ADDR").unwrap_or(default);
+    let listener = TcpListener::bind(&address)
+        .await
+        .with_context(|| format!("cannot listen at {address}: set LISTEN_ADDR"))?;
+    info!(address, "listening");
+    Ok(listener)
 }
 
 /// A program that has started.
@@ -55,11 +78,13 @@ pub struct Service {
     pub db: PgPool,
     program: Program,
     kafka: ClientConfig,
+    traces: SdkTracerProvider,
 }
 
 impl Service {
+    /// Connects to the database, and creates `schema` at the first start.
     pub async fn start(program: Program, schema: &[&'static str]) -> Result<Self> {
-        trace::init(program.name)?;
+        let traces = trace::init(program.name)?;
 
         let mut kafka = ClientConfig::new();
         kafka.set("bootstrap.servers", variable("KAFKA_BROKERS")?);
@@ -69,23 +94,33 @@ impl Service {
             .context("cannot connect to PostgreSQL: check DATABASE_URL")?;
         create_tables(&db, program.name, schema).await?;
 
-        Ok(Self { db, program, kafka })
+        Ok(Self { db, program, kafka, traces })
     }
 
-    /// Runs the gRPC server, the relay, and the program's own `loops`.
+    /// Runs the gRPC server, the relay and the program's own `loops`, until each
+    /// has finished its work after the shutdown.
     pub async fn serve(&self, api: Routes, loops: impl Future) -> Result<()> {
+        shutdown::on_signal()?;
+        let listener = listen(self.program.address()?).await?;
+        let server = grpc::serve(listener, self.program.api, api);
+
         let producer = producer::settings(self.kafka.clone()).create()?;
         let topic = self.program.topic();
         let send = |event| producer::send(&producer, &topic, event);
         let relays = repeat(RELAYS, || relay::pass(&self.db, send));
 
-        tokio::select! {
-            result = grpc::serve(self.program.address()?, api) => result,
-            _ = Box::pin(join(relays, loops)) => unreachable!("relays never end"),
+        let background = Box::pin(async { Ok(tokio::join!(relays, loops)) });
+        tokio::try_join!(server, background)?;
+
+        let traces = self.traces.clone();
+        if let Err(error) = spawn_blocking(move || traces.shutdown()).await? {
+            warn!("the last spans were not exported: {error}");
         }
+        info!("stopped");
+        Ok(())
     }
 
-    /// Handles the events of `source` for ever. Call it once for each source.
+    /// Handles the events of `source` until the shutdown. Call it once for each.
     pub async fn consume<F>(&self, source: Program, handle: impl Fn(Event) -> F)
     where
         F: Future<Output = Result<()>>,
@@ -98,15 +133,14 @@ impl Service {
             settings.set("group.instance.id", instance);
         }
 
-        loop {
-            let Err(error) = consumer::run(&settings, &topic, &handle).await;
+        while let Err(error) = consumer::run(&settings, &topic, &handle).await {
             warn!(topic, "consumer failed, will restart: {error:#}");
-            tokio::time::sleep(PAUSE_BEFORE_REJOINING).await;
+            sleep(PAUSE_BEFORE_REJOINING).await;
         }
     }
 }
 
-/// Only in an empty database: the listings have no migrations.
+/// Changes only an empty database, because these programs have no migrations.
 async fn create_tables(
     db: &PgPool,
     program: &str,

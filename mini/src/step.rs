@@ -5,6 +5,7 @@ use std::fmt;
 use anyhow::Result;
 use serde::{Deserialize, Serialize};
 use sqlx::PgTransaction;
+use tracing::info;
 use uuid::Uuid;
 
 use crate::{crash::crash_point, outbox};
@@ -32,7 +33,28 @@ impl fmt::Display for Step {
 pub enum Outcome {
     Succeeded,
     /// The step has had no effect, and never will.
-    Refused,
+    Refused(Reason),
+}
+
+/// Why an order turns back. `GetOrder` shows it to the customer.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "SCREAMING_SNAKE_CASE")]
+pub enum Reason {
+    UnknownProduct,
+    SoldOut,
+    CardDeclined,
+    ReservationExpired,
+    /// The saga has given up a step that had no outcome.
+    TimedOut,
+    /// A newer participant has sent a reason that this program does not have.
+    #[serde(other)]
+    Other,
+}
+
+impl fmt::Display for Reason {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.serialize(f)
+    }
 }
 
 #[derive(Debug, Clone, Copy, Serialize, Deserialize)]
@@ -56,6 +78,8 @@ impl Reply {
 
         tx.commit().await?;
         crash_point("reply.committed");
+        let Self { saga, step, outcome } = self;
+        info!(%saga, %step, ?outcome, "reply committed");
         Ok(())
     }
 }

@@ -2,38 +2,53 @@
 //! and Kafka headers, and in each row that stands for later work.
 
 use std::collections::HashMap;
-use std::{env, io};
+use std::env;
+use std::io::{self, IsTerminal};
 
-use anyhow::Result;
+use anyhow::{Context, Result};
 use opentelemetry::{propagation::TextMapPropagator, trace::TracerProvider};
 use opentelemetry_otlp::SpanExporter;
 use opentelemetry_sdk::propagation::TraceContextPropagator;
 use opentelemetry_sdk::{Resource, trace::SdkTracerProvider};
-use tracing::{Span, level_filters::LevelFilter};
+use tracing::{Level, Span};
 use tracing_opentelemetry::OpenTelemetrySpanExt;
+use tracing_subscriber::filter::{Targets, filter_fn};
 use tracing_subscriber::{fmt, prelude::*};
 
 pub const HEADER: &str = "traceparent";
 
-/// Logs to stderr, and exports spans if the environment names a collector.
-pub fn init(program: &'static str) -> Result<()> {
+/// Logs to stderr, and exports spans if the environment names a collector. Shutting
+/// the result down exports the last ones.
+pub fn init(program: &'static str) -> Result<SdkTracerProvider> {
     let resource = Resource::builder().with_service_name(program).build();
     let mut provider = SdkTracerProvider::builder().with_resource(resource);
     if env::var("OTEL_EXPORTER_OTLP_ENDPOINT").is_ok() {
         let exporter = SpanExporter::builder().with_tonic().build()?;
         provider = provider.with_batch_exporter(exporter);
     }
-    let tracer = provider.build().tracer(program);
+    let provider = provider.build();
 
+    let levels = env::var("RUST_LOG").ok().filter(|text| !text.is_empty());
+    let levels: Targets = (levels.as_deref().unwrap_or("info").parse())
+        .context("RUST_LOG must be like warn, or info,sqlx=debug")?;
+    // RUST_LOG chooses only the log lines, so a quiet program still has its spans.
+    let filter = filter_fn(move |item| {
+        if item.is_span() {
+            return *item.level() <= Level::INFO;
+        }
+        levels.would_enable(item.target(), item.level())
+    });
+
+    let log = fmt::layer().with_ansi(io::stderr().is_terminal());
     tracing_subscriber::registry()
-        .with(LevelFilter::INFO)
-        .with(fmt::layer().with_writer(io::stderr))
-        .with(tracing_opentelemetry::layer().with_tracer(tracer))
+        .with(filter)
+        .with(log.with_writer(io::stderr))
+        .with(tracing_opentelemetry::layer().with_tracer(provider.tracer(program)))
         .try_init()?;
-    Ok(())
+    Ok(provider)
 }
 
-/// The `traceparent` of the current span. It is empty outside a trace.
+/// Returns the `traceparent` of the current span. It is empty outside a trace.
 pub fn current() -> String {
     let mut headers = HashMap::new();
     let context = Span::current().context();

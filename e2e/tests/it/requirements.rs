@@ -112,6 +112,28 @@ fn placeholder_or_old_version_counts_as_missing() {
 }
 
 #[test]
+fn only_compose_5_needs_buildx() {
+    let machine = Machine::with("brew", "");
+    for (compose, buildx, expected) in [
+        ("2.26.1-4", "false", true),
+        ("5.0.1", "false", false),
+        ("dev", "echo github.com/docker/buildx 0.13.1+ds1", false),
+        (
+            "5.0.1",
+            "echo github.com/docker/buildx v0.17.0 Homebrew",
+            true,
+        ),
+        ("5.0.1", "echo github.com/docker/buildx v1.0.0 abc", true),
+    ] {
+        let docker = format!("case $1 in compose) echo {compose} ;; buildx) {buildx} ;; esac");
+        machine.program("docker", &docker);
+        let (works, message) = machine.check("compose buildx", "no");
+        assert_eq!(works, expected, "{docker}: {message}");
+        assert_eq!(message.contains("brew install docker-buildx"), !expected);
+    }
+}
+
+#[test]
 fn installed_programs_are_tried_again() {
     for (version, expected) in [(21, true), (11, false)] {
         let machine = Machine::with("dnf", ": >installed");

@@ -4,7 +4,7 @@ use anyhow::{Result, ensure};
 use listings::{
     order::saga::{self, Command},
     polling::Pass,
-    step::{Outcome, Reply, Step},
+    step::{Outcome, Reason, Reply, Step},
 };
 use serde_json::json;
 use uuid::Uuid;
@@ -49,7 +49,9 @@ pub(crate) enum Fault {
 pub(crate) async fn send(db: &Db, order: Uuid, command: &str, fault: Fault) -> Result<Outcome> {
     match fault {
         Fault::Loses(lost) => ensure!(command != lost, "{command} is lost"),
-        Fault::DeclinesCard if command == "charge" => return Ok(Outcome::Refused),
+        Fault::DeclinesCard if command == "charge" => {
+            return Ok(Outcome::Refused(Reason::CardDeclined));
+        }
         Fault::DeclinesCard | Fault::None => {}
     }
     call(db, order, command).await?;

@@ -68,7 +68,7 @@ async fn react(db: &Db, order: Uuid, event: &str, fault: Fault) -> Result<()> {
             // Here, only the charge can be refused.
             let name = match shop::send(db, order, step, fault).await? {
                 Outcome::Succeeded => published,
-                Outcome::Refused => "CardDeclined",
+                Outcome::Refused(_) => "CardDeclined",
             };
             commit_event(db, step, 1, name).await?;
         }

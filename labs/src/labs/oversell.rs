@@ -48,9 +48,11 @@ async fn read_check_write(db: &Db, pause: &Pause) -> Result<()> {
             .bind(available - 1)
             .execute(&mut *tx)
             .await?;
-        sqlx::query("INSERT INTO reservations VALUES (gen_random_uuid(), 'mug', 1)")
-            .execute(&mut *tx)
-            .await?;
+        sqlx::query(
+            "INSERT INTO reservations VALUES (gen_random_uuid(), 'mug', 1, 'PENDING', 'infinity')",
+        )
+        .execute(&mut *tx)
+        .await?;
         tx.commit().await?;
     }
     Ok(())

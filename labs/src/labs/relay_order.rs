@@ -38,10 +38,7 @@ pub(super) const LAB: Lab = Lab {
     ],
     in_tercet: "Tercet's relay sends an event only when the one before it, of the same aggregate, is \
                 acknowledged. Other aggregates do not wait.",
-    files: &[
-        "libs/outbox/src/publish_order.rs",
-        "mini/src/relay.rs",
-    ],
+    files: &["libs/outbox/src/publish_order.rs", "mini/src/relay.rs"],
 };
 
 // Naive: publishes the oldest row that no other relay has locked. A failed row waits behind the others.

@@ -1,13 +1,14 @@
 //! What the listings promise beyond the tests for ports.
 
 use listings::{inventory::stock, order::saga, relay};
-use serde_json::Value;
+use serde_json::{Value, json};
 use sqlx::{PgPool, postgres::PgPoolOptions};
 use tercet_testbed::kafka;
+use uuid::Uuid;
 
 use crate::process::{ERROR, request};
 use crate::shop::{Order, VISA};
-use crate::world::{Network, World};
+use crate::world::{Network, World, produce};
 
 #[tokio::test]
 async fn orders_of_a_sale_wait_without_stock_or_budget() {
@@ -31,6 +32,50 @@ async fn orders_of_a_sale_wait_without_stock_or_budget() {
     w.network.set(Network::Reliable);
     w.finish_sagas().await;
     assert_eq!(w.state(&last).await, "Confirmed");
+}
+
+#[tokio::test]
+async fn acknowledged_command_is_not_repeated_while_its_reply_lags() {
+    let w = World::new().await;
+    w.place(Order::of(501, "teapot"), "Cancelled").await;
+    // The command is acknowledged, and its reply is not applied.
+    w.crash(&request("saga"), "saga.finished").await;
+    let waiting = "sagas WHERE state = 'reserve' AND due_at >= since + interval '1 min'";
+    assert_eq!(w.count(waiting).await, 1);
+    w.judge().await;
+}
+
+#[tokio::test]
+async fn unreadable_records_are_skipped_and_named() {
+    let w = World::new().await;
+    let confirmed = |customer: Value| {
+        let event = json!({
+            "id": Uuid::now_v7(), "aggregate": "1", "version": 2, "name": "OrderConfirmed",
+            "payload": { "customer": customer },
+        });
+        Some(event.to_string())
+    };
+    // Too long for an index, also after compression.
+    let long: String = (0..500).map(|_| Uuid::now_v7().to_string()).collect();
+    let unreadable = [
+        Some("hello".to_owned()),
+        None,
+        confirmed(json!(7)),
+        confirmed(json!("a\0b")),
+        confirmed(json!(long)),
+    ];
+    w.create_topic().await;
+    for payload in unreadable.iter().chain([&confirmed(json!("ada"))]) {
+        produce(&w.topic, 0, payload.as_deref()).await;
+    }
+
+    w.consume().await;
+    assert_eq!(w.points().await, 10);
+    let log = std::fs::read_to_string(&w.log).unwrap();
+    for offset in 0..unreadable.len() {
+        let place = format!("partition=0 offset={offset}");
+        assert!(log.contains(&place), "no {place} in {log}");
+    }
 }
 
 #[tokio::test]
@@ -164,7 +209,7 @@ async fn polls_read_few_rows_of_large_tables() {
     let fill = "
         CREATE TABLE ids AS SELECT gen_random_uuid() AS id, n FROM generate_series(1, 40000) AS n;
         INSERT INTO outbox (aggregate, version, name, payload, traceparent) SELECT id, 1, '', '{}', '' FROM ids;
-        INSERT INTO reservations SELECT id, 'mug', 1 FROM ids;
+        INSERT INTO reservations SELECT id, 'mug', 1, 'PENDING', now() + interval '15 min' FROM ids;
         INSERT INTO sagas (id, data, traceparent, state, since)
         SELECT id, '{}', '', 'reserve', CASE WHEN n % 2 = 0 THEN now() END FROM ids;
         DROP TABLE ids";

@@ -7,7 +7,7 @@ const COMMIT_FIRST: &str = r#"sqlx::raw_sql("COMMIT").execute(tx.as_mut()).await
 const SEND: &str = "producer.send(record, Duration::ZERO).await.map_err(|(error, _)| error)?;";
 const CANCEL: &str = "processor.post(db, id, Call::Cancel, &path, &json!({})).await?;";
 const REFUSE: &str = "let mut tx = db.begin().await?; \
-    apply(&mut tx, Reply { saga, step, outcome: crate::step::Outcome::Refused }).await?; \
+    apply(&mut tx, Reply { saga, step, outcome: crate::step::Outcome::Refused(Reason::Other) }).await?; \
     tx.commit().await?; @";
 
 #[rustfmt::skip]
@@ -41,11 +41,11 @@ pub(crate) const BY_TEST: &[(&str, &[Mutation])] = &[
     ]),
     ("listings::events::failed_handler_gets_its_record_again", &[
         ("no-auto-commit", r#"kafka.set("enable.auto.commit", "false");"#, ""),
-        ("stop-at-error", "handle(event).instrument(span).await?", "handle(event).await.ok()"),
+        ("stop-at-error", "if !is_unreadable(&error)", "if false"),
         ("id-with-effect", "effect(&mut tx)", COMMIT_FIRST),
     ]),
     ("listings::events::crashed_consumer_gets_its_record_again", &[
-        ("offset-last", "handle(event).instrument(", "commit(Arc::clone(consumer), &record).await?; @"),
+        ("offset-last", "if let Err(error) = deliver(", "commit(Arc::clone(consumer), &record).await?; @"),
     ]),
     ("listings::events::two_consumers_apply_an_event_once", &[
         ("insert-first", "if is_new", "if true"),
@@ -59,8 +59,8 @@ pub(crate) const BY_TEST: &[(&str, &[Mutation])] = &[
         ("outstanding-only", "if is_awaited &&", "if"),
     ]),
     ("listings::sagas::refusal_undoes_the_earlier_steps_last_first", &[
-        ("undo-earlier", "(Ship, Refused) => At(Refund)", "(Ship, Refused) => At(Release)"),
-        ("undo-earlier", "(Charge, Refused) => At(Release)", "(Charge, Refused) => Ended(End::Cancelled)"),
+        ("undo-earlier", "(Ship, Refused(_)) => At(Refund)", "(Ship, Refused(_)) => At(Release)"),
+        ("undo-earlier", "(Charge, Refused(_)) => At(Release)", "(Charge, Refused(_)) => Ended(End::Cancelled)"),
     ]),
     ("listings::sagas::lost_outcome_is_retried_or_undone", &[
         ("error-is-unknown", r#"warn!(%saga, %step, "command not"#, REFUSE),
@@ -112,9 +112,9 @@ pub(crate) const BY_TEST: &[(&str, &[Mutation])] = &[
         ("key-per-call", "call.key(", "Call::Create.key("),
         ("key-per-call", "id, Call::Refund { earlier }", "id, Call::Confirm"),
         ("list-refunds", r#""refunds", &form).await?;"#, "@ return Ok(Refund::Complete);"),
-        ("list-refunds", "it.status == RefundStatus::Succeeded", "true"),
+        ("list-refunds", "refund.status == RefundStatus::Succeeded", "true"),
         ("list-refunds", "cents == intent.amount_received", "cents > 0"),
-        ("list-refunds", "it.status == RefundStatus::Pending", "false"),
+        ("list-refunds", "refund.status == RefundStatus::Pending", "false"),
         ("refund-again", "id, Call::Refund { earlier }", "id, Call::Refund { earlier: 0 }"),
         ("refund-again", "earlier < REFUNDS_MAX", "true"),
     ]),
@@ -132,6 +132,14 @@ pub(crate) const BY_TEST: &[(&str, &[Mutation])] = &[
     ]),
     ("mechanisms::orders_of_a_sale_wait_without_stock_or_budget", &[
         ("admit-few", "RUNNING_MAX: i64 = 50", "RUNNING_MAX: i64 = 5000"),
+    ]),
+    ("mechanisms::acknowledged_command_is_not_repeated_while_its_reply_lags", &[
+        ("wait-for-reply", "wait_for_reply(db, saga, step).await?", "()"),
+    ]),
+    ("mechanisms::unreadable_records_are_skipped_and_named", &[
+        ("skip-unreadable", "error.is::<serde_json::Error>()", "false"),
+        ("skip-unreadable", r#"code.starts_with("22")"#, "false"),
+        ("skip-unreadable", r#"code == "54000""#, "false"),
     ]),
     ("mechanisms::relay_has_no_transaction_while_it_sends", &[
         ("send-without-lock", r#"crash_point("relay.taken");"#, "let _open = db.begin().await?; @"),

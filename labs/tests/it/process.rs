@@ -46,7 +46,7 @@ impl Process {
             shell.arg("-c").arg(format!("exec {program}"));
             shell
         };
-        command.kill_on_drop(true);
+        command.kill_on_drop(true).env_remove("RUST_LOG");
         command.stdin(Stdio::piped()).stdout(Stdio::piped());
         command.stderr(w.log.as_file().try_clone().unwrap());
         let mut child = command.spawn().expect("make listings builds the program");

@@ -85,11 +85,25 @@ fn every_rule_has_a_mutation_a_test_and_an_explanation() {
 
 #[test]
 fn package_needs_nothing_outside_its_folder() {
-    for line in manifest().lines().filter(|it| !it.starts_with('#')) {
+    let is_setting = |line: &&str| !line.starts_with('#') && *line != "[workspace]";
+    for line in manifest().lines().filter(is_setting) {
         assert!(
             !line.starts_with("tercet") && !line.contains("workspace") && !line.contains("../"),
             "{line}"
         );
+    }
+}
+
+#[test]
+fn each_public_function_has_a_sentence() {
+    for (file, text) in sources() {
+        let lines = text.lines().map(str::trim);
+        let lines: Vec<_> = lines.filter(|line| !line.starts_with("#[")).collect();
+        for [comment, line] in lines.array_windows() {
+            let is_sentence = comment.starts_with("///") && comment.ends_with('.');
+            let is_function = line.starts_with("pub") && line.contains(" fn ");
+            assert!(is_sentence || !is_function, "{}: {line}", file.display());
+        }
     }
 }
 
@@ -111,9 +125,11 @@ fn manifest() -> String {
 /// dependencies are used.
 fn write_package(package: &Path) {
     let workspace = fs::read_to_string(root().join("Cargo.toml")).unwrap();
+    let own = manifest().replace("tercet-listings", "listings-mutant");
+    let (without_tests, _) = own.split_once("[dev-dependencies]").unwrap();
     let manifest = format!(
         "{}[workspace]\n[dependencies.tercet-test-features]\npath = {}\nfeatures = ['tests', 'service']\n{}",
-        manifest().replace("tercet-listings", "listings-mutant"),
+        without_tests,
         serde_json::json!(root().join("e2e/test-features")),
         &workspace[workspace.find("\n[profile").unwrap()..],
     );

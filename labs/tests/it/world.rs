@@ -4,6 +4,7 @@ use std::cell::{Cell, RefCell};
 
 use clap::Parser;
 use rdkafka::consumer::{BaseConsumer, Consumer};
+use rdkafka::producer::{FutureProducer, FutureRecord};
 use rdkafka::{ClientConfig, TopicPartitionList};
 use serde_json::Value;
 use sqlx::AssertSqlSafe;
@@ -57,6 +58,16 @@ pub(crate) async fn start_simulator(folder: &TempDir, hang_ms: u32, slow_ms: u32
     let url = format!("http://{}", simulator.addr());
     tokio::spawn(simulator.run(CancellationToken::new()));
     url
+}
+
+/// Sends a record as a console producer would.
+pub(crate) async fn produce(topic: &str, partition: i32, payload: Option<&str>) {
+    let mut config = ClientConfig::new();
+    config.set("bootstrap.servers", kafka::brokers());
+    let producer: FutureProducer = config.create().unwrap();
+    let mut record = FutureRecord::<(), str>::to(topic).partition(partition);
+    record.payload = payload;
+    producer.send(record, TIMEOUT).await.unwrap();
 }
 
 impl World {

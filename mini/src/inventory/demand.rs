@@ -14,6 +14,7 @@ struct OrderPlaced {
     product: String,
 }
 
+/// Counts an `OrderPlaced`, and passes over all other events.
 pub async fn handle(db: &PgPool, event: Event) -> Result<()> {
     if event.name != "OrderPlaced" {
         return Ok(());

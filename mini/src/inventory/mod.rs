@@ -20,8 +20,11 @@ const SCHEMA: &[&str] = &[
     stock::SCHEMA,
     demand::SCHEMA,
     "INSERT INTO stock (product, available) VALUES ('mug', 1000), ('teapot', 500)",
+    // So short that a slow card lets the reservation expire, and is refunded.
+    "INSERT INTO stock (product, available, ttl) VALUES ('ticket', 100, '2 s')",
 ];
 
+/// Runs the program until its shutdown.
 pub async fn run() -> Result<()> {
     let service = Service::start(INVENTORY, SCHEMA).await?;
     let db = &service.db;

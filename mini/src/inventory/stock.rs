@@ -2,21 +2,28 @@
 
 use anyhow::Result;
 use sqlx::{PgPool, PgTransaction, query, query_scalar};
+use tracing::info;
 use uuid::Uuid;
 
-use crate::{crash::crash_point, polling::Pass, step::Outcome};
+use crate::step::{Outcome, Reason};
+use crate::{crash::crash_point, polling::Pass};
 
 pub const SCHEMA: &str = "
-CREATE TABLE stock (product text PRIMARY KEY, available bigint NOT NULL);
+CREATE TABLE stock (
+    product   text PRIMARY KEY,
+    available bigint NOT NULL,
+    ttl       interval NOT NULL DEFAULT '15 min' -- of a PENDING reservation
+);
 CREATE TABLE reservations (
     id         uuid PRIMARY KEY,
     product    text NOT NULL,
     quantity   bigint NOT NULL CHECK (quantity > 0),
     state      text NOT NULL DEFAULT 'PENDING',
-    expires_at timestamptz NOT NULL DEFAULT now() + interval '15 min'
+    expires_at timestamptz NOT NULL
 );
 CREATE INDEX ON reservations (expires_at) WHERE state = 'PENDING'";
 
+/// Takes the quantity from the stock if enough is left, and holds it for the TTL.
 pub async fn reserve(
     tx: &mut PgTransaction<'_>,
     id: Uuid,
@@ -28,11 +35,15 @@ pub async fn reserve(
                 WHERE product = $1 AND available >= $2";
     let taken = query(sql).bind(product).bind(quantity).execute(&mut **tx).await?;
     if taken.rows_affected() == 0 {
-        return Ok(Outcome::Refused);
+        let known = query("SELECT FROM stock WHERE product = $1").bind(product);
+        return Ok(match known.fetch_optional(&mut **tx).await? {
+            Some(_) => Outcome::Refused(Reason::SoldOut),
+            None => Outcome::Refused(Reason::UnknownProduct),
+        });
     }
 
-    let sql = "INSERT INTO reservations (id, product, quantity)
-               VALUES ($1, $2, $3)";
+    let sql = "INSERT INTO reservations (id, product, quantity, expires_at)
+               SELECT $1, $2, $3, now() + ttl FROM stock WHERE product = $2";
     query(sql).bind(id).bind(product).bind(quantity).execute(&mut **tx).await?;
     Ok(Outcome::Succeeded)
 }
@@ -42,7 +53,7 @@ pub async fn commit(tx: &mut PgTransaction<'_>, id: Uuid) -> Result<Outcome> {
     let sql = "UPDATE reservations SET state = 'COMMITTED'
                 WHERE id = $1 AND state = 'PENDING'";
     match query(sql).bind(id).execute(&mut **tx).await?.rows_affected() {
-        0 => Ok(Outcome::Refused),
+        0 => Ok(Outcome::Refused(Reason::ReservationExpired)),
         _ => Ok(Outcome::Succeeded),
     }
 }
@@ -71,5 +82,6 @@ pub async fn sweep(db: &PgPool) -> Result<Pass> {
     let mut tx = db.begin().await?;
     release(&mut tx, id).await?;
     tx.commit().await?;
+    info!(%id, "reservation expired");
     Ok(Pass::Worked)
 }

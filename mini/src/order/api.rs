@@ -1,7 +1,11 @@
 //! The calls that customers make.
 
+use std::time::Duration;
+
 use sqlx::PgPool;
+use tokio::time::{Instant, sleep};
 use tonic::{Request, Response, Status};
+use uuid::Uuid;
 
 use super::orders::{Order, check_text};
 use super::plan::{End, State};
@@ -9,6 +13,10 @@ use super::{idempotency::Keyed, place, saga};
 use crate::grpc::{Answer, parse_id, unavailable};
 use crate::proto::orders_server::Orders;
 use crate::proto::{OrderId, OrderProgress, OrderStatus, PlaceOrderRequest};
+use crate::shutdown;
+
+const WAIT_SECONDS_MAX: u32 = 60;
+const PAUSE_WHILE_WAITING: Duration = Duration::from_millis(200);
 
 pub struct Api {
     pub db: PgPool,
@@ -19,16 +27,17 @@ impl Orders for Api {
     async fn place_order(
         &self,
         call: Request<PlaceOrderRequest>,
-    ) -> Answer<OrderId> {
-        let PlaceOrderRequest { key, customer, product, quantity, card, cents } =
-            call.into_inner();
+    ) -> Answer<OrderProgress> {
+        let request = call.into_inner();
+        let PlaceOrderRequest { customer, product, quantity, card, cents, .. } =
+            request;
         let order = Order { customer, product, quantity, card, cents };
-        check_text("key", &key)
+        check_text("key", &request.key)
             .and(order.check())
             .map_err(|error| Status::invalid_argument(error.to_string()))?;
 
-        match place(&self.db, &key, &order).await.map_err(unavailable)? {
-            Keyed::Response(id) => Ok(Response::new(OrderId { id: id.into() })),
+        match place(&self.db, &request.key, &order).await.map_err(unavailable)? {
+            Keyed::Response(id) => self.wait(id, request.wait_seconds).await,
             Keyed::KeyReused => {
                 Err(Status::invalid_argument("the key belongs to another order"))
             }
@@ -37,17 +46,41 @@ impl Orders for Api {
 
     async fn get_order(&self, call: Request<OrderId>) -> Answer<OrderProgress> {
         let id = parse_id(&call.get_ref().id)?;
+        Ok(Response::new(self.progress(id).await?))
+    }
+}
+
+impl Api {
+    /// The saga does not depend on this call, and continues if the caller leaves.
+    async fn wait(&self, id: Uuid, seconds: u32) -> Answer<OrderProgress> {
+        let limit = Duration::from_secs(seconds.min(WAIT_SECONDS_MAX).into());
+        let start = Instant::now();
+        loop {
+            let progress = self.progress(id).await?;
+            let is_over = start.elapsed() >= limit || shutdown::is_requested();
+            if is_over || progress.status() != OrderStatus::Running {
+                return Ok(Response::new(progress));
+            }
+            sleep(PAUSE_WHILE_WAITING).await;
+        }
+    }
+
+    async fn progress(&self, id: Uuid) -> Result<OrderProgress, Status> {
         let saga = saga::progress(&self.db, id).await.map_err(unavailable)?;
         let saga =
             saga.ok_or_else(|| Status::not_found("there is no such order"))?;
 
-        let (status, step) = match saga.state {
-            State::At(step) if saga.is_stuck => (OrderStatus::Stuck, Some(step)),
-            State::At(step) => (OrderStatus::Running, Some(step)),
-            State::Ended(End::Confirmed) => (OrderStatus::Confirmed, None),
-            State::Ended(End::Cancelled) => (OrderStatus::Cancelled, None),
+        let (status, step) = match State::parse(&saga.state) {
+            Some(State::Ended(End::Confirmed)) => (OrderStatus::Confirmed, None),
+            Some(State::Ended(End::Cancelled)) => (OrderStatus::Cancelled, None),
+            Some(_) if !saga.is_stuck => (OrderStatus::Running, Some(saga.state)),
+            _ => (OrderStatus::Stuck, Some(saga.state)),
         };
-        let step = step.map(|step| step.to_string()).unwrap_or_default();
-        Ok(Response::new(OrderProgress { status: status.into(), step }))
+        Ok(OrderProgress {
+            id: id.into(),
+            status: status.into(),
+            step: step.unwrap_or_default(),
+            reason: saga.reason.unwrap_or_default(),
+        })
     }
 }

@@ -20,14 +20,16 @@ pub struct Participants {
 }
 
 impl Participants {
+    /// Creates a client for each participant, without connecting yet.
     pub fn new() -> Result<Self> {
         Ok(Self {
-            inventory: InventoryClient::new(channel(INVENTORY.address()?)?),
-            payment: PaymentClient::new(channel(PAYMENT.address()?)?),
+            inventory: InventoryClient::new(channel(&INVENTORY.address()?)?),
+            payment: PaymentClient::new(channel(&PAYMENT.address()?)?),
         })
     }
 
-    /// An undo needs only the id, so it is sent even if the data is unreadable.
+    /// Calls the step's participant, and waits for its ack. An undo needs only the
+    /// id, so it is sent even if the data is unreadable.
     pub async fn send(mut self, command: Command) -> Result<()> {
         let id = command.saga.to_string();
 

@@ -26,6 +26,7 @@ pub const SCHEMA: &[&str] = &[idempotency::SCHEMA, orders::SCHEMA, saga::SCHEMA]
 /// How many commands can be on their way.
 const SENDERS: usize = 4;
 
+/// Runs the program until its shutdown.
 pub async fn run() -> Result<()> {
     let service = Service::start(ORDER, SCHEMA).await?;
     let db = &service.db;
@@ -60,15 +61,13 @@ async fn handle_reply(db: &PgPool, event: Event) -> Result<()> {
     if event.name != Reply::EVENT {
         return Ok(());
     }
-    // A newer program's step must not block the topic. Its saga will ask again.
-    let Ok(reply) = serde_json::from_value(event.payload) else {
-        tracing::warn!(%event.id, "skipping a reply that cannot be read");
-        return Ok(());
-    };
+    // The consumer skips a reply to a newer program's step. Its saga asks again.
+    let reply = serde_json::from_value(event.payload)?;
     inbox::once(db, "saga", event.id, async |tx| advance(tx, reply).await).await
 }
 
-/// An ended saga has no timer to retry with, so its order ends in the same commit.
+/// Applies a reply. An ended saga has no timer to retry with, so its order ends in
+/// the same commit.
 pub async fn advance(tx: &mut PgTransaction<'_>, reply: Reply) -> Result<()> {
     if let Some(end) = saga::apply(tx, reply).await? {
         orders::finish(tx, reply.saga, end).await?;

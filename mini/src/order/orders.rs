@@ -32,6 +32,7 @@ pub struct Order {
 }
 
 impl Order {
+    /// Rejects a new order that has a missing or invalid field.
     pub fn check(&self) -> Result<()> {
         check_text("customer", &self.customer)?;
         check_text("product", &self.product)?;
@@ -42,7 +43,7 @@ impl Order {
     }
 }
 
-/// An event with a text that a consumer cannot store would block its partition.
+/// Rejects a text that a consumer could not store, and would have to skip.
 pub(super) fn check_text(field: &str, text: &str) -> Result<()> {
     ensure!(!text.is_empty(), "{field} is required");
     ensure!(text.len() <= TEXT_BYTES_MAX, "{field} exceeds {TEXT_BYTES_MAX} bytes");
@@ -50,6 +51,7 @@ pub(super) fn check_text(field: &str, text: &str) -> Result<()> {
     Ok(())
 }
 
+/// Saves a new order, with the event `OrderPlaced`.
 pub async fn insert(
     tx: &mut PgTransaction<'_>,
     id: Uuid,
@@ -68,6 +70,7 @@ pub async fn insert(
     outbox::append(tx, &id.to_string(), 1, "OrderPlaced", &details).await
 }
 
+/// Confirms or cancels an order, with the event that says so.
 pub async fn finish(tx: &mut PgTransaction<'_>, id: Uuid, end: End) -> Result<()> {
     let (status, event) = match end {
         End::Confirmed => ("Confirmed", "OrderConfirmed"),

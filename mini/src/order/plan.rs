@@ -25,7 +25,7 @@ pub enum End {
     Cancelled,
 }
 
-/// The state that follows an outcome, or `None` if the saga stays where it is.
+/// Returns the state that follows an outcome, or `None` if the saga stays.
 #[expect(clippy::match_same_arms, reason = "one line for each transition")]
 pub fn after(step: Step, outcome: Outcome) -> Option<State> {
     Some(match (step, outcome) {
@@ -36,24 +36,31 @@ pub fn after(step: Step, outcome: Outcome) -> Option<State> {
         (Invoice, Succeeded) => Ended(End::Confirmed),
 
         // A refusal undoes the steps before it, last first.
-        (Reserve, Refused) => Ended(End::Cancelled),
-        (Charge, Refused) => At(Release),
-        (Ship, Refused) => At(Refund),
+        (Reserve, Refused(_)) => Ended(End::Cancelled),
+        (Charge, Refused(_)) => At(Release),
+        (Ship, Refused(_)) => At(Refund),
         (Refund, Succeeded) => At(Release),
         (Release, Succeeded) => Ended(End::Cancelled),
 
         // These have no right to refuse. If one does, the saga becomes stuck.
-        (Invoice | Refund | Release, Refused) => return None,
+        (Invoice | Refund | Release, Refused(_)) => return None,
     })
 }
 
-/// A step without an outcome may have run, so giving it up begins with its own
-/// undo. A step that has no undo is never given up.
+/// Returns the step's undo. A step without an outcome may have run, so giving it up
+/// begins with that undo. A step that has none is never given up.
 pub fn undo_of(step: Step) -> Option<Step> {
     match step {
         Reserve => Some(Release),
         Charge => Some(Refund),
         Ship | Invoice | Refund | Release => None,
+    }
+}
+
+impl State {
+    /// Reads a stored state. It is `None` for a step that this program lacks.
+    pub fn parse(name: &str) -> Option<Self> {
+        serde_json::from_value(name.into()).ok()
     }
 }
 

@@ -5,13 +5,13 @@ use std::time::Duration;
 
 use anyhow::Result;
 use serde_json::Value;
-use sqlx::{PgPool, PgTransaction, Row, query, query_as, types::Json};
-use tracing::{Instrument, error, info_span, warn};
+use sqlx::{PgPool, PgTransaction, Row, query, query_as};
+use tracing::{Instrument, error, info, info_span, warn};
 use uuid::Uuid;
 
 use super::plan::{self, End, State};
 use crate::polling::{Pass, backoff};
-use crate::step::{Reply, Step};
+use crate::step::{Outcome, Reason, Reply, Step};
 use crate::{crash::crash_point, trace};
 
 pub const SCHEMA: &str = "
@@ -20,6 +20,7 @@ CREATE TABLE sagas (
     data        jsonb NOT NULL,
     traceparent text NOT NULL,
     state       text NOT NULL,
+    reason      text, -- why it has turned back
     attempts    integer NOT NULL DEFAULT 0,
     stuck       boolean NOT NULL DEFAULT false,
     since       timestamptz, -- when the state began; null before admission
@@ -30,6 +31,10 @@ CREATE INDEX ON sagas (due_at) WHERE due_at IS NOT NULL";
 
 /// How long a step may stay without an outcome.
 const BUDGET: Duration = Duration::from_mins(5);
+
+/// How long an acknowledged command is not repeated. Its reply is on the way, and
+/// each repeat would add one more to a queue that is already late.
+const WAIT_FOR_REPLY: Duration = Duration::from_mins(1);
 
 /// The participants must be able to serve so many sagas well within a budget.
 const RUNNING_MAX: i64 = 50;
@@ -48,10 +53,13 @@ struct Timer {
 }
 
 pub struct Progress {
-    pub state: State,
+    /// As it is stored, because it may be a step that this program lacks.
+    pub state: String,
     pub is_stuck: bool,
+    pub reason: Option<String>,
 }
 
+/// Saves a new saga, which waits for its admission.
 pub async fn start(
     tx: &mut PgTransaction<'_>,
     id: Uuid,
@@ -86,7 +94,7 @@ where
     if timer.is_overdue {
         if let Some(undo) = plan::undo_of(step) {
             warn!(%saga, %step, "step timed out, undoing it");
-            enter(&mut tx, saga, State::At(undo)).await?;
+            enter(&mut tx, saga, State::At(undo), Some(Reason::TimedOut)).await?;
             tx.commit().await?;
             return Ok(Pass::Worked);
         }
@@ -100,10 +108,15 @@ where
 
     // A call that fails may still have been executed, so it decides nothing.
     let span = trace::resume(&timer.traceparent, info_span!("send", %saga, %step));
-    if let Err(error) = send(timer.command).instrument(span).await {
-        warn!(%saga, %step, "command not acknowledged, will retry: {error:#}");
-    }
+    let ack = send(timer.command).instrument(span).await;
     crash_point("saga.sent");
+
+    match ack {
+        Ok(()) => wait_for_reply(db, saga, step).await?,
+        Err(error) => {
+            warn!(%saga, %step, "command not acknowledged, will retry: {error:#}");
+        }
+    }
     Ok(Pass::Worked)
 }
 
@@ -122,7 +135,7 @@ async fn admit_next(db: &PgPool) -> Result<()> {
 }
 
 async fn lock_due_timer(tx: &mut PgTransaction<'_>) -> Result<Option<Timer>> {
-    let sql = "SELECT id, to_jsonb(state) AS step, data, traceparent, attempts,
+    let sql = "SELECT id, state, data, traceparent, attempts,
                       attempts > 0 AND since < now() - $1 AS is_overdue
                  FROM sagas WHERE due_at <= now()
                 ORDER BY due_at LIMIT 1 FOR UPDATE SKIP LOCKED";
@@ -131,7 +144,7 @@ async fn lock_due_timer(tx: &mut PgTransaction<'_>) -> Result<Option<Timer>> {
     };
 
     let saga = row.try_get("id")?;
-    let Ok(Json(step)) = row.try_get("step") else {
+    let Some(State::At(step)) = State::parse(row.try_get("state")?) else {
         set_aside(tx, saga).await?;
         return Ok(None);
     };
@@ -167,6 +180,14 @@ async fn schedule_retry(tx: &mut PgTransaction<'_>, timer: &Timer) -> Result<()>
     Ok(())
 }
 
+/// Changes nothing if the reply has overtaken the ack, and has moved the saga on.
+async fn wait_for_reply(db: &PgPool, saga: Uuid, step: Step) -> Result<()> {
+    let sql = "UPDATE sagas SET due_at = now() + $3 WHERE (id, state) = ($1, $2)";
+    let update = query(sql).bind(saga).bind(step.to_string()).bind(WAIT_FOR_REPLY);
+    update.execute(db).await?;
+    Ok(())
+}
+
 /// Moves a saga on. Returns its end, if this reply has ended it.
 pub async fn apply(
     tx: &mut PgTransaction<'_>,
@@ -178,7 +199,11 @@ pub async fn apply(
     let is_awaited = lock.fetch_optional(&mut **tx).await?.is_some();
 
     if is_awaited && let Some(next) = plan::after(reply.step, reply.outcome) {
-        enter(tx, reply.saga, next).await?;
+        let reason = match reply.outcome {
+            Outcome::Succeeded => None,
+            Outcome::Refused(reason) => Some(reason),
+        };
+        enter(tx, reply.saga, next, reason).await?;
         if let State::Ended(end) = next {
             return Ok(Some(end));
         }
@@ -187,19 +212,32 @@ pub async fn apply(
 }
 
 /// Each step begins with a whole budget, and with a timer that is due.
-async fn enter(tx: &mut PgTransaction<'_>, id: Uuid, state: State) -> Result<()> {
+async fn enter(
+    tx: &mut PgTransaction<'_>,
+    saga: Uuid,
+    state: State,
+    reason: Option<Reason>,
+) -> Result<()> {
     let has_command = matches!(state, State::At(_));
     let sql = "UPDATE sagas
                   SET state = $2, since = now(), attempts = 0, stuck = false,
-                      due_at = CASE WHEN $3 THEN now() END
+                      due_at = CASE WHEN $3 THEN now() END,
+                      reason = coalesce(reason, $4)
                 WHERE id = $1";
-    let update = query(sql).bind(id).bind(state.to_string()).bind(has_command);
-    update.execute(&mut **tx).await?;
+    query(sql)
+        .bind(saga)
+        .bind(state.to_string())
+        .bind(has_command)
+        .bind(reason.map(|reason| reason.to_string()))
+        .execute(&mut **tx)
+        .await?;
+    info!(%saga, %state, "saga advances");
     Ok(())
 }
 
+/// Reads where a saga is, or returns `None` if there is no such saga.
 pub async fn progress(db: &PgPool, id: Uuid) -> Result<Option<Progress>> {
-    let sql = "SELECT to_jsonb(state), stuck FROM sagas WHERE id = $1";
+    let sql = "SELECT state, stuck, reason FROM sagas WHERE id = $1";
     let row = query_as(sql).bind(id).fetch_optional(db).await?;
-    Ok(row.map(|(Json(state), is_stuck)| Progress { state, is_stuck }))
+    Ok(row.map(|(state, is_stuck, reason)| Progress { state, is_stuck, reason }))
 }

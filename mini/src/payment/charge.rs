@@ -26,6 +26,7 @@ pub enum Charge {
     Undone,
 }
 
+/// Makes one attempt to charge the card, or to learn how an earlier one has ended.
 pub async fn charge(
     db: &PgPool,
     processor: &Processor,

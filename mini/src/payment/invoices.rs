@@ -12,6 +12,7 @@ CREATE TABLE invoices (
     payment uuid NOT NULL
 )";
 
+/// Issues the next invoice. The guard lets that happen once for each payment.
 pub async fn issue(tx: &mut PgTransaction<'_>, payment: Uuid) -> Result<Outcome> {
     let sql = "INSERT INTO invoices (payment) VALUES ($1)";
     query(sql).bind(payment).execute(&mut **tx).await?;

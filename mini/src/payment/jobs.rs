@@ -12,7 +12,7 @@ use super::charge::{Charge, charge};
 use super::processor::Processor;
 use super::refund::{Refund, refund};
 use crate::polling::{Pass, backoff};
-use crate::step::{Outcome, Reply, Step};
+use crate::step::{Outcome, Reason, Reply, Step};
 use crate::{crash::crash_point, trace};
 
 pub const SCHEMA: &str = "
@@ -52,6 +52,7 @@ enum Attempt {
     Obsolete,
 }
 
+/// Saves a job for the workers, unless the same one is already waiting.
 pub async fn save(db: &PgPool, saga: Uuid, job: Job) -> Result<()> {
     let sql = "INSERT INTO jobs (saga, step, job, traceparent)
                VALUES ($1, $2, $3, $4) ON CONFLICT DO NOTHING";
@@ -109,7 +110,9 @@ async fn attempt(
         Job::Charge { card, cents } => {
             match charge(db, processor, id, &card, cents).await? {
                 Charge::Paid => Attempt::Decided(Outcome::Succeeded),
-                Charge::Declined => Attempt::Decided(Outcome::Refused),
+                Charge::Declined => {
+                    Attempt::Decided(Outcome::Refused(Reason::CardDeclined))
+                }
                 Charge::Open => Attempt::Undecided,
                 Charge::Undone => Attempt::Obsolete,
             }

@@ -31,6 +31,7 @@ pub const SCHEMA: &[&str] = &[
 /// How many calls to the card processor can be on their way.
 const WORKERS: usize = 10;
 
+/// Runs the program until its shutdown.
 pub async fn run() -> Result<()> {
     let service = Service::start(PAYMENT, SCHEMA).await?;
     let db = &service.db;

@@ -15,6 +15,7 @@ struct OrderConfirmed {
     customer: String,
 }
 
+/// Gives the points for an `OrderConfirmed`, and passes over all other events.
 pub async fn handle(db: &PgPool, event: Event) -> Result<()> {
     if event.name != "OrderConfirmed" {
         return Ok(());

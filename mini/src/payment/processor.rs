@@ -61,20 +61,24 @@ pub struct Processor {
 }
 
 impl Processor {
+    /// Creates a client of the API at `url`.
     pub fn new(url: String, secret: String) -> Result<Self> {
         let http = Client::builder().timeout(TIMEOUT).no_proxy().build()?;
         Ok(Self { http, url, secret })
     }
 
+    /// Reads the processor's record of a payment.
     pub async fn intent(&self, id: &str) -> Result<Intent> {
         self.get(&format!("payment_intents/{id}")).await
     }
 
+    /// Reads from the processor, which needs no key.
     pub async fn get<T: DeserializeOwned>(&self, path: &str) -> Result<T> {
         let request = self.http.get(format!("{}/{path}", self.url));
         Ok(self.send(request).await?.error_for_status()?.json().await?)
     }
 
+    /// Makes a call that changes something, under its idempotency key.
     #[tracing::instrument(skip(self, db, payment, call, form))]
     pub async fn post(
         &self,
@@ -113,7 +117,7 @@ impl Processor {
     }
 }
 
-/// Whether the request itself is wrong, as with an unknown card or a tiny amount.
+/// Returns whether the request itself is wrong, as with an unknown card.
 pub(super) fn is_invalid_request(error: &Error) -> bool {
     let status = error.downcast_ref().and_then(reqwest::Error::status);
     status == Some(StatusCode::BAD_REQUEST)

@@ -40,6 +40,8 @@ enum RefundStatus {
     Pending,
 }
 
+/// Checks the payment's status, and makes one attempt to leave its money with the
+/// customer.
 pub async fn refund(
     db: &PgPool,
     processor: &Processor,
@@ -76,12 +78,12 @@ async fn pay_back(
     let path = format!("refunds?payment_intent={}", intent.id);
     let RefundList { data: refunds } = processor.get(&path).await?;
 
-    let paid = refunds.iter().filter(|it| it.status == RefundStatus::Succeeded);
-    let cents: i64 = paid.map(|it| it.amount).sum();
+    let is_paid = |refund: &&ListedRefund| refund.status == RefundStatus::Succeeded;
+    let cents: i64 = refunds.iter().filter(is_paid).map(|paid| paid.amount).sum();
     if cents == intent.amount_received {
         return Ok(Refund::Complete);
     }
-    if refunds.iter().any(|it| it.status == RefundStatus::Pending) {
+    if refunds.iter().any(|refund| refund.status == RefundStatus::Pending) {
         return Ok(Refund::Pending);
     }
 

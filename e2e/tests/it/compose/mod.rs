@@ -3,6 +3,7 @@
 mod debezium;
 mod every_service;
 mod file;
+mod mini;
 mod observability;
 pub(crate) mod readme;
 mod tls;

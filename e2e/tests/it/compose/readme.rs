@@ -1,4 +1,4 @@
-//! The README's order, and docs/getting-started.md, "With Docker" and "Your own products": each command runs as written and prints the output shown below it.
+//! The README's order, and docs/getting-started.md, "With Docker", "Break it" and "Your own products": each command runs as written and prints the output shown below it.
 
 use std::{collections::BTreeSet, fs};
 
@@ -33,7 +33,7 @@ pub(crate) fn products_section_runs(system: &str, exports: &str) {
     ));
 }
 
-fn section(page: &str, heading: &str) -> String {
+pub(super) fn section(page: &str, heading: &str) -> String {
     let readme = fs::read_to_string(root().join(page)).unwrap();
     let mut sections = readme.split("\n## ");
     sections
@@ -57,6 +57,13 @@ fn every_order_of_the_pages_has_its_own_key() {
 fn readme_commands_print_the_shown_output() {
     answers_as_it_shows(&section(GETTING_STARTED, "With Docker\n"));
     products_section_runs("make up", "");
+}
+
+/// It kills a service, so `make compose-e2e` runs it alone.
+#[test]
+#[ignore = "needs the system in Docker: make compose-e2e"]
+fn order_is_confirmed_after_a_kill() {
+    answers_as_it_shows(&section(GETTING_STARTED, "Break it\n"));
 }
 
 #[test]

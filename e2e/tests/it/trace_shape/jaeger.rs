@@ -15,8 +15,8 @@ pub(crate) struct Span {
     pub(crate) service: String,
     /// `server`, `client`, `producer`, `consumer` or `internal`.
     pub(super) kind: String,
-    pub(super) name: String,
-    pub(super) started_us: u64,
+    pub(crate) name: String,
+    pub(crate) started_us: u64,
     pub(crate) attributes: BTreeMap<String, String>,
     /// The service that created it.
     pub(super) resource: BTreeMap<String, String>,

@@ -4,16 +4,18 @@ mod system;
 
 use std::{collections::BTreeSet, process::Stdio};
 
-use listings::proto::{OrderId, OrderStatus, PlaceOrderRequest};
+use listings::proto::{OrderStatus, PlaceOrderRequest};
 use tercet_testbed::local::{LocalJaeger, LocalPostgres, PostgresOptions};
 use tercet_testbed::{kafka, postgres::TestDatabase, short_or_long};
-use tokio::process::Command;
+use tokio::io::{AsyncBufReadExt, BufReader};
+use tokio::{net::TcpStream, process::Command};
 use tonic::Code;
 
-use self::system::{PROGRAMS, Trio, addresses, get, order_of};
+use self::system::{PROGRAMS, Trio, addresses, get, order_of, terminate};
 use crate::process::build_folder;
 use crate::rules::crash_points;
 use crate::shop::{DECLINED, VISA};
+use crate::world::produce;
 
 /// A teapot's reservation expires immediately, and cannot be sold even if the sweeper is late.
 const EXPIRE_TEAPOTS: &str = "
@@ -119,6 +121,86 @@ async fn reply_for_an_unknown_step_holds_up_no_other() {
 }
 
 #[tokio::test]
+async fn text_on_the_topics_holds_up_no_order() {
+    let trio = Trio::start(&[]).await;
+    for program in PROGRAMS {
+        for partition in 0..2 {
+            produce(&trio.topic(program), partition, Some("hello")).await;
+        }
+    }
+    trio.place(order_of("mug", VISA)).await;
+    assert_eq!(trio.judge().await, [1, 0, 0]);
+}
+
+#[tokio::test]
+async fn cancelled_order_names_its_reason() {
+    let trio = Trio::start(&[]).await;
+    trio.sql("inventory", EXPIRE_TEAPOTS).await;
+    let too_many = PlaceOrderRequest {
+        quantity: 1001,
+        ..order_of("mug", VISA)
+    };
+    let mut placed = Vec::new();
+    for (order, reason) in [
+        (order_of("mug", VISA), ""),
+        (order_of("mgu", VISA), "UNKNOWN_PRODUCT"),
+        (too_many, "SOLD_OUT"),
+        (order_of("mug", DECLINED), "CARD_DECLINED"),
+        (order_of("teapot", VISA), "RESERVATION_EXPIRED"),
+    ] {
+        placed.push((trio.place(order).await, reason));
+    }
+    Box::pin(trio.hurried(async { assert_eq!(trio.judge().await, [1, 3, 1]) })).await;
+
+    trio.stop("payment").await;
+    placed.push((trio.place(order_of("mug", VISA)).await, "TIMED_OUT"));
+    Box::pin(trio.hurried(async {
+        trio.until_count("order", "sagas WHERE state = 'charge'", 1)
+            .await;
+        trio.sql("order", "UPDATE sagas SET since = since - interval '1 h'")
+            .await;
+        trio.until_count("order", "sagas WHERE state = 'refund'", 1)
+            .await;
+        trio.restart("payment", "").await;
+        assert_eq!(trio.judge().await, [1, 4, 1]);
+    }))
+    .await;
+
+    for (id, reason) in placed {
+        assert_eq!(trio.progress(&id).await.reason, reason);
+    }
+}
+
+#[tokio::test]
+async fn order_at_an_unknown_step_is_stuck() {
+    let trio = Trio::start(&[]).await;
+    let id = trio.place(order_of("mug", VISA)).await;
+    trio.judge().await;
+    trio.sql("order", "UPDATE sagas SET state = 'book'").await;
+    let progress = trio.progress(&id).await;
+    assert_eq!(
+        (progress.status(), &*progress.step),
+        (OrderStatus::Stuck, "book")
+    );
+}
+
+#[tokio::test]
+async fn sigterm_lets_a_charge_finish() {
+    let trio = Trio::start(&[]).await;
+    trio.place(order_of("mug", "pm_sim_slow")).await;
+    trio.until_count("payment", "payments", 1).await;
+    for program in ["payment", "order", "inventory"] {
+        assert!(trio.terminate(program).await.success(), "{program}");
+    }
+    assert_eq!(trio.count("payment", "jobs").await, 0);
+
+    for program in PROGRAMS {
+        trio.restart(program, "").await;
+    }
+    Box::pin(trio.hurried(async { assert_eq!(trio.judge().await, [1, 0, 0]) })).await;
+}
+
+#[tokio::test]
 async fn stuck_order_with_unreadable_data_is_refunded_under_its_id() {
     let trio = Trio::start(&[]).await;
     trio.sql(
@@ -149,12 +231,7 @@ async fn stuck_order_with_unreadable_data_is_refunded_under_its_id() {
         )
         .await;
         trio.until_count("order", "sagas WHERE stuck", 1).await;
-        let progress = trio
-            .client()
-            .get_order(OrderId { id: id.clone() })
-            .await
-            .unwrap()
-            .into_inner();
+        let progress = trio.progress(&id).await;
         assert_eq!(
             (progress.status(), &*progress.step),
             (OrderStatus::Stuck, "ship")
@@ -187,7 +264,7 @@ async fn database_is_shared_by_copies_and_not_by_programs() {
 
     let (first, second) = tokio::join!(error_of("order"), error_of("order"));
     for error in [first, second] {
-        assert!(error.contains("must be IP:PORT"), "{error}");
+        assert!(error.contains("must be HOST:PORT"), "{error}");
     }
     let error = error_of("inventory").await;
     assert!(error.contains("the database is order's"), "{error}");
@@ -197,8 +274,13 @@ async fn database_is_shared_by_copies_and_not_by_programs() {
 #[ignore = "needs jaeger: make test-all"]
 async fn jaeger_has_one_trace_of_an_order_across_grpc_and_kafka() {
     let jaeger = LocalJaeger::start().await.unwrap();
-    let trio = Trio::start(&[("OTEL_EXPORTER_OTLP_ENDPOINT", jaeger.otlp_url())]).await;
-    trio.place(order_of("mug", VISA)).await;
+    let variables = [
+        ("OTEL_EXPORTER_OTLP_ENDPOINT", jaeger.otlp_url()),
+        ("RUST_LOG", "error"),
+    ];
+    let trio = Trio::start(&variables).await;
+    let id = trio.place(order_of("mug", VISA)).await;
+    trio.progress(&id).await;
 
     let expected = [
         "order /shop.Orders/PlaceOrder > order send",
@@ -247,27 +329,49 @@ async fn jaeger_has_one_trace_of_an_order_across_grpc_and_kafka() {
     };
     let (spans, edges) = trio.until("one trace has all edges", whole_trace).await;
     eprintln!("{spans} spans of {PROGRAMS:?}: {edges:#?}");
+
+    let names = get(format!(
+        "{}/api/v3/operations?service=order",
+        jaeger.query_url()
+    ));
+    let names = names.await.to_string();
+    assert!(
+        names.contains("PlaceOrder") && !names.contains("GetOrder"),
+        "{names}"
+    );
 }
 
 #[tokio::test]
 #[ignore = "slow: make test-all"]
-async fn demo_confirms_one_order_and_undoes_another() {
+async fn demo_shows_three_endings_and_leaves_no_program() {
     // The names of its databases are fixed, so it cannot share a server.
     let postgres = LocalPostgres::start_with(PostgresOptions::default(), &["fsync=off"])
         .await
         .unwrap();
-    let mut demo = Command::new(build_folder().join("demo"));
-    demo.envs(addresses())
+    let addresses = addresses();
+    let mut demo = Command::new(build_folder().join("demo"))
+        .envs(addresses.clone())
         .env("POSTGRES_URL", postgres.url())
-        .stdin(Stdio::null());
-    let output = demo
-        .output()
-        .await
+        .stdin(Stdio::piped())
+        .stdout(Stdio::piped())
+        .spawn()
         .expect("make listings builds the programs");
-    assert!(output.status.success(), "{output:?}");
+    // Its end would stop the demo too.
+    let _input = demo.stdin.take();
 
-    let text = String::from_utf8_lossy(&output.stdout);
-    let places =
-        [VISA, "Confirmed", DECLINED, "Cancelled", "grpcurl"].map(|it| text.find(it).expect(&text));
-    assert!(places.is_sorted(), "{text}");
+    let mut lines = BufReader::new(demo.stdout.take().unwrap()).lines();
+    for expected in [
+        "Confirmed",
+        "Cancelled CARD_DECLINED",
+        "Cancelled RESERVATION_EXPIRED",
+        "grpcurl",
+    ] {
+        let mut next_line = async || lines.next_line().await.unwrap().expect(expected);
+        while !next_line().await.contains(expected) {}
+    }
+
+    assert!(terminate(&mut demo).await.success());
+    for (name, address) in addresses {
+        assert!(TcpStream::connect(address).await.is_err(), "{name}");
+    }
 }

@@ -3,8 +3,9 @@
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
 use std::os::unix::process::ExitStatusExt;
+use std::process::ExitStatus;
 
-use listings::proto::{PlaceOrderRequest, orders_client::OrdersClient};
+use listings::proto::{OrderId, OrderProgress, PlaceOrderRequest, orders_client::OrdersClient};
 use serde_json::Value;
 use sqlx::AssertSqlSafe;
 use tempfile::TempDir;
@@ -33,9 +34,18 @@ pub(super) fn addresses() -> [(String, String); 3] {
     PROGRAMS.map(|it| {
         (
             format!("{}_ADDR", it.to_uppercase()),
-            format!("127.0.0.1:{}", free_port()),
+            format!("localhost:{}", free_port()),
         )
     })
+}
+
+/// Sends SIGTERM, and waits for the exit.
+pub(super) async fn terminate(child: &mut Child) -> ExitStatus {
+    let kill = format!("kill {}", child.id().unwrap());
+    let sent = Command::new("sh").args(["-c", &kill]).status().await;
+    assert!(sent.unwrap().success());
+    let exit = tokio::time::timeout(TIMEOUT, child.wait()).await;
+    exit.expect("it stops after SIGTERM").unwrap()
 }
 
 pub(super) async fn get(url: String) -> Value {
@@ -51,6 +61,7 @@ pub(super) fn order_of(product: &str, card: &str) -> PlaceOrderRequest {
         quantity: 1,
         card: card.to_owned(),
         cents: CENTS,
+        wait_seconds: 0,
     }
 }
 
@@ -102,6 +113,11 @@ impl Trio {
         }
     }
 
+    pub(super) async fn terminate(&self, program: &str) -> ExitStatus {
+        let child = self.children.borrow_mut().remove(program);
+        terminate(&mut child.unwrap()).await
+    }
+
     pub(super) async fn restart(&self, program: &'static str, crash_at: &str) {
         self.stop(program).await;
         let log = std::fs::File::options()
@@ -110,6 +126,7 @@ impl Trio {
             .open(self.folder.path().join("log"));
         let child = Command::new(build_folder().join(program))
             .env_remove("OTEL_EXPORTER_OTLP_ENDPOINT")
+            .env_remove("LISTEN_ADDR")
             .envs(&self.variables)
             .env("DATABASE_URL", self.databases[program].url())
             .env("CRASH_AT", crash_at)
@@ -193,8 +210,16 @@ impl Trio {
     }
 
     pub(super) fn client(&self) -> OrdersClient<Channel> {
-        let address = self.variables["ORDER_ADDR"].parse().unwrap();
-        OrdersClient::new(listings::grpc::channel(address).unwrap())
+        OrdersClient::new(listings::grpc::channel(&self.variables["ORDER_ADDR"]).unwrap())
+    }
+
+    pub(super) async fn progress(&self, id: &str) -> OrderProgress {
+        let id = OrderId { id: id.to_owned() };
+        self.client().get_order(id).await.unwrap().into_inner()
+    }
+
+    pub(super) fn topic(&self, program: &str) -> String {
+        format!("{}.{program}", self.variables["TOPIC_PREFIX"])
     }
 
     /// Repeats the request until it gets the order's id.
@@ -239,7 +264,7 @@ impl Trio {
             "a charge has no order"
         );
 
-        let units = "stock, generate_series(1, available)";
+        let units = "stock, generate_series(1, available) WHERE product <> 'ticket'";
         assert_eq!(self.count("inventory", units).await, 1500 - confirmed);
         assert_eq!(self.count("payment", "invoices").await, confirmed);
         self.until_count(

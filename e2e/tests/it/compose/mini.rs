@@ -1,0 +1,127 @@
+//! The README of mini/, followed in a copy of that folder outside the repository.
+
+use std::{collections::BTreeSet, fs, path::Path, process::Command};
+
+use tempfile::TempDir;
+use tercet_testbed::eventually;
+
+use super::readme::section;
+use crate::{
+    fixture::{self, SOON},
+    layers::root,
+    manual::blocks,
+    readme::answers_as_it_shows,
+    trace_shape::jaeger,
+};
+
+const README: &str = "mini/README.md";
+const FOURTH_PROGRAM: &str = "Add a fourth program\n";
+/// Not the folder's name, so that the test leaves the data of a reader's own copy alone.
+const PROJECT: &str = "tercet-mini-test";
+
+fn copy_of_mini() -> TempDir {
+    let copy = TempDir::new().unwrap();
+    let mut shell = Command::new("sh");
+    shell.args(["-c", r#"tar c --exclude ./target . | tar x -C "$0""#]);
+    let copied = shell.arg(copy.path()).current_dir(root().join("mini"));
+    assert!(copied.status().unwrap().success());
+    copy
+}
+
+/// Runs a section's commands in the copy, and then `more`, which is written like a section.
+fn follow(copy: &Path, heading: &str, more: &str) {
+    let enter = format!(
+        "```sh\ncd '{}'; unset CARGO_TARGET_DIR; export COMPOSE_PROJECT_NAME={PROJECT}\n",
+        copy.display()
+    );
+    let text = format!("{}\n{more}", section(README, heading));
+    answers_as_it_shows(&text.replace("```sh\n", &enter));
+}
+
+/// Makes the changes of the `diff` blocks, and writes the new program.
+fn add_fourth_program(copy: &Path) {
+    let text = section(README, FOURTH_PROGRAM);
+    for block in blocks(&text) {
+        match block.language {
+            "rust" => fs::write(copy.join("src/bin/shipping.rs"), block.text).unwrap(),
+            "diff" => (block.text.split("@@ ").skip(1)).for_each(|change| apply(copy, change)),
+            _ => {}
+        }
+    }
+}
+
+/// A change is a file's name, and lines that begin with a blank, `-` or `+`.
+fn apply(copy: &Path, change: &str) {
+    let (name, lines) = change.split_once('\n').unwrap();
+    let without = |sign: char| -> String {
+        let kept = lines.lines().filter(|line| !line.starts_with(sign));
+        kept.flat_map(|line| ["\n", &line[1..]]).collect()
+    };
+    let (before, after) = (without('+'), without('-'));
+    let text = fs::read_to_string(copy.join(name)).unwrap();
+    assert_eq!(text.matches(&before).count(), 1, "{name}:{before}");
+    fs::write(copy.join(name), text.replace(&before, &after)).unwrap();
+}
+
+/// Removes the containers, also if the test fails.
+struct Containers;
+
+impl Drop for Containers {
+    fn drop(&mut self) {
+        let down = ["compose", "--project-name", PROJECT, "down", "--volumes"];
+        let _ = Command::new("docker").args(down).output();
+    }
+}
+
+#[test]
+fn changes_for_the_fourth_program_fit_the_files() {
+    let copy = copy_of_mini();
+    add_fourth_program(copy.path());
+    let compose = fs::read_to_string(copy.path().join("docker-compose.yml")).unwrap();
+    assert!(compose.contains("\n  shipping:\n"), "{compose}");
+}
+
+#[test]
+#[ignore = "needs Docker: make mini-e2e"]
+fn readme_commands_print_the_shown_output() {
+    let (folder, _containers) = (copy_of_mini(), Containers);
+    let copy = folder.path();
+    let only_its_service =
+        "```sh\necho [$(grpcurl -plaintext localhost:7101 list)]\n```\n```text\n[shop.Orders]\n```";
+    follow(copy, "Run it\n", only_its_service);
+    follow(copy, "Cause each ending\n", &money_moves(2, 1));
+    follow(copy, "Kill payment during an order\n", &money_moves(3, 1));
+    killed_order_has_one_trace();
+    follow(copy, "Test it\n", "");
+
+    add_fourth_program(copy);
+    follow(copy, FOURTH_PROGRAM, "");
+}
+
+/// A command that counts the card processor's records, with its output.
+fn money_moves(charges: usize, refunds: usize) -> String {
+    let count = |what| format!("$(docker compose logs processor | grep -c 'card {what}')");
+    let (charged, refunded) = (count("charged"), count("refunded"));
+    format!("```sh\necho [{charged} {refunded}]\n```\n```text\n[{charges} {refunds}]\n```")
+}
+
+fn killed_order_has_one_trace() {
+    let expected = BTreeSet::from([
+        "/shop.Orders/PlaceOrder",
+        "/shop.Inventory/Reserve",
+        "/shop.Payment/Charge",
+        "job",
+        "/shop.Inventory/Ship",
+        "/shop.Payment/Invoice",
+    ]);
+    fixture::run(eventually("the newest trace is whole", SOON, async || {
+        let traces = jaeger::with_span("http://localhost:16686", "payment", "").await;
+        let start = |spans: &&Vec<jaeger::Span>| spans.iter().map(|span| span.started_us).min();
+        let newest = traces.iter().max_by_key(start)?;
+        let names: BTreeSet<_> = newest.iter().map(|span| span.name.as_str()).collect();
+        // The first order has the same spans, but no wait for a dead process's lease.
+        let job = newest.iter().find(|span| span.name == "job")?;
+        let has_gap = job.started_us >= start(&newest)? + 30_000_000;
+        (names.is_superset(&expected) && has_gap).then_some(())
+    }));
+}
