@@ -19,6 +19,7 @@ use uuid::Uuid;
 use crate::{
     audit::{
         archived::Archived,
+        former::FormerTopics,
         topics::{TopicSource, Topics},
     },
     records::{
@@ -224,13 +225,15 @@ impl Evidence {
     }
 }
 
-/// What has happened after the sales of some [`Evidence`], which is released and cannot have it.
+/// What has happened after the sales of some [`Evidence`], and other facts that this released type cannot have.
 #[derive(Debug, Default)]
 pub(crate) struct Sales {
     pub(crate) orders: BTreeMap<Uuid, AfterSale>,
     pub(crate) restocked: Vec<Restocked>,
     /// By payment id.
     pub(crate) extra_charges: BTreeMap<String, Vec<tercet_processor::ExtraCharge>>,
+    /// The key is a former `TOPIC_PREFIX`. All other events belong on [`Evidence::topics`].
+    pub(crate) former_topics: BTreeMap<String, FormerTopics>,
 }
 
 impl Sales {

@@ -2,12 +2,13 @@
 
 use std::time::Duration;
 
+use tercet_client::service::Service;
 use uuid::Uuid;
 
 use super::{Evidence, Options, Sources, reader::Reader, topics::TopicSource};
 use crate::{
     endpoints::Endpoints,
-    records::{Order, Saga},
+    records::{Event, Order, Saga},
 };
 
 impl From<Endpoints> for Sources {
@@ -49,6 +50,14 @@ impl Evidence {
                 None => self.outboxes.push(outbox),
             }
         }
+    }
+
+    /// The events that the outboxes call published.
+    pub(super) fn published_events(&self) -> impl Iterator<Item = (Service, &Event)> {
+        self.outboxes.iter().flat_map(|outbox| {
+            let published = outbox.events.iter().filter(|event| event.pending.is_none());
+            published.map(|event| (outbox.service, event))
+        })
     }
 
     /// The latest saga of `order`: the one that decides how it ends.

@@ -7,6 +7,7 @@
 pub(crate) mod archived;
 mod evidence;
 mod finding;
+pub(crate) mod former;
 mod gaps;
 pub mod invariants;
 mod outcome;
@@ -91,10 +92,12 @@ pub async fn run(
     let (none, sales) = (gaps::Gaps(Vec::new()), Sales::default());
     (reader.read_stock(|page| outcome.judge(&page, &sales, options.settle, &none))).await?;
     outcome.other_charges = reader.other_charges();
+    outcome.former_prefixes = reader.former.prefixes();
     Ok(outcome.finish(reader.gaps))
 }
 
-/// Applies every invariant. `evidence` has no parcels, returns or events of other installations: only [`run`] judges those.
+/// Applies every invariant. `evidence` has no parcels, returns, events of other installations or topics of a former
+/// prefix: only [`run`] judges those.
 pub fn judge(evidence: &Evidence, settle: Duration) -> Report {
     let verdicts = invariants::ALL.iter().map(|invariant| Verdict {
         invariant: invariant.name,

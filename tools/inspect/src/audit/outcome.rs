@@ -15,7 +15,7 @@ use tercet_money::Currency;
 use time::OffsetDateTime;
 use uuid::Uuid;
 
-use super::{Evidence, Finding, LeftOut, Report, gaps::Gaps, invariants};
+use super::{Evidence, Finding, LeftOut, Report, former::FormerPrefix, gaps::Gaps, invariants};
 use crate::models::Sales;
 
 /// Of one invariant. A wrong key makes a finding of every order, and those must not fill the memory.
@@ -36,6 +36,9 @@ pub struct Outcome {
     pub other_charges: usize,
     /// The findings beyond those that the report lists.
     pub unlisted_findings: usize,
+    /// The other values of `TOPIC_PREFIX` whose topics were read, because stored events name them.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub(super) former_prefixes: Vec<FormerPrefix>,
     #[serde(skip)]
     tallies: Vec<Tally>,
 }
@@ -61,6 +64,7 @@ impl Outcome {
             since,
             other_charges: 0,
             unlisted_findings: 0,
+            former_prefixes: Vec::new(),
         }
     }
 
@@ -139,6 +143,16 @@ impl Outcome {
                 notes,
                 "charges of other programs, not checked: {}",
                 self.other_charges
+            );
+        }
+        for FormerPrefix { prefix, skipped } in &self.former_prefixes {
+            let result = skipped.as_ref().map_or_else(
+                || "checked on its topics".to_owned(),
+                |why| format!("not all checked, because {why}"),
+            );
+            let _ = writeln!(
+                notes,
+                "events of the former TOPIC_PREFIX {prefix}: {result}"
             );
         }
         if self.since.is_some() {

@@ -9,22 +9,23 @@ use time::OffsetDateTime;
 use uuid::Uuid;
 
 use super::{
-    Evidence, Finding, invariants,
-    topics::{Position, Publication, Record, TopicSource, Topics},
+    Finding, invariants,
+    topics::{Committed, Position, Publication, Record, TopicSource, Topics},
 };
+use crate::records::Event;
 
 /// For the clocks of the databases, the services and the brokers.
 const MARGIN: time::Duration = time::Duration::minutes(5);
 
-/// Partition, version, event, its type, and whether it was there before the databases were read.
-type Stored = (i32, i64, Uuid, String, bool);
+/// Partition, offset, version, event, its type, and whether it was there before the databases were read.
+type Stored = (i32, i64, i64, Uuid, String, bool);
 
 /// The number of records of each other installation, since the topic was taken over.
 type Foreign = BTreeMap<(Service, String), usize>;
 
 #[derive(Debug)]
-pub(super) struct Published<'a> {
-    source: &'a TopicSource,
+pub(super) struct Published {
+    source: TopicSource,
     position: Position,
     records: PerService<Scratch>,
     has_any: bool,
@@ -33,11 +34,8 @@ pub(super) struct Published<'a> {
     foreign: Foreign,
 }
 
-impl<'a> Published<'a> {
-    pub(super) fn new(
-        source: &'a TopicSource,
-        since: Option<OffsetDateTime>,
-    ) -> anyhow::Result<Self> {
+impl Published {
+    pub(super) fn new(source: TopicSource, since: Option<OffsetDateTime>) -> anyhow::Result<Self> {
         let mut position = Position::default();
         position.since = since.map(|it| it.saturating_sub(MARGIN));
         Ok(Self {
@@ -71,6 +69,7 @@ impl<'a> Published<'a> {
             }
             let stored: Stored = (
                 record.partition,
+                record.offset,
                 it.version,
                 it.event_id,
                 it.event_type,
@@ -78,7 +77,7 @@ impl<'a> Published<'a> {
             );
             records[it.service].push(&it.aggregate_id, &stored)
         };
-        let (has_any, foreign) = self.position.read(self.source, add).await?;
+        let (has_any, foreign) = self.position.read(&self.source, add).await?;
         self.has_any |= has_any;
         self.foreign.extend(foreign);
         Ok(())
@@ -94,31 +93,49 @@ impl<'a> Published<'a> {
         findings.collect()
     }
 
-    /// Adds the records of these aggregates. The topics must hold all that the databases call published, so they are
-    /// read on if one is missing.
-    pub(super) async fn add_to(
+    /// The records of these aggregates. The topics must hold all of `events`, so they are read on if one is missing.
+    pub(super) async fn records_for(
         &mut self,
-        page: &mut Evidence,
+        events: &[&Event],
         ids: &PerService<Vec<String>>,
-    ) -> anyhow::Result<()> {
-        page.topics = self.of(ids)?;
-        let records = page.topics.partitions.iter().flatten();
-        let records: BTreeSet<Uuid> = records.map(|it| it.event_id).collect();
-        let mut events = page.outboxes.iter().flat_map(|it| &it.events);
-        let is_missing = events
-            .any(|it| it.pending.is_none() && !records.contains(&it.stand_in.unwrap_or(it.id)));
-        if is_missing && page.topics.incomplete.is_none() {
-            self.read(None).await?;
-            page.topics = self.of(ids)?;
+    ) -> anyhow::Result<Topics> {
+        let topics = self.of(ids)?;
+        let records = topics.partitions.iter().flatten();
+        let records: BTreeSet<Uuid> = records.map(|record| record.event_id).collect();
+        let is_there = |event: &&Event| records.contains(&event.stand_in.unwrap_or(event.id));
+        if events.iter().all(is_there) || topics.incomplete.is_some() {
+            return Ok(topics);
         }
-        Ok(())
+        self.read(None).await?;
+        self.of(ids)
+    }
+
+    /// The events of these aggregates of which the consumer has read no copy.
+    pub(super) fn unread(
+        &self,
+        ids: &PerService<Vec<String>>,
+        committed: &Committed,
+    ) -> anyhow::Result<BTreeSet<Uuid>> {
+        let (mut read, mut unread) = (BTreeSet::new(), BTreeSet::new());
+        for (service, ids) in ids.iter() {
+            for id in ids {
+                for stored in self.records[service].get::<Stored>(id)? {
+                    let (partition, offset, _, event_id, ..) = stored;
+                    match committed.get(&(service, partition)) {
+                        Some(next) if offset >= *next => unread.insert(event_id),
+                        _ => read.insert(event_id),
+                    };
+                }
+            }
+        }
+        Ok(&unread - &read)
     }
 
     /// Without records, but with a partition if there are any.
     pub(super) fn summary(&self) -> Topics {
         Topics {
             partitions: Vec::from_iter(self.has_any.then(Vec::new)),
-            incomplete: match self.source {
+            incomplete: match &self.source {
                 TopicSource::Unread(why) => Some(why.clone()),
                 TopicSource::Kafka { .. } => self.position.incomplete.clone(),
             },
@@ -130,7 +147,7 @@ impl<'a> Published<'a> {
         for (service, ids) in ids.iter() {
             for id in ids {
                 for stored in self.records[service].get::<Stored>(id)? {
-                    let (partition, version, event_id, event_type, came_first) = stored;
+                    let (partition, _, version, event_id, event_type, came_first) = stored;
                     let records = partitions.entry((service, partition)).or_default();
                     records.push(Publication {
                         service,

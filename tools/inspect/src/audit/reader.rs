@@ -23,6 +23,7 @@ use uuid::Uuid;
 
 use super::{
     Evidence, LeftOut, Options, Outbox, Sources,
+    former::{FormerReader, prefix_of},
     gaps::{Gaps, describe},
     published::Published,
 };
@@ -48,7 +49,8 @@ pub(super) struct Reader<'a> {
     books: Option<Books>,
     /// The charges that an earlier release made before the payment database was created.
     older_charges: usize,
-    pub(super) published: Published<'a>,
+    pub(super) published: Published,
+    pub(super) former: FormerReader<'a>,
     /// By service: the aggregates that are still to be read.
     work: PerService<Scratch>,
     began: (Instant, OffsetDateTime),
@@ -99,7 +101,8 @@ impl<'a> Reader<'a> {
             databases: Databases { urls, open },
             books: None,
             older_charges: 0,
-            published: Published::new(&sources.topics, options.since)?,
+            published: Published::new(sources.topics.clone(), options.since)?,
+            former: FormerReader::new(&sources.topics, options.since),
             work: PerService::from_fn(|_| Scratch::new()).transpose()?,
             began: (Instant::now(), tercet_client::settings::now()),
             gaps: Gaps(options.left_out.clone()),
@@ -243,10 +246,32 @@ impl<'a> Reader<'a> {
         }
         self.add_accounts(&mut page, &uuids(&ids.payment), elapsed)
             .await?;
-        let topics = self.published.add_to(&mut page, &ids);
-        self.gaps.read(Part::Kafka, topics).await?;
+        self.add_records(&mut page, &ids).await?;
         self.read_orders_again(&mut page, &ids).await?;
         Ok(page)
+    }
+
+    /// Reads the records of these aggregates, from each topic that one of their events names.
+    async fn add_records(
+        &mut self,
+        page: &mut Evidence,
+        ids: &PerService<Vec<String>>,
+    ) -> anyhow::Result<()> {
+        if self.gaps.has(Part::Kafka) {
+            return Ok(());
+        }
+        let former = self.former.read(page, ids, &mut self.gaps).await?;
+        let current = page.published_events().filter_map(|(service, event)| {
+            let is_former =
+                prefix_of(service, event).is_some_and(|prefix| former.contains_key(prefix));
+            (!is_former).then_some(event)
+        });
+        let current: Vec<_> = current.collect();
+        let topics = self.published.records_for(&current, ids);
+        let topics = self.gaps.read(Part::Kafka, topics).await?;
+        page.topics = topics.unwrap_or_default();
+        self.sales.former_topics = former;
+        Ok(())
     }
 
     /// In one snapshot. Returns whether it could be read.

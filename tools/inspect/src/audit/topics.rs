@@ -69,6 +69,8 @@ pub struct Publication {
 type Partition = (String, i32);
 /// The offsets to read, of each partition that holds any.
 type Ranges = BTreeMap<Partition, Range<i64>>;
+/// The next offset that order-service would read, by the topic's service and the partition.
+pub(super) type Committed = BTreeMap<(Service, i32), i64>;
 
 /// A record, with what is not kept of it.
 #[derive(Debug)]
@@ -82,6 +84,7 @@ pub struct Record<'a> {
     /// Only of a reply to a command.
     pub command_id: Option<&'a str>,
     pub(super) partition: i32,
+    pub(super) offset: i64,
     /// Milliseconds since 1970.
     pub(super) timestamp: Option<i64>,
 }
@@ -128,7 +131,7 @@ impl Position {
         add: impl Fn(&mut T, Record<'_>) -> anyhow::Result<()> + Send + 'static,
     ) -> anyhow::Result<T> {
         let mut position = self.clone();
-        let read = with_consumer(source, move |consumer, prefix| {
+        let read = with_consumer(source, "audit", move |consumer, prefix| {
             let (ranges, mut folded) = (position.advance(consumer, prefix)?, T::default());
             read_ranges(consumer, ranges, |record| add(&mut folded, record))?;
             Ok((position, folded))
@@ -196,16 +199,53 @@ fn offset_of(
     })
 }
 
-/// On a thread that may block; nothing if there are no topics to read.
+/// Reads the offsets of order-service's two consumer groups. A group without any is left out: there may be no webhooks,
+/// and Kafka deletes offsets with their topic, or after some days without a member.
+pub(super) async fn committed(source: &TopicSource) -> anyhow::Result<Committed> {
+    let mut committed = Committed::new();
+    for (group, services) in [
+        ("order-service", Service::participants().collect()),
+        ("order-service.webhooks", vec![Service::Order]),
+    ] {
+        let offsets = with_consumer(source, group, move |consumer, prefix| {
+            let mut partitions = TopicPartitionList::new();
+            for topic in services.iter().map(|service| service.topic(prefix)) {
+                let metadata = consumer.fetch_metadata(Some(&topic), REQUEST_TIMEOUT)?;
+                for partition in metadata.topics().iter().flat_map(MetadataTopic::partitions) {
+                    partitions.add_partition(&topic, partition.id());
+                }
+            }
+            let mut offsets = Committed::new();
+            for element in consumer
+                .committed_offsets(partitions, REQUEST_TIMEOUT)?
+                .elements()
+            {
+                element.error()?;
+                let next = element.offset().to_raw().unwrap_or(0).max(0);
+                let service = topics::service_of(element.topic());
+                offsets.extend(service.map(|service| ((service, element.partition()), next)));
+            }
+            Ok(offsets)
+        });
+        let offsets = offsets.await?.unwrap_or_default();
+        if offsets.values().any(|next| *next > 0) {
+            committed.extend(offsets);
+        }
+    }
+    Ok(committed)
+}
+
+/// On a thread that may block; nothing if there are no topics to read. The consumer never joins `group`.
 async fn with_consumer<T: Send + 'static>(
     source: &TopicSource,
+    group: &'static str,
     work: impl FnOnce(&KafkaConsumer, &str) -> anyhow::Result<T> + Send + 'static,
 ) -> anyhow::Result<Option<T>> {
     let TopicSource::Kafka { brokers, prefix } = source.clone() else {
         return Ok(None);
     };
     let worked = tokio::task::spawn_blocking(move || {
-        let consumer = connect::kafka_consumer(&brokers, &format!("{prefix}.audit"), |config| {
+        let consumer = connect::kafka_consumer(&brokers, &format!("{prefix}.{group}"), |config| {
             // By default, it would fetch 64 MB ahead.
             config
                 .set("queued.max.messages.kbytes", "2048")
@@ -292,6 +332,7 @@ fn record<'a>(message: &'a BorrowedMessage<'_>) -> Option<Record<'a>> {
         saga_id: text(SAGA_ID_HEADER).and_then(|id| id.parse().ok()),
         command_id: text(COMMAND_ID_HEADER),
         partition: message.partition(),
+        offset: message.offset(),
         timestamp: message.timestamp().to_millis(),
     })
 }

@@ -202,9 +202,9 @@ impl Republish {
             if !self.publish(outbox, firsts, summary).await? {
                 let (service, seconds) = (&summary.service, self.wait_seconds);
                 let what = format!("the relay of {service} has published nothing for {seconds} s");
-                return Err(Failure::new(Exit::Unreachable, what).advise(
-                    "tercet doctor --for running checks the service, Kafka and the topic",
-                ));
+                return Err(Failure::new(Exit::Unreachable, what)
+                    .advise("tercet doctor --for running checks the service, Kafka and the topic")
+                    .advise("events of a former TOPIC_PREFIX go to its topics: tercet topic create --topic-prefix FORMER"));
             }
             progress.at(usize::try_from(summary.republished).unwrap_or_default());
         }

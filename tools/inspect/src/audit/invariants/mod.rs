@@ -36,6 +36,8 @@ pub(super) const INSTALLATION: &str = "installation";
 const SHARED_TOPIC_REMEDY: &str = "give each installation its own TOPIC_PREFIX, and check the database URLs. Once the other one has left these topics, restart the services with TERCET_TAKE_OVER_TOPICS=true; see tercet explain staging";
 /// The same for a payment with an extra charge. That breaks several invariants, whose own remedies would not end it.
 const EXTRA_CHARGE: &str = "extra_charge";
+/// The same for an event that was left unread under a former prefix. To publish it again would put it on the same topic.
+const FORMER_PREFIX: &str = "former_prefix";
 
 #[derive(Debug, Clone, Copy)]
 pub struct Invariant {
@@ -71,6 +73,11 @@ impl Invariant {
     pub fn remedy(&self, finding: &Finding) -> String {
         if finding.ids.contains_key(INSTALLATION) {
             return SHARED_TOPIC_REMEDY.to_owned();
+        }
+        if let Some(prefix) = finding.ids.get(FORMER_PREFIX) {
+            return format!(
+                "run the services with TOPIC_PREFIX={prefix} until order-service has read it, then change back; see tercet explain audit"
+            );
         }
         if let Some(ids) = finding.ids.get(EXTRA_CHARGE) {
             return extra_charges::remedy(ids);
@@ -190,10 +197,10 @@ invariants! {
     COMMANDS_ARE_DECIDED [ORDERS]: commands::decided,
         "when a saga has finished, every command that a participant accepted has its outcome",
         "start the participant, which finishes it; after a restore, then tercet recover --since TIME";
-    TOPICS_HOLD_EVERY_EVENT [KAFKA]: topics::have_every_event, unless topics::incomplete,
+    TOPICS_HOLD_EVERY_EVENT [KAFKA]: topics::have_every_event as AfterSale, unless topics::incomplete,
         "every published event is on its topic at least once",
         "tercet outbox republish publishes it again";
-    TOPICS_ARE_IN_VERSION_ORDER [ORDERS, KAFKA]: topics::in_version_order, unless topics::incomplete,
+    TOPICS_ARE_IN_VERSION_ORDER [ORDERS, KAFKA]: topics::in_version_order as AfterSale, unless topics::incomplete,
         "of one aggregate, each version is published after the one before it",
         "tercet outbox republish publishes its events again, in order";
     PUBLISHED_IS_REMEMBERED [ORDERS, KAFKA]: topics::is_remembered, unless topics::unread,

@@ -10,10 +10,10 @@ use uuid::Uuid;
 
 use self::fixture::*;
 use crate::{
-    audit::{Evidence, judge},
+    audit::{Evidence, Publication, Topics, former::FormerTopics, judge},
     fixture::pending,
     models::Sales,
-    records::{Payment, Reservation, Saga},
+    records::{Event, Payment, Reservation, Saga},
 };
 
 const SETTLE: Duration = Duration::from_secs(10);
@@ -301,6 +301,46 @@ fn events_must_be_published_in_order() {
         it.topics.partitions[2].remove(0);
     });
     assert_eq!(purged, NONE, "it could not be republished");
+}
+
+#[test]
+fn each_topic_has_its_own_order_of_versions() {
+    // Versions 1 and 4 are on today's topic, and 2 and 3 on the former one.
+    let findings = |current: [i64; 2], former: [i64; 2]| {
+        let mut evidence = sound();
+        let record = evidence.topics.partitions[1][0].clone();
+        let stored = evidence.outboxes[1].events[0].clone();
+        let events = (1..).zip(["tercet", "former", "former", "tercet"]);
+        let events = events.map(|(version, prefix)| Event {
+            version,
+            topic: Service::Payment.topic(prefix),
+            ..stored.clone()
+        });
+        evidence.outboxes[1].events = events.collect();
+        let topics = |versions: [i64; 2]| {
+            let records = versions.map(|version| Publication {
+                version,
+                ..record.clone()
+            });
+            Topics {
+                partitions: vec![records.into()],
+                incomplete: None,
+            }
+        };
+        evidence.topics = topics(current);
+        let former = FormerTopics {
+            topics: topics(former),
+            unread: [].into(),
+        };
+        let sales = Sales {
+            former_topics: [("former".to_owned(), former)].into(),
+            ..Sales::default()
+        };
+        super::topics::in_version_order(&evidence, &sales, SETTLE).len()
+    };
+    assert_eq!(findings([1, 4], [2, 3]), 0);
+    assert_eq!(findings([4, 1], [2, 3]), 1);
+    assert_eq!(findings([1, 4], [3, 2]), 1);
 }
 
 #[test]

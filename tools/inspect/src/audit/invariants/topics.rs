@@ -5,68 +5,114 @@ use std::{
     time::Duration,
 };
 
-use tercet_client::view::short_type;
+use tercet_client::{service::Service, view::short_type};
 
-use crate::audit::{Evidence, Finding, topics::Publication};
+use super::FORMER_PREFIX;
+use crate::{
+    audit::{Evidence, Finding, Topics, former::prefix_of, topics::Publication},
+    models::Sales,
+    records::Event,
+};
 
-pub(super) fn have_every_event(evidence: &Evidence, _settle: Duration) -> Vec<Finding> {
-    if evidence.topics.incomplete.is_some() {
-        return Vec::new();
-    }
-    let records = evidence.topics.partitions.iter().flatten();
-    let records: BTreeSet<_> = records.map(|record| record.event_id).collect();
-    let events = evidence.outboxes.iter().flat_map(|outbox| &outbox.events);
-    let missing = events.filter(|event| {
-        let published = event.stand_in.unwrap_or(event.id);
-        event.pending.is_none() && !records.contains(&published)
+/// The former prefix that an event names. `None` stands for today's.
+fn former_prefix<'a>(sales: &Sales, service: Service, event: &'a Event) -> Option<&'a str> {
+    prefix_of(service, event).filter(|prefix| sales.former_topics.contains_key(*prefix))
+}
+
+/// The topics that still hold all their records, each with its [`former_prefix`].
+fn complete_topics<'a>(
+    evidence: &'a Evidence,
+    sales: &'a Sales,
+) -> impl Iterator<Item = (Option<&'a str>, &'a Topics)> {
+    let former = sales.former_topics.iter();
+    let former = former.map(|(prefix, former)| (Some(prefix.as_str()), &former.topics));
+    let all = former.chain([(None, &evidence.topics)]);
+    all.filter(|(_, topics)| topics.incomplete.is_none())
+}
+
+pub(super) fn have_every_event(
+    evidence: &Evidence,
+    sales: &Sales,
+    settle: Duration,
+) -> Vec<Finding> {
+    let records = complete_topics(evidence, sales).map(|(prefix, topics)| {
+        let records = topics.partitions.iter().flatten();
+        (prefix, records.map(|record| record.event_id).collect())
     });
-    let findings = missing.map(|event| {
+    let records: BTreeMap<_, BTreeSet<_>> = records.collect();
+    let findings = evidence.published_events().filter_map(|(service, event)| {
         let (name, version, topic) = (&event.event_type, event.version, &event.topic);
-        let sentence =
-            format!("{name} version {version} was marked published and is not on {topic}");
-        Finding::about("event", event.id, sentence).with("aggregate", &event.aggregate_id)
+        let finding = |what: String| {
+            let sentence = format!("{name} version {version} {what}");
+            Finding::about("event", event.id, sentence).with("aggregate", &event.aggregate_id)
+        };
+        let prefix = former_prefix(sales, service, event);
+        let id = event.stand_in.unwrap_or(event.id);
+        if records.get(&prefix).is_some_and(|ids| !ids.contains(&id)) {
+            let what = format!("was marked published and is not on {topic}");
+            return Some(finding(what));
+        }
+        let (prefix, former) = sales.former_topics.get_key_value(prefix?)?;
+        (former.unread.contains(&id) && event.written.age() >= settle).then(|| {
+            let what = format!("was left unread on {topic}, which order-service no longer reads");
+            finding(what).with(FORMER_PREFIX, prefix)
+        })
     });
     findings.collect()
 }
 
-pub(super) fn in_version_order(evidence: &Evidence, _settle: Duration) -> Vec<Finding> {
-    if evidence.topics.incomplete.is_some() {
-        return Vec::new();
-    }
-    let mut first_stored = BTreeMap::new();
+/// Kafka has no order between topics, so each is judged by the versions that belong on it.
+pub(super) fn in_version_order(
+    evidence: &Evidence,
+    sales: &Sales,
+    _settle: Duration,
+) -> Vec<Finding> {
+    let mut stored = BTreeMap::<_, Vec<&Event>>::new();
     for outbox in &evidence.outboxes {
         for event in &outbox.events {
             let aggregate = (outbox.service, event.aggregate_id.as_str());
-            first_stored.entry(aggregate).or_insert(event.version);
+            stored.entry(aggregate).or_default().push(event);
         }
     }
-    // A topic that was filled again lacks the events that retention had deleted from the outbox.
-    let first_expected = |record: &Publication| {
-        let (service, id) = (record.service, record.aggregate_id.as_str());
-        let stored = first_stored.get(&(service, id)).copied();
-        let expected = stored.or_else(|| evidence.version_of(service, id));
-        // A payment is at version 0 until its first event.
-        expected.unwrap_or(1).min(record.version).max(1)
-    };
-    let partitions = evidence.topics.partitions.iter();
-    partitions
-        .flat_map(|records| disorder(records, first_expected))
-        .collect()
+    let mut findings = Vec::new();
+    for (prefix, topics) in complete_topics(evidence, sales) {
+        let next_expected = |record: &Publication, seen: i64| {
+            let (service, id) = (record.service, record.aggregate_id.as_str());
+            let events = stored.get(&(service, id)).map_or(&[][..], Vec::as_slice);
+            // A topic that was filled again lacks the events that retention had deleted from the outbox.
+            let first = events.first().map(|event| event.version);
+            let first = first.or_else(|| evidence.version_of(service, id));
+            let mut next = first.unwrap_or(1).max(seen + 1);
+            for event in events {
+                if event.version == next && former_prefix(sales, service, event) != prefix {
+                    next += 1;
+                }
+            }
+            next
+        };
+        for records in &topics.partitions {
+            findings.extend(disorder(records, next_expected));
+        }
+    }
+    findings
 }
 
 /// An aggregate's records are in one partition, so their order there is their order. A record that is too early
 /// counts only if it is not repeated in its place: new events precede those that are republished.
-fn disorder(records: &[Publication], first_expected: impl Fn(&Publication) -> i64) -> Vec<Finding> {
+fn disorder(
+    records: &[Publication],
+    next_expected: impl Fn(&Publication, i64) -> i64,
+) -> Vec<Finding> {
     let mut in_order: BTreeMap<&str, i64> = BTreeMap::new();
     let mut early = Vec::new();
     for record in records {
-        let seen = in_order.entry(&record.aggregate_id);
-        let seen = seen.or_insert_with(|| first_expected(record) - 1);
-        // A repeat is allowed at any time: events are published at least once.
-        if record.version == *seen + 1 {
-            *seen += 1;
-        } else if record.version > *seen {
-            early.push((record, *seen));
+        let seen = in_order.entry(&record.aggregate_id).or_default();
+        let next = next_expected(record, *seen);
+        if record.version > next {
+            early.push((record, next - 1));
+        } else {
+            // A repeat is allowed at any time: events are published at least once.
+            *seen = record.version.max(*seen);
         }
     }
     let findings = early.into_iter().filter_map(|(record, before)| {

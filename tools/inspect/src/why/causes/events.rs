@@ -129,6 +129,15 @@ fn not_received(
             return Some(Finding::new(Cause::BrokerDown, sentence).advise(advice));
         }
     };
+    if let Some(Event { topic, .. }) =
+        event.filter(|event| !broker.topics.contains_key(&event.topic))
+    {
+        let sentence = format!(
+            "{decided}, but it was published to {topic}, which order-service does not read under this TOPIC_PREFIX."
+        );
+        let advice = "check TOPIC_PREFIX; after a change, tercet audit lists the events that were left unread";
+        return Some(Finding::new(Cause::ConsumerBehind, sentence).advise(advice));
+    }
     let group = broker.group.as_ref()?;
     let lag: i64 = group.lag.values().sum();
     let is_old = event.is_none_or(|event| event.written.age() >= IN_TRANSIT);

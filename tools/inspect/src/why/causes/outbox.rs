@@ -79,8 +79,10 @@ pub(super) fn blocked(facts: &Facts, service: Service, event: &Event) -> Option<
             span(event.written.age()),
             span(IN_TRANSIT)
         );
-        let advice =
-            format!("read the log of {service}-service, and tercet doctor: does the topic exist?");
+        let advice = format!(
+            "read the log of {service}-service, and tercet doctor: does the topic {} exist?",
+            event.topic
+        );
         finding(Cause::RelayBehind, why)
             .next("the relay retries until Kafka acknowledges it")
             .advise(advice)

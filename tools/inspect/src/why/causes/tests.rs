@@ -43,6 +43,18 @@ fn each_cause_is_found_from_its_facts() {
 }
 
 #[test]
+fn outcome_under_a_former_prefix_names_its_topic() {
+    let former = Event {
+        topic: "former.payment.events.v1".to_owned(),
+        written: at(-8_000),
+        ..event(1, "PaymentCharged")
+    };
+    let diagnosis = after(|facts| decided(facts, former));
+    let sentence = &diagnosis.sentence;
+    assert!(sentence.contains("former.payment.events.v1"), "{sentence}");
+}
+
+#[test]
 fn every_cause_has_a_row() {
     for cause in Cause::value_variants() {
         assert!(TABLE.iter().any(|(known, _)| known == cause), "{cause:?}");

@@ -42,8 +42,8 @@ impl Webhooks {
                         // Only if it is the same one, because another instance may be working through a backlog.
                         Some(Missed { id, since }) if former == Some(id) => {
                             return Err(BoxError::from(format!(
-                                "an event has not reached the webhooks; if Kafka has lost it: \
-                                 tercet outbox republish --service order --since {since}"
+                                "an event has not reached the webhooks; after a change of TOPIC_PREFIX, run tercet \
+                                 audit; if Kafka has lost it: tercet outbox republish --service order --since {since}"
                             )));
                         }
                         other => former = other.map(|it| it.id),
