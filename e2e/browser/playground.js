@@ -29,10 +29,17 @@ async function place(me, card) {
 /** Waits until the text alternative of the latest saga's picture has these words. */
 const drawn = (me, words) => me.page.locator(`svg.steps[aria-label*="${words}"]`).first().waitFor();
 
+/** The latest saga's picture is whole on a laptop's first screen. */
+async function drawnOnFirstScreen(me) {
+  const bottom = await me.page.evaluate(() => scrollY + document.querySelector("svg.steps").getBoundingClientRect().bottom);
+  assert.ok(bottom > 0 && bottom <= 600, `the saga's picture ends at ${bottom} px`);
+}
+
 async function confirmed(me) {
   await place(me, "Charged, but the response is lost");
   await me.waitsFor("OrderConfirmed");
   await drawn(me, "commit-stock, the pivot: done. confirm-order: done");
+  await drawnOnFirstScreen(me);
   await me.waitsFor("PaymentCharged");
   await me.focus("PaymentCharged");
   await me.page.keyboard.press("Enter");
@@ -45,6 +52,7 @@ async function stuck(me) {
   await me.press("Make a saga stuck");
   const page = me.page.url();
   await drawn(me, "reserve-stock: done; its undo: to come. charge-payment: done; its undo: stuck");
+  await drawnOnFirstScreen(me);
   await me.waitsFor("RefundRefused");
   await me.inspect("picture-stuck", "What to do", "Settle it with the card processor");
   await me.visit("/orders?state=pending");
@@ -53,8 +61,13 @@ async function stuck(me) {
 
   await me.go("Playground");
   await me.press("Allow the refunds");
-  await me.visit(page);
+  assert.equal(me.page.url(), page);
+  await me.waitsFor("the card processor allows the refund now");
   await drawn(me, "reserve-stock: done; its undo: done. charge-payment: done; its undo: done");
+
+  await me.go("Playground");
+  await me.press("Allow the refunds");
+  await me.reads("make a saga stuck first");
 }
 
 /** inventory-service is stopped for longer than the step's budget. An open event stays open while the page updates. */

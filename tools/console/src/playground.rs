@@ -25,7 +25,7 @@ pub enum Play {
     Pause(usize),
     /// Place an order whose refund is refused.
     MakeStuck,
-    /// Let the refunds of those orders succeed.
+    /// Let the refunds of those orders succeed, and retry their sagas.
     AllowRefunds,
 }
 

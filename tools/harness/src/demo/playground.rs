@@ -2,11 +2,14 @@
 
 use std::{cell::RefCell, time::Duration};
 
-use anyhow::{Context as _, bail};
+use anyhow::{Context as _, anyhow};
 use futures::StreamExt as _;
-use tercet_client::{call, ids};
+use tercet_client::{call, failure::Failure, ids, view::WholeOrderView};
 use tercet_console::{Play, Playground, Reply};
-use tercet_contracts::{current::saga::v1::GetSagaRequest, message};
+use tercet_contracts::{
+    current::saga::v1::{GetSagaRequest, RetrySagaRequest, Wish},
+    message,
+};
 use tercet_inventory_model::State;
 use tercet_testbed::until;
 use tokio::{
@@ -26,6 +29,7 @@ use crate::{
 };
 
 const STUCK_WITHIN: Duration = Duration::from_mins(1);
+const RETRIED_WITHIN: Duration = Duration::from_secs(10);
 
 /// How an order must be placed for its card to do what the playground says.
 #[derive(Debug, Clone, Copy)]
@@ -51,8 +55,8 @@ const CARDS: [(&str, &str, Checkout); 6] = [
 pub(super) struct Player<'a> {
     clients: &'a Clients<'a>,
     parts: Vec<Part>,
-    /// The payments whose refunds are refused.
-    refused: RefCell<Vec<String>>,
+    /// The orders whose refunds are refused.
+    refused: RefCell<Vec<WholeOrderView>>,
     /// Making a saga stuck takes all stock of a product.
     one_at_a_time: Mutex<()>,
 }
@@ -84,7 +88,7 @@ impl<'a> Player<'a> {
             let mut paused = None;
             let result = self.play(play, &mut paused).await;
             // The visitor may have left.
-            let _ = reply.send(result.map_err(Into::into));
+            let _ = reply.send(result);
             if paused.is_some() {
                 sleep(Playground::PAUSE).await;
             }
@@ -94,31 +98,66 @@ impl<'a> Player<'a> {
             .await;
     }
 
-    /// Returns the id of the order that it has placed.
+    /// Returns the id of the order to show next.
     async fn play(
         &self,
         play: Play,
         paused: &mut Option<Paused<'a>>,
-    ) -> anyhow::Result<Option<String>> {
+    ) -> Result<Option<String>, Failure> {
         let (run, stack) = (
             ScenarioRun::new(self.clients, "playground"),
             self.clients.stack(),
         );
         let part = |position: usize| self.parts.get(position).copied().context("no such part");
         match play {
-            Play::Order(label) => return place(&run, &label).await.map(Some),
-            Play::MakeStuck => return self.make_stuck(&run).await.map(Some),
+            Play::Order(label) => return Ok(Some(place(&run, &label).await?)),
+            Play::MakeStuck => return Ok(Some(self.make_stuck(&run).await?)),
             Play::Kill(position) => stack.kill_supervised(part(position)?)?,
             Play::Pause(position) => *paused = Some(stack.pause_supervised(part(position)?)?),
-            Play::AllowRefunds => {
-                let payments = self.refused.borrow().clone();
-                for payment_id in payments {
-                    self.clients.release_charge(&payment_id).await?;
-                }
-            }
-            _ => bail!("the demo cannot do that"),
+            Play::AllowRefunds => return self.allow_refunds().await.map(Some),
+            _ => return Err(Failure::usage("the demo cannot do that")),
         }
         Ok(None)
+    }
+
+    /// Returns the id of the latest order whose refund was refused.
+    async fn allow_refunds(&self) -> Result<String, Failure> {
+        let _alone = self.one_at_a_time.lock().await;
+        let orders = self.refused.borrow().clone();
+        for order in &orders {
+            self.clients.release_charge(&order.payment_id).await?;
+            self.retry(&order.saga_id).await?;
+        }
+        let latest = self.refused.take().pop().map(|order| order.order_id);
+        latest.ok_or_else(|| Failure::usage("no refund is being refused: make a saga stuck first"))
+    }
+
+    /// Retries a stuck saga as an operator, because payment-service waits longer after each refusal.
+    async fn retry(&self, saga_id: &str) -> anyhow::Result<()> {
+        let remote = self.clients.orders(OrderService::ShortReservation);
+        until("the saga is retried", RETRIED_WITHIN, async || {
+            let saga = remote.saga(saga_id).await;
+            let saga = saga.map_err(|failure| anyhow!(failure.what))?.saga;
+            if saga.stuck_reason.is_empty() {
+                return Ok(Some(()));
+            }
+            let request = message!(RetrySagaRequest {
+                saga_id: saga.saga_id,
+                wish: Some(Wish {
+                    actor: "playground".to_owned(),
+                    reason: "the card processor allows the refund now".to_owned(),
+                    expected_version: saga.version,
+                }),
+            });
+            match call!(remote, saga_admin_service.retry_saga, request).await {
+                Err(failure) if failure.has_reason("SAGA_CHANGED") => Ok(None),
+                // It has finished, or a visitor has closed it.
+                Err(failure) if failure.has_reason("SAGA_STATE") => Ok(Some(())),
+                Err(failure) => Err(anyhow!(failure.what)),
+                Ok(_) => Ok(Some(())),
+            }
+        })
+        .await
     }
 
     /// The pivot must be refused after the charge. Each action waits for the effect of the one before.
@@ -129,7 +168,7 @@ impl<'a> Player<'a> {
         let order = run
             .place_with(OrderService::ShortReservation, &[(KETTLE, 1)], card, &key)
             .await?;
-        self.refused.borrow_mut().push(order.payment_id.clone());
+        self.refused.borrow_mut().push(order.clone());
         run.reservation_reaches(&order, State::Expired).await?;
         let all = run.stock(KETTLE).await?.available;
         run.remove_stock(KETTLE, all, "playground: sold over the counter")
