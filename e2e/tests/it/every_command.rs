@@ -279,6 +279,40 @@ fn every_command_prints_json_and_has_its_exit_code() {
 }
 
 #[test]
+fn id_of_another_kind_gets_a_hint() {
+    fixture::run(async {
+        let fixture = Fixture::start("id-hints", |options| options).await;
+        let closed = format!("127.0.0.1:{}", free_port());
+        let mut shell = Shell::of(&fixture, &closed).await;
+        let payment = shell.values.iter().find(|(name, _)| *name == "{payment}");
+        let payment = payment.unwrap().1.clone();
+        let why = format!("tercet why {payment}");
+        for (line, hint) in [
+            ("payment show {order}", payment.as_str()),
+            ("payment check {order}", &payment),
+            ("payment refund {order} 1 --reason broken", &payment),
+            ("payment repaid {order} 1 --reason paid", &payment),
+            ("payment reopen {order} --reason asked", &payment),
+            ("payment show {unknown}", "tercet order get"),
+            ("order get {payment}", &why),
+            ("order cancel {payment}", &why),
+            ("saga show {payment}", &why),
+        ] {
+            let error = shell.check(line, 3).await;
+            let first = error["advice"][0].as_str().unwrap();
+            assert!(first.contains(hint), "{line}: {error}");
+        }
+        let by_reference = shell.check("payment show A-1001", 2).await;
+        assert!(by_reference.to_string().contains("tercet order get"));
+        // Without order-service, the answer is still that the payment does not exist.
+        let url = ("TERCET_ORDER_URL".to_owned(), format!("http://{closed}"));
+        shell.variables.push(url);
+        shell.check("payment show {order}", 3).await;
+        fixture.remove().await;
+    });
+}
+
+#[test]
 fn list_that_is_cut_says_so() {
     fixture::run(async {
         let fixture = Fixture::start("cut-lists", |options| options).await;

@@ -185,6 +185,9 @@ pub(super) async fn fetch(remote: &Remote, id: &str) -> Result<WholeSagaView, Fa
             failure =
                 failure.advise("give an id, or the reference or short name of an existing order");
         }
+        if failure.has_reason("SAGA_NOT_FOUND") {
+            failure = super::order::advise_why(failure, id);
+        }
         failure.advise("tercet saga list")
     })
 }

@@ -142,7 +142,8 @@ impl Order {
         if let Some(id) = self.order_id() {
             *id = references::order_id(&remote, id).await?;
         }
-        match self {
+        let id = self.order_id().cloned();
+        let result = match self {
             Self::Place(args) => args.run(&remote, screen).await,
             Self::Get(OrderId { order_id }) => get(&remote, screen, order_id).await,
             Self::List(args) => args.run(&remote, screen).await,
@@ -151,8 +152,21 @@ impl Order {
             Self::RebuildHistory(args) => args.run(&remote, screen).await,
             Self::Cancel(args) => args.run(&remote, screen).await,
             Self::AfterSale(command) => command.run(&remote, screen).await,
-        }
+        };
+        result.map_err(|failure| match id {
+            Some(id) if failure.has_reason("ORDER_NOT_FOUND") => advise_why(failure, &id),
+            _ => failure,
+        })
     }
+}
+
+/// For an id that was not found, and may be of another kind than the command takes.
+pub(super) fn advise_why(mut failure: Failure, id: &str) -> Failure {
+    let advice = format!(
+        "if it is another kind of id, such as a payment's, tercet why {id} finds its order"
+    );
+    failure.advice.insert(0, advice);
+    failure
 }
 
 impl Place {

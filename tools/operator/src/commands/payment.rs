@@ -13,7 +13,7 @@ use tercet_client::{
     settings::{Global, Output},
     view::{
         DisputeDetailsView, FailedRefundView, PaymentDetails, PaymentView, ProcessorView,
-        RefundView, WholePaymentView,
+        RefundView, WholeOrderView, WholePaymentView,
     },
 };
 use tercet_contracts::{current::payment::v1 as pb, message};
@@ -24,6 +24,9 @@ use super::pages::{self, Limit};
 
 const CHECK_WAIT: Duration = Duration::from_secs(30);
 const CHECK_POLL: Duration = Duration::from_millis(200);
+/// A hint must not delay its error for long.
+const HINT_TIMEOUT: Duration = Duration::from_secs(3);
+const ID_OF_ORDER: &str = "tercet order get ORDER shows the id of an order's payment";
 
 #[derive(Debug, Subcommand)]
 pub enum Payment {
@@ -38,6 +41,7 @@ pub enum Payment {
     #[command(alias = "show")]
     Get {
         /// The payment's id
+        #[arg(value_parser = parse_id)]
         payment_id: Uuid,
     },
     /// Refund a part, or all that is left; the order stays as it is
@@ -50,6 +54,7 @@ Example:
     #[command(alias = "doubt")]
     Reopen {
         /// The payment's id
+        #[arg(value_parser = parse_id)]
         payment_id: Uuid,
         #[command(flatten)]
         action: OperatorAction,
@@ -62,6 +67,7 @@ Example:
   tercet payment repaid PAYMENT_ID 36.80 --reason \"bank transfer 4711\"")]
     Repaid {
         /// The payment's id
+        #[arg(value_parser = parse_id)]
         payment_id: Uuid,
         /// All that is owed, in the payment's currency: 36.80
         amount: String,
@@ -80,6 +86,7 @@ Example:
     /// Read a payment's refunds and disputes at the card processor again, and correct the ledger; moves no money
     Check {
         /// The payment's id
+        #[arg(value_parser = parse_id)]
         payment_id: Uuid,
     },
 }
@@ -87,6 +94,7 @@ Example:
 #[derive(Debug, Args)]
 pub struct Refund {
     /// The payment's id
+    #[arg(value_parser = parse_id)]
     payment_id: Uuid,
     /// How much, in the payment's currency: 6.80
     amount: String,
@@ -113,6 +121,31 @@ pub struct OperatorAction {
 
 impl Payment {
     pub async fn run(self, global: &Global, screen: &Screen) -> Result<(), Failure> {
+        let id = self.payment_id();
+        match (self.send(global, screen).await, id) {
+            (Err(mut failure), Some(id)) if failure.has_reason("PAYMENT_NOT_FOUND") => {
+                let hint = hint_for_order(global, id).await;
+                failure
+                    .advice
+                    .insert(0, hint.unwrap_or_else(|| ID_OF_ORDER.to_owned()));
+                Err(failure)
+            }
+            (result, _) => result,
+        }
+    }
+
+    fn payment_id(&self) -> Option<Uuid> {
+        match self {
+            Self::Get { payment_id }
+            | Self::Check { payment_id }
+            | Self::Reopen { payment_id, .. }
+            | Self::Repaid { payment_id, .. }
+            | Self::Refund(Refund { payment_id, .. }) => Some(*payment_id),
+            Self::List { .. } | Self::FailedRefunds(_) | Self::Disputes { .. } => None,
+        }
+    }
+
+    async fn send(self, global: &Global, screen: &Screen) -> Result<(), Failure> {
         let remote = Remote::payment(global)?;
         let payment = match self {
             Self::List { filter, limit } => return list(&remote, screen, &filter, limit).await,
@@ -156,6 +189,22 @@ impl Refund {
         screen.suggest(&format!("tercet payment get {}", self.payment_id));
         Ok(())
     }
+}
+
+fn parse_id(text: &str) -> Result<Uuid, String> {
+    text.parse()
+        .map_err(|_| format!("a payment's id is a UUID; {ID_OF_ORDER}"))
+}
+
+/// Names the payment of the order that has this id, if order-service answers and has one.
+async fn hint_for_order(global: &Global, id: Uuid) -> Option<String> {
+    let remote = Remote::order(global).ok()?;
+    let order = WholeOrderView::fetch(&remote, id.to_string());
+    let order = tokio::time::timeout(HINT_TIMEOUT, order).await.ok()?.ok()?;
+    Some(format!(
+        "that is the id of an order, whose payment has the id {}",
+        order.payment_id
+    ))
 }
 
 async fn get(remote: &Remote, payment_id: Uuid) -> Result<PaymentDetails, Failure> {
