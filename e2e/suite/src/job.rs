@@ -26,6 +26,8 @@ const E2E_THREADS_PER_SYSTEM: usize = 6;
 const IGNORED_THREADS: usize = 2;
 /// A program prints a line for each test that ends. Without a limit, one that hangs would hide all later results.
 pub(crate) const SILENCE_MAX: Duration = Duration::from_mins(15);
+/// The program whose tests are named after the guarantees that they show.
+const MISSION: &str = "e2e-mission";
 const WATCH_EVERY: Duration = Duration::from_millis(50);
 
 #[derive(Debug, Clone)]
@@ -200,6 +202,10 @@ impl Job {
     pub(crate) fn run(&self, log: &Path, silence_max: Duration) -> anyhow::Result<(bool, String)> {
         let file = File::create(log).with_context(|| format!("cannot write {}", log.display()))?;
         let mut command = self.command();
+        if self.name == MISSION {
+            // Only then does it end with a list of the tests that passed. Its lines for single tests can be torn by other output.
+            command.arg("--show-output");
+        }
         let child = command
             .stdout(file.try_clone()?)
             .stderr(file.try_clone()?)

@@ -10,6 +10,7 @@
 mod capacity;
 mod containers;
 mod job;
+mod progress;
 mod results;
 mod sample;
 mod subjects;
@@ -19,10 +20,7 @@ use std::{
     fs,
     path::Path,
     process::{Command, ExitCode},
-    sync::{
-        Mutex, PoisonError,
-        atomic::{AtomicUsize, Ordering},
-    },
+    sync::{Mutex, PoisonError},
     thread,
     time::{Duration, Instant},
 };
@@ -31,6 +29,7 @@ use anyhow::{Context as _, bail};
 
 use capacity::Capacity;
 use job::Job;
+use progress::Progress;
 use results::Results;
 use sample::{Relevance, Sample};
 
@@ -38,6 +37,7 @@ const LATER: &str = ": make test-all";
 /// A sample runs in rounds of so many tests, because a program that has started cannot be asked to start no more.
 /// With a process for each test, an end-to-end test could not keep the others from running beside it.
 const ROUND: usize = 8;
+const DRAW_EVERY: Duration = Duration::from_millis(250);
 
 /// A test that `make test-all` adds.
 struct SlowTest<'a> {
@@ -214,32 +214,27 @@ fn run(jobs: VecDeque<Job>, logs: &Path, capacity: Capacity) -> anyhow::Result<R
         "running {count} test programs; their output is in {}",
         logs.display()
     );
-    let queue = Mutex::new(jobs);
-    let (running, finished) = (AtomicUsize::new(0), AtomicUsize::new(0));
+    let (queue, shared) = (Mutex::new(jobs), Mutex::new(Progress::new(count)));
+    let progress = || shared.lock().unwrap_or_else(PoisonError::into_inner);
     let next = || {
         let mut queue = queue.lock().unwrap_or_else(PoisonError::into_inner);
         let job = queue.pop_front()?;
         // With the lock held, so that one free moment starts one program.
-        while running.load(Ordering::SeqCst) > 0 && !capacity.has_free_cpu() {}
-        running.fetch_add(1, Ordering::SeqCst);
+        let is_idle = || progress().running.is_empty();
+        while !is_idle() && !capacity.has_free_cpu() {}
+        progress().running.insert(job.name.clone());
         Some(job)
     };
     let work = || {
-        let mut total = Results::default();
         while let Some(job) = next() {
             let log = logs.join(format!("{}.log", job.name));
-            let began = Instant::now();
             let ended = job.run(&log, job::SILENCE_MAX);
-            running.fetch_sub(1, Ordering::SeqCst);
+            let mut progress = progress();
+            progress.running.remove(&job.name);
             let (is_success, output) = ended?;
             let results = Results::parse(&output, is_success);
-            let number = finished.fetch_add(1, Ordering::SeqCst) + 1;
-            println!(
-                "[{number}/{count}] {}: {}",
-                job.name,
-                results.totals(began.elapsed())
-            );
             if results.failed > 0 {
+                progress.clear();
                 println!(
                     "FAILED {}: {}\n{}",
                     job.name,
@@ -247,22 +242,21 @@ fn run(jobs: VecDeque<Job>, logs: &Path, capacity: Capacity) -> anyhow::Result<R
                     results::failures(&output)
                 );
             }
-            total.add(results);
+            progress.add(results);
         }
-        anyhow::Ok(total)
+        anyhow::Ok(())
     };
-    let results: Vec<_> = thread::scope(|scope| {
+    thread::scope(|scope| {
         let workers: Vec<_> = (0..capacity.programs).map(|_| scope.spawn(work)).collect();
-        let ended = workers.into_iter().map(thread::ScopedJoinHandle::join);
-        ended
-            .map(|result| result.unwrap_or_else(|_| bail!("a worker panicked")))
-            .collect()
-    });
-    let mut total = Results::default();
-    for results in results {
-        total.add(results?);
-    }
-    Ok(total)
+        while !workers.iter().all(thread::ScopedJoinHandle::is_finished) {
+            progress().draw();
+            thread::sleep(DRAW_EVERY);
+        }
+        progress().clear();
+        let mut ended = workers.into_iter().map(thread::ScopedJoinHandle::join);
+        ended.try_for_each(|result| result.unwrap_or_else(|_| bail!("a worker panicked")))
+    })?;
+    Ok(std::mem::take(&mut progress().total))
 }
 
 #[cfg(test)]

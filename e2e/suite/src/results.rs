@@ -1,11 +1,16 @@
 //! The output of test programs, as totals.
 
-use std::{collections::BTreeMap, time::Duration};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    time::Duration,
+};
 
 use crate::LATER;
 
 /// Of a program that ended without a list of failures.
 const LAST_LINES: usize = 30;
+/// The tests in these modules check the other tests' helpers, and show no guarantee.
+const HELPERS: [&str; 2] = ["fixture::", "confirmed_order::"];
 
 #[derive(Debug, Default, PartialEq, Eq)]
 pub(crate) struct Results {
@@ -13,6 +18,8 @@ pub(crate) struct Results {
     pub(crate) failed: usize,
     /// By reason.
     pub(crate) skipped: BTreeMap<String, usize>,
+    /// The names of the main end-to-end tests that passed, as sentences.
+    pub(crate) guarantees: BTreeSet<String>,
 }
 
 impl Results {
@@ -38,18 +45,20 @@ impl Results {
             passed: count(" passed;"),
             failed: count(" failed;").max(usize::from(!is_success)),
             skipped,
+            guarantees: guarantees(output),
         }
     }
 
     pub(crate) fn add(&mut self, other: Self) {
         self.passed += other.passed;
         self.failed += other.failed;
+        self.guarantees.extend(other.guarantees);
         for (reason, count) in other.skipped {
             *self.skipped.entry(reason).or_default() += count;
         }
     }
 
-    /// A line with the targets that run the skipped tests, then the totals.
+    /// The guarantees, a line with the targets that run the skipped tests, and then the totals.
     pub(crate) fn describe(&self, took: Duration) -> String {
         let (mut later, mut own_target) = (0, 0);
         let mut others = Vec::new();
@@ -70,17 +79,22 @@ impl Results {
         let targets = targets.iter().filter(|(count, _)| *count > 0);
         let targets = targets.map(|(count, target)| format!("{count} run in {target}"));
         let skipped: Vec<_> = targets.chain(others).collect();
-        if skipped.is_empty() {
-            return self.totals(took);
+        let mut lines = Vec::new();
+        if !self.guarantees.is_empty() {
+            lines.push(
+                "\nThe end-to-end tests have shown, on real PostgreSQL and Kafka:".to_owned(),
+            );
+            lines.extend(self.guarantees.iter().map(|name| format!("  ✓ {name}")));
+            lines.push(String::new());
         }
-        format!(
-            "of the skipped tests, {}\n{}",
-            skipped.join("; "),
-            self.totals(took)
-        )
+        if !skipped.is_empty() {
+            lines.push(format!("of the skipped tests, {}", skipped.join("; ")));
+        }
+        lines.push(self.totals(took));
+        lines.join("\n")
     }
 
-    pub(crate) fn totals(&self, took: Duration) -> String {
+    fn totals(&self, took: Duration) -> String {
         let (skipped, seconds) = (self.skipped.values().sum::<usize>(), took.as_secs());
         format!(
             "{} passed, {} failed, {skipped} skipped in {} min {} s",
@@ -90,6 +104,15 @@ impl Results {
             seconds % 60
         )
     }
+}
+
+/// Reads the list of passed tests, which a program prints only with `--show-output`, and only if it runs to its end.
+fn guarantees(output: &str) -> BTreeSet<String> {
+    let (_, list) = output.rsplit_once("\nsuccesses:\n").unwrap_or_default();
+    let tests = list.lines().map_while(|line| line.strip_prefix("    "));
+    let tests = tests.filter(|test| !HELPERS.iter().any(|module| test.starts_with(module)));
+    let names = tests.filter_map(|test| test.rsplit("::").next());
+    names.map(|name| name.replace('_', " ")).collect()
 }
 
 /// The name and the reason of each ignored test.
@@ -152,6 +175,41 @@ test result: ok. 2 passed; 0 failed; 2 ignored; 0 measured; 0 filtered out; fini
             total.describe(Duration::ZERO).lines().next().unwrap(),
             "of the skipped tests, 4 run in make test-all; 2 run in other targets of make; 2 need Linux"
         );
+    }
+
+    #[test]
+    fn only_tests_that_passed_are_listed_as_guarantees() {
+        let output = "
+test endings::slow ... ignored, slow: make test-all
+
+successes:
+
+---- endings::card_is_charged_once stdout ----
+    indented output
+
+successes:
+    endings::card_is_charged_once
+    fixture::helper_works
+
+failures:
+
+failures:
+    endings::stock_is_released
+
+test result: FAILED. 2 passed; 1 failed; 1 ignored";
+        let mut total = Results::parse(OUTPUT, true);
+        total.add(Results::parse(output, false));
+        assert_eq!(
+            total.describe(Duration::ZERO),
+            "
+The end-to-end tests have shown, on real PostgreSQL and Kafka:
+  ✓ card is charged once
+
+of the skipped tests, 2 run in make test-all
+4 passed, 1 failed, 3 skipped in 0 min 0 s"
+        );
+        let (crashed, _) = output.split_once("successes").unwrap();
+        assert!(Results::parse(crashed, false).guarantees.is_empty());
     }
 
     #[test]

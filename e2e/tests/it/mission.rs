@@ -1,4 +1,6 @@
 //! The end-to-end tests of `make test`: every way in which an order ends, and a crash during a refund.
+//!
+//! `make test` ends with the names of those that passed, so each name states a guarantee.
 #![allow(
     clippy::unwrap_used,
     clippy::expect_used,

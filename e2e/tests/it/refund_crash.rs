@@ -20,7 +20,7 @@ const SKU: &str = "E2E-REFUND";
 
 /// The processor has refunded; our row does not show it.
 #[test]
-fn crash_before_the_refund_is_saved() {
+fn crash_before_a_refund_is_saved_refunds_only_once() {
     const POINT: &str = "gateway.refund.after";
     fixture::run(async {
         let mut fixture = Fixture::start("refund-unsaved", |options| options).await;
@@ -40,7 +40,7 @@ fn crash_before_the_refund_is_saved() {
 /// Our rows show it and the guard has the outcome, but it was not published.
 #[test]
 #[ignore = "slow: make test-all"]
-fn crash_before_the_refund_is_published() {
+fn crash_before_a_refund_is_published_refunds_only_once() {
     const POINT: &str = "payment.mark_refund.after";
     fixture::run(async {
         let mut fixture = Fixture::start("refund-saved", |options| options).await;

@@ -11,7 +11,7 @@ const SKU: &str = "E2E-CANCEL-CHARGED";
 /// The processor charged the card, its response was lost, and the customer cancels while the result
 /// is unknown.
 #[test]
-fn cancel_during_charge() {
+fn cancel_during_a_charge_with_unknown_outcome_refunds_it() {
     fixture::run(async {
         let fixture = Shared::join().await;
         fixture.api.offer(SKU, 6).await;

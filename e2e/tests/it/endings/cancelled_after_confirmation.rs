@@ -25,7 +25,7 @@ const CANCEL: [&str; 8] = [
 ];
 
 #[test]
-fn cancelled_after_confirmation() {
+fn cancel_after_confirmation_returns_the_money_and_the_stock() {
     fixture::run(async {
         let fixture = Shared::join().await;
         fixture.api.offer(SKU, 5).await;
@@ -109,7 +109,7 @@ fn cancel_refunds_the_rest_after_a_partial_refund() {
 
 /// The processor refuses the refund at first, and allows it later.
 #[test]
-fn refused_cancel_can_be_repeated() {
+fn cancel_whose_refund_is_refused_can_be_repeated() {
     fixture::run(async {
         let fixture = Shared::join().await;
         fixture.api.offer(REFUSED, 1).await;

@@ -9,7 +9,7 @@ const SKU: &str = "E2E-CANCEL-HELD";
 /// Stock is reserved, the processor has not decided yet, and the customer cancels. The charge can
 /// never happen afterwards.
 #[test]
-fn cancelled_before_charge() {
+fn cancel_before_the_charge_takes_no_money() {
     fixture::run(async {
         let fixture = Shared::join().await;
         fixture.api.offer(SKU, 2).await;

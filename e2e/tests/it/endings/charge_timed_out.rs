@@ -8,7 +8,7 @@ const SKU: &str = "E2E-TIMED-OUT";
 
 /// The processor charged the card, but its response was lost.
 #[test]
-fn charge_timed_out() {
+fn charge_whose_response_is_lost_is_made_only_once() {
     fixture::run(async {
         let fixture = Shared::join().await;
         fixture.api.offer(SKU, 4).await;

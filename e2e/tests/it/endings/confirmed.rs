@@ -9,7 +9,7 @@ use crate::{
 const SKU: &str = "E2E-CONFIRMED";
 
 #[test]
-fn confirmed() {
+fn confirmed_order_is_charged_once_and_its_stock_is_sold() {
     fixture::run(async {
         let fixture = Shared::join().await;
         fixture.api.offer(SKU, 10).await;

@@ -7,7 +7,7 @@ use crate::{
 const SKU: &str = "E2E-DECLINED";
 
 #[test]
-fn declined_card() {
+fn declined_card_cancels_the_order_and_releases_its_stock() {
     fixture::run(async {
         let fixture = Shared::join().await;
         fixture.api.offer(SKU, 5).await;

@@ -12,7 +12,7 @@ const SENT: usize = 20;
 
 /// Concurrent copies of one request.
 #[test]
-fn duplicate_request() {
+fn concurrent_copies_of_a_request_place_one_order() {
     fixture::run(async {
         let fixture = Shared::join().await;
         fixture.api.offer(SKU, 40).await;

@@ -14,7 +14,7 @@ const RESERVATION_TTL: Duration = Duration::from_secs(2);
 /// The processor is slow, the reservation expires meanwhile, and the stock is sold to another
 /// customer. The charge succeeds too late.
 #[test]
-fn expired_reservation() {
+fn charge_is_refunded_if_the_reserved_stock_is_gone() {
     fixture::run(async {
         let fixture = Fixture::start("expired-hold", |options| {
             options.with_timings(Timings {

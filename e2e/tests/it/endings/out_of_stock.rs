@@ -9,7 +9,7 @@ const PLENTY: &str = "E2E-PLENTY";
 const SCARCE: &str = "E2E-SCARCE";
 
 #[test]
-fn out_of_stock() {
+fn order_without_enough_stock_reserves_and_charges_nothing() {
     fixture::run(async {
         let fixture = Shared::join().await;
         fixture.api.offer(PLENTY, 100).await;
