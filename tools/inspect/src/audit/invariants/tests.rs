@@ -304,6 +304,23 @@ fn events_must_be_published_in_order() {
 }
 
 #[test]
+fn purged_versions_may_be_elsewhere_but_not_swapped() {
+    let findings = |versions: &[i64]| {
+        let mut evidence = sound();
+        evidence.outboxes[1].events[0].version = 4;
+        let record = evidence.topics.partitions[1][0].clone();
+        let records = versions.iter().map(|&version| Publication {
+            version,
+            ..record.clone()
+        });
+        evidence.topics.partitions = vec![records.collect()];
+        super::topics::in_version_order(&evidence, &Sales::default(), SETTLE).len()
+    };
+    assert_eq!(findings(&[1, 3, 4]), 0);
+    assert_eq!(findings(&[1, 3, 2, 4]), 1);
+}
+
+#[test]
 fn each_topic_has_its_own_order_of_versions() {
     // Versions 1 and 4 are on today's topic, and 2 and 3 on the former one.
     let findings = |current: [i64; 2], former: [i64; 2]| {

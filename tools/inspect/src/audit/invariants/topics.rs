@@ -67,26 +67,33 @@ pub(super) fn in_version_order(
     sales: &Sales,
     _settle: Duration,
 ) -> Vec<Finding> {
-    let mut stored = BTreeMap::<_, Vec<&Event>>::new();
+    let (mut first_stored, mut prefixes) = (BTreeMap::new(), BTreeMap::new());
     for outbox in &evidence.outboxes {
         for event in &outbox.events {
-            let aggregate = (outbox.service, event.aggregate_id.as_str());
-            stored.entry(aggregate).or_default().push(event);
+            let (service, id) = (outbox.service, event.aggregate_id.as_str());
+            first_stored.entry((service, id)).or_insert(event.version);
+            let prefix = former_prefix(sales, service, event);
+            prefixes.insert((service, id, event.version), prefix);
         }
     }
     let mut findings = Vec::new();
     for (prefix, topics) in complete_topics(evidence, sales) {
+        let present: BTreeSet<_> = (topics.partitions.iter().flatten())
+            .map(|record| (record.service, record.aggregate_id.as_str(), record.version))
+            .collect();
         let next_expected = |record: &Publication, seen: i64| {
             let (service, id) = (record.service, record.aggregate_id.as_str());
-            let events = stored.get(&(service, id)).map_or(&[][..], Vec::as_slice);
-            // A topic that was filled again lacks the events that retention had deleted from the outbox.
-            let first = events.first().map(|event| event.version);
+            let first = first_stored.get(&(service, id)).copied();
             let first = first.or_else(|| evidence.version_of(service, id));
             let mut next = first.unwrap_or(1).max(seen + 1);
-            for event in events {
-                if event.version == next && former_prefix(sales, service, event) != prefix {
-                    next += 1;
-                }
+            // An event that retention has deleted from the outbox names no topic, and is not on one that was filled
+            // again. So it is expected only if it is there, and later than the aggregate's first record.
+            let mut purged = present.range((service, id, seen + 1)..(service, id, next));
+            if let Some(&(.., version)) = purged.next().filter(|_| seen > 0) {
+                return version;
+            }
+            while (prefixes.get(&(service, id, next))).is_some_and(|named| *named != prefix) {
+                next += 1;
             }
             next
         };
