@@ -79,14 +79,14 @@ pub(super) fn blocked(facts: &Facts, service: Service, event: &Event) -> Option<
             span(event.written.age()),
             span(IN_TRANSIT)
         );
-        let advice = format!(
-            "read the log of {service}-service, and tercet doctor: does the topic {} exist?",
-            event.topic
-        );
         finding(Cause::RelayBehind, why)
             .next("the relay retries until Kafka acknowledges it")
-            .advise(advice)
+            .advise(advice_for_slow_relay(service, &event.topic))
     })
+}
+
+fn advice_for_slow_relay(service: Service, topic: &str) -> String {
+    format!("read the log of {service}-service, and tercet doctor: does the topic {topic} exist?")
 }
 
 /// The event itself, or an earlier one of its aggregate: they are published one after the other.
