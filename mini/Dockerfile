@@ -17,4 +17,5 @@ RUN touch src/lib.rs build.rs && cargo build --locked \
 
 FROM debian:bookworm-slim
 COPY --from=build /programs/ /usr/local/bin/
+RUN install --directory --owner=10001 /records
 USER 10001:10001

@@ -3,7 +3,7 @@
 
 x-program: &program
   # `processor` builds this image. It is never pulled from a registry.
-  image: tercet-mini
+  image: ${COMPOSE_PROJECT_NAME}-programs
   pull_policy: never
   init: true
   healthcheck:
@@ -71,12 +71,14 @@ services:
   payment-db: *database
   inventory-db: *database
 
-  # The card processor. It forgets its records when it stops.
+  # The card processor.
   processor:
     <<: *program
     build: .
     command: [processor]
-    environment: { LISTEN_ADDR: "0.0.0.0:7100" }
+    environment: { LISTEN_ADDR: "0.0.0.0:7100", RECORDS_FILE: /records/intents }
+    # It lasts as long as the databases' volumes: until `docker compose down`.
+    volumes: [/records]
 
   kafka:
     image: apache/kafka:4.3.1

@@ -12,7 +12,7 @@ use opentelemetry_sdk::propagation::TraceContextPropagator;
 use opentelemetry_sdk::{Resource, trace::SdkTracerProvider};
 use tracing::{Level, Span};
 use tracing_opentelemetry::OpenTelemetrySpanExt;
-use tracing_subscriber::filter::{Targets, filter_fn};
+use tracing_subscriber::filter::{LevelFilter, Targets, filter_fn};
 use tracing_subscriber::{fmt, prelude::*};
 
 pub const HEADER: &str = "traceparent";
@@ -31,6 +31,10 @@ pub fn init(program: &'static str) -> Result<SdkTracerProvider> {
     let levels = env::var("RUST_LOG").ok().filter(|text| !text.is_empty());
     let levels: Targets = (levels.as_deref().unwrap_or("info").parse())
         .context("RUST_LOG must be like warn, or info,sqlx=debug")?;
+    // Any word is a valid name of a module, so a typo must not hide the warnings.
+    let others = levels.default_level().unwrap_or(LevelFilter::WARN);
+    let levels = levels.with_default(others);
+
     // RUST_LOG chooses only the log lines, so a quiet program still has its spans.
     let filter = filter_fn(move |item| {
         if item.is_span() {

@@ -1,11 +1,12 @@
-//! Just enough of a card processor with Stripe's API, with its records in memory.
+//! Just enough of a card processor with Stripe's API.
 //!
 //! Unlike Stripe, it pays every refund that has a new idempotency key, so that a
 //! double refund would show.
 
-use std::{collections::BTreeMap, sync::Arc, time::Duration};
+use std::io::{BufRead, BufReader, Write};
+use std::{collections::BTreeMap, env, fs::File, sync::Arc, time::Duration};
 
-use anyhow::Result;
+use anyhow::{Context, Result};
 use axum::extract::{Form, Path, Query, State};
 use axum::http::{HeaderMap, StatusCode};
 use axum::routing::{get, post};
@@ -25,24 +26,24 @@ const DELAY: Duration = Duration::from_secs(6);
 const OPEN: &str = "requires_confirmation";
 const SUCCEEDED: &str = "succeeded";
 
-type Intents = State<Arc<Mutex<BTreeMap<String, Intent>>>>;
+type Shared = State<Arc<Mutex<Records>>>;
 type Failure = (StatusCode, Json<Value>);
 type Answer = Result<Json<Value>, Failure>;
 
-#[derive(Serialize)]
+#[derive(Clone, Serialize, Deserialize)]
 struct Intent {
     id: String,
-    status: &'static str,
+    status: String,
     card: String,
     amount: i64,
     amount_received: i64,
     refunds: Vec<Refund>,
 }
 
-#[derive(Serialize, PartialEq)]
+#[derive(Clone, PartialEq, Serialize, Deserialize)]
 struct Refund {
     key: String,
-    status: &'static str,
+    status: String,
     amount: i64,
 }
 
@@ -57,6 +58,50 @@ struct OfIntent {
     payment_intent: String,
 }
 
+#[derive(Default)]
+struct Records {
+    intents: BTreeMap<String, Intent>,
+    /// It has a line of JSON for each change, so that a restart forgets no charge.
+    file: Option<File>,
+}
+
+impl Records {
+    fn open() -> Result<Self> {
+        let mut records = Self::default();
+        let Ok(path) = env::var("RECORDS_FILE") else { return Ok(records) };
+        let file = File::options().create(true).read(true).append(true).open(&path);
+        let file =
+            file.with_context(|| format!("cannot open RECORDS_FILE {path}"))?;
+
+        for line in BufReader::new(&file).lines() {
+            let intent: Intent =
+                serde_json::from_str(&line?).context(path.clone())?;
+            records.intents.insert(intent.id.clone(), intent);
+        }
+        records.file = Some(file);
+        Ok(records)
+    }
+
+    fn get(&self, id: &str) -> Result<Intent, Failure> {
+        let missing = || failure(StatusCode::NOT_FOUND, "there is no such intent");
+        self.intents.get(id).cloned().ok_or_else(missing)
+    }
+
+    fn save(&mut self, intent: Intent) -> Answer {
+        let json = json!(intent);
+        if let Some(file) = &mut self.file
+            && let Err(error) = file.write_all(format!("{json}\n").as_bytes())
+        {
+            return Err(failure(
+                StatusCode::SERVICE_UNAVAILABLE,
+                &error.to_string(),
+            ));
+        }
+        self.intents.insert(intent.id.clone(), intent);
+        Ok(Json(json))
+    }
+}
+
 #[tokio::main]
 async fn main() -> Result<()> {
     trace::init("processor")?;
@@ -67,7 +112,7 @@ async fn main() -> Result<()> {
         .route("/payment_intents/{id}/confirm", post(confirm))
         .route("/payment_intents/{id}/cancel", post(cancel))
         .route("/refunds", post(refund).get(list_refunds))
-        .with_state(Arc::default());
+        .with_state(Arc::new(Mutex::new(Records::open()?)));
 
     let listener = service::listen("127.0.0.1:7100".to_owned()).await?;
     let server = axum::serve(listener, routes);
@@ -75,7 +120,7 @@ async fn main() -> Result<()> {
 }
 
 async fn create(
-    intents: Intents,
+    records: Shared,
     headers: HeaderMap,
     Form(NewIntent { amount, payment_method: card }): Form<NewIntent>,
 ) -> Answer {
@@ -86,88 +131,83 @@ async fn create(
 
     // The id follows from the key, so a repeated call finds the same intent.
     let id = format!("pi_{}", key(&headers)?);
-    let mut intents = intents.lock().await;
-    let intent = intents.entry(id.clone()).or_insert(Intent {
+    let mut records = records.lock().await;
+    let intent = records.get(&id).unwrap_or(Intent {
         id,
-        status: OPEN,
+        status: OPEN.to_owned(),
         card,
         amount,
         amount_received: 0,
         refunds: Vec::new(),
     });
-    Ok(Json(json!(intent)))
+    records.save(intent)
 }
 
-async fn list(intents: Intents) -> Json<Value> {
-    Json(json!({ "data": intents.lock().await.values().collect::<Vec<_>>() }))
+async fn list(records: Shared) -> Json<Value> {
+    let records = records.lock().await;
+    Json(json!({ "data": records.intents.values().collect::<Vec<_>>() }))
 }
 
-async fn read(intents: Intents, Path(id): Path<String>) -> Answer {
-    Ok(Json(json!(intents.lock().await.get(&id).ok_or_else(not_found)?)))
+async fn read(records: Shared, Path(id): Path<String>) -> Answer {
+    Ok(Json(json!(records.lock().await.get(&id)?)))
 }
 
-async fn confirm(intents: Intents, Path(id): Path<String>) -> Answer {
-    let mut intents = intents.lock().await;
-    let intent = intents.get_mut(&id).ok_or_else(not_found)?;
+async fn confirm(records: Shared, Path(id): Path<String>) -> Answer {
+    let mut records = records.lock().await;
+    let mut intent = records.get(&id)?;
     let is_slow = intent.status == OPEN && intent.card == SLOW;
 
     if intent.status == OPEN && intent.card == DECLINED {
-        intent.status = "requires_payment_method";
+        intent.status = "requires_payment_method".into();
         info!(intent = id, "card declined");
     } else if intent.status == OPEN {
-        (intent.status, intent.amount_received) = (SUCCEEDED, intent.amount);
+        (intent.status, intent.amount_received) = (SUCCEEDED.into(), intent.amount);
         info!(intent = id, cents = intent.amount, "card charged");
     }
 
-    let answer = Json(json!(intent));
-    drop(intents);
+    let answer = records.save(intent);
+    drop(records);
     if is_slow {
         sleep(DELAY).await;
     }
-    Ok(answer)
+    answer
 }
 
-async fn cancel(intents: Intents, Path(id): Path<String>) -> Answer {
-    let mut intents = intents.lock().await;
-    let intent = intents.get_mut(&id).ok_or_else(not_found)?;
+async fn cancel(records: Shared, Path(id): Path<String>) -> Answer {
+    let mut records = records.lock().await;
+    let intent = records.get(&id)?;
     if intent.status == SUCCEEDED {
         return Err(failure(StatusCode::BAD_REQUEST, "the card is charged"));
     }
-    intent.status = "canceled";
-    Ok(Json(json!(intent)))
+    records.save(Intent { status: "canceled".into(), ..intent })
 }
 
 async fn refund(
-    intents: Intents,
+    records: Shared,
     headers: HeaderMap,
     Form(of): Form<OfIntent>,
 ) -> Answer {
-    let mut intents = intents.lock().await;
-    let intent = intents.get_mut(&of.payment_intent).ok_or_else(not_found)?;
+    let mut records = records.lock().await;
+    let mut intent = records.get(&of.payment_intent)?;
 
     let (key, amount) = (key(&headers)?, intent.amount_received);
-    let refund = Refund { key, status: SUCCEEDED, amount };
-    let answer = Json(json!(refund));
+    let refund = Refund { key, status: SUCCEEDED.into(), amount };
     if !intent.refunds.contains(&refund) {
         info!(key = refund.key, cents = amount, "card refunded");
-        intent.refunds.push(refund);
+        intent.refunds.push(refund.clone());
     }
-    Ok(answer)
+    records.save(intent).map(|_| Json(json!(refund)))
 }
 
-async fn list_refunds(intents: Intents, Query(of): Query<OfIntent>) -> Answer {
-    let intent = read(intents, Path(of.payment_intent)).await?;
-    Ok(Json(json!({ "data": intent["refunds"] })))
+async fn list_refunds(records: Shared, Query(of): Query<OfIntent>) -> Answer {
+    let intent = records.lock().await.get(&of.payment_intent)?;
+    Ok(Json(json!({ "data": intent.refunds })))
 }
 
 fn key(headers: &HeaderMap) -> Result<String, Failure> {
     let key = headers.get("Idempotency-Key").and_then(|value| value.to_str().ok());
     let missing = || failure(StatusCode::BAD_REQUEST, "set Idempotency-Key");
     key.map(str::to_owned).ok_or_else(missing)
-}
-
-fn not_found() -> Failure {
-    failure(StatusCode::NOT_FOUND, "there is no such intent")
 }
 
 fn failure(status: StatusCode, message: &str) -> Failure {

@@ -145,7 +145,7 @@ async fn lock_due_timer(tx: &mut PgTransaction<'_>) -> Result<Option<Timer>> {
 
     let saga = row.try_get("id")?;
     let Some(State::At(step)) = State::parse(row.try_get("state")?) else {
-        set_aside(tx, saga).await?;
+        mark_stuck(tx, saga).await?;
         return Ok(None);
     };
     Ok(Some(Timer {
@@ -158,7 +158,7 @@ async fn lock_due_timer(tx: &mut PgTransaction<'_>) -> Result<Option<Timer>> {
 
 /// After a rollback, a saga can be at a step that only the newer program has. If
 /// its timer stayed the first one, it would hold up all others.
-async fn set_aside(tx: &mut PgTransaction<'_>, saga: Uuid) -> Result<()> {
+async fn mark_stuck(tx: &mut PgTransaction<'_>, saga: Uuid) -> Result<()> {
     error!(%saga, "saga is STUCK: deploy the program that has its step");
     let sql = "UPDATE sagas SET stuck = true, due_at = now() + interval '1 minute'
                 WHERE id = $1";

@@ -8,6 +8,7 @@ use anyhow::Result;
 use futures::future::try_join_all;
 use listings::proto::{OrderId, OrderStatus, PlaceOrderRequest};
 use shop::Shop;
+use sqlx::query;
 
 const CENTS: i64 = 2500;
 
@@ -40,10 +41,22 @@ async fn repeated_request_places_one_order_and_charges_once() -> Result<()> {
 #[tokio::test]
 async fn last_unit_goes_to_one_of_ten_buyers() -> Result<()> {
     let shop = Shop::start("last_unit").await?;
-    shop.run("inventory", "UPDATE stock SET available = 1").await?;
+    query("UPDATE stock SET available = 1").execute(shop.pool("inventory")).await?;
 
     let buy = |key: u8| shop.place(order(&key.to_string(), "mug", "pm_card_visa"));
-    let answers = try_join_all((0..10).map(buy)).await?;
+    let purchases = try_join_all((0..10).map(buy));
+
+    // Their reservations queue at the row's lock, so they race when it is freed.
+    let mut lock = shop.pool("inventory").begin().await?;
+    query("SELECT FROM stock FOR UPDATE").execute(&mut *lock).await?;
+    let start_race = async {
+        let two_wait = "SELECT count(*) >= 2 FROM pg_stat_activity
+                         WHERE datname = current_database()
+                           AND wait_event_type = 'Lock'";
+        shop.until("inventory", two_wait).await?;
+        Ok(lock.commit().await?)
+    };
+    let (answers, ()) = tokio::try_join!(purchases, start_race)?;
 
     let (sold, refused): (Vec<_>, Vec<_>) =
         answers.iter().partition(|order| order.status() == OrderStatus::Confirmed);

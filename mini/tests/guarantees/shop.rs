@@ -8,7 +8,7 @@ use listings::grpc::channel;
 use listings::proto::{OrderProgress, PlaceOrderRequest};
 use listings::proto::{orders_client::OrdersClient, payment_client::PaymentClient};
 use serde::Deserialize;
-use sqlx::{PgPool, query, query_scalar};
+use sqlx::{PgPool, query_scalar};
 use tokio::net::TcpStream;
 use tokio::process::{Child, Command};
 use tokio::time::{sleep, timeout};
@@ -127,12 +127,6 @@ impl Shop {
         Ok(PaymentClient::new(channel(&self.addresses["payment"])?))
     }
 
-    /// Runs a statement in a program's database.
-    pub async fn run(&self, program: &str, sql: &'static str) -> Result<()> {
-        query(sql).execute(self.pool(program)).await?;
-        Ok(())
-    }
-
     /// Waits until a query in a program's database returns true.
     pub async fn until(&self, program: &str, sql: &'static str) -> Result<()> {
         let wait = async {
@@ -150,7 +144,8 @@ impl Shop {
         Ok(read.bind(product).fetch_one(self.pool("inventory")).await?)
     }
 
-    fn pool(&self, program: &str) -> &PgPool {
+    /// Returns the connections to a program's database.
+    pub fn pool(&self, program: &str) -> &PgPool {
         let (_, pool) = &self.databases[program];
         pool
     }

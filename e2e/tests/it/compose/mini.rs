@@ -18,6 +18,18 @@ const README: &str = "mini/README.md";
 const FOURTH_PROGRAM: &str = "Add a fourth program\n";
 /// Not the folder's name, so that the test leaves the data of a reader's own copy alone.
 const PROJECT: &str = "tercet-mini-test";
+/// A new image replaces the card processor's container too, which must still know the charge.
+const ORDER_DURING_A_DEPLOYMENT: &str = r#"```sh
+order() { grpcurl -plaintext -d '{"key": "deployed", "customer": "ada", "product": "mug", "quantity": 1,
+  "card": "pm_card_slow", "cents": 1, "wait_seconds": '$1'}' localhost:7101 shop.Orders/PlaceOrder; }
+order 2
+docker compose kill payment
+docker compose up -d --no-deps --force-recreate processor payment
+order 60
+```
+```text
+… ORDER_STATUS_RUNNING … ORDER_STATUS_CONFIRMED
+```"#;
 
 fn copy_of_mini() -> TempDir {
     let copy = TempDir::new().unwrap();
@@ -95,7 +107,7 @@ fn readme_commands_print_the_shown_output() {
     follow(copy, "Test it\n", "");
 
     add_fourth_program(copy);
-    follow(copy, FOURTH_PROGRAM, "");
+    follow(copy, FOURTH_PROGRAM, ORDER_DURING_A_DEPLOYMENT);
 }
 
 /// A command that counts the card processor's records, with its output.
