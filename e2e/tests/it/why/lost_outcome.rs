@@ -100,6 +100,7 @@ async fn stranger(fixture: &Fixture) -> BaseConsumer {
             .set("bootstrap.servers", brokers)
             .set("group.id", group)
             .set("client.id", "the-stranger")
+            .set("group.protocol", "classic")
             .set("session.timeout.ms", "8000")
             .set("enable.auto.commit", "false")
             .set("partition.assignment.strategy", "cooperative-sticky")

@@ -173,6 +173,8 @@ impl IdleMember {
         let mut config = self.kafka.observer_config(&self.brokers, &self.group);
         config
             .set("client.id", &self.client_id)
+            // The timings below are the client's only in this protocol, and librdkafka will change its default.
+            .set("group.protocol", "classic")
             .set("session.timeout.ms", session.as_millis().to_string())
             .set("heartbeat.interval.ms", "1500")
             // The client joins only once the topic exists.

@@ -140,6 +140,8 @@ impl ConsumerOptions {
             // Without an offset, or with one of a deleted topic: from the beginning. A repeated message costs
             // one query, a skipped one is lost.
             .set("auto.offset.reset", "earliest")
+            // The timings below are the client's only in this protocol, and librdkafka will change its default.
+            .set("group.protocol", "classic")
             .set(
                 "session.timeout.ms",
                 self.session_timeout.as_millis().to_string(),
@@ -194,6 +196,11 @@ mod tests {
         ] {
             assert_eq!(native.get(setting).as_deref(), Ok(value), "{setting}");
         }
+        // The native value would also be this by today's default.
+        assert_eq!(
+            options.client_config().get("group.protocol"),
+            Some("classic")
+        );
     }
 
     #[test]

@@ -33,7 +33,8 @@ const BUSY_ABOVE: usize = 64;
 /// It stays busy between one batch's reports and the next batch.
 const BUSY_LASTS: Duration = Duration::from_millis(50);
 /// Reports are delivered at once, within a poll. But rdkafka 0.39 spins through each poll's last millisecond, so its own
-/// `FutureProducer`, with ten polls a second, takes up to 1 % of a core.
+/// `FutureProducer`, with ten polls a second, takes up to 1 % of a core. rdkafka 0.40 does not spin. We cannot upgrade
+/// to it, because released signatures such as `KafkaPublisher::from_config` take the types of 0.39.
 const POLL_LASTS: Duration = Duration::from_secs(1);
 const RETRY_AFTER: Duration = Duration::from_secs(5);
 /// Then a topic gets large batches again, because the cause may have been a single record.

@@ -68,6 +68,7 @@ fn join_group(fixture: &Fixture) -> StreamConsumer {
     let member: StreamConsumer = ClientConfig::new()
         .set("bootstrap.servers", fixture.stack.brokers())
         .set("group.id", format!("{prefix}.order-service"))
+        .set("group.protocol", "classic")
         .set("partition.assignment.strategy", "cooperative-sticky")
         .set("heartbeat.interval.ms", "500")
         .set("enable.auto.commit", "false")
