@@ -162,6 +162,8 @@ mutants: setup ## Insert known bugs, one at a time: the test for each must fail 
 
 ## Faults and long runs
 
+# Four systems for the shop's crashes, and one for the SDK's.
+crash-matrix: export TERCET_E2E_SYSTEMS ?= 5
 crash-matrix: build-tests ## Crash a process at every crash point [TERCET_CRASH_ONLY=outbox.mark: only at these]
 	$(E2E) crash_matrix::
 
@@ -215,7 +217,7 @@ soak: build-tests ## Long tests: 200,000 random saga runs and simulations [TERCE
 
 ## Checks
 
-check-all: ## Every check, without sampling; several hours [JOBS=lint,crashes-1: only these; JOBS=list]
+check-all: ## Every check, without sampling; several hours, but it continues where it stopped [JOBS=lint,crashes: only these; JOBS=list]
 	@.ci/run --all $(if $(filter command line,$(origin JOBS)),$(JOBS))
 
 api: setup-build ## Compare the public API of every package, and the migrations, with the releases

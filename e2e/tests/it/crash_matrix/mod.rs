@@ -11,14 +11,22 @@ mod points;
 mod sdk;
 mod table;
 
-use std::{collections::BTreeSet, fmt::Debug, time::Instant};
+use std::{
+    collections::BTreeSet,
+    fmt::Debug,
+    hash::{DefaultHasher, Hash as _, Hasher as _},
+    time::Instant,
+};
 
+use futures::future::join_all;
 use tercet_harness::stack::Part;
 
 use crate::fixture::{self, Fixture, print_line, sample};
 use journeys::{Journey, after_sale::set_webhooks};
 use table::Table;
 
+/// A crash mostly waits for a lease or a timeout, so this many systems share the points.
+const LANES: u64 = 4;
 /// CI crashes at one in so many.
 const SAMPLE_RATIO: u64 = 16;
 /// Passed only by a consumer whose predecessor crashed while handling a message.
@@ -45,44 +53,65 @@ const WITH_DEBEZIUM: &str = "debezium.";
 #[test]
 #[ignore = "takes minutes: make crash-matrix"]
 fn every_crash_point_is_survived() {
+    // Each system first plays all journeys without a crash, which a few crashes are not worth.
+    let is_whole = !sample::is_taken() && chosen().is_none();
+    let lanes = if is_whole { LANES } else { 1 };
     fixture::run(async {
-        let mut fixture = Fixture::start("crash-matrix", journeys::adjust).await;
-        journeys::prepare(&fixture).await;
-        let mut matrix = Matrix {
-            points: points::in_sources(),
-            passed: BTreeSet::new(),
-            table: Table::default(),
-        };
-        for journey in Journey::OF_ORDERS {
-            matrix.go(&mut fixture, journey).await;
-        }
-        matrix.die_twice(&mut fixture).await;
-        matrix.die_at_the_end(&mut fixture).await;
-        set_webhooks(&mut fixture, true).await;
-        matrix.go(&mut fixture, Journey::Webhook).await;
-        set_webhooks(&mut fixture, false).await;
-        fixture.audit().await;
-        // These journeys leave data that the audit rejects.
-        for journey in Journey::OF_ODD_EVENTS {
-            matrix.go(&mut fixture, journey).await;
-        }
-        fixture.remove().await;
-        print_line(&matrix.table.to_string());
-        let never = matrix.points.difference(&matrix.passed);
-        let never: Vec<&String> = never
-            .filter(|it| !it.starts_with(WITH_DEBEZIUM) && !it.starts_with(ONLY_ONCE))
-            .collect();
-        assert!(never.is_empty(), "no journey passes {never:?}");
+        let lanes = (0..lanes).map(|lane| Box::pin(crash_in_lane(lane, lanes)));
+        let tables = join_all(lanes).await;
+        print_line(&tables.into_iter().collect::<Table>().to_string());
     });
 }
 
+/// Crashes a system of its own at this lane's share of the points.
+async fn crash_in_lane(lane: u64, lanes: u64) -> Table {
+    let mut fixture = Fixture::start("crash-matrix", journeys::adjust).await;
+    journeys::prepare(&fixture).await;
+    let mut matrix = Matrix {
+        lane,
+        lanes,
+        points: points::in_sources(),
+        passed: BTreeSet::new(),
+        table: Table::default(),
+    };
+    for journey in Journey::OF_ORDERS {
+        matrix.go(&mut fixture, journey).await;
+    }
+    matrix.die_twice(&mut fixture).await;
+    matrix.die_at_the_end(&mut fixture).await;
+    set_webhooks(&mut fixture, true).await;
+    matrix.go(&mut fixture, Journey::Webhook).await;
+    set_webhooks(&mut fixture, false).await;
+    fixture.audit().await;
+    // These journeys leave data that the audit rejects.
+    for journey in Journey::OF_ODD_EVENTS {
+        matrix.go(&mut fixture, journey).await;
+    }
+    fixture.remove().await;
+    let never = matrix.points.difference(&matrix.passed);
+    let never: Vec<&String> = never
+        .filter(|point| !point.starts_with(WITH_DEBEZIUM) && !point.starts_with(ONLY_ONCE))
+        .collect();
+    assert!(never.is_empty(), "no journey passes {never:?}");
+    matrix.table
+}
+
 struct Matrix {
+    lane: u64,
+    lanes: u64,
     points: BTreeSet<String>,
     passed: BTreeSet<String>,
     table: Table,
 }
 
 impl Matrix {
+    /// A lane has all journeys of a point, as a slice has.
+    fn is_wanted(&self, journey: Journey, point: &str) -> bool {
+        let mut hasher = DefaultHasher::new();
+        ("lane", point).hash(&mut hasher);
+        hasher.finish() % self.lanes == self.lane && is_wanted(journey, point)
+    }
+
     async fn go(&mut self, fixture: &mut Fixture, journey: Journey) {
         let (here, expected) = without_a_crash(fixture, journey).await;
         for (part, point) in here {
@@ -95,7 +124,7 @@ impl Matrix {
             // Some points are passed only where the machine is slow. Another journey must show that
             // they are survived.
             if !is_due
-                || !is_wanted(journey, &point)
+                || !self.is_wanted(journey, &point)
                 || self.die(fixture, (part, &deaths), journey, &expected).await
             {
                 self.passed.insert(point);
@@ -133,7 +162,7 @@ impl Matrix {
         let expected = journey.make(fixture).await;
         for point in AFTER_A_DEATH {
             let deaths = ["inbox.handle.before", point];
-            if !is_wanted(journey, point)
+            if !self.is_wanted(journey, point)
                 || self.die(fixture, (part, &deaths), journey, &expected).await
             {
                 self.passed.insert(point.to_owned());
@@ -145,7 +174,7 @@ impl Matrix {
         let expected = Journey::Forward.make(fixture).await;
         for point in AT_ITS_END {
             self.passed.insert(point.to_owned());
-            if is_wanted(Journey::Forward, point) {
+            if self.is_wanted(Journey::Forward, point) {
                 let began = Instant::now();
                 fixture.crash_at_shutdown(Part::Order(0), point).await;
                 let lines = Journey::Forward.make(fixture).await;
@@ -179,11 +208,15 @@ async fn without_a_crash(
 }
 
 #[expect(clippy::disallowed_methods, reason = "a test's own switch")]
+fn chosen() -> Option<String> {
+    std::env::var("TERCET_CRASH_ONLY").ok()
+}
+
 fn is_wanted(journey: impl Debug, point: &str) -> bool {
     let journey = format!("{journey:?}");
-    std::env::var("TERCET_CRASH_ONLY").map_or_else(
+    chosen().map_or_else(
         // A slice has all journeys of a point, because a later one stands in if the first does not come to it.
-        |_| tercet_suite::is_in_slice(point) && sample::has((&journey, point), SAMPLE_RATIO),
+        || tercet_suite::is_in_slice(point) && sample::has((&journey, point), SAMPLE_RATIO),
         |only| {
             let mut only = only.split(',');
             only.any(|it| point.starts_with(it) || journey == it)

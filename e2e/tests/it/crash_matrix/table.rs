@@ -19,6 +19,14 @@ impl Table {
     }
 }
 
+impl FromIterator<Self> for Table {
+    /// Joins tables that have no point in common.
+    fn from_iter<T: IntoIterator<Item = Self>>(tables: T) -> Self {
+        let cells = tables.into_iter().flat_map(|table| table.cells).collect();
+        Self { cells }
+    }
+}
+
 impl fmt::Display for Table {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let count: usize = self.cells.values().map(Vec::len).sum();
