@@ -28,7 +28,7 @@ jobs:
           persist-credentials: false
       - id: all
         if: github.event_name != 'pull_request' && !(github.event_name == 'push' && github.ref_type == 'branch')
-        run: echo "jobs=$(.ci/run --all list | jq -cRn '[inputs]')" >>"$GITHUB_OUTPUT"
+        run: echo "jobs=$(.ci/run --all runners | jq -cRn '[inputs]')" >>"$GITHUB_OUTPUT"
 
   checks:
     needs: plan

@@ -132,6 +132,9 @@ fn run_sample(
     let all = tests.len();
     tests.retain(|test| rank(test).is_some());
     tests.sort_by_cached_key(rank);
+    let lacks_part =
+        |test: &mut SlowTest<'_>| test.part.is_some() && test.part == sample.without_part;
+    let without_part: Vec<_> = tests.extract_if(.., lacks_part).collect();
     let by_change = |test: &SlowTest<'_>| !matches!(rank(test), Some((Relevance::Hash, _)));
     let (changed, others) = tests.into_iter().partition(by_change);
     let tests = sample::mix(changed, others);
@@ -144,7 +147,10 @@ fn run_sample(
         |round, suffix| run_slow(round, suffix, logs, capacity),
     )?;
     let reason = "not in this commit's sample: make check-all";
-    total.skipped.insert(reason.to_owned(), all - tests.len());
+    total
+        .skipped
+        .insert(reason.to_owned(), all - tests.len() - without_part.len());
+    leave_out(&without_part, &mut total);
     Ok(total)
 }
 
@@ -161,17 +167,18 @@ fn run_rounds(
             let suffix = format!("rest-{}", index + 1);
             total.add(run_round(round, &suffix)?);
         } else {
-            let reason = "needs more time than this sample has".to_owned();
-            *total.skipped.entry(reason).or_default() += round.len();
-            for test in round {
-                println!(
-                    "left out for lack of time: {} {}",
-                    test.program.name, test.name
-                );
-            }
+            leave_out(round, &mut total);
         }
     }
     Ok(total)
+}
+
+fn leave_out(tests: &[SlowTest<'_>], total: &mut Results) {
+    for SlowTest { program, name, .. } in tests {
+        let reason = "needs more time than this sample has".to_owned();
+        *total.skipped.entry(reason).or_default() += 1;
+        println!("left out for lack of time: {} {name}", program.name);
+    }
 }
 
 /// Each program runs once, with `suffix` in the name of its log. A test whose part is missing counts as skipped.

@@ -3,6 +3,7 @@
 //! - `TERCET_SAMPLE`: a commit, whose hash chooses those others. Without it, all slow tests run.
 //! - `TERCET_BASE`: the changes are those since this commit. [`default_base`] has the default.
 //! - `TERCET_SAMPLE_SECONDS`: no round of tests starts after this time. By default there is no limit.
+//! - `TERCET_SAMPLE_WITHOUT`: a part that takes too long to install, so that its tests are left out.
 
 use std::{
     hash::{DefaultHasher, Hash as _, Hasher as _},
@@ -41,6 +42,7 @@ pub(crate) struct Sample {
     seed: String,
     changed: Vec<PathBuf>,
     pub(crate) budget: Duration,
+    pub(crate) without_part: Option<String>,
 }
 
 impl Sample {
@@ -63,6 +65,7 @@ impl Sample {
             seed,
             changed,
             budget: seconds.map_or(Duration::MAX, Duration::from_secs),
+            without_part: variable("TERCET_SAMPLE_WITHOUT"),
         }))
     }
 
@@ -205,6 +208,7 @@ mod tests {
             seed: "a commit".to_owned(),
             changed: vec!["libs/a/src/lib.rs".into(), "libs/a/tests/own.rs".into()],
             budget: Duration::MAX,
+            without_part: None,
         };
         let (changed, unchanged) = (sources("libs/a", "tests"), sources("libs/b", "tests"));
         let own = sample.rank(&changed, "own::t").unwrap();

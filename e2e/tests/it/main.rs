@@ -80,6 +80,7 @@ mod cancel_timing;
 mod card_processor;
 mod catalogue;
 mod chart;
+mod check_all;
 mod checkout;
 mod circuit_breaker;
 mod commits;
