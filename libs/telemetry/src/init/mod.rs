@@ -170,8 +170,7 @@ pub fn init(
         1.0,
         &[("service_name", service), ("version", resource::VERSION)],
     );
-    // The Dockerfile sets it for Compose's quick build.
-    if option_env!("TERCET_UNOPTIMISED").is_some() {
+    if resource::IS_UNOPTIMISED {
         tracing::warn!(
             "unoptimised build, not for production or benchmarks: use `docker build`, or TERCET_PROFILE=release for Compose"
         );

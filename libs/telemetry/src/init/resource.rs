@@ -6,6 +6,8 @@ use super::NAMESPACE;
 
 /// All of Tercet's crates have the same version.
 pub(super) const VERSION: &str = env!("CARGO_PKG_VERSION");
+/// The Dockerfile sets this while it compiles Compose's quick image. It is no setting of a running program.
+pub(super) const IS_UNOPTIMISED: bool = option_env!("TERCET_UNOPTIMISED").is_some();
 
 /// The attributes of this process. `OTEL_RESOURCE_ATTRIBUTES` overrides them, `OTEL_SERVICE_NAME` both.
 pub(super) fn of(

@@ -135,6 +135,11 @@ impl Remote {
         variables.get(SAGAS_URL).map(connect).transpose()
     }
 
+    /// Returns whether this is the shop's order service, and not the orchestrator of other sagas.
+    pub fn is_order_service(&self) -> bool {
+        self.service == Service::Order.facts().program
+    }
+
     /// The program `service` at `url`, each call limited to `timeout`.
     pub fn new(service: &'static str, url: &str, timeout: Duration) -> Result<Self, Failure> {
         let known = Service::ALL

@@ -185,7 +185,7 @@ pub(super) async fn fetch(remote: &Remote, id: &str) -> Result<WholeSagaView, Fa
             failure =
                 failure.advise("give an id, or the reference or short name of an existing order");
         }
-        if failure.has_reason("SAGA_NOT_FOUND") {
+        if failure.has_reason("SAGA_NOT_FOUND") && remote.is_order_service() {
             failure = super::order::advise_why(failure, id);
         }
         failure.advise("tercet saga list")
