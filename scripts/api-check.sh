@@ -75,6 +75,7 @@ unpack() {
 compare() {
   local crate status=0 found
   crate=$(basename "$2" .json)
+  [ "$crate" != listings ] || return 0 # mini/ has no stable API
   [ -f "$work/current/$crate.json" ] || { echo "$1 $crate: the library was removed"; return; }
   "$tool" semver-checks --color never --release-type minor --baseline-rustdoc "$2" \
     --current-rustdoc "$work/current/$crate.json" >"$work/report" 2>&1 || status=$?
