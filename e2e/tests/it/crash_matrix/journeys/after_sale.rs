@@ -1,9 +1,14 @@
 //! A parcel, a return, and a webhook.
 
+use std::{
+    collections::{BTreeMap, btree_map::Entry},
+    sync::Arc,
+};
+
 use tercet_contracts::{current::order::v1::ResendDeliveriesRequest, message, order::v1::Order};
 use tercet_harness::stack::Part;
 use tercet_testbed::eventually;
-use tokio::sync::OnceCell;
+use tokio::sync::Mutex;
 
 use super::{confirmed_before, ended};
 use crate::fixture::{
@@ -38,14 +43,22 @@ pub(super) async fn returned(system: &System, card: &'static str) -> Vec<String>
     .concat()
 }
 
-async fn shop() -> &'static Receiver {
-    static SHOP: OnceCell<Receiver> = OnceCell::const_new();
-    SHOP.get_or_init(|| Receiver::start(|_| Some(200))).await
+/// Returns this system's receiver of webhooks. Each has its own, because several run concurrently.
+async fn shop(system: &System) -> Arc<Receiver> {
+    static SHOPS: Mutex<BTreeMap<String, Arc<Receiver>>> = Mutex::const_new(BTreeMap::new());
+    let options = system.pools.order.connect_options();
+    let mut shops = SHOPS.lock().await;
+    match shops.entry(options.get_database().unwrap().to_owned()) {
+        Entry::Occupied(shop) => Arc::clone(shop.get()),
+        Entry::Vacant(place) => {
+            Arc::clone(place.insert(Arc::new(Receiver::start(|_| Some(200)).await)))
+        }
+    }
 }
 
 /// For the order service's next start. On other journeys, a second consumer would take the crashes of the first.
 pub(in crate::crash_matrix) async fn set_webhooks(fixture: &mut Fixture, is_on: bool) {
-    for (name, value) in shop().await.variables("SHOP") {
+    for (name, value) in shop(fixture).await.variables("SHOP") {
         fixture
             .stack
             .set_variable(Part::Order(0), &name, is_on.then_some(&value))
@@ -55,7 +68,7 @@ pub(in crate::crash_matrix) async fn set_webhooks(fixture: &mut Fixture, is_on: 
 
 /// The endpoint fails until an operator has the event sent again.
 pub(super) async fn webhook(system: &System, card: &'static str) -> Vec<String> {
-    let (shop, to) = (shop().await, system.api.order_service());
+    let (shop, to) = (shop(system).await, system.api.order_service());
     let deliveries_are = async |condition: &'static str| {
         let holds = async || {
             sqlx::query_scalar::<_, bool>(condition)
