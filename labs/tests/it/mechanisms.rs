@@ -46,6 +46,17 @@ async fn acknowledged_command_is_not_repeated_while_its_reply_lags() {
 }
 
 #[tokio::test]
+async fn late_ack_does_not_delay_the_next_step() {
+    let w = World::new().await;
+    w.place(Order::paid_by(VISA), "Confirmed").await;
+    let late = w.pause_at(&request("saga"), "saga.sent").await;
+    w.steps(1).await;
+    assert_eq!(late.resume().await, true);
+    let due = "sagas WHERE state = 'charge' AND due_at <= now()";
+    assert_eq!(w.count(due).await, 1);
+}
+
+#[tokio::test]
 async fn unreadable_records_are_skipped_and_named() {
     let w = World::new().await;
     let confirmed = |customer: Value| {

@@ -136,6 +136,9 @@ pub(crate) const BY_TEST: &[(&str, &[Mutation])] = &[
     ("mechanisms::acknowledged_command_is_not_repeated_while_its_reply_lags", &[
         ("wait-for-reply", "wait_for_reply(db, saga, step).await?", "()"),
     ]),
+    ("mechanisms::late_ack_does_not_delay_the_next_step", &[
+        ("wait-for-reply", "(id, state) = ($1, $2)", "id = $1 AND $2 <> ''"),
+    ]),
     ("mechanisms::unreadable_records_are_skipped_and_named", &[
         ("skip-unreadable", "error.is::<serde_json::Error>()", "false"),
         ("skip-unreadable", r#"code.starts_with("22")"#, "false"),

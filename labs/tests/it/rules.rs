@@ -94,6 +94,16 @@ fn package_needs_nothing_outside_its_folder() {
     }
 }
 
+/// By the manifest, because in this workspace other crates turn the codecs on too.
+#[test]
+fn consumer_has_the_codecs_that_any_producer_may_choose() {
+    let manifest = manifest();
+    let rdkafka = manifest.lines().find(|line| line.starts_with("rdkafka "));
+    for codec in [r#""libz""#, r#""zstd""#] {
+        assert!(rdkafka.unwrap().contains(codec), "{codec}");
+    }
+}
+
 #[test]
 fn each_public_function_has_a_sentence() {
     for (file, text) in sources() {

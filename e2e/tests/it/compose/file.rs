@@ -134,6 +134,17 @@ fn images_are_pinned_and_containers_are_limited() {
 fn only_compose_builds_without_optimisation_and_says_so_in_the_tag() {
     let read = |name| fs::read_to_string(root().join(name)).unwrap();
     assert!(read("Dockerfile").contains("\nARG PROFILE=release\n"));
+    // The programs' warning and their version are compiled in by this variable.
+    assert!(read("Dockerfile").contains(" TERCET_UNOPTIMISED="));
+    for reader in [
+        "libs/telemetry/src/init/resource.rs",
+        "tools/client/src/settings.rs",
+    ] {
+        assert!(
+            read(reader).contains(r#"option_env!("TERCET_UNOPTIMISED")"#),
+            "{reader}"
+        );
+    }
     let profile = "${TERCET_PROFILE:-dev}";
     for (name, service) in services() {
         if service["pull_policy"] == "never" {

@@ -201,6 +201,25 @@ async fn sigterm_lets_a_charge_finish() {
 }
 
 #[tokio::test]
+#[ignore = "slow: make test-all"]
+async fn shutdown_abandons_hanging_work_and_warns_despite_a_mistyped_level() {
+    let trio = Trio::start(&[("RUST_LOG", "inof")]).await;
+    let hang = "
+        CREATE FUNCTION hang() RETURNS trigger LANGUAGE plpgsql
+            AS 'BEGIN PERFORM pg_sleep(3600); RETURN NEW; END';
+        CREATE TRIGGER hang BEFORE INSERT ON payments EXECUTE FUNCTION hang()";
+    trio.sql("payment", hang).await;
+    trio.place(order_of("mug", VISA)).await;
+    let hanging = "pg_stat_activity WHERE datname = current_database() AND wait_event = 'PgSleep'";
+    trio.until_count("payment", hanging, 1).await;
+
+    assert_eq!(trio.terminate("payment").await.code(), Some(1));
+    assert!(trio.log().contains("work is still running"));
+    let wake = format!("SELECT pg_terminate_backend(pid) FROM {hanging}");
+    trio.sql("payment", &wake).await;
+}
+
+#[tokio::test]
 async fn stuck_order_with_unreadable_data_is_refunded_under_its_id() {
     let trio = Trio::start(&[]).await;
     trio.sql(

@@ -218,6 +218,11 @@ impl Trio {
         self.client().get_order(id).await.unwrap().into_inner()
     }
 
+    /// Returns what all programs have written to stderr.
+    pub(super) fn log(&self) -> String {
+        std::fs::read_to_string(self.folder.path().join("log")).unwrap_or_default()
+    }
+
     pub(super) fn topic(&self, program: &str) -> String {
         format!("{}.{program}", self.variables["TOPIC_PREFIX"])
     }
@@ -286,8 +291,7 @@ impl Trio {
 impl Drop for Trio {
     fn drop(&mut self) {
         if std::thread::panicking() {
-            let log = std::fs::read_to_string(self.folder.path().join("log"));
-            eprintln!("the programs' stderr:\n{}", log.unwrap_or_default());
+            eprintln!("the programs' stderr:\n{}", self.log());
         }
     }
 }
