@@ -20,10 +20,12 @@ impl Table {
 }
 
 impl FromIterator<Self> for Table {
-    /// Joins tables that have no point in common.
     fn from_iter<T: IntoIterator<Item = Self>>(tables: T) -> Self {
-        let cells = tables.into_iter().flat_map(|table| table.cells).collect();
-        Self { cells }
+        let mut joined = Self::default();
+        for (place, journeys) in tables.into_iter().flat_map(|table| table.cells) {
+            joined.cells.entry(place).or_default().extend(journeys);
+        }
+        joined
     }
 }
 
