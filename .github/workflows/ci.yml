@@ -62,7 +62,7 @@ jobs:
         uses: actions/cache@v5
         with:
           path: ~/.cache/tercet
-          key: tools-${{ hashFiles('scripts/setup.sh') }}-${{ startsWith(matrix.job, 'slow') && 'sample' || (matrix.job == 'sample' || matrix.job == 'api') && matrix.job || 'other' }}-${{ hashFiles('Cargo.lock') }}
+          key: tools-${{ hashFiles('scripts/setup.sh') }}-${{ startsWith(matrix.job, 'slow') && 'slow' || (matrix.job == 'sample' || matrix.job == 'api') && matrix.job || 'other' }}-${{ hashFiles('Cargo.lock') }}
           restore-keys: tools-${{ hashFiles('scripts/setup.sh') }}-
       - if: matrix.job == 'sample'
         run: .ci/run

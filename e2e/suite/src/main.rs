@@ -95,7 +95,7 @@ fn main() -> anyhow::Result<ExitCode> {
         let tests = slow_tests(&programs)?;
         total.add(match Sample::of_environment()? {
             Some(sample) => run_sample(&sample, tests, &logs, capacity)?,
-            None => run_slow(&tests, "rest", &logs, capacity)?,
+            None => run_slow(&tests, &[], "rest", &logs, capacity)?,
         });
     }
     println!("{}", total.describe(began.elapsed()));
@@ -144,7 +144,7 @@ fn run_sample(
         &tests,
         sample.budget,
         || began.elapsed(),
-        |round, suffix| run_slow(round, suffix, logs, capacity),
+        |round, suffix| run_slow(round, &sample.installable_parts, suffix, logs, capacity),
     )?;
     let reason = "not in this commit's sample: make check-all";
     total
@@ -181,9 +181,11 @@ fn leave_out(tests: &[SlowTest<'_>], total: &mut Results) {
     }
 }
 
-/// Each program runs once, with `suffix` in the name of its log. A test whose part is missing counts as skipped.
+/// Each program runs once, with `suffix` in the name of its log. A test whose part is missing counts as skipped, or as
+/// failed if the part is among `installable_parts`.
 fn run_slow(
     tests: &[SlowTest<'_>],
+    installable_parts: &[String],
     suffix: &str,
     logs: &Path,
     capacity: Capacity,
@@ -195,7 +197,12 @@ fn run_slow(
             && !*is_installed.entry(part).or_insert_with(|| install(part))
         {
             let reason = format!("needs {part}, which scripts/setup.sh could not install");
-            *total.skipped.entry(reason).or_default() += 1;
+            if installable_parts.contains(part) {
+                println!("FAILED {}: {reason}", test.name);
+                total.failed += 1;
+            } else {
+                *total.skipped.entry(reason).or_default() += 1;
+            }
             continue;
         }
         let name = &test.program.name;

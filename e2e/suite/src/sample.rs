@@ -4,6 +4,7 @@
 //! - `TERCET_BASE`: the changes are those since this commit. [`default_base`] has the default.
 //! - `TERCET_SAMPLE_SECONDS`: no round of tests starts after this time. By default there is no limit.
 //! - `TERCET_SAMPLE_WITHOUT`: a part that takes too long to install, so that its tests are left out.
+//! - `TERCET_SAMPLE_PARTS`: the parts that this machine can install. If one fails to, its tests fail.
 
 use std::{
     hash::{DefaultHasher, Hash as _, Hasher as _},
@@ -43,6 +44,7 @@ pub(crate) struct Sample {
     changed: Vec<PathBuf>,
     pub(crate) budget: Duration,
     pub(crate) without_part: Option<String>,
+    pub(crate) installable_parts: Vec<String>,
 }
 
 impl Sample {
@@ -61,11 +63,13 @@ impl Sample {
         let changed: Vec<_> = files.split_terminator('\0').map(PathBuf::from).collect();
         let since = base.as_deref().unwrap_or("the start of this history");
         println!("{} files have changed since {since}", changed.len());
+        let parts = variable("TERCET_SAMPLE_PARTS").unwrap_or_default();
         Ok(Some(Self {
             seed,
             changed,
             budget: seconds.map_or(Duration::MAX, Duration::from_secs),
             without_part: variable("TERCET_SAMPLE_WITHOUT"),
+            installable_parts: parts.split_whitespace().map(str::to_owned).collect(),
         }))
     }
 
@@ -209,6 +213,7 @@ mod tests {
             changed: vec!["libs/a/src/lib.rs".into(), "libs/a/tests/own.rs".into()],
             budget: Duration::MAX,
             without_part: None,
+            installable_parts: Vec::new(),
         };
         let (changed, unchanged) = (sources("libs/a", "tests"), sources("libs/b", "tests"));
         let own = sample.rank(&changed, "own::t").unwrap();

@@ -8,18 +8,16 @@ use crate::layers::root;
 
 const JOBS: [&str; 4] = ["tests", "crashes", "listings", "mini"];
 
-/// A repository that has only `.ci/inputs`.
+/// A repository that has only the scripts of `.ci`.
 struct Repository(TempDir);
 
 impl Repository {
     fn new() -> Self {
         let repository = Self(TempDir::new().unwrap());
         fs::create_dir(repository.0.path().join(".ci")).unwrap();
-        fs::copy(
-            root().join(".ci/inputs"),
-            repository.0.path().join(".ci/inputs"),
-        )
-        .unwrap();
+        for script in [".ci/inputs", ".ci/run"] {
+            fs::copy(root().join(script), repository.0.path().join(script)).unwrap();
+        }
         repository.run("git init");
         repository.commit("README.md");
         repository
@@ -51,7 +49,7 @@ fn change_repeats_the_jobs_that_it_can_affect() {
     for (file, expected) in [
         ("docs/operate/audit.md", "tests"),
         ("libs/sdk/src/lib.rs", "tests crashes"),
-        ("libs/outbox/src/enqueue.rs", "tests crashes listings"),
+        ("libs/outbox/src/enqueue.rs", "tests crashes listings mini"),
         ("mini/README.md", "tests mini"),
         ("Cargo.lock", "tests crashes listings mini"),
         ("unknown/file", "tests crashes listings mini"),
@@ -74,5 +72,25 @@ fn narrowed_run_edited_file_or_release_reuses_no_pass() {
     for change in ["touch new", "rm new; git -c tag.gpgsign=false tag v1.0.0"] {
         repository.run(change);
         assert_eq!(repository.hashes("").concat(), "", "{change}");
+    }
+}
+
+#[test]
+fn only_a_pass_is_reused_and_a_later_failure_revokes_it() {
+    let repository = Repository::new();
+    let makefile = "all: ; @.ci/run --all api\nsetup: ;\napi: ; @echo it ran; exit $(STATUS)\n";
+    fs::write(repository.0.path().join("Makefile"), makefile).unwrap();
+    repository.commit("README.md");
+    let cache = TempDir::new().unwrap();
+    for (command, runs) in [
+        ("make -i STATUS=1", true),
+        ("make STATUS=0", true),
+        ("make STATUS=0", false),
+        ("GITHUB_ACTIONS=true make STATUS=1", true),
+        ("make STATUS=0", true),
+    ] {
+        let cache = cache.path().display();
+        let output = repository.run(&format!("export TERCET_CACHE={cache}; {command} || true"));
+        assert_eq!(output.contains("it ran"), runs, "{command}: {output}");
     }
 }
