@@ -15,6 +15,8 @@ use std::path::{Path, PathBuf};
 
 use tercet_order_model::Service;
 
+use crate::test_features::crates;
+
 fn services() -> impl Iterator<Item = &'static str> {
     Service::ALL.into_iter().map(|it| it.facts().name)
 }
@@ -140,6 +142,18 @@ fn no_service_depends_on_another() {
             let is_own = other == format!("tercet_{service}");
             assert_eq!(dependencies.contains(&model), is_own, "{service}: {model}");
         }
+    }
+}
+
+#[test]
+fn no_service_builds_the_sdk_and_no_participant_the_engine() {
+    for service in services() {
+        let built = crates(&format!(
+            "--package tercet-{service} --edges normal,build,dev"
+        ));
+        let has = |name: &str| built.iter().any(|line| line.starts_with(name));
+        assert!(!has("tercet-sdk"), "{service}");
+        assert_eq!(has("tercet-saga"), service == "order", "{service}");
     }
 }
 

@@ -6,6 +6,8 @@ mod error;
 mod event;
 mod handler;
 mod participant;
+#[cfg(feature = "protocol")]
+pub mod protocol;
 
 #[doc(hidden)]
 pub use compat::Call;

@@ -3,6 +3,7 @@
 pub mod command;
 mod compat;
 pub mod current;
+pub mod request;
 pub mod wkt;
 
 use tercet_grpc_status::ErrorDomain;

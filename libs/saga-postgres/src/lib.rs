@@ -14,6 +14,8 @@ mod outline;
 mod parking;
 mod participants;
 mod parts;
+#[cfg(feature = "protocol")]
+pub mod protocol;
 mod queue;
 mod registry;
 mod sender;

@@ -13,6 +13,10 @@ use tercet_saga::{CALL_QUEUED, Class, Direction, Saga, Step};
 use tercet_saga_postgres::{
     Abandoned, Ack, BoxError, CallError, Engine, LocalStep, OnCommit, OutcomeEvent, Outgoing,
     Participants, ReadError, SagaRef, SendError, Stuck, admin,
+    protocol::{
+        client::{self, in_trace},
+        consumer::{Replies, consume},
+    },
 };
 use tercet_statements::solo::Solo;
 use tercet_telemetry::spans;
@@ -27,10 +31,6 @@ use crate::{
     participant::{
         Call, State, contained,
         request::{Follows, Request},
-    },
-    protocol::{
-        client::{self, in_trace},
-        consumer::{Replies, consume},
     },
     transport::{Heard, Transport},
 };

@@ -12,7 +12,10 @@ use tercet_participant::{self as guard, Direction};
 use tercet_protocol::current::v1::{
     self as pb, participant_service_client::ParticipantServiceClient,
 };
-use tercet_saga_postgres::{Ack, CallError, OutcomeEvent, Outgoing, SendError};
+use tercet_saga_postgres::{
+    Ack, CallError, OutcomeEvent, Outgoing, SendError,
+    protocol::client::{self, DEADLINE, LIMIT, in_trace},
+};
 use tercet_service_kit::{client::Peer, server::MESSAGE_BYTES_MAX};
 use tonic::Status;
 use tracing::{Instrument as _, Span};
@@ -25,7 +28,6 @@ use crate::{
             Failed, HANDLER_FAILED, NoAck, QUEUED, REFUSAL, RESULT_UNKNOWN, Request, Response,
         },
     },
-    protocol::client::{self, DEADLINE, LIMIT, in_trace},
 };
 
 pub(crate) const EXECUTE: &str = "tercet.saga.v1.ParticipantService/Execute";

@@ -18,7 +18,10 @@ use tercet_protocol::{
     message,
 };
 use tercet_saga::TIME_IS_UP;
-use tercet_saga_postgres::{BoxError, Engine};
+use tercet_saga_postgres::{
+    BoxError, Engine,
+    protocol::client::{DEADLINE, LIMIT},
+};
 use tercet_service_kit::{client::Peer, owned, server::unavailable, startup::Startup};
 use tercet_statements::begin_for;
 use tokio::{
@@ -29,13 +32,7 @@ use tonic::{Code, Request, Response, Status};
 use uuid::Uuid;
 
 use crate::{
-    abandoned,
-    deployment::next_subject,
-    participant::Host,
-    protocol::{
-        client::{DEADLINE, LIMIT},
-        server::complete,
-    },
+    abandoned, deployment::next_subject, participant::Host, protocol::server::complete,
     transport::Routes,
 };
 

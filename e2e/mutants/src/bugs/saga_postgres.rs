@@ -108,4 +108,11 @@ pub(super) const BUGS: &[Bug] = &[
         after: "self.paused_subjects = Some(query).filter(|_| false);",
         test: It("paused::timer_gives_up_only_the_saga_that_is_not_paused"),
     },
+    Bug {
+        name: "a refused credential uses up a saga's attempts",
+        file: "libs/saga-postgres/src/protocol/client.rs",
+        before: "|| is_credential_refused(status) {",
+        after: "|| (is_credential_refused(status) && false) {",
+        test: Unit("protocol::client::tests::refused_credential_is_an_outage"),
+    },
 ];

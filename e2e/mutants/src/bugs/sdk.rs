@@ -4,13 +4,6 @@ use crate::bug::{Bug, It, Unit};
 
 pub(super) const BUGS: &[Bug] = &[
     Bug {
-        name: "a refused credential uses up a saga's attempts",
-        file: "libs/sdk/src/protocol/client.rs",
-        before: "|| is_credential_refused(status) {",
-        after: "|| (is_credential_refused(status) && false) {",
-        test: Unit("protocol::client::tests::refused_credential_is_an_outage"),
-    },
-    Bug {
         name: "an undo runs although its step was refused",
         file: "libs/sdk/src/participant/rules.rs",
         before: "Forward::Open | Forward::Refused => Next::NothingToUndo,",

@@ -8,8 +8,8 @@ use tercet_contracts::current::{
     saga::v1::{CommandContext, Direction},
 };
 use tercet_grpc_status::FieldViolations;
+use tercet_participant::protocol::{command_key, complete};
 use tercet_participant::{self as participant, CommandKey};
-use tercet_participant_proto::{command_key, complete};
 use tercet_service_kit::page_token;
 use tonic::{Request, Status};
 use uuid::Uuid;

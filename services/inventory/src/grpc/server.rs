@@ -5,7 +5,7 @@ use tercet_contracts::current::inventory::v1::{
     self as pb, inventory_service_server::InventoryService, restock_service_server::RestockService,
 };
 use tercet_inventory_model::recovery::RECOVERY_METADATA;
-use tercet_participant_proto::command_ack;
+use tercet_participant::protocol::command_ack;
 use tonic::{Request, Response, Status, metadata::MetadataMap};
 
 use super::{convert, status};

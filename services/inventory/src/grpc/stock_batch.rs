@@ -9,7 +9,7 @@ use tercet_contracts::{
     },
 };
 use tercet_grpc_status::FieldViolations;
-use tercet_participant_proto::bad_request;
+use tercet_participant::protocol::bad_request;
 use tonic::{Request, Response, Status, metadata::MetadataMap};
 
 use super::{convert, server::check_recovered};

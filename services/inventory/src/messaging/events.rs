@@ -4,8 +4,8 @@
 
 use tercet_contracts::{current::events::v1 as pb, message};
 use tercet_inventory_model::MODEL;
+use tercet_participant::protocol::to_json;
 use tercet_participant::{Error, Event};
-use tercet_participant_proto::to_json;
 
 use crate::domain::{
     Line, MissingLine,

@@ -26,13 +26,16 @@ impl InboxAdmin {
 #[derive(Clone, Debug)]
 pub struct BulkJobs(pub App);
 
-/// Now `tercet_sdk::admin::SagaAdmin`.
+/// Now `tercet_saga_postgres::protocol::admin::SagaAdmin`.
 #[derive(Clone, Debug)]
-pub struct SagaAdmin(tercet_sdk::admin::SagaAdmin<App>);
+pub struct SagaAdmin(tercet_saga_postgres::protocol::admin::SagaAdmin<App>);
 
 impl SagaAdmin {
     pub fn new(app: App) -> Self {
-        Self(tercet_sdk::admin::SagaAdmin::new(app.pool.clone(), app))
+        Self(tercet_saga_postgres::protocol::admin::SagaAdmin::new(
+            app.pool.clone(),
+            app,
+        ))
     }
 }
 

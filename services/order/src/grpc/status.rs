@@ -5,7 +5,7 @@ use std::time::Duration;
 use tercet_contracts::ERRORS;
 use tercet_grpc_status::{Code, FieldViolations, Problem, Reason};
 use tercet_order_model::archive::Tombstone;
-use tercet_sdk::admin::{self, Why};
+use tercet_saga_postgres::protocol::admin::{self, Why};
 use tercet_service_kit::server::{OVERLOADED, PERMISSION_DENIED, internal, unavailable};
 use tonic::Status;
 

@@ -2,7 +2,7 @@
 
 use tercet_inbox::{Envelope, HandleError, Handled, Handler};
 use tercet_saga_postgres::Engine;
-use tercet_sdk::protocol::consumer::{Replies, consume};
+use tercet_saga_postgres::protocol::consumer::{Replies, consume};
 use uuid::Uuid;
 
 use super::{

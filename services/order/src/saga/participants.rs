@@ -12,11 +12,11 @@ use tercet_contracts::command::{INFO, outcome_headers};
 use tercet_order_model::{Service, saga::StepInfo};
 use tercet_outbox::Wake;
 use tercet_saga::Saga;
+use tercet_saga_postgres::protocol::client::{self, DEADLINE, in_trace};
 use tercet_saga_postgres::{
     Ack, BoxError, LocalStep, OnCommit, OutcomeEvent, Outgoing, Participants, ReadError, SagaRef,
     SendError, Stuck,
 };
-use tercet_sdk::protocol::client::{self, DEADLINE, in_trace};
 use tercet_service_kit::{client::Peer, server::MESSAGE_BYTES_MAX};
 use tracing::Span;
 use uuid::Uuid;

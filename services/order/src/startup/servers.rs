@@ -16,7 +16,7 @@ use tercet_contracts::{
     },
 };
 use tercet_order_model::MODEL;
-use tercet_sdk::admin::SagaAdmin;
+use tercet_saga_postgres::protocol::admin::SagaAdmin;
 use tercet_service_kit::{
     server::{GrpcServer, MESSAGE_BYTES_MAX},
     startup::Startup,

@@ -5,7 +5,7 @@ use tercet_contracts::current::payment::v1::{
 };
 use tercet_contracts::message;
 use tercet_grpc_status::FieldViolations;
-use tercet_participant_proto::complete;
+use tercet_participant::protocol::complete;
 use tercet_service_kit::page_token::{self, PageError};
 use tonic::{Request, Response, Status};
 

@@ -8,7 +8,7 @@ use tercet_contracts::{
     current::payment::v1::{self as pb, payment_service_server::PaymentService},
     message,
 };
-use tercet_participant_proto::command_ack;
+use tercet_participant::protocol::command_ack;
 use tercet_service_kit::{
     access::Caller,
     server::{internal, unavailable},

@@ -3,8 +3,8 @@
 //! `occurred_at` is left empty: the outbox sets it from the database's clock.
 
 use tercet_contracts::{current::events::v1 as pb, message};
+use tercet_participant::protocol::to_json;
 use tercet_participant::{Error, Event};
-use tercet_participant_proto::to_json;
 use tercet_payment_model::MODEL;
 
 use crate::domain::{

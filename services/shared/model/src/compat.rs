@@ -28,3 +28,11 @@ impl Kind {
         }
     }
 }
+
+#[cfg(feature = "saga")]
+impl crate::guard::Guard {
+    /// Returns `None` if this version does not know the stored name.
+    pub fn direction(&self) -> Option<tercet_saga::Direction> {
+        self.direction.parse().ok()
+    }
+}

@@ -1,6 +1,5 @@
 //! The rows of a participant's command guard.
 
-use tercet_saga::Direction;
 use uuid::Uuid;
 
 use crate::{Stored, row};
@@ -11,7 +10,7 @@ row! {
     pub struct Guard {
         pub saga_id: Uuid,
         pub step: String,
-        /// As stored; see [`direction`](Self::direction()).
+        /// It is `FORWARD` for a command, and `BACKWARD` for an undo.
         pub direction: String,
         /// Whether its undo came first: then it owes no outcome.
         pub is_undone: bool,
@@ -26,11 +25,4 @@ impl Stored for Guard {
         SELECT saga_id, step, direction, undone AS is_undone, (outcome->>'event_id')::uuid AS outcome_id,
                outcome->>'event_type' AS outcome_type
           FROM command_guards WHERE $1::uuid IS NULL OR saga_id = $1";
-}
-
-impl Guard {
-    /// `None` if this version does not know the stored name.
-    pub fn direction(&self) -> Option<Direction> {
-        self.direction.parse().ok()
-    }
 }

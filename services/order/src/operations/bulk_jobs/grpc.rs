@@ -8,7 +8,7 @@ use tercet_contracts::current::bulk::v1::{
 };
 use tercet_grpc_status::FieldViolations;
 use tercet_saga::Status as SagaStatus;
-use tercet_sdk::admin::FilterParser;
+use tercet_saga_postgres::protocol::admin::FilterParser;
 use tonic::{Request, Response, Status};
 use uuid::Uuid;
 

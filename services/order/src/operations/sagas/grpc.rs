@@ -4,7 +4,7 @@ use tercet_admin::reason_with_override;
 use tercet_order_model::saga::{StepInfo, is_placing};
 use tercet_saga::EndState;
 use tercet_saga_postgres::Outline;
-use tercet_sdk::admin::{self, Why, Wish};
+use tercet_saga_postgres::protocol::admin::{self, Why, Wish};
 use tonic::Status;
 use uuid::Uuid;
 

@@ -12,7 +12,7 @@ use tercet_contracts::{
 use tercet_grpc_status::FieldViolations;
 use tercet_money::card;
 use tercet_participant::CommandKey;
-use tercet_participant_proto::{command_key, complete};
+use tercet_participant::protocol::{command_key, complete};
 use tonic::{Request, Status as GrpcStatus};
 use uuid::Uuid;
 

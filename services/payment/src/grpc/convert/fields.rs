@@ -1,7 +1,7 @@
 //! The fields that several requests have.
 
 use tercet_grpc_status::FieldViolations;
-use tercet_participant_proto::complete;
+use tercet_participant::protocol::complete;
 use tonic::Status as GrpcStatus;
 
 use crate::domain::{Currency, Money, PaymentId};

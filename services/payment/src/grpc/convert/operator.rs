@@ -3,7 +3,7 @@
 use tercet_contracts::current::payment::v1 as pb;
 use tercet_grpc_status::FieldViolations;
 use tercet_money::card;
-use tercet_participant_proto::complete;
+use tercet_participant::protocol::complete;
 use tercet_service_kit::access;
 use tonic::Status as GrpcStatus;
 

@@ -4,7 +4,8 @@ use std::time::Duration;
 
 use tercet_grpc_status::FieldViolations;
 use tercet_protocol::current::v1::{self as pb, saga};
-use tercet_saga_postgres::admin::Selection;
+
+use crate::admin::Selection;
 
 const REMARK_CHARS_MAX: usize = 500;
 /// Ten years.
@@ -32,9 +33,11 @@ impl<'a> FilterParser<'a> {
     pub fn sagas(mut self, filter: &pb::SagaFilter) -> (Selection, String) {
         let status = saga::Status::try_from(filter.status).map(|it| it.as_str_name());
         let direction = pb::Direction::try_from(filter.direction).map(|it| it.as_str_name());
-        let mut selection = Selection::default();
-        selection.status = self.choice("status", status);
-        selection.stuck_only = filter.stuck_only;
+        let mut selection = Selection {
+            status: self.choice("status", status),
+            stuck_only: filter.stuck_only,
+            ..Selection::default()
+        };
         self.conditions
             .extend(filter.stuck_only.then(|| "stuck".to_owned()));
         selection.stuck_reason = self.text("stuck_reason", &filter.stuck_reason);

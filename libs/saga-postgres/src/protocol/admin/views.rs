@@ -5,7 +5,8 @@ use tercet_protocol::{
     message,
 };
 use tercet_saga::Class;
-use tercet_saga_postgres::{
+
+use crate::{
     Outline, StepOutline,
     admin::{InterventionView, LiveVersion, LogLine, SagaView, StuckGroup},
 };

@@ -1,9 +1,40 @@
-//! The participant's side of a command: its request, its ack and its errors.
+//! The participant's side of the saga protocol converts a command's gRPC request, its ack and its errors.
+//!
+//! This is the RPC of a command, for a handler that has no error type of its own:
+//!
+//! ```rust
+//! use tercet_grpc_status::FieldViolations;
+//! use tercet_participant::protocol::{command_ack, command_key, complete, status};
+//! use tercet_participant::{Endpoint, Error, Handler};
+//! use tercet_protocol::current::v1::{CommandAck, CommandContext, Direction};
+//! use tonic::{Request, Status};
+//!
+//! /// prost generates this from your `.proto` file.
+//! struct ShipRequest {
+//!     context: Option<CommandContext>,
+//!     parcel_id: String,
+//! }
+//!
+//! async fn ship(
+//!     endpoint: &Endpoint<impl Handler<Command = u64, Error = Error>>,
+//!     call: Request<ShipRequest>,
+//! ) -> Result<CommandAck, Status> {
+//!     let request = call.get_ref();
+//!     let mut violations = FieldViolations::default();
+//!     let key = command_key(&call, request.context.as_ref(), Direction::Forward, &mut violations);
+//!     let id = violations.take("parcel_id", request.parcel_id.parse::<u64>());
+//!     let (key, id) = complete(key.zip(id), violations)?;
+//!
+//!     let ack = endpoint.submit(key, id).await.map_err(|error| status(&error))?;
+//!     Ok(command_ack(ack))
+//! }
+//! ```
+//!
+//! [`to_json`] gives the type and the payload for [`Event::new`](crate::Event::new).
 
 use prost::Name;
 use serde::Serialize;
-use tercet_grpc_status::{FieldViolations, Reason};
-use tercet_participant::{Ack, CommandKey, Error};
+use tercet_grpc_status::FieldViolations;
 use tercet_protocol::{
     ERRORS,
     command::{Context, stale_epoch, step_already_undone},
@@ -12,7 +43,9 @@ use tercet_protocol::{
 use tercet_service_kit::server::{deadline, internal, unavailable};
 use tonic::{Request, Status};
 
-const INVALID_REQUEST: Reason = Reason::new("INVALID_REQUEST");
+use crate::{Ack, CommandKey, Error};
+
+pub use tercet_protocol::request::{bad_request, complete};
 
 /// The key of a command with this `context`. The request must have a deadline, and the context this `direction`. Adds
 /// all invalid fields to `violations`.
@@ -35,19 +68,6 @@ pub fn command_key<T>(
         command_id,
         epoch,
     })
-}
-
-/// The parsed request, or a status with all `violations`.
-pub fn complete<T>(parsed: Option<T>, violations: FieldViolations) -> Result<T, Status> {
-    match parsed {
-        Some(parsed) if violations.is_empty() => Ok(parsed),
-        _ => Err(bad_request(violations)),
-    }
-}
-
-/// One status for all invalid fields.
-pub fn bad_request(violations: FieldViolations) -> Status {
-    violations.into_problem(ERRORS, INVALID_REQUEST).into()
 }
 
 /// The ack for a command's response.
@@ -88,13 +108,13 @@ pub fn to_json<M: Name + Serialize>(
 
 #[cfg(test)]
 mod tests {
-    use tercet_participant as library;
     use tercet_protocol::command as contract;
     use tonic::Code;
 
     use super::*;
+    use crate as library;
 
-    /// The library cannot depend on the contracts, so both name the headers.
+    /// The contracts are an optional dependency, so both name the headers.
     #[test]
     fn library_and_contracts_name_the_same_outcome_headers() {
         for (written, read) in [

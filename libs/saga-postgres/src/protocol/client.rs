@@ -11,17 +11,19 @@ use tercet_protocol::{
     current::v1 as pb,
 };
 use tercet_saga::{Direction, RETRY_INFIX};
-use tercet_saga_postgres::{Ack, OutcomeEvent, Outgoing, SendError};
 use tercet_service_kit::client::{Peer, is_credential_refused, was_not_processed};
 use tercet_telemetry::propagation;
 use tonic::{Code, Status, transport::Channel};
 use tracing::Span;
 use uuid::Uuid;
 
+use crate::{Ack, OutcomeEvent, Outgoing, SendError};
+
 /// For [`Peer::request`]. A participant only saves a command and acks it, so this is enough.
 pub const DEADLINE: Duration = Duration::from_secs(5);
 /// The server enforces [`DEADLINE`]; this limit is for a server that no longer responds.
-pub(crate) const LIMIT: Duration = DEADLINE.saturating_add(Duration::from_secs(1));
+#[doc(hidden)]
+pub const LIMIT: Duration = DEADLINE.saturating_add(Duration::from_secs(1));
 
 /// The field `context` of the command's request.
 pub fn context<C>(outgoing: &Outgoing<C>) -> pb::CommandContext {
@@ -39,7 +41,8 @@ pub fn context<C>(outgoing: &Outgoing<C>) -> pb::CommandContext {
 }
 
 /// A command that replaces a refused one needs a guard of its own.
-pub(crate) fn guarded_step<C>(outgoing: &Outgoing<C>) -> String {
+#[doc(hidden)]
+pub fn guarded_step<C>(outgoing: &Outgoing<C>) -> String {
     let step = (outgoing.command_id.split(':')).find(|part| part.contains(RETRY_INFIX));
     step.unwrap_or(outgoing.step).to_owned()
 }
@@ -98,7 +101,9 @@ fn outcome(decided: pb::DecidedOutcome) -> Result<OutcomeEvent, String> {
     })
 }
 
-pub(crate) fn error(status: &Status) -> SendError {
+/// Returns what the status of a failed call means for its command.
+#[doc(hidden)]
+pub fn error(status: &Status) -> SendError {
     let decoded = decode(status);
     let text = match decoded.reason.as_str() {
         "" => format!("{:?}: {}", status.code(), status.message()),

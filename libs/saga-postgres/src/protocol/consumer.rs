@@ -14,13 +14,14 @@ use std::panic::resume_unwind;
 
 use tercet_inbox::{BoxError, Envelope, HandleError, Handled};
 use tercet_protocol::command::{INFO, OUTCOME_HEADER};
-use tercet_saga_postgres::{Delivery, Engine, Error, OutcomeEvent};
 use tercet_telemetry::{
     propagation,
     spans::{self, KeyValue},
 };
 use tracing::{Instrument as _, Span};
 use uuid::Uuid;
+
+use crate::{Delivery, Engine, Error, OutcomeEvent};
 
 /// Replaces an event that an operator has discarded from an outbox. Then the outcome will not come by Kafka.
 const DISCARDED: &str = "tercet.events.v1.EventDiscarded";
@@ -102,9 +103,6 @@ async fn apply(
             Ok(false) => Err(poison(Poison::UnknownSaga(saga_id))),
             Err(error) => Err(transient(error)),
         },
-        Ok(other) => Err(HandleError::Transient(
-            format!("unknown result of the saga engine: {other:?}").into(),
-        )),
         Err(error @ Error::Unreadable { .. }) => Err(poison(error)),
         // The inbox counts panics, and moves a message that causes too many to the dead letters.
         Err(Error::Aborted(ended)) if ended.is_panic() => resume_unwind(ended.into_panic()),

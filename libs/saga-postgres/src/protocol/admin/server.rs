@@ -6,9 +6,9 @@ use tercet_protocol::{
     ERRORS,
     current::v1::{self as pb, saga, saga_admin_service_server::SagaAdminService},
     message,
+    request::complete,
 };
 use tercet_saga::EndState;
-use tercet_saga_postgres::admin::{self, SagaView, Selection, Sort};
 use tercet_service_kit::{
     database::is_transient,
     owned,
@@ -24,7 +24,7 @@ use super::{
     redact::redacted_json,
     views::{group, intervention, live_version, log_entry, outline, view},
 };
-use crate::protocol::server::complete;
+use crate::admin::{self, SagaView, Selection, Sort};
 
 const PAGE_DEFAULT: u32 = 50;
 const PAGE_MAX: u32 = 200;

@@ -1,9 +1,8 @@
 //! An operator's wish to change a saga, who fulfils it, and why it may be refused.
 
 use tercet_grpc_status::{Code, FieldViolations, Problem, Reason};
-use tercet_protocol::{ACCEPT_RESTORED, ERRORS, current::v1 as pb};
+use tercet_protocol::{ACCEPT_RESTORED, ERRORS, current::v1 as pb, request::complete};
 use tercet_saga::{EndState, Failure};
-use tercet_saga_postgres::{Action, Engine, Error, Intervention, Outline, Refusal};
 use tercet_service_kit::{
     access,
     server::{internal, unavailable},
@@ -12,7 +11,7 @@ use tonic::{Status, metadata::MetadataMap};
 use uuid::Uuid;
 
 use super::filter::remark;
-use crate::protocol::server::complete;
+use crate::{Action, Engine, Error, Intervention, Outline, Refusal};
 
 const SAGA_NOT_FOUND: Reason = Reason::new("SAGA_NOT_FOUND");
 const SAGA_CHANGED: Reason = Reason::new("SAGA_CHANGED");
