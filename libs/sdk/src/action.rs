@@ -11,8 +11,8 @@ use crate::{
     error::Result,
 };
 
-/// Declares a handler with the argument `A` and the result `R`. Make it a constant, in a module or a crate that both the
-/// saga and the participant use.
+/// Declares a handler with the argument `A` and the result `R`, so that the compiler checks both. Make the declaration
+/// a constant, in a module or a crate that both the saga and the participant use.
 #[non_exhaustive]
 pub struct Action<A, R = ()> {
     pub(crate) participant: &'static str,
@@ -21,12 +21,12 @@ pub struct Action<A, R = ()> {
     types: PhantomData<fn(A) -> R>,
 }
 
-/// Declares the handler that undoes an [`Action`] with the result `R`. Its own argument is `A`.
+/// Declares the handler that undoes an [`Action`]. `A` is the undo's own argument, and `R` is the action's result.
 #[non_exhaustive]
 pub struct Undo<A, R = ()>(pub(crate) Action<A, R>);
 
 impl<A, R> Action<A, R> {
-    /// `name` is kebab-case, and is also the name of its step.
+    /// Declares the handler `name` of `participant`. The name is kebab-case, and is also the default name of the step.
     pub const fn new(participant: &'static str, name: &'static str) -> Self {
         Self {
             participant,
@@ -36,25 +36,26 @@ impl<A, R> Action<A, R> {
         }
     }
 
-    /// The same handler as a step with another name, for example for a saga that calls it twice.
+    /// Returns the same action under another step name, for example for a saga that calls the handler twice.
     #[must_use]
     pub const fn as_step(self, step: &'static str) -> Self {
         Self { step, ..self }
     }
 
-    /// Declares its undo, at the same participant.
+    /// Declares the handler `name`, which undoes this action at the same participant.
     pub const fn undo<U>(self, name: &'static str) -> Undo<U, R> {
         Undo(Action::new(self.participant, name))
     }
 }
 
 impl<A: Serialize + 'static, R: DeserializeOwned + 'static> Action<A, R> {
-    /// Its step, whose argument is made from the saga's data.
+    /// Plans a step that calls this handler. The function `argument` makes the handler's argument from the saga's data.
     pub fn with<D: 'static>(self, argument: fn(&D) -> A) -> Planned<D, R> {
         self.planned(move |data| self.command(&argument(data)))
     }
 
-    /// Its step, whose argument also needs the results of earlier steps. An error makes the saga stuck.
+    /// Plans a step whose argument is made from the saga's data and the results of earlier steps. If `argument` returns
+    /// an error, the saga is stuck.
     pub fn with_results<D: Clone + Send + Sync + 'static>(
         self,
         argument: fn(&D, &Results) -> Result<A>,
@@ -67,7 +68,8 @@ impl<A: Serialize + 'static, R: DeserializeOwned + 'static> Action<A, R> {
         })
     }
 
-    /// For [`Saga::learn_from`]: the result in `reply`, if `step` is this one and the result is an `R`.
+    /// Returns the result in `reply`, if `step` is this action's step and the result can be read as an `R`. Use it in
+    /// [`Saga::learn_from`].
     pub fn result_in(self, step: &str, reply: &Reply) -> Option<R> {
         match reply {
             Reply::Done(result) if step == self.step => R::deserialize(result).ok(),
@@ -75,7 +77,7 @@ impl<A: Serialize + 'static, R: DeserializeOwned + 'static> Action<A, R> {
         }
     }
 
-    /// What its step sends for this argument, for example for an expectation in a test.
+    /// Returns the command that this action's step sends for `argument`, for example for an expectation in a test.
     pub fn command(self, argument: &A) -> Command {
         match serde_json::to_value(argument).map_err(|it| it.to_string()) {
             Ok(payload) => Command::new(self.participant, self.name, payload),
@@ -94,7 +96,8 @@ impl<A: Serialize + 'static, R: DeserializeOwned + 'static> Action<A, R> {
     }
 }
 
-/// An [`Action`] with its argument, for sagas with the data `D`. Its position relative to the pivot makes it a [`Step`].
+/// An [`Action`] with its argument, for sagas with the data `D`. To make it a [`Step`], call the method that states
+/// whether it comes before the pivot, is the pivot, or comes after it.
 #[must_use]
 #[non_exhaustive]
 pub struct Planned<D, R> {
@@ -104,7 +107,8 @@ pub struct Planned<D, R> {
 }
 
 impl<D: 'static, R: DeserializeOwned + 'static> Planned<D, R> {
-    /// A step before the pivot. The undo's argument is made from the data as it was at the start.
+    /// Makes a step before the pivot, which `undo` compensates. The undo's argument is made from the saga's data as it
+    /// was at the start.
     pub fn undo<S: Saga<Data = D, Command = Command>, U: Serialize + 'static>(
         self,
         undo: Undo<U, R>,
@@ -114,17 +118,18 @@ impl<D: 'static, R: DeserializeOwned + 'static> Planned<D, R> {
             .undo_by(move |data| undo.0.command(&argument(data)))
     }
 
-    /// A step before the pivot that leaves nothing behind. One that [may wait](Step::may_wait) needs an undo.
+    /// Makes a step before the pivot that has no effect to undo. A step that [may wait](Step::may_wait) needs an undo,
+    /// so it cannot be made this way.
     pub fn nothing_to_undo<S: Saga<Data = D, Command = Command>>(self) -> Step<S> {
         self.of(Class::Compensatable).nothing_to_undo_and_no_wait()
     }
 
-    /// The step that cannot be undone.
+    /// Makes the saga's pivot: the step that cannot be undone. Once it has succeeded, the saga only goes forward.
     pub fn pivot<S: Saga<Data = D, Command = Command>>(self) -> Step<S> {
         self.of(Class::Pivot)
     }
 
-    /// A step after the pivot, which is repeated until it succeeds.
+    /// Makes a step after the pivot, which is repeated until it succeeds.
     pub fn retriable<S: Saga<Data = D, Command = Command>>(self) -> Step<S> {
         self.of(Class::Retriable)
     }
@@ -134,33 +139,35 @@ impl<D: 'static, R: DeserializeOwned + 'static> Planned<D, R> {
     }
 }
 
-/// What the handler of an [`Action`] returns. A refusal is an outcome, not an error.
+/// The outcome that the handler of an [`Action`] returns. A refusal is an outcome, not an error.
 #[derive(Clone, Debug, PartialEq)]
 #[non_exhaustive]
 pub enum Outcome<R = ()> {
-    /// The step took effect. Operators can see its result, so that should hold no secret.
+    /// The step took effect, with this result. Operators can see the result, so it should hold no secret.
     Done(R),
     /// The step left no effect, and the saga compensates.
     Refused(Failure),
-    /// The command stays open for this reason, until [`Running::decide_step`](crate::Running::decide_step).
+    /// The step waits for a decision, for this reason. Its command stays open until you call
+    /// [`Running::decide_step`](crate::Running::decide_step).
     Waiting(String),
 }
 
 impl<R: Serialize> Outcome<R> {
-    /// `reason` is for programs, in `UPPER_SNAKE`, and `message` for people.
+    /// Creates a refusal. `reason` is a code for programs, in `UPPER_SNAKE`, and `message` is a text for people.
     pub fn refused(reason: impl Into<String>, message: impl Into<String>) -> Self {
         Self::Refused(Failure::new(reason, message))
     }
 
-    /// `reason` is in `UPPER_SNAKE`. The saga sleeps if its step [may wait](Step::may_wait).
+    /// Creates the outcome of a step that waits for a decision. `reason` is a code in `UPPER_SNAKE`. The saga sleeps if
+    /// the step [may wait](Step::may_wait).
     pub fn waiting(reason: impl Into<String>) -> Self {
         Self::Waiting(reason.into())
     }
 
-    /// Without its type, as it is stored and sent.
+    /// Converts the outcome to the untyped [`Reply`] that is stored and sent.
     ///
     /// # Errors
-    /// The result cannot be written as JSON.
+    /// Fails if the result cannot be written as JSON.
     pub fn into_reply(self) -> Result<Reply> {
         match self {
             Self::Done(result) => Reply::done_with(result),
@@ -171,10 +178,10 @@ impl<R: Serialize> Outcome<R> {
 }
 
 impl Results {
-    /// The result of this step.
+    /// Returns the result of the step of `action`.
     ///
     /// # Errors
-    /// It has none, or an earlier release has stored one that is no `R`.
+    /// Fails if the step has no result, or if an earlier release has stored one that cannot be read as an `R`.
     pub fn of<A, R: DeserializeOwned>(&self, action: Action<A, R>) -> Result<R> {
         let missing = |_| format!("the step {} has no result", action.step).into();
         // Null is not stored.
@@ -182,7 +189,8 @@ impl Results {
             .map_or_else(|| R::deserialize(&Value::Null).map_err(missing), Ok)
     }
 
-    /// [`of`](Self::of) for a step that may not have run, or may have been skipped by an operator.
+    /// Returns the result of the step of `action`, or `None` if there is none. Use it in place of [`of`](Self::of) for
+    /// a step that may not have run, or that an operator may have skipped.
     pub fn get<A, R: DeserializeOwned>(&self, action: Action<A, R>) -> Result<Option<R>> {
         typed(self.0.get(action.step))
     }

@@ -14,14 +14,15 @@ use crate::error::ErrorKind;
 /// In a `StepRefused` whose step needs its undo all the same, and in the detail of its failure.
 pub(crate) const IS_RESULT_UNKNOWN: &str = "isResultUnknown";
 
-/// A saga's `type Command`: a call of one handler of one participant.
+/// A call of one handler of one participant. Use it as a saga's `type Command`.
 #[derive(Clone, Debug, PartialEq)]
 #[non_exhaustive]
 pub struct Command {
-    /// As given to [`Service::participant`](crate::Service::participant) or
-    /// [`Service::local_participant`](crate::Service::local_participant), or the name of the saga's own service.
+    /// The participant's name, as given to [`Service::participant`](crate::Service::participant) or
+    /// [`Service::local_participant`](crate::Service::local_participant). It may also name the saga's own service.
     pub participant: &'static str,
-    /// As given to [`Service::command`](crate::Service::command) or [`Service::undo`](crate::Service::undo).
+    /// The handler's name, as given to [`Service::command`](crate::Service::command) or
+    /// [`Service::undo`](crate::Service::undo).
     pub name: &'static str,
     /// The handler's argument.
     pub payload: Value,
@@ -30,7 +31,7 @@ pub struct Command {
     from_results: Option<FromResults>,
 }
 
-/// The results of a saga's steps so far, also of those that were undone since.
+/// The results that a saga's steps have returned so far. They include those of steps that were undone since.
 #[derive(Clone, Debug, Default)]
 #[non_exhaustive]
 pub struct Results(pub(crate) BTreeMap<String, Value>);
@@ -54,7 +55,8 @@ impl fmt::Debug for FromResults {
 }
 
 impl Command {
-    /// `payload` is a text, a number, or anything made with [`json!`].
+    /// Creates a call of the handler `name` of `participant`. `payload` is the handler's argument: a text, a number, or
+    /// anything made with [`json!`].
     pub fn new(participant: &'static str, name: &'static str, payload: impl Into<Value>) -> Self {
         Self {
             participant,
@@ -81,8 +83,9 @@ impl Command {
         self.from_results.is_some() || !self.results.is_empty()
     }
 
-    /// Adds the result of an earlier `step` to the payload, which must be an object, as its `field`. The handler's
-    /// argument gives it its type. It is null if the step has no result, for example because it was skipped.
+    /// Adds the result of an earlier `step` to the payload, under the name `field`. The payload must be an object, and
+    /// the handler's argument gives the field its type. The field is null if the step has no result, for example
+    /// because it was skipped.
     #[must_use]
     pub fn with_result(mut self, field: &'static str, step: &'static str) -> Self {
         self.results.push((field, step));
@@ -113,10 +116,14 @@ impl Command {
     }
 }
 
-/// A saga's `type Local`: one statement on the orchestrator's own database, in the transaction that saves the saga.
-/// `$1` is the subject's id, and `$2` the saga's data as `jsonb`. `$3` has the results of its steps by their names, as
-/// `jsonb`. `$4` is null, or why the saga compensates: a `jsonb` with `reason`, `message` and `detail`, and in `errors`
-/// the last error of each step.
+/// A local step that is one SQL statement. Use it as a saga's `type Local`. The statement runs on the orchestrator's
+/// own database, in the transaction that saves the saga. It can use these parameters:
+///
+/// - `$1` is the subject's id.
+/// - `$2` is the saga's data, as `jsonb`.
+/// - `$3` has the results of the steps by their names, as `jsonb`.
+/// - `$4` is null unless the saga compensates. Then it is a `jsonb` with the failure's `reason`, `message` and
+///   `detail`, and with the last error of each step in `errors`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Sql(pub &'static str);
 
@@ -137,7 +144,7 @@ pub(crate) fn outcome_event(
     }
 }
 
-/// A saga's `type Reply`, and the result of a handler. A refusal is a reply, not an error.
+/// The untyped reply of a handler. Use it as a saga's `type Reply`. A refusal is a reply, not an error.
 #[derive(Clone, Debug, PartialEq)]
 #[non_exhaustive]
 pub enum Reply {
@@ -146,30 +153,32 @@ pub enum Reply {
     Done(Value),
     /// The step left no effect, and the saga compensates.
     Refused(Failure),
-    /// The command stays open for this reason, until [`Running::decide`](crate::Running::decide).
+    /// The step waits for a decision, for this reason. Its command stays open until you decide it with
+    /// [`Running::decide`](crate::Running::decide).
     Waiting(String),
 }
 
 impl Reply {
-    /// [`Done`](Self::Done) without a value.
+    /// Creates a [`Done`](Self::Done) reply without a result.
     pub fn done() -> Self {
         Self::Done(Value::Null)
     }
 
-    /// [`Done`](Self::Done) with a result. Operators can see it, so it should hold no secret.
+    /// Creates a [`Done`](Self::Done) reply with a result. Operators can see the result, so it should hold no secret.
     ///
     /// # Errors
-    /// It cannot be written as JSON.
+    /// Fails if the result cannot be written as JSON.
     pub fn done_with(result: impl serde::Serialize) -> crate::Result<Self> {
         Ok(Self::Done(serde_json::to_value(result)?))
     }
 
-    /// `reason` is for programs, in `UPPER_SNAKE`, and `message` for people.
+    /// Creates a refusal. `reason` is a code for programs, in `UPPER_SNAKE`, and `message` is a text for people.
     pub fn refused(reason: impl Into<String>, message: impl Into<String>) -> Self {
         Self::Refused(Failure::new(reason, message))
     }
 
-    /// `reason` is in `UPPER_SNAKE`. The saga sleeps if its step [may wait](crate::Step::may_wait).
+    /// Creates the reply of a step that waits for a decision. `reason` is a code in `UPPER_SNAKE`. The saga sleeps if
+    /// the step [may wait](crate::Step::may_wait).
     pub fn waiting(reason: impl Into<String>) -> Self {
         Self::Waiting(reason.into())
     }

@@ -14,39 +14,47 @@ const ANY_PORT: SocketAddr =
 const POOL_SIZE: u32 = 8;
 pub(crate) const POOL_SIZES: RangeInclusive<u32> = 2..=1000;
 
-/// The settings of a [`Service`](crate::Service). If it has a gRPC port or a broker, TLS, authentication and Kafka's
-/// other settings come from the environment, as for Tercet's own services.
+/// The settings of a [`Service`](crate::Service). A service with a gRPC port or a broker also reads settings from the
+/// environment, as Tercet's own services do: those of TLS, of authentication and of Kafka.
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub struct Config {
-    /// Kebab-case. The service publishes to the topic `{topic_prefix}.{name}.events.v1`.
+    /// The service's name, in kebab-case. The service publishes to the topic `{topic_prefix}.{name}.events.v1`.
     pub name: &'static str,
-    /// It may be the application's own database.
+    /// The URL of the service's PostgreSQL database, which may be the application's own.
     pub database_url: SecretString,
-    /// The same with a role that may create tables. Default: `database_url`.
+    /// The URL of the same database with a role that may create tables, for migrations. The default is `database_url`.
     pub migrate_url: Option<SecretString>,
-    /// As `host:port`, separated by commas. Empty: the sagas and their handlers run in one process, without Kafka.
+    /// The Kafka brokers as `host:port`, separated by commas. If this is empty, the sagas and their handlers run in one
+    /// process, without Kafka.
     pub brokers: String,
-    /// Default: `tercet`.
+    /// The first part of the names of Kafka topics and of the consumer group. The default is `tercet`.
     pub topic_prefix: String,
-    /// For commands, and for the administration of sagas. Default: see `always_listens`.
+    /// The address of the gRPC server, which serves commands and the administration of sagas.
+    /// [`always_listens`](Self::always_listens) describes the default.
     pub grpc_addr: SocketAddr,
-    /// For `/metrics`, `/healthz` and `/readyz`. Default: see `always_listens`.
+    /// The address of the HTTP server for `/metrics`, `/healthz` and `/readyz`.
+    /// [`always_listens`](Self::always_listens) describes the default.
     pub admin_addr: SocketAddr,
-    /// Unique among running processes. Default: from the host's name and `grpc_addr`.
+    /// The id of this process, which must be unique among the running ones. By default it is made from the host's name
+    /// and `grpc_addr`.
     pub instance_id: Option<String>,
-    /// An address that is not set gets a free port on the loopback if there is a broker, or if this is true. Otherwise
-    /// it gets none. Default: false.
+    /// Whether the service also listens without a broker. If this is true or there is a broker, `grpc_addr` and
+    /// `admin_addr` default to free ports on the loopback. Otherwise the service opens only the addresses that you set.
+    /// The default is false.
     pub always_listens: bool,
-    /// The connections for sagas and handlers, and as many for [`Running::db`](crate::Running::db). Default: 8.
+    /// The number of database connections for sagas and handlers. [`Running::db`](crate::Running::db) has as many
+    /// again. The default is 8.
     pub pool_size: u32,
-    /// How long finished sagas and their guards are kept: see `tercet explain retention`. Default: for ever.
+    /// How long finished sagas and their guards are kept: see `tercet explain retention`. By default they are never
+    /// deleted.
     pub retention: Option<Duration>,
-    /// For one run of a handler or a local step. Zero: none. Default: a minute.
+    /// The time limit for one run of a handler or a local step. Zero means no limit. The default is a minute.
     pub handler_timeout: Duration,
-    /// For each of their statements. Zero: none. Default: that of the role, or else 30 s.
+    /// The time limit for each SQL statement of a handler or a local step. Zero means no limit. The default is the
+    /// limit of the database role, or else 30 s.
     pub statement_timeout: Option<Duration>,
-    /// For their transactions. Default: that of the database.
+    /// The isolation level of the transactions of handlers and local steps. The default is that of the database.
     pub isolation: Option<Isolation>,
     /// `KAFKA_BROKERS`, perhaps empty. `None` if the environment was not read.
     pub(crate) brokers_in_env: Option<String>,
@@ -55,7 +63,7 @@ pub struct Config {
 }
 
 impl Config {
-    /// With the defaults. `brokers` may be empty.
+    /// Creates the default settings, without reading the environment. `brokers` may be empty.
     pub fn new(name: &'static str, database_url: &str, brokers: &str) -> Self {
         Self {
             name,
@@ -77,16 +85,20 @@ impl Config {
         }
     }
 
-    /// For the service `travel-agency`, reads `TRAVEL_AGENCY_DATABASE_URL`. Optional are `TRAVEL_AGENCY_MIGRATE_URL`,
-    /// `…_GRPC_ADDR`, `…_ADMIN_ADDR`, `…_POOL_SIZE`, `…_RETENTION_DAYS`, `…_HANDLER_TIMEOUT_MS`,
-    /// `…_STATEMENT_TIMEOUT_MS`, `…_ISOLATION`, `KAFKA_BROKERS`, `TOPIC_PREFIX` and `INSTANCE_ID`.
+    /// Reads the settings from environment variables that begin with the service's name.
+    ///
+    /// The service `travel-agency` requires `TRAVEL_AGENCY_DATABASE_URL`. These are optional:
+    /// `TRAVEL_AGENCY_MIGRATE_URL`, `…_GRPC_ADDR`, `…_ADMIN_ADDR`, `…_POOL_SIZE`, `…_RETENTION_DAYS`,
+    /// `…_HANDLER_TIMEOUT_MS`, `…_STATEMENT_TIMEOUT_MS`, `…_ISOLATION`, `KAFKA_BROKERS`, `TOPIC_PREFIX` and
+    /// `INSTANCE_ID`.
     pub fn from_env(name: &'static str) -> Result<Self> {
         Self::read(name, None, &Variables::from_env())
     }
 
-    /// [`from_env`](Self::from_env) for an application that has the URL of its database already. It may have
-    /// `KAFKA_BROKERS` for its own purposes too, so that counts only once there is
-    /// [another service](crate::Service::participant).
+    /// Reads the settings as [`from_env`](Self::from_env) does, but takes the database's URL from the application.
+    ///
+    /// The application may set `KAFKA_BROKERS` for its own purposes. So that variable is used only if the service works
+    /// with [another service](crate::Service::participant).
     pub fn with_database(name: &'static str, database_url: &str) -> Result<Self> {
         Self::read(name, Some(database_url), &Variables::from_env())
     }

@@ -33,21 +33,21 @@ pub(crate) fn next_subject(subject_id: Uuid) -> Option<Uuid> {
 #[derive(Clone, Debug, Default)]
 #[non_exhaustive]
 pub struct Deployment {
-    /// How many were checked.
+    /// The number of live sagas that were checked.
     pub live_sagas: u64,
-    /// Empty if the program can continue all of them.
+    /// What the live sagas need and the program lacks. The list is empty if the program can continue all of them.
     pub gaps: Vec<Gap>,
 }
 
-/// Something that live sagas need, and the program lacks.
+/// Something that live sagas need and the program lacks, such as a handler or a version of their steps.
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub struct Gap {
-    /// Their kind and version, what is missing, and what to do.
+    /// A description that names the sagas' kind and version, what is missing, and what to do.
     pub text: String,
-    /// How many need it.
+    /// The number of live sagas that have this gap.
     pub sagas: u64,
-    /// One of them.
+    /// The id of one saga that has this gap, as an example.
     pub saga_id: Uuid,
 }
 

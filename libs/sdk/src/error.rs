@@ -6,32 +6,32 @@ use tercet_error_chain::chain;
 use tercet_saga_postgres::{BoxError, Overloaded};
 use uuid::Uuid;
 
-/// Any error: `?` converts to it, and from it to `anyhow::Error` and `Box<dyn Error>`. It prints with its causes, also
-/// when `main` returns it.
+/// The error of handlers and of a service's methods. `?` converts any error to it, and converts it to `anyhow::Error`
+/// and `Box<dyn Error>`. It prints with its causes, also when `main` returns it.
 pub struct Error(BoxError);
 
 /// The result of a handler, and of a service's methods.
 pub type Result<T = ()> = std::result::Result<T, Error>;
 
-/// What a caller can do about an [`Error`]. The numbers are the HTTP statuses that fit.
+/// The category of an [`Error`], which says what a caller can do about it. Each variant names a fitting HTTP status.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum ErrorKind {
-    /// There is no such saga, or none that a decision is known to be for: 404.
+    /// The saga does not exist, or the service cannot determine which saga a decision is for (HTTP 404).
     NotFound,
-    /// The request can never succeed, for example because its data is too large: 400.
+    /// The request can never succeed, for example because its data is too large (HTTP 400).
     Invalid,
-    /// [`OtherData`]: 409.
+    /// The subject already has a saga that was started with other data: see [`OtherData`] (HTTP 409).
     OtherData,
-    /// The subject has a live saga: 409.
+    /// The subject already has a live saga (HTTP 409).
     SubjectBusy,
-    /// The step does not wait yet. Repeat the call later: 503.
+    /// A decision has arrived before its step waits. Repeat the call later (HTTP 503).
     TooEarly,
-    /// The engine admits no more sagas just now: 503.
+    /// The engine is overloaded, and admits no more sagas for now (HTTP 503).
     Overloaded,
-    /// The database or the service is unavailable, or the transaction has had [a conflict](Error::is_conflict): 503.
+    /// The database or the service is unavailable, or the transaction had [a conflict](Error::is_conflict) (HTTP 503).
     Unavailable,
-    /// Any other: 500.
+    /// The error fits none of the other kinds (HTTP 500).
     Other,
 }
 
@@ -73,19 +73,20 @@ impl ErrorKind {
     }
 }
 
-/// A start is no repeat, although its subject is the same: usually a client has used one key for two requests.
+/// The error of a start whose subject already has a saga with other data. Such a start is not a repeat of the first
+/// one: usually a client has used one idempotency key for two requests.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error(
     "the saga {saga_id} has this subject and other data; only if this is another request, give it a new subject"
 )]
 #[non_exhaustive]
 pub struct OtherData {
-    /// The saga of the first start.
+    /// The id of the saga that the first start created.
     pub saga_id: Uuid,
 }
 
 impl Error {
-    /// What a caller can do about it.
+    /// Returns the error's category, which says what a caller can do about it.
     pub fn kind(&self) -> ErrorKind {
         let mut causes = successors(Some(self.get_ref() as &dyn std::error::Error), |it| {
             (*it).source()
@@ -98,7 +99,7 @@ impl Error {
         causes.find_map(ErrorKind::of).unwrap_or(otherwise)
     }
 
-    /// The error itself, for example to look for an [`Overloaded`].
+    /// Returns the wrapped error, for example to downcast it to an [`Overloaded`].
     pub fn get_ref(&self) -> &(dyn std::error::Error + Send + Sync + 'static) {
         &*self.0
     }
@@ -107,7 +108,8 @@ impl Error {
         self.0
     }
 
-    /// Whether a transaction of yours has met another one, as in a serialization failure. Run it again then.
+    /// Returns whether your transaction has conflicted with another one, as in a serialization failure. If so, run the
+    /// transaction again.
     pub fn is_conflict(&self) -> bool {
         tercet_statements::solo::is_conflict(self.get_ref())
     }

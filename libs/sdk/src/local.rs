@@ -19,8 +19,10 @@ use crate::{
 
 type Run = dyn for<'a> Fn(Call<'a>, Inputs) -> BoxFuture<'a, Result> + Send + Sync;
 
-/// A saga's `type Local`: a function that runs in the transaction that saves the saga. Two are equal if they have the
-/// same function, and [`new`](Self::new) has got arguments that print the same.
+/// A local step: a function that runs in the transaction that saves the saga. Use it as a saga's `type Local`.
+///
+/// Two local steps are equal if they have the same function, and the arguments given to [`new`](Self::new) have the
+/// same `Debug` output.
 #[derive(Clone)]
 #[non_exhaustive]
 pub struct Local {
@@ -45,6 +47,8 @@ pub(crate) struct Inputs {
 }
 
 impl Local {
+    /// Creates a local step that calls `function` with `argument`.
+    ///
     /// `function` is an `async fn(Call<'_>, A) -> Result`, and must change nothing but `call.db`. Its `call.id` is the
     /// saga's id. After an error the transaction is rolled back, and runs again later.
     pub fn new<A: Clone + fmt::Debug + Send + Sync + 'static>(
@@ -58,7 +62,7 @@ impl Local {
         }
     }
 
-    /// The same with an argument that is made from the results of earlier steps.
+    /// Creates a local step as [`new`](Self::new) does, but makes its argument from the results of earlier steps.
     pub fn with_results<A, F: for<'a> Handler<'a, A, ()>>(
         function: F,
         argument: impl Fn(&Results) -> Result<A> + Send + Sync + 'static,

@@ -1,5 +1,5 @@
-//! The command protocol in pieces, for services that have `.proto` files of their own.
-//! [`Service`](crate::Service) is made of the same pieces.
+//! The parts of the command protocol, for services that have `.proto` files of their own. [`Service`](crate::Service)
+//! is built from the same parts.
 
 /// The orchestrator sends a command, and reads what the response means.
 pub mod client {

@@ -10,20 +10,21 @@ use tercet_saga_postgres::admin::{self, SagaView};
 
 use crate::{action::typed, command::Results, error::Result};
 
-/// A saga that is finished or stuck: see [`Running::finished_report`](crate::Running::finished_report).
+/// A report on a saga that is finished or stuck. [`Running::finished_report`](crate::Running::finished_report) returns
+/// it.
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub struct Report {
-    /// Its ids and its status.
+    /// The saga's ids and its status.
     pub saga: SagaView,
-    /// Why it was compensated: for a refusal, the handler's reason and message.
+    /// Why the saga compensated, if it did. After a refusal, this has the handler's reason and message.
     pub failure: Option<Failure>,
-    /// If it is stuck: the reason and its text, such as the message of a refusal after the pivot.
+    /// Why the saga is stuck, if it is: the reason and its text, such as the message of a refusal after the pivot.
     pub stuck_cause: Option<String>,
-    /// By step, the last error of its handler or its undo.
+    /// The last error of each step's handler or undo, by the step's name.
     pub last_errors: BTreeMap<String, String>,
     data: Value,
-    /// Of its steps.
+    /// The results of the saga's steps.
     pub results: Results,
 }
 
@@ -40,18 +41,19 @@ impl Report {
         })
     }
 
-    /// The saga's data.
+    /// Returns the saga's data.
     ///
     /// # Errors
-    /// It is no `T`.
+    /// Fails if the data cannot be read as a `T`.
     pub fn data<T: DeserializeOwned>(&self) -> Result<T> {
         Ok(T::deserialize(&self.data)?)
     }
 
-    /// The result of the step with this name, also if it was undone since. `None` if it has returned none.
+    /// Returns the result of the step with this name, or `None` if the step has returned no result. A step that was
+    /// undone keeps its result.
     ///
     /// # Errors
-    /// It is no `T`.
+    /// Fails if the result cannot be read as a `T`.
     pub fn result<T: DeserializeOwned>(&self, step: &str) -> Result<Option<T>> {
         typed(self.results.0.get(step))
     }

@@ -45,11 +45,11 @@ const PAUSES: [Duration; 2] = [Duration::from_millis(50), Duration::from_millis(
 /// In a shutdown, commands that still wait for a connection or a lock after this time are left to their sagas' timers.
 const QUEUED_GRACE: Duration = Duration::from_secs(5);
 
-/// A [`Service`](crate::Service) that has started. End it with [`stop`](Self::stop): a crash loses nothing either, but
-/// its sagas then wait for their timers.
+/// A [`Service`](crate::Service) that has started. End it with [`stop`](Self::stop). A crash loses nothing either, but
+/// the sagas then wait for their timers.
 ///
-/// If it is dropped, it stops in the background and closes its connections. Only a service with a gRPC port runs on,
-/// because others may be calling it.
+/// If this value is dropped, the service stops in the background and closes its connections. Only a service with a gRPC
+/// port continues to run, because others may be calling it.
 #[derive(Debug)]
 pub struct Running {
     grpc_addr: SocketAddr,
@@ -98,32 +98,33 @@ impl Running {
         }
     }
 
-    /// Its gRPC server, without TLS: for an orchestrator, for `tercet saga` and for the console. The port is 0 if it
-    /// [does not listen](crate::Config::always_listens).
+    /// Returns the `http://` URL of the service's gRPC server, for an orchestrator, for `tercet saga` and for the
+    /// console. The port is 0 if the service [does not listen](crate::Config::always_listens).
     pub fn url(&self) -> String {
         format!("http://{}", self.grpc_addr)
     }
 
-    /// Its database, for your own statements.
+    /// Returns a pool of connections to the service's database, for your own statements.
     pub fn db(&self) -> &PgPool {
         &self.db
     }
 
     /// Starts a saga about `subject_id`, unless that subject has or had one of this kind. So a client may repeat its
-    /// request, if the subject comes from that request. It holds until the first saga is
+    /// request, if you derive the subject from that request. A repeat is recognized until the first saga is
     /// [deleted](crate::Config::retention).
     ///
     /// # Errors
-    /// [`OtherData`](crate::OtherData), or those of [`start`](Self::start). An overloaded engine still answers a
-    /// repeat, if the first start has committed.
+    /// Fails with [`OtherData`](crate::OtherData) if the first start had other data, and for the same causes as
+    /// [`start`](Self::start). An overloaded engine still answers a repeat, if the first start has committed.
     pub async fn start_once<S: Saga>(&self, subject_id: Uuid, data: S::Data) -> Result<Started> {
         self.starts()?
             .start::<S>(None, subject_id, data, ReturnFirst)
             .await
     }
 
-    /// [`start_once`](Self::start_once) in your transaction, as [`commit_and_start`](Self::commit_and_start). A repeat
-    /// rolls it back, because your rows were saved with the first start.
+    /// Starts a saga as [`start_once`](Self::start_once) does, but in your transaction, and commits it like
+    /// [`commit_and_start`](Self::commit_and_start). A repeat rolls the transaction back, because your rows were saved
+    /// with the first start.
     pub async fn commit_and_start_once<S: Saga>(
         &self,
         tx: Transaction<'static, Postgres>,
@@ -138,8 +139,8 @@ impl Running {
     /// Starts a saga about `subject_id`, also if an earlier one has finished, and returns the saga's id.
     ///
     /// # Errors
-    /// The engine is overloaded, the subject has a live saga, the data has more than 4,096 bytes as JSON, or the
-    /// database is unavailable.
+    /// Fails if the engine is overloaded, the subject has a live saga, the data has more than 4,096 bytes as JSON, or
+    /// the database is unavailable.
     pub async fn start<S: Saga>(&self, subject_id: Uuid, data: S::Data) -> Result<Uuid> {
         let start = self
             .starts()?
@@ -147,8 +148,9 @@ impl Running {
         Ok(start.await?.saga_id)
     }
 
-    /// [`start`](Self::start) in your transaction, and commits it: your rows and the saga are saved both or neither. The
-    /// transaction is of [`db`](Self::db), or of your own pool with the same URL.
+    /// Starts a saga as [`start`](Self::start) does, but in your transaction, and commits it. So your rows and the saga
+    /// are saved together or not at all. The transaction must come from [`db`](Self::db), or from your own pool with
+    /// the same URL.
     pub async fn commit_and_start<S: Saga>(
         &self,
         tx: Transaction<'static, Postgres>,
@@ -171,8 +173,8 @@ impl Running {
         Ok(&self.starts)
     }
 
-    /// Compensates the [`saga`](Self::saga) with this id. False if it has reached its pivot, compensates already, or is
-    /// finished.
+    /// Cancels the [`saga`](Self::saga) with this id, so that it compensates. Returns false if the saga has reached its
+    /// pivot, compensates already, or is finished.
     pub async fn cancel(&self, id: Uuid, why: Failure) -> Result<bool> {
         let found = admin::find(&mut *self.host.pool.acquire().await?, id).await?;
         let saga_id = found.map_or(id, |saga| saga.saga_id);
@@ -182,13 +184,14 @@ impl Running {
         self.host.reported("saga-cancel", cancel).await
     }
 
-    /// The saga with this id, or the latest one about this subject.
+    /// Returns the saga with this id. If `id` is a subject's id, returns the latest saga about that subject.
     pub async fn saga(&self, id: Uuid) -> Result<SagaView> {
         let found = admin::find(&mut *self.host.pool.acquire().await?, id).await?;
         found.ok_or_else(|| ErrorKind::no_saga(id))
     }
 
-    /// At most `limit` of the selected sagas, the newest first. For the next page, pass the last one as `after`.
+    /// Returns at most `limit` of the selected sagas, the newest first. For the next page, pass the last saga of this
+    /// page as `after`.
     pub async fn list(
         &self,
         selection: &Selection,
@@ -202,7 +205,8 @@ impl Running {
         Ok(admin::search(&mut conn, selection, Sort::NewestFirst, after, limit.into()).await?)
     }
 
-    /// [`saga`](Self::saga), as soon as it is finished or stuck.
+    /// Waits until the saga is finished or stuck, and returns it. `id` is a saga's or a subject's id, as for
+    /// [`saga`](Self::saga).
     pub async fn finished(&self, id: Uuid) -> Result<SagaView> {
         self.finished_with(id, PAUSES).await
     }
@@ -224,25 +228,30 @@ impl Running {
         }
     }
 
-    /// [`finished`](Self::finished), with the saga's data, the results of its steps, and why it has failed.
+    /// Waits as [`finished`](Self::finished) does, and returns a report with the saga's data, the results of its steps,
+    /// and the cause of a failure.
     pub async fn finished_report(&self, id: Uuid) -> Result<Report> {
         let saga = self.finished(id).await?;
         Report::read(&self.host.pool, saga).await
     }
 
-    /// What has happened to a saga, the oldest line first.
+    /// Returns the log of what has happened to a saga, the oldest line first.
     pub async fn timeline(&self, saga: &SagaView) -> Result<Vec<LogLine>> {
         Ok(admin::timeline(&mut *self.host.pool.acquire().await?, saga).await?)
     }
 
-    /// Ends the wait of this subject's step. Call it at the service that has the step's handler. A decision that comes
-    /// before the step waits is kept for it, and the first decision counts. A refusal before the pivot runs the step's undo.
+    /// Gives `outcome` to the waiting step of this subject's saga. Call it at the service that has the step's handler.
+    ///
+    /// A decision that comes before the step waits is kept for it, and the first decision counts. A refusal before the
+    /// pivot runs the step's undo.
     ///
     /// # Errors
-    /// [`ErrorKind::Invalid`] if the saga has no such step, another service has its handler, or the outcome exceeds
-    /// 990 kB. [`ErrorKind::NotFound`] without a saga. After any other error, repeat the call. A service whose database lacks
-    /// the saga keeps no early decision, and neither does one with a broker, sagas and handlers of its own. These return
-    /// [`ErrorKind::TooEarly`] until the step waits, or `NotFound` if a saga of the subject has left that step.
+    /// Fails with [`ErrorKind::Invalid`] if the saga has no such step, another service has its handler, or the outcome
+    /// exceeds 990 kB. Fails with [`ErrorKind::NotFound`] if there is no saga. After any other error, repeat the call.
+    ///
+    /// Two kinds of service keep no early decision: one whose database lacks the saga, and one that has a broker, sagas
+    /// and handlers of its own. They return [`ErrorKind::TooEarly`] until the step waits, or `NotFound` if a saga of
+    /// the subject has left that step.
     pub async fn decide_step<A, R: Serialize>(
         &self,
         subject_id: Uuid,
@@ -253,8 +262,8 @@ impl Running {
             .await
     }
 
-    /// [`decide_step`](Self::decide_step) for the saga with this id. So it never reaches another saga of the subject, and
-    /// is also kept by a participant whose database lacks the sagas.
+    /// Decides a step as [`decide_step`](Self::decide_step) does, but takes the saga's id. So the decision never
+    /// reaches another saga of the subject, and a participant whose database lacks the sagas also keeps an early one.
     pub async fn decide_saga_step<A, R: Serialize>(
         &self,
         saga_id: Uuid,
@@ -282,21 +291,25 @@ impl Running {
     }
 
     /// Begins to decide a command whose handler has replied that it waits. `id` is that handler's
-    /// [`Call::id`](crate::Call::id). `None` if it is decided or undone already, or if its saga has left the step.
+    /// [`Call::id`](crate::Call::id). Returns `None` if the command is decided or undone already, or if its saga has
+    /// left the step.
     ///
     /// # Errors
-    /// The database is unavailable, or the step [does not wait yet](ErrorKind::TooEarly). Try again then.
+    /// Fails if the database is unavailable, or if the step [does not wait yet](ErrorKind::TooEarly). In both cases,
+    /// try again.
     pub async fn decide(&self, id: &str) -> Result<Option<Decision>> {
         let (host, id) = (self.host.clone(), id.to_owned());
         owned(async move { Decision::begin(&host, &id).await }).await?
     }
 
-    /// Answers the calls in progress, finishes the work, and publishes the last events.
+    /// Stops the service gracefully: it answers the calls in progress, finishes its work, and publishes the last
+    /// events.
     pub async fn stop(self) -> Result {
         self.shut_down().await
     }
 
-    /// [`stop`](Self::stop) for a service that others still hold, as in the state of a web server. Later starts fail.
+    /// Stops the service as [`stop`](Self::stop) does, but through a shared reference, for example from the state of a
+    /// web server. Later attempts to start a saga fail.
     pub async fn shut_down(&self) -> Result {
         self.shutdown.begin();
         let mut tasks = self.tasks.lock().await;

@@ -22,8 +22,8 @@ use crate::{
 
 type Register = Box<dyn FnOnce(EngineBuilder, Orchestrator) -> Result<EngineBuilder> + Send + Sync>;
 
-/// A service, or a part of your application. With [commands](Self::command) it is a participant, with
-/// [sagas](Self::saga) an orchestrator. It may be both.
+/// The builder of a service, which may be a part of your application. With [commands](Self::command) the service is a
+/// participant, and with [sagas](Self::saga) an orchestrator. It may be both.
 #[must_use = "`start` starts it"]
 pub struct Service {
     pub(crate) config: Config,
@@ -42,7 +42,7 @@ pub struct Service {
 }
 
 impl Service {
-    /// A service that does nothing yet.
+    /// Creates a service that has no handlers and no sagas yet.
     pub fn new(config: Config) -> Self {
         Self {
             config,
@@ -57,21 +57,22 @@ impl Service {
         }
     }
 
-    /// SQL that runs once in the life of the database, after the libraries' tables are created. Never change or
-    /// reorder one that has run: add another.
+    /// Adds a migration: SQL that runs once in the life of the database, after the libraries' tables are created. Never
+    /// change or reorder a migration that has run: add another.
     pub fn migration(mut self, sql: &'static str) -> Self {
         self.migrations.push(sql);
         self
     }
 
-    /// A value that handlers get from [`Call::state`](crate::Call::state), also those of
-    /// [local participants](Self::local_participant). There is one of each type.
+    /// Adds a value that handlers get from [`Call::state`](crate::Call::state), also the handlers of
+    /// [local participants](Self::local_participant). The service keeps one value of each type.
     pub fn state<T: Clone + Send + Sync + 'static>(mut self, value: T) -> Self {
         self.state.insert(value);
         self
     }
 
-    /// The handler of a declared action: [`command`](Self::command), checked by the compiler.
+    /// Adds the handler of a declared [`Action`]. It runs as described at [`command`](Self::command), and the compiler
+    /// checks its argument and its result.
     pub fn handle<A: DeserializeOwned + Send + 'static, R: Serialize + 'static>(
         self,
         action: Action<A, R>,
@@ -81,7 +82,8 @@ impl Service {
             .declared_for(action.participant)
     }
 
-    /// The handler of a declared undo: [`undo`](Self::undo), checked by the compiler.
+    /// Adds the handler of a declared [`Undo`]. It runs as described at [`undo`](Self::undo), and the compiler checks
+    /// its argument.
     pub fn handle_undo<A: DeserializeOwned + Send + 'static, R>(
         self,
         undo: Undo<A, R>,
@@ -91,7 +93,8 @@ impl Service {
             .declared_for(undo.0.participant)
     }
 
-    /// [`outside_command`](Self::outside_command), checked by the compiler.
+    /// Adds the handler of a declared [`Action`] that calls another system. It runs as described at
+    /// [`outside_command`](Self::outside_command), and the compiler checks its argument and its result.
     pub fn handle_outside<A, R, F>(
         self,
         action: Action<A, R>,
@@ -107,7 +110,8 @@ impl Service {
             .declared_for(action.participant)
     }
 
-    /// [`outside_undo`](Self::outside_undo), checked by the compiler.
+    /// Adds the handler of a declared [`Undo`] that calls another system. It runs as described at
+    /// [`outside_undo`](Self::outside_undo), and the compiler checks its argument.
     pub fn handle_outside_undo<A, R, F>(
         self,
         undo: Undo<A, R>,
@@ -122,10 +126,11 @@ impl Service {
             .declared_for(undo.0.participant)
     }
 
-    /// The handler of a step. It takes effect once for a step of a saga, and never after the step's undo. If it
+    /// Adds the handler of a step. It takes effect once for a step of a saga, and never after the step's undo. If it
     /// refuses, it must have changed nothing that needs an undo. After an error, the saga sends the command again.
     ///
-    /// It must change nothing but `call.db`. For anything else there is [`outside_command`](Self::outside_command).
+    /// The handler must change nothing but `call.db`. For any other effect, use
+    /// [`outside_command`](Self::outside_command).
     pub fn command<A: DeserializeOwned + Send + 'static>(
         self,
         name: &'static str,
@@ -134,7 +139,7 @@ impl Service {
         self.add(name, Direction::Forward, handler)
     }
 
-    /// The handler of an undo, which cannot be refused. It takes effect once, and only if the step was done or waits.
+    /// Adds the handler of an undo, which cannot refuse. It takes effect once, and only if the step was done or waits.
     pub fn undo<A: DeserializeOwned + Send + 'static>(
         self,
         name: &'static str,
@@ -143,10 +148,11 @@ impl Service {
         self.add(name, Direction::Backward, handler)
     }
 
-    /// Lets concurrent commands for the handler that was added last run one after the other in one transaction, together
-    /// with the local steps that follow them. That is faster for a handler of one or two short statements.
+    /// Lets concurrent commands for the handler that was added last run one after the other in one transaction,
+    /// together with the local steps that follow them. That is faster for a handler of one or two short statements.
     ///
-    /// Each then sees the settings of the others, so the handler must set none, such as a tenant or a role.
+    /// Each command then sees the database settings of the others, so the handler must set none, such as a tenant or a
+    /// role.
     pub fn sharing_transactions(mut self) -> Self {
         if let Some(last) = self.commands.last_mut() {
             last.shares_transactions = true;
@@ -154,9 +160,11 @@ impl Service {
         self
     }
 
-    /// The handler of a step that calls another system. It runs outside any transaction, and again after an error, a
-    /// timeout or a crash, always with the same [`OutsideCall::id`]. Any error means that the result is unknown, so
-    /// the step's undo runs if the saga compensates. That undo never runs beside an attempt of this handler.
+    /// Adds the handler of a step that calls another system.
+    ///
+    /// The handler runs outside any transaction, and again after an error, a timeout or a crash, always with the same
+    /// [`OutsideCall::id`]. Any error means that the result is unknown, so the step's undo runs if the saga
+    /// compensates. That undo never runs concurrently with an attempt of this handler.
     pub fn outside_command<A, F>(
         self,
         name: &'static str,
@@ -170,8 +178,8 @@ impl Service {
         self.add_outside(name, Direction::Forward, outside, handler)
     }
 
-    /// The handler of an undo that calls another system. It is repeated until it succeeds. It must also succeed if the
-    /// step had no effect, or is undone already.
+    /// Adds the handler of an undo that calls another system. It is repeated until it succeeds. It must also succeed if
+    /// the step had no effect, or is undone already.
     pub fn outside_undo<A, F>(
         self,
         name: &'static str,
@@ -185,15 +193,16 @@ impl Service {
         self.add_outside(name, Direction::Backward, outside, handler)
     }
 
-    /// Another service that the sagas send commands to. `name` is its [`Config::name`], which also names its topic.
-    /// Several URLs are separated by commas.
+    /// Adds another service that the sagas send commands to. `name` is its [`Config::name`], which also names its
+    /// topic. `url` may have several URLs, separated by commas.
     pub fn participant(mut self, name: &'static str, url: impl Into<String>) -> Self {
         self.participants.push((name, url.into()));
         self
     }
 
-    /// A participant in this process and on this database: `service` adds its migrations and handlers. To move it out
-    /// later, [start](Self::start) that same service, and name its URL with [`participant`](Self::participant).
+    /// Adds a participant that runs in this process and on this database. The function `service` builds it, with its
+    /// migrations and handlers. To move it out later, [start](Self::start) that same service in its own process, and
+    /// name its URL with [`participant`](Self::participant).
     pub fn local_participant(
         mut self,
         name: &'static str,
@@ -207,12 +216,12 @@ impl Service {
         self
     }
 
-    /// A kind of saga that this service runs, or a version of one.
+    /// Adds a kind of saga that this service runs, or another version of one.
     pub fn saga<S: Saga<Command = Command, Local: Into<Local>, Reply = Reply>>(self) -> Self {
         self.register(Definition::<S>::build(Timing::default()))
     }
 
-    /// [`saga`](Self::saga) with other waits and budgets.
+    /// Adds a saga as [`saga`](Self::saga) does, but with the waits and budgets of `timing` in place of the defaults.
     pub fn saga_with<S: Saga<Command = Command, Local: Into<Local>, Reply = Reply>>(
         self,
         timing: Timing,

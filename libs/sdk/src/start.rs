@@ -52,9 +52,9 @@ const EARLIER: &str =
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Started {
-    /// The same for each repeat.
+    /// The saga's id. Each repeat of a start returns the same one.
     pub saga_id: Uuid,
-    /// False for a repeat, which has changed nothing.
+    /// Whether this call has started the saga. It is false for a repeat, which changes nothing.
     pub is_new: bool,
 }
 

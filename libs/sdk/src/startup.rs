@@ -155,21 +155,24 @@ fn finish_handlers(startup: &mut Startup, host: &Host) {
 }
 
 impl Service {
-    /// Waits for the database, migrates it, and starts the engine. With a broker it also starts the gRPC server, the
-    /// outbox relay and the consumer of replies.
+    /// Starts the service: waits for the database, migrates it, and starts the engine. With a broker it also starts the
+    /// gRPC server, the outbox relay and the consumer of replies.
     ///
     /// # Errors
-    /// A setting or a saga's steps are invalid, an address is in use, or the database refuses.
+    /// Fails if a setting or a saga's steps are invalid, an address is in use, or the database refuses the service.
     pub async fn start(self) -> Result<Running> {
         Box::pin(start(self)).await
     }
 
-    /// Call it before you deploy this program, with the live database, which it only reads. Checks that the program has
-    /// the version of each live saga, reads its data without loss, and has handlers that can read its remaining commands
-    /// and undos. The handlers of [other services](Self::participant) are not checked.
+    /// Checks whether this program can continue the live sagas. Call it before you deploy the program, with the live
+    /// database, which it only reads.
+    ///
+    /// The program must have the version of each live saga, read its data without loss, and have handlers that can read
+    /// its remaining commands and undos. The handlers of [other services](Self::participant) are not checked.
     ///
     /// # Errors
-    /// A saga's steps are invalid or need a new version, the database is unavailable, or this service has never run on it.
+    /// Fails if a saga's steps are invalid or need a new version, the database is unavailable, or this service has
+    /// never run on it.
     pub async fn check_deployment(&self) -> Result<Deployment> {
         self.check()?;
         self.invalid.clone().map_or(Ok(()), Err)?;

@@ -21,8 +21,8 @@ use crate::{
     error::{Error, ErrorKind, Result},
 };
 
-/// A waiting command that is being decided. Neither its undo nor another decision can come between. Dropping it
-/// changes nothing.
+/// An open transaction that decides a waiting command. While it is open, neither the command's undo nor another
+/// decision can run. Dropping it without [`finish`](Self::finish) changes nothing.
 pub struct Decision {
     tx: Transaction,
     command: OpenCommand,
@@ -104,22 +104,22 @@ impl Decision {
         Ok(Some(self))
     }
 
-    /// The [`Call::id`](crate::Call::id) of the command.
+    /// Returns the [`Call::id`](crate::Call::id) of the waiting command.
     pub fn id(&self) -> String {
         format!("{}:{}", self.command.saga_id, self.command.step)
     }
 
-    /// The transaction that also stores the reply.
+    /// Returns the decision's transaction, for your own statements. The reply is stored in the same transaction.
     pub fn db(&mut self) -> &mut PgConnection {
         self.tx.conn()
     }
 
-    /// Commits with the final reply, which wakes the saga. After a refusal the step is not undone, so remove here what
-    /// its handler has left.
+    /// Commits the transaction with the final reply, which wakes the saga. After a refusal the step's undo does not
+    /// run, so remove what its handler has left through [`db`](Self::db) first.
     ///
     /// # Errors
-    /// After a [conflict](Error::is_conflict), decide again. [`ErrorKind::Invalid`] if the reply goes through Kafka,
-    /// and does not fit a record: 990 kB by default.
+    /// Fails with [`ErrorKind::Invalid`] if the reply goes through Kafka and does not fit a record, which holds 990 kB
+    /// by default. After a [conflict](Error::is_conflict), decide again.
     pub async fn finish(self, reply: Reply) -> Result {
         let (host, finish) = (
             self.host.clone(),

@@ -54,11 +54,12 @@ const HAS_OUTCOME: &str = "
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Decided {
-    /// The step has this outcome, now or from the same request before.
+    /// The step has this outcome, from this call or from an earlier one with the same decision.
     Applied,
     /// The step does not wait yet, and gets this outcome as soon as it does.
     Kept,
-    /// The step has another decision or was undone or skipped, or its saga is finished or compensates.
+    /// The decision has no effect: the step has another decision or was undone or skipped, or its saga is finished or
+    /// compensates.
     TooLate,
 }
 

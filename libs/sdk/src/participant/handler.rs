@@ -25,16 +25,18 @@ use crate::{
     error::{Error, Result},
 };
 
-/// What a handler gets beside its argument.
+/// The context that a handler or a local step gets with its argument: its transaction and the ids of its step.
 #[derive(Debug)]
 #[non_exhaustive]
 pub struct Call<'a> {
-    /// The transaction that also stores the reply. A handler must have no effect outside it: after an error it is
-    /// rolled back, and its undo does not run. A call to another system needs an [`Outside`](crate::Outside) handler.
+    /// The transaction that also stores the reply. A handler must have no effect outside it, because after an error the
+    /// transaction is rolled back and the undo does not run. A call to another system needs an
+    /// [`Outside`](crate::Outside) handler.
     pub db: &'a mut PgConnection,
-    /// Names this step of this saga, and is the same for its undo: use it as the key of what the step creates.
+    /// The id of this step of this saga. The step's undo gets the same id, so use it as the key of what the step
+    /// creates. A local step gets the saga's id.
     pub id: String,
-    /// What the saga is about.
+    /// The id of the saga's subject: the thing that the saga is about, such as an order.
     pub subject_id: Uuid,
     result: Option<Value>,
     state: State,
@@ -51,35 +53,36 @@ impl<'a> Call<'a> {
         }
     }
 
-    /// In an undo: the result of its step, also if the saga has never got the reply. `None` if the step has none.
+    /// Returns to an undo the result of its step, even if the saga never got the reply. Returns `None` if the step has
+    /// no result.
     ///
     /// # Errors
-    /// The result is no `T`.
+    /// Fails if the result cannot be read as a `T`.
     pub fn result<T: DeserializeOwned>(&self) -> Result<Option<T>> {
         typed(self.result.as_ref())
     }
 
-    /// [`result`](Self::result), with the type that this undo's declaration has.
+    /// Returns the step's result as [`result`](Self::result) does, with the type that the undo's declaration names.
     pub fn result_for<A, R: DeserializeOwned>(&self, _undo: Undo<A, R>) -> Result<Option<R>> {
         self.result()
     }
 
-    /// A clone of the value of this type that was given to [`Service::state`](crate::Service::state).
+    /// Returns a clone of the value of type `T` that was given to [`Service::state`](crate::Service::state).
     ///
     /// # Errors
-    /// There is none.
+    /// Fails if the service has no value of that type.
     pub fn state<T: Clone + Send + Sync + 'static>(&self) -> Result<T> {
         self.state.get()
     }
 }
 
-/// What the handler of an [`Outside`](crate::Outside) call gets beside its argument.
+/// The context that the handler of an [`Outside`](crate::Outside) call gets with its argument. It has no transaction.
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub struct OutsideCall {
-    /// Names this step of this saga, and is the same in each attempt and in its undo: send it as the idempotency key.
+    /// The id of this step of this saga. Each attempt and the undo get the same id, so send it as the idempotency key.
     pub id: String,
-    /// What the saga is about.
+    /// The id of the saga's subject: the thing that the saga is about, such as an order.
     pub subject_id: Uuid,
     pub(crate) result: Option<Value>,
     pub(crate) state: State,
@@ -95,24 +98,24 @@ impl OutsideCall {
         }
     }
 
-    /// In an undo: the result of its step. `None` if no attempt has returned one. One of them may have taken effect all
-    /// the same, so the undo must then find that effect by [`id`](Self::id).
+    /// Returns to an undo the result of its step, or `None` if no attempt has returned one. An attempt may still have
+    /// taken effect, so the undo must then find that effect by [`id`](Self::id).
     ///
     /// # Errors
-    /// The result is no `T`.
+    /// Fails if the result cannot be read as a `T`.
     pub fn result<T: DeserializeOwned>(&self) -> Result<Option<T>> {
         typed(self.result.as_ref())
     }
 
-    /// [`result`](Self::result), with the type that this undo's declaration has.
+    /// Returns the step's result as [`result`](Self::result) does, with the type that the undo's declaration names.
     pub fn result_for<A, R: DeserializeOwned>(&self, _undo: Undo<A, R>) -> Result<Option<R>> {
         self.result()
     }
 
-    /// A clone of the value of this type that was given to [`Service::state`](crate::Service::state).
+    /// Returns a clone of the value of type `T` that was given to [`Service::state`](crate::Service::state).
     ///
     /// # Errors
-    /// There is none.
+    /// Fails if the service has no value of that type.
     pub fn state<T: Clone + Send + Sync + 'static>(&self) -> Result<T> {
         self.state.get()
     }
@@ -149,9 +152,9 @@ impl State {
     }
 }
 
-/// Any `async fn(Call<'_>, A) -> Result<T>`.
+/// A function that can be a handler or a local step. Every `async fn(Call<'_>, A) -> Result<T>` implements this trait.
 pub trait Handler<'a, A, T>: Fn(Call<'a>, A) -> Self::Future + Send + Sync + 'static {
-    /// The future of that function.
+    /// The future that the function returns.
     type Future: Future<Output = Result<T>> + Send + 'a;
 }
 

@@ -10,9 +10,9 @@ const CALLS_MAX: usize = 16;
 /// A lease of this length still fits into PostgreSQL's timestamps.
 const TIMEOUT_MAX: Duration = Duration::from_hours(24);
 
-/// Another system that handlers call, such as an HTTP API: see
-/// [`Service::outside_command`](crate::Service::outside_command). Handlers that get the same one, or a clone, share its
-/// limit.
+/// The settings for calls to another system, such as an HTTP API: see
+/// [`Service::outside_command`](crate::Service::outside_command). Handlers that get the same value, or a clone of it,
+/// share its limit of concurrent calls.
 #[derive(Clone, Debug)]
 #[must_use]
 pub struct Outside {
@@ -22,7 +22,7 @@ pub struct Outside {
 }
 
 impl Outside {
-    /// With a timeout of 10 s, and 16 concurrent calls.
+    /// Creates settings with a timeout of 10 s and a limit of 16 concurrent calls.
     pub fn new() -> Self {
         Self {
             timeout: TIMEOUT,
@@ -31,14 +31,14 @@ impl Outside {
         }
     }
 
-    /// How long one attempt may take, at most a day. Then the handler's future is dropped, and the result is unknown.
-    /// After a crash during an attempt, the next attempt and the undo wait until that time is over.
+    /// Sets how long one attempt may take, at most a day. After that time the handler's future is dropped, and the
+    /// result is unknown. After a crash during an attempt, the next attempt and the undo wait until that time is over.
     pub fn timeout(mut self, timeout: Duration) -> Self {
         self.timeout = timeout.min(TIMEOUT_MAX);
         self
     }
 
-    /// How many calls this process makes concurrently, at least one. Further commands wait, in the order of their
+    /// Sets how many calls this process makes concurrently, at least one. Further commands wait, in the order of their
     /// arrival.
     pub fn calls_max(mut self, calls: usize) -> Self {
         self.permits = Arc::new(Semaphore::new(calls.clamp(1, Semaphore::MAX_PERMITS)));

@@ -33,7 +33,7 @@ type Pools = HashMap<&'static str, PgPool>;
 /// The same faults strike while the saga compensates. If it gets stuck, the fault ends and an operator retries. After
 /// each run, your check says whether all is done or all is undone. Let it also ask the systems that handlers call.
 ///
-/// Each run has a new subject, and tables as your migrations leave them. It needs no Kafka.
+/// Each run has a new subject, and tables as your migrations leave them. The test needs no Kafka.
 #[must_use = "`run` runs it"]
 pub struct Faults {
     pub(super) server_url: String,
@@ -48,11 +48,11 @@ pub struct Faults {
     pub(super) other_data: Vec<serde_json::Value>,
 }
 
-/// The start of one run of [`Faults`]: the migrations have run, and the saga has not started.
+/// The state at the start of one run of [`Faults`]: the migrations have run, and the saga has not started.
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub struct Setup {
-    /// What the saga will be about.
+    /// The id of the subject that the saga will be about.
     pub subject_id: Uuid,
     /// The orchestrator's database.
     pub own_db: PgPool,
@@ -60,10 +60,10 @@ pub struct Setup {
 }
 
 impl Setup {
-    /// The database of a participant. For a local one, that is `own_db`.
+    /// Returns the database of a participant. For a local participant, that is `own_db`.
     ///
     /// # Errors
-    /// There is none with this name.
+    /// Fails if the test has no participant with this name.
     pub fn db(&self, participant: &str) -> Result<&PgPool> {
         pool_of(&self.participants, participant)
     }
@@ -78,13 +78,13 @@ impl Setup {
     }
 }
 
-/// The end of one run of [`Faults`].
+/// The state at the end of one run of [`Faults`], which your check inspects.
 #[derive(Debug)]
 #[non_exhaustive]
 pub struct Aftermath {
-    /// [`Status::Completed`] or [`Status::Compensated`].
+    /// The saga's final status: [`Status::Completed`] or [`Status::Compensated`].
     pub status: Status,
-    /// What the saga was about.
+    /// The id of the subject that the saga was about.
     pub subject_id: Uuid,
     /// The orchestrator's database.
     pub own_db: PgPool,
@@ -92,10 +92,10 @@ pub struct Aftermath {
 }
 
 impl Aftermath {
-    /// The database of a participant. For a local one, that is `own_db`.
+    /// Returns the database of a participant. For a local participant, that is `own_db`.
     ///
     /// # Errors
-    /// There is none with this name.
+    /// Fails if the test has no participant with this name.
     pub fn db(&self, participant: &str) -> Result<&PgPool> {
         pool_of(&self.participants, participant)
     }
@@ -107,7 +107,8 @@ fn pool_of<'a>(pools: &'a Pools, participant: &str) -> Result<&'a PgPool> {
 }
 
 impl Faults {
-    /// `server_url` names a PostgreSQL, and a role that may create databases. They are removed afterwards.
+    /// Creates a test on the PostgreSQL server at `server_url`. The URL's role must be allowed to create databases. The
+    /// test removes its databases afterwards.
     pub fn new(server_url: &str) -> Self {
         Self {
             server_url: server_url.to_owned(),
@@ -123,8 +124,8 @@ impl Faults {
         }
     }
 
-    /// A participant with a database of its own: `service` adds its migrations and handlers. For one in another
-    /// language, write a stand-in.
+    /// Adds a participant with a database of its own. The function `service` builds it, with its migrations and
+    /// handlers. For a participant in another language, write a stand-in.
     pub fn participant(
         mut self,
         name: &'static str,
@@ -135,8 +136,8 @@ impl Faults {
         self
     }
 
-    /// A participant on the orchestrator's database, whose replies share a commit with the saga's transitions. It may
-    /// be the saga's own service, which then brings its [local participants](Service::local_participant).
+    /// Adds a participant on the orchestrator's database, whose replies share a commit with the saga's transitions. It
+    /// may be the saga's own service, whose [local participants](Service::local_participant) are then added too.
     pub fn local_participant(
         mut self,
         name: &'static str,
@@ -152,21 +153,21 @@ impl Faults {
         self
     }
 
-    /// A value that all handlers get from [`Call::state`](crate::Call::state). It replaces one of the same type from
-    /// [`Service::state`], so that a stand-in can take the place of a real client. All runs share it.
+    /// Adds a value that all handlers get from [`Call::state`](crate::Call::state). It replaces one of the same type
+    /// from [`Service::state`], so that a stand-in can take the place of a real client. All runs share it.
     pub fn state<T: Clone + Send + Sync + 'static>(mut self, value: T) -> Self {
         self.state.insert(value);
         self
     }
 
-    /// The application's own `sqlx::migrate!()`. It runs first on the orchestrator's database, and also on that of each
-    /// [`participant`](Self::participant) that has no migration.
+    /// Adds the application's own migrations, from `sqlx::migrate!()`. They run first on the orchestrator's database,
+    /// and also on that of each [`participant`](Self::participant) that has no migration.
     pub fn migrator(mut self, migrator: Migrator) -> Self {
         self.migrators.push(migrator);
         self
     }
 
-    /// Your code that runs before each run, for example to insert the subject's row or to reset a stand-in.
+    /// Adds a function that is called before each run, for example to insert the subject's row or to reset a stand-in.
     pub fn prepare<F>(mut self, prepare: impl Fn(Setup) -> F + Send + Sync + 'static) -> Self
     where
         F: Future<Output = Result> + Send + 'static,
@@ -176,23 +177,23 @@ impl Faults {
         self
     }
 
-    /// A migration of the orchestrator, for its local steps.
+    /// Adds a migration of the orchestrator's database, for the tables of its local steps.
     pub fn migration(mut self, sql: &'static str) -> Self {
         self.migrations.push(sql);
         self
     }
 
-    /// The data of another saga, for example of another tenant. If a handler
-    /// [shares transactions](Service::sharing_transactions), one run has these sagas together, and each is prepared and
-    /// checked. By default it has two with the same data.
+    /// Adds the data of another saga, for example of another tenant. If a handler
+    /// [shares transactions](Service::sharing_transactions), one run has all these sagas together, and each is prepared
+    /// and checked. By default that run has two sagas with the same data.
     pub fn beside(mut self, data: impl serde::Serialize) -> Self {
         self.other_data
             .push(serde_json::to_value(data).unwrap_or_default());
         self
     }
 
-    /// Ends the wait of this step as [`Running::decide_step`](crate::Running::decide_step) does. In one run, the decision
-    /// comes before the saga's first command.
+    /// Ends the wait of this step as [`Running::decide_step`](crate::Running::decide_step) does. In one run, the
+    /// decision comes before the saga's first command.
     pub fn decide_step<A, R: serde::Serialize>(
         mut self,
         step: Action<A, R>,
@@ -206,7 +207,8 @@ impl Faults {
         self
     }
 
-    /// Your code that ends the wait of any other step. By default it is finished with [`Reply::done`].
+    /// Sets the function that ends the wait of each step that has no [`decide_step`](Self::decide_step). By default
+    /// such a wait is finished with [`Reply::done`].
     pub fn decide<F>(mut self, decide: impl Fn(Decision) -> F + Send + Sync + 'static) -> Self
     where
         F: Future<Output = Result> + Send + 'static,

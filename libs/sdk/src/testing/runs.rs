@@ -31,10 +31,12 @@ use crate::{
 };
 
 impl Faults {
-    /// For data with which the saga completes if there is no fault. Returns the number of runs.
+    /// Runs the saga once for each fault, calls `check` after each run, and returns the number of runs. With `data`,
+    /// the saga must complete if there is no fault.
     ///
     /// # Errors
-    /// `check` fails or panics, or a saga does not end. The error names the fault, and has the saga's timeline.
+    /// Fails if `check` fails or panics, or if a saga does not end. The error names the fault, and has the saga's
+    /// timeline.
     pub async fn run<S>(
         self,
         data: S::Data,
@@ -46,11 +48,11 @@ impl Faults {
         run_all::<S>(self, data, Status::Completed, check).await
     }
 
-    /// [`run`](Self::run) for data that a handler or a [decision](Self::decide) refuses, so that your own code for that
-    /// refusal runs.
+    /// Runs the test as [`run`](Self::run) does, but with data that a handler or a [decision](Self::decide) refuses.
+    /// This tests your own code for that refusal.
     ///
     /// # Errors
-    /// Those of `run`, or the run without a fault does not compensate because of a refusal.
+    /// Fails for the same causes as `run`, and if the run without a fault does not compensate because of a refusal.
     pub async fn run_refused<S>(
         self,
         data: S::Data,
