@@ -42,7 +42,8 @@ fn failed(error: &Error) -> (StatusCode, String) {
     (status, error.to_string())
 }
 
-/// The subject is made from the client's key, or else the address. So a repeated request sends no second mail.
+/// Starts the saga of a signup. Its subject is made from the client's idempotency key, or else from the email address,
+/// so a repeated request sends no second mail.
 async fn sign_up(
     State(app): State<Arc<App>>,
     Query(Options { company }): Query<Options>,
@@ -60,10 +61,10 @@ async fn sign_up(
         }
         started => started,
     };
-    Ok(started.map_err(|it| failed(&it))?.saga_id.to_string())
+    Ok(started.map_err(|error| failed(&error))?.saga_id.to_string())
 }
 
-/// It may arrive twice, or before the saga has asked for it.
+/// Approves or rejects a signup. The webhook may arrive twice, or before the saga has asked for the approval.
 async fn webhook(
     State(app): State<Arc<App>>,
     Path((id, verdict)): Path<(Uuid, String)>,
@@ -73,7 +74,7 @@ async fn webhook(
         "reject" => Outcome::refused("REJECTED", "the signup was rejected"),
         _ => return Err((StatusCode::BAD_REQUEST, "use approve or reject".into())),
     };
-    let saga = app.signups.saga(id).await.map_err(|it| failed(&it))?;
+    let saga = app.signups.saga(id).await.map_err(|error| failed(&error))?;
     let decided = match saga.definition_version {
         1 => v1::decide(&app.office, saga.saga_id, outcome).await,
         _ => {
@@ -82,7 +83,7 @@ async fn webhook(
                 .await
         }
     };
-    match decided.map_err(|it| failed(&it))? {
+    match decided.map_err(|error| failed(&error))? {
         Decided::Applied => Ok(StatusCode::OK),
         Decided::Kept if saga.status() == Status::Running => Ok(StatusCode::ACCEPTED),
         _ => Err((StatusCode::CONFLICT, "it does not wait".into())),
@@ -119,7 +120,7 @@ async fn main() -> Result {
         .participant("workspaces", setting("WORKSPACES_URL")?)
         .saga::<v1::Onboarding>()
         .saga::<Onboarding>();
-    if env::args().any(|it| it == "--check") {
+    if env::args().any(|argument| argument == "--check") {
         return check(signups, &crm).await;
     }
 

@@ -25,7 +25,8 @@ pub fn service(config: Config, crm: &Crm) -> Service {
         .handle_outside(FOLLOW_UP, &crm.calls, mail)
 }
 
-/// Only a 422 says that nothing has happened. After any other error, the result is unknown.
+/// Posts `body` to the third party, with the step's id as the idempotency key. Only a 422 says that nothing has
+/// happened. After any other error, the result is unknown.
 pub async fn post_once<R: Serialize + DeserializeOwned>(
     call: OutsideCall,
     path: &str,
@@ -63,7 +64,8 @@ pub async fn delete(call: OutsideCall, address: Address) -> Result {
     Ok(())
 }
 
-/// The SDK stores that the command waits. A real office would also store `call.subject_id` for its staff's list.
+/// Makes the step wait for an approval. The SDK stores that the command waits. A real office would also store
+/// `call.subject_id` for its staff's list.
 pub async fn ask(_: Call<'_>, _: Address) -> Result<Outcome> {
     Ok(Outcome::waiting("APPROVAL"))
 }

@@ -1,4 +1,5 @@
-//! The first version, which stays registered until its last saga has finished. A copy of this example does not need it.
+//! The saga's first version, which stays registered until its last saga has finished. A copy of this example does not
+//! need it.
 
 use std::time::Duration;
 
@@ -29,7 +30,8 @@ impl Saga for Onboarding {
     }
 }
 
-/// The SDK of that time did not store the subject of a wait, so the office finds it only by the saga's id.
+/// Decides the approval of a saga of version 1. The SDK of that time did not store the subject of a wait, so the office
+/// finds the wait only by the saga's id.
 pub async fn decide(office: &Running, saga_id: Uuid, outcome: Outcome) -> Result<Decided> {
     let Some(decision) = office.decide(&format!("{saga_id}:approve")).await? else {
         return Ok(Decided::TooLate);

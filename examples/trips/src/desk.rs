@@ -37,13 +37,15 @@ async fn credit(call: Call<'_>, cents: u32) -> Result {
 }
 
 async fn record(call: Call<'_>, cents: i64) -> Result {
-    let insert = sqlx::query("INSERT INTO expenses VALUES ($1, $2)");
-    let insert = insert.bind(call.subject_id).bind(cents);
-    insert.execute(call.db).await?;
+    sqlx::query("INSERT INTO expenses VALUES ($1, $2)")
+        .bind(call.subject_id)
+        .bind(cents)
+        .execute(call.db)
+        .await?;
     Ok(())
 }
 
-/// Only a 409 says that nothing was booked. After any other error, the result is unknown.
+/// Books a flight. Only a 409 says that nothing was booked. After any other error, the result is unknown.
 async fn book(call: OutsideCall, flight: String) -> Result<Outcome> {
     let Airline { http, url } = call.state::<Airline>()?;
     let booking = json!({ "trip": call.subject_id, "flight": flight });
@@ -59,7 +61,7 @@ async fn book(call: OutsideCall, flight: String) -> Result<Outcome> {
     Ok(Outcome::Done(()))
 }
 
-/// The airline also accepts a key without a booking, and then never books under it.
+/// Cancels a booking. The airline also accepts a key without a booking, and then never books under it.
 async fn cancel(call: OutsideCall, (): ()) -> Result {
     let Airline { http, url } = call.state::<Airline>()?;
     let request = http.delete(format!("{url}/bookings/{}", call.id));

@@ -44,7 +44,7 @@ async fn main() -> anyhow::Result<()> {
     Ok(())
 }
 
-/// Until SIGTERM.
+/// Serves HTTP requests until the process gets SIGTERM.
 async fn serve(app: App) -> anyhow::Result<()> {
     let mut terminate = signal(SignalKind::terminate())?;
     let terminated = async move { terminate.recv().await.unwrap_or_default() };
@@ -55,7 +55,7 @@ async fn serve(app: App) -> anyhow::Result<()> {
     Ok(server.with_graceful_shutdown(terminated).await?)
 }
 
-/// The client chooses the ID, and repeats its request until it gets a response.
+/// Books a trip. The client chooses the trip's ID, and repeats its request until it gets a response.
 async fn book(State(app): State<App>, Path(id): Path<Uuid>, Json(trip): Json<Trip>) -> StatusCode {
     save(&app, id, trip).await.unwrap_or_else(unavailable)
 }
@@ -85,7 +85,7 @@ async fn show(State(app): State<App>, Path(id): Path<Uuid>) -> Result<Json<Value
     Ok(Json(json!({
         "status": trip.status,
         // The message may have a handler's error, which is for operators.
-        "failure": trip.failure.map(|it| json!({ "reason": it["reason"] })),
+        "failure": trip.failure.map(|failure| json!({ "reason": failure["reason"] })),
         "created_at": trip.created_at.to_rfc3339(),
     })))
 }

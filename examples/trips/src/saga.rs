@@ -44,17 +44,21 @@ impl Saga for BookTrip {
 }
 
 async fn confirm(call: Call<'_>, (): ()) -> Result {
-    let update = sqlx::query(
+    sqlx::query(
         "WITH trip AS (UPDATE trips SET status = 'BOOKED' WHERE id = $1)
          INSERT INTO outbox_events (trip_id, kind) VALUES ($1, 'booked')",
-    );
-    update.bind(call.subject_id).execute(call.db).await?;
+    )
+    .bind(call.subject_id)
+    .execute(call.db)
+    .await?;
     Ok(())
 }
 
 async fn fail(call: Call<'_>, failure: Failure) -> Result {
-    let update = sqlx::query("UPDATE trips SET status = 'FAILED', failure = $2 WHERE id = $1");
-    let update = update.bind(call.subject_id).bind(json!(failure));
-    update.execute(call.db).await?;
+    sqlx::query("UPDATE trips SET status = 'FAILED', failure = $2 WHERE id = $1")
+        .bind(call.subject_id)
+        .bind(json!(failure))
+        .execute(call.db)
+        .await?;
     Ok(())
 }

@@ -25,6 +25,11 @@ pub(crate) fn crash_if(is_now: bool) -> Result<()> {
     Ok(())
 }
 
+/// Crashes as [`crash_if`] does, without a condition.
+pub(crate) fn crash_now() -> Result<()> {
+    bail!(Crash)
+}
+
 /// Runs a process that must crash.
 pub(crate) async fn crashes(process: impl Future<Output = Result<()>>) -> Result<()> {
     match process.await {

@@ -9,4 +9,4 @@ pub(crate) mod processor;
 pub(crate) mod shop;
 
 pub(crate) use database::{Db, Server};
-pub(crate) use faults::{Pause, crash_if, crashes, race};
+pub(crate) use faults::{Pause, crash_if, crash_now, crashes, race};

@@ -5,7 +5,7 @@ use listings::order::saga;
 
 use crate::{
     kit::{
-        Db, crash_if, crashes,
+        Db, crash_now, crashes,
         shop::{self, Fault, Orchestrator},
     },
     lab::{Case, Found, Lab, NAIVE_AND_PROTECTED},
@@ -47,7 +47,7 @@ async fn two_phase_commit(db: &Db) -> Result<Found> {
                 PREPARE TRANSACTION 'payment'",
         )
         .await?;
-        crash_if(true)?;
+        crash_now()?;
         db.run("COMMIT PREPARED 'stock'").await?;
         db.run("COMMIT PREPARED 'payment'").await
     };

@@ -42,12 +42,12 @@ async fn serializable(db: &Db, pause: &Pause) -> Result<()> {
     Ok(retry(async || place_order(db, begin, pause).await).await?)
 }
 
-/// `work` is a whole transaction, with its reads. It runs at most eight times.
+/// Runs `work`, a whole transaction with its reads, up to eight times.
 async fn retry<T>(work: impl AsyncFn() -> sqlx::Result<T>) -> sqlx::Result<T> {
     for pause_ms in [10, 20, 40, 80, 160, 320, 640] {
         match work().await {
             // 40001 is PostgreSQL's `serialization_failure`.
-            Err(Error::Database(it)) if it.code().as_deref() == Some("40001") => {
+            Err(Error::Database(error)) if error.code().as_deref() == Some("40001") => {
                 tokio::time::sleep(Duration::from_millis(pause_ms)).await;
             }
             result => return result,

@@ -41,20 +41,24 @@ impl Saga for Trip {
 const STOCK: &str = "CREATE TABLE stock (item text PRIMARY KEY, free int NOT NULL);
     INSERT INTO stock VALUES ('room', 2), ('seat', 1)";
 
-/// Takes effect once, however often the command arrives, and never after its undo.
+/// Books one item. It takes effect once, however often the command arrives, and never after its undo.
 async fn book(call: Call<'_>, item: String) -> Result<Outcome> {
-    let take = sqlx::query("UPDATE stock SET free = free - 1 WHERE item = $1 AND free > 0");
-    let taken = take.bind(&item).execute(call.db).await?;
+    let taken = sqlx::query("UPDATE stock SET free = free - 1 WHERE item = $1 AND free > 0")
+        .bind(&item)
+        .execute(call.db)
+        .await?;
     Ok(match taken.rows_affected() {
         0 => Outcome::refused("SOLD_OUT", format!("no {item} is left")),
         _ => Outcome::Done(()),
     })
 }
 
-/// Takes effect once, and only if `book` did.
+/// Puts the item back in stock. It takes effect once, and only if `book` did.
 async fn cancel(call: Call<'_>, item: String) -> Result {
-    let give_back = sqlx::query("UPDATE stock SET free = free + 1 WHERE item = $1");
-    give_back.bind(item).execute(call.db).await?;
+    sqlx::query("UPDATE stock SET free = free + 1 WHERE item = $1")
+        .bind(item)
+        .execute(call.db)
+        .await?;
     Ok(())
 }
 

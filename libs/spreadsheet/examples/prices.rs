@@ -9,7 +9,7 @@ const FILE: &[u8] =
 #[expect(clippy::print_stdout, reason = "an example")]
 fn main() -> Result<(), Box<dyn std::error::Error>> {
     let is_header = |row: &Record<'_>| {
-        let has_price = row.cells.iter().any(|it| text::cell(it) == "Price");
+        let has_price = row.cells.iter().any(|cell| text::cell(cell) == "Price");
         Ok((has_price && row.cells.len() == 2).then_some(row.number))
     };
     let missing = Problem::new("there is no header", "name the columns Name and Price");

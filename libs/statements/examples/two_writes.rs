@@ -1,4 +1,4 @@
-//! Two functions that do not know each other write with one statement.
+//! Two independent functions write with one statement.
 //! `cargo run --example two_writes`
 #![allow(clippy::print_stdout, reason = "an example prints")]
 

@@ -1,4 +1,4 @@
-//! A round that never ends is named by the board.
+//! The board reports a background loop whose round never ends.
 
 use std::{future::pending, io, time::Duration};
 

@@ -1,4 +1,4 @@
-//! Stands for another company's API: replace it with your HTTP client. It is in memory, and no transaction of ours
+//! A stand-in for another company's API: replace it with your HTTP client. It is in memory, and no transaction of ours
 //! can take back what it does.
 //!
 //! The fault test makes each `fault_point` fail, as a lost request or a lost response would. Otherwise it does nothing.
@@ -16,14 +16,14 @@ struct Charge {
     cents: i64,
 }
 
-/// By idempotency key.
+/// The bank's charges, by their idempotency keys.
 static CHARGES: Mutex<BTreeMap<String, Charge>> = Mutex::new(BTreeMap::new());
 
 fn charges() -> MutexGuard<'static, BTreeMap<String, Charge>> {
     CHARGES.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-/// Returns the charge's id. A repeated key returns the first charge, also after its refund.
+/// Charges the customer, and returns the charge's id. A repeated key returns the first charge, also after its refund.
 #[allow(clippy::unused_async, reason = "a real call is async")]
 pub async fn charge(key: &str, booking: Uuid, cents: i64) -> Result<Uuid> {
     fault_point("before the charge")?;
@@ -45,7 +45,7 @@ pub async fn refund(id: Uuid) -> Result {
     Ok(())
 }
 
-/// What the customer has paid for a booking, less refunds.
+/// Returns the cents that the customer has paid for a booking, less refunds.
 pub fn paid(booking: Uuid) -> i64 {
     let charges = charges();
     let own = charges.values().filter(|charge| charge.booking == booking);

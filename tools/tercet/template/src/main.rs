@@ -54,7 +54,8 @@ async fn check_deployment(service: &Service) -> Result {
     Ok(())
 }
 
-/// Returns the booking's id. It is made from the client's idempotency key, so a repeated request books nothing.
+/// Books a seat, and returns the booking's id. That id is made from the client's idempotency key, so a repeated request
+/// books nothing.
 async fn book(sagas: &Running, key: &str, seat: &str) -> Result<Uuid> {
     let booking = Uuid::new_v5(&Uuid::NAMESPACE_URL, format!("bookings/{key}").as_bytes());
     let wish = Wish {

@@ -5,7 +5,7 @@ use tercet_sdk::{Command, Local, Reply, Result, Results, Saga, Step};
 
 use crate::venue::{CHARGE, HOLD, ISSUE, REFUND, RELEASE, Ticket};
 
-/// What the commands are made of. It is saved with the saga.
+/// The saga's data, from which its commands are made. It is saved with the saga.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Wish {
     pub seat: String,

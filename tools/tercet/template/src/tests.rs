@@ -20,7 +20,7 @@ fn wish() -> Wish {
     }
 }
 
-/// The seats held, the tickets, and the cents paid. Count every effect here, also those in other systems.
+/// Returns the seats held, the tickets, and the cents paid. Count every effect here, also those in other systems.
 async fn effects(db: &sqlx::PgPool, booking: Uuid) -> Result<(i64, i64, i64)> {
     let seats = sqlx::query_as("SELECT count(booking), count(paid_by) FROM seats");
     let (held, tickets): (i64, i64) = seats.fetch_one(db).await?;

@@ -1,4 +1,4 @@
-//! The participant. Each handler takes effect once, however often its command arrives.
+//! The venue is the participant. Each of its handlers takes effect once, however often its command arrives.
 
 use serde::{Deserialize, Serialize};
 use tercet_sdk::{
@@ -38,25 +38,32 @@ pub fn service(config: Config) -> Service {
 // These change only `call.db`, the transaction that also stores the reply.
 
 async fn hold(call: Call<'_>, seat: String) -> Result<Outcome> {
-    let take = sqlx::query("UPDATE seats SET booking = $1 WHERE name = $2 AND booking IS NULL");
-    let take = take.bind(call.subject_id).bind(&seat);
-    Ok(match take.execute(call.db).await?.rows_affected() {
+    let taken = sqlx::query("UPDATE seats SET booking = $1 WHERE name = $2 AND booking IS NULL")
+        .bind(call.subject_id)
+        .bind(&seat)
+        .execute(call.db)
+        .await?;
+    Ok(match taken.rows_affected() {
         0 => Outcome::refused("NOT_FREE", format!("the seat {seat} is not free")),
         _ => Outcome::Done(()),
     })
 }
 
-/// Runs only if `hold` took effect.
+/// Frees the seat. This undo runs only if `hold` took effect.
 async fn release(call: Call<'_>, seat: String) -> Result {
-    let free = sqlx::query("UPDATE seats SET booking = NULL WHERE name = $1");
-    free.bind(seat).execute(call.db).await?;
+    sqlx::query("UPDATE seats SET booking = NULL WHERE name = $1")
+        .bind(seat)
+        .execute(call.db)
+        .await?;
     Ok(())
 }
 
 async fn issue(call: Call<'_>, ticket: Ticket) -> Result<Outcome> {
-    let issue = sqlx::query("UPDATE seats SET paid_by = $1 WHERE name = $2");
-    let issue = issue.bind(ticket.charge).bind(ticket.seat);
-    issue.execute(call.db).await?;
+    sqlx::query("UPDATE seats SET paid_by = $1 WHERE name = $2")
+        .bind(ticket.charge)
+        .bind(ticket.seat)
+        .execute(call.db)
+        .await?;
     Ok(Outcome::Done(()))
 }
 
@@ -67,7 +74,7 @@ async fn charge(call: OutsideCall, cents: i64) -> Result<Outcome<Uuid>> {
     Ok(Outcome::Done(charge))
 }
 
-/// Also runs if `charge` has failed, because it may have taken the money first.
+/// Refunds the charge. This undo also runs if `charge` has failed, because that call may have taken the money first.
 async fn refund(call: OutsideCall, cents: i64) -> Result {
     let charge = match call.result_for(REFUND)? {
         Some(charge) => charge,
