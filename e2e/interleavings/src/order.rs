@@ -13,10 +13,10 @@ use crate::{
             PaymentMethod, Report, ReturnRequest, Sku,
         },
         saga::{
+            after_sale::returns::ReturnLines,
             cancel::CancelOrder,
             data::{Lifetimes, Placing, Returning},
             place::PlaceOrder,
-            returns::ReturnLines,
         },
     },
     rows::{PRICE, SKU, Shop},

@@ -17,12 +17,12 @@ use crate::{
             OrderState::{Cancelled, Cancelling, Confirmed, Pending},
         },
         saga::{
+            after_sale::returns::ReturnLines,
             cancel::CancelOrder,
             commands::{self, TABLE},
             data::{Local, Placing, Purchase, Returning},
             place::PlaceOrder,
             reply,
-            returns::ReturnLines,
         },
     },
     network::{Answer, Command, Key, Message, PaymentCommand, Reply, StockCommand},

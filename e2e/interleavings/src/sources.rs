@@ -48,8 +48,11 @@ pub(crate) mod layers {
         pub(crate) mod data;
         pub(crate) mod place;
         pub(crate) mod reply;
-        pub(crate) mod returns;
         mod table;
+
+        pub(crate) mod after_sale {
+            pub(crate) mod returns;
+        }
     }
 }
 

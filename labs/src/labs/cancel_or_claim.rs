@@ -25,7 +25,7 @@ pub(super) const LAB: Lab = Lab {
     in_tercet: "The warehouse claims an order before it packs. A claim and a cancel lock the order's row, so the second \
                 one sees the first, and is refused. After a claim, goods and money come back only by a return.",
     files: &[
-        "services/order/src/app/ship_order.rs",
+        "services/order/src/app/after_sale/ship_order.rs",
         "services/order/src/app/cancel_order.rs",
     ],
 };

@@ -49,7 +49,7 @@ pub(super) const LAB: Lab = Lab {
                 history works so: it only listens.",
     files: &[
         "services/order/src/saga/place.rs",
-        "services/order/src/operations/history/app/project.rs",
+        "services/order/src/app/back_office/history/project.rs",
         "mini/src/order/saga.rs",
     ],
 };

@@ -29,7 +29,7 @@ pub(super) const LAB: Lab = Lab {
                 order history is such a projection.",
     files: &[
         "services/order/src/store/orders/mod.rs",
-        "services/order/src/operations/history/app/project.rs",
+        "services/order/src/app/back_office/history/project.rs",
         "mini/src/outbox.rs",
     ],
 };

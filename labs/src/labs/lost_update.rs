@@ -31,7 +31,7 @@ pub(super) const LAB: Lab = Lab {
                 a journal, and the audit checks that they add up.",
     files: &[
         "services/inventory/src/app/release_reservation.rs",
-        "services/inventory/src/store/stock.rs",
+        "services/inventory/src/store/back_office/stock.rs",
         "mini/src/inventory/stock.rs",
     ],
 };

@@ -28,7 +28,7 @@ pub(super) const LAB: Lab = Lab {
     in_tercet: "Tercet needs no SERIALIZABLE, because each of its rules has one row to lock. For example, the sum of \
                 a payment's refunds is checked under the lock of that payment. Use SERIALIZABLE for a rule \
                 without such a row.",
-    files: &["services/payment/src/app/refund_part.rs"],
+    files: &["services/payment/src/app/back_office/refund_part.rs"],
 };
 
 // Naive: each transaction has a consistent snapshot, which lacks the other's order.

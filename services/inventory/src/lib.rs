@@ -15,7 +15,7 @@ mod app;
 mod compat;
 pub mod domain;
 mod grpc;
-mod messaging;
+mod outbox;
 mod run;
 pub mod settings;
 pub mod startup;

@@ -27,7 +27,7 @@ use crate::{
     app::{App, run_sweeper},
     grpc::{Server, StockBatch},
     settings::Settings,
-    store::admin::QUERIES,
+    store::back_office::admin::QUERIES,
 };
 
 /// The schema of the service's own database.

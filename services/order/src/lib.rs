@@ -27,9 +27,9 @@ mod layers {
     pub(crate) mod app;
     pub(crate) mod domain;
     pub(crate) mod error;
+    pub(crate) mod gateway;
     pub(crate) mod grpc;
-    pub(crate) mod messaging;
-    pub(crate) mod operations;
+    pub(crate) mod outbox;
     pub(crate) mod saga;
     pub(crate) mod settings;
     pub(crate) mod store;

@@ -15,7 +15,7 @@ use tercet_saga::Timing;
 use tercet_saga_postgres::AdmissionLimits;
 use tercet_service_kit::{server::JsonApi, settings};
 
-use crate::layers::{app::WatchOptions, operations::webhooks::gateway::Endpoint, saga::Lifetimes};
+use crate::layers::{app::WatchOptions, gateway::back_office::webhooks::Endpoint, saga::Lifetimes};
 
 /// A number of which an empty value means that it is not set, as in a Compose file's `${NAME:-}`.
 type Number = Option<u32>;

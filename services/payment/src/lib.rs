@@ -23,7 +23,7 @@ mod compat;
 pub mod domain;
 pub mod gateway;
 mod grpc;
-mod messaging;
+mod outbox;
 mod run;
 pub mod settings;
 pub mod startup;

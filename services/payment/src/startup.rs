@@ -30,7 +30,7 @@ use crate::{
     gateway::{HttpProcessor, InvalidGateway},
     grpc::Server,
     settings::Settings,
-    store::{admin::QUERIES, payments::Lease},
+    store::{back_office::admin::QUERIES, payments::Lease},
     webhooks::Webhooks,
 };
 

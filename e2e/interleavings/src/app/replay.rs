@@ -10,7 +10,9 @@ use std::{
 use time::OffsetDateTime;
 
 use crate::{
-    domain::{ListedRefund, PaymentId, ProcessorEvent, Reason, RefundList, dispute::Dispute},
+    domain::{
+        ListedRefund, PaymentId, ProcessorEvent, Reason, RefundList, disputes::dispute::Dispute,
+    },
     gateway::{
         CardKind, CardProcessor, CreatedRefund, FailureCause, HoldCall, HoldState, Intent,
         IntentId, IntentRequest, IntentState, Intervals, NewRefund, ProcessorFailure,

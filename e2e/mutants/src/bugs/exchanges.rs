@@ -37,7 +37,7 @@ pub(super) const BUGS: &[Bug] = &[
     },
     Bug {
         name: "a lost refund of a return is published as withdrawn",
-        file: "services/payment/src/domain/check.rs",
+        file: "services/payment/src/domain/disputes/check.rs",
         before: "if lost_id.is_some_and(is_return_id) {",
         after: "if lost_id.is_some_and(is_return_id) && !is_lost {",
         test: Unit(

@@ -5,7 +5,7 @@ use crate::bug::{Bug, Unit};
 pub(super) const BUGS: &[Bug] = &[
     Bug {
         name: "an order whose money is withdrawn is claimed unawares",
-        file: "services/order/src/domain/sale/shipping.rs",
+        file: "services/order/src/domain/after_sale/shipping.rs",
         before: "withdrawn_minor > 0 && !accepts_withdrawn",
         after: "withdrawn_minor < 0 && !accepts_withdrawn",
         test: Unit(
@@ -14,7 +14,7 @@ pub(super) const BUGS: &[Bug] = &[
     },
     Bug {
         name: "a return refunds more than its share",
-        file: "services/order/src/domain/sale/returns.rs",
+        file: "services/order/src/domain/after_sale/returns.rs",
         before: "amount_minor == share_minor",
         after: "amount_minor >= share_minor",
         test: Unit(
@@ -23,7 +23,7 @@ pub(super) const BUGS: &[Bug] = &[
     },
     Bug {
         name: "a shipped order is cancelled after its release",
-        file: "services/order/src/domain/sale/mod.rs",
+        file: "services/order/src/domain/after_sale/mod.rs",
         before: "is_with_warehouse()",
         after: "is_claimed",
         test: Unit(
@@ -32,7 +32,7 @@ pub(super) const BUGS: &[Bug] = &[
     },
     Bug {
         name: "a customer returns shipped units",
-        file: "services/order/src/domain/sale/returns.rs",
+        file: "services/order/src/domain/after_sale/returns.rs",
         before: "request.only_unshipped || party != Party::Shop",
         after: "request.only_unshipped",
         test: Unit(
@@ -41,7 +41,7 @@ pub(super) const BUGS: &[Bug] = &[
     },
     Bug {
         name: "an order that is being cancelled is claimed",
-        file: "services/order/src/domain/sale/shipping.rs",
+        file: "services/order/src/domain/after_sale/shipping.rs",
         before: "self.check_confirmed()?;",
         after: "",
         test: Unit(
@@ -50,7 +50,7 @@ pub(super) const BUGS: &[Bug] = &[
     },
     Bug {
         name: "a carrier's early report takes all lines",
-        file: "services/order/src/domain/sale/shipping.rs",
+        file: "services/order/src/domain/after_sale/shipping.rs",
         before: " && !report.is_from_carrier()",
         after: "",
         test: Unit(
@@ -59,7 +59,7 @@ pub(super) const BUGS: &[Bug] = &[
     },
     Bug {
         name: "each return is rounded alone, and a cent is lost",
-        file: "services/order/src/domain/sale/returns.rs",
+        file: "services/order/src/domain/after_sale/returns.rs",
         before: "let before = self.after_sale.returned(sku);",
         after: "let before = 0;",
         test: Unit(
@@ -68,7 +68,7 @@ pub(super) const BUGS: &[Bug] = &[
     },
     Bug {
         name: "a unit is returned twice",
-        file: "services/order/src/domain/sale/returns.rs",
+        file: "services/order/src/domain/after_sale/returns.rs",
         before: "check_within(lines, &kept)?;",
         after: "",
         test: Unit(
@@ -77,7 +77,7 @@ pub(super) const BUGS: &[Bug] = &[
     },
     Bug {
         name: "shipping costs are refunded twice",
-        file: "services/order/src/domain/sale/returns.rs",
+        file: "services/order/src/domain/after_sale/returns.rs",
         before: "any(|earlier| earlier.refunds_shipping)",
         after: "any(|_| false)",
         test: Unit(

@@ -5,14 +5,14 @@ use crate::bug::{Bug, Unit};
 pub(super) const BUGS: &[Bug] = &[
     Bug {
         name: "a return pays the debt of a failed refund",
-        file: "services/payment/src/domain/returns.rs",
+        file: "services/payment/src/domain/after_sale/returns.rs",
         before: "reduce_owed(0)",
         after: "reduce_owed(amount.minor())",
         test: Unit("tests::refund_return::return_waits_for_another_refund_and_leaves_its_debt"),
     },
     Bug {
         name: "a return ignores what was refunded before",
-        file: "services/payment/src/domain/returns.rs",
+        file: "services/payment/src/domain/after_sale/returns.rs",
         before: "self.net_paid_minor()",
         after: "self.captured_minor",
         test: Unit(
@@ -21,42 +21,46 @@ pub(super) const BUGS: &[Bug] = &[
     },
     Bug {
         name: "a return's lost refund is opened again",
-        file: "services/payment/src/app/refund_return.rs",
+        file: "services/payment/src/app/after_sale/refund_return.rs",
         before: "checked.or(",
         after: "None.or(",
         test: Unit("tests::refund_return::refund_that_a_restore_has_lost_is_not_made_again"),
     },
     Bug {
         name: "a return to a closed card is refused",
-        file: "services/payment/src/domain/returns.rs",
+        file: "services/payment/src/domain/after_sale/returns.rs",
         before: "if !self.is_permanent(&reason) {",
         after: "if !self.is_permanent(&reason) || self.owed_minor == 0 {",
         test: Unit("tests::refund_return::return_to_a_closed_card_completes_with_a_debt"),
     },
     Bug {
         name: "a refund with an unknown effect becomes a debt",
-        file: "services/payment/src/domain/returns.rs",
+        file: "services/payment/src/domain/after_sale/returns.rs",
         before: "PERMANENT_REFUSALS.contains(&reason.as_str())",
         after: "!PERMANENT_REFUSALS.is_empty()",
-        test: Unit("domain::entitlement::tests::only_a_permanent_refusal_makes_a_return_a_debt"),
+        test: Unit(
+            "domain::after_sale::entitlement::tests::only_a_permanent_refusal_makes_a_return_a_debt",
+        ),
     },
     Bug {
         name: "a return that gets nothing is not counted",
-        file: "services/payment/src/domain/returns.rs",
+        file: "services/payment/src/domain/after_sale/returns.rs",
         before: "saturating_add(share_minor);\n        let owed_minor",
         after: "saturating_add(share_minor.min(0));\n        let owed_minor",
         test: Unit("tests::refund_return::reversed_dispute_owes_what_returns_did_not_get"),
     },
     Bug {
         name: "a return counts only what it got",
-        file: "services/payment/src/domain/returns.rs",
+        file: "services/payment/src/domain/after_sale/returns.rs",
         before: "self.returning_minor.max(refund.amount.minor())",
         after: "refund.amount.minor()",
-        test: Unit("domain::entitlement::tests::customer_gets_the_returned_amount_in_any_history"),
+        test: Unit(
+            "domain::after_sale::entitlement::tests::customer_gets_the_returned_amount_in_any_history",
+        ),
     },
     Bug {
         name: "a reversed dispute does not bring back the debt that it paid",
-        file: "services/payment/src/domain/entitlement.rs",
+        file: "services/payment/src/domain/after_sale/entitlement.rs",
         before: "credited.saturating_sub(self.returned_minor)",
         after: "credited.min(0)",
         test: Unit(
@@ -65,17 +69,19 @@ pub(super) const BUGS: &[Bug] = &[
     },
     Bug {
         name: "an open dispute withdraws nothing",
-        file: "services/payment/src/domain/entitlement.rs",
+        file: "services/payment/src/domain/after_sale/entitlement.rs",
         before: "balance.disputed = self.disputed_minor;",
         after: "",
-        test: Unit("domain::entitlement::tests::open_dispute_is_withdrawn_until_it_is_won"),
+        test: Unit(
+            "domain::after_sale::entitlement::tests::open_dispute_is_withdrawn_until_it_is_won",
+        ),
     },
     Bug {
         name: "a failed refund restores the entitlement of an undone payment",
         file: "services/payment/src/domain/payment.rs",
         before: "self.returned_minor = self.captured_minor;",
         after: "",
-        test: Unit("domain::entitlement::tests::nothing_is_withdrawn_after_an_undo"),
+        test: Unit("domain::after_sale::entitlement::tests::nothing_is_withdrawn_after_an_undo"),
     },
     Bug {
         name: "a challenge captures without its saga",
@@ -93,7 +99,7 @@ pub(super) const BUGS: &[Bug] = &[
     },
     Bug {
         name: "a challenge that is still open is captured",
-        file: "services/payment/src/domain/hold.rs",
+        file: "services/payment/src/domain/holds/hold.rs",
         before: "stage == HoldStage::Held",
         after: "stage <= HoldStage::Held",
         test: Unit("tests::holds::passed_challenge_moves_no_money_before_its_capture"),
@@ -156,14 +162,14 @@ pub(super) const BUGS: &[Bug] = &[
     },
     Bug {
         name: "what a lost dispute returns still counts as the customer's",
-        file: "services/payment/src/domain/dispute.rs",
+        file: "services/payment/src/domain/disputes/dispute.rs",
         before: "withdrawn.saturating_sub(self.reinstated_minor()).max(0)",
         after: "withdrawn",
         test: Unit("tests::disputes::ledger_follows_the_balance_transactions_of_a_dispute"),
     },
     Bug {
         name: "the event that ends a pending refund is checked only once",
-        file: "services/payment/src/app/check_payment.rs",
+        file: "services/payment/src/app/disputes/check_payment.rs",
         before: "found.must_repeat = true;",
         after: "",
         test: Unit(
@@ -230,7 +236,7 @@ pub(super) const BUGS: &[Bug] = &[
     },
     Bug {
         name: "the failure of a refund that is still open is forgotten",
-        file: "services/payment/src/app/processor_events.rs",
+        file: "services/payment/src/app/disputes/processor_events.rs",
         before: "Ok(!found.must_repeat)",
         after: "Ok(found.is_empty())",
         test: Unit("tests::failed_refunds::failure_before_the_success_is_saved_is_not_lost"),
@@ -244,7 +250,7 @@ pub(super) const BUGS: &[Bug] = &[
     },
     Bug {
         name: "any signature of a webhook is accepted",
-        file: "services/payment/src/gateway/events.rs",
+        file: "services/payment/src/gateway/disputes/events.rs",
         before: "mac.clone().verify_slice(&sent).is_ok()",
         after: "mac.clone().verify_slice(&sent).is_ok() || !sent.is_empty()",
         test: Unit("tests::webhooks::webhook_with_a_wrong_signature_age_or_id_is_rejected"),
@@ -260,7 +266,7 @@ pub(super) const BUGS: &[Bug] = &[
     },
     Bug {
         name: "a return's lost refund pays a debt",
-        file: "services/payment/src/domain/check.rs",
+        file: "services/payment/src/domain/disputes/check.rs",
         before: "!lost_id.is_some_and(is_saga_refund_id)",
         after: "!lost_id.is_some_and(is_saga_refund_id) || is_lost",
         test: Unit(

@@ -20,7 +20,7 @@ use crate::{
         CommitAction, Movement, Reservation, ReservationId, State,
         event::{EventKind, ReservationEvent},
     },
-    messaging::events,
+    outbox::events,
     store::{
         StoreError,
         reservations::{self, Change, Owner},

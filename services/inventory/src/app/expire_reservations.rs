@@ -16,7 +16,7 @@ use crate::{
         Movement, State,
         event::{EventKind, ReservationEvent},
     },
-    messaging::events,
+    outbox::events,
     store::reservations::{self, Change},
 };
 

@@ -18,7 +18,7 @@ use crate::{
         Movement, OrderId, ReleaseAction, ReservationId, State,
         event::{EventKind, ReservationEvent},
     },
-    messaging::events,
+    outbox::events,
     store::reservations::{self, Change, Owner},
 };
 

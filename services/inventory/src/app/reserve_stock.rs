@@ -24,7 +24,7 @@ use crate::{
         event::{EventKind, ReservationEvent},
         last_units,
     },
-    messaging::events,
+    outbox::events,
     store::{
         reservations::{self, ReserveResult, Wanted},
         shards,

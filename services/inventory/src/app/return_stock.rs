@@ -19,7 +19,7 @@ use crate::{
         Movement, OrderId, ReservationId, ReturnAction, State,
         event::{EventKind, ReservationEvent},
     },
-    messaging::events,
+    outbox::events,
     store::reservations::{self, Change, Owner},
 };
 

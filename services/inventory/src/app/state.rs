@@ -10,8 +10,8 @@ use tercet_outbox::Wake;
 use tercet_participant::{Direction, Endpoint, Participant};
 
 use super::{
-    commit_reservation::Commit, release_reservation::Release, reserve_stock::Reserve,
-    restock_lines::Restock, return_stock::Return,
+    after_sale::restock_lines::Restock, commit_reservation::Commit, release_reservation::Release,
+    reserve_stock::Reserve, return_stock::Return,
 };
 
 /// All commands lock the same stock rows, so under load it is normal to wait for as long as a large batch takes.

@@ -3,7 +3,11 @@
 mod convert;
 mod server;
 mod status;
-mod stock_batch;
 
+// An order's path ends here. The other subjects have folders.
+mod back_office {
+    pub(super) mod stock_batch;
+}
+
+pub(crate) use back_office::stock_batch::StockBatch;
 pub(crate) use server::Server;
-pub(crate) use stock_batch::StockBatch;

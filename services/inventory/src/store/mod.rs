@@ -1,10 +1,14 @@
 //! SQL, as functions over the caller's connection: the use case owns the transaction.
 
-pub(crate) mod admin;
-pub(crate) mod counts;
 mod error;
 pub mod reservations;
 pub mod shards;
-pub mod stock;
+
+// An order's path ends here. The other subjects have folders.
+pub(crate) mod back_office {
+    pub(crate) mod admin;
+    pub(crate) mod counts;
+    pub(crate) mod stock;
+}
 
 pub use error::StoreError;

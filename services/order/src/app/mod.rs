@@ -4,26 +4,41 @@
 mod admission;
 mod asker;
 mod cancel_order;
-mod challenge;
-mod consumers;
 mod context;
 mod get_order;
 mod idempotent;
-mod list_orders;
-mod list_products;
-mod list_waiting;
-mod optional_read;
 mod place_order;
 mod place_request;
-mod refresh_payment;
-mod replacements;
-mod return_lines;
-mod seed_demo;
-mod ship_order;
-mod stock;
 mod wait_for_order;
 mod wake_sagas;
 pub(crate) mod watch_order;
+
+// An order's path ends here. The other subjects have folders.
+mod holds {
+    pub(super) mod challenge;
+}
+mod after_sale {
+    pub(super) mod list_waiting;
+    pub(super) mod refresh_payment;
+    pub(super) mod replacements;
+    pub(super) mod return_lines;
+    pub(super) mod ship_order;
+}
+pub(crate) mod back_office {
+    pub(crate) mod bulk_jobs;
+    pub(crate) mod catalogue;
+    pub(super) mod consumers;
+    pub(crate) mod dead_letters;
+    pub(crate) mod history;
+    pub(super) mod list_orders;
+    pub(super) mod list_products;
+    pub(super) mod optional_read;
+    pub(crate) mod reports;
+    pub(crate) mod sagas;
+    pub(super) mod seed_demo;
+    pub(super) mod stock;
+    pub(crate) mod webhooks;
+}
 
 use std::{ops::Deref, sync::Arc};
 
@@ -32,17 +47,17 @@ use tercet_idempotency::SingleFlight;
 use tercet_service_kit::owned;
 use tokio::sync::Semaphore;
 
+pub(crate) use after_sale::list_waiting::ListWaiting;
+pub(crate) use after_sale::ship_order::Shipping;
 pub(crate) use asker::Asker;
+pub(crate) use back_office::consumers::Consumers;
+pub(crate) use back_office::list_orders::{ListOrders, OrderPage, split_page};
+pub use back_office::list_products::{ListProducts, ProductPage};
+pub(crate) use back_office::seed_demo::seed_demo;
+pub(crate) use back_office::stock::Available;
 pub use cancel_order::CancelOrder;
-pub(crate) use consumers::Consumers;
 pub(crate) use context::Context;
 pub(crate) use idempotent::Response;
-pub(crate) use list_orders::{ListOrders, OrderPage, split_page};
-pub use list_products::{ListProducts, ProductPage};
-pub(crate) use list_waiting::ListWaiting;
-pub(crate) use seed_demo::seed_demo;
-pub(crate) use ship_order::Shipping;
-pub(crate) use stock::Available;
 pub(crate) use wait_for_order::Until;
 pub use watch_order::{WatchOptions, Watchers};
 

@@ -21,11 +21,13 @@ use tercet_saga_postgres::NewSaga;
 use tercet_statements::{BatchPool, Statement};
 use tracing::Span;
 
-use super::{App, Asker, Context, Response, idempotent, place_request::Request, replacements};
+use super::{
+    App, Asker, Context, Response, after_sale::replacements, idempotent, place_request::Request,
+};
 use crate::layers::{
     domain::{Draft, Order},
     error::Error,
-    messaging::events,
+    outbox::events,
     saga::{self, Placing, place::PlaceOrder},
     store::{BATCH_CONNECTIONS, orders, products},
 };

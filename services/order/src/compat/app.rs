@@ -30,12 +30,14 @@ use crate::layers::{
     store::orders::Filter,
 };
 pub use crate::layers::{
-    app::{CancelOrder, ListProducts, ProductPage, WatchOptions, Watchers},
-    error::{BulkJobError, DeadLetterError, SagaError},
-    operations::{
-        dead_letters::app::{DeadLetterPage, ListDeadLetters, REDRIVE_AGE_MAX, RedriveDeadLetter},
-        sagas::app::{Intervene, Operation, Operation as What, OrderEnd},
+    app::{
+        CancelOrder, ListProducts, ProductPage, WatchOptions, Watchers,
+        back_office::{
+            dead_letters::{DeadLetterPage, ListDeadLetters, REDRIVE_AGE_MAX, RedriveDeadLetter},
+            sagas::{Intervene, Operation, Operation as What, OrderEnd},
+        },
     },
+    error::{BulkJobError, DeadLetterError, SagaError},
 };
 
 /// Renamed to [`Response`].

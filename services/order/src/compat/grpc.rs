@@ -8,8 +8,8 @@ use tercet_contracts::{
 use tonic::{Request, Response, Status};
 
 use super::app::App;
-use crate::layers::operations::bulk_jobs;
-pub use crate::layers::{grpc::Orders, operations::dead_letters::grpc::InboxAdmin};
+use crate::layers::grpc::back_office::bulk_jobs;
+pub use crate::layers::grpc::{Orders, back_office::dead_letters::InboxAdmin};
 
 impl Orders {
     pub fn new(app: App) -> Self {
@@ -63,7 +63,7 @@ pass_on! {
 }
 
 pass_on! {
-    BulkJobService for BulkJobs in bulk to |jobs: &BulkJobs| bulk_jobs::grpc::BulkJobs(jobs.0.live.clone());
+    BulkJobService for BulkJobs in bulk to |jobs: &BulkJobs| bulk_jobs::BulkJobs(jobs.0.live.clone());
     prepare_bulk_job(PrepareBulkJobRequest) -> PrepareBulkJobResponse;
     start_bulk_job(StartBulkJobRequest) -> StartBulkJobResponse;
     cancel_bulk_job(CancelBulkJobRequest) -> CancelBulkJobResponse;

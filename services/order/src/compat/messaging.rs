@@ -38,7 +38,7 @@ pub mod events {
 
     use crate::{
         compat::order::{CancelReason, Order, saved},
-        layers::messaging::events as live,
+        layers::outbox::events as live,
     };
 
     pub fn placed(order: &Order, topic: &str) -> Result<NewEvent, serde_json::Error> {

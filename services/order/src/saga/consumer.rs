@@ -6,7 +6,7 @@ use tercet_saga_postgres::protocol::consumer::{Replies, consume};
 use uuid::Uuid;
 
 use super::{
-    payment_reports::{PaymentReports, Report},
+    disputes::payment_reports::{PaymentReports, Report},
     reply_check,
 };
 

@@ -11,7 +11,10 @@ use tercet_telemetry::{propagation, spans};
 use tracing::Span;
 use uuid::Uuid;
 
-use super::{cancel::CancelOrder, participants::Services, place::PlaceOrder, returns::ReturnLines};
+use super::{
+    after_sale::returns::ReturnLines, cancel::CancelOrder, participants::Services,
+    place::PlaceOrder,
+};
 use crate::layers::{
     domain::{Order, OrderId},
     error::Error,

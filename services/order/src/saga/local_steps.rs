@@ -11,13 +11,13 @@ use tercet_saga_postgres::{LocalStep, Stuck};
 use tracing::{Instrument as _, Span, info_span};
 
 use super::{
-    balance::{self, tell_original},
+    after_sale::balance::{self, tell_original},
     data::Local,
 };
 use crate::layers::{
     domain::{CancelReason, Change, Order, OrderId, OrderState, SagaId},
     error::Error,
-    messaging::{after_sale, events},
+    outbox::{after_sale, events},
     store::orders,
 };
 

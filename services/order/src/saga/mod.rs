@@ -2,7 +2,6 @@
 //!
 //! [`place`], [`cancel`] and [`returns`] list the steps, and [`commands`] says what each step sends. These do no IO.
 
-pub(crate) mod balance;
 pub(crate) mod cancel;
 pub(crate) mod commands;
 mod consumer;
@@ -10,17 +9,24 @@ mod data;
 mod engine;
 pub(crate) mod local_steps;
 mod participants;
-pub(crate) mod payment_reports;
 pub(crate) mod place;
 pub(crate) mod reply;
 pub(crate) mod reply_check;
-pub(crate) mod returns;
 pub(crate) mod table;
 #[cfg(test)]
 pub(crate) mod tests;
 
+// An order's path ends here. The other subjects have folders.
+pub(crate) mod after_sale {
+    pub(crate) mod balance;
+    pub(crate) mod returns;
+}
+pub(crate) mod disputes {
+    pub(crate) mod payment_reports;
+}
+
 pub use consumer::Outcomes;
 pub(crate) use data::{Lifetimes, Local, Placing, Purchase, Returning};
+pub use disputes::payment_reports::PaymentReports;
 pub(crate) use engine::{engine_builder, in_current_trace, link_to_placing};
 pub(crate) use participants::Services;
-pub use payment_reports::PaymentReports;

@@ -24,8 +24,8 @@ use uuid::Uuid;
 use super::{
     commands::Command,
     data::{Local, SagaData},
+    disputes::payment_reports::{PaymentReports, Report},
     local_steps,
-    payment_reports::{PaymentReports, Report},
     reply::Reply,
     reply_check,
     table::Progress,

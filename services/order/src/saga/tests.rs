@@ -10,12 +10,12 @@ use uuid::Uuid;
 
 use super::{
     Placing, Purchase, Returning,
+    after_sale::returns::ReturnLines,
     cancel::CancelOrder,
     commands::TABLE,
     place::PlaceOrder,
     reply::Reply,
     reply_check::{granted_ttl, is_known, read},
-    returns::ReturnLines,
 };
 use crate::layers::domain::{Currency, PaymentMethod, Sku};
 

@@ -14,8 +14,10 @@ use tokio_util::sync::CancellationToken;
 use uuid::Uuid;
 
 use crate::layers::{
-    app::Consumers,
-    operations::{dead_letters::app::REDRIVE_AGE_MAX, webhooks::app::Webhooks},
+    app::{
+        Consumers,
+        back_office::{dead_letters::REDRIVE_AGE_MAX, webhooks::Webhooks},
+    },
     saga::Outcomes,
     settings::Settings,
 };

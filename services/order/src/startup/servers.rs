@@ -24,18 +24,18 @@ use tercet_service_kit::{
 
 use super::error::StartError;
 use crate::layers::{
-    app::App,
-    grpc::{Orders, status::HTTP_STATUSES},
-    operations::{
-        bulk_jobs::grpc::BulkJobs,
-        catalogue::grpc::Catalogue,
-        dead_letters::grpc::InboxAdmin,
-        history::grpc::OrderHistory,
-        reports::grpc::OrderReports,
-        webhooks::{app::Webhooks, gateway::PACKAGE},
+    app::{App, back_office::webhooks::Webhooks},
+    gateway::back_office::webhooks::PACKAGE,
+    grpc::{
+        Orders,
+        back_office::{
+            bulk_jobs::BulkJobs, catalogue::Catalogue, dead_letters::InboxAdmin,
+            history::OrderHistory, reports::OrderReports,
+        },
+        status::HTTP_STATUSES,
     },
     settings::Settings,
-    store::admin::QUERIES,
+    store::back_office::admin::QUERIES,
 };
 
 /// The methods that need an idempotency key.

@@ -12,12 +12,12 @@ use tokio_util::sync::CancellationToken;
 
 use super::error::StartError;
 use crate::layers::{
-    app::{App, WatchOptions, Watchers},
-    error::Error,
-    operations::{
-        history::{app::HistoryProjector, messaging::TopicReader},
-        webhooks::app::Webhooks,
+    app::{
+        App, WatchOptions, Watchers,
+        back_office::{history::HistoryProjector, webhooks::Webhooks},
     },
+    error::Error,
+    gateway::back_office::history::TopicReader,
     saga::{self, Services},
     settings::Settings,
 };

@@ -35,8 +35,7 @@ use super::fakes::{Event, Fakes, RemoteStep};
 use crate::{
     MIGRATOR,
     layers::{
-        app::{self, App, Consumers, Context, WatchOptions},
-        operations::webhooks::app::Webhooks,
+        app::{self, App, Consumers, Context, WatchOptions, back_office::webhooks::Webhooks},
         saga::{self, Outcomes, PaymentReports, Services},
         settings::Settings,
     },

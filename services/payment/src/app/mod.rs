@@ -8,31 +8,41 @@
 mod advance_payment;
 mod attempt;
 mod backlog;
-mod capture_payment;
-mod challenge_secrets;
-mod challenges;
 mod charge_payment;
-mod check_payment;
 mod error;
-mod get_payment;
-mod get_processor_details;
-mod list_disputes;
-mod list_payments;
 mod permits;
-mod processor_events;
 mod record_attempt;
-mod record_repayment;
-mod refund_part;
 mod refund_payment;
-mod refund_return;
-mod reopen_payment;
-mod request_check;
-mod restore;
 mod run_worker;
 mod state;
 mod transition;
 mod waits;
 mod worker_queue;
+
+// An order's path ends here. The other subjects have folders.
+mod holds {
+    pub(super) mod capture_payment;
+    pub(super) mod challenge_secrets;
+    pub(super) mod challenges;
+}
+mod after_sale {
+    pub(super) mod refund_return;
+}
+mod disputes {
+    pub(super) mod check_payment;
+    pub(super) mod list_disputes;
+    pub(super) mod processor_events;
+}
+mod restore;
+mod back_office {
+    pub(super) mod get_payment;
+    pub(super) mod get_processor_details;
+    pub(super) mod list_payments;
+    pub(super) mod record_repayment;
+    pub(super) mod refund_part;
+    pub(super) mod reopen_payment;
+    pub(super) mod request_check;
+}
 
 use std::sync::Arc;
 
@@ -43,21 +53,22 @@ use tercet_participant::{Endpoint, Participant};
 use tokio::sync::Notify;
 
 use self::{
-    capture_payment::CaptureHold, charge_payment::Charge, record_attempt::Results,
-    refund_payment::Refund, refund_return::RefundReturn, state::Inner,
+    after_sale::refund_return::RefundReturn, charge_payment::Charge,
+    holds::capture_payment::CaptureHold, record_attempt::Results, refund_payment::Refund,
+    state::Inner,
 };
 use crate::{domain::refund::Origin, store::payments::Lease};
 
 pub(crate) use crate::store::waits::WaitingCommand;
 pub use advance_payment::Worker;
-pub(crate) use challenge_secrets::ChallengeSecrets;
+pub(crate) use back_office::get_payment::PaymentDetails;
+pub(crate) use back_office::get_processor_details::ProcessorDetails;
+pub use back_office::record_repayment::RecordRepayment;
+pub use back_office::refund_part::RefundPart;
 pub(crate) use charge_payment::OpenPayment;
+pub use disputes::processor_events::EventOptions;
 pub use error::Error;
-pub(crate) use get_payment::PaymentDetails;
-pub(crate) use get_processor_details::ProcessorDetails;
-pub use processor_events::EventOptions;
-pub use record_repayment::RecordRepayment;
-pub use refund_part::RefundPart;
+pub(crate) use holds::challenge_secrets::ChallengeSecrets;
 pub use refund_payment::RefundPayment;
 pub use tercet_participant::Ack;
 pub use worker_queue::{QueueReceiver, QueueSender, worker_queue};

@@ -36,7 +36,7 @@ use crate::{
         payment::{PaymentDecision, Undo},
         refund::Origin,
     },
-    messaging::events,
+    outbox::events,
     store::{
         StoreError,
         payments::{self, Record, Work},

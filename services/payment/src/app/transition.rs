@@ -18,7 +18,7 @@ use crate::{
         payment::{Payment, PaymentDecision},
         refund::Origin,
     },
-    messaging::events,
+    outbox::events,
     store::{
         StoreError,
         payments::{self, Change, Record, Work},

@@ -6,7 +6,7 @@ use super::{
     dispute::Dispute,
     payment::{Decision, Payment},
 };
-use crate::domain::{ListedRefund, RefundId, RefundState, check as live};
+use crate::domain::{ListedRefund, RefundId, RefundState, disputes::check as live};
 
 /// The refunds and disputes that are recorded.
 #[derive(Debug, Clone, Default)]

@@ -2,7 +2,7 @@
 
 use time::OffsetDateTime;
 
-use crate::domain::{DisputeState, Money, Reason, dispute as live};
+use crate::domain::{DisputeState, Money, Reason, disputes::dispute as live};
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Dispute {

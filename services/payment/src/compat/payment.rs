@@ -5,7 +5,8 @@ use time::OffsetDateTime;
 use super::event::PaymentEvent;
 use crate::domain::{
     ChargeOutcome, InvalidTransition, Money, OrderId, Origin, PaymentId, Reason, Refund,
-    RefundRejected, RepaymentRejected, Status, entitlement::DISPUTE_WON_LATE, payment as live,
+    RefundRejected, RepaymentRejected, Status, after_sale::entitlement::DISPUTE_WON_LATE,
+    payment as live,
 };
 
 /// Declares `Payment` with these fields, and copies each of them to and from the live payment.

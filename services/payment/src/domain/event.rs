@@ -2,7 +2,7 @@
 
 use tercet_payment_model::Balance;
 
-use crate::domain::{Money, OrderId, PaymentId, Reason, dispute::Dispute};
+use crate::domain::{Money, OrderId, PaymentId, Reason, disputes::dispute::Dispute};
 
 /// One event. Its `version` was taken under the payment's row lock.
 #[derive(Debug, Clone, PartialEq, Eq)]

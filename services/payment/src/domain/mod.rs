@@ -5,31 +5,41 @@
 
 pub mod backoff;
 mod call;
-pub(crate) mod check;
 mod command;
-pub(crate) mod dispute;
-pub(crate) mod entitlement;
 pub(crate) mod event;
-mod hold;
 mod ids;
 mod money;
-mod operator_action;
 pub(crate) mod payment;
-mod processor_event;
 pub(crate) mod refund;
-mod returns;
 mod text;
 mod verdict;
 
+// An order's path ends here. The other subjects have folders.
+mod holds {
+    pub(super) mod hold;
+}
+pub(crate) mod after_sale {
+    pub(crate) mod entitlement;
+    pub(super) mod returns;
+}
+pub(crate) mod disputes {
+    pub(crate) mod check;
+    pub(crate) mod dispute;
+    pub(super) mod processor_event;
+}
+mod back_office {
+    pub(super) mod operator_action;
+}
+
+pub use back_office::operator_action::OperatorAction;
 pub(crate) use call::ProcessorCall;
-pub use check::RepaymentRejected;
 pub use command::CommandRef;
-pub(crate) use hold::{Capture, HOLD_CANCELED, Hold, HoldTerms};
+pub use disputes::check::RepaymentRejected;
+pub use disputes::processor_event::ProcessorEvent;
+pub(crate) use holds::hold::{Capture, HOLD_CANCELED, Hold, HoldTerms};
 pub use ids::{EventId, OrderId, PaymentId, RefundId};
 pub use money::{Money, NotPositive};
-pub use operator_action::OperatorAction;
 pub use payment::{ChargeOutcome, RefundRejected};
-pub use processor_event::ProcessorEvent;
 pub use refund::{ListedRefund, NextStep, RefundList, RefundState};
 pub use tercet_money::{Currency, UnknownCurrency};
 pub(crate) use tercet_payment_model::{ApiOperation, HoldStage};

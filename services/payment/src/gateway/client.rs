@@ -24,7 +24,7 @@ use tercet_telemetry::{
 use tracing::Instrument as _;
 
 use super::{
-    events::is_id,
+    disputes::events::is_id,
     notes::note,
     pace::{Pace, Scope},
     permissions::Permissions,

@@ -30,7 +30,7 @@ use super::{
     },
     wire,
 };
-use crate::domain::{PaymentId, ProcessorEvent, Reason, RefundList, dispute::Dispute};
+use crate::domain::{PaymentId, ProcessorEvent, Reason, RefundList, disputes::dispute::Dispute};
 
 const RETRIEVE_INTENT: &str = "GET /v1/payment_intents/{id}";
 

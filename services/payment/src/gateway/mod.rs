@@ -1,9 +1,7 @@
 //! The card processor: the port that the use cases call, and its HTTP adapter.
 
 mod client;
-mod disputes;
 mod errors;
-mod events;
 mod http;
 mod notes;
 mod pace;
@@ -12,8 +10,11 @@ mod port;
 mod redact;
 mod wire;
 
+// An order's path ends here. The other subjects have folders.
+mod disputes;
+
 pub use client::{API_VERSION, InvalidGateway};
-pub use events::{InvalidWebhook, read_webhook};
+pub use disputes::events::{InvalidWebhook, read_webhook};
 pub(crate) use http::HttpProcessor;
 pub(crate) use notes::with_notes;
 pub(crate) use port::{CardKind, CardProcessor, FailureCause, IntentRequest, ProcessorFailure};

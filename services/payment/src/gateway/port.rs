@@ -11,7 +11,7 @@ use time::OffsetDateTime;
 
 use crate::domain::{
     Money, PaymentId, PaymentMethod, ProcessorEvent, Reason, RefundId, RefundList, RefundState,
-    dispute::Dispute,
+    disputes::dispute::Dispute,
 };
 
 /// The processor's ID of a charge.

@@ -4,7 +4,7 @@ use serde::Deserialize;
 use time::OffsetDateTime;
 
 use super::{
-    events::is_id,
+    disputes::events::is_id,
     port::{self, HoldState, IntentId, IntentState, NewRefund},
 };
 use crate::domain::{ListedRefund, Money, PaymentId, Reason, RefundId, RefundState};

@@ -1,16 +1,18 @@
 //! SQL, as functions over the caller's connection: the use case owns the transaction.
 
-pub(crate) mod admin;
-pub mod checks;
-pub mod disputes;
 mod error;
 pub mod gateway_attempts;
-pub mod holds;
-pub mod operator_actions;
 pub mod payments;
-pub mod processor_events;
 pub mod refunds;
 pub(crate) mod waits;
+
+// An order's path ends here. The other subjects have folders.
+pub(crate) mod disputes;
+pub(crate) mod holds;
+pub(crate) mod back_office {
+    pub(crate) mod admin;
+    pub(crate) mod operator_actions;
+}
 
 pub use error::StoreError;
 

@@ -7,7 +7,9 @@ use tercet_saga::DefinitionId;
 
 use super::{convert::stored, *};
 use crate::layers::saga::{
-    Placing, Purchase, Returning, cancel, place, returns,
+    Placing, Purchase, Returning,
+    after_sale::returns,
+    cancel, place,
     tests::{a_return, an_order},
 };
 

@@ -19,7 +19,7 @@ use super::{Attempt, AttemptResult, STORED_ERROR, unavailable, undecided};
 use crate::{
     domain::{
         ApiOperation, NextStep, REFUND_FAILED, REFUND_PENDING, Reason, RefundList, RefundState,
-        dispute::Dispute,
+        disputes::dispute::Dispute,
         payment::Payment,
         refund::{Origin, Refund},
     },

@@ -10,7 +10,7 @@ use super::{
 };
 use crate::{
     compat::dispute::DisputeDetails,
-    domain::{PaymentId, ProcessorEvent, RefundList, dispute::Dispute},
+    domain::{PaymentId, ProcessorEvent, RefundList, disputes::dispute::Dispute},
     gateway::{
         CardKind, CardProcessor, CreatedRefund, HoldCall, HoldState, Intent, IntentId,
         IntentRequest, Intervals, NewRefund, ProcessorFailure,

@@ -6,7 +6,7 @@ use super::{
     HttpProcessor,
     answer::{failure, parse, wrong_object},
 };
-use crate::gateway::{errors, events::is_id, port::ProcessorFailure, wire};
+use crate::gateway::{disputes::events::is_id, errors, port::ProcessorFailure, wire};
 
 /// The processor's ID of a refund is stored only if the refund failed or Tercet did not request it.
 impl ExternalIds for HttpProcessor {

@@ -6,7 +6,7 @@ use time::OffsetDateTime;
 use super::{HttpProcessor, answer::unreadable};
 use crate::{
     domain::ProcessorEvent,
-    gateway::{events::Event, port::ProcessorFailure},
+    gateway::{disputes::events::Event, port::ProcessorFailure},
 };
 
 /// Stripe's limit.

@@ -7,7 +7,7 @@ use tercet_contracts::{
 
 use crate::{
     app::PaymentDetails,
-    domain::{DisputeState, Status, dispute::Dispute, payment::Payment},
+    domain::{DisputeState, Status, disputes::dispute::Dispute, payment::Payment},
     store::refunds::{PartialRefund, PartialRefundState},
 };
 

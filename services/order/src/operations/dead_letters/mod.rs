@@ -1,4 +1,0 @@
-//! Dead letters: outcomes that can never take effect.
-
-pub(crate) mod app;
-pub(crate) mod grpc;

@@ -1,4 +1,0 @@
-//! The SQL of the order history.
-
-pub(super) mod activity;
-pub(super) mod history;

@@ -1,0 +1,252 @@
+//! Tables `webhook_endpoints` and `webhook_deliveries`. Migration 29 has the `webhook_` functions, and explains the
+//! indexes.
+
+pub(crate) mod check;
+#[cfg(test)]
+mod tests;
+
+use std::time::Duration;
+
+use sqlx::{AssertSqlSafe, Executor as _, PgConnection, PgPool, Row as _};
+use tercet_crash_point::durable;
+use time::OffsetDateTime;
+use uuid::Uuid;
+
+use crate::layers::gateway::back_office::webhooks::failure::{Effect, Failure};
+
+/// The consumer's name in the inbox.
+pub(crate) const CONSUMER: &str = "webhooks";
+/// Shared by the writes that follow the settings, or that the next round repeats.
+const CRASH_POINT: &str = "webhook.register";
+/// Rows for one statement, which bounds its time.
+pub(crate) const CHUNK: i64 = 1_000;
+/// Without statistics, PostgreSQL would read and sort the whole backlog for each chunk.
+const IN_INDEX_ORDER: &str =
+    "SET LOCAL enable_seqscan = off; SET LOCAL enable_sort = off; SET LOCAL jit = off";
+
+tercet_model::row! {
+    #[derive(Debug)]
+    pub(crate) struct Delivery {
+        pub(crate) id: i64,
+        pub(crate) endpoint: String,
+        pub(crate) order_id: Uuid,
+        pub(crate) event_id: Uuid,
+        pub(crate) event_type: String,
+        pub(crate) body: String,
+        pub(crate) attempts: i32,
+        pub(crate) next_attempt_at: Option<OffsetDateTime>,
+        pub(crate) error: Option<String>,
+    }
+}
+
+pub(crate) struct Event<'a> {
+    pub(crate) id: Uuid,
+    pub(crate) order_id: Uuid,
+    pub(crate) kind: &'a str,
+    pub(crate) occurred_at: OffsetDateTime,
+    pub(crate) body: String,
+}
+
+/// The deliveries that an operator sends again.
+pub(crate) struct Resend {
+    pub(crate) endpoint: String,
+    /// A removed endpoint, whose deliveries move to `endpoint`.
+    pub(crate) from_endpoint: Option<String>,
+    pub(crate) order_id: Option<Uuid>,
+}
+
+/// Adds the endpoints that are new, and flags all others as removed.
+///
+/// A new name that comes while another one goes may be a rename. It takes over the start time of the old name, because
+/// otherwise neither would get the events that the consumer has not read yet.
+pub(crate) async fn register(pool: &PgPool, endpoints: Vec<&str>) -> sqlx::Result<()> {
+    let insert = sqlx::query(
+        "WITH changed AS (
+             UPDATE webhook_endpoints SET is_removed = (name <> ALL ($1::text[]))
+              WHERE is_removed <> (name <> ALL ($1::text[])) RETURNING since, is_removed),
+         unchecked AS (DELETE FROM webhook_check WHERE cardinality($1::text[]) = 0)
+         INSERT INTO webhook_endpoints (name, since)
+         SELECT unnest($1::text[]), coalesce((SELECT min(since) FROM changed WHERE is_removed), now())
+             ON CONFLICT DO NOTHING",
+    );
+    durable(CRASH_POINT, insert.bind(endpoints).execute(pool))
+        .await
+        .map(drop)
+}
+
+pub(crate) async fn insert(
+    conn: &mut PgConnection,
+    event: &Event<'_>,
+    endpoints: &[&str],
+) -> sqlx::Result<()> {
+    sqlx::query(
+        "INSERT INTO webhook_deliveries (endpoint, order_id, event_id, event_type, body)
+         SELECT name, $2, $3, $4, $5 FROM webhook_endpoints WHERE name = ANY ($1) AND since <= $6",
+    )
+    .bind(endpoints)
+    .bind(event.order_id)
+    .bind(event.id)
+    .bind(event.kind)
+    .bind(&event.body)
+    .bind(event.occurred_at)
+    .execute(conn)
+    .await
+    .map(drop)
+}
+
+/// Leases deliveries that are due, and are the first of their order. If this process dies, another one sends them.
+/// An endpoint that is throttled or disabled has none.
+pub(crate) async fn lease(
+    pool: &PgPool,
+    endpoint: &str,
+    limit: usize,
+    lease: Duration,
+) -> sqlx::Result<Vec<Delivery>> {
+    let due = sqlx::query_as(
+        "SELECT id, endpoint, order_id, event_id, event_type, body, attempts, next_attempt_at, error
+           FROM webhook_lease($1, $2, $3)",
+    )
+    .bind(endpoint).bind(i64::try_from(limit).unwrap_or(CHUNK)).bind(lease);
+    durable("webhook.lease", due.fetch_all(pool)).await
+}
+
+/// With the conditions of `webhook_lease`.
+pub(crate) const OLDEST_DUE: &str = "
+    SELECT concat(event_id, ' for ', name, ' at attempt ', attempts) FROM webhook_endpoints, LATERAL (
+           SELECT * FROM webhook_deliveries
+            WHERE endpoint = name AND NOT is_waiting AND next_attempt_at <= now() AND lease_until <= now()
+            ORDER BY next_attempt_at, id + 0 LIMIT 1) AS it
+     WHERE NOT is_removed AND NOT is_disabled AND throttled_until > now() IS NOT TRUE
+       AND NOT EXISTS (SELECT FROM webhook_deliveries
+                        WHERE order_id = it.order_id AND endpoint = name AND next_attempt_at IS NOT NULL AND id + 0 < it.id)
+     ORDER BY next_attempt_at LIMIT 1";
+
+pub(crate) async fn delete(pool: &PgPool, id: i64) -> sqlx::Result<()> {
+    let delete = sqlx::query("SELECT webhook_delete($1)");
+    durable("webhook.mark", delete.bind(id).execute(pool))
+        .await
+        .map(drop)
+}
+
+/// The failure's effect on the endpoint is saved too.
+pub(crate) async fn postpone(
+    pool: &PgPool,
+    failed: &Delivery,
+    failure: &Failure,
+    wait: Duration,
+    retry_for: Duration,
+) -> sqlx::Result<()> {
+    let throttle = match failure.effect {
+        Effect::Throttle(duration) => Some(duration),
+        Effect::Continue | Effect::Disable => None,
+    };
+    let update = "
+        WITH stopped AS (
+            UPDATE webhook_endpoints
+               SET is_disabled = is_disabled OR $6, throttled_until = greatest(throttled_until, now() + $7)
+             WHERE name = $2 AND ($6 OR $7 IS NOT NULL))
+        SELECT webhook_postpone($1, $2, $3, $4, $5)";
+    let later = sqlx::query(update)
+        .bind(failed.id)
+        .bind(&failed.endpoint)
+        .bind(&failure.error)
+        .bind(wait)
+        .bind(retry_for)
+        .bind(failure.effect == Effect::Disable)
+        .bind(throttle);
+    durable("webhook.postpone", later.execute(pool))
+        .await
+        .map(drop)
+}
+
+/// Includes all deliveries of a removed or disabled endpoint. They have no next attempt, and their error says why.
+/// The bodies are not read.
+pub(crate) async fn list_failed(
+    pool: &PgPool,
+    after: Option<i64>,
+    limit: i64,
+) -> sqlx::Result<Vec<Delivery>> {
+    let select = "
+        SELECT id, endpoint, order_id, event_id, event_type, '' AS body, attempts,
+               CASE WHEN why IS NULL THEN next_attempt_at END AS next_attempt_at, concat_ws('; ', why, error) AS error
+          FROM webhook_deliveries
+          LEFT JOIN (SELECT name, CASE WHEN is_removed THEN 'endpoint removed from ORDER_WEBHOOKS'
+                                       WHEN is_disabled THEN 'endpoint disabled by a 410 or tercet detach' END AS why
+                       FROM webhook_endpoints) AS stopped ON name = endpoint
+         WHERE (error IS NOT NULL OR why IS NOT NULL) AND id > $1 ORDER BY id LIMIT $2";
+    sqlx::query_as(select)
+        .bind(after.unwrap_or_default())
+        .bind(limit)
+        .fetch_all(pool)
+        .await
+}
+
+/// Makes the next chunk after the id `after` due. Returns its size and its last id.
+///
+/// A delivery that moves keeps its id, so the undelivered events of one order stay in their order.
+pub(crate) async fn resend(
+    conn: &mut PgConnection,
+    which: &Resend,
+    after: i64,
+) -> sqlx::Result<(i64, Option<i64>)> {
+    let update = "
+        WITH due AS (
+            UPDATE webhook_deliveries SET endpoint = $1, next_attempt_at = now(), queued_at = now(), attempts = 0
+             WHERE id = ANY (ARRAY(
+                   SELECT id FROM webhook_deliveries it
+                    WHERE endpoint = $2 AND ($3::uuid IS NULL OR order_id = $3) AND -id < -$4::bigint
+                      AND (error IS NOT NULL OR next_attempt_at > now() OR $1 <> $2
+                           OR (SELECT is_disabled FROM webhook_endpoints WHERE name = $1)
+                           OR (is_waiting AND (SELECT error IS NOT NULL FROM webhook_deliveries
+                                                WHERE order_id = it.order_id AND endpoint = it.endpoint
+                                                  AND next_attempt_at IS NOT NULL ORDER BY id + 0 LIMIT 1)))
+                    ORDER BY -id DESC LIMIT $5))
+            RETURNING id)
+        SELECT count(*), max(id) FROM due";
+    if which.order_id.is_none() {
+        conn.execute(IN_INDEX_ORDER).await?;
+    }
+    sqlx::query_as(update)
+        .bind(&which.endpoint)
+        .bind(which.from_endpoint.as_ref().unwrap_or(&which.endpoint))
+        .bind(which.order_id)
+        .bind(after)
+        .bind(CHUNK)
+        .fetch_one(conn)
+        .await
+}
+
+/// Returns whether the endpoint was disabled or throttled.
+pub(crate) async fn enable(conn: &mut PgConnection, endpoint: &str) -> sqlx::Result<bool> {
+    let update = "UPDATE webhook_endpoints SET is_disabled = false, throttled_until = NULL
+                   WHERE name = $1 AND (is_disabled OR throttled_until > now())";
+    let changed = sqlx::query(update).bind(endpoint).execute(conn).await?;
+    Ok(changed.rows_affected() > 0)
+}
+
+/// Also those of endpoints that are no longer in the settings.
+pub(crate) async fn purge(pool: &PgPool, keep: Duration) -> sqlx::Result<()> {
+    let seconds = keep.as_secs_f64();
+    let mut after = 0_i64;
+    loop {
+        // Statements in one text share a transaction, which cannot stay open if a shutdown drops this future.
+        let chunk = pool.fetch_all(sqlx::raw_sql(AssertSqlSafe(format!(
+            "{IN_INDEX_ORDER};
+             DELETE FROM webhook_deliveries WHERE id = ANY (ARRAY(
+                 SELECT id FROM webhook_deliveries
+                  WHERE id > {after} AND queued_at < now() - make_interval(secs => {seconds})
+                  ORDER BY id LIMIT {CHUNK}))
+             RETURNING id"
+        ))));
+        let deleted = durable("webhook.purge", chunk).await?;
+        let count = deleted.len();
+        if count == 0 {
+            return Ok(());
+        }
+        for row in deleted {
+            after = after.max(row.try_get("id")?);
+        }
+        tracing::warn!(count, "undelivered webhooks deleted after their retention");
+        tercet_service_kit::work::progressed();
+    }
+}
