@@ -10,7 +10,7 @@ mod setup;
 
 use std::time::Duration;
 
-use include_dir::Dir;
+use include_dir::{Dir, File};
 use sqlx::migrate::{MigrateError, Migration, MigrationType, Migrator};
 use sqlx::postgres::{PgConnectOptions, PgConnection, PgPool, PgPoolOptions};
 use sqlx::{ConnectOptions, Connection, SqlStr};
@@ -184,23 +184,49 @@ async fn connect_with(options: PgConnectOptions, settings: &PoolSettings) -> Res
         .connect_lazy_with(session.options))
 }
 
-/// The migrations in a folder that is built into the program, each in a file `NNNN_description.sql`.
+/// Returns the migrations in a folder that is built into the program, each in a file `NNNN_description.sql`.
 ///
-/// Like `sqlx::migrate!`, without its cost: that macro compiles all of sqlx a second time, for the build machine.
+/// It reads the folder by the rules of `sqlx::migrate!`, without its cost: that macro compiles all of sqlx a second
+/// time, for the build machine. So it ignores subfolders and files that do not end in `.sql`, takes `.up.sql` and
+/// `.down.sql` for the halves of a reversible migration, and runs a file that begins with `-- no-transaction` outside
+/// a transaction.
+///
+/// # Panics
+/// A `.sql` file has another name, such as `0032-x.sql`, or is not UTF-8. The macro would fail the build for it.
+#[expect(
+    clippy::panic,
+    reason = "the folder is part of the program, which must not run without one of its migrations"
+)]
 pub fn embedded_migrations(folder: &Dir<'static>) -> Migrator {
     let migrations = folder.files().filter_map(|file| {
-        let name = file.path().file_stem()?.to_str()?;
-        let (version, description) = name.split_once('_')?;
-        let sql = file.contents_utf8()?;
-        Some(Migration::new(
-            version.parse().ok()?,
-            description.replace('_', " ").into(),
-            MigrationType::Simple,
-            SqlStr::from_static(sql),
-            sql.starts_with("-- no-transaction"),
-        ))
+        let name = file.path().file_name()?.to_string_lossy();
+        // The case matters, as in sqlx.
+        if !name.ends_with(MigrationType::Simple.suffix()) {
+            return None;
+        }
+        match parse_migration(&name, file) {
+            Ok(migration) => Some(migration),
+            Err(problem) => panic!("cannot use the migration {name:?}: {problem}"),
+        }
     });
     Migrator::with_migrations(migrations.collect())
+}
+
+/// Reads a `.sql` file as sqlx does. The error says what is wrong with the file.
+fn parse_migration(name: &str, file: &'static File<'static>) -> Result<Migration, &'static str> {
+    const BAD_NAME: &str = "name it NUMBER_DESCRIPTION.sql, such as 0001_create_orders.sql";
+    let (version, rest) = name.split_once('_').ok_or(BAD_NAME)?;
+    let version: i64 = version.parse().map_err(|_| BAD_NAME)?;
+    let migration_type = MigrationType::from_filename(rest);
+    let description = rest.trim_end_matches(migration_type.suffix());
+    let sql = file.contents_utf8().ok_or("save it as UTF-8")?;
+    Ok(Migration::new(
+        version,
+        description.replace('_', " ").into(),
+        migration_type,
+        SqlStr::from_static(sql),
+        sql.starts_with("-- no-transaction"),
+    ))
 }
 
 /// Migrates the schema on a separate connection, which is closed afterwards: so the process does not keep the owner's

@@ -14,6 +14,7 @@ mod channel;
 mod closing;
 mod database;
 mod echo;
+mod embedded_migrations;
 mod graceful_shutdown;
 mod limits;
 mod location;
