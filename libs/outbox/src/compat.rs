@@ -29,14 +29,16 @@ pub async fn queue_batch(
 ) -> Result<Queued, Error> {
     let mut batch = Batch::new(firsts.to_vec());
     batch.queue(conn, Some(stand_in_type)).await?;
-    let (kinds, ids, lows, highs) = batch.unpublished;
     let events = sqlx::query_as(
         "SELECT e.id FROM unnest($1::text[], $2::text[], $3::bigint[], $4::bigint[]) AS a (kind, id, low, high),
                 LATERAL (SELECT id FROM outbox_events
                           WHERE (aggregate_type, aggregate_id) = (a.kind, a.id)
                             AND aggregate_version BETWEEN a.low AND a.high ORDER BY aggregate_version) AS e",
-    );
-    let events = events.bind(kinds).bind(ids).bind(lows).bind(highs);
+    )
+    .bind(batch.unpublished.aggregate_types)
+    .bind(batch.unpublished.aggregate_ids)
+    .bind(batch.unpublished.lows)
+    .bind(batch.unpublished.highs);
     let events: Vec<(i64,)> = by_index::fetch(conn, events).await?;
     Ok(Queued {
         events: events.into_iter().map(|(id,)| id).collect(),

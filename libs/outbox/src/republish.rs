@@ -1,28 +1,42 @@
-//! For operators: publishes stored events again, after the broker has lost them.
+//! This module lets operators publish stored events again, after the broker has lost them.
 //!
 //! The events become pending again, so the running relays publish them with their ids and in order. The caller first
 //! runs [`remove_purged`]. It then walks through the table with [`next_batch`], and repeats [`Batch::advance`] until
 //! each batch is done. That bounds the number of aggregates in front of new events.
 
-use sqlx::PgConnection;
+use sqlx::{FromRow, PgConnection, Row as _, postgres::PgRow};
 use time::OffsetDateTime;
 
 #[doc(hidden)]
 pub use crate::compat::{Queued, queue_batch, unpublished};
 use crate::{Error, by_index};
 
-/// The stored events of a period.
+/// A summary of the stored events of a period.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Stored {
-    /// Their number.
+    /// The number of events in the period.
     pub events: i64,
-    /// When the first was written.
+    /// The time at which the oldest event was written, if there is one.
     pub oldest: Option<OffsetDateTime>,
-    /// The lowest row number.
+    /// The lowest row number of the events, or 0 if there are none.
     pub first_row: i64,
-    /// The highest row number.
+    /// The highest row number of the events, or 0 if there are none.
     pub last_row: i64,
+}
+
+/// [`count`] reads its one row into this type, which keeps `FromRow` out of the public API of [`Stored`].
+struct StoredRow(Stored);
+
+impl FromRow<'_, PgRow> for StoredRow {
+    fn from_row(row: &PgRow) -> sqlx::Result<Self> {
+        Ok(Self(Stored {
+            events: row.try_get(0)?,
+            oldest: row.try_get(1)?,
+            first_row: row.try_get(2)?,
+            last_row: row.try_get(3)?,
+        }))
+    }
 }
 
 /// Counts the events that were written at `since` or later.
@@ -30,19 +44,15 @@ pub async fn count(conn: &mut PgConnection, since: OffsetDateTime) -> Result<Sto
     let count = sqlx::query_as(
         "SELECT count(*), min(created_at), coalesce(min(id), 0), coalesce(max(id), 0)
            FROM outbox_events WHERE created_at >= $1",
-    );
-    let counted = by_index::fetch_long(conn, count.bind(since)).await?.pop();
-    let (events, oldest, first_row, last_row) = counted.unwrap_or_default();
-    Ok(Stored {
-        events,
-        oldest,
-        first_row,
-        last_row,
-    })
+    )
+    .bind(since);
+    let counted: Option<StoredRow> = by_index::fetch_long(conn, count).await?.pop();
+    let StoredRow(stored) = counted.ok_or(sqlx::Error::RowNotFound)?;
+    Ok(stored)
 }
 
 /// Reads up to `size` events since `since` whose row numbers are in `rows`. Returns the last row number, and those of
-/// the events that are their aggregate's first since that time. `None` at the end.
+/// the events that are their aggregate's first since that time. Returns `None` if no event is left.
 ///
 /// An event is compared only with its predecessor. So if the clock was set back across `since`, an aggregate can have
 /// two first events, and the events from the second on may be published twice.
@@ -55,7 +65,7 @@ pub async fn next_batch(
     next_batch_after(conn, since, 0, rows, size).await
 }
 
-/// The same for a period that begins after the row number `after`.
+/// Does what [`next_batch`] does, for a period that begins after the row number `after`.
 pub(crate) async fn next_batch_after(
     conn: &mut PgConnection,
     since: OffsetDateTime,
@@ -73,7 +83,8 @@ pub(crate) async fn next_batch_after(
     .bind(since)
     .bind(rows.start())
     .bind(rows.end())
-    .bind(i64::from(size)).bind(after);
+    .bind(i64::from(size))
+    .bind(after);
     let batch: Vec<(i64, bool)> = by_index::fetch_long(conn, batch).await?;
     let firsts = batch.iter().filter(|(_, is_first)| *is_first);
     let firsts = firsts.map(|(id, _)| *id).collect();
@@ -130,6 +141,49 @@ const QUEUE: &str = "
     UNION ALL
     SELECT id, is_blocked, 0, aggregate_type, aggregate_id, 0, 0 FROM first WHERE is_blocked IS NOT NULL";
 
+/// [`QUEUE`] returns one such row for each aggregate.
+struct QueueRow {
+    /// The row number of the aggregate's first event to publish again.
+    first: i64,
+    state: QueueState,
+    /// The number of events that were queued, which is 0 for a blocked or busy aggregate.
+    events: i64,
+    /// The versions that were queued. They mean nothing for a blocked or busy aggregate.
+    range: VersionRange,
+}
+
+/// [`QUEUE`] queues an aggregate's events only if none of them is pending.
+enum QueueState {
+    /// The aggregate had no pending event, so its events are queued now.
+    Queued,
+    /// The aggregate has a pending event, which could overtake the queued ones. A later call tries again.
+    Busy,
+    /// The aggregate's lowest pending event is quarantined, so its events are left out.
+    Blocked,
+}
+
+impl FromRow<'_, PgRow> for QueueRow {
+    fn from_row(row: &PgRow) -> sqlx::Result<Self> {
+        // The column says whether the lowest pending event is quarantined. It is null if no event is pending.
+        let state = match row.try_get::<Option<bool>, _>(1)? {
+            None => QueueState::Queued,
+            Some(false) => QueueState::Busy,
+            Some(true) => QueueState::Blocked,
+        };
+        Ok(Self {
+            first: row.try_get(0)?,
+            state,
+            events: row.try_get(2)?,
+            range: VersionRange {
+                aggregate_type: row.try_get(3)?,
+                aggregate_id: row.try_get(4)?,
+                low: row.try_get(5)?,
+                high: row.try_get(6)?,
+            },
+        })
+    }
+}
+
 /// Reads the lowest pending version of each range. If that is quarantined, counts the events that are left.
 const POLL: &str = "
     SELECT a.kind, a.id, lowest.aggregate_version, a.high,
@@ -142,25 +196,78 @@ const POLL: &str = "
                      WHERE (aggregate_type, aggregate_id) = (a.kind, a.id) AND aggregate_version BETWEEN a.low AND a.high
                      ORDER BY aggregate_version LIMIT 1) AS lowest";
 
-/// Ranges of versions, as columns: the aggregate's type and id, the lowest version and the highest.
-type Ranges = (Vec<String>, Vec<String>, Vec<i64>, Vec<i64>);
+/// [`POLL`] returns one such row for each range that still has a pending event.
+struct PollRow {
+    /// The part of the range that is not published yet.
+    range: VersionRange,
+    /// Whether retention has deleted the event of the lowest pending version.
+    is_purged: bool,
+    /// The number of pending events in the range, if the lowest of them is quarantined.
+    left_out: Option<i64>,
+}
 
-/// Aggregates that are being published again. Its size does not depend on the number of their events.
+impl FromRow<'_, PgRow> for PollRow {
+    fn from_row(row: &PgRow) -> sqlx::Result<Self> {
+        Ok(Self {
+            range: VersionRange {
+                aggregate_type: row.try_get(0)?,
+                aggregate_id: row.try_get(1)?,
+                low: row.try_get(2)?,
+                high: row.try_get(3)?,
+            },
+            is_purged: row.try_get(4)?,
+            left_out: row.try_get(5)?,
+        })
+    }
+}
+
+/// A range holds the versions of one aggregate from `low` to `high`, both included.
+struct VersionRange {
+    aggregate_type: String,
+    aggregate_id: String,
+    low: i64,
+    high: i64,
+}
+
+/// Holds [`VersionRange`]s as columns, which is the form that `unnest` takes.
+#[derive(Debug, Default, PartialEq, Eq)]
+pub(crate) struct Ranges {
+    pub(crate) aggregate_types: Vec<String>,
+    pub(crate) aggregate_ids: Vec<String>,
+    pub(crate) lows: Vec<i64>,
+    pub(crate) highs: Vec<i64>,
+}
+
+impl Ranges {
+    fn push(&mut self, range: VersionRange) {
+        self.aggregate_types.push(range.aggregate_type);
+        self.aggregate_ids.push(range.aggregate_id);
+        self.lows.push(range.low);
+        self.highs.push(range.high);
+    }
+
+    fn is_empty(&self) -> bool {
+        self.aggregate_ids.is_empty()
+    }
+}
+
+/// A batch holds aggregates that are being published again. Its size does not depend on the number of their events.
 #[derive(Debug, Default)]
 #[non_exhaustive]
 pub struct Batch {
-    /// First events that are not queued yet, because a pending event of their aggregate could overtake them.
+    /// These first events are not queued yet, because a pending event of their aggregate could overtake them.
     pub(crate) busy: Vec<i64>,
-    /// First events whose aggregates wait for a quarantined one.
+    /// These first events are not queued, because their aggregates wait for a quarantined event.
     pub(crate) blocked: Vec<i64>,
     pub(crate) unpublished: Ranges,
     queued: i64,
-    /// Queued events that were quarantined, or wait for one that was.
+    /// This many queued events were quarantined, or wait for one that was.
     left_out: i64,
 }
 
 impl Batch {
-    /// The events `firsts` of [`next_batch`], each with all later ones of its aggregate.
+    /// Creates a batch of the events `firsts`, which [`next_batch`] has returned, each with all later ones of its
+    /// aggregate.
     pub fn new(firsts: Vec<i64>) -> Self {
         Self {
             busy: firsts,
@@ -182,54 +289,57 @@ impl Batch {
         Ok(self.poll(conn).await? || self.busy.len() < busy)
     }
 
-    /// Whether each event is published, in the log for Debezium, or left out.
+    /// Returns whether each event is published, in the log for Debezium, or left out.
     pub fn is_done(&self) -> bool {
-        self.busy.is_empty() && self.unpublished.0.is_empty()
+        self.busy.is_empty() && self.unpublished.is_empty()
     }
 
-    /// Whether events were left out because their aggregates have a quarantined one.
+    /// Returns whether events were left out because their aggregates have a quarantined one.
     pub fn is_blocked(&self) -> bool {
         !self.blocked.is_empty() || self.left_out > 0
     }
 
-    /// The number of events that were published again, once the batch is done.
+    /// Returns the number of events that were published again, once the batch is done.
     pub fn republished(&self) -> i64 {
         self.queued - self.left_out
     }
 
-    /// Without a type for their stand-ins, discarded events are left out.
+    /// Queues the busy aggregates that have no pending event now. Without a `stand_in_type`, discarded events are left
+    /// out.
     pub(crate) async fn queue(
         &mut self,
         conn: &mut PgConnection,
         stand_in_type: Option<&str>,
     ) -> Result<(), Error> {
-        type Row = (i64, Option<bool>, i64, String, String, i64, i64);
         let queue = sqlx::query_as(QUEUE).bind(&self.busy).bind(stand_in_type);
-        let rows: Vec<Row> = by_index::fetch_long(conn, queue).await?;
+        let rows: Vec<QueueRow> = by_index::fetch_long(conn, queue).await?;
         self.busy.clear();
-        for (first, is_blocked, events, kind, id, low, high) in rows {
-            self.queued += events;
-            match is_blocked {
-                Some(true) => self.blocked.push(first),
-                Some(false) => self.busy.push(first),
-                None => self.unpublished.extend([(kind, id, low, high)]),
+        for row in rows {
+            self.queued += row.events;
+            match row.state {
+                QueueState::Blocked => self.blocked.push(row.first),
+                QueueState::Busy => self.busy.push(row.first),
+                QueueState::Queued => self.unpublished.push(row.range),
             }
         }
         Ok(())
     }
 
+    /// Shrinks the unpublished ranges to what is still pending. Returns whether any of them has changed.
     async fn poll(&mut self, conn: &mut PgConnection) -> Result<bool, Error> {
-        type Row = (String, String, i64, i64, bool, Option<i64>);
-        let (kinds, ids, lows, highs) = &self.unpublished;
-        let poll = sqlx::query_as(POLL).bind(kinds).bind(ids);
-        let rows: Vec<Row> = by_index::fetch_long(conn, poll.bind(lows).bind(highs)).await?;
+        let poll = sqlx::query_as(POLL)
+            .bind(&self.unpublished.aggregate_types)
+            .bind(&self.unpublished.aggregate_ids)
+            .bind(&self.unpublished.lows)
+            .bind(&self.unpublished.highs);
+        let rows: Vec<PollRow> = by_index::fetch_long(conn, poll).await?;
         let before = std::mem::take(&mut self.unpublished);
         let mut has_purged = false;
-        for (kind, id, low, high, is_purged, left_out) in rows {
-            has_purged |= is_purged;
-            match left_out {
+        for row in rows {
+            has_purged |= row.is_purged;
+            match row.left_out {
                 Some(events) => self.left_out += events,
-                None => self.unpublished.extend([(kind, id, low, high)]),
+                None => self.unpublished.push(row.range),
             }
         }
         if has_purged {
