@@ -28,16 +28,17 @@ use uuid::Uuid;
 
 use crate::{AdmittedCommand, Error, Event, FINAL, Handler, INFO, OpenCommand, Outcome};
 
-/// They bound the time for which a batch keeps its locks.
+/// These limits bound the time for which a batch keeps its locks.
 const LIMITS: Limits = Limits {
     items_max: 128,
     bytes_max: 64 * 1024,
 };
 const LOCK_TIMEOUT: Duration = Duration::from_millis(50);
-/// Beside the pool. Each handler usually runs one batch at a time.
+/// Batches have this many connections beside the pool. Each handler usually runs one batch at a time.
 const BATCH_CONNECTIONS: u32 = 4;
 
-/// A service's database and topic. Cheap to clone.
+/// A service that executes the commands of sagas in its database, and publishes their outcomes to its topic. It is
+/// cheap to clone.
 #[derive(Debug, Clone)]
 pub struct Participant {
     pool: BatchPool,
@@ -47,7 +48,8 @@ pub struct Participant {
 }
 
 impl Participant {
-    /// `wake` belongs to the outbox relay of this process, which publishes the events to `topic`.
+    /// Creates a participant over the database of `pool`. `wake` belongs to the outbox relay of this process, which
+    /// publishes the events to `topic`.
     ///
     /// Create it once: it opens up to four connections beside those of `pool`, as a [`BatchPool`].
     #[expect(clippy::needless_pass_by_value, reason = "a handle, like `wake`")]
@@ -60,14 +62,14 @@ impl Participant {
         }
     }
 
-    /// How long a batch of several commands waits for a lock before each runs alone. The default is 50 ms.
+    /// Sets how long a batch of several commands waits for a lock before each runs alone. The default is 50 ms.
     #[must_use]
     pub fn with_lock_timeout(mut self, lock_timeout: Duration) -> Self {
         self.lock_timeout = lock_timeout;
         self
     }
 
-    /// The endpoint for the commands of `handler`. Create it once: it forms the batches.
+    /// Creates the endpoint for the commands of `handler`. Create it once: it forms the batches.
     pub fn endpoint<H: Handler>(&self, handler: H) -> Endpoint<H> {
         let participant = self.clone();
         let commands = Commands {
@@ -83,7 +85,8 @@ impl Participant {
         Ok(self.adopt(self.pool.begin(callers, self.lock_timeout).await?))
     }
 
-    /// [`begin`](Self::begin) for a transaction that has begun with other settings.
+    /// Wraps a transaction that has already begun. Use it in place of [`begin`](Self::begin) if you need other
+    /// settings.
     pub fn adopt(&self, tx: sqlx::Transaction<'static, Postgres>) -> Transaction {
         Transaction {
             tx,
@@ -99,15 +102,15 @@ impl Participant {
 /// The reply to a command.
 #[derive(Debug, Clone, PartialEq)]
 pub enum Ack {
-    /// Received for the first time. The outcome is published on Kafka.
+    /// The command has arrived for the first time. Its outcome is published on Kafka.
     Accepted,
-    /// Received before, and not decided yet.
+    /// The command has arrived before, and is not decided yet.
     InProgress,
-    /// Decided before, with this outcome.
+    /// The command was decided before, with this outcome.
     Decided(Box<KeptOutcome>),
 }
 
-/// Receives the commands of one handler. Cheap to clone.
+/// Receives the commands of one handler. It is cheap to clone.
 pub struct Endpoint<H: Handler>(Batcher<Commands<H>>);
 
 impl<H: Handler> Endpoint<H> {
@@ -130,7 +133,8 @@ struct Commands<H> {
 
 type Submitted<H> = (CommandKey, <H as Handler>::Command);
 
-/// An error in here is the guard's rejection of one command, and does not fail the batch.
+/// A batch returns one ack for each command. An error here is the guard's rejection of that command, and does not fail
+/// the batch.
 type Acks = Vec<Result<Ack, Error>>;
 
 impl<H: Handler> Batch for Commands<H> {
@@ -147,7 +151,7 @@ impl<H: Handler> Batch for Commands<H> {
         self.handler.bytes(command)
     }
 
-    /// After an error, the batcher runs each command again, alone.
+    /// Executes a batch in one transaction. After an error, the batcher runs each command again, alone.
     async fn run(&self, jobs: &[Job<Submitted<H>>]) -> Result<Acks, H::Error> {
         let error = match run_transaction(&self.participant, &self.handler, jobs).await {
             Ok(acks) => return Ok(acks),
@@ -158,7 +162,8 @@ impl<H: Handler> Batch for Commands<H> {
     }
 }
 
-/// The transaction of a repeated command is committed too: it may have raised the guard's epoch.
+/// Executes the commands and commits. The transaction of a repeated command is committed too, because it may have
+/// raised the guard's epoch.
 async fn run_transaction<H: Handler>(
     participant: &Participant,
     handler: &H,
@@ -177,25 +182,25 @@ async fn execute<H: Handler>(
 ) -> Result<Acks, H::Error> {
     let direction = handler.direction();
     let keys: Vec<&CommandKey> = jobs.iter().map(|job| &job.item.0).collect();
-    let admissions = admit(tx.conn(), direction, &keys).await?;
+    let decisions = admit(tx.conn(), direction, &keys).await?;
 
     let mut fresh = Vec::new();
     let mut acks = Vec::with_capacity(jobs.len());
-    for (job, (admission, nothing_to_undo)) in jobs.iter().zip(admissions) {
+    for (job, decision) in jobs.iter().zip(decisions) {
         let (key, command) = &job.item;
         let call = AdmittedCommand {
             key,
             command,
-            nothing_to_undo,
+            nothing_to_undo: decision.nothing_to_undo,
             span: &job.span,
             direction,
         };
-        match admission {
+        match decision.admission {
             Admission::Fresh => fresh.push(call),
             Admission::Open => handler.resume(tx, &call).await?,
             _ => {}
         }
-        acks.push(ack(admission));
+        acks.push(ack(decision.admission));
     }
     if fresh.is_empty() {
         return Ok(acks);
@@ -222,28 +227,45 @@ fn ack(admission: Admission) -> Result<Ack, Error> {
     }
 }
 
-/// Inserts the guards, which are the transaction's first locks. Returns each command's admission, and
-/// [`AdmittedCommand::nothing_to_undo`].
+/// The guard's decision about one command, in the same form for both directions.
+struct GuardDecision {
+    admission: Admission,
+    /// The handler gets this as [`AdmittedCommand::nothing_to_undo`].
+    nothing_to_undo: bool,
+}
+
+impl From<Admission> for GuardDecision {
+    fn from(admission: Admission) -> Self {
+        Self {
+            admission,
+            nothing_to_undo: false,
+        }
+    }
+}
+
+/// Inserts the guards, which are the transaction's first locks, and returns the decision for each command.
 async fn admit(
     conn: &mut PgConnection,
     direction: Direction,
     keys: &[&CommandKey],
-) -> Result<Vec<(Admission, bool)>, Error> {
+) -> Result<Vec<GuardDecision>, Error> {
     if direction == Direction::Forward {
         let admissions = admit_forward_all(conn, keys).await?;
-        let admissions = admissions.into_iter().map(|admission| (admission, false));
-        return Ok(admissions.collect());
+        return Ok(admissions.into_iter().map(GuardDecision::from).collect());
     }
     // This marks the forward commands as undone. For one that has not arrived, the mark is its tombstone.
     let admissions = admit_backward_all(conn, keys).await?;
-    let admission = |undo| match undo {
-        BackwardAdmission::Fresh { forward_ran } => Ok((Admission::Fresh, !forward_ran)),
-        BackwardAdmission::Open => Ok((Admission::Open, false)),
-        BackwardAdmission::Decided(outcome) => Ok((Admission::Decided(outcome), false)),
+    let decision = |undo| match undo {
+        BackwardAdmission::Fresh { forward_ran } => Ok(GuardDecision {
+            admission: Admission::Fresh,
+            nothing_to_undo: !forward_ran,
+        }),
+        BackwardAdmission::Open => Ok(Admission::Open.into()),
+        BackwardAdmission::Decided(outcome) => Ok(Admission::Decided(outcome).into()),
         // This fails the whole transaction, because a former owner's flag must be rolled back.
         BackwardAdmission::StaleEpoch { highest } => Err(Error::StaleEpoch { highest }),
     };
-    admissions.into_iter().map(admission).collect()
+    admissions.into_iter().map(decision).collect()
 }
 
 /// A database transaction and its events. The events are stored by [`commit`](Self::commit), in the order in which
@@ -252,15 +274,15 @@ pub struct Transaction {
     tx: sqlx::Transaction<'static, Postgres>,
     participant: Participant,
     last_statement: Statement,
-    /// For the outbox.
+    /// These events are appended to the outbox at the commit.
     events: Vec<NewEvent>,
-    /// For the guards.
+    /// These outcomes are stored in their commands' guards at the commit.
     outcomes: Vec<(OpenCommand, KeptOutcome)>,
     after_commit: Vec<Box<dyn FnOnce() + Send>>,
 }
 
 impl Transaction {
-    /// The connection, for the statements of this transaction.
+    /// Returns the connection on which this transaction's statements run.
     pub fn conn(&mut self) -> &mut PgConnection {
         &mut self.tx
     }
@@ -272,12 +294,15 @@ impl Transaction {
         direction: Direction,
         keys: &[&CommandKey],
     ) -> Result<Vec<Result<Ack, Error>>, Error> {
-        let admissions = admit(self.conn(), direction, keys).await?;
-        Ok(admissions.into_iter().map(|it| ack(it.0)).collect())
+        let decisions = admit(self.conn(), direction, keys).await?;
+        Ok(decisions
+            .into_iter()
+            .map(|decision| ack(decision.admission))
+            .collect())
     }
 
-    /// The statement that stores the events, just before the commit. A write whose result is not needed saves a round
-    /// trip as a part of it. The aggregates of the events must be new, or locked before.
+    /// Returns the statement that stores the events, just before the commit. A write whose result is not needed saves a
+    /// round trip as a part of it. The aggregates of the events must be new, or locked before.
     pub fn last_statement(&mut self) -> &mut Statement {
         &mut self.last_statement
     }
@@ -292,8 +317,8 @@ impl Transaction {
         self.events.push(message);
     }
 
-    /// [`finish`](Self::finish) without the outbox, for a saga that gets the outcome in this same transaction. The guard
-    /// still returns it to repeats.
+    /// Adds the outcome of `command` as [`finish`](Self::finish) does, but not to the outbox. Use it for a saga that
+    /// gets the outcome in this same transaction. The guard still returns the outcome to repeats.
     pub fn finish_unpublished(&mut self, command: OpenCommand, event: Event) {
         let outcome = command.outcome(event);
         self.outcomes.push((command, outcome));
@@ -317,8 +342,8 @@ impl Transaction {
         self.after_commit.push(Box::new(action));
     }
 
-    /// If `result` is `Ok`: sends the last statement, commits at the crash point `name`, and hands the events over to the
-    /// relay. Otherwise rolls back.
+    /// Sends the last statement, commits at the crash point `name`, and hands the events over to the relay. If `result`
+    /// is an error, it rolls back instead.
     pub async fn commit<T, E>(mut self, name: &'static str, result: Result<T, E>) -> Result<T, E>
     where
         E: From<Error> + From<sqlx::Error>,
@@ -354,7 +379,7 @@ impl Transaction {
         if let Some(kept) = kept {
             kept.check(&results)?;
         }
-        Ok(enqueued.map_or(Ok(Vec::new()), |it| it.appended(&results))?)
+        Ok(enqueued.map_or(Ok(Vec::new()), |enqueued| enqueued.appended(&results))?)
     }
 }
 

@@ -43,19 +43,19 @@ use crate::{
     transitions::{Answers, Outcomes, Queued, Transitions},
 };
 
-/// How long queued commands are still sent after the shutdown. By then their timers are due, by default.
+/// Queued commands are still sent for this long after the shutdown. By then their timers are due, by default.
 const SEND_AFTER_SHUTDOWN: Duration = Duration::from_secs(2);
 
-/// The pauses in milliseconds before each time that an outcome is asked for. Together they are shorter than the default
-/// wait for its event.
+/// The sender pauses for these milliseconds before each time that it asks for an outcome. Together they are shorter
+/// than the default wait for the outcome's event.
 const ASK_AFTER_MS: [u64; 7] = [0, 20, 40, 80, 160, 320, 640];
-/// For a participant whose acks are slow. A shutdown waits for them.
+/// The sender stops asking after this time. A participant's acks may be slow, and a shutdown waits for them.
 const ASK_FOR_MAX: Duration = Duration::from_secs(2);
 
-/// The part of the engine that calls participants.
+/// The sender is the part of the engine that calls participants.
 pub(crate) struct Sender {
     queue: Arc<Queue<Queued>>,
-    /// One for each send in progress.
+    /// Each send in progress holds one permit.
     permits: Arc<Semaphore>,
     send_timeout: Duration,
     unreachable: Mutex<Unreachable>,
@@ -87,7 +87,7 @@ impl Sender {
         }
     }
 
-    /// The steps whose participants could not be connected to.
+    /// Returns the steps whose participants could not be connected to.
     pub(crate) fn unreachable(&self) -> MutexGuard<'_, Unreachable> {
         self.unreachable
             .lock()
@@ -134,7 +134,7 @@ impl Sender {
         }
     }
 
-    /// [`Engine::drain`](crate::Engine::drain)
+    /// Sends the queued commands one by one, until none is left. [`Engine::drain`](crate::Engine::drain) calls this.
     pub(crate) async fn drain(self: &Arc<Self>) {
         while let Some(command) = self.queue.pop() {
             let sender = Arc::clone(self);
@@ -286,7 +286,7 @@ fn not_saved(command_id: &str, error: &Error) {
     );
 }
 
-/// The saga's input for a send without an ack.
+/// Returns the saga's input for a send that ended without an ack.
 fn input_of(command_id: String, error: SendError) -> Input<&'static OutcomeEvent> {
     let kind = match error {
         SendError::StaleEpoch { highest } => {
@@ -303,19 +303,23 @@ fn input_of(command_id: String, error: SendError) -> Input<&'static OutcomeEvent
     Input::SendFailed { command_id, kind }
 }
 
-/// The participant has the command, and no outcome yet.
+/// Returns whether the answer says only that the participant has the command, and no outcome yet.
 fn is_only_an_ack(answer: &Result<Ack, CallError>) -> bool {
     matches!(answer, Ok(Ack::Accepted | Ack::InProgress))
 }
 
-/// The ack says why its command is still open. Every repeat does that, so it is no sign of a missed event.
+/// Returns whether the ack carries a progress event, which says why the command is still open. The ack of every repeat
+/// carries it, so it is no sign of a missed event.
 fn is_progress(answer: &Result<Ack, CallError>) -> bool {
     matches!(answer, Ok(Ack::Decided(event)) if event.headers.get("ce_outcome").is_some_and(|kind| kind == "info"))
 }
 
-/// The metric's `result`.
+/// Returns the value of the label `result` in the metric of sent commands.
 fn result_label(answer: &Result<Ack, CallError>) -> &'static str {
-    match answer.as_ref().map_err(|it| SendError::from(it.clone())) {
+    match answer
+        .as_ref()
+        .map_err(|error| SendError::from(error.clone()))
+    {
         Ok(Ack::Accepted) => "accepted",
         Ok(Ack::Decided(_)) if !is_progress(answer) => "decided",
         Ok(Ack::InProgress | Ack::Decided(_)) => "in_progress",

@@ -78,8 +78,8 @@ pub fn advance<S: Saga>(
     Saved::new(definition, instance).advance(input, now, jitter)
 }
 
-/// Continues without the outstanding step or undo, for the operator `actor`. [`Judgement::TooEarly`] unless the saga
-/// is stuck after its pivot or at an undo: a step up to the pivot is compensated instead.
+/// Continues without the outstanding step or undo, for the operator `actor`. The judgement is [`Judgement::TooEarly`]
+/// unless the saga is stuck after its pivot or at an undo: a step up to the pivot is compensated instead.
 pub fn skip<S: Saga>(
     definition: &Definition<S>,
     instance: &Instance<S::Data>,
@@ -89,8 +89,8 @@ pub fn skip<S: Saga>(
     Saved::new(definition, instance).skip(actor, now)
 }
 
-/// A saga between two transitions. For steps with [conditions](crate::Step::only_if), use its methods in place of the
-/// functions [`advance`] and [`skip`], which undo every step.
+/// This is a saga between two transitions. For steps with [conditions](crate::Step::only_if), use its methods in place
+/// of the functions [`advance`] and [`skip`], which undo every step.
 #[derive(Debug)]
 #[non_exhaustive]
 pub struct Saved<'a, S: Saga> {
@@ -101,7 +101,7 @@ pub struct Saved<'a, S: Saga> {
 }
 
 impl<'a, S: Saga> Saved<'a, S> {
-    /// No step was left out.
+    /// Wraps a saved saga, and assumes that none of its steps was left out or blocked.
     pub fn new(definition: &'a Definition<S>, instance: &'a Instance<S::Data>) -> Self {
         Self {
             definition,
@@ -111,14 +111,14 @@ impl<'a, S: Saga> Saved<'a, S> {
         }
     }
 
-    /// The steps that its timeline has as [left out](crate::LogEntry::is_left_out).
+    /// Sets the steps that the saga's timeline has as [left out](crate::LogEntry::is_left_out).
     #[must_use]
     pub fn left_out(self, left_out: &'a [String]) -> Self {
         Self { left_out, ..self }
     }
 
-    /// Whether its timeline has a [queued or rejected command](crate::LogEntry::is_blocked). Then only each step's own
-    /// budget counts. An engine need not look this up until the saga is as old as
+    /// Sets whether the saga's timeline has a [queued or rejected command](crate::LogEntry::is_blocked). Then only each
+    /// step's own budget counts. An engine need not look this up until the saga is as old as
     /// [the common one](Saga::budget_before_pivot).
     #[must_use]
     pub fn blocked(self, was_blocked: bool) -> Self {
@@ -128,7 +128,7 @@ impl<'a, S: Saga> Saved<'a, S> {
         }
     }
 
-    /// [`advance`]
+    /// Applies `input` to the saga at `now`, as the function [`advance`] does.
     pub fn advance(
         &self,
         input: Input<S::Reply>,
@@ -160,7 +160,7 @@ impl<'a, S: Saga> Saved<'a, S> {
         })
     }
 
-    /// [`skip`]
+    /// Continues without the outstanding step or undo, as the function [`skip`] does.
     pub fn skip(&self, actor: &str, now: OffsetDateTime) -> Result<Transition<S>, Unrunnable> {
         self.change(now, Jitter::NONE, |saga| Ok(saga.skip(actor)))
     }

@@ -14,7 +14,7 @@ pub(super) const BUGS: &[Bug] = &[
         name: "a stale undo is committed",
         file: "libs/participant/src/participant.rs",
         before: "BackwardAdmission::StaleEpoch { highest } => Err(Error::StaleEpoch { highest }),",
-        after: "BackwardAdmission::StaleEpoch { highest } => Ok((Admission::StaleEpoch { highest }, false)),",
+        after: "BackwardAdmission::StaleEpoch { highest } => Ok(Admission::StaleEpoch { highest }.into()),",
         test: It("commands::stale_undo_does_not_leave_its_command_marked_as_undone"),
     },
     Bug {

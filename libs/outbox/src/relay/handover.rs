@@ -1,5 +1,5 @@
-//! An optimisation of `read`: events that this process has just committed are passed in memory, and published
-//! without a read of the table. They are in the table too, so one that is lost here is read from there.
+//! This module is an optimisation of `read`: events that this process has just committed are passed in memory, and
+//! published without a read of the table. They are in the table too, so one that is lost here is read from there.
 
 use super::state::Relay;
 use crate::{Publisher, publish_order::MustRead, wake::Handover};

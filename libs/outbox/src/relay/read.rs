@@ -18,7 +18,7 @@ use crate::{
     worklist::{Next, Poll},
 };
 
-/// What a round has read.
+/// A round of reads returns how many events it has found, and where its last scan has stopped.
 #[derive(Default)]
 pub(super) struct Found {
     pub(super) events: usize,
@@ -26,22 +26,28 @@ pub(super) struct Found {
 }
 
 impl<P: Publisher> Relay<P> {
-    /// One round.
+    /// Runs one round: the statements that the worklist asks for, until it has none. Sends the events that may be sent.
     pub(super) async fn read(&mut self, poll: Poll) -> Result<Found, Error> {
         let mut found = Found::default();
         loop {
             let sends = match self.worklist.next(Instant::now(), &self.readable(), poll) {
                 Next::Follow(follow) => {
-                    let read = |mut it: Session| async {
-                        Ok((follow.run(&mut it.conn, &mut it.has_records).await?, it))
+                    let read = |mut session: Session| async {
+                        let rows = follow
+                            .run(&mut session.conn, &mut session.has_records)
+                            .await?;
+                        Ok((rows, session))
                     };
                     let (rows, took) = self.keeping_leases(&follow.filter, read).await?;
                     found.events += rows.len();
                     self.worklist.followed(rows, took)
                 }
                 Next::Scan(scan) => {
-                    let read = |mut it: Session| async {
-                        Ok((scan.run(&mut it.conn, &mut it.has_records).await?, it))
+                    let read = |mut session: Session| async {
+                        let scanned = scan
+                            .run(&mut session.conn, &mut session.has_records)
+                            .await?;
+                        Ok((scanned, session))
                     };
                     let ((rows, stop), took) = self.keeping_leases(&scan.filter, read).await?;
                     (found.events, found.scan) = (found.events + rows.len(), Some(stop));
@@ -66,7 +72,7 @@ impl<P: Publisher> Relay<P> {
         }
     }
 
-    /// The partitions whose events could be sent now.
+    /// Returns the partitions whose events could be sent now.
     pub(super) fn readable(&self) -> Vec<i16> {
         if self.problems.producer_failed {
             Vec::new()
@@ -113,7 +119,7 @@ impl<P: Publisher> Relay<P> {
         if !filter
             .partitions
             .iter()
-            .all(|it| self.leases.may_queue(*it))
+            .all(|partition| self.leases.may_queue(*partition))
         {
             self.renew_leases(Release::Later).await?;
         }

@@ -23,19 +23,22 @@ use uuid::Uuid;
 
 use crate::{Delivery, Engine, Error, OutcomeEvent};
 
-/// Replaces an event that an operator has discarded from an outbox. Then the outcome will not come by Kafka.
+/// An event of this type replaces one that an operator has discarded from an outbox. Then the outcome will not come by
+/// Kafka.
 const DISCARDED: &str = "tercet.events.v1.EventDiscarded";
 
-/// What only the orchestrator knows about the replies on its participants' topics.
+/// The orchestrator implements this trait to say which replies on its participants' topics it expects.
 pub trait Replies: Sync {
-    /// Whether a saga can read events of this type. Unknown progress is skipped; an unknown outcome is a dead letter.
+    /// Returns whether a saga can read events of this type. Unknown progress is skipped; an unknown outcome is a dead
+    /// letter.
     fn is_known(&self, event_type: &str) -> bool;
 
-    /// Whether a reply with this record key is in order although its saga does not exist. If not, it is a dead letter.
+    /// Returns whether a reply with this record key is valid although its saga does not exist. If not, it is a dead
+    /// letter.
     fn needs_no_saga(&self, key: Option<&str>) -> impl Future<Output = sqlx::Result<bool>> + Send;
 }
 
-/// Why a record can never be processed.
+/// A record that has one of these errors can never be processed.
 #[derive(Debug, thiserror::Error)]
 enum Poison {
     #[error("{0} is missing or not a UUID")]
@@ -131,7 +134,7 @@ fn span(envelope: &Envelope, event_id: Uuid, saga_id: Uuid) -> Span {
     span
 }
 
-/// Named by OpenTelemetry's conventions for messaging.
+/// Returns the span's attributes, which are named by OpenTelemetry's conventions for messaging.
 fn attributes(envelope: &Envelope, event_id: Uuid, saga_id: Uuid) -> [KeyValue; 10] {
     let text = |name: &'static str, value: &str| KeyValue::new(name, value.to_owned());
     [

@@ -34,7 +34,7 @@ use crate::{
 
 type Arrival = Job<Arc<OutcomeEvent>>;
 
-/// Takes outcomes, whether they come as events or with acks.
+/// Delivers outcomes to their sagas in batches, whether they come as events or with acks.
 #[derive(Clone)]
 pub(crate) struct Outcomes {
     batcher: Batcher<Deliver>,
@@ -54,7 +54,7 @@ impl Outcomes {
         Self { batcher, deliver }
     }
 
-    /// [`Engine::outcome`](crate::Engine::outcome)
+    /// Delivers one outcome, together with others that wait. [`Engine::outcome`](crate::Engine::outcome) calls this.
     pub(crate) async fn submit(&self, outcome: OutcomeEvent) -> Result<Delivery, Error> {
         let outcome = Arc::new(outcome);
         let delivered = match self.batcher.submit(Arc::clone(&outcome)).await {
@@ -83,7 +83,8 @@ impl Outcomes {
         }
     }
 
-    /// Delivers it again in a task of the engine, whose error has the panic if there is one.
+    /// Delivers an outcome in a transaction of its own. That runs in a task of the engine, so a panic is returned as an
+    /// error.
     async fn alone(&self, item: Arc<OutcomeEvent>) -> Result<Delivery, Error> {
         let deliver = self.deliver.clone();
         let span = Span::current();
@@ -99,7 +100,7 @@ impl Outcomes {
             .unwrap_or(Delivery::Duplicate))
     }
 
-    /// Waits for those in progress.
+    /// Waits for the deliveries that are in progress.
     pub(crate) async fn finish(&self) {
         self.batcher.finish().await;
     }
@@ -108,11 +109,11 @@ impl Outcomes {
 impl Batch for Deliver {
     type Item = Arc<OutcomeEvent>;
     type Key = Uuid;
-    /// `None` if it needs a transaction of its own.
+    /// The output is `None` for an outcome that needs a transaction of its own.
     type Output = Option<Delivery>;
     type Error = Error;
 
-    /// The second outcome of a saga may depend on the first.
+    /// Keeps two outcomes of one saga out of the same batch, because the second may depend on the first.
     fn key(&self, outcome: &Self::Item) -> Uuid {
         outcome.saga_id
     }
@@ -130,7 +131,7 @@ impl Batch for Deliver {
                 Ok(all) => deliveries = all,
                 Err(error) => {
                     let alone = error.not_alone().unwrap_or_default();
-                    shared.retain(|it| !alone.contains(&it.item.saga_id));
+                    shared.retain(|outcome| !alone.contains(&outcome.item.saga_id));
                     if shared.len() == before {
                         return Err(error);
                     }
@@ -139,13 +140,14 @@ impl Batch for Deliver {
         }
         Ok(outcomes
             .iter()
-            .map(|it| deliveries.remove(&it.item.saga_id))
+            .map(|outcome| deliveries.remove(&outcome.item.saga_id))
             .collect())
     }
 }
 
 impl Deliver {
-    /// One transaction for outcomes of different sagas: all of them, or none. Returns what became of each, by its saga.
+    /// Delivers outcomes of different sagas in one transaction: all of them, or none. Returns the result of each, by
+    /// its saga's id.
     async fn deliver(
         &self,
         outcomes: &[&Arrival],
@@ -158,7 +160,7 @@ impl Deliver {
             .await?;
         let mut deliveries: HashMap<_, _> = outcomes
             .iter()
-            .map(|it| (it.item.saga_id, Delivery::Duplicate))
+            .map(|outcome| (outcome.item.saga_id, Delivery::Duplicate))
             .collect();
         for (delivery, after_commit) in applied {
             deliveries.insert(after_commit.saga.saga_id, delivery);
@@ -167,7 +169,7 @@ impl Deliver {
         Ok(deliveries)
     }
 
-    /// Returns what became of those that are no duplicates.
+    /// Writes the inbox rows, and advances the sagas. Returns the result of each outcome that is not a duplicate.
     async fn apply(
         &self,
         conn: &mut PgConnection,

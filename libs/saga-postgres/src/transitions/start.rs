@@ -24,26 +24,26 @@ use crate::{
     store::{self, New},
 };
 
-/// A saga for [`Engine::start_all`](crate::Engine::start_all).
+/// Describes a saga that [`Engine::start_all`](crate::Engine::start_all) is to start.
 #[derive(Clone, Debug)]
 pub struct NewSaga<D> {
-    /// Its id, and what it is about.
+    /// The saga's id, its subject and its trace.
     pub saga: SagaRef,
-    /// [`Saga::Data`].
+    /// The data that the saga starts with, of the type [`Saga::Data`].
     pub data: D,
     /// The caller's span. The saga's log lines and local steps belong to it.
     pub span: Span,
 }
 
-/// New sagas, each after its first transition.
+/// Holds new sagas, each after its first transition.
 pub(crate) struct Started {
     changes: Vec<(Change, Span)>,
-    /// The data of each.
+    /// The data of each saga as JSON, in the order of `changes`.
     data: Vec<Value>,
 }
 
 impl Started {
-    /// Makes their first transitions. Changes nothing yet.
+    /// Computes the first transition of each saga, in memory. Nothing is written yet.
     pub(crate) fn new<S: Saga>(
         registry: &Registry,
         sagas: Vec<NewSaga<S::Data>>,
@@ -61,7 +61,7 @@ impl Started {
         Ok(started)
     }
 
-    /// Inserts them with a statement of their own, and [finishes](Self::finish).
+    /// Inserts the sagas with a statement of their own, and then calls [`finish`](Self::finish).
     pub(crate) async fn insert(self, conn: &mut PgConnection) -> Result<Vec<AfterCommit>, Error> {
         store::insert(conn, &self.rows()).await?;
         self.finish(conn).await
@@ -79,12 +79,12 @@ impl Started {
         only(started.insert(conn).await?)
     }
 
-    /// Adds their rows and timelines to `statement`.
+    /// Adds the sagas' rows and timelines to `statement`.
     pub(crate) fn insert_in(&self, statement: &mut Statement) {
         store::insert_in(statement, &self.rows());
     }
 
-    /// Runs the local steps before their first commands, once they are inserted.
+    /// Runs the local steps that come before each saga's first command. Call it after the rows are inserted.
     pub(crate) async fn finish(self, conn: &mut PgConnection) -> Result<Vec<AfterCommit>, Error> {
         let started = run_own_code(conn, self.changes).await?;
         Ok(started.into_iter().map(|(_, started)| started).collect())
