@@ -2,43 +2,43 @@
 
 use crate::KeptOutcome;
 
-/// Whether a forward command may be executed.
+/// The guard's decision on whether a forward command may be executed.
 #[derive(Debug, Clone, PartialEq)]
 pub enum Admission {
     /// This transaction has the guard: execute the command, and call [`keep_outcome`](crate::keep_outcome)
     /// once it is decided.
     Fresh,
-    /// It was admitted before and is not decided yet: continue the work in progress.
+    /// The command was admitted before and is not decided yet: continue the work in progress.
     Open,
-    /// It was decided before: return this outcome and execute nothing.
+    /// The command was decided before: return this outcome and execute nothing.
     Decided(KeptOutcome),
-    /// It was undone, perhaps before it arrived: never execute it.
+    /// The command was undone, perhaps before it arrived: never execute it.
     Undone,
-    /// The saga has another owner, with this epoch: do nothing.
+    /// The saga has a new owner with a higher epoch: do nothing.
     StaleEpoch {
-        /// The highest epoch of this saga.
+        /// The highest epoch that the guard has seen for this saga.
         highest: i64,
     },
 }
 
-/// Whether an undo may be executed.
+/// The guard's decision on whether an undo may be executed.
 #[derive(Debug, Clone, PartialEq)]
 pub enum BackwardAdmission {
     /// This transaction has the guard: undo the step, and call [`keep_outcome`](crate::keep_outcome) once
     /// the undo is decided.
     Fresh {
-        /// False: the forward command was never executed and never will be. Write a tombstone for the
-        /// aggregate, and an outcome that says that nothing changed. True: it was executed, or another
-        /// process is executing it. Lock the aggregate and act on its state.
+        /// Whether the forward command was admitted. If false, it was never executed and never will be: write a
+        /// tombstone for the aggregate, and an outcome that says that nothing changed. If true, it was executed, or
+        /// another process is executing it: lock the aggregate and act on its state.
         forward_ran: bool,
     },
-    /// It was admitted before and is not decided yet: continue the work in progress.
+    /// The undo was admitted before and is not decided yet: continue the work in progress.
     Open,
-    /// It was decided before: return this outcome and execute nothing.
+    /// The undo was decided before: return this outcome and execute nothing.
     Decided(KeptOutcome),
-    /// The saga has another owner, with this epoch: do nothing, and roll back.
+    /// The saga has a new owner with a higher epoch: do nothing, and roll back.
     StaleEpoch {
-        /// The highest epoch of this saga.
+        /// The highest epoch that the guard has seen for this saga.
         highest: i64,
     },
 }

@@ -29,8 +29,8 @@ pub async fn admit_backward(
     admitted.ok_or(Error::Database(sqlx::Error::RowNotFound))
 }
 
-/// [`admit_backward`] for undos of different sagas, with the same two statements for all that are fresh. Returns
-/// their admissions in the same order.
+/// Admits undos of different sagas as [`admit_backward`] does, with the same two statements for all that are fresh.
+/// Returns their admissions in the same order.
 ///
 /// If one of them is [`BackwardAdmission::StaleEpoch`], roll back, and admit each in a transaction of its own.
 pub async fn admit_backward_all(

@@ -5,14 +5,14 @@ use uuid::Uuid;
 /// Whether a command executes its step or undoes it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Direction {
-    /// It executes the step.
+    /// The command executes the step.
     Forward,
-    /// It undoes the step.
+    /// The command undoes the step.
     Backward,
 }
 
 impl Direction {
-    /// The value of the column `direction`.
+    /// Returns the value that is stored in the column `direction`.
     pub fn as_str(self) -> &'static str {
         match self {
             Self::Forward => "FORWARD",
@@ -24,7 +24,7 @@ impl Direction {
 /// One command of one saga, as its sender identifies it.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct CommandKey {
-    /// The saga that sends it.
+    /// The saga that sends the command.
     pub saga_id: Uuid,
     /// The step's name.
     pub step: String,

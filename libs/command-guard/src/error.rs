@@ -17,7 +17,7 @@ pub enum Error {
          as their aggregates"
     )]
     GuardDeleted {
-        /// The command.
+        /// The id of the command whose guard was deleted.
         command_id: String,
     },
     /// There is no open command to store this outcome for.
@@ -26,9 +26,9 @@ pub enum Error {
          an outcome", .direction.as_str()
     )]
     NotOpen {
-        /// The saga.
+        /// The saga's id.
         saga_id: Uuid,
-        /// The step.
+        /// The step's name.
         step: String,
         /// The command's direction.
         direction: Direction,
@@ -36,7 +36,7 @@ pub enum Error {
     /// A stored outcome cannot be parsed.
     #[error("the stored outcome of command {command_id} cannot be parsed")]
     CorruptOutcome {
-        /// The command.
+        /// The id of the command whose outcome is corrupt.
         command_id: String,
         /// The parser's error.
         #[source]
@@ -45,7 +45,7 @@ pub enum Error {
 }
 
 impl Error {
-    /// Whether the same call may succeed later.
+    /// Returns whether the same call may succeed later.
     pub fn is_transient(&self) -> bool {
         match self {
             // Class 22 is wrong data, class 23 a violated constraint.

@@ -29,8 +29,8 @@ pub async fn admit_forward(
         .forward())
 }
 
-/// [`admit_forward`] for commands of different sagas, with one statement for all that are fresh. Returns their
-/// admissions in the same order.
+/// Admits commands of different sagas as [`admit_forward`] does, with one statement for all that are fresh. Returns
+/// their admissions in the same order.
 pub async fn admit_forward_all(
     conn: &mut PgConnection,
     commands: &[&CommandKey],

@@ -23,5 +23,5 @@ pub use outcome::{
     DecidedCommand, Kept, KeptOutcome, keep_outcome, keep_outcomes, keep_outcomes_in,
 };
 
-/// The table `command_guards`. Copy it into a migration of your service.
+/// This SQL creates the table `command_guards`. Copy it into a migration of your service.
 pub const SCHEMA: &str = include_str!("../schema.sql");

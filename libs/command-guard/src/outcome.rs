@@ -15,7 +15,7 @@ use uuid::Uuid;
 
 use crate::{Direction, Error};
 
-/// The outcome event of a command. A full copy, not a reference: outbox rows are purged, guards are not.
+/// The outcome event of a command. The guard keeps a full copy, because outbox rows are purged and guards are not.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct KeptOutcome {
     /// The event's id on its topic. The receiver deduplicates by it, whichever copy arrives first.
@@ -57,11 +57,11 @@ pub struct DecidedCommand<'a> {
     pub step: &'a str,
     /// The command's direction.
     pub direction: Direction,
-    /// The outcome.
+    /// The outcome to store.
     pub outcome: &'a KeptOutcome,
 }
 
-/// [`keep_outcome`] for commands of different sagas, with one statement.
+/// Stores the outcomes of commands of different sagas with one statement, as [`keep_outcome`] does for one.
 pub async fn keep_outcomes(
     conn: &mut PgConnection,
     decisions: &[DecidedCommand<'_>],
@@ -71,7 +71,7 @@ pub async fn keep_outcomes(
     kept.check(&statement.execute(conn).await?)
 }
 
-/// [`keep_outcomes`] as a part of `statement`, which saves a round trip. Call it once for a statement.
+/// Adds the work of [`keep_outcomes`] to `statement`, which saves a round trip. Call it once for a statement.
 ///
 /// `added_fields` is an SQL expression: a `jsonb` object to add to each payload, as another part adds it to the event.
 pub fn keep_outcomes_in(
@@ -118,7 +118,7 @@ pub fn keep_outcomes_in(
     }
 }
 
-/// Outcomes that are a part of a statement.
+/// The outcomes that [`keep_outcomes_in`] has added to a statement. Check them after the statement has run.
 #[derive(Debug)]
 #[must_use = "check it before the commit"]
 pub struct Kept {

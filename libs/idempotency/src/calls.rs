@@ -27,21 +27,21 @@ pub trait StoredResponse: Sized {
     /// The error of a call.
     type Error: From<Error>;
 
-    /// The bytes to store.
+    /// Returns the bytes to store with the key.
     fn to_stored(&self) -> Result<Vec<u8>, Self::Error>;
 
-    /// The response to a repeated call.
+    /// Rebuilds the response from its stored bytes, for a repeated call.
     fn from_stored(stored: &[u8]) -> Result<Self, Self::Error>;
 
-    /// The error for [`Begin::InFlight`].
+    /// Returns the error for a call whose key another call is using ([`Begin::InFlight`]).
     fn in_flight() -> Self::Error;
 
-    /// The error for [`Begin::Mismatch`].
+    /// Returns the error for a call whose key was used for another request ([`Begin::Mismatch`]).
     fn mismatch() -> Self::Error;
 }
 
 impl Begin {
-    /// The result of a call that must not do the work. `None` if the key was free.
+    /// Returns the result of a call that must not do the work, or `None` if the key was free.
     pub fn into_result<R: StoredResponse>(self) -> Option<Result<R, R::Error>> {
         match self {
             Self::Fresh => None,
@@ -80,13 +80,14 @@ impl<'a, C: AsRef<Claim>, R: StoredResponse> Calls<'a, C, R> {
         })
     }
 
-    /// The transaction's `now()`, for responses that contain the time of their work. `None` if no call is fresh.
+    /// Returns the transaction's `now()`, for responses that contain the time of their work. Returns `None` if no call
+    /// is fresh.
     pub fn claimed_at(&self) -> Option<OffsetDateTime> {
         self.claimed_at.filter(|_| !self.fresh.is_empty())
     }
 
-    /// The calls whose work is to be done, in their order. If there is none, run no further statement and roll back:
-    /// a key that is in flight may have aborted the transaction.
+    /// Returns the calls whose work is to be done, in their order. If there is none, run no further statement and roll
+    /// back: a key that is in flight may have aborted the transaction.
     pub fn fresh(&self) -> impl Iterator<Item = &'a C> {
         self.fresh.iter().map(|(_, call)| *call)
     }
@@ -147,7 +148,8 @@ impl<'a, C: AsRef<Claim>, R: StoredResponse> Calls<'a, C, R> {
         Ok(written)
     }
 
-    /// The result of each call, in the order that [`begin`](Self::begin) got. One that is still fresh is in flight.
+    /// Returns the result of each call, in the order that [`begin`](Self::begin) got. A call that is still fresh gets
+    /// the error [`StoredResponse::in_flight`].
     pub fn into_results(self) -> Vec<Result<R, R::Error>> {
         let results = self.results.into_iter();
         results

@@ -20,10 +20,10 @@ use crate::{Error, Key, RequestHash};
 /// `SQLSTATE` of an exceeded `lock_timeout`.
 const LOCK_NOT_AVAILABLE: &str = "55P03";
 
-/// A key, its scope, and the request it was sent with.
+/// An idempotency key with its scope, and the hash of the request that it was sent with.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Claim {
-    /// The tenant. The same key of another tenant is another key.
+    /// The tenant that owns the key. The same key of another tenant is another key.
     pub tenant: String,
     /// The method that is called. The same key for another method is another key.
     pub method: String,
@@ -57,8 +57,8 @@ pub async fn begin(conn: &mut PgConnection, claim: &Claim, ttl: Duration) -> Res
     Ok(begun.unwrap_or(Begin::InFlight))
 }
 
-/// [`begin`] for calls that share a transaction, with one statement for all keys that are free. Returns the
-/// results in the same order. No two claims may have the same key.
+/// Does what [`begin`] does for calls that share a transaction, with one statement for all keys that are free. Returns
+/// the results in the same order. No two claims may have the same key.
 ///
 /// # Errors
 /// If several calls are claimed and one of them waits longer than the `lock_timeout`, that is an
@@ -156,7 +156,7 @@ pub async fn complete(
     complete_all(conn, &[(claim, response)]).await
 }
 
-/// [`complete`] for calls that share a transaction, with one statement.
+/// Stores the responses of calls that share a transaction with one statement, as [`complete`] does for one.
 pub async fn complete_all(
     conn: &mut PgConnection,
     responses: &[(&Claim, &[u8])],

@@ -24,12 +24,12 @@ use sha2::{Digest, Sha256};
 #[derive(Clone, Default)]
 pub struct Fingerprint(Sha256);
 
-/// The finished hash.
+/// The hash of a request, which [`Fingerprint::finish`] returns.
 #[derive(Clone, Copy, PartialEq, Eq, Hash)]
 pub struct RequestHash([u8; 32]);
 
 impl Fingerprint {
-    /// No fields yet.
+    /// Creates a fingerprint without fields.
     pub fn new() -> Self {
         Self::default()
     }
@@ -50,14 +50,14 @@ impl Fingerprint {
         self.field(name, (length as u64).to_be_bytes())
     }
 
-    /// The hash over all fields.
+    /// Returns the hash over all fields.
     pub fn finish(self) -> RequestHash {
         RequestHash(self.0.finalize().into())
     }
 }
 
 impl RequestHash {
-    /// The hash as it is stored.
+    /// Returns the bytes that are stored with the key.
     pub fn as_bytes(&self) -> &[u8] {
         &self.0
     }

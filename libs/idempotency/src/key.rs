@@ -12,13 +12,13 @@ pub struct Key(String);
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum KeyError {
-    /// It is empty.
+    /// The key is empty.
     #[error("must not be empty")]
     Empty,
-    /// It is too long.
+    /// The key is longer than 255 bytes.
     #[error("must have at most {LENGTH_MAX} characters, has {length}")]
     TooLong {
-        /// Its length in bytes.
+        /// The key's length in bytes.
         length: usize,
     },
     /// A byte is not visible ASCII.
@@ -44,7 +44,7 @@ impl Key {
         }
     }
 
-    /// The key as the caller sent it.
+    /// Returns the key as the caller sent it.
     pub fn as_str(&self) -> &str {
         &self.0
     }

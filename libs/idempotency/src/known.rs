@@ -4,7 +4,7 @@ use sqlx::PgConnection;
 
 use crate::{Claim, Error};
 
-/// Whether each of these keys is stored and has not expired, in their order. Writes and locks nothing.
+/// Returns whether each of these keys is stored and has not expired, in their order. Writes and locks nothing.
 pub async fn are_known(conn: &mut PgConnection, claims: &[&Claim]) -> Result<Vec<bool>, Error> {
     let column = |of: fn(&Claim) -> &str| claims.iter().map(|claim| of(claim)).collect::<Vec<_>>();
     let known = sqlx::query_scalar(

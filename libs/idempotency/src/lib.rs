@@ -19,5 +19,5 @@ pub use known::are_known;
 pub use purge::purge;
 pub use single_flight::{Flight, SingleFlight};
 
-/// The table `idempotency_keys`. Copy it into a migration of your service.
+/// This SQL creates the table `idempotency_keys`. Copy it into a migration of your service.
 pub const SCHEMA: &str = include_str!("../schema.sql");

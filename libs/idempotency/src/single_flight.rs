@@ -58,7 +58,7 @@ struct SharedCall<T> {
 }
 
 impl<T: Clone> SingleFlight<T> {
-    /// Without calls.
+    /// Creates an instance with no calls in progress.
     pub fn new() -> Self {
         Self {
             calls: Arc::default(),

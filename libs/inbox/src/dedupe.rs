@@ -19,7 +19,7 @@ use crate::Error;
 pub enum Seen {
     /// The row was inserted: write the effect in this transaction.
     First,
-    /// Another transaction has inserted it and committed: do nothing.
+    /// Another transaction has inserted the row and committed: do nothing.
     Duplicate,
 }
 
@@ -55,7 +55,7 @@ pub const RECORD_ALL: &str = "INSERT INTO inbox_messages (consumer, message_id)
      SELECT $1, id FROM unnest($2::uuid[]) AS id ORDER BY id
      ON CONFLICT DO NOTHING RETURNING message_id";
 
-/// [`record`] for messages that share a transaction. Returns those that are [`Seen::First`].
+/// Records messages that share a transaction, as [`record`] does for one. Returns those that are [`Seen::First`].
 ///
 /// The rows are inserted in the order of their ids, so that two batches with the same messages cannot
 /// deadlock.

@@ -10,7 +10,7 @@ pub(crate) const TOMBSTONE: &str = "tercet_tombstone";
 /// One message of a topic. If headers or the key are not UTF-8, they have replacement characters.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Envelope {
-    /// The topic.
+    /// The topic that the message was read from.
     pub topic: String,
     /// The partition of the topic.
     pub partition: i32,
@@ -18,36 +18,36 @@ pub struct Envelope {
     pub offset: i64,
     /// The record's key: the aggregate's id.
     pub key: Option<String>,
-    /// The record's value, byte for byte. Empty for a tombstone; see [`value`](Self::value).
+    /// The record's value, byte for byte. It is empty for a tombstone; see [`value`](Self::value).
     pub payload: Vec<u8>,
-    /// All headers. Of a repeated one, the last.
+    /// The record's headers. If a header is repeated, this has its last value.
     pub headers: BTreeMap<String, String>,
-    /// It is a dead letter that an operator redrives. Its trace has long finished: link to it instead of
+    /// Whether this is a dead letter that an operator redrives. Then its trace has long finished: link to it instead of
     /// continuing it.
     pub is_redriven: bool,
 }
 
 impl Envelope {
-    /// The header with this name.
+    /// Returns the value of the header with this name.
     pub fn header(&self, name: &str) -> Option<&str> {
         self.headers.get(name).map(String::as_str)
     }
 
-    /// The payload, or `None` for a tombstone. An empty value is no tombstone: a Protobuf message has no bytes if all
-    /// its fields have their defaults.
+    /// Returns the payload, or `None` for a tombstone. An empty value is no tombstone: a Protobuf message has no bytes
+    /// if all its fields have their defaults.
     pub fn value(&self) -> Option<&[u8]> {
         (!self.headers.contains_key(TOMBSTONE)).then_some(&self.payload)
     }
 
-    /// `content-type`, such as `application/protobuf`.
+    /// Returns the header `content-type`, such as `application/protobuf`.
     pub fn content_type(&self) -> Option<&str> {
         self.header("content-type")
     }
 
-    /// The id by which the inbox deduplicates: `ce_id` if that is a UUID. Any other id is unique only within its
-    /// source, so it becomes a UUID (version 5) of `ce_source` and `ce_id`. `header("ce_id")` is the original.
+    /// Returns the id by which the inbox deduplicates: `ce_id` if that is a UUID. Any other id is unique only within
+    /// its source, so it becomes a UUID (version 5) of `ce_source` and `ce_id`. `header("ce_id")` is the original.
     ///
-    /// `None` if a header that it needs is missing, empty or not text.
+    /// Returns `None` if a header that it needs is missing, empty or not text.
     pub fn ce_id(&self) -> Option<Uuid> {
         // Different bytes become the same replacement character, so two events could pass for duplicates.
         let text = |name: &str| {
@@ -60,48 +60,50 @@ impl Envelope {
         })
     }
 
-    /// `ce_type`: the type of the payload.
+    /// Returns the type of the payload, from the header `ce_type`.
     pub fn ce_type(&self) -> Option<&str> {
         self.header("ce_type")
     }
 
-    /// `ce_sagaid`: the saga whose command caused this event.
+    /// Returns the saga whose command caused this event, from the header `ce_sagaid`.
     pub fn saga_id(&self) -> Option<Uuid> {
         self.uuid("ce_sagaid")
     }
 
-    /// `ce_commandid`: the command whose outcome this event is. `None` if it is not an outcome.
+    /// Returns the command that this event replies to, from the header `ce_commandid`. Returns `None` if the event is
+    /// no reply.
     pub fn command_id(&self) -> Option<&str> {
         self.header("ce_commandid")
     }
 
-    /// Whether the event is the final outcome of its command (`ce_outcome: final`), and not a progress report
+    /// Returns whether the event is the final outcome of its command (`ce_outcome: final`), and not a progress report
     /// (`info` or anything else).
     pub fn is_final_outcome(&self) -> bool {
         self.header("ce_outcome") == Some("final")
     }
 
-    /// `ce_subject`: the id of the event's aggregate.
+    /// Returns the id of the event's aggregate, from the header `ce_subject`.
     pub fn aggregate_id(&self) -> Option<&str> {
         self.header("ce_subject")
     }
 
-    /// `ce_aggregatetype`: the kind of aggregate.
+    /// Returns the kind of the event's aggregate, from the header `ce_aggregatetype`.
     pub fn aggregate_type(&self) -> Option<&str> {
         self.header("ce_aggregatetype")
     }
 
-    /// `ce_aggregateversion`: the event's number within its aggregate, from 1.
+    /// Returns the event's number within its aggregate, counted from 1, from the header `ce_aggregateversion`.
     pub fn aggregate_version(&self) -> Option<i64> {
         self.header("ce_aggregateversion")?.parse().ok()
     }
 
-    /// `traceparent`: the trace context of the sender.
+    /// Returns the sender's trace context, from the header `traceparent`.
     pub fn traceparent(&self) -> Option<&str> {
         self.header("traceparent")
     }
 
-    /// The saga's id, or else the record's key: the default of [`Handler::ordering_key`](crate::Handler::ordering_key).
+    /// Returns the saga's id, or else the record's key. This is the default of
+    /// [`Handler::ordering_key`](crate::Handler::ordering_key).
     pub fn ordering_key(&self) -> &str {
         self.header("ce_sagaid")
             .or(self.key.as_deref())

@@ -7,20 +7,20 @@ pub enum Error {
     /// PostgreSQL returned an error or could not be reached.
     #[error("the inbox's database query failed")]
     Database(#[from] sqlx::Error),
-    /// [`tercet_command_guard::Error::GuardDeleted`].
+    /// A command's guard was deleted while it was in use. See [`tercet_command_guard::Error::GuardDeleted`].
     #[error("the guard of command {command_id} was deleted while it was in use")]
     GuardVanished {
-        /// The command.
+        /// The id of the command whose guard was deleted.
         command_id: String,
     },
-    /// [`tercet_command_guard::Error::NotOpen`].
+    /// There is no open command to store an outcome for. See [`tercet_command_guard::Error::NotOpen`].
     #[error("saga {saga_id} has no open {direction} command for step {step}")]
     NotOpen {
-        /// The saga.
+        /// The saga's id.
         saga_id: uuid::Uuid,
-        /// The step.
+        /// The step's name.
         step: String,
-        /// `FORWARD` or `BACKWARD`.
+        /// The command's direction, `FORWARD` or `BACKWARD`.
         direction: &'static str,
     },
     /// A message could be delivered after its inbox row was deleted, and have its effect twice.
@@ -29,11 +29,11 @@ pub enum Error {
          of topic {topic}) + {redrive_age_max:?} (age up to which dead letters are redriven)"
     )]
     RetentionTooShort {
-        /// The topic.
+        /// The topic whose retention was checked.
         topic: String,
         /// How long inbox rows are kept.
         inbox_keep: std::time::Duration,
-        /// How long the topic keeps messages. `Duration::MAX` if it never deletes them.
+        /// How long the topic keeps messages. It is `Duration::MAX` if the topic never deletes them.
         topic_retention: std::time::Duration,
         /// The age up to which dead letters are redriven.
         redrive_age_max: std::time::Duration,
@@ -41,12 +41,12 @@ pub enum Error {
     /// The broker did not return the topic's retention, and none was given.
     #[error("cannot read the retention of topic {topic}: {why}")]
     RetentionUnknown {
-        /// The topic.
+        /// The topic whose retention was requested.
         topic: String,
-        /// The reason.
+        /// The reason why the retention could not be read.
         why: String,
     },
-    /// The operating system started no thread.
+    /// The operating system could not start the polling thread.
     #[error("cannot start a thread for the consumer")]
     Thread(#[source] std::io::Error),
     /// The polling thread stopped without a shutdown.
@@ -58,39 +58,40 @@ pub enum Error {
         /// The requested id.
         id: i64,
     },
-    /// An earlier delivery may have been processed, and its inbox row deleted since.
+    /// The dead letter is too old to redrive: an earlier delivery may have been processed, and its inbox row deleted
+    /// since.
     #[error("dead letter {id} is older than {age_max:?} and cannot be redriven")]
     DeadLetterTooOld {
-        /// The dead letter.
+        /// The dead letter's id.
         id: i64,
         /// The age up to which dead letters are redriven.
         age_max: std::time::Duration,
     },
-    /// Processing failed. A later redrive may succeed.
+    /// The redriven message could not be processed. A later redrive may succeed.
     #[error("redriving dead letter {id} failed")]
     NotRedriven {
-        /// The dead letter.
+        /// The dead letter's id.
         id: i64,
         /// The handler's error.
         #[source]
         source: crate::BoxError,
     },
-    /// [`tercet_command_guard::Error::CorruptOutcome`].
+    /// A command's stored outcome cannot be parsed. See [`tercet_command_guard::Error::CorruptOutcome`].
     #[error("the stored outcome of command {command_id} cannot be parsed")]
     CorruptOutcome {
-        /// The command.
+        /// The id of the command whose outcome is corrupt.
         command_id: String,
         /// The parser's error.
         #[source]
         source: serde_json::Error,
     },
-    /// Another error of the command guard.
+    /// The command guard returned an error that has no variant here.
     #[error(transparent)]
     Guard(tercet_command_guard::Error),
 }
 
 impl Error {
-    /// Whether the same call may succeed later.
+    /// Returns whether the same call may succeed later.
     pub fn is_transient(&self) -> bool {
         match self {
             // Class 22 is wrong data, class 23 a violated constraint.

@@ -4,10 +4,10 @@ use std::{error::Error, future::Future};
 
 use crate::Envelope;
 
-/// Any error.
+/// A boxed error of any type.
 pub type BoxError = Box<dyn Error + Send + Sync + 'static>;
 
-/// Processes messages.
+/// Processes the messages that a [`Consumer`](crate::Consumer) reads.
 pub trait Handler: Send + Sync + 'static {
     /// Processes `envelope`, and returns after its effect is committed. May be called again for the same
     /// message at any time, also by two processes concurrently: call [`record`](crate::record) in the transaction
@@ -22,9 +22,9 @@ pub trait Handler: Send + Sync + 'static {
         envelope: Envelope,
     ) -> impl Future<Output = Result<Handled, HandleError>> + Send;
 
-    /// Messages of one partition with the same ordering key are processed in order, others concurrently. The default
-    /// suits the replies to a saga. An aggregate's events may belong to several sagas: to get them in order, return
-    /// the record's key.
+    /// Returns the message's ordering key. Messages of one partition with the same ordering key are processed in order,
+    /// others concurrently. The default suits the replies to a saga. An aggregate's events may belong to several sagas:
+    /// to get them in order, return the record's key.
     fn ordering_key(envelope: &Envelope) -> &str {
         envelope.ordering_key()
     }
@@ -34,9 +34,9 @@ pub trait Handler: Send + Sync + 'static {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Handled {
-    /// It was processed, now or earlier.
+    /// The message was processed, now or earlier.
     Done,
-    /// It is not meant for this consumer.
+    /// The message is not meant for this consumer.
     Skipped,
 }
 

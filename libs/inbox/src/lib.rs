@@ -23,13 +23,15 @@ pub use handler::{BoxError, HandleError, Handled, Handler};
 pub use retention::purge;
 pub use retention_check::{check_retention, check_retention_of};
 
-/// The tables of the inbox and its dead letters. Copy them into a migration of your service.
+/// This SQL creates the tables of the inbox and its dead letters. Copy it into a migration of your service.
 pub const INBOX_SCHEMA: &str = include_str!("../schema/inbox.sql");
 
-/// For a later migration. Without it, [`purge`] reads the whole table once the first rows have been purged.
+/// This SQL creates an index, in a migration after [`INBOX_SCHEMA`]. Without it, [`purge`] reads the whole table once
+/// the first rows have been purged.
 pub const PURGE_INDEX: &str = include_str!("../schema/purge_index.sql");
 
-/// For a later migration. Without it, counting and listing the dead letters also reads all that were redriven.
+/// This SQL creates an index, in a migration after [`INBOX_SCHEMA`]. Without it, counting and listing the dead letters
+/// also reads all that were redriven.
 pub const DEAD_LETTER_INDEX: &str = include_str!("../schema/dead_letter_index.sql");
 
 #[cfg(test)]

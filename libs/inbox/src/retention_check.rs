@@ -22,7 +22,7 @@ pub async fn check_retention(
     check_retention_of(&options, redrive_age_max, topic_retention).await
 }
 
-/// [`check_retention`] with the brokers, credentials, topics and `keep` of a consumer.
+/// Runs [`check_retention`] with the brokers, credentials, topics and `keep` of a consumer.
 pub async fn check_retention_of(
     options: &ConsumerOptions,
     redrive_age_max: Duration,

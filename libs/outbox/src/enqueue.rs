@@ -43,7 +43,7 @@ pub async fn enqueue(conn: &mut PgConnection, event: NewEvent) -> Result<Appende
     }
 }
 
-/// [`enqueue`] for many events, with one statement. Returns them in the same order.
+/// Stores many events with one statement, as [`enqueue`] does for one. Returns them in the same order.
 ///
 /// # Errors
 /// A version that exists is a [`Error::Database`] here: the database does not say which event has it.
@@ -78,7 +78,7 @@ const ENQUEUE: &str = "outbox_clock AS MATERIALIZED (
            FROM outbox_stored
      )";
 
-/// [`enqueue_all`] as a part of `statement`, which saves a round trip. Call it once for a statement.
+/// Adds the work of [`enqueue_all`] to `statement`, which saves a round trip. Call it once for a statement.
 ///
 /// Each aggregate must be new, or locked by an earlier statement: `occurredAt` may be read before the other parts run.
 pub fn enqueue_in(statement: &mut Statement, events: Vec<NewEvent>) -> Result<Enqueued, Error> {
@@ -104,7 +104,7 @@ pub fn enqueue_in(statement: &mut Statement, events: Vec<NewEvent>) -> Result<En
     })
 }
 
-/// Events that are a part of a statement.
+/// The events that [`enqueue_in`] has added to a statement.
 #[derive(Debug)]
 #[must_use = "the relay gets the events sooner by `Wake::committed`"]
 pub struct Enqueued {
@@ -117,7 +117,7 @@ impl Enqueued {
     /// An SQL expression for later parts of the statement: the `jsonb` object that is added to each payload.
     pub const ADDED_FIELDS: &str = "(SELECT fields FROM outbox_clock)";
 
-    /// The events as the statement has stored them, in the same order.
+    /// Returns the events as the statement has stored them, in the same order.
     pub fn appended(self, results: &Results) -> Result<Vec<Appended>, Error> {
         let Json(added_fields) = results.get(self.added_fields)?;
         // The ids were assigned in the order of the events.

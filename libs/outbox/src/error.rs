@@ -14,9 +14,9 @@ pub enum Error {
     VersionTaken {
         /// The kind of aggregate.
         aggregate_type: String,
-        /// The aggregate.
+        /// The aggregate's id.
         aggregate_id: String,
-        /// The version.
+        /// The version that exists already.
         aggregate_version: i64,
     },
     /// The payload is not a JSON object, to which `occurredAt` could be added.
@@ -42,7 +42,7 @@ pub enum Error {
     /// The linked librdkafka has a bug that loses records.
     #[error("librdkafka {version} is too old: versions before 1.9 may drop acknowledged records")]
     LibraryTooOld {
-        /// Its version.
+        /// The version of the linked librdkafka.
         version: String,
     },
     /// The publisher could not be recreated.
@@ -64,7 +64,7 @@ impl Error {
         Self::Database(error.into())
     }
 
-    /// Whether the same call may succeed later.
+    /// Returns whether the same call may succeed later.
     pub fn is_transient(&self) -> bool {
         match self {
             // Class 22 is wrong data, class 23 a violated constraint.

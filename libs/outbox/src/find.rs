@@ -10,21 +10,21 @@ const CLOCK_SKEW_SECONDS: u64 = 10;
 /// An event is stored within this time after its id was made. It ends the search for an id that no event has.
 const STORED_WITHIN_SECONDS: u64 = 600;
 
-/// An event that was found.
+/// An event that [`find_event`] has found.
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct StoredEvent {
-    /// As it is published. `null` for a [`NewRecord`](crate::NewRecord).
+    /// The event's body, as it is published. It is `null` for a [`NewRecord`](crate::NewRecord).
     pub payload: serde_json::Value,
-    /// The headers that were enqueued with it.
+    /// The headers that were enqueued with the event.
     pub headers: serde_json::Value,
 }
 
-/// Finds an event whose id is a `UUIDv7` that was created with it. `None` for any other id.
+/// Finds an event whose id is a `UUIDv7` that was created with it. Returns `None` for any other id.
 ///
 /// No index leads from an event's id to its row. But the id contains its time, and rows are sorted by time: so the
-/// first row of that time is found by bisection, and a few seconds of events are read. An event that was stored more than
-/// ten minutes after its id was made is not found.
+/// first row of that time is found by bisection, and a few seconds of events are read. An event that was stored more
+/// than ten minutes after its id was made is not found.
 pub async fn find_event(conn: &mut PgConnection, id: Uuid) -> Result<Option<StoredEvent>, Error> {
     let Some((seconds, _)) = id.get_timestamp().map(|timestamp| timestamp.to_unix()) else {
         return Ok(None);

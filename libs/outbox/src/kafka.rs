@@ -62,7 +62,8 @@ impl KafkaPublisher {
         )
     }
 
-    /// The same with TLS, SASL or compression. The producer is recreated when a credential's file changes.
+    /// Creates the producer as [`new`](Self::new) does, with TLS, SASL or compression. The producer is recreated when a
+    /// credential's file changes.
     pub fn with_settings(
         brokers: &str,
         client_id: &str,
@@ -76,7 +77,7 @@ impl KafkaPublisher {
         Self::build(config, settings, delivery_timeout)
     }
 
-    /// The same with any librdkafka settings. Settings that the relay's
+    /// Creates the producer as [`new`](Self::new) does, with any librdkafka settings. Settings that the relay's
     /// guarantees depend on are replaced.
     pub fn from_config(config: ClientConfig, delivery_timeout: Duration) -> Result<Self, Error> {
         Self::build(config, KafkaSettings::default(), delivery_timeout)

@@ -43,12 +43,13 @@ pub use retention::purge;
 pub use stored_records::stored_records;
 pub use wake::Wake;
 
-/// The tables and functions of the outbox. Copy them into a migration of your service.
+/// This SQL creates the tables and functions of the outbox. Copy it into a migration of your service.
 pub const SCHEMA: &str = include_str!("../schema.sql");
 
-/// Adds records as they are given, and versions that the outbox counts. Copy it into a migration after [`SCHEMA`].
+/// This SQL adds what [`enqueue_record`] needs: records that are published as they are given, and versions that the
+/// outbox counts. Copy it into a migration after [`SCHEMA`].
 pub const RECORDS_SCHEMA: &str = include_str!("../records.sql");
 
-/// Adds the rows of [`SCHEMA`] that a copy of the schema alone lacks.
+/// This SQL adds the rows of [`SCHEMA`] that a copy of the schema alone lacks.
 pub const INSERT_PARTITIONS: &str =
     "INSERT INTO outbox_partitions SELECT generate_series(0, 31) ON CONFLICT DO NOTHING";

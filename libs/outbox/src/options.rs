@@ -14,20 +14,20 @@ pub struct RelayOptions {
     /// This process's name among the relays of one database. Two running processes must never share one. A
     /// process that restarts with the same name gets its partitions back immediately.
     pub owner: String,
-    /// `ce_source` of every record, a URI reference such as `//tercet/payment`.
+    /// The header `ce_source` of every record, a URI reference such as `//tercet/payment`.
     pub source: String,
-    /// `ce_dataschema` of a record is this prefix and the event's type. CloudEvents requires an absolute URI.
+    /// The prefix of the header `ce_dataschema`, which the event's type follows. CloudEvents requires an absolute URI.
     /// Default: `{source}/schemas/` if `source` has a scheme, otherwise `urn:tercet:schema:`.
     pub schema_base: String,
-    /// Headers of every record that the relay sends, unless its event has one of that name. Default: none.
+    /// The relay adds these headers to every record, unless its event has one of that name. Default: none.
     pub headers: BTreeMap<String, String>,
     /// The length of a partition's lease. After a crash, another relay takes over after this time. Must be
     /// longer than twice the publisher's delivery timeout. Default: 5 s.
     pub lease: Duration,
-    /// The events that the relay holds in memory. At most a quarter of them are retries. It holds fewer if they have
-    /// 16 MB together. Default: 2,048.
+    /// The number of events that the relay holds in memory. At most a quarter of them are retries. It holds fewer if
+    /// they have 16 MB together. Default: 2,048.
     pub in_flight_max: usize,
-    /// The attempts that the broker rejects before an event is quarantined. Default: 10.
+    /// The number of attempts that the broker rejects before an event is quarantined. Default: 10.
     pub attempts_max: u32,
     /// The delay after the first rejected attempt. It doubles with each, with jitter. Default: 200 ms.
     pub backoff_first: Duration,
@@ -44,13 +44,13 @@ pub struct RelayOptions {
     pub drain: Duration,
     /// How long published events are kept in the table. Default: 7 days.
     pub keep: Duration,
-    /// Who is to publish, in a database with [`debezium::SCHEMA`](crate::debezium::SCHEMA). Default: `None`, with which
-    /// the relay runs and switches nothing.
+    /// The publisher to switch to, in a database with [`debezium::SCHEMA`](crate::debezium::SCHEMA). Default: `None`,
+    /// with which the relay runs and switches nothing.
     pub mode: Option<Mode>,
 }
 
 impl RelayOptions {
-    /// The default settings for the process `owner` of the service `source`.
+    /// Returns the default settings for the process `owner` of the service `source`.
     pub fn new(owner: impl Into<String>, source: impl Into<String>) -> Self {
         let source = source.into();
         Self {

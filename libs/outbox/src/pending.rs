@@ -218,15 +218,15 @@ pub(crate) async fn unblock_first(
     ))
 }
 
-/// The unpublished events.
+/// The size and age of an outbox's unpublished events.
 #[derive(Debug, Clone, Copy, PartialEq)]
 #[non_exhaustive]
 pub struct Backlog {
-    /// Their number, up to 100,000.
+    /// The number of unpublished events, counted up to 100,000.
     pub pending: i64,
-    /// The age of the oldest one.
+    /// The age of the oldest unpublished event, in seconds.
     pub oldest_seconds: f64,
-    /// The number of quarantined ones, up to the same limit.
+    /// The number of quarantined events, counted up to 100,000.
     pub quarantined: i64,
 }
 

@@ -7,19 +7,19 @@ pub(crate) const CONTENT_TYPE: &str = "content-type";
 /// An event as it is sent.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Record {
-    /// The topic.
+    /// The topic that the record is sent to.
     pub topic: String,
     /// The aggregate's id. Kafka keeps the order of records with the same key.
     pub key: String,
-    /// The event's body. Empty for a tombstone; see [`value`](Self::value).
+    /// The event's body. It is empty for a tombstone; see [`value`](Self::value).
     pub payload: Vec<u8>,
     /// The CloudEvents attributes and the event's own headers.
     pub headers: BTreeMap<String, String>,
 }
 
 impl Record {
-    /// What a publisher sends as the value. `None` for a tombstone: an event that has neither a body nor a
-    /// `content-type`.
+    /// Returns what a publisher sends as the value. Returns `None` for a tombstone, which is an event that has neither
+    /// a body nor a `content-type`.
     pub fn value(&self) -> Option<&[u8]> {
         let has = |name| self.headers.contains_key(name);
         let is_tombstone = self.payload.is_empty() && has("ce_specversion") && !has(CONTENT_TYPE);
@@ -29,7 +29,7 @@ impl Record {
 
 /// Sends records to the broker, and reports the result of each.
 pub trait Publisher: Send + Sync + 'static {
-    /// Queues `record` when it is first polled, and returns the delivery report. `Ok` only if the broker has
+    /// Queues `record` when it is first polled, and returns the delivery report. That is `Ok` only if the broker has
     /// acknowledged this record. After an error, the record may still have been written.
     fn publish(&self, record: Record) -> impl Future<Output = Result<(), PublishError>> + Send;
 
@@ -42,7 +42,7 @@ pub trait Publisher: Send + Sync + 'static {
         async { Ok(()) }
     }
 
-    /// The longest time from queueing a record to its report. The relay stops queueing records this long
+    /// Returns the longest time from queueing a record to its report. The relay stops queueing records this long
     /// before a lease expires. A record that takes longer may become a duplicate.
     fn delivery_timeout(&self) -> Duration;
 }

@@ -1,5 +1,5 @@
-//! For operators: events that the broker has rejected too often. Each blocks the later events of its
-//! aggregate, until an operator requeues it, because the cause is fixed, or discards it.
+//! This module lets operators handle quarantined events, which the broker has rejected too often. Each blocks the later
+//! events of its aggregate, until an operator requeues it, because the cause is fixed, or discards it.
 //!
 //! In place of a discarded event, a stand-in with the same aggregate and version is published, so that no
 //! consumer waits for a missing version.
@@ -18,25 +18,25 @@ const STAND_IN: &[u8] = b"discarded";
 /// A quarantined event.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Quarantined {
-    /// Its id.
+    /// The event's id.
     pub event_id: Uuid,
-    /// Its type.
+    /// The event's type.
     pub event_type: String,
-    /// The kind of its aggregate.
+    /// The kind of the event's aggregate.
     pub aggregate_type: String,
-    /// Its aggregate.
+    /// The id of the event's aggregate.
     pub aggregate_id: String,
-    /// Its number within the aggregate.
+    /// The event's number within its aggregate.
     pub aggregate_version: i64,
-    /// Its topic.
+    /// The topic that the event is meant for.
     pub topic: String,
-    /// How often the broker has rejected it.
+    /// The number of times that the broker has rejected the event.
     pub attempts: i32,
     /// The broker's last error.
     pub last_error: Option<String>,
-    /// When it was quarantined.
+    /// The time at which the event was quarantined.
     pub quarantined_at: OffsetDateTime,
-    /// The number of later events of its aggregate, which wait for it. At most 100,000. Beyond the first 100 it is
+    /// The number of later events of the aggregate, which wait for this one, up to 100,000. Beyond the first 100 it is
     /// taken from their versions, so a skipped version counts too.
     pub waiting: i64,
 }
@@ -61,9 +61,9 @@ impl FromRow<'_, PgRow> for Quarantined {
 /// Who requeues or discards an event, and why. Both fields are stored, and must not be empty.
 #[derive(Debug, Clone, Copy)]
 pub struct Justification<'a> {
-    /// The operator or program.
+    /// The operator or program that takes the decision.
     pub actor: &'a str,
-    /// The reason.
+    /// The reason for the decision.
     pub reason: &'a str,
 }
 

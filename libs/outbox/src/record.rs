@@ -11,41 +11,41 @@ use crate::{Error, enqueue::VERSION_CONSTRAINT};
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Content {
-    /// Published byte for byte.
+    /// The value is published byte for byte.
     Bytes {
         /// The header `content-type`, such as `application/protobuf`.
         content_type: String,
-        /// May be empty.
+        /// The bytes to publish, which may be empty.
         value: Vec<u8>,
     },
-    /// No value, which deletes the key in a compacted topic.
+    /// The record has no value, which deletes its key in a compacted topic.
     Tombstone,
 }
 
-/// Like a [`NewEvent`](crate::NewEvent), with any value. Nothing is added to it.
+/// A record to store. Unlike a [`NewEvent`](crate::NewEvent), it may have any value, and nothing is added to that.
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct NewRecord {
-    /// `ce_id`. Default: a new one.
+    /// The event's id, which is `ce_id` on the topic. Default: a new id.
     pub event_id: Uuid,
     /// The kind of aggregate.
     pub aggregate_type: String,
     /// The aggregate's id, and the record's key.
     pub aggregate_id: String,
-    /// Default: `None`, with which the outbox counts the aggregate's versions.
+    /// The event's number within its aggregate. Default: `None`, with which the outbox counts the aggregate's versions.
     pub aggregate_version: Option<i64>,
-    /// The topic.
+    /// The topic that the record is published to.
     pub topic: String,
-    /// `ce_type`.
+    /// The event's type, which is `ce_type` on the topic.
     pub event_type: String,
-    /// The value.
+    /// The record's value.
     pub content: Content,
-    /// Further headers. Default: none.
+    /// The record's own headers. Default: none.
     pub headers: BTreeMap<String, String>,
 }
 
 impl NewRecord {
-    /// A record about an aggregate, such as `("order", "order-7")`.
+    /// Creates a record about an aggregate, such as `("order", "order-7")`.
     pub fn new(
         (aggregate_type, aggregate_id): (&str, &str),
         topic: &str,

@@ -22,7 +22,7 @@ macro_rules! stored {
     };
 }
 
-/// The records of the first `limit` stored events of an aggregate, whether they are published or not.
+/// Returns the records of the first `limit` stored events of an aggregate, whether they are published or not.
 pub async fn stored_records(
     conn: &mut PgConnection,
     options: &RelayOptions,

@@ -27,7 +27,7 @@ const RECONNECT: Duration = Duration::from_secs(1);
 /// The bytes that wait for the relay in memory. It reads the others from the table.
 const HANDED_OVER_MAX: usize = 4 << 20;
 
-/// Wakes the relay. Cheap to clone, and to call without need.
+/// Wakes the relay. It is cheap to clone, and a needless call costs little.
 #[derive(Debug, Clone, Default)]
 pub struct Wake {
     local: Arc<Notify>,
@@ -49,15 +49,16 @@ pub(crate) struct Handover {
 }
 
 impl Wake {
-    /// Call this after the commit of a transaction that called [`enqueue`](crate::enqueue). If it is called
-    /// before, the relay finds the event only at its next poll.
+    /// Wakes the relay. Call this after the commit of a transaction that called [`enqueue`](crate::enqueue). If it is
+    /// called before, the relay finds the event only at its next poll.
     pub fn notify(&self) {
         self.notify_local();
         self.notify_remote();
     }
 
-    /// Like [`notify`](Self::notify), and hands the committed events over to the relay of this process, which
-    /// then need not read them. Never call it before the commit: they would be published even after a rollback.
+    /// Wakes the relay as [`notify`](Self::notify) does, and hands the committed events over to the relay of this
+    /// process, which then need not read them. Never call it before the commit: they would be published even after a
+    /// rollback.
     pub fn committed(&self, events: Vec<Appended>) {
         let events: Vec<Row> = events.into_iter().map(Row::from).collect();
         let bytes: usize = events.iter().map(|row| row.bytes).sum();

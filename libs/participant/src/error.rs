@@ -32,7 +32,7 @@ pub enum Error {
 }
 
 impl Error {
-    /// Whether the same command may succeed later.
+    /// Returns whether the same command may succeed later.
     pub fn is_transient(&self) -> bool {
         match self {
             Self::Aborted => true,

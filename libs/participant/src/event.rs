@@ -6,17 +6,17 @@ use tercet_outbox::NewEvent;
 use tercet_telemetry::spans;
 use uuid::Uuid;
 
-/// The saga that sent the command.
+/// This header has the id of the saga that sent the command.
 pub const SAGA_ID_HEADER: &str = "ce_sagaid";
-/// The saga again, under the name that CloudEvents defines.
+/// This header also has the saga's id, under the name that CloudEvents defines.
 pub const CORRELATION_ID_HEADER: &str = "ce_correlationid";
-/// The command. An event without this header is not an outcome.
+/// This header has the id of the command. An event without it is not an outcome.
 pub const COMMAND_ID_HEADER: &str = "ce_commandid";
-/// [`FINAL`] or [`INFO`].
+/// This header says whether the event finishes its command. Its value is [`FINAL`] or [`INFO`].
 pub const OUTCOME_HEADER: &str = "ce_outcome";
-/// The event finishes its command.
+/// This value of [`OUTCOME_HEADER`] marks an event that finishes its command.
 pub const FINAL: &str = "final";
-/// The event reports on a command that stays open.
+/// This value of [`OUTCOME_HEADER`] marks an event that reports on a command that stays open.
 pub const INFO: &str = "info";
 
 /// An event of one aggregate. The library adds its ID, topic, time and headers.
@@ -30,8 +30,8 @@ pub struct Event {
 }
 
 impl Event {
-    /// `aggregate_version` is 1 for the aggregate's first event, and one more for each that follows: increment it
-    /// under the aggregate's row lock. `payload` is a JSON object.
+    /// Creates an event. `aggregate_version` is 1 for the aggregate's first event, and one more for each that follows:
+    /// increment it under the aggregate's row lock. `payload` is a JSON object.
     pub fn new(
         aggregate_type: impl Into<String>,
         aggregate_id: impl std::fmt::Display,
@@ -68,18 +68,19 @@ impl Event {
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct OpenCommand {
-    /// The saga that sent it.
+    /// The saga that sent the command.
     pub saga_id: Uuid,
     /// The step's name.
     pub step: String,
-    /// Its idempotency key.
+    /// The command's idempotency key.
     pub command_id: String,
-    /// Whether it executes the step or undoes it.
+    /// Whether the command executes the step or undoes it.
     pub direction: Direction,
 }
 
 impl OpenCommand {
-    /// From the stored fields of [`AdmittedCommand::open_command`](crate::AdmittedCommand::open_command).
+    /// Rebuilds a command from the stored fields of
+    /// [`AdmittedCommand::open_command`](crate::AdmittedCommand::open_command).
     pub fn new(saga_id: Uuid, step: &str, command_id: &str, direction: Direction) -> Self {
         Self {
             saga_id,

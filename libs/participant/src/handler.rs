@@ -14,13 +14,14 @@ use crate::{Error, Event, OpenCommand, Transaction};
 pub trait Handler: Sized + Send + Sync + 'static {
     /// The command's arguments.
     type Command: Send + Sync + 'static;
-    /// [`Error`], or a type of your own that contains it.
+    /// The handler's error type: [`Error`], or a type of your own that contains it.
     type Error: From<Error> + From<sqlx::Error> + Send + 'static;
 
     /// The name of the commit, `service.verb`: its crash point, and its label in `tercet_db_commits_total`.
     const CRASH_POINT: &'static str;
 
-    /// [`Direction::Backward`] for an undo.
+    /// Returns whether the commands execute their step, which is the default. Return [`Direction::Backward`] for an
+    /// undo.
     fn direction(&self) -> Direction {
         Direction::Forward
     }
@@ -58,8 +59,8 @@ pub trait Handler: Sized + Send + Sync + 'static {
         }
     }
 
-    /// Called when a command is repeated while its outcome is still [`Outcome::Later`]. The saga is waiting, so this
-    /// is the place to retry the work now.
+    /// The library calls this when a command is repeated while its outcome is still [`Outcome::Later`]. The saga is
+    /// waiting, so this is the place to retry the work now.
     ///
     /// The guard is not locked, so another transaction can decide the command meanwhile. Before you start new work
     /// here, lock the aggregate and check that the command is still open.
@@ -71,12 +72,14 @@ pub trait Handler: Sized + Send + Sync + 'static {
         async { Ok(()) }
     }
 
-    /// A handler that executes the same commands in a new transaction after `error`, for example with more locks.
+    /// Returns a handler that executes the same commands in a new transaction after `error`, for example with more
+    /// locks. By default there is none.
     fn fallback(&self, _error: &Self::Error) -> Option<Self> {
         None
     }
 
-    /// The size of a command, if it varies much. A transaction takes commands of 64 KiB at most.
+    /// Returns the size of a command in bytes. Implement it if the size varies much, because a transaction takes
+    /// commands of 64 KiB at most.
     fn bytes(&self, _command: &Self::Command) -> usize {
         0
     }
@@ -85,12 +88,12 @@ pub trait Handler: Sized + Send + Sync + 'static {
 /// A command that the guard has admitted.
 #[derive(Debug)]
 pub struct AdmittedCommand<'a, C> {
-    /// Its saga and step.
+    /// The command's key, which names its saga and step.
     pub key: &'a CommandKey,
-    /// Its arguments.
+    /// The command's arguments.
     pub command: &'a C,
-    /// True for an undo whose forward command was never executed. The guard has a tombstone now, and rejects that
-    /// command if it still arrives. The undo needs an outcome all the same.
+    /// Whether this is an undo whose forward command was never executed. The guard has a tombstone now, and rejects
+    /// that command if it still arrives. The undo needs an outcome all the same.
     pub nothing_to_undo: bool,
     /// The caller's span. [`Handler::execute`] runs in it; [`Handler::execute_all`] runs in no caller's span.
     pub span: &'a Span,
@@ -98,7 +101,7 @@ pub struct AdmittedCommand<'a, C> {
 }
 
 impl<C> AdmittedCommand<'_, C> {
-    /// The command as [`Transaction::finish`] needs it after [`Outcome::Later`].
+    /// Returns the command as [`Transaction::finish`] needs it after [`Outcome::Later`].
     pub fn open_command(&self) -> OpenCommand {
         let key = self.key;
         OpenCommand::new(key.saga_id, &key.step, &key.command_id, self.direction)

@@ -47,8 +47,8 @@ use crate::{Ack, CommandKey, Error};
 
 pub use tercet_protocol::request::{bad_request, complete};
 
-/// The key of a command with this `context`. The request must have a deadline, and the context this `direction`. Adds
-/// all invalid fields to `violations`.
+/// Returns the key of a command with this `context`. The request must have a deadline, and the context must have this
+/// `direction`. Adds all invalid fields to `violations`.
 pub fn command_key<T>(
     request: &Request<T>,
     context: Option<&CommandContext>,
@@ -70,7 +70,7 @@ pub fn command_key<T>(
     })
 }
 
-/// The ack for a command's response.
+/// Converts an ack to the Protobuf message for the command's response.
 pub fn command_ack(ack: Ack) -> CommandAck {
     match ack {
         Ack::Accepted => CommandAck::accepted(),
@@ -84,7 +84,7 @@ pub fn command_ack(ack: Ack) -> CommandAck {
     }
 }
 
-/// The status of a command that has no ack. Internal texts are logged, not returned.
+/// Returns the gRPC status of a command that has no ack. Internal texts are logged, not returned.
 pub fn status(error: &Error) -> Status {
     let problem = match error {
         Error::AlreadyUndone => step_already_undone(),
@@ -99,7 +99,7 @@ pub fn status(error: &Error) -> Status {
     problem.into_status()
 }
 
-/// The type and the payload of an event: the message's full name, and its ProtoJSON.
+/// Returns the type and the payload of an event: the message's full name, and its ProtoJSON.
 pub fn to_json<M: Name + Serialize>(
     message: &M,
 ) -> serde_json::Result<(String, serde_json::Value)> {

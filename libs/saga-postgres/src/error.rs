@@ -23,7 +23,7 @@ pub enum Error {
     /// Another transaction saved the saga first. Nothing of this transaction may be committed.
     #[error("saga {saga_id} is no longer at version {version}")]
     VersionConflict {
-        /// The saga.
+        /// The saga's id.
         saga_id: Uuid,
         /// The version that was expected.
         version: i64,
@@ -31,13 +31,13 @@ pub enum Error {
     /// There is no such saga.
     #[error("there is no saga {saga_id}")]
     Unknown {
-        /// The saga.
+        /// The id that no saga has.
         saga_id: Uuid,
     },
     /// The subject has a live saga already.
     #[error("{subject_id} has a live saga already")]
     SubjectBusy {
-        /// The subject.
+        /// The subject's id.
         subject_id: Uuid,
     },
     /// The saga's data is over the limit of the table `sagas`.
@@ -46,13 +46,13 @@ pub enum Error {
          and give the saga their id"
     )]
     DataTooLarge {
-        /// As PostgreSQL writes it.
+        /// The size of the data in bytes, as PostgreSQL writes it as JSON.
         bytes: usize,
     },
     /// The engine was built without this kind of saga.
     #[error("saga kind {kind} is not registered with this engine: add it to the engine's builder")]
     NotRegistered {
-        /// [`Saga::NAME`](tercet_saga::Saga::NAME).
+        /// The name of the kind, which is [`Saga::NAME`](tercet_saga::Saga::NAME) by default.
         kind: &'static str,
     },
     /// The saga was started by other steps than this program has.
@@ -60,14 +60,14 @@ pub enum Error {
         "saga {saga_id} was started by {kind} version {version}, which this program does not run"
     )]
     UnknownDefinition {
-        /// The saga.
+        /// The saga's id.
         saga_id: Uuid,
         /// The definition's name.
         kind: String,
         /// The definition's version.
         version: u32,
     },
-    /// The version stood for other steps when it first ran.
+    /// A definition's version had other steps when it first ran.
     #[error(
         "{kind} version {version} has other steps than when it was first run: raise the version"
     )]
@@ -80,79 +80,82 @@ pub enum Error {
     /// An operator's intervention is not possible.
     #[error("saga {saga_id}: {refusal}")]
     Refused {
-        /// The saga.
+        /// The saga's id.
         saga_id: Uuid,
-        /// Why not.
+        /// The reason why the intervention was refused.
         refusal: Refusal,
     },
-    /// The row is at a step where its definition cannot continue.
+    /// The saga's row is at a step where its definition cannot continue.
     #[error("saga {saga_id} cannot be continued")]
     Unrunnable {
-        /// The saga.
+        /// The saga's id.
         saga_id: Uuid,
-        /// Why.
+        /// The reason why the definition cannot continue the saga.
         #[source]
         source: Unrunnable,
     },
-    /// The row cannot be read.
+    /// The saga's row cannot be read.
     #[error("the row of saga {saga_id} is corrupt: column {column}")]
     Corrupt {
-        /// The saga.
+        /// The saga's id.
         saga_id: Uuid,
-        /// The column.
+        /// The column that cannot be read.
         column: &'static str,
-        /// The cause.
+        /// The error from reading the column.
         #[source]
         source: BoxError,
     },
     /// The outcome cannot be read, and never will be.
     #[error("outcome {event_id} cannot be read")]
     Unreadable {
-        /// The event.
+        /// The id of the outcome's event.
         event_id: Uuid,
-        /// Why.
+        /// The reason why the outcome cannot be read.
         #[source]
         source: ReadError,
     },
-    /// The saga has yet to send the command: its database may have been restored from a backup.
+    /// An outcome has arrived for a command that the saga has yet to send. The saga's database may have been restored
+    /// from a backup.
     #[error("the outcome of {command_id} came before the saga sent that command")]
     Early {
-        /// The command.
+        /// The id of the command that the outcome names.
         command_id: String,
     },
     /// A local step failed. The transition was rolled back.
     #[error("a local step of saga {saga_id} failed")]
     Local {
-        /// The saga.
+        /// The saga's id.
         saga_id: Uuid,
-        /// Why.
+        /// The local step's error.
         #[source]
         source: BoxError,
     },
     /// The saga's own code panicked. The transition was rolled back.
     #[error("the code of saga {saga_id} panicked")]
     Panicked {
-        /// The saga.
+        /// The saga's id.
         saga_id: Uuid,
     },
     /// The saga's data cannot be written as JSON.
     #[error("the saga's data cannot be written as JSON")]
     Encode(#[from] serde_json::Error),
-    /// Not returned any more. A transaction that waits for an unresponsive database ends with
+    /// This error is not returned any more. A transaction that waits for an unresponsive database ends with
     /// [`Database`](Self::Database), and the engine continues.
     #[deprecated(since = "0.1.1", note = "not returned any more")]
     #[error("the sagas' database has not answered for {after:?}")]
     Silent {
+        /// The time that the engine waited, which is
         /// [`EngineOptions::answer_timeout`](crate::EngineOptions::answer_timeout).
         after: Duration,
     },
     /// The task ended without a result: it panicked, or the process is shutting down.
     #[error("the task was aborted")]
     Aborted(#[source] tokio::task::JoinError),
-    /// Returned by local steps that must not share a transaction: see [`EngineBuilder::solo`](crate::EngineBuilder::solo).
+    /// Local steps return this error if they must not share a transaction: see
+    /// [`EngineBuilder::solo`](crate::EngineBuilder::solo).
     #[error("it needs a transaction of its own")]
     NotAlone {
-        /// The sagas of those steps.
+        /// The sagas that each need a transaction of their own.
         saga_ids: Vec<Uuid>,
     },
 }
@@ -166,7 +169,7 @@ impl Error {
         }
     }
 
-    /// Whether trying again, unchanged, may help.
+    /// Returns whether trying again, unchanged, may help.
     #[expect(deprecated, reason = "`Silent` is still a variant")]
     pub fn is_transient(&self) -> bool {
         match self {
@@ -193,7 +196,7 @@ impl Error {
         }
     }
 
-    /// Whether this program cannot run the row, with any input. Other sagas are not affected.
+    /// Returns whether this program cannot run the saga's row, with any input. Other sagas are not affected.
     pub fn is_about_the_row(&self) -> bool {
         matches!(
             self,

@@ -8,15 +8,15 @@ use uuid::Uuid;
 /// An operator's request to change a saga.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Intervention {
-    /// The saga.
+    /// The id of the saga to change.
     pub saga_id: Uuid,
-    /// Its version as the operator saw it. If it has another one by now, nothing is done.
+    /// The saga's version as the operator saw it. If the saga has another one by now, nothing is done.
     pub expected_version: i64,
-    /// Who. Never deleted.
+    /// The operator who requests the change. The name is never deleted.
     pub actor: String,
-    /// Why. Never deleted, and shown only to operators.
+    /// The reason for the change. It is never deleted, and is shown only to operators.
     pub reason: String,
-    /// The action.
+    /// The action to take.
     pub action: Action,
 }
 
@@ -25,11 +25,11 @@ pub struct Intervention {
 pub enum Action {
     /// Send the outstanding command now, under a higher epoch.
     Retry,
-    /// Compensate the saga. Possible until its pivot is outstanding.
+    /// Compensate the saga. That is possible until its pivot is outstanding.
     TurnBack(Failure),
     /// Close a stuck saga manually.
     Close {
-        /// How it ends.
+        /// Whether the saga ends as done or as undone.
         end: EndState,
         /// The saga's failure, if it is closed as undone and had none.
         failure: Failure,
@@ -37,7 +37,7 @@ pub enum Action {
 }
 
 impl Action {
-    /// As it is stored.
+    /// Returns the name under which the action is stored.
     pub fn as_str(&self) -> &'static str {
         match self {
             Self::Retry => "RETRY",
@@ -56,18 +56,18 @@ impl Action {
 pub enum Refusal {
     /// The saga has changed since the operator looked at it.
     Changed {
-        /// Its version now.
+        /// The saga's current version.
         version: i64,
     },
-    /// It is finished.
+    /// The saga is finished.
     Ended,
-    /// It is being compensated already.
+    /// The saga is being compensated already.
     TurnsBack,
     /// The pivot is outstanding or done: the saga can no longer be compensated.
     PastPivot,
-    /// It is not stuck and may still finish.
+    /// The saga is not stuck and may still finish.
     NotStuck,
-    /// It is neither at an undo nor at a step after its pivot.
+    /// The saga is neither at an undo nor at a step after its pivot.
     NotSkippable,
 }
 

@@ -44,9 +44,10 @@ pub use tercet_inbox::INBOX_SCHEMA;
 pub use transitions::NewSaga;
 pub use watchers::Watch;
 
-/// The tables, for a migration of your own, beside [`INBOX_SCHEMA`].
+/// This SQL creates the engine's tables. Copy it into a migration of your own, beside [`INBOX_SCHEMA`].
 pub const SCHEMA: &str = include_str!("../schema.sql");
 
-/// For a later migration, if a step [may wait](tercet_saga::Step::may_wait). Without it, the timers' scans read each
-/// sleeping saga in the last five minutes before its limit.
+/// This SQL creates an index. Copy it into a migration after [`SCHEMA`] if a step
+/// [may wait](tercet_saga::Step::may_wait). Without it, the timers' scans read each sleeping saga in the last five
+/// minutes before its limit.
 pub const SLEEP_INDEX: &str = include_str!("../sleep_index.sql");

@@ -10,21 +10,21 @@ use tercet_saga::DefinitionId;
 pub struct EngineOptions {
     /// The name of this process, unique among those that share the database.
     pub owner: String,
-    /// How often [`run`](crate::Engine::run) fires due timers; the first time when it begins. `None`: never.
-    /// Then the caller must use [`fire_due_timers`](crate::Engine::fire_due_timers).
+    /// How often [`run`](crate::Engine::run) fires due timers, beginning at its start. With `None` it never does, and
+    /// the caller must use [`fire_due_timers`](crate::Engine::fire_due_timers).
     pub timer_interval: Option<Duration>,
-    /// How often it resumes orphaned sagas. `None`: never. Then the caller must use
+    /// How often [`run`](crate::Engine::run) resumes orphaned sagas. With `None` it never does, and the caller must use
     /// [`resume_idle`](crate::Engine::resume_idle).
     pub resume_interval: Option<Duration>,
     /// How long a timer must be overdue before its saga counts as orphaned.
     pub overdue_after: Duration,
     /// How long other engines do not resume a saga that was resumed.
     pub lease: Duration,
-    /// Rows in a page when due timers and orphaned sagas are read.
+    /// The number of rows in a page when due timers and orphaned sagas are read.
     pub page: i64,
-    /// Commands sent concurrently.
+    /// The highest number of commands that are sent concurrently.
     pub sends_max: usize,
-    /// The limit of one send. Then the next one starts, and this one counts as a send without an ack. Set it
+    /// The time limit of one send. After it, the next one starts, and this one counts as a send without an ack. Set it
     /// longer than the deadline of the call itself.
     pub send_timeout: Duration,
     /// How long one transaction may take. If one takes longer, the database is unresponsive: this process's
@@ -32,7 +32,7 @@ pub struct EngineOptions {
     /// longer than any transaction can take, that is the pool's `acquire_timeout` and the server's
     /// `statement_timeout` for all statements.
     pub answer_timeout: Duration,
-    /// Commands in the queue at most. One that does not fit is sent by its saga's timer.
+    /// The highest number of commands in the queue. One that does not fit is sent by its saga's timer.
     pub queue_max: usize,
     /// Definitions that are not registered with this engine but run elsewhere over the same database, for
     /// example in another program. This engine does not quarantine their sagas, however late their timers
@@ -40,7 +40,7 @@ pub struct EngineOptions {
     pub beside: Vec<DefinitionId>,
 }
 
-/// The defaults, for the process of this name.
+/// Converts the name of a process to the default options for it.
 impl From<&str> for EngineOptions {
     fn from(owner: &str) -> Self {
         Self::new(owner)
@@ -48,7 +48,7 @@ impl From<&str> for EngineOptions {
 }
 
 impl EngineOptions {
-    /// The defaults, for the process called `owner`.
+    /// Returns the default options for the process called `owner`.
     pub fn new(owner: impl Into<String>) -> Self {
         Self {
             owner: owner.into(),

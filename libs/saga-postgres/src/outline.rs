@@ -6,19 +6,19 @@ use tercet_saga::{Class, Definition, EndState, Instance, Saga, Step};
 
 use crate::participants::Participants;
 
-/// What only the saga's definition shows: see [`Engine::outline`](crate::Engine::outline).
+/// A saga's steps and what an operator may do with it, as [`Engine::outline`](crate::Engine::outline) returns them.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Outline {
-    /// In their order.
+    /// The saga's steps, in their order.
     pub steps: Vec<StepOutline>,
-    /// It goes forward, and has not reached its pivot.
+    /// Whether the saga can be compensated: it goes forward, and has not reached its pivot.
     pub can_compensate: bool,
-    /// It is stuck at a step after its pivot, or at an undo.
+    /// Whether the saga's step can be skipped: it is stuck after its pivot, or at an undo.
     pub can_skip: bool,
-    /// The steps whose commands are left out if it is closed as done, beginning with the present one.
+    /// The steps whose commands are left out if the saga is closed as done, beginning with the present one.
     pub not_run_if_done: Vec<&'static str>,
-    /// The steps whose undos are left out if it is closed as undone.
+    /// The steps whose undos are left out if the saga is closed as undone.
     pub not_run_if_undone: Vec<&'static str>,
 }
 
@@ -26,15 +26,15 @@ pub struct Outline {
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct StepOutline {
-    /// As in the timeline.
+    /// The step's name, as the timeline has it.
     pub name: &'static str,
-    /// Where it stands relative to the pivot.
+    /// The step's position relative to the pivot.
     pub class: Class,
-    /// It sends no command: it runs in the saga's own database, or is a delay.
+    /// Whether the step sends no command: it runs in the saga's own database, or is a delay.
     pub is_local: bool,
-    /// A command or a local step undoes it.
+    /// Whether a command or a local step undoes this step.
     pub has_undo: bool,
-    /// [`Participants::participant_of`] its command.
+    /// The participant that gets the step's command, if [`Participants::participant_of`] names one.
     pub participant: Option<&'static str>,
 }
 

@@ -14,7 +14,7 @@ use crate::participants::SagaRef;
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Watchers(Arc<Mutex<HashMap<Uuid, watch::Sender<()>>>>);
 
-/// See [`Engine::watch`](crate::Engine::watch).
+/// Waits for one saga to finish or to sleep. [`Engine::watch`](crate::Engine::watch) creates it.
 #[derive(Debug)]
 #[non_exhaustive]
 pub struct Watch {

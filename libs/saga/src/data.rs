@@ -5,11 +5,11 @@ use serde_json::Value;
 
 use crate::step::Saga;
 
-/// The fields of `stored` that have a value, that `S::Data` ignores, and that are not among [`Saga::DROPPED_FIELDS`].
-/// A nested one is named as in `payee.iban`, without the positions in lists.
+/// Returns the fields of `stored` that have a value, that `S::Data` ignores, and that are not among
+/// [`Saga::DROPPED_FIELDS`]. A nested one is named as in `payee.iban`, without the positions in lists.
 ///
 /// # Errors
-/// `stored` is no `S::Data`.
+/// `stored` cannot be read as `S::Data`.
 pub fn lost_fields<S: Saga>(stored: &Value) -> serde_json::Result<Vec<String>> {
     let data = S::Data::deserialize(stored)?;
     let written = serde_json::to_value(&data)?;

@@ -24,14 +24,14 @@ pub struct Definition<S: Saga> {
     pub(crate) rules: Rules,
 }
 
-/// Name, version and hash of a definition. Only the definition that a row names continues it.
+/// The name, version and hash of a definition. Only the definition that a row names continues it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct DefinitionId {
-    /// [`Saga::kind_of`] its data: by default [`Saga::NAME`].
+    /// The saga's kind, which [`Saga::kind_of`] returns for its data. By default it is [`Saga::NAME`].
     pub kind: String,
-    /// [`Saga::VERSION`].
+    /// The version of the steps, which is [`Saga::VERSION`] by default.
     pub version: u32,
-    /// Over names, classes and order of the steps.
+    /// A hash over the names, classes and order of the steps.
     pub hash: String,
 }
 
@@ -41,7 +41,7 @@ impl<S: Saga> Definition<S> {
         Self::of_kind(S::NAME, S::VERSION, timing)
     }
 
-    /// [`build`](Self::build) for the steps that [`Saga::steps_of`] returns for this kind and version.
+    /// Does what [`build`](Self::build) does, for the steps that [`Saga::steps_of`] returns for this kind and version.
     pub fn of_kind(
         kind: &'static str,
         version: u32,
@@ -66,7 +66,7 @@ impl<S: Saga> Definition<S> {
         Ok(definition)
     }
 
-    /// A copy with other waits, and all else as it was set.
+    /// Returns a copy with another `timing`. All other settings are kept.
     pub fn with_timing(&self, timing: Timing) -> Result<Self, DefinitionError> {
         let mut copy = Self::of_kind(self.kind, self.version, timing)?;
         for (step, original) in copy.steps.iter_mut().zip(&self.steps) {
@@ -118,7 +118,7 @@ impl<S: Saga> Definition<S> {
         Ok(())
     }
 
-    /// The ID that is stored with each saga of this definition.
+    /// Returns the ID that is stored with each saga of this definition.
     pub fn id(&self) -> DefinitionId {
         DefinitionId {
             kind: self.kind.to_owned(),
@@ -127,17 +127,18 @@ impl<S: Saga> Definition<S> {
         }
     }
 
-    /// Names and classes of the steps, in order.
+    /// Returns the names and classes of the steps, in order.
     pub fn outline(&self) -> impl Iterator<Item = (&'static str, Class)> {
         self.steps.iter().map(|step| (step.name, step.class))
     }
 
-    /// The waits in force.
+    /// Returns the definition's waits and limits.
     pub fn timing(&self) -> &Timing {
         &self.timing
     }
 
-    /// Whether the saga sleeps at a delay, or at a step that [may wait](Step::may_wait). It then needs no work and no attention.
+    /// Returns whether the saga sleeps at a delay, or at a step that [may wait](Step::may_wait). It then needs no work
+    /// and no attention.
     pub fn is_asleep<D>(&self, saga: &Instance<D>) -> bool {
         let reason = saga.waiting_reason.as_deref();
         reason.is_some_and(|reason| reason != OUTCOME_PENDING && reason != CALL_QUEUED)
@@ -155,7 +156,7 @@ impl<S: Saga> Definition<S> {
         }
     }
 
-    /// Whether a transition at `now` depends on [`Saved::left_out`](crate::Saved::left_out) or
+    /// Returns whether a transition at `now` depends on [`Saved::left_out`](crate::Saved::left_out) or
     /// [`Saved::blocked`](crate::Saved::blocked). Otherwise an engine need not read the saga's timeline.
     pub fn needs_timeline<D>(&self, saga: &Instance<D>, now: OffsetDateTime) -> bool {
         let is_late = later(saga.started_at, self.budget_before_pivot()) <= now;
@@ -201,8 +202,9 @@ impl<S: Saga> Definition<S> {
         step.attempts_max.or((!is_unlimited).then_some(general))
     }
 
-    /// The steps whose commands are retried for their whole budget, however many errors they get: see [`Rules::SDK`].
-    /// [`Step::attempts_max`] gives such a step a limit. A step that has none only while it sleeps is not listed.
+    /// Returns the steps whose commands are retried for their whole budget, however many errors they get: see
+    /// [`Rules::SDK`]. [`Step::attempts_max`] gives such a step a limit. A step that has none only while it sleeps is
+    /// not listed.
     pub fn steps_without_error_limit(&self) -> Vec<&'static str> {
         let is_unlimited = |step: &&Step<S>| {
             let is_time_stated = self.stated_budget(step, Direction::Forward).is_some();
@@ -215,7 +217,7 @@ impl<S: Saga> Definition<S> {
             .collect()
     }
 
-    /// The steps, in order.
+    /// Returns the steps, in order.
     pub fn steps(&self) -> &[Step<S>] {
         &self.steps
     }

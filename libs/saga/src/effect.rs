@@ -14,11 +14,11 @@ use crate::{
 pub struct Transition<S: Saga> {
     /// The saga as it must be saved, before anything is sent.
     pub instance: Instance<S::Data>,
-    /// In this order; at most one of them is a send, and it comes last.
+    /// The actions that the engine must carry out, in this order. At most one of them is a send, and it comes last.
     pub effects: Vec<Effect<S::Command, S::Local>>,
-    /// To be written in the same transaction.
+    /// The new lines of the timeline. Write them in the transaction that saves the saga.
     pub log: Vec<LogEntry>,
-    /// How the input was taken.
+    /// The judgement says whether the input was applied, and why not.
     pub judgement: Judgement,
 }
 
@@ -37,9 +37,9 @@ impl<S: Saga> fmt::Debug for Transition<S> {
 /// An action for the engine. The timer is not an effect: it is `instance.next_action_at`.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Effect<C, L> {
-    /// Run inside the transaction that saves the transition, in the order given.
+    /// Run this local step inside the transaction that saves the transition, in the order given.
     RunLocal(L),
-    /// Send *after* that transaction has committed. If that fails, the timer sends it again.
+    /// Send this command *after* the transition has been committed. If that fails, the timer sends it again.
     Send(SendCommand<C>),
     /// The saga is finished.
     Finish(Status),
@@ -50,29 +50,29 @@ pub enum Effect<C, L> {
 pub struct SendCommand<C> {
     /// The idempotency key: the same for every send of this command.
     pub command_id: String,
-    /// The step.
+    /// The step's name.
     pub step: &'static str,
-    /// Whether it does the step or undoes it.
+    /// Whether the command does the step or undoes it.
     pub direction: Direction,
-    /// The epoch it is sent under.
+    /// The saga's epoch, which the command carries as its fencing token.
     pub epoch: i64,
-    /// Sent before, according to this saga's state.
+    /// Whether the command was sent before, according to this saga's state.
     pub again: bool,
     /// The command to send.
     pub command: C,
 }
 
-/// In the place of an [`Entry`], for the lines that a long timeline leaves out when it is shown.
+/// This name stands in the place of an [`Entry`], for the lines that a long timeline leaves out when it is shown.
 pub const NOT_SHOWN: &str = "NOT_SHOWN";
 
-/// In the place of an [`Entry`], for an engine's line with the error that a command has ended with.
+/// This name stands in the place of an [`Entry`], in an engine's line with the error that a command has ended with.
 pub const STEP_ERROR: &str = "STEP_ERROR";
 
-/// In the place of an [`Entry`], for an engine's line that an operator has skipped the step, or its undo if the
-/// line's direction is backward.
+/// This name stands in the place of an [`Entry`], in an engine's line that an operator has skipped the step. If the
+/// line's direction is backward, the undo was skipped.
 pub const STEP_SKIPPED: &str = "STEP_SKIPPED";
 
-/// How a line [for a step whose condition did not hold](LogEntry::is_left_out) is stored and shown.
+/// A line [for a step whose condition did not hold](LogEntry::is_left_out) is stored and shown under this name.
 pub const STEP_LEFT_OUT: &str = "STEP_LEFT_OUT";
 
 /// One line of a saga's timeline.
@@ -80,13 +80,13 @@ pub const STEP_LEFT_OUT: &str = "STEP_LEFT_OUT";
 pub struct LogEntry {
     /// The kind of entry.
     pub entry: Entry,
-    /// The step it happened to.
+    /// The step that the line is about.
     pub step: String,
-    /// The direction at that moment.
+    /// The saga's direction when the line was written.
     pub direction: Direction,
-    /// The command it is about, if any.
+    /// The command that the line is about, if any.
     pub command_id: Option<String>,
-    /// A sentence.
+    /// A sentence that describes what happened.
     pub detail: String,
 }
 
@@ -94,7 +94,7 @@ impl LogEntry {
     /// A detail longer than this is truncated: it may contain a participant's text.
     pub const DETAIL_CHARS_MAX: usize = 600;
 
-    /// What the timeline calls it.
+    /// Returns the name under which the timeline stores and shows this line.
     pub fn name(&self) -> &'static str {
         if self.is_left_out() {
             STEP_LEFT_OUT
@@ -103,12 +103,13 @@ impl LogEntry {
         }
     }
 
-    /// Whether it records that the step's [condition](crate::Step::only_if) did not hold.
+    /// Returns whether the line records that the step's [condition](crate::Step::only_if) did not hold.
     pub fn is_left_out(&self) -> bool {
         self.entry == Entry::NothingToUndo && self.direction == Direction::Forward
     }
 
-    /// Whether it records that a command was queued or rejected: see [`Saved::blocked`](crate::Saved::blocked).
+    /// Returns whether the line records that a command was queued or rejected: see
+    /// [`Saved::blocked`](crate::Saved::blocked).
     pub fn is_blocked(&self) -> bool {
         match self.entry {
             Entry::Waiting => self.detail == CALL_QUEUED,
@@ -118,7 +119,7 @@ impl LogEntry {
     }
 }
 
-/// In columns.
+/// Formats the line's name, step and detail in columns.
 impl fmt::Display for LogEntry {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{:<16} {:<14} {}", self.name(), self.step, self.detail)
@@ -160,7 +161,7 @@ enum_names! {
         Stuck = "STUCK",
         /// An operator need no longer act.
         Unstuck = "UNSTUCK",
-        /// An outcome of a command that is not outstanding. Ignored.
+        /// An outcome arrived for a command that is not outstanding, and was ignored.
         LateOutcome = "LATE_OUTCOME",
         /// An engine resumed the saga, which was orphaned.
         Resumed = "RESUMED",

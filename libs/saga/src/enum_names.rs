@@ -19,7 +19,7 @@ macro_rules! enum_names {
         pub enum $enum { $($(#[$variant_docs])* $variant),+ }
 
         impl $enum {
-            /// The stored name.
+            /// Returns the name under which this value is stored.
             pub fn as_str(self) -> &'static str {
                 match self { $(Self::$variant => $name),+ }
             }

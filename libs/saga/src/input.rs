@@ -2,26 +2,27 @@
 
 use crate::{enum_names::enum_names, instance::Failure};
 
-/// `STUCK`: the outstanding command's budget is spent.
+/// A saga is stuck for this reason when its outstanding command's budget is spent.
 pub const TIME_IS_UP: &str = "TIME_IS_UP";
-/// `STUCK`: too many consecutive sends without an ack. Also the failure of a saga that compensates for it.
+/// A saga is stuck, or compensates, for this reason after too many consecutive sends without an ack.
 pub const NO_ACK: &str = "NO_ACK";
-/// `STUCK`: the participant rejects the command. Also the failure of a saga that compensates for it.
+/// A saga is stuck, or compensates, for this reason when the participant rejects its command.
 pub const COMMAND_REJECTED: &str = "COMMAND_REJECTED";
-/// `STUCK`: the participant says that the step was undone, and this saga did not undo it: one of the
-/// databases was restored from a backup. An operator must decide; no timeout does.
+/// A saga is stuck for this reason when the participant says that the step was undone, and this saga did not undo it.
+/// One of the databases was restored from a backup. An operator must decide; no timeout does.
 pub const RESTORED: &str = "RESTORED";
-/// `WAITING`: the participant has the command and has no outcome yet.
+/// A saga waits for this reason while the participant has the command and no outcome yet.
 pub const OUTCOME_PENDING: &str = "OUTCOME_PENDING";
-/// `WAITING`: the step is a [delay](crate::Step::delay), which ends with the saga's timer.
+/// A saga waits for this reason at a [delay](crate::Step::delay), which ends with the saga's timer.
 pub const DELAY: &str = "DELAY";
-/// `WAITING`: the participant has queued the command behind others. That time is not spent from the step's budget.
+/// A saga waits for this reason while the participant has queued the command behind others. That time is not spent from
+/// the step's budget.
 pub const CALL_QUEUED: &str = "CALL_QUEUED";
 
 /// An event that advances a saga.
 #[derive(Clone, Debug)]
 pub enum Input<R> {
-    /// A participant's event about a command. [`Reply::verdict`](crate::Reply::verdict) says whether it is
+    /// A participant has sent an event about a command. [`Reply::verdict`](crate::Reply::verdict) says whether it is
     /// the outcome.
     Outcome {
         /// The command that the event names.
@@ -29,39 +30,39 @@ pub enum Input<R> {
         /// The participant's reply.
         reply: R,
     },
-    /// The participant has the command. Not needed for a first send.
+    /// The participant has acknowledged the command. An engine need not report the ack of a first send.
     Acked {
-        /// The command.
+        /// The id of the command that was acknowledged.
         command_id: String,
     },
     /// A send ended without an ack.
     SendFailed {
-        /// The command.
+        /// The id of the command that was sent.
         command_id: String,
-        /// How.
+        /// The way in which the send failed.
         kind: SendFailure,
     },
-    /// The participant has a higher epoch.
+    /// The participant has rejected the command, because it has seen a higher epoch of this saga.
     StaleEpoch {
-        /// The command.
+        /// The id of the rejected command.
         command_id: String,
         /// The highest epoch that the participant has seen.
         highest: i64,
     },
     /// The participant says that the forward step was undone before the command came.
     AlreadyUndone {
-        /// The command.
+        /// The id of the rejected command.
         command_id: String,
     },
-    /// `next_action_at` may be due.
+    /// The saga's timer, [`Instance::next_action_at`](crate::Instance::next_action_at), may be due.
     Timer,
     /// This engine resumes the saga, which was orphaned.
     Resume,
-    /// Compensate, if that is still possible: a customer's request, or an operator's.
+    /// A customer or an operator wants the saga compensated, if that is still possible.
     Cancel(Failure),
     /// An operator wants the outstanding command sent now, by this engine only.
     Retry {
-        /// Who; recorded in the timeline.
+        /// The operator's name, which is recorded in the timeline.
         actor: String,
     },
     /// An operator closes a stuck saga manually.
@@ -69,10 +70,10 @@ pub enum Input<R> {
 }
 
 impl<R> Input<R> {
-    /// The same input, its reply converted by `read`.
+    /// Returns the same input, with its reply converted by `read`.
     ///
     /// # Errors
-    /// Those of `read`.
+    /// Returns the error of `read`.
     pub fn try_map<Q, E>(self, read: impl FnOnce(R) -> Result<Q, E>) -> Result<Input<Q>, E> {
         Ok(match self {
             Self::Outcome { command_id, reply } => Input::Outcome {
@@ -101,11 +102,11 @@ impl<R> Input<R> {
 /// Why a send ended without an ack. None of these proves that the command did not arrive.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum SendFailure {
-    /// Unavailable, deadline exceeded, cancelled: send again.
+    /// The call failed, for example because its deadline was exceeded or it was cancelled. The saga sends again.
     NoAck,
-    /// No connection: send again soon; the attempt is not counted.
+    /// No connection could be made. The saga sends again soon, and does not count the attempt.
     CannotConnect,
-    /// An error that sending again will not change, for example an invalid argument.
+    /// The participant returned an error that sending again will not change, for example an invalid argument.
     Rejected(String),
 }
 
@@ -113,11 +114,11 @@ pub enum SendFailure {
 /// the operator has made sure of what they would have done.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Closing {
-    /// Who closes it; recorded in the timeline.
+    /// The operator who closes the saga. The name is recorded in the timeline.
     pub actor: String,
-    /// Why. It is also the saga's failure, if it is closed as undone and had none.
+    /// The reason for closing. It also becomes the saga's failure, if the saga is closed as undone and had none.
     pub why: Failure,
-    /// How it ends.
+    /// Whether the saga ends as done or as undone.
     pub end: EndState,
 }
 
@@ -125,9 +126,9 @@ enum_names! {
     /// How the saga's subject ends when an operator closes the saga. What is left to do in the saga's own
     /// database is done in the same transaction, so that it agrees.
     EndState, "end state" {
-        /// As if every step were done.
+        /// The saga ends as if every step were done.
         Done = "DONE",
-        /// As if everything were undone.
+        /// The saga ends as if everything were undone.
         Undone = "UNDONE",
     }
 }
@@ -135,18 +136,20 @@ enum_names! {
 /// How a saga takes an input.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Judgement {
-    /// It changed the saga.
+    /// The input changed the saga.
     Applied,
-    /// An outcome of a command that is not outstanding: recorded in the timeline, otherwise ignored.
+    /// The input is an outcome of a command that is not outstanding. It is recorded in the timeline, and otherwise
+    /// ignored.
     Late,
-    /// An outcome of a command that this saga has yet to send: its database was restored from a backup. Do
+    /// The input is an outcome of a command that this saga has yet to send: its database was restored from a backup. Do
     /// not record it as seen: when the saga sends the command, the outcome comes again.
     Early,
-    /// It no longer matters: nothing changed.
+    /// The input no longer matters, and nothing changed.
     Ignored,
-    /// A cancel after the pivot was saved as outstanding, or a request to close a saga as undone after its
+    /// The input is a cancel after the pivot was saved as outstanding, or a request to close a saga as undone after its
     /// pivot succeeded.
     TooLate,
-    /// A request to close a saga that is not stuck: it may still finish.
+    /// The input is a request to close a saga that is not stuck and may still finish, or to skip a step that cannot be
+    /// skipped now.
     TooEarly,
 }

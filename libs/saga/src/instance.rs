@@ -9,14 +9,15 @@ use crate::enum_names::enum_names;
 
 const SKIPPED_UNDOS: &str = "skipped_undos";
 
-/// One run of a saga. Plain data: any store can keep it.
+/// One run of a saga. It is plain data, so any store can keep it.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Instance<D> {
     /// The saga's id.
     pub saga_id: Uuid,
-    /// Where the run stands.
+    /// The status says whether the saga goes forward, compensates or is finished.
     pub status: Status,
-    /// Why an operator must act. A flag on a live saga: step, direction and command stay.
+    /// The reason why an operator must act, if the saga is stuck. A stuck saga is still live, and keeps its step,
+    /// direction and command.
     pub stuck_reason: Option<String>,
     /// The step whose command is outstanding, or the last one once the saga is finished.
     pub step: String,
@@ -26,43 +27,44 @@ pub struct Instance<D> {
     pub command_id: Option<String>,
     /// The state of the outstanding command.
     pub wait: Wait,
-    /// The participant's reason for the wait, `UPPER_SNAKE`.
+    /// The reason why the saga waits, in `UPPER_SNAKE` case. It usually comes from the participant.
     pub waiting_reason: Option<String>,
-    /// Consecutive sends of the outstanding command without an ack.
+    /// The number of consecutive sends of the outstanding command without an ack.
     pub attempt: u32,
-    /// How often the command was sent again after an ack; never a reason to give up.
+    /// The number of times that the command was sent again after an ack. It is never a reason to give up.
     pub asks: u32,
-    /// Raised only when an engine or an operator resumes the saga; participants reject lower ones.
+    /// The saga's fencing token: participants reject commands with a lower one. It is raised only when an engine or an
+    /// operator resumes the saga.
     pub epoch: i64,
-    /// Rises with every saved change, so that a save can check that nothing else was saved.
+    /// The version rises with every saved change, so that a save can check that nothing else was saved.
     pub version: i64,
-    /// As given at the start. Undo functions see this and nothing else.
+    /// The saga's data, as it was given at the start. Undo functions see this and nothing else.
     pub data: D,
     /// The data with what replies added to it, if they added anything.
     pub learned: Option<D>,
-    /// Why the saga compensates.
+    /// The reason why the saga compensates, if it does.
     pub failure: Option<Failure>,
-    /// When the saga started.
+    /// The time at which the saga started.
     pub started_at: OffsetDateTime,
-    /// When the outstanding command was first sent.
+    /// The time at which the outstanding command was first sent.
     pub step_since: OffsetDateTime,
-    /// When the timer fires. Absent once the saga is finished.
+    /// The time at which the saga's timer fires. It is `None` once the saga is finished.
     pub next_action_at: Option<OffsetDateTime>,
 }
 
 impl<D> Instance<D> {
-    /// The data as forward steps see it.
+    /// Returns the data as forward steps see it.
     pub fn current(&self) -> &D {
         self.learned.as_ref().unwrap_or(&self.data)
     }
 
-    /// The run without its data, the data, and what was learned: a driver of several kinds of sagas keeps
-    /// their runs in one form.
+    /// Splits the instance into the run without its data, the data, and what was learned. So a driver of several kinds
+    /// of sagas can keep their runs in one form.
     pub fn into_parts(self) -> (Instance<()>, D, Option<D>) {
         self.replace_data((), None)
     }
 
-    /// The same run with other data: the reverse of [`into_parts`](Self::into_parts).
+    /// Returns the same run with other data. This is the reverse of [`into_parts`](Self::into_parts).
     pub fn with_data<E>(self, data: E, learned: Option<E>) -> Instance<E> {
         self.replace_data(data, learned).0
     }
@@ -91,13 +93,14 @@ impl<D> Instance<D> {
         (run, self.data, self.learned)
     }
 
-    /// Whether `command_id` is the one whose outcome counts.
+    /// Returns whether `command_id` is the outstanding command, whose outcome counts.
     pub fn awaits(&self, command_id: &str) -> bool {
         self.command_id.as_deref() == Some(command_id)
     }
 }
 
-/// `{saga_id}:{step}:{forward|backward}`: the idempotency key of a command for everything that it causes.
+/// Returns `{saga_id}:{step}:{forward|backward}`, which is the idempotency key of a command for everything that it
+/// causes.
 pub fn command_id(saga_id: Uuid, step: &str, direction: Direction) -> String {
     let direction = match direction {
         Direction::Forward => "forward",
@@ -109,9 +112,9 @@ pub fn command_id(saga_id: Uuid, step: &str, direction: Direction) -> String {
 /// Why a saga compensates, as customers and operators are shown it.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Failure {
-    /// `UPPER_SNAKE`, for example `CARD_DECLINED`.
+    /// A code for programs, in `UPPER_SNAKE` case, for example `CARD_DECLINED`.
     pub reason: String,
-    /// A sentence.
+    /// A sentence that explains the failure to people.
     pub message: String,
     /// Other data that the end of the saga needs, for example the missing order lines.
     #[serde(default, skip_serializing_if = "Value::is_null")]
@@ -126,7 +129,7 @@ impl Failure {
     /// A detail larger than this as JSON is dropped before it is saved.
     pub const DETAIL_BYTES_MAX: usize = 16 * 1024;
 
-    /// A failure without detail.
+    /// Creates a failure without detail.
     pub fn new(reason: impl Into<String>, message: impl Into<String>) -> Self {
         Self {
             reason: reason.into(),
@@ -135,8 +138,8 @@ impl Failure {
         }
     }
 
-    /// The steps whose undos an operator has [skipped](crate::skip), so that their effects may remain. They are the
-    /// field `skipped_undos` of the detail. At a skip, a detail that is no object moves to the field `detail`.
+    /// Returns the steps whose undos an operator has [skipped](crate::skip), so that their effects may remain. They are
+    /// the field `skipped_undos` of the detail. At a skip, a detail that is no object moves to the field `detail`.
     pub fn skipped_undos(&self) -> Vec<&str> {
         let steps = self.detail.get(SKIPPED_UNDOS).and_then(Value::as_array);
         steps
@@ -180,21 +183,21 @@ pub(crate) fn truncate(mut text: String, chars_max: usize) -> String {
 enum_names! {
     /// The status of a run. Being stuck is no status but a flag on a live saga.
     Status, "saga status" {
-        /// Going forward.
+        /// The saga goes forward through its steps.
         Running = "RUNNING",
-        /// Undoing what took or may have taken effect.
+        /// The saga undoes what took effect, or may have.
         Compensating = "COMPENSATING",
         /// Every step is done.
         Completed = "COMPLETED",
         /// Everything is undone, except for [`Failure::skipped_undos`].
         Compensated = "COMPENSATED",
-        /// Closed by an operator.
+        /// An operator has closed the saga.
         Failed = "FAILED",
     }
 }
 
 impl Status {
-    /// Whether the saga still has something to do.
+    /// Returns whether the saga still has something to do.
     pub fn is_live(self) -> bool {
         matches!(self, Self::Running | Self::Compensating)
     }
@@ -203,9 +206,9 @@ impl Status {
 enum_names! {
     /// Whether a command does a step or undoes it.
     Direction, "direction" {
-        /// Does it.
+        /// The command does the step.
         Forward = "FORWARD",
-        /// Undoes it.
+        /// The command undoes the step.
         Backward = "BACKWARD",
     }
 }
@@ -213,9 +216,9 @@ enum_names! {
 enum_names! {
     /// The state of the outstanding command.
     Wait, "wait" {
-        /// Sent, or about to be. It may have been acked: the first ack is not saved.
+        /// The command was sent, or is about to be. It may have been acked: the first ack is not saved.
         Sent = "SENT",
-        /// The participant has it, and its outcome is awaited.
+        /// The participant has the command, and its outcome is awaited.
         Acked = "ACKED",
         /// The last send ended without an ack. It may have arrived anyway.
         NoAck = "NO_ACK",

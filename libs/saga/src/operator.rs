@@ -12,22 +12,22 @@ use crate::{
     step::{Action, Class, Saga, Step, Undo},
 };
 
-/// What an operator may do, and what follows from it.
+/// These methods say what an operator may do with a saga, and what follows from it.
 impl<S: Saga> Definition<S> {
-    /// Whether the saga can still be compensated: it goes forward, and has not reached its pivot.
+    /// Returns whether the saga can still be compensated: it goes forward, and has not reached its pivot.
     pub fn can_compensate<D>(&self, saga: &Instance<D>) -> bool {
         self.forward_class(saga) == Some(Class::Compensatable)
     }
 
-    /// Whether [`skip`](crate::skip) would apply: the saga is stuck at a step after its pivot, or at an undo.
+    /// Returns whether [`skip`](crate::skip) would apply: the saga is stuck at a step after its pivot, or at an undo.
     pub fn can_skip<D>(&self, saga: &Instance<D>) -> bool {
         let is_after_pivot = self.forward_class(saga) == Some(Class::Retriable);
         (is_after_pivot || saga.status == Status::Compensating) && saga.stuck_reason.is_some()
     }
 
-    /// The steps whose commands, or with [`EndState::Undone`] whose undos, are left out if the saga is closed now. They
-    /// are in the order in which they would run, and include the outstanding one. Local steps and delays are not
-    /// listed. Steps with a [condition](Step::only_if) are, because only the timeline has whether it held.
+    /// Returns the steps whose commands, or with [`EndState::Undone`] whose undos, are left out if the saga is closed
+    /// now. They are in the order in which they would run, and include the outstanding one. Local steps and delays are
+    /// not listed. Steps with a [condition](Step::only_if) are, because only the timeline has whether it held.
     pub fn left_out<D>(&self, saga: &Instance<D>, end: EndState) -> Vec<&'static str> {
         let Some((index, _)) = self.find(&saga.step).filter(|_| saga.status.is_live()) else {
             return Vec::new();

@@ -1,4 +1,4 @@
-//! Which sagas are orphaned, so that an engine should resume them. Pure.
+//! This module decides, without IO, which sagas are orphaned, so that an engine should resume them.
 //!
 //! | part       | does                                                               |
 //! |------------|--------------------------------------------------------------------|
@@ -19,35 +19,35 @@ use uuid::Uuid;
 pub use crate::compat::Leave;
 use crate::{definition::DefinitionId, instance::Status, retry::later};
 
-/// The columns that the decision about a row depends on.
+/// The columns of a saga's row that [`decide`] needs.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Candidate {
-    /// The saga.
+    /// The saga's id.
     pub saga_id: Uuid,
     /// The definition that started the saga.
     pub definition: DefinitionId,
-    /// Its status.
+    /// The saga's status.
     pub status: Status,
-    /// When its timer fires.
+    /// The time at which the saga's timer fires, if it has one.
     pub next_action_at: Option<OffsetDateTime>,
-    /// Until when another engine is resuming it.
+    /// The end of the lease of an engine that is resuming the saga, if there is one.
     pub lease_until: Option<OffsetDateTime>,
 }
 
 /// Why a saga is not resumed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum SkipReason {
-    /// It is finished.
+    /// The saga is finished.
     Ended,
-    /// Its timer is in the future, or was due only recently.
+    /// The saga's timer is in the future, or was due only recently.
     WaitsForItsTimer,
-    /// Another engine is resuming it.
+    /// Another engine is resuming the saga.
     Leased,
-    /// It was started by steps that this program does not have.
+    /// The saga was started by steps that this program does not have.
     UnknownDefinition,
 }
 
-/// Whether this engine resumes the saga. `Err` says why not.
+/// Returns `Ok` if this engine should resume the saga, and otherwise `Err` with the reason.
 pub fn decide(
     row: &Candidate,
     runnable: &DefinitionId,

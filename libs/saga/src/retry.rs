@@ -17,28 +17,28 @@ pub(crate) const NO_ENGINE_AFTER: Duration = Duration::from_secs(10);
 /// The waits of a definition. Each can be set; tests and demos use shorter ones.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Timing {
-    /// From a send without an answer to the next send; doubled each time.
+    /// The wait from a send without an answer to the next send. It doubles each time.
     pub first_try: Duration,
     /// The longest wait without an ack, for forward steps before the pivot.
     pub cap_before_pivot: Duration,
-    /// The longest wait without an ack, for all other commands.
+    /// The longest wait without an ack, for undos, the pivot and the steps after it.
     pub cap_elsewhere: Duration,
     /// The longest wait while the participant cannot be connected to.
     pub cap_cannot_connect: Duration,
-    /// Consecutive sends without an ack before the step is given up or flagged stuck.
+    /// The number of consecutive sends without an ack before the step is given up or flagged stuck.
     ///
     /// Under [`Rules::SDK`](crate::Rules::SDK), 12 counts as not set, and does not end a step with a stated budget.
     /// [`Step::attempts_max`](crate::Step::attempts_max) does.
     pub attempts_max: u32,
-    /// From an ack to the next send, which asks for the outcome; doubled each time.
+    /// The wait from an ack to the next send, which asks for the outcome. It doubles each time.
     pub ask_first: Duration,
-    /// The longest wait between two such sends.
+    /// The longest wait between two sends that ask for the outcome.
     pub ask_cap: Duration,
     /// The budget of steps that set none, and of every undo.
     pub budget_default: Duration,
-    /// Overrides [`Saga::budget_before_pivot`](crate::Saga::budget_before_pivot).
+    /// If it is set, this budget overrides [`Saga::budget_before_pivot`](crate::Saga::budget_before_pivot).
     pub before_pivot: Option<Duration>,
-    /// Overrides the budgets that steps set themselves.
+    /// These budgets, by step name, override those that the steps set themselves.
     pub budgets: BTreeMap<String, Duration>,
 }
 
@@ -127,10 +127,10 @@ fn doubled(first: Duration, times: u32, cap: Duration) -> Duration {
 pub struct Jitter(f64);
 
 impl Jitter {
-    /// The whole wait.
+    /// This jitter leaves each wait at its full length.
     pub const NONE: Self = Self(1.0);
 
-    /// `share` of the wait, clamped to 0 to 1.
+    /// Creates a jitter that shortens a wait to `share` of its length. `share` is clamped to the range from 0 to 1.
     pub fn new(share: f64) -> Self {
         if share.is_nan() {
             Self::NONE

@@ -19,8 +19,8 @@ pub struct Rules {
 }
 
 impl Rules {
-    /// For participants that retry a command themselves once they have acked it. An ack resets the count of errors, an
-    /// operator's retry repeats the same command, and the first limit that is reached ends a step.
+    /// These rules are for participants that retry a command themselves once they have acked it. An ack resets the
+    /// count of errors, an operator's retry repeats the same command, and the first limit that is reached ends a step.
     pub const PLAIN: Self = Self {
         replaces_refused_commands: false,
         counts_errors_across_acks: false,
@@ -30,7 +30,7 @@ impl Rules {
         waits_from_pivot: false,
     };
 
-    /// For the participants of `tercet-sdk`. Six rules differ from [`PLAIN`](Self::PLAIN).
+    /// These rules are for the participants of `tercet-sdk`. Six rules differ from [`PLAIN`](Self::PLAIN).
     ///
     /// **The pivot and later steps [may wait](crate::Step::may_wait).**
     ///

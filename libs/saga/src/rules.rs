@@ -9,8 +9,8 @@ use crate::{
     step::{Action, Class, Reply as _, Saga, Step, Undo, WaitLimit},
 };
 
-/// In the id of a command that replaces a refused one, between the step and a number. No step's name has two hyphens
-/// in a row, so the id is never that of another step.
+/// In the id of a command that replaces a refused one, this text stands between the step and a number. No step's name
+/// has two hyphens in a row, so the id is never that of another step.
 pub const RETRY_INFIX: &str = "--retry-";
 /// Participants reject a longer step.
 pub(crate) const NAME_LEN_MAX: usize = 63;

@@ -15,21 +15,22 @@ pub(crate) const BUDGET_BEFORE_PIVOT: Duration = Duration::from_mins(8);
 /// A saga: its data, its commands and replies, and its steps in order. One small pure function for each
 /// command.
 pub trait Saga: Send + Sync + 'static + Sized {
-    /// Kebab-case, unique among the sagas of one database, for example `place-order`.
+    /// The saga's name, for example `place-order`. It must be kebab-case, and unique among the sagas of one database.
     const NAME: &'static str;
-    /// Raised whenever steps change, so that other steps never continue a running saga.
+    /// The version of the steps. Raise it whenever they change, so that other steps never continue a running saga.
     const VERSION: u32 = 1;
     /// The reasons of a [`Notice::Waiting`] that may last for days. An undo, the pivot or a later step that waits
     /// for one of them spends no budget, and its command is sent again at most
     /// [`cap_elsewhere`](crate::Timing::cap_elsewhere) apart. The participant must monitor such waits itself.
     const LONG_WAITS: &'static [&'static str] = &[];
-    /// If a stored saga has [a field that `Data` ignores](crate::lost_fields), for example after a rename, the engine
-    /// flags it as stuck and changes nothing else. Otherwise it continues without that field.
+    /// Whether stored fields must not be lost. If this is true and a stored saga has
+    /// [a field that `Data` ignores](crate::lost_fields), for example after a rename, the engine flags it as stuck and
+    /// changes nothing else. Otherwise the saga continues without that field.
     const KEEPS_FIELDS: bool = false;
     /// The fields that were removed from `Data` on purpose. A nested one is named as in `payee.iban`.
     const DROPPED_FIELDS: &'static [&'static str] = &[];
 
-    /// Ids and sums that the steps need; chosen before the start and saved with the saga.
+    /// The data that the steps need, such as ids and sums. It is chosen before the start, and saved with the saga.
     type Data: Clone + fmt::Debug + PartialEq + Serialize + DeserializeOwned + Send + Sync;
     /// A command to a participant.
     type Command: Clone + fmt::Debug + PartialEq + Send;
@@ -38,16 +39,17 @@ pub trait Saga: Send + Sync + 'static + Sized {
     /// A participant's reply.
     type Reply: Reply;
 
-    /// The steps, in the order in which they run.
+    /// Returns the steps, in the order in which they run.
     fn steps() -> Vec<Step<Self>>;
 
-    /// The name under which a saga with this data is stored. Implement it, with [`steps_of`](Self::steps_of), if the
-    /// data decides between several lists of steps, and register a [definition](crate::Definition::of_kind) for each.
+    /// Returns the name under which a saga with this data is stored. Implement it, with [`steps_of`](Self::steps_of),
+    /// if the data decides between several lists of steps, and register a [definition](crate::Definition::of_kind) for
+    /// each.
     fn kind_of(_data: &Self::Data) -> &'static str {
         Self::NAME
     }
 
-    /// The steps of one kind in one of its versions.
+    /// Returns the steps of one kind in one of its versions.
     fn steps_of(_kind: &str, _version: u32) -> Vec<Step<Self>> {
         Self::steps()
     }
@@ -57,17 +59,17 @@ pub trait Saga: Send + Sync + 'static + Sized {
     /// answered.
     fn learn(_data: &mut Self::Data, _reply: &Self::Reply) {}
 
-    /// [`learn`](Self::learn) with the name of the step that has replied. Implement one of the two.
+    /// Does what [`learn`](Self::learn) does, with the name of the step that has replied. Implement one of the two.
     fn learn_from(_step: &str, data: &mut Self::Data, reply: &Self::Reply) {
         Self::learn(data, reply);
     }
 
-    /// Runs in the transaction that finishes the saga as compensated.
+    /// Returns a local step to run in the transaction that finishes the saga as compensated. By default there is none.
     fn compensated(_data: &Self::Data, _failure: &Failure) -> Option<Self::Local> {
         None
     }
 
-    /// How long all steps before the pivot may take together before the saga compensates.
+    /// Returns how long all steps before the pivot may take together before the saga compensates.
     fn budget_before_pivot() -> Duration {
         BUDGET_BEFORE_PIVOT
     }
@@ -75,14 +77,15 @@ pub trait Saga: Send + Sync + 'static + Sized {
 
 /// A participant's answer, in the saga's own type.
 pub trait Reply: Clone + fmt::Debug + Send {
-    /// The rules that fit the participants that reply so. Every definition takes them, in an engine and in a test.
+    /// The rules that fit the participants that send this type of reply. Every definition takes them, in an engine and
+    /// in a test.
     const RULES: Rules = Rules::PLAIN;
 
-    /// Its meaning to the saga. The reply to a finished undo is [`Verdict::Succeeded`].
+    /// Returns what the reply means to the saga. The reply to a finished undo is [`Verdict::Succeeded`].
     fn verdict(&self) -> Verdict;
 
-    /// For a refusal before the pivot: whether an earlier attempt may have taken effect, for example a call that
-    /// timed out. Then the refused step is undone too.
+    /// Returns, for a refusal before the pivot, whether an earlier attempt may have taken effect, for example a call
+    /// that timed out. Then the refused step is undone too.
     fn may_have_taken_effect(&self) -> bool {
         false
     }
@@ -96,12 +99,12 @@ pub enum Verdict {
     Succeeded,
     /// The step is known to have left no effect: the saga compensates.
     Refused(Failure),
-    /// Not an outcome: the command is still in progress.
+    /// The reply is not an outcome: the command is still in progress.
     Info(Notice),
 }
 
 impl Verdict {
-    /// [`Refused`](Self::Refused), with a reason for programs and a message for humans.
+    /// Creates [`Refused`](Self::Refused), with a reason for programs and a message for humans.
     pub fn refused(reason: impl Into<String>, message: impl Into<String>) -> Self {
         Self::Refused(Failure::new(reason, message))
     }
@@ -125,11 +128,11 @@ pub enum Notice {
 /// Where a step stands relative to the point of no return.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Class {
-    /// Can be undone; is before the pivot.
+    /// The step stands before the pivot, and can be undone.
     Compensatable,
-    /// The point of no return: once it has succeeded, the saga only goes forward.
+    /// The step is the point of no return: once it has succeeded, the saga only goes forward.
     Pivot,
-    /// Stands after the pivot; retried until it is done.
+    /// The step stands after the pivot, and is retried until it is done.
     Retriable,
 }
 
@@ -180,33 +183,33 @@ pub(crate) enum Undo<S: Saga> {
 }
 
 impl<S: Saga> Step<S> {
-    /// A command before the pivot. Also call [`undo`](Self::undo) or
+    /// Creates a step that sends a command before the pivot. Also call [`undo`](Self::undo) or
     /// [`nothing_to_undo`](Self::nothing_to_undo).
     pub fn compensatable(name: &'static str, forward: fn(&S::Data) -> S::Command) -> Self {
         Self::sending(name, Class::Compensatable, forward)
     }
 
-    /// A local step before the pivot.
+    /// Creates a local step before the pivot.
     pub fn compensatable_local(name: &'static str, forward: fn(&S::Data) -> S::Local) -> Self {
         Self::new(name, Class::Compensatable, Action::Local(forward))
     }
 
-    /// The command that cannot be undone.
+    /// Creates the pivot, which is the step whose command cannot be undone.
     pub fn pivot(name: &'static str, forward: fn(&S::Data) -> S::Command) -> Self {
         Self::sending(name, Class::Pivot, forward)
     }
 
-    /// A command after the pivot.
+    /// Creates a step that sends a command after the pivot.
     pub fn retriable(name: &'static str, forward: fn(&S::Data) -> S::Command) -> Self {
         Self::sending(name, Class::Retriable, forward)
     }
 
-    /// A local step after the pivot.
+    /// Creates a local step after the pivot.
     pub fn retriable_local(name: &'static str, forward: fn(&S::Data) -> S::Local) -> Self {
         Self::new(name, Class::Retriable, Action::Local(forward))
     }
 
-    /// A command of any class that a closure makes, which must be pure.
+    /// Creates a step of any class whose command is made by a closure. The closure must be pure.
     pub fn sending(
         name: &'static str,
         class: Class,
@@ -219,8 +222,8 @@ impl<S: Saga> Step<S> {
         )
     }
 
-    /// A step at which the saga sleeps for this time. Before the pivot it can be cancelled meanwhile, and the steps
-    /// after it are outside the [common budget](Saga::budget_before_pivot).
+    /// Creates a step at which the saga sleeps for this time. Before the pivot it can be cancelled meanwhile, and the
+    /// steps after it are outside the [common budget](Saga::budget_before_pivot).
     pub fn delay(name: &'static str, duration: Duration) -> Self {
         Self::new(
             name,
@@ -230,7 +233,7 @@ impl<S: Saga> Step<S> {
         .nothing_to_undo()
     }
 
-    /// A [`delay`](Self::delay) until a time in the saga's data, which may have passed.
+    /// Creates a [`delay`](Self::delay) until a time in the saga's data, which may have passed.
     pub fn delay_until(name: &'static str, time: fn(&S::Data) -> SystemTime) -> Self {
         Self::new(
             name,
@@ -240,8 +243,8 @@ impl<S: Saga> Step<S> {
         .nothing_to_undo()
     }
 
-    /// The step runs only if `condition` holds when the saga reaches it. Otherwise the timeline records that it is left
-    /// out, and its undo is left out too, whatever the condition returns by then.
+    /// Lets the step run only if `condition` holds when the saga reaches it. Otherwise the timeline records that it is
+    /// left out, and its undo is left out too, whatever the condition returns by then.
     #[must_use]
     pub fn only_if(self, condition: fn(&S::Data) -> bool) -> Self {
         Self {
@@ -264,13 +267,13 @@ impl<S: Saga> Step<S> {
         }
     }
 
-    /// The command that undoes the step.
+    /// Sets the command that undoes the step.
     #[must_use]
     pub fn undo(self, backward: fn(&S::Data) -> S::Command) -> Self {
         self.undo_by(backward)
     }
 
-    /// [`undo`](Self::undo) with a closure, which must be pure.
+    /// Sets the command that undoes the step, as [`undo`](Self::undo) does, with a closure. The closure must be pure.
     #[must_use]
     pub fn undo_by(
         self,
@@ -293,7 +296,7 @@ impl<S: Saga> Step<S> {
         }
     }
 
-    /// The step leaves nothing behind that would have to be undone.
+    /// Declares that the step leaves nothing behind that would have to be undone.
     #[must_use]
     pub fn nothing_to_undo(self) -> Self {
         Self {
@@ -302,8 +305,9 @@ impl<S: Saga> Step<S> {
         }
     }
 
-    /// [`nothing_to_undo`](Self::nothing_to_undo), and the definition is refused if the step [may wait](Self::may_wait).
-    /// Only with an undo does a cancelled saga stay live until its participant has stopped waiting.
+    /// Declares [`nothing_to_undo`](Self::nothing_to_undo), and has the definition refused if the step
+    /// [may wait](Self::may_wait). Only with an undo does a cancelled saga stay live until its participant has stopped
+    /// waiting.
     #[must_use]
     pub fn nothing_to_undo_and_no_wait(self) -> Self {
         Self {
@@ -312,7 +316,7 @@ impl<S: Saga> Step<S> {
         }
     }
 
-    /// How long the step may be outstanding. Then the saga compensates if the step is before the pivot;
+    /// Sets how long the step may be outstanding. Then the saga compensates if the step is before the pivot;
     /// otherwise it is flagged stuck, and the command is still resent. [`Timing`](crate::Timing) can override
     /// it.
     ///
@@ -326,8 +330,8 @@ impl<S: Saga> Step<S> {
         }
     }
 
-    /// After so many errors the step is given up or flagged stuck, even if some of its budget is left. The limit
-    /// replaces [`Timing::attempts_max`](crate::Timing::attempts_max) for the step and for its undo.
+    /// Sets the number of errors after which the step is given up or flagged stuck, even if some of its budget is left.
+    /// The limit replaces [`Timing::attempts_max`](crate::Timing::attempts_max) for the step and for its undo.
     #[must_use]
     pub fn attempts_max(self, attempts: u32) -> Self {
         Self {
@@ -351,8 +355,8 @@ impl<S: Saga> Step<S> {
         }
     }
 
-    /// Like [`may_wait`](Self::may_wait), with a limit that each saga has in its data. So a changed setting does not
-    /// affect those that sleep already.
+    /// Lets the command wait as [`may_wait`](Self::may_wait) does, with a limit that each saga has in its data. So a
+    /// changed setting does not affect those that sleep already.
     #[must_use]
     pub fn may_wait_for(self, limit: fn(&S::Data) -> Duration) -> Self {
         Self {
@@ -368,22 +372,22 @@ impl<S: Saga> Step<S> {
         })
     }
 
-    /// The name that rows and commands carry.
+    /// Returns the step's name, which rows and commands carry.
     pub fn name(&self) -> &'static str {
         self.name
     }
 
-    /// Where the step stands relative to the pivot.
+    /// Returns where the step stands relative to the pivot.
     pub fn class(&self) -> Class {
         self.class
     }
 
-    /// Whether the step runs in the saga's own database instead of sending a command.
+    /// Returns whether the step runs in the saga's own database instead of sending a command.
     pub fn is_local(&self) -> bool {
         matches!(self.forward, Action::Local(_))
     }
 
-    /// The command that the step sends for this data. `None` if it is local.
+    /// Returns the command that the step sends for this data, or `None` for a local step or a delay.
     pub fn command(&self, data: &S::Data) -> Option<S::Command> {
         match &self.forward {
             Action::Command(command) => Some(command.0(data)),
@@ -391,7 +395,7 @@ impl<S: Saga> Step<S> {
         }
     }
 
-    /// The command that undoes it, for the data at the start.
+    /// Returns the command that undoes the step, if a command does. Pass the data as it was at the saga's start.
     pub fn undo_command(&self, data: &S::Data) -> Option<S::Command> {
         match &self.undo {
             Some(Undo::By(Action::Command(command))) => Some(command.0(data)),
@@ -403,32 +407,32 @@ impl<S: Saga> Step<S> {
         matches!(self.forward, Action::Command(_))
     }
 
-    /// Whether it only lets time pass.
+    /// Returns whether the step only lets time pass.
     pub fn is_delay(&self) -> bool {
         matches!(self.forward, Action::Delay(_))
     }
 
-    /// Whether it has a [condition](Self::only_if).
+    /// Returns whether the step has a [condition](Self::only_if).
     pub fn is_conditional(&self) -> bool {
         self.condition.is_some()
     }
 
-    /// Whether it runs for this data.
+    /// Returns whether the step runs for this data.
     pub fn applies_to(&self, data: &S::Data) -> bool {
         self.condition.is_none_or(|holds| holds(data))
     }
 
-    /// Whether the saga may sleep until its outcome: see [`may_wait`](Self::may_wait).
+    /// Returns whether the saga may sleep until the step's outcome: see [`may_wait`](Self::may_wait).
     pub fn has_wait_limit(&self) -> bool {
         self.wait_max.is_some()
     }
 
-    /// Whether a command or a local step undoes it.
+    /// Returns whether a command or a local step undoes this step.
     pub fn has_undo(&self) -> bool {
         matches!(self.undo, Some(Undo::By(_)))
     }
 
-    /// The same step for another version of the saga, so that two versions can share their steps.
+    /// Returns the same step for another version of the saga, so that two versions can share their steps.
     pub fn for_version<V>(self) -> Step<V>
     where
         V: Saga<Data = S::Data, Command = S::Command, Local = S::Local>,

@@ -13,14 +13,15 @@ use super::{
 /// Whether the consumer can read messages.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Health {
-    /// It is a member of its group.
+    /// The consumer is a member of its group.
     Ready,
-    /// It is not, cannot connect to a broker, or cannot read a partition, for this reason. It keeps trying.
+    /// The consumer is not in its group, cannot connect to a broker, or cannot read a partition. The text has the
+    /// reason. It keeps trying.
     NotReady(String),
 }
 
 impl Health {
-    /// `Err` with the reason if it is not ready.
+    /// Returns `Ok` if the consumer is ready, and otherwise `Err` with the reason.
     pub fn as_result(&self) -> Result<(), String> {
         match self {
             Self::Ready => Ok(()),

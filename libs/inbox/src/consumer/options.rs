@@ -14,9 +14,9 @@ const HEARTBEAT_MAX: Duration = Duration::from_millis(200);
 #[derive(Debug, Clone)]
 #[non_exhaustive]
 pub struct ConsumerOptions {
-    /// `host:port`, separated by commas.
+    /// The brokers' addresses as `host:port`, separated by commas.
     pub brokers: String,
-    /// TLS and SASL. The client is recreated when a credential's file changes. Default: none.
+    /// The settings for TLS and SASL. The client is recreated when a credential's file changes. Default: none.
     pub kafka: KafkaSettings,
     /// The consumer group, and the consumer's name in dead letters.
     pub group: String,
@@ -30,22 +30,22 @@ pub struct ConsumerOptions {
     /// The consumer joins its group only after this token is cancelled. Until then it is not ready, and its health
     /// reports connection errors. Default: none, so it joins immediately.
     pub join_after: Option<CancellationToken>,
-    /// Replaces the three settings above. The consumer leaves its group when it changes, and joins again if it may.
-    /// Default: none.
+    /// A membership that can change while the consumer runs. It replaces `instance_id`, `client_id` and `join_after`.
+    /// When it changes, the consumer leaves its group, and joins again if it may. Default: none.
     pub membership: Option<watch::Receiver<Membership>>,
     /// How long after a crash other members take over the partitions. Default: 8 s.
     pub session_timeout: Duration,
-    /// The messages of one partition that are processed concurrently, counted from the first unfinished one. After
-    /// the partition's owner has crashed, this many are processed one by one, and their attempts counted, to find the
-    /// one that may have caused it. Default: 32.
+    /// The number of messages of one partition that are processed concurrently, counted from the first unfinished one.
+    /// After the partition's owner has crashed, this many are processed one by one, and their attempts counted, to find
+    /// the one that may have caused it. Default: 32.
     pub batch_max: usize,
-    /// The messages that are processed concurrently, over all partitions. Keep it below the size of the
+    /// The number of messages that are processed concurrently, over all partitions. Keep it below the size of the
     /// handlers' connection pool, which is 10 by default in `sqlx`. Default: 8.
     pub concurrency_max: usize,
-    /// The queue of one partition. All partitions together read up to 32 times as many small messages ahead; one that has
-    /// its share is paused. Default: 256.
+    /// The number of messages in the queue of one partition. All partitions together read up to 32 times as many small
+    /// messages ahead; one that has its share is paused. Default: 256.
     pub queue_max: usize,
-    /// The attempts that may crash the process or panic before a message is moved to the dead letters.
+    /// The number of attempts that may crash the process or panic before a message is moved to the dead letters.
     /// Default: 5.
     pub attempts_max: u32,
     /// The delay after the first failed attempt. It doubles with each. Default: 50 ms.
@@ -66,8 +66,8 @@ pub struct ConsumerOptions {
     pub fetch_wait: Duration,
     /// How long inbox rows are kept; see [`check_retention`](crate::check_retention). Default: 14 days.
     pub keep: Duration,
-    /// The age up to which it redrives a dead letter [on request](crate::dead_letters::request_redrive), but never
-    /// more than `keep`. Pass the same to [`check_retention`](crate::check_retention). Default: 6 days.
+    /// The age up to which the consumer redrives a dead letter [on request](crate::dead_letters::request_redrive), but
+    /// never more than `keep`. Pass the same to [`check_retention`](crate::check_retention). Default: 6 days.
     pub redrive_age_max: Duration,
 }
 
@@ -76,7 +76,7 @@ impl std::panic::UnwindSafe for ConsumerOptions {}
 impl std::panic::RefUnwindSafe for ConsumerOptions {}
 
 impl ConsumerOptions {
-    /// The default settings.
+    /// Returns the default settings.
     pub fn new(
         brokers: impl Into<String>,
         group: impl Into<String>,

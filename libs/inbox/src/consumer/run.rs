@@ -91,7 +91,7 @@ impl<H: Handler> Consumer<H> {
         self
     }
 
-    /// The consumer's health, now and later.
+    /// Returns a receiver that always has the consumer's current health.
     pub fn health(&self) -> watch::Receiver<Health> {
         self.health.subscribe()
     }

@@ -1,4 +1,4 @@
-//! Messages that cannot be processed, and how an operator lists and redrives them.
+//! This module lists and redrives dead letters, which are the messages that a consumer could not process.
 
 mod query;
 mod redrive;

@@ -10,29 +10,29 @@ use crate::{Envelope, Error};
 /// A message that was moved to the dead letters.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct DeadLetter {
-    /// Its id.
+    /// The dead letter's id.
     pub id: i64,
-    /// The consumer that could not process it.
+    /// The consumer that could not process the message.
     pub consumer: String,
     /// The complete message.
     pub envelope: Envelope,
-    /// Why it could not be processed.
+    /// The error because of which the message could not be processed.
     pub error: String,
-    /// When it was moved to the dead letters.
+    /// The time at which the message was moved to the dead letters.
     pub parked_at: OffsetDateTime,
-    /// When it was redriven successfully.
+    /// The time of the successful redrive, if there was one.
     pub redriven_at: Option<OffsetDateTime>,
 }
 
 /// An entry of a dead letter's log.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Entry {
-    /// When.
+    /// The time at which the entry was written.
     pub at: OffsetDateTime,
-    /// `REDRIVE`, then `DONE`, `SKIPPED`, `POISON` or `FAILED`. If the process crashed, there is no second
-    /// entry.
+    /// The kind of entry. A redrive writes `REDRIVE`, and then `DONE`, `SKIPPED`, `POISON` or `FAILED`. If the process
+    /// crashed, there is no second entry.
     pub entry: String,
-    /// The operator or program.
+    /// The operator or program that requested the redrive.
     pub actor: String,
     /// The reason for the redrive, or the error.
     pub detail: String,
@@ -44,8 +44,8 @@ const SUMMARY: &str = "id, consumer, topic, partition, kafka_offset, NULL::text 
      parked_at, redriven_at, jsonb_strip_nulls(jsonb_build_object(
          'ce_id', left(headers->>'ce_id', 1000), 'ce_type', left(headers->>'ce_type', 1000))) AS headers";
 
-/// Lists at most `limit` dead letters, the newest first, with ids below `before`. Redriven ones only if
-/// `all`.
+/// Lists at most `limit` dead letters, the newest first, with ids below `before`. Those that were redriven are included
+/// only if `all` is true.
 pub async fn list(
     conn: &mut PgConnection,
     all: bool,
@@ -55,8 +55,8 @@ pub async fn list(
     select(conn, COLUMNS, all, before, limit).await
 }
 
-/// [`list`] without the messages' content, so that a page is small however large they are. Each has only the headers
-/// `ce_id` and `ce_type`, and neither key nor payload.
+/// Lists dead letters as [`list`] does, but without their content, so that a page is small however large they are. Each
+/// has only the headers `ce_id` and `ce_type`, and neither key nor payload.
 pub async fn list_summaries(
     conn: &mut PgConnection,
     all: bool,
@@ -86,7 +86,7 @@ async fn select(
     Ok(rows.iter().map(read).collect::<sqlx::Result<_>>()?)
 }
 
-/// Returns one dead letter.
+/// Returns the dead letter with this id, if there is one.
 pub async fn find(conn: &mut PgConnection, id: i64) -> Result<Option<DeadLetter>, Error> {
     let sql = format!("SELECT {COLUMNS} FROM dead_letters WHERE id = $1");
     let row = sqlx::query(sqlx::AssertSqlSafe(sql))

@@ -22,9 +22,9 @@ pub(super) const CRASH_POINT: &str = "inbox.redrive";
 /// Who requests a redrive, and why. Both are stored in the log.
 #[derive(Debug, Clone, Copy)]
 pub struct OperatorAction<'a> {
-    /// The operator or program.
+    /// The operator or program that requests the redrive.
     pub actor: &'a str,
-    /// The reason.
+    /// The reason for the redrive.
     pub reason: &'a str,
 }
 
@@ -32,11 +32,11 @@ pub struct OperatorAction<'a> {
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Redriven {
-    /// It was processed, now or by an earlier delivery.
+    /// The message was processed, now or by an earlier delivery.
     Done,
-    /// It is not meant for this consumer.
+    /// The message is not meant for this consumer.
     Skipped,
-    /// It still can never be processed, for this reason. It stays a dead letter.
+    /// The message still can never be processed, for this reason. It stays a dead letter.
     Poison(String),
 }
 

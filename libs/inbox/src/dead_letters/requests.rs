@@ -41,8 +41,8 @@ pub async fn request_redrive(
 }
 
 impl RedriveRequest {
-    /// `None` until the attempt has ended, and also if the consumer crashed in it. [`Error::NotRedriven`] if the
-    /// attempt failed or the dead letter is too old.
+    /// Returns the result of the attempt, or `None` until it has ended. It stays `None` if the consumer crashed in the
+    /// attempt. Returns [`Error::NotRedriven`] if the attempt failed or the dead letter is too old.
     pub async fn result(self, conn: &mut PgConnection) -> Result<Option<Redriven>, Error> {
         // A success counts whenever it happened, but a failure only if its attempt began after the request.
         let found: Option<(String, String)> = sqlx::query_as(

@@ -68,9 +68,9 @@ const FIXED: &[(&str, &str)] = &[
 #[derive(Debug, Clone)]
 #[non_exhaustive]
 pub struct Connector {
-    /// The primary, not a connection pooler.
+    /// The host of the PostgreSQL primary. It must not be a connection pooler.
     pub host: String,
-    /// Default: 5432.
+    /// The primary's port. Default: 5432.
     pub port: u16,
     /// The outbox's database.
     pub database: String,
@@ -83,7 +83,7 @@ pub struct Connector {
 }
 
 impl Connector {
-    /// The default settings for the outbox in `database`.
+    /// Returns the default settings for the outbox in `database`.
     pub fn new(host: impl Into<String>, database: impl Into<String>) -> Self {
         Self {
             host: host.into(),
@@ -95,12 +95,12 @@ impl Connector {
         }
     }
 
-    /// Its name in Kafka Connect, which is also that of its slot.
+    /// Returns the connector's name in Kafka Connect, which is also that of its replication slot.
     pub fn name(&self) -> String {
         slot_name(&self.database)
     }
 
-    /// Its configuration. Add `database.password`.
+    /// Returns the connector's configuration for Kafka Connect. Add `database.password` to it.
     pub fn config(&self) -> BTreeMap<String, String> {
         // Sorted, as the relay sends them.
         let own = self.headers.iter().map(String::as_str);
@@ -124,8 +124,9 @@ impl Connector {
         all.map(|(name, value)| (name.to_owned(), value)).collect()
     }
 
-    /// Creates its role, without a password, and its publication. Run it in the outbox's database, as a member of its
-    /// owner that may grant `REPLICATION`, or `rds_replication` on Amazon RDS. It can be repeated.
+    /// Returns the SQL that creates the connector's role, without a password, and its publication. Run it in the
+    /// outbox's database, as a member of its owner that may grant `REPLICATION`, or `rds_replication` on Amazon RDS. It
+    /// can be repeated.
     pub fn sql(&self) -> String {
         let quoted = |name: &str| format!("\"{}\"", name.replace('"', "\"\""));
         let literal = |text: &str| format!("'{}'", text.replace('\'', "''"));

@@ -21,24 +21,25 @@ pub use confirmation::close_gap;
 pub use connector::Connector;
 pub use status::{Problem, Slot, SlotState, Status, largest_unconfirmed, status};
 
-/// What this module needs besides [`SCHEMA`](crate::SCHEMA). Copy it into a migration of your service, with
-/// `GRANT SELECT, UPDATE ON outbox_debezium`.
+/// This SQL creates what this module needs besides [`SCHEMA`](crate::SCHEMA). Copy it into a migration of your service,
+/// with `GRANT SELECT, UPDATE ON outbox_debezium`.
 pub const SCHEMA: &str = include_str!("../../debezium.sql");
 
-/// Leaves the switch to the roles that have that grant. Copy it into a migration after the grant.
+/// This SQL lets only the roles that may update `outbox_debezium` switch the publisher. Copy it into a migration after
+/// the grant that [`SCHEMA`] asks for.
 pub const RIGHTS: &str = include_str!("../../debezium_rights.sql");
 
-/// Adds the row of [`SCHEMA`] that a copy of the schema alone lacks.
+/// This SQL adds the row of [`SCHEMA`] that a copy of the schema alone lacks.
 pub const INSERT_ROW: &str = "INSERT INTO outbox_debezium DEFAULT VALUES ON CONFLICT DO NOTHING";
 
-/// Who publishes an outbox.
+/// The choice of what publishes an outbox's events.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Mode {
-    /// The [`Relay`](crate::Relay).
+    /// The [`Relay`](crate::Relay) publishes the events.
     #[default]
     Relay,
-    /// Debezium's [`Connector`]. The relay continues until that has shown that it works.
+    /// Debezium's [`Connector`] publishes the events. The relay continues until the connector has shown that it works.
     Debezium,
 }
 
@@ -54,7 +55,7 @@ impl FromStr for Mode {
     }
 }
 
-/// The name of a database's replication slot and of its connector. Slots are named for the whole server.
+/// Returns the name of a database's replication slot and of its connector. Slots are named for the whole server.
 pub fn slot_name(database: &str) -> String {
     const NAME_BYTES_MAX: usize = 63;
     let allowed = |it: char| match it {

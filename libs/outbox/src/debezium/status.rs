@@ -9,19 +9,19 @@ use crate::{Backlog, Error};
 /// Longer than Kafka Connect's default `offset.flush.interval.ms`, after which it confirms.
 const UNCONFIRMED_SECONDS_MAX: i64 = 90;
 
-/// Who publishes an outbox, and how far Debezium is.
+/// The state of an outbox: whether Debezium publishes it, and how far Debezium is.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Status {
-    /// While Debezium publishes: the row number up to which it has confirmed the events.
+    /// The row number up to which Debezium has confirmed the events. It is `None` while the relay publishes.
     pub confirmed_id: Option<i64>,
-    /// The events after that, counted up to 100,000. Most are on their topics already.
+    /// The number of events after `confirmed_id`, counted up to 100,000. Most are on their topics already.
     pub unconfirmed: i64,
-    /// The age of the first of them.
+    /// The age of the first unconfirmed event, in seconds.
     pub unconfirmed_seconds: i64,
-    /// A time before all of them, in RFC 3339.
+    /// A time before all unconfirmed events, in RFC 3339.
     pub unconfirmed_since: Option<String>,
-    /// A slot was lost, and its events were not published again.
+    /// Whether a slot was lost, and its events were not published again.
     pub has_gap: bool,
     /// Whether any event waits for the relay.
     pub has_pending: bool,
@@ -39,9 +39,9 @@ pub struct Status {
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Slot {
-    /// See [`slot_name`].
+    /// The slot's name, as [`slot_name`] returns it.
     pub name: String,
-    /// Its state.
+    /// The slot's state.
     pub state: SlotState,
     /// The position up to which the connector has confirmed the log.
     pub confirmed: Option<i64>,
@@ -51,14 +51,14 @@ pub struct Slot {
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum SlotState {
-    /// It does not exist.
+    /// The slot does not exist.
     #[default]
     Missing,
-    /// PostgreSQL has removed log that it needs.
+    /// PostgreSQL has removed log that the slot needs.
     Invalidated,
-    /// No connector reads it. It keeps the log meanwhile.
+    /// No connector reads the slot. It keeps the log meanwhile.
     Inactive,
-    /// A connector reads it.
+    /// A connector reads the slot.
     Active,
 }
 
@@ -66,9 +66,9 @@ pub enum SlotState {
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Problem {
-    /// What was found.
+    /// A description of what is wrong.
     pub what: String,
-    /// What to do.
+    /// The steps that an operator should take.
     pub remedy: String,
 }
 
@@ -92,7 +92,7 @@ const STATUS: &str = r#"
              ON true
       LEFT JOIN pg_replication_slots AS s ON s.slot_name = $1 AND s.database = current_database()"#;
 
-/// Reads the status. In a database without [`SCHEMA`](super::SCHEMA), and on a standby, the default.
+/// Reads the outbox's status. Returns the default in a database without [`SCHEMA`](super::SCHEMA), and on a standby.
 pub async fn status(conn: &mut PgConnection) -> Result<Status, Error> {
     let database = sqlx::query_scalar(
         "SELECT current_database()::text WHERE to_regclass('outbox_debezium') IS NOT NULL AND NOT pg_is_in_recovery()",
@@ -134,7 +134,7 @@ fn slot(name: String, row: &PgRow) -> sqlx::Result<Slot> {
     })
 }
 
-/// The id and the bytes of the largest among the first 10,000 unconfirmed events.
+/// Returns the id and the size in bytes of the largest among the first 10,000 unconfirmed events.
 pub async fn largest_unconfirmed(conn: &mut PgConnection) -> Result<Option<(Uuid, i32)>, Error> {
     let largest = sqlx::query_as(
         "SELECT event_id, octet_length(payload::text)
@@ -146,17 +146,17 @@ pub async fn largest_unconfirmed(conn: &mut PgConnection) -> Result<Option<(Uuid
 }
 
 impl Slot {
-    /// Whether the events that it had not delivered are no longer in the log.
+    /// Returns whether the events that the slot had not delivered are no longer in the log.
     pub fn is_lost(&self) -> bool {
         matches!(self.state, SlotState::Missing | SlotState::Invalidated)
     }
 
-    /// Whether the connector has confirmed the log up to `position`.
+    /// Returns whether the connector has confirmed the log up to `position`.
     pub fn has_confirmed(&self, position: i64) -> bool {
         !self.is_lost() && self.confirmed >= Some(position)
     }
 
-    /// Why no connector reads it.
+    /// Returns why no connector reads the slot, or `None` if one does.
     pub fn fault(&self) -> Option<String> {
         let state = match self.state {
             SlotState::Missing => "is missing",
@@ -169,12 +169,13 @@ impl Slot {
 }
 
 impl Status {
-    /// Whether Debezium publishes new events.
+    /// Returns whether Debezium publishes new events.
     pub fn is_debezium(&self) -> bool {
         self.confirmed_id.is_some()
     }
 
-    /// The unconfirmed events, unless the relay has work and so a [`backlog`](crate::backlog) of its own.
+    /// Returns the unconfirmed events as a backlog. Returns `None` unless Debezium publishes and the relay has no
+    /// [`backlog`](crate::backlog) of its own.
     pub fn backlog(&self) -> Option<Backlog> {
         (self.is_debezium() && !self.has_pending).then(|| Backlog {
             pending: self.unconfirmed,
@@ -183,13 +184,13 @@ impl Status {
         })
     }
 
-    /// The bytes of log that the slot has not confirmed, and keeps.
+    /// Returns the bytes of log that the slot has not confirmed, and keeps.
     pub fn lag_bytes(&self) -> i64 {
         let confirmed = self.slot.confirmed.filter(|_| !self.slot.is_lost());
         confirmed.map_or(0, |it| (self.wal_end - it).max(0))
     }
 
-    /// `None` while the relay publishes, or Debezium does.
+    /// Returns why Debezium does not publish all events. Returns `None` if it does, or if the relay is the publisher.
     pub fn problem(&self) -> Option<Problem> {
         if !self.is_debezium() {
             return None;

@@ -14,14 +14,14 @@ const BROKER_ERROR_LASTS: Duration = Duration::from_secs(10);
 /// Whether the relay can publish.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Health {
-    /// It can.
+    /// The relay can publish.
     Ready,
-    /// It cannot, for this reason. It keeps trying.
+    /// The relay cannot publish, for this reason. It keeps trying.
     NotReady(String),
 }
 
 impl Health {
-    /// `Err` with the reason if it is not ready.
+    /// Returns `Ok` if the relay is ready, and otherwise `Err` with the reason.
     pub fn as_result(&self) -> Result<(), String> {
         match self {
             Self::Ready => Ok(()),

@@ -8,9 +8,9 @@ use crate::{Error, Publisher, leases, select::Stop, worklist::Poll};
 /// The result of [`Relay::one_pass`]: row numbers, in the order of the delivery reports.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Pass {
-    /// Acknowledged events.
+    /// The row numbers of the events that the broker has acknowledged.
     pub published: Vec<i64>,
-    /// Events that were not acknowledged, and will be retried.
+    /// The row numbers of the events that were not acknowledged, and will be retried.
     pub failed: Vec<i64>,
 }
 

@@ -70,7 +70,7 @@ impl<P: Publisher> Relay<P> {
         Ok((relay, wake))
     }
 
-    /// The relay's health, now and later.
+    /// Returns a receiver that always has the relay's current health.
     pub fn health(&self) -> watch::Receiver<Health> {
         self.problems.health.subscribe()
     }

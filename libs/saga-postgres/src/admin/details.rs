@@ -9,22 +9,25 @@ use uuid::Uuid;
 
 use crate::store::STEP_RESULT;
 
-/// Of a saga of any kind, also one that this program cannot run.
+/// The data, results and errors of a saga of any kind, also of one that this program cannot run.
 #[derive(Clone, Debug, PartialEq)]
 #[non_exhaustive]
 pub struct Details {
-    /// With what [`Saga::learn`](tercet_saga::Saga::learn) has added.
+    /// The saga's data, with what [`Saga::learn`](tercet_saga::Saga::learn) has added.
     pub data: Value,
-    /// Why it compensates.
+    /// The reason why the saga compensates, if it does.
     pub failure: Option<Failure>,
-    /// If it is stuck: the reason and its text, such as the message of a refusal.
+    /// The reason why the saga is stuck, if it is, with its text, such as the message of a refusal.
     pub stuck_cause: Option<String>,
-    /// By step: see [`results`].
+    /// The result of each step, by the step's name. See [`results`].
     pub results: BTreeMap<String, Value>,
-    /// By step: the last error of its command or its undo, also if it has succeeded since.
+    /// The last error of each step's command or undo, by the step's name. It is kept also if the step has succeeded
+    /// since.
     pub last_errors: BTreeMap<String, String>,
 }
 
+/// Reads a saga's data, and the results and errors of its steps.
+///
 /// # Errors
 /// The database is unavailable, or has no such saga.
 pub async fn details(conn: &mut PgConnection, saga_id: Uuid) -> sqlx::Result<Details> {
@@ -52,7 +55,8 @@ pub async fn details(conn: &mut PgConnection, saga_id: Uuid) -> sqlx::Result<Det
     })
 }
 
-/// By step, what [`Participants::result_of`](crate::Participants::result_of) has kept of its reply.
+/// Returns what [`Participants::result_of`](crate::Participants::result_of) has kept of each step's reply, by the
+/// step's name.
 ///
 /// # Errors
 /// The database is unavailable.

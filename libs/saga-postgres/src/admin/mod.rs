@@ -1,4 +1,4 @@
-//! Sagas as operators see them. Reads only; to change one, see [`Intervention`](crate::Intervention).
+//! This module reads sagas as operators see them. To change one, see [`Intervention`](crate::Intervention).
 
 mod details;
 mod search;

@@ -20,48 +20,48 @@ const LIVE: &str = "status IN ('RUNNING', 'COMPENSATING')";
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Selection {
-    /// Only those that are not finished.
+    /// Selects only sagas that are not finished.
     pub live_only: bool,
-    /// Only those in this status.
+    /// Selects only sagas in this status.
     pub status: Option<Status>,
-    /// Only stuck ones.
+    /// Selects only stuck sagas.
     pub stuck_only: bool,
-    /// Only those that are stuck for this reason.
+    /// Selects only sagas that are stuck for this reason.
     pub stuck_reason: Option<String>,
-    /// Only those that wait for this reason.
+    /// Selects only sagas that wait for this reason.
     pub waiting_reason: Option<String>,
-    /// Only those of this definition.
+    /// Selects only sagas whose definition has this name.
     pub kind: Option<String>,
-    /// Only those of this version of their definition.
+    /// Selects only sagas of this version of their definition.
     pub definition_version: Option<i32>,
-    /// Only those about this subject.
+    /// Selects only sagas about this subject.
     pub subject_id: Option<Uuid>,
-    /// Only those at this step.
+    /// Selects only sagas at this step.
     pub step: Option<String>,
-    /// Only those that go in this direction.
+    /// Selects only sagas that go in this direction.
     pub direction: Option<Direction>,
-    /// Only those that started at least so long ago.
+    /// Selects only sagas that started at least so long ago.
     pub older_than: Option<Duration>,
-    /// Only those that started at most so long ago.
+    /// Selects only sagas that started at most so long ago.
     pub newer_than: Option<Duration>,
 }
 
-/// Which sagas to list: those that fit every field that is set.
+/// Selects the sagas that [`list`] returns: those that match every field that is set.
 #[derive(Clone, Debug, Default)]
 pub struct Filter {
-    /// Only these.
+    /// Selects only sagas in this status.
     pub status: Option<Status>,
-    /// Only stuck ones.
+    /// Selects only stuck sagas.
     pub stuck_only: bool,
-    /// Only those that are stuck for this reason.
+    /// Selects only sagas that are stuck for this reason.
     pub stuck_reason: Option<String>,
-    /// Only those at this step.
+    /// Selects only sagas at this step.
     pub step: Option<String>,
-    /// Only those after this one in the list: start time and id of a page's last saga.
+    /// Continues the list after the saga with this start time and id, which is the previous page's last one.
     pub after: Option<(OffsetDateTime, Uuid)>,
 }
 
-/// The newest sagas first, at most `limit`.
+/// Lists at most `limit` sagas that match `filter`, the newest first.
 ///
 /// # Errors
 /// The database is unavailable.
@@ -83,9 +83,9 @@ pub async fn list(
 /// The order of a list, by start time.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Sort {
-    /// Descending.
+    /// The saga that started last comes first.
     NewestFirst,
-    /// Ascending.
+    /// The saga that started first comes first.
     OldestFirst,
 }
 
@@ -93,19 +93,19 @@ pub enum Sort {
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct StuckGroup {
-    /// Their definition's name.
+    /// The name of the sagas' definition.
     pub kind: String,
-    /// Where they are.
+    /// The step at which the sagas are stuck.
     pub step: String,
-    /// `FORWARD` or `BACKWARD`.
+    /// The sagas' direction, `FORWARD` or `BACKWARD`.
     pub direction: String,
-    /// Why they are stuck.
+    /// The reason why the sagas are stuck.
     pub stuck_reason: String,
-    /// How many.
+    /// The number of sagas in the group.
     pub count: i64,
-    /// When the first one started.
+    /// The start time of the group's oldest saga.
     pub oldest: OffsetDateTime,
-    /// When the last one started.
+    /// The start time of the group's newest saga.
     pub newest: OffsetDateTime,
 }
 
@@ -115,13 +115,13 @@ pub struct StuckGroup {
 pub struct LiveVersion {
     /// The definition's name.
     pub kind: String,
-    /// Its version.
+    /// The definition's version.
     pub definition_version: i32,
-    /// How many sagas.
+    /// The number of live sagas of this version.
     pub live_count: i64,
-    /// How many of them are stuck.
+    /// The number of stuck sagas of this version.
     pub stuck_count: i64,
-    /// When the first one started.
+    /// The start time of the oldest live saga of this version.
     pub oldest: OffsetDateTime,
 }
 
@@ -168,7 +168,7 @@ impl Selection {
     }
 }
 
-/// At most `limit` sagas. `after` is the start time and id of the previous page's last saga.
+/// Returns at most `limit` of the selected sagas. `after` is the start time and id of the previous page's last saga.
 ///
 /// # Errors
 /// The database is unavailable.
@@ -204,7 +204,7 @@ pub async fn search(
     rows.iter().map(view).collect()
 }
 
-/// How many sagas are selected.
+/// Counts the selected sagas.
 ///
 /// # Errors
 /// The database is unavailable.
@@ -215,7 +215,7 @@ pub async fn count(conn: &mut PgConnection, selection: &Selection) -> sqlx::Resu
     rows.first().ok_or(sqlx::Error::RowNotFound)?.try_get(0)
 }
 
-/// The stuck sagas by step and reason, the largest group first, at most `limit` groups.
+/// Groups the stuck sagas by step and reason. Returns at most `limit` groups, the largest first.
 ///
 /// # Errors
 /// The database is unavailable.
@@ -240,7 +240,7 @@ pub async fn stuck_groups(conn: &mut PgConnection, limit: i64) -> sqlx::Result<V
     groups.try_map(group).fetch_all(conn).await
 }
 
-/// The versions that have live sagas, sorted by kind and version.
+/// Returns the versions that have live sagas, sorted by kind and version.
 ///
 /// # Errors
 /// The database is unavailable.
@@ -262,7 +262,7 @@ pub async fn live_versions(conn: &mut PgConnection) -> sqlx::Result<Vec<LiveVers
     versions.try_map(version).fetch_all(conn).await
 }
 
-/// A saga, which cannot change until the caller's transaction ends.
+/// Reads a saga and locks it, so that it cannot change until the caller's transaction ends.
 ///
 /// # Errors
 /// The database is unavailable.

@@ -13,49 +13,49 @@ use crate::store::STEP_RESULT;
 const LOG_START: i64 = 100;
 const LOG_END: u16 = 900;
 
-/// A saga. Names of states are as they are stored.
+/// A saga as operators see it. Its states have the names under which they are stored.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct SagaView {
-    /// Its id.
+    /// The saga's id.
     pub saga_id: Uuid,
-    /// Its definition's name.
+    /// The name of the saga's definition.
     pub kind: String,
-    /// Its definition's version.
+    /// The version of the saga's definition.
     pub definition_version: i32,
-    /// Its subject.
+    /// The id of what the saga is about, for example an order.
     pub subject_id: Uuid,
-    /// `RUNNING`, `COMPENSATING`, `COMPLETED`, `COMPENSATED`, `FAILED`.
+    /// The saga's status: `RUNNING`, `COMPENSATING`, `COMPLETED`, `COMPENSATED` or `FAILED`.
     pub status: String,
-    /// Why an operator must act.
+    /// The reason why an operator must act, if the saga is stuck.
     pub stuck_reason: Option<String>,
-    /// Why it waits.
+    /// The reason why the saga waits, if there is one.
     pub waiting_reason: Option<String>,
-    /// Where it is.
+    /// The step that the saga is at.
     pub step: String,
-    /// `FORWARD` or `BACKWARD`.
+    /// The saga's direction, `FORWARD` or `BACKWARD`.
     pub direction: String,
-    /// Sends in a row without an ack.
+    /// The number of consecutive sends without an ack.
     pub attempt: i32,
-    /// Raised each time an engine resumes it.
+    /// The saga's fencing token, which rises each time an engine resumes the saga.
     pub epoch: i64,
-    /// Raised by each saved change.
+    /// The row's version, which rises with each saved change.
     pub version: i64,
-    /// The outstanding command.
+    /// The id of the outstanding command, if there is one.
     pub command_id: Option<String>,
-    /// Why it was compensated.
+    /// The reason why the saga compensates, or was compensated.
     pub failure_reason: Option<String>,
-    /// When it started.
+    /// The time at which the saga started.
     pub started_at: OffsetDateTime,
-    /// Its latest change.
+    /// The time of the saga's latest change.
     pub updated_at: OffsetDateTime,
-    /// When its timer fires.
+    /// The time at which the saga's timer fires, if it has one.
     pub next_action_at: Option<OffsetDateTime>,
-    /// The W3C trace context that it continues.
+    /// The W3C trace context that the saga continues.
     pub traceparent: Option<String>,
 }
 
 impl SagaView {
-    /// The field `status` as an enum. The table allows no other values.
+    /// Returns the field `status` as an enum. The table allows no other values.
     pub fn status(&self) -> tercet_saga::Status {
         self.status.parse().unwrap_or(tercet_saga::Status::Failed)
     }
@@ -64,23 +64,23 @@ impl SagaView {
 /// A line of a timeline.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct LogLine {
-    /// Rises within a saga.
+    /// The line's sequence number, which rises within a saga.
     pub seq: i64,
-    /// When.
+    /// The time at which the line was written.
     pub at: OffsetDateTime,
-    /// The kind of entry, `UPPER_SNAKE`.
+    /// The kind of entry, in `UPPER_SNAKE` case.
     pub entry: String,
-    /// To which step.
+    /// The step that the line is about.
     pub step: String,
-    /// `FORWARD` or `BACKWARD`.
+    /// The saga's direction at that time, `FORWARD` or `BACKWARD`.
     pub direction: String,
-    /// Which command it is about.
+    /// The command that the line is about, if any.
     pub command_id: Option<String>,
-    /// A sentence.
+    /// A sentence that describes what happened.
     pub detail: String,
 }
 
-/// In columns, as timelines are read.
+/// Formats the line's entry, step and detail in columns.
 impl fmt::Display for LogLine {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{:<16} {:<14} {}", self.entry, self.step, self.detail)
@@ -90,13 +90,13 @@ impl fmt::Display for LogLine {
 /// An operator's intervention.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct InterventionView {
-    /// When.
+    /// The time of the intervention.
     pub at: OffsetDateTime,
-    /// Who.
+    /// The operator who requested the intervention.
     pub actor: String,
-    /// `RETRY`, `TURN_BACK`, `CLOSE_AS_DONE`, `CLOSE_AS_UNDONE`.
+    /// The action that was taken, such as `RETRY`, `TURN_BACK`, `CLOSE_AS_DONE` or `CLOSE_AS_UNDONE`.
     pub action: String,
-    /// Why.
+    /// The reason that the operator gave.
     pub reason: String,
     /// The saga's version that the operator had seen.
     pub version: i64,
@@ -106,7 +106,7 @@ pub(super) const VIEW: &str = "id, kind, definition_version, subject_id, status,
      step, direction, attempt, epoch, version, command_id, failure->>'reason' AS failure_reason, \
      started_at, updated_at, next_action_at, traceparent";
 
-/// The saga of this id, or the latest one about the subject of this id.
+/// Returns the saga of this id, or the latest one about the subject of this id.
 ///
 /// # Errors
 /// The database is unavailable.
@@ -124,8 +124,8 @@ pub async fn find(conn: &mut PgConnection, id: Uuid) -> sqlx::Result<Option<Saga
     row.as_ref().map(view).transpose()
 }
 
-/// A timeline for people: its start and its end, with a line that says what is left out, and with the present number
-/// of resends.
+/// Returns a timeline for people: its start and its end, with a line that says what is left out, and with the present
+/// number of resends.
 ///
 /// # Errors
 /// The database is unavailable.
@@ -161,7 +161,7 @@ pub async fn timeline(conn: &mut PgConnection, saga: &SagaView) -> sqlx::Result<
     Ok(lines)
 }
 
-/// The timeline of a saga, the oldest line first, at most `limit` lines.
+/// Returns at most `limit` lines of a saga's timeline, the oldest first.
 ///
 /// # Errors
 /// The database is unavailable.
@@ -178,7 +178,7 @@ pub async fn log(conn: &mut PgConnection, saga_id: Uuid, limit: i64) -> sqlx::Re
     rows.iter().map(line).collect()
 }
 
-/// The end of a saga's timeline after the line `seq`: at most `limit` lines, the oldest first.
+/// Returns the end of a saga's timeline after the line `seq`: at most `limit` lines, the oldest first.
 ///
 /// # Errors
 /// The database is unavailable.
@@ -202,7 +202,7 @@ pub async fn log_end(
     rows.iter().rev().map(line).collect()
 }
 
-/// How often the outstanding command was sent again, which the timeline records only at powers of two.
+/// Returns how often the outstanding command was sent again, which the timeline records only at powers of two.
 ///
 /// # Errors
 /// The database is unavailable, or has no such saga.
@@ -211,7 +211,7 @@ pub async fn resends(conn: &mut PgConnection, saga_id: Uuid) -> sqlx::Result<i32
     count.bind(saga_id).fetch_one(conn).await
 }
 
-/// Operators' actions on a saga, the earliest first, at most `limit`.
+/// Returns at most `limit` of the operators' actions on a saga, the earliest first.
 ///
 /// # Errors
 /// The database is unavailable.

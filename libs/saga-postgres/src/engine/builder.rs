@@ -26,7 +26,7 @@ pub struct EngineBuilder {
 }
 
 impl Engine {
-    /// An engine over the database of `pool`. Register its kinds of sagas with the builder. For default
+    /// Begins to build an engine over the database of `pool`. Register its kinds of sagas with the builder. For default
     /// options, the name of this process is enough.
     pub fn builder(pool: PgPool, options: impl Into<EngineOptions>) -> EngineBuilder {
         EngineBuilder {
@@ -58,9 +58,9 @@ impl EngineBuilder {
         self
     }
 
-    /// For local steps that are an application's code. If they return [`Error::NotAlone`](crate::Error::NotAlone), each
-    /// of their sagas is advanced again in a transaction of `solo`, whose settings they can then
-    /// [resume](tercet_statements::solo::Settings::resume).
+    /// Sets the transactions for local steps that are an application's code. If they return
+    /// [`Error::NotAlone`](crate::Error::NotAlone), each of their sagas is advanced again in a transaction of `solo`,
+    /// whose settings they can then [resume](tercet_statements::solo::Settings::resume).
     pub fn solo(mut self, solo: Solo) -> Self {
         self.options.answer_timeout = self
             .options
@@ -88,7 +88,7 @@ impl EngineBuilder {
 }
 
 impl<S: Saga, P: Participants<S>> Engine<S, P> {
-    /// An engine for one kind of saga over the database of `pool`. Commands go out while
+    /// Creates an engine for one kind of saga over the database of `pool`. Commands go out while
     /// [`run`](Self::run) runs. For default options, the name of this process is enough.
     pub fn new(
         pool: PgPool,

@@ -33,7 +33,7 @@ pub struct Engine<S = AnyKind, P = AnyKind> {
     pub(super) kind: PhantomData<fn() -> (S, P)>,
 }
 
-/// In the place of a saga type: any kind that is registered with the engine.
+/// This type stands in the place of a saga type, and means any kind that is registered with the engine.
 #[derive(Clone, Copy, Debug)]
 pub enum AnyKind {}
 
@@ -50,7 +50,7 @@ impl<S> std::panic::UnwindSafe for FollowUp<S> {}
 impl<S> std::panic::RefUnwindSafe for FollowUp<S> {}
 
 impl<S: Saga, P: Participants<S>> Engine<S, P> {
-    /// Name, version and hash of the steps that this engine runs.
+    /// Returns the name, version and hash of the steps that this engine runs.
     pub fn definition(&self) -> &DefinitionId {
         static NONE: DefinitionId = DefinitionId {
             kind: String::new(),
@@ -61,7 +61,7 @@ impl<S: Saga, P: Participants<S>> Engine<S, P> {
     }
 }
 
-/// The methods for every kind of saga.
+/// These methods work for every kind of saga.
 impl<S, P> Engine<S, P> {
     pub(super) fn registry(&self) -> &Registry {
         &self.parts.transitions.registry
@@ -72,7 +72,8 @@ impl<S, P> Engine<S, P> {
     /// warns of live sagas whose version is not registered, and tries those again whose rows could not be read.
     ///
     /// # Errors
-    /// [`Error::StepsChanged`]: raise [`Saga::VERSION`], and register the old steps beside the new ones.
+    /// Returns [`Error::StepsChanged`] if a version's steps differ from the stored ones. Raise [`Saga::VERSION`], and
+    /// register the old steps beside the new ones.
     pub async fn register(&self) -> Result<(), Error> {
         let parts = Arc::clone(&self.parts);
         let register = async move {
@@ -90,7 +91,7 @@ impl<S, P> Engine<S, P> {
     /// While the database is unavailable it keeps trying.
     ///
     /// # Errors
-    /// None.
+    /// This method returns no error at present.
     pub async fn run(&self, shutdown: CancellationToken) -> Result<(), Error> {
         self.parts.run(&shutdown).await;
         Ok(())
@@ -117,25 +118,27 @@ impl<S, P> Engine<S, P> {
         self.parts.gate.window().limits = limits;
     }
 
-    /// The last refusal of [`admit`](Self::admit), for five seconds, while [`run`](Self::run) runs.
+    /// Returns a receiver that has the last refusal of [`admit`](Self::admit) for five seconds. It is updated while
+    /// [`run`](Self::run) runs.
     pub fn overload(&self) -> watch::Receiver<Option<Overloaded>> {
         self.parts.gate.overload.subscribe()
     }
 
-    /// The subjects of the sagas that this engine finishes or puts to sleep, each right after the commit. Use it to
-    /// answer a waiting client sooner, and poll as well: another engine may move the saga, and a receiver that lags
-    /// misses some.
+    /// Subscribes to the subjects of the sagas that this engine finishes or puts to sleep, each right after the commit.
+    /// Use it to answer a waiting client sooner, and poll as well: another engine may move the saga, and a receiver
+    /// that lags misses some.
     pub fn settled_subjects(&self) -> broadcast::Receiver<Uuid> {
         self.parts.transitions.settled.subscribe()
     }
 
-    /// [`settled_subjects`](Self::settled_subjects) for the saga with this id or this subject. Call it before you read
-    /// the saga, so that no commit falls between the two.
+    /// Watches the saga with this id or this subject, as [`settled_subjects`](Self::settled_subjects) does for all.
+    /// Call it before you read the saga, so that no commit falls between the two.
     pub fn watch(&self, id: Uuid) -> Watch {
         self.parts.transitions.watchers.add(id)
     }
 
-    /// Whether this engine has lately queued a command of this saga, and has not seen it settle. It costs no query.
+    /// Returns whether this engine has lately queued a command of this saga, and has not seen it settle. It costs no
+    /// query.
     pub fn is_moving(&self, saga_id: Uuid) -> bool {
         self.parts.gate.window().has(saga_id)
     }
@@ -168,7 +171,8 @@ impl<S, P> Engine<S, P> {
     /// commit. If this engine cannot run the saga, it makes it due, so that one that can asks for the outcome again.
     ///
     /// # Errors
-    /// Transient ones: try again. [`Error::Unreadable`]: never again.
+    /// Try again after a [transient](Error::is_transient) error. An outcome that is [`Error::Unreadable`] can never be
+    /// delivered.
     pub async fn outcome(&self, outcome: OutcomeEvent) -> Result<Delivery, Error> {
         self.parts.gate.window().event_arrived(Instant::now());
         let saga_id = outcome.saga_id;

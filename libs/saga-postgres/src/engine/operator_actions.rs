@@ -30,7 +30,7 @@ impl<S, P> Engine<S, P> {
     /// [`intervene`](Self::intervene) does. A skipped step has no result.
     ///
     /// # Errors
-    /// Those of [`intervene`](Self::intervene).
+    /// The errors are those of [`intervene`](Self::intervene).
     pub async fn skip(
         &self,
         saga_id: Uuid,
@@ -47,7 +47,7 @@ impl<S, P> Engine<S, P> {
         self.operate(request, Operation::Skip).await
     }
 
-    /// The steps of a saga, and what an operator may do with it.
+    /// Returns the steps of a saga, and what an operator may do with it.
     ///
     /// # Errors
     /// There is no such saga, or its row cannot be run here.
@@ -75,10 +75,11 @@ impl<S, P> Engine<S, P> {
         self.parts.tasks.transaction(transaction).await
     }
 
-    /// [`intervene`](Self::intervene) in the caller's transaction, which must not commit after an error.
+    /// Applies an intervention as [`intervene`](Self::intervene) does, but in the caller's transaction. That must not
+    /// commit after an error.
     ///
     /// # Errors
-    /// Those of [`intervene`](Self::intervene).
+    /// The errors are those of [`intervene`](Self::intervene).
     pub async fn intervene_in(
         &self,
         conn: &mut PgConnection,

@@ -18,8 +18,8 @@ impl Engine {
     /// before its first command. If the process dies after the commit, the saga's timer sends that command.
     ///
     /// # Errors
-    /// [`Error::SubjectBusy`] if the subject has a live saga; the transaction must not commit.
-    /// [`Error::NotRegistered`] if this engine does not have `K`.
+    /// Returns [`Error::SubjectBusy`] if the subject has a live saga; the transaction must not commit.
+    /// Returns [`Error::NotRegistered`] if this engine does not have `K`.
     pub async fn start<K: Saga>(
         &self,
         conn: &mut PgConnection,
@@ -30,11 +30,11 @@ impl Engine {
         started.map(FollowUp::new)
     }
 
-    /// [`start`](Self::start) for any number of sagas of one type, with one statement. Returns what is left to
-    /// do for each, in their order.
+    /// Starts any number of sagas of one type with one statement, as [`start`](Self::start) does for one. Returns what
+    /// is left to do for each, in their order.
     ///
     /// # Errors
-    /// Those of [`start`](Self::start), if any saga causes one.
+    /// The errors are those of [`start`](Self::start), if any saga causes one.
     pub async fn start_all<K: Saga>(
         &self,
         conn: &mut PgConnection,
@@ -45,11 +45,11 @@ impl Engine {
         Ok(started.into_iter().map(FollowUp::new).collect())
     }
 
-    /// [`start_all`](Self::start_all) as a part of `statement`, which saves a round trip. Call it once for a
+    /// Adds the work of [`start_all`](Self::start_all) to `statement`, which saves a round trip. Call it once for a
     /// statement. If a subject has a live saga, the statement fails.
     ///
     /// # Errors
-    /// [`Error::NotRegistered`] if this engine does not have `K`.
+    /// Returns [`Error::NotRegistered`] if this engine does not have `K`.
     pub fn start_in<K: Saga>(
         &self,
         statement: &mut Statement,
@@ -66,7 +66,7 @@ impl<S: Saga, P: Participants<S>> Engine<S, P> {
     /// command. If the process dies after the commit, the saga's timer sends that command.
     ///
     /// # Errors
-    /// [`Error::SubjectBusy`] if the subject has a live saga; the transaction must not commit.
+    /// Returns [`Error::SubjectBusy`] if the subject has a live saga; the transaction must not commit.
     pub async fn start(
         &self,
         conn: &mut PgConnection,
@@ -77,11 +77,11 @@ impl<S: Saga, P: Participants<S>> Engine<S, P> {
         started.map(FollowUp::new)
     }
 
-    /// [`start`](Self::start) for any number of sagas, with one statement. Returns what is left to do for each,
-    /// in their order.
+    /// Starts any number of sagas with one statement, as [`start`](Self::start) does for one. Returns what is left to
+    /// do for each, in their order.
     ///
     /// # Errors
-    /// Those of [`start`](Self::start), if any saga causes one.
+    /// The errors are those of [`start`](Self::start), if any saga causes one.
     pub async fn start_all(
         &self,
         conn: &mut PgConnection,

@@ -9,12 +9,12 @@ use tercet_saga::{Direction, Saga};
 use tracing::{Instrument as _, Span};
 use uuid::Uuid;
 
-/// Any error.
+/// A boxed error of any type.
 pub type BoxError = Box<dyn Error + Send + Sync + 'static>;
 
 /// Sends commands, reads outcomes, and runs the steps in the saga's own database.
 pub trait Participants<S: Saga>: Send + Sync + 'static {
-    /// Sends one command. Called after the commit that saved it, never inside a transaction, and possibly
+    /// Sends one command. The engine calls it after the commit that saved it, never inside a transaction, and possibly
     /// several times for the same command. Give the call a deadline of its own: after
     /// [`send_timeout`](crate::EngineOptions::send_timeout) it is dropped and counts as one without an ack.
     fn send(
@@ -22,7 +22,8 @@ pub trait Participants<S: Saga>: Send + Sync + 'static {
         command: Outgoing<S::Command>,
     ) -> impl Future<Output = Result<Ack, SendError>> + Send;
 
-    /// What the engine calls: [`send`](Self::send), with an error that can say more.
+    /// Sends one command, with an error that can say more than that of [`send`](Self::send). The engine calls this
+    /// method, which by default calls `send`.
     fn call(
         &self,
         command: Outgoing<S::Command>,
@@ -33,24 +34,25 @@ pub trait Participants<S: Saga>: Send + Sync + 'static {
     /// Parses an outcome into the saga's reply.
     ///
     /// # Errors
-    /// It can never be read: the message belongs with the dead letters.
+    /// The outcome can never be read, so the message belongs with the dead letters.
     fn read(&self, outcome: &OutcomeEvent) -> Result<S::Reply, ReadError>;
 
-    /// [`read`](Self::read) with the saga's data, to check that the outcome is about the same things.
+    /// Parses an outcome as [`read`](Self::read) does, with the saga's data. Implement it to check that the outcome is
+    /// about the same things.
     ///
     /// # Errors
-    /// Those of `read`.
+    /// The errors are those of [`read`](Self::read).
     fn read_for(&self, outcome: &OutcomeEvent, _data: &S::Data) -> Result<S::Reply, ReadError> {
         self.read(outcome)
     }
 
-    /// What to keep of the reply of a step that has succeeded. [`admin::results`](crate::admin::results) returns it by
-    /// the step's name, from the transaction that applies the reply on.
+    /// Returns what to keep of the reply of a step that has succeeded. [`admin::results`](crate::admin::results)
+    /// returns it by the step's name, from the transaction that applies the reply on.
     fn result_of(&self, _reply: &S::Reply) -> Option<Value> {
         None
     }
 
-    /// The name of the participant that gets this command, for an [`Outline`](crate::Outline).
+    /// Returns the name of the participant that gets this command, for an [`Outline`](crate::Outline).
     fn participant_of(&self, _command: &S::Command) -> Option<&'static str> {
         None
     }
@@ -82,8 +84,8 @@ pub trait Participants<S: Saga>: Send + Sync + 'static {
         }
     }
 
-    /// Called in the transaction that flags a saga as stuck, or gives it a new reason: the place to write an event to
-    /// an outbox. The saga's row is locked.
+    /// The engine calls this in the transaction that flags a saga as stuck, or gives it a new reason. It is the place
+    /// to write an event to an outbox. The saga's row is locked.
     fn stuck(
         &self,
         _conn: &mut PgConnection,
@@ -92,8 +94,8 @@ pub trait Participants<S: Saga>: Send + Sync + 'static {
         async { Ok(OnCommit::default()) }
     }
 
-    /// Called in the transaction in which a saga leaves a step without the outcome of its command or its undo: an
-    /// operator skips it or closes the saga, or it is given up and has no undo. The saga's row is locked.
+    /// The engine calls this in the transaction in which a saga leaves a step without the outcome of its command or its
+    /// undo: an operator skips it or closes the saga, or it is given up and has no undo. The saga's row is locked.
     fn abandoned(
         &self,
         _conn: &mut PgConnection,
@@ -102,30 +104,30 @@ pub trait Participants<S: Saga>: Send + Sync + 'static {
         async { Ok(OnCommit::default()) }
     }
 
-    /// The span for the saga's log lines and its trace where there is no caller's span. The `occasion` is
+    /// Returns the span for the saga's log lines and its trace where there is no caller's span. The `occasion` is
     /// `timer`, `resume`, or `answer` (to a command).
     fn span(&self, _saga: &SagaRef, _occasion: &'static str) -> Span {
         Span::none()
     }
 
-    /// Called after a transaction with a local step has committed, for example to wake a relay. A crash may
-    /// prevent the call: it must not matter.
+    /// The engine calls this after a transaction with a local step has committed, for example to wake a relay. A crash
+    /// may prevent the call, so nothing may depend on it.
     fn committed(&self) {}
 }
 
-/// Which saga a local step belongs to.
+/// Identifies a saga, its subject and its trace.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct SagaRef {
-    /// The saga.
+    /// The saga's id.
     pub saga_id: Uuid,
-    /// Its subject, for example an order.
+    /// The id of what the saga is about, for example an order.
     pub subject_id: Uuid,
-    /// The W3C trace context that it continues.
+    /// The W3C trace context that the saga continues.
     pub traceparent: Option<String>,
 }
 
 impl SagaRef {
-    /// A new saga about this subject, without a trace.
+    /// Creates the reference for a new saga about this subject, with a new id and without a trace.
     pub fn new(subject_id: Uuid) -> Self {
         Self {
             saga_id: Uuid::now_v7(),
@@ -139,13 +141,13 @@ impl SagaRef {
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Stuck {
-    /// The saga.
+    /// The saga that is stuck.
     pub saga: SagaRef,
-    /// [`Saga::NAME`].
+    /// The name of the saga's definition, which is [`Saga::NAME`] by default.
     pub kind: String,
-    /// Where it is.
+    /// The step at which the saga is stuck.
     pub step: String,
-    /// Why, `UPPER_SNAKE`.
+    /// The reason why the saga is stuck, in `UPPER_SNAKE` case.
     pub reason: String,
 }
 
@@ -153,21 +155,21 @@ pub struct Stuck {
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Abandoned {
-    /// The saga that has left it.
+    /// The saga that has left the step.
     pub saga_id: Uuid,
-    /// Its name.
+    /// The step's name.
     pub step: &'static str,
-    /// [`Participants::participant_of`] its command.
+    /// The participant that gets the step's command, if [`Participants::participant_of`] names one.
     pub participant: Option<&'static str>,
 }
 
 /// A local step to be run, with its saga.
 pub struct LocalStep<'a, S: Saga> {
-    /// The saga. Its row is locked.
+    /// The saga that the step belongs to. Its row is locked.
     pub saga: &'a SagaRef,
     /// The saga's data.
     pub data: &'a S::Data,
-    /// The local step.
+    /// The action to run in the saga's own database.
     pub local: S::Local,
     /// The span of the outcome, call or timer that caused the step.
     pub span: &'a Span,
@@ -182,13 +184,13 @@ impl<S: Saga> fmt::Debug for LocalStep<'_, S> {
     }
 }
 
-/// The work that [`Participants::run_local_all`] leaves for after the commit, for example events to be handed to a relay.
-/// After a rollback or a crash it is not run. The default does nothing.
+/// The work that [`Participants::run_local_all`] leaves for after the commit, for example events to be handed to a
+/// relay. After a rollback or a crash it is not run. The default does nothing.
 #[derive(Default)]
 pub struct OnCommit(Option<Box<dyn FnOnce() + Send + Sync>>);
 
 impl OnCommit {
-    /// `action` must not block.
+    /// Wraps an `action` to run after the commit. It must not block.
     pub fn new(action: impl FnOnce() + Send + Sync + 'static) -> Self {
         Self(Some(Box::new(action)))
     }
@@ -217,17 +219,17 @@ impl fmt::Debug for OnCommit {
 /// A command to be sent.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Outgoing<C> {
-    /// The saga that sends it.
+    /// The saga that sends the command.
     pub saga_id: Uuid,
     /// The saga's subject.
     pub subject_id: Uuid,
     /// The idempotency key: the same for every send of this command.
     pub command_id: String,
-    /// The step.
+    /// The step's name.
     pub step: &'static str,
     /// Whether the step is done or undone.
     pub direction: Direction,
-    /// The epoch it is sent under.
+    /// The saga's epoch, which the command carries as its fencing token.
     pub epoch: i64,
     /// The W3C trace context that the saga continues.
     pub traceparent: Option<String>,
@@ -239,11 +241,11 @@ pub struct Outgoing<C> {
 /// ack. It counts once, by whichever way it comes first.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct OutcomeEvent {
-    /// The event's identity.
+    /// The event's id, by which the inbox recognises a duplicate.
     pub event_id: Uuid,
     /// The payload's type.
     pub event_type: String,
-    /// The saga it names.
+    /// The saga that the event names.
     pub saga_id: Uuid,
     /// The command that the event names, not the one whose ack returned it.
     pub command_id: String,
@@ -256,25 +258,25 @@ pub struct OutcomeEvent {
 /// A participant's answer to a command.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Ack {
-    /// New. The outcome will come as an event.
+    /// The command is new to the participant. Its outcome will come as an event.
     Accepted,
-    /// Accepted before, and still in progress.
+    /// The command was accepted before, and is still in progress.
     InProgress,
-    /// Finished: this is the outcome. With the header `ce_outcome: info`, the command is still in progress, and the
-    /// event says why.
+    /// The command is finished, and this is the outcome. With the header `ce_outcome: info`, the command is still in
+    /// progress, and the event says why.
     Decided(OutcomeEvent),
 }
 
 /// A send that ended without an ack. None of these proves that the command did not arrive.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum SendError {
-    /// Send again.
+    /// The call failed or timed out. The saga sends the command again.
     #[error("no ack: {0}")]
     NoAck(String),
-    /// There was no connection. Send again soon; the attempt is not counted.
+    /// There was no connection. The saga sends again soon, and does not count the attempt.
     #[error("cannot connect: {0}")]
     CannotConnect(String),
-    /// Sending again will not change the answer.
+    /// The participant has rejected the command. Sending it again will not change the answer.
     #[error("rejected: {0}")]
     Rejected(String),
     /// The participant has a higher epoch of this saga.
@@ -292,7 +294,7 @@ pub enum SendError {
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum CallError {
-    /// Nothing more is known.
+    /// The send ended without an ack, and nothing more is known.
     #[error(transparent)]
     Send(#[from] SendError),
     /// The guard has admitted the command, and its handler has failed. Unlike a timeout, that proves that the command
@@ -310,13 +312,13 @@ impl From<CallError> for SendError {
     }
 }
 
-/// An outcome that can never be read.
+/// The error for an outcome that can never be read.
 #[derive(Debug, thiserror::Error)]
 #[error("{what}")]
 pub struct ReadError {
     /// A description of the problem.
     pub what: String,
-    /// Why.
+    /// The underlying error, if there is one.
     #[source]
     pub source: Option<BoxError>,
 }

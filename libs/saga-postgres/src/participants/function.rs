@@ -11,9 +11,9 @@ use super::contract::{
     Ack, BoxError, OutcomeEvent, Outgoing, Participants, ReadError, SagaRef, SendError,
 };
 
-/// For a saga whose participants answer each command with its outcome, as most HTTP APIs do: `call` does one
-/// command and returns the reply. It may be called several times for the same command, so it passes
-/// `command_id` on as the idempotency key. Such a saga has no steps in its own database: its `type Local` is
+/// Makes [`Participants`] from a function, for a saga whose participants answer each command with its outcome, as most
+/// HTTP APIs do: `call` does one command and returns the reply. It may be called several times for the same command, so
+/// it passes `command_id` on as the idempotency key. Such a saga has no steps in its own database: its `type Local` is
 /// [`Infallible`].
 pub fn participants_fn<C, R, F, A>(call: F) -> ParticipantsFn<F>
 where
@@ -23,7 +23,7 @@ where
     ParticipantsFn(call)
 }
 
-/// Made by [`participants_fn`].
+/// The implementation of [`Participants`] that [`participants_fn`] returns.
 #[derive(Clone, Copy)]
 pub struct ParticipantsFn<F>(F);
 

@@ -19,7 +19,7 @@ pub struct OtherVersion<S, P> {
 }
 
 impl<S: Saga, P: Participants<S>> OtherVersion<S, P> {
-    /// Passes every call on to `participants`.
+    /// Creates a wrapper that passes every call on to `participants`.
     pub fn new(participants: P) -> Self {
         Self {
             participants,

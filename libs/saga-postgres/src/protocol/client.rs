@@ -19,13 +19,13 @@ use uuid::Uuid;
 
 use crate::{Ack, OutcomeEvent, Outgoing, SendError};
 
-/// For [`Peer::request`]. A participant only saves a command and acks it, so this is enough.
+/// The deadline to pass to [`Peer::request`]. A participant only saves a command and acks it, so this is enough.
 pub const DEADLINE: Duration = Duration::from_secs(5);
 /// The server enforces [`DEADLINE`]; this limit is for a server that no longer responds.
 #[doc(hidden)]
 pub const LIMIT: Duration = DEADLINE.saturating_add(Duration::from_secs(1));
 
-/// The field `context` of the command's request.
+/// Returns the field `context` of the command's request.
 pub fn context<C>(outgoing: &Outgoing<C>) -> pb::CommandContext {
     let direction = match outgoing.direction {
         Direction::Forward => pb::Direction::Forward,
@@ -47,7 +47,7 @@ pub fn guarded_step<C>(outgoing: &Outgoing<C>) -> String {
     step.unwrap_or(outgoing.step).to_owned()
 }
 
-/// `span` as a part of the saga's trace. The parent is stored with the saga, so it outlasts a restart.
+/// Makes `span` a part of the saga's trace. The parent is stored with the saga, so it outlasts a restart.
 pub fn in_trace(span: Span, traceparent: Option<&str>) -> Span {
     let header = traceparent.map(|it| ("traceparent".to_owned(), it.to_owned()));
     propagation::set_parent(&span, &header.into_iter().collect());
@@ -66,7 +66,7 @@ pub async fn call<T, F: Future<Output = Result<T, Status>>>(
     response.map_err(|status| error(&status))
 }
 
-/// The field `ack` of the response. An invalid ack counts as none: the command is sent again.
+/// Converts the field `ack` of the response. An invalid ack counts as none: the command is sent again.
 pub fn ack(ack: Option<pb::CommandAck>) -> Result<Ack, SendError> {
     let ack = ack.ok_or_else(|| SendError::NoAck("the response has no ack".to_owned()))?;
     match (ack.state(), ack.decided) {

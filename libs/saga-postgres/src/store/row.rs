@@ -16,9 +16,9 @@ use crate::{
     participants::{BoxError, SagaRef},
 };
 
-/// `STUCK`: the row was started by steps that no program here has.
+/// A saga is stuck for this reason if it was started by steps that no program here has.
 pub const UNKNOWN_DEFINITION: &str = "UNKNOWN_DEFINITION";
-/// `STUCK`: the row cannot be read, or is at a step where it cannot continue.
+/// A saga is stuck for this reason if its row cannot be read, or is at a step where it cannot continue.
 pub const CORRUPT_ROW: &str = "CORRUPT_ROW";
 
 /// In the column `wait`, for [`Wait::Acked`] at a step that waits for a person. Statements know no definitions, and

@@ -15,7 +15,7 @@ use crate::{
     transition::{Saved, start},
 };
 
-/// Starts conversations.
+/// Starts a saga for a test, as a [`Conversation`].
 #[derive(Debug)]
 pub struct Dialogue;
 
@@ -92,7 +92,7 @@ impl<S: Saga> Conversation<S> {
         self.applies(Input::Outcome { command_id, reply })
     }
 
-    /// An answer to a command that is not outstanding: recorded in the timeline, and nothing changes.
+    /// Answers a command that is not outstanding, and expects that the saga does not change.
     #[track_caller]
     pub fn answer_late(&mut self, step: &str, direction: Direction, reply: S::Reply) -> &mut Self {
         let command_id = command_id(self.instance.saga_id, step, direction);
@@ -104,7 +104,7 @@ impl<S: Saga> Conversation<S> {
         self
     }
 
-    /// The participant has the command.
+    /// The participant acknowledges the outstanding command.
     #[track_caller]
     pub fn acks(&mut self) -> &mut Self {
         let command_id = self.outstanding();
@@ -130,7 +130,7 @@ impl<S: Saga> Conversation<S> {
         self.send_failed(SendFailure::Rejected(why.to_owned()))
     }
 
-    /// The participant has this higher epoch.
+    /// The participant rejects the command, because it has seen the higher epoch `highest`.
     #[track_caller]
     pub fn stale_epoch(&mut self, highest: i64) -> &mut Self {
         let command_id = self.outstanding();
@@ -277,17 +277,17 @@ impl<S: Saga> Conversation<S> {
         self
     }
 
-    /// The saga as it would be saved now.
+    /// Returns the saga as it would be saved now.
     pub fn instance(&self) -> &Instance<S::Data> {
         &self.instance
     }
 
-    /// The timeline so far.
+    /// Returns the timeline so far.
     pub fn log(&self) -> &[LogEntry] {
         &self.log
     }
 
-    /// The conversation's clock.
+    /// Returns the time on the conversation's clock.
     pub fn now(&self) -> OffsetDateTime {
         self.now
     }

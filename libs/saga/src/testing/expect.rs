@@ -19,12 +19,12 @@ pub enum Ending<'a> {
         /// The failure's reason.
         because: &'a str,
     },
-    /// Closed by an operator.
+    /// An operator has closed the saga.
     Failed,
 }
 
 impl<S: Saga> Conversation<S> {
-    /// The saga sends exactly this command, for the first time.
+    /// Expects that the saga sends exactly this command, for the first time.
     #[track_caller]
     pub fn asks(&mut self, expected: S::Command) -> &mut Self {
         let send = self.next_send();
@@ -36,26 +36,26 @@ impl<S: Saga> Conversation<S> {
         self
     }
 
-    /// The saga sends the command of the step of this name.
+    /// Expects that the saga sends the command of the step of this name.
     #[track_caller]
     pub fn asks_step(&mut self, step: &str) -> &mut Self {
         self.asks_for(step, Direction::Forward, false)
     }
 
-    /// The saga sends the undo of the step of this name.
+    /// Expects that the saga sends the undo of the step of this name.
     #[track_caller]
     pub fn undoes_step(&mut self, step: &str) -> &mut Self {
         self.asks_for(step, Direction::Backward, false)
     }
 
-    /// The saga sends its outstanding command again, under the same id.
+    /// Expects that the saga sends its outstanding command again, under the same id.
     #[track_caller]
     pub fn asks_again(&mut self) -> &mut Self {
         let (step, direction) = (self.instance.step.clone(), self.instance.direction);
         self.asks_for(&step, direction, true)
     }
 
-    /// The saga sends nothing now.
+    /// Expects that the saga sends nothing now.
     #[track_caller]
     pub fn sends_nothing(&mut self) -> &mut Self {
         if !self.sends.is_empty() {
@@ -67,7 +67,7 @@ impl<S: Saga> Conversation<S> {
         self
     }
 
-    /// The next local step that the saga ran is this one.
+    /// Expects that the next local step that the saga ran is this one.
     #[track_caller]
     pub fn runs(&mut self, expected: S::Local) -> &mut Self {
         if self.locals.first() != Some(&expected) {
@@ -80,7 +80,7 @@ impl<S: Saga> Conversation<S> {
         self
     }
 
-    /// The saga is stuck for this reason.
+    /// Expects that the saga is stuck for this reason.
     #[track_caller]
     pub fn is_stuck(&mut self, reason: &str) -> &mut Self {
         if self.instance.stuck_reason.as_deref() != Some(reason) {
@@ -89,7 +89,7 @@ impl<S: Saga> Conversation<S> {
         self
     }
 
-    /// The saga is not stuck.
+    /// Expects that the saga is not stuck.
     #[track_caller]
     pub fn is_not_stuck(&mut self) -> &mut Self {
         if self.instance.stuck_reason.is_some() {
@@ -98,7 +98,7 @@ impl<S: Saga> Conversation<S> {
         self
     }
 
-    /// The saga has finished like this, and sends nothing more.
+    /// Expects that the saga has finished like this, and sends nothing more.
     #[track_caller]
     pub fn ends(&mut self, expected: Ending<'_>) {
         let because = self

@@ -17,20 +17,20 @@ const BUDGET_MAX: Duration = Duration::from_hours(366 * 24);
 /// What a participant does with a command.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum CommandResult {
-    /// It is carried out.
+    /// The participant carries the command out.
     Done,
-    /// It is refused, and has left no effect.
+    /// The participant refuses the command, which leaves no effect.
     Refused,
 }
 
-/// One run of a sweep, for you to check: was what it did all or nothing?
+/// One run of a sweep. Check that its commands and local steps did all or nothing.
 #[derive(Clone, Debug)]
 pub struct Run<C, L> {
     /// The injected fault, as a sentence.
     pub fault: String,
-    /// `Completed` or `Compensated`.
+    /// The saga's final status, `Completed` or `Compensated`.
     pub status: Status,
-    /// Why it compensated.
+    /// The reason why the saga compensated, if it did.
     pub failure: Option<Failure>,
     /// The commands that participants carried out, in order, each once.
     pub commands: Vec<C>,

@@ -11,7 +11,7 @@ const REMARK_CHARS_MAX: usize = 500;
 /// Ten years.
 const AGE_SECONDS_MAX: u64 = 3_650 * 24 * 60 * 60;
 
-/// Parses the fields of the request's filter `name`.
+/// Parses the fields of a filter in an operator's request.
 #[derive(Debug)]
 pub struct FilterParser<'a> {
     violations: &'a mut FieldViolations,
@@ -20,7 +20,7 @@ pub struct FilterParser<'a> {
 }
 
 impl<'a> FilterParser<'a> {
-    /// Adds invalid fields to `violations`.
+    /// Creates a parser for the request's filter `name`, which adds invalid fields to `violations`.
     pub fn new(violations: &'a mut FieldViolations, name: &'static str) -> Self {
         Self {
             violations,
@@ -29,7 +29,7 @@ impl<'a> FilterParser<'a> {
         }
     }
 
-    /// The selection, and the same as [text](Self::into_text).
+    /// Parses a filter of sagas. Returns the selection, and its description as [text](Self::into_text).
     pub fn sagas(mut self, filter: &pb::SagaFilter) -> (Selection, String) {
         let status = saga::Status::try_from(filter.status).map(|it| it.as_str_name());
         let direction = pb::Direction::try_from(filter.direction).map(|it| it.as_str_name());
@@ -50,7 +50,7 @@ impl<'a> FilterParser<'a> {
         (selection, self.into_text())
     }
 
-    /// The fields that were parsed, as text. Empty if none is set.
+    /// Returns the fields that were parsed, as text. The text is empty if no field is set.
     pub fn into_text(self) -> String {
         self.conditions.join(", ")
     }
@@ -67,7 +67,7 @@ impl<'a> FilterParser<'a> {
         Some(parsed)
     }
 
-    /// A field with a text. `None` if it is empty or invalid.
+    /// Parses a field with a text. Returns `None` if it is empty or invalid.
     pub fn text(&mut self, field: &str, text: &str) -> Option<String> {
         if text.is_empty() {
             return None;
@@ -77,7 +77,7 @@ impl<'a> FilterParser<'a> {
         Some(text.to_owned())
     }
 
-    /// A field with an age. `None` if it is not set or invalid.
+    /// Parses a field with an age. Returns `None` if it is not set or invalid.
     pub fn age(&mut self, field: &str, age: Option<pbjson_types::Duration>) -> Option<Duration> {
         let age = age?;
         let seconds = u64::try_from(age.seconds).ok();

@@ -23,21 +23,21 @@ const SAGA_UNRUNNABLE: Reason = Reason::new("SAGA_UNRUNNABLE");
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub struct Wish {
-    /// The saga.
+    /// The id of the saga to change.
     pub saga_id: Uuid,
-    /// What to do.
+    /// The change that the operator requests.
     pub operation: Operation,
-    /// Who.
+    /// The operator who requests the change.
     pub actor: String,
-    /// Why.
+    /// The reason that the operator gave.
     pub reason: String,
     /// The version that the operator saw. If the saga has changed since, nothing is done.
     pub expected_version: i64,
-    /// The operator wants it even if a restore has paused the saga. An [`Engine`] does not demand that.
+    /// Whether the operator wants the change even if a restore has paused the saga. An [`Engine`] does not demand that.
     pub accepts_restored: bool,
 }
 
-/// What an operator wants.
+/// A change that an operator can request for a saga.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Operation {
@@ -51,12 +51,12 @@ pub enum Operation {
     Skip,
 }
 
-/// Fulfils wishes. An [`Engine`] does so without rules of its own.
+/// Carries out operators' requests to change sagas. An [`Engine`] does so without rules of its own.
 pub trait Intervene: Send + Sync + 'static {
     /// Changes the saga, or says with a [`problem`] why not.
     fn fulfil(&self, wish: Wish) -> impl Future<Output = Result<(), Status>> + Send;
 
-    /// The saga's steps, and what an operator can do now. `None` if this program cannot say.
+    /// Returns the saga's steps and what an operator can do now, or `None` if this program cannot say.
     fn outline(
         &self,
         _saga_id: Uuid,
@@ -64,7 +64,7 @@ pub trait Intervene: Send + Sync + 'static {
         async { Ok(None) }
     }
 
-    /// Whether operators see the sagas' data and results.
+    /// Returns whether operators see the sagas' data and results.
     fn shows_data(&self) -> bool {
         false
     }
@@ -130,15 +130,15 @@ fn status(saga_id: Uuid, error: &Error) -> Status {
 pub enum Why {
     /// There is no such saga.
     NotFound,
-    /// Its row is corrupt, or has steps that this program lacks.
+    /// The saga's row is corrupt, or has steps that this program lacks.
     Unrunnable,
-    /// The engine refuses.
+    /// The engine refuses the change, for this reason.
     Refused(Refusal),
-    /// A rule of the orchestrator forbids it in this state.
+    /// A rule of the orchestrator forbids the change in the saga's current state.
     State,
 }
 
-/// The error of a call, with its reason and details.
+/// Returns the gRPC error for a saga that is not shown or changed, with its reason and details.
 pub fn problem(saga_id: Uuid, why: Why, message: &str) -> Problem {
     let (code, reason) = match why {
         Why::NotFound => (Code::NotFound, SAGA_NOT_FOUND),

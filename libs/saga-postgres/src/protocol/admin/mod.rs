@@ -1,4 +1,4 @@
-//! `SagaAdminService` for any saga: what `tercet saga` and the console call.
+//! This module implements `SagaAdminService`, which `tercet saga` and the console call, for any saga.
 
 mod compat;
 mod filter;

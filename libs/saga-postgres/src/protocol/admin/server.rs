@@ -64,7 +64,7 @@ impl Page {
 }
 
 impl<I: Intervene> SagaAdmin<I> {
-    /// `sagas` is the engine, or something with further rules.
+    /// Creates the service. `sagas` carries out the changes: it is the engine, or something with further rules.
     pub fn new(pool: PgPool, sagas: I) -> Self {
         Self { pool, sagas }
     }
