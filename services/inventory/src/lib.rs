@@ -1,20 +1,13 @@
-//! The inventory service: stock and its reservations.
+//! inventory-service reserves and sells stock, and never more than there is.
 //!
-//! | Guarantee | Where |
-//! |---|---|
-//! | a basket is reserved completely or not at all; nothing is oversold | a conditional update of locked rows in `store/reservations/reserve.rs`, and a CHECK of the table |
-//! | a command is decided once; a repeated command returns the same outcome | `tercet-participant`, which runs each command of `app/` |
-//! | a command that arrives after its undo is rejected | `tercet-participant`, whose guard stores the tombstone; the undo is `app/release_reservation.rs` |
-//! | a SKU's stock equals the sums of its journal, including `archived_journal` | each transaction that changes a SKU's stock writes to the journal; a move between its shards does not |
-//! | an outcome is published if and only if its transaction committed | `tercet-participant` stores it in the same transaction |
-//!
-//! A command passes `grpc/server`, `grpc/convert` and `app/<verb_noun>`, which uses `domain`, `store` and
-//! `messaging/events`. The outbox relay publishes its outcome.
+//! A command passes `grpc` → `inbox` → `app` → `store`, and its outcome is saved in the `outbox`. The crate's README
+//! leads through the files.
 
 mod app;
 mod compat;
 pub mod domain;
 mod grpc;
+mod inbox;
 mod outbox;
 mod run;
 pub mod settings;

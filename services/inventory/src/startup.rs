@@ -26,6 +26,7 @@ use tercet_service_kit::{
 use crate::{
     app::{App, run_sweeper},
     grpc::{Server, StockBatch},
+    outbox::SOURCE,
     settings::Settings,
     store::back_office::admin::QUERIES,
 };
@@ -33,8 +34,6 @@ use crate::{
 /// The schema of the service's own database.
 pub static MIGRATIONS: LazyLock<Migrator> =
     LazyLock::new(|| embedded_migrations(&include_dir!("$CARGO_MANIFEST_DIR/$MIGRATIONS")));
-
-const SOURCE: &str = "//tercet/inventory";
 
 /// Why the service cannot start.
 #[derive(Debug, thiserror::Error)]

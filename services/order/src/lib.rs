@@ -1,15 +1,7 @@
-//! order-service: products, orders, and the sagas that place orders, cancel them and take returns.
+//! order-service takes orders, and runs the sagas that place them, cancel them and take returns.
 //!
-//! An order passes through these files: `grpc/server.rs` → `grpc/convert.rs` → `app/place_order.rs` (one
-//! transaction for idempotency key, order, saga and event) → `saga/place.rs` (the steps) → `saga/commands.rs` and
-//! `saga/participants.rs` (commands to inventory-service and payment-service) → `saga/consumer.rs` (their
-//! outcomes) → the next step … → `saga/local_steps.rs`.
-//!
-//! A layer uses only those before it: `domain`, `error`, `messaging`, `store`, `saga`, `app`, `grpc`. The functions
-//! for operators are in `operations`, which none of these uses. A copy of this service needs nothing of `compat`.
-//!
-//! Rules: the client never sends a price. The ids of everything that a step creates are saved before its
-//! command is sent. A call that has an idempotency key commits its changes together with that key.
+//! An order passes `grpc` → `app` → `store` and `outbox`. Its `saga` sends commands by gRPC, and their outcomes return
+//! from Kafka through the `inbox`. The crate's README leads through the files.
 
 use std::sync::LazyLock;
 
@@ -18,6 +10,7 @@ use sqlx::migrate::Migrator;
 use tercet_service_kit::database::embedded_migrations;
 
 mod compat;
+mod inbox;
 mod run;
 mod startup;
 

@@ -29,6 +29,7 @@ use crate::{
     app::{App, EventOptions, Worker, worker_queue},
     gateway::{HttpProcessor, InvalidGateway},
     grpc::Server,
+    outbox::SOURCE,
     settings::Settings,
     store::{back_office::admin::QUERIES, payments::Lease},
     webhooks::Webhooks,
@@ -38,7 +39,6 @@ use crate::{
 pub static MIGRATIONS: LazyLock<Migrator> =
     LazyLock::new(|| embedded_migrations(&include_dir!("$CARGO_MANIFEST_DIR/$MIGRATIONS")));
 
-const SOURCE: &str = "//tercet/payment";
 /// How long the payments of a process that died wait for another worker.
 const PAYMENT_LEASE: Duration = Duration::from_secs(3);
 

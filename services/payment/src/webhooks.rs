@@ -1,5 +1,5 @@
 //! `POST /webhooks/card-processor`, on a listener of its own: it is the only part of the service that the
-//! internet reaches. It checks the signature, and passes the event to `app/processor_events.rs`.
+//! internet reaches. It checks the signature, and passes the event to `inbox.rs`.
 
 use std::{io, time::Duration};
 

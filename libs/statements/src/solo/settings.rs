@@ -24,16 +24,16 @@ const SAVED: &str = "'tercet.saved'";
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Isolation {
-    /// PostgreSQL's default.
+    /// Each statement sees what was committed before it began. This is PostgreSQL's default.
     ReadCommitted,
-    /// One snapshot.
+    /// All statements of the transaction see one snapshot.
     RepeatableRead,
-    /// As if the transactions ran one after the other.
+    /// The result is the same as if the transactions ran one after the other.
     Serializable,
 }
 
 impl Isolation {
-    /// From a value of `default_transaction_isolation`, in any case, and also with `_` or `-`.
+    /// Parses a value of `default_transaction_isolation`, in any case, and also with `_` or `-`.
     pub fn from_name(name: &str) -> Option<Self> {
         let name = name.replace(['_', '-'], " ");
         [

@@ -12,9 +12,9 @@
 //! the guard answers a repeat with the stored outcome, so nothing is sold twice.
 
 use sqlx::PgConnection;
-use tercet_participant::{AdmittedCommand, CommandKey, Handler, Outcome, Transaction};
+use tercet_participant::{AdmittedCommand, Handler, Outcome, Transaction};
 
-use super::{Ack, App, Error};
+use super::Error;
 use crate::{
     domain::{
         CommitAction, Movement, Reservation, ReservationId, State,
@@ -28,21 +28,7 @@ use crate::{
     },
 };
 
-impl App {
-    #[tracing::instrument(skip_all, fields(
-        tercet.saga.id = %key.saga_id,
-        tercet.command.id = key.command_id,
-    ))]
-    pub(crate) async fn commit_reservation(
-        &self,
-        key: CommandKey,
-        id: ReservationId,
-    ) -> Result<Ack, Error> {
-        self.commits.submit(key, id).await?.try_into()
-    }
-}
-
-pub(super) struct Commit;
+pub(crate) struct Commit;
 
 impl Handler for Commit {
     type Command = ReservationId;

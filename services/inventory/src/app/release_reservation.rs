@@ -10,9 +10,9 @@
 //! Either case commits together with its outcome. A crash before the commit leaves nothing, and the saga sends the undo
 //! again. After the commit, the guard answers a repeat with the stored outcome.
 
-use tercet_participant::{AdmittedCommand, CommandKey, Direction, Handler, Outcome, Transaction};
+use tercet_participant::{AdmittedCommand, Direction, Handler, Outcome, Transaction};
 
-use super::{Ack, App, Error};
+use super::Error;
 use crate::{
     domain::{
         Movement, OrderId, ReleaseAction, ReservationId, State,
@@ -30,22 +30,7 @@ pub(crate) struct ReleaseReservation {
     pub(crate) order_id: OrderId,
 }
 
-impl App {
-    #[tracing::instrument(skip_all, fields(
-        tercet.saga.id = %key.saga_id,
-        tercet.command.id = key.command_id,
-        tercet.order.id = %command.order_id,
-    ))]
-    pub(crate) async fn release_reservation(
-        &self,
-        key: CommandKey,
-        command: ReleaseReservation,
-    ) -> Result<Ack, Error> {
-        self.releases.submit(key, command).await?.try_into()
-    }
-}
-
-pub(super) struct Release;
+pub(crate) struct Release;
 
 impl Handler for Release {
     type Command = ReleaseReservation;

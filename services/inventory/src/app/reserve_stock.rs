@@ -15,9 +15,9 @@
 use std::time::Duration;
 
 use sqlx::PgConnection;
-use tercet_participant::{AdmittedCommand, CommandKey, Handler, Outcome, Transaction};
+use tercet_participant::{AdmittedCommand, Handler, Outcome, Transaction};
 
-use super::{Ack, App, Error};
+use super::Error;
 use crate::{
     domain::{
         Basket, OrderId, ReservationId, Sku,
@@ -31,33 +31,18 @@ use crate::{
     },
 };
 
-/// The command.
+/// The command to reserve an order's basket.
 #[derive(Debug)]
 pub(crate) struct ReserveStock {
-    /// Chosen by the saga.
+    /// The saga chooses the reservation's ID.
     pub(crate) id: ReservationId,
     pub(crate) order_id: OrderId,
     pub(crate) basket: Basket,
-    /// How long the stock stays reserved; capped by the service.
+    /// The stock stays reserved for this long, or for the service's maximum if that is shorter.
     pub(crate) ttl: Duration,
 }
 
-impl App {
-    #[tracing::instrument(skip_all, fields(
-        tercet.saga.id = %key.saga_id,
-        tercet.command.id = key.command_id,
-        tercet.order.id = %command.order_id,
-    ))]
-    pub(crate) async fn reserve_stock(
-        &self,
-        key: CommandKey,
-        command: ReserveStock,
-    ) -> Result<Ack, Error> {
-        self.reservations.submit(key, command).await?.try_into()
-    }
-}
-
-pub(super) struct Reserve {
+pub(crate) struct Reserve {
     ttl_max: Duration,
     scope: ShardScope,
 }
@@ -100,7 +85,7 @@ impl Handler for Reserve {
         Ok(outcomes)
     }
 
-    /// A new transaction, because all shards must be locked in order.
+    /// Tries all shards of a hot SKU. That takes a new transaction, because they must be locked in order.
     fn fallback(&self, error: &Error) -> Option<Self> {
         let scope = ShardScope::All;
         matches!(error, Error::MaybeInAnotherShard).then_some(Self { scope, ..*self })
@@ -156,7 +141,7 @@ async fn check_no_other_shards(
     Ok(())
 }
 
-/// The missing SKUs of a refused basket, or else all.
+/// Returns the missing SKUs of a refused basket, and all SKUs of any other.
 fn contested_skus<'a>(wanted: &'a Wanted<'_>) -> Vec<&'a str> {
     if wanted.missing_lines.is_empty() {
         return wanted.basket.skus();

@@ -11,9 +11,9 @@
 //! A crash before the commit leaves the stock sold, and the saga sends the command again. After the commit, the guard
 //! answers a repeat with the stored outcome.
 
-use tercet_participant::{AdmittedCommand, CommandKey, Direction, Handler, Outcome, Transaction};
+use tercet_participant::{AdmittedCommand, Direction, Handler, Outcome, Transaction};
 
-use super::{Ack, App, Error};
+use super::Error;
 use crate::{
     domain::{
         Movement, OrderId, ReservationId, ReturnAction, State,
@@ -23,36 +23,17 @@ use crate::{
     store::reservations::{self, Change, Owner},
 };
 
-/// The command.
+/// The command to take an order's sold stock back.
 #[derive(Debug)]
 pub(crate) struct ReturnStock {
     pub(crate) id: ReservationId,
     pub(crate) order_id: OrderId,
-    /// Forward as the step of a cancellation, backward as the undo of a commit.
+    /// The command is forward as the step of a cancellation, backward as the undo of a commit.
     pub(crate) direction: Direction,
 }
 
-impl App {
-    #[tracing::instrument(skip_all, fields(
-        tercet.saga.id = %key.saga_id,
-        tercet.command.id = key.command_id,
-        tercet.order.id = %command.order_id,
-    ))]
-    pub(crate) async fn return_stock(
-        &self,
-        key: CommandKey,
-        command: ReturnStock,
-    ) -> Result<Ack, Error> {
-        let endpoint = match command.direction {
-            Direction::Forward => &self.returns,
-            Direction::Backward => &self.undone_commits,
-        };
-        endpoint.submit(key, command).await?.try_into()
-    }
-}
-
 /// There is one handler for each direction, because the guard stores a step and its undo separately.
-pub(super) struct Return(pub(super) Direction);
+pub(crate) struct Return(pub(super) Direction);
 
 impl Handler for Return {
     type Command = ReturnStock;

@@ -22,12 +22,12 @@ const LOCK_TIMEOUT: Duration = Duration::from_millis(250);
 pub(crate) struct App {
     pub(super) pool: PgPool,
     pub(super) participant: Participant,
-    pub(super) reservations: Endpoint<Reserve>,
-    pub(super) commits: Endpoint<Commit>,
-    pub(super) releases: Endpoint<Release>,
-    pub(super) returns: Endpoint<Return>,
-    pub(super) undone_commits: Endpoint<Return>,
-    pub(super) restocks: Endpoint<Restock>,
+    pub(crate) reservations: Endpoint<Reserve>,
+    pub(crate) commits: Endpoint<Commit>,
+    pub(crate) releases: Endpoint<Release>,
+    pub(crate) returns: Endpoint<Return>,
+    pub(crate) undone_commits: Endpoint<Return>,
+    pub(crate) restocks: Endpoint<Restock>,
     pub(super) is_paused: Arc<AtomicBool>,
 }
 

@@ -33,7 +33,8 @@ pub struct CancelOrder {
 }
 
 impl App {
-    /// `lost_saga`: the id that this cancellation had before a restore. It counts only from an operator.
+    /// Cancels the order. `lost_saga` is the id that this cancellation had before a restore, and counts only from an
+    /// operator.
     pub(crate) async fn cancel_order(
         &self,
         request: CancelOrder,
@@ -50,7 +51,7 @@ impl App {
         self.once(&claim, work).await
     }
 
-    /// An error rolls everything back, including the key, so that the same call can be repeated.
+    /// Runs the cancel's transaction. An error rolls everything back, including the key, so the call can be repeated.
     async fn cancel(
         &self,
         claim: &Claim,
@@ -111,7 +112,8 @@ impl App {
         }
     }
 
-    /// The caller has locked the order: a concurrent cancel waits and then finds it CANCELLING.
+    /// Starts the saga that cancels a confirmed order. The caller has locked the order, so a concurrent cancel waits
+    /// and then finds it CANCELLING.
     async fn start_cancel(
         &self,
         conn: &mut PgConnection,

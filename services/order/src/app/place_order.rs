@@ -33,7 +33,7 @@ use crate::layers::{
 };
 
 const METHOD: &str = "PlaceOrder";
-/// For batches: a key that another instance has claimed must not delay the other requests for long.
+/// A batch waits this long for a key that another instance has claimed, so that its other requests are not delayed.
 const LOCK_TIMEOUT: Duration = Duration::from_millis(50);
 
 impl Placer {
@@ -155,7 +155,7 @@ impl Batch for Placer {
     }
 }
 
-/// Makes something of each new order, in the trace of its request.
+/// Calls `make` for each new order, in the trace of its request.
 fn each<T>(
     calls: &Calls<'_, Request, Response>,
     orders: &[Order],
@@ -175,7 +175,7 @@ fn new_saga(order: &Order, draft: &Draft, app: &Context) -> NewSaga<Placing> {
     }
 }
 
-/// The order at the first step of its saga.
+/// Returns the order at the first step of its saga.
 fn first_response(mut order: Order) -> Response {
     order.stage = stage(RESERVE_STOCK, Direction::Forward);
     Response::new(order)

@@ -22,6 +22,8 @@ use crate::layers::domain::{
 /// The payment method of a quote or a free order that has no card.
 pub(crate) const NO_CARD: &str = "no-card";
 
+/// An order as the client has requested it, before it is validated and priced.
+///
 /// Its JSON is a part of the hash by which a repeated request is recognised, and stored keys have that hash. So a new
 /// field must be left out of the JSON while it is empty.
 #[derive(Clone, Debug, Default, Serialize)]
@@ -32,7 +34,7 @@ pub(crate) struct Draft {
     pub(crate) currency: String,
     #[serde(skip)]
     pub(crate) payment_method: String,
-    /// SKU and quantity, as sent.
+    /// Each line is a SKU and a quantity, as the client has sent them.
     #[serde(skip)]
     pub(crate) lines: Vec<(String, i64)>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
@@ -45,19 +47,19 @@ pub(crate) struct Draft {
     pub(crate) return_url: String,
     /// The total that the customer has seen.
     pub(crate) expected_total_minor: Option<i64>,
-    /// Set for a free replacement, which needs [`replace`](Self::replace) before it is priced.
+    /// A free replacement names its original. It needs [`replace`](Self::replace) before it is priced.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) replaces_order_id: Option<OrderId>,
-    /// Set by [`replace`](Self::replace).
+    /// [`replace`](Self::replace) stores here what it needs of the original.
     #[serde(skip)]
     pub(crate) original: Option<Box<Original>>,
     /// A quote needs no card.
     #[serde(skip)]
     pub(crate) is_quote: bool,
-    /// The role `customer` has sent it, not the shop.
+    /// A caller with the role `customer` has sent the order, not the shop.
     #[serde(skip)]
     pub(crate) is_by_customer: bool,
-    /// Violations outside of the order itself, for example a missing idempotency key.
+    /// These violations are outside of the order's own fields, for example a missing idempotency key.
     #[serde(skip)]
     pub(crate) rejected: Vec<Violation>,
 }
@@ -79,7 +81,7 @@ pub(crate) struct TotalMismatch {
 }
 
 impl Draft {
-    /// The products that [`price`](Self::price) needs; at most [`LINES_MAX`].
+    /// Returns the SKUs whose products [`price`](Self::price) needs, at most [`LINES_MAX`].
     pub(crate) fn skus(&self) -> BTreeSet<Sku> {
         self.lines
             .iter()
@@ -182,7 +184,7 @@ impl Draft {
         }
     }
 
-    /// With a discount, only the total shows whether a card is needed.
+    /// Returns the payment method. With a discount it may be missing, because only the total shows if it is needed.
     fn card(&self) -> &str {
         let mut adjustments = self.adjustments.iter();
         let has_discount = adjustments.any(|adjustment| adjustment.amount_minor < 0);
@@ -192,7 +194,7 @@ impl Draft {
         }
     }
 
-    /// What the shop says about the order beside its lines and its card.
+    /// Validates what the shop says about the order beside its lines and its card.
     fn check_terms(&self, violations: &mut Violations) {
         violations.take("reference", card::check_reference(&self.reference));
         if !self.return_url.is_empty() {
@@ -204,7 +206,7 @@ impl Draft {
         adjustments::check(&self.adjustments, &self.lines, violations);
     }
 
-    /// The total, if it can be charged.
+    /// Returns the total if it can be charged.
     fn chargeable(&self, total: Money, violations: &mut Violations) -> Option<Money> {
         if total.minor > 0 {
             if self.card() == NO_CARD && !self.is_quote {
@@ -269,7 +271,7 @@ fn quantity_too_large() -> String {
     format!("must be at most {QUANTITY_MAX} pieces of one SKU")
 }
 
-/// Adds to the line of the same SKU if there is one.
+/// Adds a line, or adds the quantity to the line of the same SKU if there is one.
 fn add_line(lines: &mut Vec<Line>, product: &Product, quantity: i64) -> Result<(), String> {
     if let Some(line) = lines.iter_mut().find(|line| line.sku == product.sku) {
         line.quantity = check_quantity(line.quantity.saturating_add(quantity))?;

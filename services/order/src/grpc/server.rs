@@ -1,4 +1,4 @@
-//! `OrderService`.
+//! Each RPC of `OrderService` converts its request, calls a use case, and converts the result.
 
 use futures::StreamExt as _;
 use tercet_contracts::{
@@ -15,7 +15,7 @@ use crate::layers::{
     error::Error,
 };
 
-/// Response metadata: an earlier call with this idempotency key did the work.
+/// This key in the metadata of a response says that an earlier call with the same idempotency key did the work.
 const IDEMPOTENT_REPLAYED: &str = "idempotent-replayed";
 
 #[derive(Clone, Debug)]
@@ -24,7 +24,7 @@ pub struct Orders {
 }
 
 impl Orders {
-    /// An order that the caller may see.
+    /// Returns the order if the caller may see it.
     async fn find(&self, id: &str) -> Result<Order, Status> {
         let id = convert::order_id(id)?;
         ownership::check(&self.app, id).await?;

@@ -52,7 +52,7 @@ commands! {
         },
     }
 
-    /// It may arrive before the reservation, and then prevents it.
+    /// Releases a reservation. It may arrive before that reservation, and then prevents it.
     ReleaseReservation(order: Purchase) {
         steps: [(RESERVE_STOCK, Backward)],
         rpc: InventoryServiceClient::release_reservation

@@ -1,4 +1,4 @@
-//! The participants' topics: replies go to the saga engine, and a payment's sums to its order.
+//! Handles the participants' events: replies go to the saga engine, and a payment's sums to its order.
 
 use tercet_inbox::{Envelope, HandleError, Handled, Handler};
 use tercet_saga_postgres::Engine;
@@ -47,7 +47,7 @@ impl Replies for Outcomes {
         reply_check::is_known(event_type)
     }
 
-    /// Whether `tercet recover` has the aggregate on record. It sends commands for sagas that are lost.
+    /// Returns whether `tercet recover`, which sends commands for lost sagas, has the aggregate on record.
     async fn needs_no_saga(&self, key: Option<&str>) -> sqlx::Result<bool> {
         let Some(id) = key.and_then(|key| key.parse().ok()) else {
             return Ok(false);

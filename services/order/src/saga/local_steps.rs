@@ -21,7 +21,7 @@ use crate::layers::{
     store::orders,
 };
 
-/// The end of a PENDING order: cancelled if it has a reason, and otherwise confirmed.
+/// A PENDING order ends as cancelled if this has a reason, and otherwise as confirmed.
 struct Ending {
     id: OrderId,
     reason: Option<CancelReason>,
@@ -96,7 +96,7 @@ pub(super) async fn run_all<S: Saga<Local = Local>>(
     Ok(appended)
 }
 
-/// Every order comes here, so all share one statement, and so do their events.
+/// Confirms or cancels PENDING orders. Every order comes here, so all share one statement, and so do their events.
 async fn finish_orders(
     conn: &mut PgConnection,
     endings: &[Ending],

@@ -34,12 +34,12 @@ use super::{
 /// A reservation's time starts with its transaction, and the event's time is taken later in it.
 const TTL_TOLERANCE: Duration = Duration::from_secs(5);
 
-/// Cheap to clone.
+/// The sagas reach the participants and this service's own orders through this. It is cheap to clone.
 #[derive(Clone, Debug)]
 pub(crate) struct Services {
-    /// Each participant. It connects on first use.
+    /// Each participant has a client, which connects on first use.
     pub(crate) peers: BTreeMap<Service, Peer>,
-    /// For the outcomes that come in an ack. Without it, an order gets their sums only by Kafka.
+    /// This saves a payment's sums from an outcome that comes in an ack. Without it, they come only by Kafka.
     pub(crate) reports: Option<PaymentReports>,
     pub(crate) order_topic: String,
     /// Wakes the outbox relay after local steps.
@@ -140,8 +140,8 @@ impl Services {
     }
 }
 
-/// It has an id of its own. When Kafka is back, it delivers the command's reports from the oldest on. If the latest
-/// were then dropped as a duplicate, the saga would keep an earlier reason.
+/// Makes an event of the progress that an ack reports. The event has an id of its own, because Kafka later delivers the
+/// command's reports from the oldest on. If the latest were then a duplicate, the saga would keep an earlier reason.
 fn as_event(outgoing: &Outgoing<Command>, progress: Progress) -> OutcomeEvent {
     OutcomeEvent {
         event_id: Uuid::now_v7(),

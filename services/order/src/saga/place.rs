@@ -39,8 +39,8 @@ fn with_charge() -> Vec<Step<PlaceOrder>> {
     ]
 }
 
-/// For a customer who is present. The bank may ask them to authenticate, and the saga sleeps meanwhile. Money moves
-/// only at the pivot, so a compensation has nothing to refund.
+/// These steps are for a customer who is present. The bank may ask them to authenticate, and the saga sleeps meanwhile.
+/// Money moves only at the pivot, so a compensation has nothing to refund.
 fn with_hold() -> Vec<Step<PlaceOrder>> {
     vec![
         Step::compensatable(RESERVE_STOCK, reserve_stock).undo(release_reservation),

@@ -2,7 +2,6 @@
 //!
 //! A step that waits for the database returns `None` if the shutdown begins meanwhile.
 
-mod consumers;
 mod error;
 pub(crate) mod servers;
 pub(crate) mod workers;
@@ -21,17 +20,15 @@ use tokio::sync::watch;
 pub(crate) use error::StartError;
 
 use crate::{
-    MIGRATOR,
+    MIGRATOR, inbox,
     layers::{
         app::{self, App, Context},
         error::Error,
+        outbox::SOURCE,
         saga::{Outcomes, PaymentReports, Services},
         settings::Settings,
     },
 };
-
-/// Of the events that this service publishes.
-pub(crate) const SOURCE: &str = "//tercet/order";
 
 /// Binds the addresses, waits for the database and starts all tasks. `None` after `--migrate=only`, or if
 /// the shutdown began first.
@@ -81,7 +78,7 @@ pub(crate) async fn build(
     };
 
     let app = App::new(Context {
-        consumers: consumers::start(
+        consumers: inbox::start(
             settings,
             &pool,
             installation,
@@ -106,7 +103,7 @@ pub(crate) async fn build(
     startup.tasks.intake("waiting-sagas", waking);
     workers::start_upkeep(settings, &app, installation, &mut startup);
 
-    let servers = servers::all(settings, app, webhooks, SOURCE, &startup)?;
+    let servers = servers::all(settings, app, webhooks, &startup)?;
     Ok(Some(startup.serve(servers)?))
 }
 

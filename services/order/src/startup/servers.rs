@@ -34,6 +34,7 @@ use crate::layers::{
         },
         status::HTTP_STATUSES,
     },
+    outbox::SOURCE,
     settings::Settings,
     store::back_office::admin::QUERIES,
 };
@@ -50,18 +51,16 @@ macro_rules! limited {
     };
 }
 
-/// `source` is that of this service's events.
 pub(crate) fn all(
     settings: &Settings,
     app: App,
     webhooks: Webhooks,
-    source: &'static str,
     startup: &Startup,
 ) -> Result<GrpcServer, StartError> {
     let pool = app.pool.clone();
     let sagas = SagaAdmin::new(pool.clone(), app.clone());
     let admin = tercet_admin::service(pool.clone(), QUERIES, startup.readiness());
-    let outbox = tercet_admin::outbox_service(pool, source, MODEL.aggregate_type);
+    let outbox = tercet_admin::outbox_service(pool, SOURCE, MODEL.aggregate_type);
     let server = GrpcServer::new(ERRORS)
         .access(METHODS)
         .describe(FILE_DESCRIPTOR_SET)

@@ -39,7 +39,7 @@ use crate::{
         saga::{self, Outcomes, PaymentReports, Services},
         settings::Settings,
     },
-    startup::{SOURCE, servers, workers},
+    startup::{servers, workers},
 };
 
 /// Long enough for a busy machine.
@@ -203,7 +203,7 @@ impl Instance {
         startup.readiness().set("database", Ok(()));
         let webhooks = Webhooks::new(pool.clone(), Vec::new());
         let app = start_app(&settings, pool, watch, timers, &mut startup);
-        let grpc = servers::all(&settings, app.clone(), webhooks, SOURCE, &startup).unwrap();
+        let grpc = servers::all(&settings, app.clone(), webhooks, &startup).unwrap();
         let application = startup.serve(grpc).unwrap();
         let url = format!("http://{}", application.grpc_addr);
         let running = tokio::spawn(application.run());

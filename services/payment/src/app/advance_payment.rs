@@ -43,7 +43,8 @@ use crate::{
     },
 };
 
-/// Enough for a charge, its undo, and a few spent keys. A payment that needs more is claimed again.
+/// This many attempts are enough for a charge, its undo, and a few spent keys. A payment that needs more is
+/// claimed again.
 const STEPS_MAX: usize = 8;
 
 /// Finishes what handlers started. There is one in each process; leases divide the work.
@@ -65,7 +66,7 @@ impl<G> Clone for Worker<G> {
 }
 
 impl<G: CardProcessor> Worker<G> {
-    /// `retry_max`: the longest wait before an open payment is tried again.
+    /// Creates a worker that waits at most `retry_max` before it tries an open payment again.
     pub fn new(app: App, gateway: G, retry_max: Duration) -> Self {
         Self {
             app,
@@ -74,8 +75,8 @@ impl<G: CardProcessor> Worker<G> {
         }
     }
 
-    /// Never fails: a payment that cannot be advanced now is claimed again later. Returns whether the processor
-    /// gave a result, and that was saved.
+    /// Advances the payment, and returns whether the processor gave a result that was saved. It never fails, because a
+    /// payment that cannot be advanced now is claimed again later.
     pub(super) async fn advance(&self, record: Record) -> bool {
         let command = record
             .undo
@@ -201,7 +202,7 @@ impl<G: CardProcessor> Worker<G> {
         }
     }
 
-    /// Whether the undo of a charge needs no call, because no worker has got an intent that it could have confirmed.
+    /// Returns whether the undo of a charge needs no call, because no worker has got an intent to confirm.
     ///
     /// Only earlier claims matter, since later ones see the undo. Each of them must have saved its calls: one that has
     /// not may have crashed after its confirm, or may still send it.
@@ -221,8 +222,8 @@ impl<G: CardProcessor> Worker<G> {
         .await?
     }
 
-    /// The refund to request; `None` if this worker has lost its claim. Checked before the call, not
-    /// only when its result is saved: what was refunded already must not be requested again.
+    /// Returns the refund to request, or `None` if this worker has lost its claim. The claim is checked before the call,
+    /// not only when its result is saved, because what was refunded already must not be requested again.
     async fn find_open_refund(&self, claim: &Record) -> Result<Option<Refund>, Error> {
         let id = claim.payment.id;
         let attempts = claim.attempts;

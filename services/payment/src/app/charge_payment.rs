@@ -15,7 +15,7 @@ use std::sync::Arc;
 use tercet_participant::{AdmittedCommand, CommandKey, Handler, Outcome, Transaction};
 use tercet_telemetry::propagation::current_headers;
 
-use super::{Ack, App, Error, state::Inner, transition::command_ref};
+use super::{Error, state::Inner, transition::command_ref};
 use crate::{
     domain::{HoldTerms, Money, OrderId, PaymentId, PaymentMethod},
     store::payments::{self, NewPayment},
@@ -25,29 +25,18 @@ use crate::{
 #[derive(Debug, Clone)]
 pub(crate) struct OpenPayment {
     pub(crate) command: CommandKey,
-    /// Chosen by the saga, so that its undo can name the payment before this command has arrived.
+    /// The saga chooses this ID, so that its undo can name the payment before this command has arrived.
     pub(crate) payment_id: PaymentId,
     pub(crate) order_id: OrderId,
     pub(crate) amount: Money,
     pub(crate) payment_method: PaymentMethod,
     /// The shop's number of the order.
     pub(crate) reference: Option<String>,
-    /// Without it, the amount is captured immediately.
+    /// The terms of a hold. Without them, the amount is captured immediately.
     pub(crate) hold: Option<HoldTerms>,
 }
 
-impl App {
-    #[tracing::instrument(name = "charge_payment", skip_all, fields(
-        tercet.saga.id = %request.command.saga_id,
-        tercet.command.id = request.command.command_id,
-        tercet.order.id = %request.order_id,
-    ))]
-    pub(crate) async fn open_payment(&self, request: OpenPayment) -> Result<Ack, Error> {
-        self.charges.submit(request.command.clone(), request).await
-    }
-}
-
-pub(super) struct Charge(pub(super) Arc<Inner>);
+pub(crate) struct Charge(pub(super) Arc<Inner>);
 
 impl Handler for Charge {
     type Command = OpenPayment;

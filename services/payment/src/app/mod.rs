@@ -71,17 +71,18 @@ pub use error::Error;
 pub(crate) use holds::challenge_secrets::ChallengeSecrets;
 pub use refund_payment::RefundPayment;
 pub use tercet_participant::Ack;
+pub(crate) use transition::command_ref;
 pub use worker_queue::{QueueReceiver, QueueSender, worker_queue};
 
 /// The use cases are its methods. Cheap to clone.
 #[derive(Debug, Clone)]
 pub struct App {
-    inner: Arc<Inner>,
-    charges: Endpoint<Charge>,
-    captures: Endpoint<CaptureHold>,
-    undos: Endpoint<Refund>,
-    cancels: Endpoint<Refund>,
-    returns: Endpoint<RefundReturn>,
+    pub(crate) inner: Arc<Inner>,
+    pub(crate) charges: Endpoint<Charge>,
+    pub(crate) captures: Endpoint<CaptureHold>,
+    pub(crate) undos: Endpoint<Refund>,
+    pub(crate) cancels: Endpoint<Refund>,
+    pub(crate) returns: Endpoint<RefundReturn>,
     results: Batcher<Results>,
 }
 

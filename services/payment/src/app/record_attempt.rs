@@ -3,8 +3,7 @@
 //! No lock is held during an attempt, so the payment may have changed meanwhile: an undo may have arrived, or another
 //! worker may have claimed it. The result is therefore applied to the row as it is now:
 //!
-//! 1. Lock the guards of the commands that wait for an outcome, and then the payments. An undo locks them in the same
-//!    order, which prevents a deadlock with it.
+//! 1. [Lock](lock_guards_and_payments) the guards of the commands that wait for an outcome, and then the payments.
 //! 2. [`decide`] what each result means for its locked row. A result that is out of date changes nothing.
 //! 3. Save the refunds, the payments, their events, the outcomes of the commands and the log of the calls.
 //!
@@ -30,7 +29,7 @@ use crate::{
     store::{
         gateway_attempts::{self, LoggedCall},
         payments::{self, Record},
-        refunds::{self, NewRefund, PartialRefundState},
+        refunds::{self, NewRefund, PartialRefundState, Waiting},
     },
 };
 
@@ -39,7 +38,7 @@ use crate::{
 pub(super) struct FinishedAttempt {
     /// The payment as the worker claimed it.
     pub(super) claim: Record,
-    /// The one that the attempt was for.
+    /// The refund that the attempt was for, if any.
     pub(super) refund: Option<Refund>,
     pub(super) result: AttemptResult,
     pub(super) calls: Vec<ProcessorCall>,
@@ -86,18 +85,7 @@ impl Results {
     ) -> Result<Vec<Option<Record>>, Error> {
         let claims: Vec<&Record> = jobs.iter().map(|job| &job.item.claim).collect();
         let ids: Vec<PaymentId> = claims.iter().map(|claim| claim.payment.id).collect();
-        // This also locks the guards of the charges' undos, which have the same sagas and steps. The guard of
-        // a cancel may be locked after the payment. Only a batch with a repeated cancel can wait for a payment
-        // while it has such a guard, and a batch does not wait for long.
-        let charges = claims.iter().flat_map(|claim| {
-            [
-                claim.charge.as_ref(),
-                claim.capture(),
-                claim.returning.as_ref(),
-            ]
-        });
-        let charges: Vec<&CommandRef> = charges.flatten().collect();
-        let mut locked = payments::lock_all(tx.conn(), &ids, &charges).await?;
+        let mut locked = lock_guards_and_payments(tx.conn(), &claims, &ids).await?;
         let mut transitions = Vec::with_capacity(jobs.len());
         for job in jobs {
             let id = job.item.claim.payment.id;
@@ -116,7 +104,38 @@ impl Results {
     }
 }
 
-/// `now` is the locked row. `None`: the result changes nothing.
+/// Locks the guards, and then the payments.
+///
+/// This transaction writes to both, because a command's outcome is stored in its guard. A command that arrives
+/// meanwhile locks its guard first, and then its payment. If this transaction took the two in the other order, each
+/// could wait for the lock that the other has. So it also begins with the guards: those of the charge, the capture and
+/// a return. That covers an undo, even one that has arrived since the claim, because a step and its undo are locked
+/// together.
+///
+/// The refund of a cancelled order is the exception. It comes from another saga, and its guard is locked only when its
+/// outcome is stored, after the payment. That guard is busy only while the saga repeats its command, and a repeat skips
+/// a locked payment, so it does not wait for us. Another command in the repeat's batch may. But a batch gives up a wait
+/// after 50 ms and then runs its commands one by one, which releases the guard.
+async fn lock_guards_and_payments(
+    conn: &mut PgConnection,
+    claims: &[&Record],
+    ids: &[PaymentId],
+) -> Result<HashMap<PaymentId, Record>, Error> {
+    let commands: Vec<&CommandRef> = claims
+        .iter()
+        .flat_map(|claim| {
+            [
+                claim.charge.as_ref(),
+                claim.capture(),
+                claim.returning.as_ref(),
+            ]
+        })
+        .flatten()
+        .collect();
+    Ok(payments::lock_all(conn, ids, &commands).await?)
+}
+
+/// Decides what the result changes in `now`, which is the locked row. Returns `None` if it changes nothing.
 fn transition(
     now: Record,
     job: &Job<FinishedAttempt>,
@@ -175,7 +194,8 @@ async fn update_refunds<'a>(
     Ok(current)
 }
 
-/// `false`: the change is out of date. If the payment must now refund the remainder, a new refund is inserted.
+/// Changes one refund's row, and returns `false` if the change is out of date. If the payment must now refund the
+/// remainder, a new refund is inserted.
 async fn update_refund(
     conn: &mut PgConnection,
     change: RefundChange<'_>,
@@ -191,10 +211,10 @@ async fn update_refund(
         RefundChange::BehindAnother(refund) => {
             let reason = Reason::from_code("OTHER_REFUND_PENDING");
             refunds::mark_pending(conn, refund.id, Some(&reason)).await?;
-            return Ok(refunds::use_next_key(conn, refund, true).await?);
+            return Ok(refunds::use_next_key(conn, refund, Waiting::Continues).await?);
         }
         RefundChange::NextKey(refund) => {
-            return Ok(refunds::use_next_key(conn, refund, false).await?);
+            return Ok(refunds::use_next_key(conn, refund, Waiting::Ends).await?);
         }
         RefundChange::Amount(id, minor) => return Ok(refunds::set_amount(conn, id, minor).await?),
         RefundChange::Begin => true,

@@ -25,7 +25,7 @@ use tercet_payment_model::Balance;
 use tercet_telemetry::propagation::current_headers;
 
 use super::{
-    Ack, App, Error,
+    Error,
     state::Inner,
     transition::{Transition, command_ref, direction},
 };
@@ -44,33 +44,18 @@ use crate::{
     },
 };
 
-/// The command.
+/// The command to refund a charge.
 #[derive(Debug, Clone)]
 pub struct RefundPayment {
     pub command: CommandKey,
     pub payment_id: PaymentId,
-    /// An undo that arrives before its charge saves this and the amount in the tombstone.
+    /// An undo that arrives before its charge saves the order's ID and the amount in the tombstone.
     pub order_id: OrderId,
     pub amount: Money,
 }
 
-impl App {
-    #[tracing::instrument(skip_all, fields(
-        tercet.saga.id = %request.command.saga_id,
-        tercet.command.id = request.command.command_id,
-        tercet.order.id = %request.order_id,
-    ))]
-    pub async fn refund_payment(&self, request: RefundPayment) -> Result<Ack, Error> {
-        let refunds = match command_ref(&request.command).refund_origin() {
-            Origin::Cancel => &self.cancels,
-            Origin::Undo | Origin::Operator | Origin::Return => &self.undos,
-        };
-        refunds.submit(request.command.clone(), request).await
-    }
-}
-
 /// Handles the refunds with this origin.
-pub(super) struct Refund {
+pub(crate) struct Refund {
     pub(super) inner: Arc<Inner>,
     pub(super) origin: Origin,
 }
@@ -132,8 +117,8 @@ impl Handler for Refund {
 }
 
 impl Refund {
-    /// Undoes a charge that has arrived, by the payment's state. `None`: the undo waits for the charge or for an
-    /// operator's refund.
+    /// Undoes a charge that has arrived, by the payment's status. Returns `None` if the undo must wait for the charge or
+    /// for an operator's refund.
     async fn undo<'a>(
         &self,
         tx: &mut Transaction,
@@ -187,7 +172,7 @@ impl Refund {
     }
 }
 
-/// The undo arrived before its charge. From now on, the guard rejects that charge.
+/// Saves an undo that has arrived before its charge. From now on, the guard rejects that charge.
 async fn insert_tombstone(tx: &mut Transaction, request: &RefundPayment) -> Result<Outcome, Error> {
     let payment_id = request.payment_id;
     let order_id = request.order_id;

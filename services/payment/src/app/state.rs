@@ -12,13 +12,13 @@ use crate::{
 };
 
 #[derive(Debug)]
-pub(super) struct Inner {
-    pub(super) pool: PgPool,
+pub(crate) struct Inner {
+    pub(crate) pool: PgPool,
     pub(super) participant: Participant,
     pub(super) lease: Lease,
     pub(super) queue: QueueSender,
     /// An event of the processor waits for its check.
-    pub(super) event_stored: Notify,
+    pub(crate) event_stored: Notify,
 }
 
 impl Inner {

@@ -169,7 +169,7 @@ pub(super) fn direction(origin: Origin) -> Direction {
 }
 
 /// The part of a command that is stored until its outcome is known. The guard stores its epoch.
-pub(super) fn command_ref(command: &CommandKey) -> CommandRef {
+pub(crate) fn command_ref(command: &CommandKey) -> CommandRef {
     CommandRef {
         saga_id: command.saga_id,
         step: command.step.clone(),

@@ -117,7 +117,8 @@ pub enum NextStep {
 }
 
 impl Refund {
-    /// The payment's ID, or `refund:{refund_id}` for an operator's or a return's; later keys end in `:r{n}`.
+    /// Returns the key under which the processor makes this refund only once. It is the payment's ID. A payment can have
+    /// several refunds of operators and returns, so those use `refund:{refund_id}`. Later keys end in `:r{n}`.
     pub(crate) fn idempotency_key(&self, payment_id: PaymentId) -> String {
         let first = match self.origin {
             Origin::Undo | Origin::Cancel => payment_id.to_string(),

@@ -230,12 +230,20 @@ pub async fn close_all(
     Ok(closed.into_iter().map(RefundId::from).collect())
 }
 
-/// Changes the refund to its next idempotency key. `false`: `spent` has another key than the row, so
-/// another worker did this before. `keeps_waiting`: it stays pending, behind another refund.
-pub async fn use_next_key(
+/// Whether a refund still waits for the processor after its key has changed.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Waiting {
+    /// It stays pending, behind another refund.
+    Continues,
+    Ends,
+}
+
+/// Changes the refund to its next idempotency key. Returns `false` if the row no longer has the key of `spent`, because
+/// another worker has done this before.
+pub(crate) async fn use_next_key(
     conn: &mut PgConnection,
     spent: &Refund,
-    keeps_waiting: bool,
+    waiting: Waiting,
 ) -> Result<bool, StoreError> {
     let changed = sqlx::query(
         "UPDATE refunds SET key_number = key_number + 1, key_since = now(), updated_at = now(),
@@ -244,7 +252,7 @@ pub async fn use_next_key(
     )
     .bind(spent.id.uuid())
     .bind(spent.key_number)
-    .bind(keeps_waiting)
+    .bind(waiting == Waiting::Continues)
     .execute(conn)
     .await?;
     Ok(changed.rows_affected() == 1)

@@ -1,9 +1,9 @@
 //! Take a part of the sold stock back, for a return. Units that cannot be sold again get a journal row that adds nothing.
 
-use tercet_participant::{AdmittedCommand, CommandKey, Handler, Outcome, Transaction};
+use tercet_participant::{AdmittedCommand, Handler, Outcome, Transaction};
 
 use crate::{
-    app::{Ack, App, Error},
+    app::Error,
     domain::{
         Line, OrderId, ReservationId, ReturnAction,
         event::{EventKind, ReservationEvent},
@@ -22,22 +22,7 @@ pub(crate) struct RestockLines {
     pub(crate) is_sellable: bool,
 }
 
-impl App {
-    #[tracing::instrument(skip_all, fields(
-        tercet.saga.id = %key.saga_id,
-        tercet.command.id = key.command_id,
-        tercet.order.id = %command.order_id,
-    ))]
-    pub(crate) async fn restock_lines(
-        &self,
-        key: CommandKey,
-        command: RestockLines,
-    ) -> Result<Ack, Error> {
-        self.restocks.submit(key, command).await?.try_into()
-    }
-}
-
-pub(in crate::app) struct Restock;
+pub(crate) struct Restock;
 
 impl Handler for Restock {
     type Command = RestockLines;

@@ -12,7 +12,7 @@
 
 use std::{collections::BTreeMap, time::Duration};
 
-use sqlx::PgConnection;
+use sqlx::{PgConnection, Row as _, postgres::PgRow};
 use tercet_statements::Statement;
 use time::OffsetDateTime;
 use uuid::Uuid;
@@ -59,14 +59,14 @@ pub struct Wanted<'a> {
     pub saga_id: Uuid,
     pub basket: &'a Basket,
     pub ttl: Duration,
-    /// If there are any, the basket is refused.
+    /// A basket with missing lines is refused.
     pub missing_lines: Vec<MissingLine>,
 }
 
 /// The result of [`reserve`].
 #[derive(Debug)]
 pub(crate) enum ReserveResult {
-    /// The outcome of each basket.
+    /// The reservations are written, and each basket has this outcome.
     Written(Vec<EventKind>),
     /// Nothing is written. The stock rows are locked, and have these available units.
     TooFew { available: BTreeMap<Sku, i64> },
@@ -117,7 +117,7 @@ pub(crate) async fn reserve(
     outcomes(wanted, &expiries.collect()).map(ReserveResult::Written)
 }
 
-/// The units of each SKU, for all baskets that are not refused.
+/// Adds up the units of each SKU, for all baskets that are not refused.
 fn totals<'a>(wanted: &[Wanted<'a>]) -> BTreeMap<&'a str, i64> {
     let mut totals = BTreeMap::new();
     for order in wanted.iter().filter(|order| order.missing_lines.is_empty()) {
@@ -138,26 +138,27 @@ fn totals<'a>(wanted: &[Wanted<'a>]) -> BTreeMap<&'a str, i64> {
 /// A SKU has one row, with `shard` 0. Only a hot SKU has several [`shards`](crate::store::shards). For it, this picks a
 /// random one that seems to have enough stock, or else the fullest.
 async fn lock(conn: &mut PgConnection, totals: &BTreeMap<&str, i64>) -> sqlx::Result<Vec<Locked>> {
-    let rows = sqlx::query_as(
+    sqlx::query(
         "WITH wanted AS MATERIALIZED (
              SELECT sku, quantity, (SELECT shard FROM stock WHERE stock.sku = total.sku
                      ORDER BY least(on_hand - reserved, quantity) DESC, random() LIMIT 1) AS shard
                FROM unnest($1::text[], $2::bigint[]) AS total (sku, quantity))
-         SELECT s.sku, s.shard::int, w.quantity, s.on_hand - s.reserved
+         SELECT s.sku, s.shard::int, w.quantity, s.on_hand - s.reserved AS available
            FROM wanted w JOIN stock s ON s.sku = w.sku AND s.shard = w.shard
           ORDER BY s.shard, s.sku FOR UPDATE OF s",
     )
     .bind(totals.keys().copied().collect::<Vec<_>>())
     .bind(totals.values().copied().collect::<Vec<_>>())
+    .try_map(|row: PgRow| {
+        Ok(Locked {
+            sku: row.try_get("sku")?,
+            shard: row.try_get("shard")?,
+            quantity: row.try_get("quantity")?,
+            available: row.try_get("available")?,
+        })
+    })
     .fetch_all(conn)
-    .await?;
-    let locked = |(sku, shard, quantity, available)| Locked {
-        sku,
-        shard,
-        quantity,
-        available,
-    };
-    Ok(rows.into_iter().map(locked).collect())
+    .await
 }
 
 fn record(statement: &mut Statement, wanted: &[Wanted<'_>], skus: usize) {
@@ -182,7 +183,7 @@ fn record(statement: &mut Statement, wanted: &[Wanted<'_>], skus: usize) {
         .bind(column(wanted, |order| order.basket.quantities()).concat());
 }
 
-/// All or none: undoes [`TAKE`] for the SKUs that had enough. The rows are still locked, so nobody has seen it.
+/// Undoes [`TAKE`] for the SKUs that had enough. The rows are still locked, so nobody has seen it.
 async fn give_back(
     conn: &mut PgConnection,
     locked: &[Locked],
@@ -205,7 +206,7 @@ async fn give_back(
     Ok(())
 }
 
-/// A reservation without an expiry is refused.
+/// Returns the outcome of each basket. A reservation without an expiry is refused.
 fn outcomes(
     wanted: &[Wanted<'_>],
     expiries: &BTreeMap<Uuid, Option<OffsetDateTime>>,

@@ -8,7 +8,7 @@ use tercet_participant::{AdmittedCommand, Handler, Outcome, Transaction};
 
 use crate::{
     app::{
-        Ack, App, Error, RefundPayment,
+        Error, RefundPayment,
         state::{Inner, lock_payment},
         transition::command_ref,
     },
@@ -24,19 +24,7 @@ use crate::{
     },
 };
 
-impl App {
-    /// The request's amount is the share.
-    #[tracing::instrument(skip_all, fields(
-        tercet.saga.id = %request.command.saga_id,
-        tercet.command.id = request.command.command_id,
-        tercet.order.id = %request.order_id,
-    ))]
-    pub async fn refund_return(&self, request: RefundPayment) -> Result<Ack, Error> {
-        self.returns.submit(request.command.clone(), request).await
-    }
-}
-
-pub(in crate::app) struct RefundReturn(pub(in crate::app) Arc<Inner>);
+pub(crate) struct RefundReturn(pub(in crate::app) Arc<Inner>);
 
 impl Handler for RefundReturn {
     type Command = RefundPayment;

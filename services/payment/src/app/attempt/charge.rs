@@ -31,12 +31,11 @@ use crate::{
     store::payments::Record,
 };
 
-/// The number of keys for the create, and again for the confirm. With the default backoff, they last for 90 seconds
-/// of errors.
+/// The create has this many keys, and so has the confirm. With the default backoff, they last for 90 seconds of errors.
 pub(super) const KEYS_MAX: u32 = 10;
 
-/// Where an intent is looked for, from the payment's creation: first where it usually is, then as long as it
-/// may be created, then where a wrong clock would put it.
+/// An intent is searched in these periods around the payment's creation: first where it usually is, then for as long
+/// as it may be created, and last where a wrong clock would put it.
 const PERIODS: [(Duration, Duration); 3] = [
     (Duration::minutes(-5), Duration::minutes(5)),
     (Duration::minutes(5), Duration::hours(25)),
@@ -113,7 +112,7 @@ impl<G: CardProcessor> Attempt<G> {
         Ok(IntentState::Open)
     }
 
-    /// The refusal is about one confirm. Another one may have captured the money, or may still do so.
+    /// Reads the intent after a refused confirm, because another confirm may have captured the money, or may still.
     async fn state_after_refusal(
         &mut self,
         intent: &IntentId,
@@ -144,7 +143,7 @@ impl<G: CardProcessor> Attempt<G> {
         self.state_after(intent, answer).await
     }
 
-    /// The intent's state after a confirm or a cancel that got this `answer`.
+    /// Returns the intent's state after a confirm or a cancel that got this `answer`.
     async fn state_after(
         &mut self,
         intent: &IntentId,
@@ -183,7 +182,7 @@ impl<G: CardProcessor> Attempt<G> {
         }
     }
 
-    /// The payment's intent. Its ID is not saved before the confirm, which would cost a commit: the same
+    /// Returns the payment's intent. Its ID is not saved before the confirm, which would cost a commit: the same
     /// create requests return it again for as long as the processor keeps their keys.
     pub(super) async fn intent(&mut self, record: &Record) -> Step<IntentId> {
         if let Some(id) = &record.payment.gateway_intent_id {

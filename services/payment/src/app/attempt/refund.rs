@@ -50,7 +50,7 @@ impl<G: CardProcessor> Attempt<G> {
     }
 
     /// Reads the refunds before each request: a worker that died may have sent it, and a restored database may have
-    /// lost it, or others. `Err`: the attempt ends here.
+    /// lost it, or others. An `Err` is the result with which the attempt ends.
     pub(in crate::app) async fn read_refunds(
         &mut self,
         record: &Record,
@@ -163,7 +163,7 @@ impl<G: CardProcessor> Attempt<G> {
         }
     }
 
-    /// The refunds and the disputes of a charge.
+    /// Reads the refunds and the disputes of a charge.
     pub(in crate::app) async fn list(
         &mut self,
         intent: &IntentId,

@@ -5,7 +5,6 @@ use std::time::Duration;
 
 use tercet_crash_point::durable;
 use tercet_error_chain::chain;
-use tercet_payment_model::CHALLENGE_EVENT_TYPES;
 use tercet_service_kit::{
     owned,
     work::{Queue, Rounds, inherit, progressed, write_failed, wrote},
@@ -19,8 +18,8 @@ use tokio_util::sync::CancellationToken;
 
 use super::check_payment::CheckError;
 use crate::{
-    app::{App, Error, Worker, attempt::Attempt},
-    domain::{ProcessorEvent, Status},
+    app::{Error, Worker, attempt::Attempt},
+    domain::Status,
     gateway::{CardProcessor, IntentId},
     store::{
         disputes::processor_events::{self, Claimed},
@@ -41,27 +40,6 @@ pub struct EventOptions {
     pub poll_every: Duration,
     /// An event that is done is deleted at this age.
     pub keep: Duration,
-}
-
-impl App {
-    /// Stores the event of a webhook. `false`: it was stored before.
-    pub async fn receive_event(&self, event: ProcessorEvent) -> Result<bool, Error> {
-        if CHALLENGE_EVENT_TYPES.contains(&&*event.kind) {
-            return self.check_challenges(&[event]).await.map(|()| true);
-        }
-        let app = self.clone();
-        owned(async move {
-            let mut conn = app.inner.pool.acquire().await?;
-            let events = [event];
-            let insert = processor_events::insert_all(&mut conn, &events);
-            let is_new = durable("processor_event.receive", insert).await? > 0;
-            if is_new {
-                app.inner.event_stored.notify_one();
-            }
-            Ok(is_new)
-        })
-        .await?
-    }
 }
 
 impl<G: CardProcessor> Worker<G> {

@@ -2,12 +2,12 @@
 
 use std::sync::Arc;
 
-use tercet_participant::{AdmittedCommand, CommandKey, Handler, Outcome, Transaction};
+use tercet_participant::{AdmittedCommand, Handler, Outcome, Transaction};
 use tercet_telemetry::propagation::current_headers;
 
 use crate::{
     app::{
-        Ack, App, Error,
+        Error,
         state::Inner,
         transition::{Transition, command_ref},
     },
@@ -20,21 +20,7 @@ use crate::{
     },
 };
 
-impl App {
-    #[tracing::instrument(skip_all, fields(
-        tercet.saga.id = %command.saga_id,
-        tercet.command.id = command.command_id,
-    ))]
-    pub(crate) async fn capture_payment(
-        &self,
-        command: CommandKey,
-        id: PaymentId,
-    ) -> Result<Ack, Error> {
-        self.captures.submit(command, id).await
-    }
-}
-
-pub(in crate::app) struct CaptureHold(pub(in crate::app) Arc<Inner>);
+pub(crate) struct CaptureHold(pub(in crate::app) Arc<Inner>);
 
 impl Handler for CaptureHold {
     type Command = PaymentId;

@@ -39,10 +39,7 @@ impl App {
         Ok(intent.zip(hold.map(|hold| hold.challenge_until)))
     }
 
-    pub(in crate::app) async fn check_challenges(
-        &self,
-        events: &[ProcessorEvent],
-    ) -> Result<(), Error> {
+    pub(crate) async fn check_challenges(&self, events: &[ProcessorEvent]) -> Result<(), Error> {
         let ids: Vec<PaymentId> = events.iter().filter_map(|event| event.payment_id).collect();
         if ids.is_empty() {
             return Ok(());

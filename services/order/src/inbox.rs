@@ -1,4 +1,10 @@
-//! Which handler gets the events of which topic.
+//! The inbox makes each event from Kafka take effect once.
+//!
+//! Kafka delivers an event again if its consumer has crashed before it committed the offset. So the event's ID is
+//! inserted into the table `inbox_messages`, in the transaction of its effect, and a repeat finds that row.
+//!
+//! [`start`] gives each topic its handler. The participants' outcomes go through `saga/consumer.rs` to the saga engine,
+//! which saves the inbox row with the saga's next state. This service's own events go to its webhooks.
 
 use std::time::Duration;
 
@@ -88,7 +94,7 @@ impl<H: Handler> Handler for NotTheOriginals<H> {
 }
 
 /// Starts the consumers, and returns their handlers by topic.
-pub(super) fn start(
+pub(crate) fn start(
     settings: &Settings,
     pool: &PgPool,
     installation: Installation,
