@@ -4,9 +4,9 @@
 //! It reads sources and manifests, not types: a path that begins with `crate::` names the module it
 //! uses, and a dependency's name before `::` is a use of that dependency.
 
-mod operations;
 mod released;
 mod schemas;
+mod subjects;
 mod tools;
 
 use std::collections::BTreeSet;
@@ -35,16 +35,9 @@ const PURE: [&str; 8] = [
 ];
 
 /// A service's modules. Each may use only those before it, so there are no cycles. Modules that are not
-/// listed are the composition root (`main`, `lib`, `run`, `settings`, `startup`) and may use all.
+/// listed are the composition root (`main`, `lib`, `run`, `settings`, `startup`) and `inbox`, and may use all.
 const LAYERS: [&str; 8] = [
-    "domain",
-    "error",
-    "messaging",
-    "store",
-    "gateway",
-    "saga",
-    "app",
-    "grpc",
+    "domain", "error", "outbox", "gateway", "store", "saga", "app", "grpc",
 ];
 
 #[test]
@@ -73,7 +66,7 @@ fn domain_and_saga_definitions_are_pure() {
         assert!(dependencies.contains(&"sqlx".to_owned()), "{service}");
         let model = format!("tercet_{service}_model");
         for file in sources_of(service) {
-            if !file.is_in("domain") && !file.is_in_operation("domain") && !file.is_definition() {
+            if !file.is_in("domain") && !file.is_definition() {
                 continue;
             }
             let impure =
@@ -96,11 +89,7 @@ fn only_store_app_and_saga_run_sql() {
     let mut wrong = Vec::new();
     for file in services().flat_map(sources_of) {
         let may = ["store", "app", "saga", "compat", "startup.rs", "lib.rs"];
-        if !may
-            .iter()
-            .any(|it| file.is_in(it) || file.is_in_operation(it))
-            && file.text.contains("sqlx::query")
-        {
+        if !may.iter().any(|it| file.is_in(it)) && file.text.contains("sqlx::query") {
             wrong.push(file.shown());
         }
     }
@@ -164,12 +153,12 @@ fn violations_are_detected() {
         path: "domain/money.rs".into(),
         text: without_comments_and_tests(
             "#[cfg(test)]\nmod fixture;\nuse crate::{\n    app::{App, Error},\n    store,\n};\n// crate::grpc\n\
-             fn f() { crate::messaging::events(); my_sqlx::no(); sqlx::query(); }\n\
+             fn f() { crate::outbox::events(); my_sqlx::no(); sqlx::query(); }\n\
              #[cfg(test)]\nmod tests { use tokio::test; }",
         ),
     };
     let used: Vec<_> = file.modules_used().into_iter().collect();
-    assert_eq!(used, ["app", "messaging", "store"]);
+    assert_eq!(used, ["app", "outbox", "store"]);
     assert!(file.uses("sqlx") && !file.uses("tokio") && !file.uses("query"));
 }
 
@@ -185,14 +174,13 @@ impl Source {
         self.path.starts_with(layer) || self.path == Path::new(&format!("{layer}.rs"))
     }
 
-    /// Whether it is in this layer of a feature below `operations`.
-    fn is_in_operation(&self, layer: &str) -> bool {
-        let stem = self.path.with_extension("");
-        self.is_in("operations") && stem.iter().nth(2).is_some_and(|it| it == layer)
-    }
-
     fn is_definition(&self) -> bool {
-        let definitions = ["saga/place", "saga/cancel", "saga/returns", "saga/data"];
+        let definitions = [
+            "saga/place",
+            "saga/cancel",
+            "saga/after_sale/returns",
+            "saga/data",
+        ];
         match self.service.as_str() {
             "order/model" => self.is_in("saga"),
             "order" => definitions.iter().any(|file| self.is_in(file)),
