@@ -135,7 +135,8 @@ fn library_readmes() -> String {
 }
 
 fn pages() -> Vec<(PathBuf, String)> {
-    let folders = folders_in(&root().join("docs"));
+    let folders = ["docs", "services"].map(|top| folders_in(&root().join(top)));
+    let folders = folders.concat();
     let files = folders.iter().flat_map(|folder| entries(folder));
     files
         .filter(|file| file.extension().is_some_and(|it| it == "md"))
