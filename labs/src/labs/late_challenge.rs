@@ -33,7 +33,7 @@ pub(super) const LAB: Lab = Lab {
                 undo cancels the hold, which is free.",
     files: &[
         "services/order/src/saga/place.rs",
-        "services/payment/src/app/attempt/hold.rs",
+        "services/payment/src/app/attempt/holds/mod.rs",
     ],
 };
 

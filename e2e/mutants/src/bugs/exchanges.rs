@@ -41,7 +41,7 @@ pub(super) const BUGS: &[Bug] = &[
         before: "if lost_id.is_some_and(is_return_id) {",
         after: "if lost_id.is_some_and(is_return_id) && !is_lost {",
         test: Unit(
-            "domain::entitlement::tests::lost_refund_of_a_return_is_not_published_as_withdrawn",
+            "domain::after_sale::entitlement::tests::lost_refund_of_a_return_is_not_published_as_withdrawn",
         ),
     },
     Bug {

@@ -5,14 +5,14 @@ use crate::bug::{Bug, Unit};
 pub(super) const BUGS: &[Bug] = &[
     Bug {
         name: "a cancel restocks returned units again",
-        file: "services/inventory/src/store/reservations/restock.rs",
+        file: "services/inventory/src/store/reservations/after_sale/mod.rs",
         before: "quantity = quantity - units, ",
         after: "",
         test: Unit("tests::return_stock::cancel_returns_only_what_returns_have_left"),
     },
     Bug {
         name: "broken goods of a return count as stock",
-        file: "services/inventory/src/store/reservations/restock.rs",
+        file: "services/inventory/src/store/reservations/after_sale/mod.rs",
         before: "ELSE 0 END",
         after: "ELSE units END",
         test: Unit("tests::return_stock::cancel_returns_only_what_returns_have_left"),

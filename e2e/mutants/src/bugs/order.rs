@@ -9,7 +9,7 @@ pub(super) const BUGS: &[Bug] = &[
         before: "withdrawn_minor > 0 && !accepts_withdrawn",
         after: "withdrawn_minor < 0 && !accepts_withdrawn",
         test: Unit(
-            "layers::domain::sale::tests::withdrawn_money_stops_a_claim_that_does_not_accept_it_and_no_parcel",
+            "layers::domain::after_sale::tests::withdrawn_money_stops_a_claim_that_does_not_accept_it_and_no_parcel",
         ),
     },
     Bug {
@@ -18,7 +18,7 @@ pub(super) const BUGS: &[Bug] = &[
         before: "amount_minor == share_minor",
         after: "amount_minor >= share_minor",
         test: Unit(
-            "layers::domain::sale::tests::return_refunds_a_stated_amount_from_0_to_its_share",
+            "layers::domain::after_sale::tests::return_refunds_a_stated_amount_from_0_to_its_share",
         ),
     },
     Bug {
@@ -27,7 +27,7 @@ pub(super) const BUGS: &[Bug] = &[
         before: "is_with_warehouse()",
         after: "is_claimed",
         test: Unit(
-            "layers::domain::sale::tests::customer_gets_no_money_for_what_is_claimed_or_shipped_or_after_the_limit",
+            "layers::domain::after_sale::tests::customer_gets_no_money_for_what_is_claimed_or_shipped_or_after_the_limit",
         ),
     },
     Bug {
@@ -36,7 +36,7 @@ pub(super) const BUGS: &[Bug] = &[
         before: "request.only_unshipped || party != Party::Shop",
         after: "request.only_unshipped",
         test: Unit(
-            "layers::domain::sale::tests::customer_gets_no_money_for_what_is_claimed_or_shipped_or_after_the_limit",
+            "layers::domain::after_sale::tests::customer_gets_no_money_for_what_is_claimed_or_shipped_or_after_the_limit",
         ),
     },
     Bug {
@@ -45,7 +45,7 @@ pub(super) const BUGS: &[Bug] = &[
         before: "self.check_confirmed()?;",
         after: "",
         test: Unit(
-            "layers::domain::sale::tests::only_a_confirmed_order_is_claimed_shipped_or_returned",
+            "layers::domain::after_sale::tests::only_a_confirmed_order_is_claimed_shipped_or_returned",
         ),
     },
     Bug {
@@ -54,7 +54,7 @@ pub(super) const BUGS: &[Bug] = &[
         before: " && !report.is_from_carrier()",
         after: "",
         test: Unit(
-            "layers::domain::sale::tests::reports_lead_to_the_same_parcels_in_any_order_and_twice",
+            "layers::domain::after_sale::tests::reports_lead_to_the_same_parcels_in_any_order_and_twice",
         ),
     },
     Bug {
@@ -63,7 +63,7 @@ pub(super) const BUGS: &[Bug] = &[
         before: "let before = self.after_sale.returned(sku);",
         after: "let before = 0;",
         test: Unit(
-            "layers::domain::sale::tests::returns_agree_with_a_plain_model_of_money_and_units",
+            "layers::domain::after_sale::tests::returns_agree_with_a_plain_model_of_money_and_units",
         ),
     },
     Bug {
@@ -72,7 +72,7 @@ pub(super) const BUGS: &[Bug] = &[
         before: "check_within(lines, &kept)?;",
         after: "",
         test: Unit(
-            "layers::domain::sale::tests::returns_agree_with_a_plain_model_of_money_and_units",
+            "layers::domain::after_sale::tests::returns_agree_with_a_plain_model_of_money_and_units",
         ),
     },
     Bug {
@@ -81,7 +81,7 @@ pub(super) const BUGS: &[Bug] = &[
         before: "any(|earlier| earlier.refunds_shipping)",
         after: "any(|_| false)",
         test: Unit(
-            "layers::domain::sale::tests::share_has_the_tax_and_discount_of_its_line_and_a_part_of_the_order_s",
+            "layers::domain::after_sale::tests::share_has_the_tax_and_discount_of_its_line_and_a_part_of_the_order_s",
         ),
     },
     Bug {

@@ -64,7 +64,7 @@ pub(super) const BUGS: &[Bug] = &[
         before: "credited.saturating_sub(self.returned_minor)",
         after: "credited.min(0)",
         test: Unit(
-            "domain::entitlement::tests::debt_of_an_operators_refund_returns_with_a_reversal",
+            "domain::after_sale::entitlement::tests::debt_of_an_operators_refund_returns_with_a_reversal",
         ),
     },
     Bug {
@@ -92,7 +92,7 @@ pub(super) const BUGS: &[Bug] = &[
     },
     Bug {
         name: "a capture is sent without its idempotency key",
-        file: "services/payment/src/gateway/http/hold.rs",
+        file: "services/payment/src/gateway/http/holds/mod.rs",
         before: r#".header("idempotency-key", key("capture", payment_id, key_number))"#,
         after: "",
         test: Unit("tests::holds::passed_challenge_moves_no_money_before_its_capture"),
@@ -106,28 +106,28 @@ pub(super) const BUGS: &[Bug] = &[
     },
     Bug {
         name: "a hold is declined and not released",
-        file: "services/payment/src/app/attempt/hold.rs",
+        file: "services/payment/src/app/attempt/holds/mod.rs",
         before: "Declined(reason) => AttemptResult::MustCancel(reason),",
         after: "Declined(reason) => AttemptResult::Charge(ChargeOutcome::Declined(reason)),",
         test: Unit("tests::holds::capture_that_is_refused_or_expired_leaves_no_hold"),
     },
     Bug {
         name: "a hold is cancelled before its reason is saved",
-        file: "services/payment/src/app/attempt/hold.rs",
+        file: "services/payment/src/app/attempt/holds/mod.rs",
         before: "Declined(reason) => AttemptResult::MustCancel(reason),",
         after: "Declined(reason) => { self.cancel_charge(record).await; AttemptResult::Charge(ChargeOutcome::Declined(reason)) }",
         test: Unit("tests::holds::reason_outlives_a_cancel_whose_result_is_not_saved"),
     },
     Bug {
         name: "a confirmation token's challenge has no redirect",
-        file: "services/payment/src/gateway/http/hold.rs",
+        file: "services/payment/src/gateway/http/holds/mod.rs",
         before: "Some(return_url.is_none())",
         after: "return_url.is_none().then_some(true)",
         test: Unit("tests::holds::challenge_of_any_token_redirects_only_with_a_return_url"),
     },
     Bug {
         name: "a replayed confirm counts as the present state",
-        file: "services/payment/src/gateway/http/hold.rs",
+        file: "services/payment/src/gateway/http/holds/mod.rs",
         before: "if answer.is_replayed &&",
         after: "if false &&",
         test: Unit("tests::holds::replayed_confirm_does_not_show_a_hold_that_is_gone"),
@@ -270,7 +270,7 @@ pub(super) const BUGS: &[Bug] = &[
         before: "!lost_id.is_some_and(is_saga_refund_id)",
         after: "!lost_id.is_some_and(is_saga_refund_id) || is_lost",
         test: Unit(
-            "domain::entitlement::tests::lost_refund_pays_an_equal_debt_unless_it_is_a_sagas",
+            "domain::after_sale::entitlement::tests::lost_refund_pays_an_equal_debt_unless_it_is_a_sagas",
         ),
     },
 ];

@@ -1,9 +1,9 @@
 //! Reservations and their lines. Every write is guarded by (id, state), and changes reservations, stock
 //! and journal in one statement, for one command or for many.
 
+mod after_sale;
 mod change;
 mod reserve;
-mod restock;
 mod row;
 
 use std::collections::HashMap;
@@ -14,8 +14,8 @@ use uuid::Uuid;
 pub use self::change::{Change, change};
 use self::row::{missing, reservation};
 pub(crate) use self::{
+    after_sale::restock,
     reserve::{ReserveResult, Wanted, reserve},
-    restock::restock,
 };
 use super::error::StoreError;
 use crate::domain::{MissingLine, OrderId, Reservation, ReservationId};

@@ -1,8 +1,8 @@
 //! The port over Stripe's HTTP API: form-encoded POST, JSON answers, `Idempotency-Key`.
 
 mod answer;
-mod external_ids;
-mod hold;
+mod back_office;
+mod holds;
 mod intents;
 mod lists;
 
@@ -240,7 +240,7 @@ impl CardProcessor for HttpProcessor {
         payment_id: PaymentId,
         call: HoldCall<'_>,
     ) -> Result<HoldState, ProcessorFailure> {
-        hold::call(&self.client, intent, payment_id, call).await
+        holds::call(&self.client, intent, payment_id, call).await
     }
 }
 

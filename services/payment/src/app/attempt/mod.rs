@@ -12,7 +12,7 @@
 //! | REFUNDING | it has | saves that one's state |
 
 mod charge;
-mod hold;
+mod holds;
 mod refund;
 
 use std::{sync::Arc, time::Duration};

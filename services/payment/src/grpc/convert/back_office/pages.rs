@@ -9,7 +9,7 @@ use tercet_participant::protocol::complete;
 use tercet_service_kit::page_token::{self, TimePosition};
 use tonic::Status as GrpcStatus;
 
-use super::responses::{payment, status_of};
+use crate::grpc::convert::responses::{payment, status_of};
 use crate::{
     domain::{Status, payment::Payment},
     store::payments::Filter,

@@ -7,7 +7,7 @@ use tercet_participant::protocol::complete;
 use tercet_service_kit::access;
 use tonic::Status as GrpcStatus;
 
-use super::fields::money;
+use crate::grpc::convert::fields::money;
 use crate::{
     app::{RecordRepayment, RefundPart},
     domain::{OperatorAction, PaymentId, RefundId, Remark},
