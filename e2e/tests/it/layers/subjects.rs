@@ -28,7 +28,8 @@ fn path_of_an_order_does_not_import_the_back_office() {
     // The RPCs of the back office share their gRPC services with those of an order.
     let in_path = files.filter(|file| module_in_path(file).is_some() && !file.is_in("grpc"));
     for file in in_path {
-        assert!(!file.text.contains("back_office"), "{}", file.shown());
+        let text = file.text.replace("mod back_office;", "");
+        assert!(!text.contains("back_office"), "{}", file.shown());
     }
 }
 
@@ -42,11 +43,11 @@ fn each_service_has_its_inbox_and_outbox_in_the_same_places() {
     }
 }
 
-/// Returns `service/layer/module` for a file of a layer that is not in a subject's folder.
+/// Returns the service and the path of a module, unless it is in a subject's folder or outside the layers.
 fn module_in_path(file: &Source) -> Option<String> {
-    let layer = LAYERS.iter().find(|layer| file.is_in(layer))?;
+    LAYERS.iter().find(|layer| file.is_in(layer))?;
     let path = file.path.with_extension("");
-    let module = path.iter().nth(1)?.to_str()?;
-    let is_in_path = module != "mod" && !SUBJECTS.contains(&module);
-    is_in_path.then(|| format!("{}/{layer}/{module}", file.service))
+    let path = path.to_str()?.trim_end_matches("/mod");
+    let has_subject = path.split('/').any(|name| SUBJECTS.contains(&name));
+    (path.contains('/') && !has_subject).then(|| format!("{}/{path}", file.service))
 }
