@@ -4,8 +4,8 @@
 //! the *guard*, which is the inbox for commands: the table `command_guards`, with one row for each step and direction
 //! of a saga. `submit` of `tercet-participant` runs one transaction:
 //!
-//! 1. It inserts the guard's row. If that exists, the command is a repeat, and gets the stored outcome. If its undo
-//!    has come first, the command is rejected.
+//! 1. It inserts the guard's row, with the SQL in `libs/command-guard/src/row.rs`. If that row exists, the command is a
+//!    repeat, and gets the stored outcome. If its undo has come first, the command is rejected.
 //! 2. It runs the command's handler, which is in the file of `app/` that has the command's name.
 //! 3. It stores the outcome in the guard's row and in the [outbox](crate::outbox).
 

@@ -1,7 +1,8 @@
 //! The inbox makes each event from Kafka take effect once.
 //!
 //! Kafka delivers an event again if its consumer has crashed before it committed the offset. So the event's ID is
-//! inserted into the table `inbox_messages`, in the transaction of its effect, and a repeat finds that row.
+//! inserted into the table `inbox_messages`, in the transaction of its effect, and a repeat finds that row. The SQL
+//! is in `libs/inbox/src/dedupe.rs`.
 //!
 //! [`start`] gives each topic its handler. The participants' outcomes go through `saga/consumer.rs` to the saga engine,
 //! which saves the inbox row with the saga's next state. This service's own events go to its webhooks.

@@ -4,14 +4,15 @@
 //! the *guard*, which is the inbox for commands: the table `command_guards`, with one row for each step and direction
 //! of a saga. `submit` of `tercet-participant` runs one transaction:
 //!
-//! 1. It inserts the guard's row. If that exists, the command is a repeat, and gets the stored outcome. If its undo
-//!    has come first, the command is rejected.
+//! 1. It inserts the guard's row, with the SQL in `libs/command-guard/src/row.rs`. If that row exists, the command is a
+//!    repeat, and gets the stored outcome. If its undo has come first, the command is rejected.
 //! 2. It runs the command's handler in `app/`, which saves the payment and calls nobody.
 //! 3. It stores the outcome in the guard's row and in the [outbox](crate::outbox). If the card processor must be
 //!    called first, the row stays open, and `app/record_attempt.rs` stores the outcome later.
 //!
 //! The card processor repeats its webhooks, and polling finds the same events. The inbox for those is the table
-//! `processor_events`, whose key is the processor's ID of the event.
+//! `processor_events`, whose key is the processor's ID of the event. An event about a challenge needs no row, because it
+//! only makes a worker read the intent sooner.
 
 use tercet_crash_point::durable;
 use tercet_participant::CommandKey;
@@ -72,7 +73,7 @@ impl App {
         self.returns.submit(request.command.clone(), request).await
     }
 
-    /// Stores the event of a webhook, and returns `false` if it was stored before.
+    /// Accepts the event of a webhook, and returns `false` if the inbox already has it.
     pub async fn receive_event(&self, event: ProcessorEvent) -> Result<bool, Error> {
         if CHALLENGE_EVENT_TYPES.contains(&&*event.kind) {
             return self.check_challenges(&[event]).await.map(|()| true);

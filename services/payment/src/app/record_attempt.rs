@@ -106,8 +106,8 @@ impl Results {
 
 /// Locks the guards, and then the payments.
 ///
-/// This transaction writes to both, because a command's outcome is stored in its guard. A command that arrives
-/// meanwhile locks its guard first, and then its payment. If this transaction took the two in the other order, each
+/// This transaction writes to both, because a command's outcome is stored in its guard. A new command or an
+/// undo locks its guard first, and then its payment. If this transaction took the two in the other order, each
 /// could wait for the lock that the other has. So it also begins with the guards: those of the charge, the capture and
 /// a return. That covers an undo, even one that has arrived since the claim, because a step and its undo are locked
 /// together.
