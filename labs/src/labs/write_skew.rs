@@ -47,7 +47,7 @@ async fn retry<T>(work: impl AsyncFn() -> sqlx::Result<T>) -> sqlx::Result<T> {
     for pause_ms in [10, 20, 40, 80, 160, 320, 640] {
         match work().await {
             // 40001 is PostgreSQL's `serialization_failure`.
-            Err(Error::Database(error)) if error.code().as_deref() == Some("40001") => {
+            Err(Error::Database(db)) if db.code().as_deref() == Some("40001") => {
                 tokio::time::sleep(Duration::from_millis(pause_ms)).await;
             }
             result => return result,

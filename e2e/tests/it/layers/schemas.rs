@@ -102,6 +102,7 @@ pub(super) fn is_state(text: &str) -> bool {
 pub(super) fn tables_of(service: Service) -> BTreeSet<String> {
     let sql = migrations(service)
         .replace("RETURNS TABLE", "")
+        .replace("TABLE %I", "")
         .replace("IF EXISTS", "");
     words_after(&["TABLE"], &sql).map(str::to_owned).collect()
 }

@@ -12,6 +12,7 @@ use super::{
     code_below, dependencies, folders_in, is_package, package_name, root,
     schemas::{is_state, tables_of, words_after},
 };
+use crate::test_features::crates;
 
 /// Paths below `tools` that may have SQL, steps and states.
 const EXCEPTIONS: [&str; 2] = [
@@ -92,7 +93,10 @@ fn sdk_needs_nothing_of_the_shop_and_participant_no_service_kit() {
     assert!(others.contains("tercet-participant"));
     others.retain(|it| it.starts_with("tercet") && !libraries.contains(&it.replace('-', "_")));
     assert_eq!(others, BTreeSet::new());
-    assert!(!needed_by("tercet-participant", &lock).contains("tercet-service-kit"));
+    // The lock file also has what only its feature `protocol` needs.
+    let built = crates("--package tercet-participant --edges normal");
+    let has = |name: &str| built.iter().any(|line| line.starts_with(name));
+    assert!(has("tercet-outbox") && !has("tercet-service-kit"));
 }
 
 #[test]

@@ -9,7 +9,13 @@ use std::{
 use tercet_contracts::command::{STALE_EPOCH, STEP_ALREADY_UNDONE};
 
 /// Where reasons are defined, besides the two in `tercet_contracts::command`.
-const SOURCES: [&str; 3] = ["services", "libs/sdk", "libs/service-kit/src/server/mod.rs"];
+const SOURCES: [&str; 5] = [
+    "services",
+    "libs/participant",
+    "libs/saga-postgres",
+    "libs/sdk",
+    "libs/service-kit/src/server/mod.rs",
+];
 
 #[test]
 fn error_reasons_match_their_pages() {
