@@ -54,16 +54,23 @@ fn select((position, (name, table, column, _, page)): (usize, &Sequence)) -> Str
 
 fn judge(sequence: &Sequence, next: i128, largest: Option<i64>) -> Option<(String, String)> {
     let (name, table, column, max, _) = sequence;
-    let set = format!(
-        "as the owner: SELECT setval('{name}', (SELECT coalesce(max({column}), 1) FROM {table}))"
-    );
+    let largest_value = format!("(SELECT coalesce(max({column}), 1) FROM {table})");
+    // The condition repeats the check. Without it, a late or second run would lower a sound sequence, which would
+    // then repeat the values of open transactions and of deleted rows.
+    let set = format!("as the owner: SELECT setval('{name}', {largest_value}) FROM {name} WHERE");
     if next > i128::from(*max) {
         let remedy = match *max {
-            i64::MAX => set,
+            i64::MAX => format!("{set} last_value = {max}"),
             _ => format!("as the owner: ALTER SEQUENCE {name} NO MAXVALUE"),
         };
         return Some((format!("sequence {name} is exhausted"), remedy));
     }
     let is_behind = next <= i128::from(largest?);
-    is_behind.then(|| (format!("sequence {name} is behind {table}.{column}"), set))
+    let remedy = format!("{set} last_value <= {largest_value}");
+    is_behind.then(|| {
+        (
+            format!("sequence {name} is behind {table}.{column}"),
+            remedy,
+        )
+    })
 }

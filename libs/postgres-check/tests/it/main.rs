@@ -150,6 +150,25 @@ async fn each_fault_is_named_and_its_remedy_removes_it() {
 }
 
 #[tokio::test]
+async fn repeated_remedy_does_not_lower_a_sound_sequence() {
+    let (database, service) = database().await;
+    let next = async || {
+        let next = sqlx::query_scalar::<_, i64>("SELECT nextval('notes_id_seq')");
+        next.fetch_one(database.pool()).await.unwrap()
+    };
+    for value in [1, i64::MAX] {
+        let cause = format!("SELECT setval('notes_id_seq', {value})");
+        run(database.pool(), &cause).await;
+        let faults = check(&service).await.unwrap();
+        let remedy = faults[0].remedy.strip_prefix("as the owner: ").unwrap();
+        run(database.pool(), remedy).await;
+        assert_eq!(next().await, 4, "{remedy}");
+        run(database.pool(), remedy).await;
+        assert_eq!(next().await, 5, "{remedy}");
+    }
+}
+
+#[tokio::test]
 async fn read_only_session_is_a_blocking_fault() {
     let (_database, service) = database().await;
     let mut connection = service.acquire().await.unwrap();
