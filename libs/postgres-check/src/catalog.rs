@@ -28,7 +28,8 @@ const HIDDEN: &str = "
      WHERE relname = ANY ($1::name[]) AND relkind IN ('r', 'p') AND to_regclass(quote_ident(relname)) IS NULL
      GROUP BY nspname, relnamespace HAVING count(*) > cardinality($1::name[]) / 2 ORDER BY count(*) DESC LIMIT 1";
 
-const RESTORE: &str = "run the migrations; if it was dropped or renamed after them, restore it";
+const RESTORE: &str = "if this is the service's own database, run the migrations; if it was dropped or renamed after \
+    them, restore it, and treat rows from a backup as a restore of the database";
 
 pub(crate) async fn faults(
     requirements: &Requirements,

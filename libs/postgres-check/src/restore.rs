@@ -10,7 +10,7 @@ use crate::{Fault, migrations::indexes_and_triggers};
 const FAULTS: &str = "
 WITH own AS (SELECT * FROM pg_class WHERE relnamespace = to_regnamespace(quote_ident(current_schema)))
 SELECT format('%s %s is missing', kind, name),
-       'restore the whole dump, also its section post-data; or create it as its migration does', true
+       'create it as its migration does; only if nothing was written since the restore, restore the whole dump again, also its section post-data', true
   FROM unnest($1::text[], $2::text[]) AS need (kind, name)
  WHERE CASE kind WHEN 'index' THEN NOT EXISTS (SELECT FROM pg_index WHERE indexrelid = to_regclass(name) AND indisvalid)
                  ELSE NOT EXISTS (SELECT FROM pg_trigger WHERE tgname = name::name) END

@@ -49,7 +49,8 @@ pub(crate) async fn fault(
 
 fn remedy(code: &str) -> String {
     if code == DISK_FULL {
-        return "free or add disk space on the PostgreSQL server".to_owned();
+        return "free or add disk space on the PostgreSQL server, but delete no file in pg_wal"
+            .to_owned();
     }
     format!(
         "remove the cause, such as a trigger, constraint or policy that the migrations did not create; \
