@@ -201,7 +201,8 @@ impl<'a> Stuck<'a> {
                  reports (tercet explain {reason}), and the saga continues"
             ),
             (_, Some(true)) if self.is_backward => {
-                "settle it with the card processor: once the refund is allowed, the saga continues"
+                "settle it with the card processor: once the refund is allowed, the saga continues, so do not pay \
+                 the customer in another way"
                     .to_owned()
             }
             (_, Some(_)) => return None,

@@ -136,7 +136,7 @@ invariants! {
         "the row was edited: put it back as tercet order history {order} shows it";
     RETURN_REFUNDED_ONCE [ORDERS, PROCESSOR]: after_sale::refunded_once as AfterSale,
         "each return is refunded as the order says, and the rest of its amount is paid or owed",
-        "compare tercet order get {order} with the card processor's page; tercet payment refund {payment} sends what is missing";
+        "after a restore, tercet recover --since TIME; else compare tercet order get {order} with all refunds on the card processor's page, also pending ones and those of operators. Only if money is still missing, tercet payment refund {payment} sends it; the finding may remain";
     RETURN_RESTOCKED_ONCE [ORDERS, STOCK]: after_sale::restocked_once as AfterSale,
         "the stock journal has the units of each completed return, unless they cannot be sold, and of no other",
         "tercet recover --since TIME; if the order still lacks the return, repeat that with its key";
@@ -157,13 +157,13 @@ invariants! {
         "find out what else uses the API key; tercet payment check {payment} records the refund";
     FAILED_REFUNDS_ARE_RESOLVED [PAYMENTS]: money::nothing_is_owed,
         "the customer of a refund that failed has got the money in another way",
-        "refund again with tercet payment refund {payment}, or pay in another way and run tercet payment repaid {payment}";
+        "before you pay, tercet why {payment} checks for an open refund, a dispute and a restore; it then advises tercet payment refund or tercet payment repaid";
     ORDERS_SHOW_FAILED_REFUNDS [ORDERS, PAYMENTS]: money::order_shows_failure,
         "an order shows a failed refund for as long as its payment owes the customer money",
         "redrive the event if tercet inbox list has it; else tercet outbox republish --service payment";
     PAYMENTS_EQUAL_THE_BOOKS [PAYMENTS, PROCESSOR]: money::books_agree,
         "a payment says the same of captured, refunded and disputed money as the card processor's records",
-        "tercet payment check {payment} records refunds and disputes; if it shows no charge, tercet payment reopen {payment}";
+        "tercet payment check {payment} records refunds and disputes; if it shows no charge and its order is cancelled, tercet payment reopen {payment} refunds the charge";
     ARCHIVE_EQUALS_THE_BOOKS [PAYMENTS, PROCESSOR]: archive::equals_books,
         "the card processor has moved no money for a payment since it was archived",
         "book the difference in your own accounts: no command changes the rows in the file that tercet why {payment} names";

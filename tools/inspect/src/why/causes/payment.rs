@@ -8,6 +8,7 @@ use tercet_client::{
 };
 use tercet_payment_model::{
     ApiOperation, CallFailure, GATEWAY_CHECK, PartialRefundState, Permission, Status,
+    recovery::MAY_BE_REPAID,
 };
 
 use super::{Cause, Facts, Finding, Live, events::missed_challenge, order_name};
@@ -153,7 +154,7 @@ fn latest_failure<'a>(facts: &'a Facts, operations: &[ApiOperation]) -> Option<&
 fn key_advice(call: &GatewayCall) -> Option<String> {
     Some(match http_status(call)? {
         401 => {
-            "give payment-service a valid key in PAYMENT_GATEWAY_KEY; then it continues".to_owned()
+            "give payment-service a valid key of the same account and mode in PAYMENT_GATEWAY_KEY; then it continues".to_owned()
         }
         403 => format!(
             "in the card processor's Dashboard, grant the key of PAYMENT_GATEWAY_KEY \"{}\", \
@@ -204,7 +205,9 @@ fn advice(cause: Cause) -> &'static str {
     match cause {
         Cause::GatewayDown => "start the card processor, or correct PAYMENT_GATEWAY_URL",
         Cause::GatewayError => "ask the card processor's support about that answer",
-        Cause::RefundRefused => "settle it with the card processor",
+        Cause::RefundRefused => {
+            "settle it with the card processor; do not pay the customer in another way while this refund may still be made"
+        }
         _ => "nothing: it continues as soon as the card processor says what it did",
     }
 }
@@ -221,12 +224,26 @@ pub(super) fn refund_failed(facts: &Facts) -> Option<Finding> {
     if payment.is_open() {
         return Some(finding.next("payment-service is making another refund"));
     }
+    let mut finding = finding.next("nothing: it is not retried without an operator");
+    // `repaid` is refused during a dispute too, but only after the operator has sent the money.
+    if payment.disputed_minor > 0 {
+        return Some(finding.advise(
+            "answer the dispute, and pay nothing until it has ended: a lost dispute pays the customer",
+        ));
+    }
     let amount = owed.split(' ').next().unwrap_or_default();
-    let again = format!("if the card works: tercet payment refund {id} {amount} --reason WHY");
+    if reason == MAY_BE_REPAID {
+        finding = finding.advise(format!(
+            "first check in your own records whether it was paid, because a restore may have lost that; \
+             if it was, run only: tercet payment repaid {id} {amount} --reason HOW"
+        ));
+    }
+    let again = format!(
+        "if the card works: tercet payment refund {id} {amount} --reason WHY; repeat it only with the --id that it prints"
+    );
     let otherwise = format!(
         "or pay the customer in another way, then: tercet payment repaid {id} {amount} --reason HOW"
     );
-    let finding = finding.next("nothing: it is not retried without an operator");
     Some(finding.advise(again).advise(otherwise))
 }
 

@@ -135,6 +135,25 @@ fn settling_a_refund_is_advised_only_if_money_was_captured() {
 }
 
 #[test]
+fn debt_that_may_be_paid_otherwise_is_checked_first() {
+    for (reason, disputed, first, has_refund) in [
+        ("EXPIRED_OR_CANCELED_CARD", 0, "if the card works", true),
+        ("FAILED_BEFORE_RESTORE", 0, "first check", true),
+        ("EXPIRED_OR_CANCELED_CARD", 500, "answer the dispute", false),
+    ] {
+        let diagnosis = after(|facts| {
+            cancelled(facts, "CANCELLED_BY_CUSTOMER");
+            let payment = payment(facts);
+            (payment.owed_minor, payment.disputed_minor) = (500, disputed);
+            payment.refund_failure = Some(reason.to_owned());
+        });
+        assert!(diagnosis.advice[0].starts_with(first), "{diagnosis:#?}");
+        let advice = diagnosis.advice.concat();
+        assert_eq!(advice.contains("payment refund"), has_refund, "{advice}");
+    }
+}
+
+#[test]
 fn last_change_is_not_called_the_start_of_a_state() {
     let diagnosis = after(|facts| part_refund(facts, "SUCCEEDED"));
     assert!(
