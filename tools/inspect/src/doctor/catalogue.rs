@@ -39,12 +39,12 @@ pub(super) async fn checks(order_url: &str, inventory_url: &str) -> Vec<Check> {
     };
     let without_stock = found.without_stock.describe().map(|skus| {
         let remedy =
-            "add some with tercet stock adjust, or stop offering them with tercet product retire";
+            "if the goods exist and no import is running, add them with tercet stock adjust; or stop offering them with tercet product retire";
         warning(format!("products without stock: {skus}"), remedy)
     });
     let without_product = found.without_product.describe().map(|skus| {
         let remedy =
-            "add them with tercet product create, or remove the stock with tercet stock adjust";
+            "add them with tercet product create; only if the goods are gone, remove the stock with tercet stock adjust";
         warning(format!("stock without a product: {skus}"), remedy)
     });
     let warnings: Vec<Check> = without_stock.into_iter().chain(without_product).collect();

@@ -124,7 +124,7 @@ invariants! {
         "after a restore, tercet recover --since TIME; else compare tercet payment get {payment} with the card processor's page";
     CONFIRMED_HAS_ITS_GOODS [ORDERS, STOCK]: endings::has_its_goods,
         "CONFIRMED means a COMMITTED reservation of exactly the basket",
-        "tercet recover --since TIME takes the stock again; if the basket differs, correct it with tercet stock adjust";
+        "tercet recover --since TIME takes the stock again; if the basket differs, count the unsold units, and correct only a difference with tercet stock adjust";
     CANCELLED_GAVE_MONEY_BACK [ORDERS, PAYMENTS, PROCESSOR]: endings::money_back,
         "CANCELLED means that the customer has all captured money back, and that nothing is held or can be captured any more",
         "tercet recover --since TIME refunds the rest, or records the refund that was made";
@@ -172,16 +172,16 @@ invariants! {
         "the ledger was edited: as its owner, put back the payment's entries from a backup";
     LEDGER_EQUALS_THE_PAYMENTS [PAYMENTS]: ledger::equals_payments,
         "the ledger has for each payment what was captured and not refunded, disputed and repaid",
-        "the ledger or the payment was edited: compare tercet payment get {payment} with the card processor, and put back the rows from a backup";
+        "the ledger or the payment was edited: compare tercet payment get {payment} with the card processor, and put back the rows from a backup that has the payment's last change";
     STOCK_EQUALS_ITS_JOURNAL [STOCK]: stock::equals_journal,
         "on_hand and reserved are the sums of the journal",
-        "the stock was edited: set the column to the journal's sum, then record the real count with tercet stock adjust {sku}";
+        "the stock was edited: with inventory-service stopped, set the column to the journal's present sum; then count the unsold units, and record a difference with tercet stock adjust {sku}";
     RESERVED_EQUALS_THE_HOLDS [STOCK]: stock::equals_pending,
         "reserved is the sum of the PENDING reservations",
-        "the stock or a reservation was edited: put back the row as stock_journal has it";
+        "the stock or a reservation was edited: with inventory-service stopped, put back the row as stock_journal has it";
     STOCK_IS_NEVER_OVERSOLD [STOCK]: stock::never_oversold,
         "on_hand is never below reserved, nor reserved below zero",
-        "count the stock, correct it with tercet stock adjust {sku}, and add the constraint stock_never_oversold again";
+        "count the unsold units, correct the stock with tercet stock adjust {sku}, and add the constraint stock_never_oversold again";
     HOLDS_END [STOCK]: stock::expired_end,
         "a reservation that has expired is released",
         "inventory-service releases it when it runs: tercet doctor --for running";
@@ -190,7 +190,7 @@ invariants! {
         "if tercet outbox list has it, tercet outbox requeue {event}; else tercet doctor --for running";
     VERSIONS_HAVE_NO_GAPS [ORDERS]: events::no_gaps,
         "an aggregate's events count up one by one to the aggregate's own version",
-        "rows were edited or deleted: put them back from a backup; consumers can read the state with tercet why {aggregate}";
+        "rows were edited or deleted: put them back from a backup that has their last change; consumers can read the state with tercet why {aggregate}";
     COMMANDS_HAVE_ONE_OUTCOME []: events::one_outcome,
         "a command has one final outcome: its effect happened once",
         "its guard was deleted: check with tercet why {command} whether money or stock moved twice, and report a bug";
