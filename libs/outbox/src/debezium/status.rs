@@ -202,7 +202,9 @@ impl Status {
         let (what, remedy) = match self.slot.fault() {
             Some(what) if self.slot.is_lost() => (
                 what,
-                format!("reset the connector (tercet explain cdc), then: {republish}"),
+                format!(
+                    "unless this database is a copy, reset the connector (tercet explain cdc), then: {republish}"
+                ),
             ),
             Some(what) => (
                 what,

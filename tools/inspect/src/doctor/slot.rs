@@ -23,7 +23,8 @@ pub(super) fn checks(service: Service, status: &Status) -> Vec<Check> {
                 "the relay publishes, and the slot {slot} is not used; it keeps {kept} MB of log"
             ),
             format!(
-                "set OUTBOX_PUBLISHER=debezium, or delete the connector and run SELECT pg_drop_replication_slot('{slot}')"
+                "set OUTBOX_PUBLISHER=debezium; or delete the connector, unless it reads another server, and run in this \
+                 database: SELECT pg_drop_replication_slot('{slot}') FROM outbox_debezium WHERE confirmed_id IS NULL"
             ),
         ),
     };
@@ -32,7 +33,8 @@ pub(super) fn checks(service: Service, status: &Status) -> Vec<Check> {
             purpose,
             format!("{service} log limit"),
             "max_slot_wal_keep_size is not set: a stopped connector keeps log until the disk is full",
-            "set it to the log of the longest outage that you want to survive, and well below the free disk space",
+            "first check what each slot keeps now, also a standby's, because a lower limit invalidates it; then set it \
+             to the log of the longest outage that you want to survive, and well below the free disk space",
         )
     });
     [first].into_iter().chain(limit).collect()

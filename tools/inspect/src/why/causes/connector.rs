@@ -29,7 +29,7 @@ pub(super) fn stopped(service: Service, connector: &Connector) -> Option<Finding
                 "fix what Kafka refuses, then in Kafka Connect: POST /connectors/{name}/tasks/0/restart"
             ))
             .advise(format!(
-                "or restart {service}-service with OUTBOX_PUBLISHER=relay, which quarantines only that event: tercet explain cdc"
+                "or restart {service}-service with OUTBOX_PUBLISHER=relay, which quarantines only that event; the slot keeps its log until you reset or remove it: tercet explain cdc"
             ))
     } else {
         let cause = match status.slot.state {
