@@ -16,7 +16,9 @@ pub fn webhook_problem(endpoint: &EndpointState) -> Option<Check> {
     let resend = format!("fix the receiver, then run tercet webhook resend {name} --reason WHY");
     if endpoint.is_removed {
         let found = "it has undelivered events, but ORDER_WEBHOOKS no longer names it";
-        let remedy = format!("run tercet webhook resend ENDPOINT --from {name} --reason WHY");
+        let remedy = format!(
+            "if ENDPOINT is the same receiver under a new name, run tercet webhook resend ENDPOINT --from {name} --reason WHY; otherwise see tercet explain WebhooksUndelivered"
+        );
         return endpoint.undelivered_seconds.map(|_| problem(found, remedy));
     }
     if endpoint.is_detached {

@@ -140,8 +140,8 @@ fn left_out(prefix: &str, error: &anyhow::Error) -> LeftOut {
     LeftOut {
         source: format!("topics of the former TOPIC_PREFIX {prefix}"),
         reason: format!(
-            "{}. Stored events name them. If they were deleted, run tercet topic create --topic-prefix {prefix}, \
-             and then tercet outbox republish",
+            "{}. Stored events name them. If they were deleted and all brokers are up, run \
+             tercet topic create --topic-prefix {prefix}, and then tercet outbox republish",
             describe(error)
         ),
         part: None,

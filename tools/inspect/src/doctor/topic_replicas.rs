@@ -105,7 +105,12 @@ fn judge(brokers: usize, topic: Replication) -> Check {
         |value: usize| format!("set min.insync.replicas={value} with kafka-configs.sh --alter");
     let (level, effect, remedy) = if min_in_sync > replicas {
         let effect = "brokers reject every event, or store fewer copies than that";
-        (Level::Problem, effect, set(replicas.min(2)))
+        let remedy = format!(
+            "raise the replicas to {min_in_sync} with kafka-reassign-partitions.sh; only if the cluster will not \
+             have that many brokers, {}",
+            set(replicas.min(2))
+        );
+        (Level::Problem, effect, remedy)
     } else if in_sync < min_in_sync {
         let remedy = "bring the brokers back; events wait in the outboxes";
         (
@@ -117,10 +122,12 @@ fn judge(brokers: usize, topic: Replication) -> Check {
         let remedy = format!("raise the replicas to {usual} with kafka-reassign-partitions.sh");
         (Level::Warning, "too few replicas for this cluster", remedy)
     } else if min_in_sync < replicas.min(2) {
+        // With fewer in sync, the setting would stop all publishing.
+        let remedy = format!("when 2 replicas are in sync, {}", set(2));
         (
             Level::Warning,
             "an acknowledged event may have only one copy",
-            set(2),
+            remedy,
         )
     } else if in_sync < replicas {
         let remedy = "bring the broker back, or wait until it has caught up";

@@ -76,7 +76,7 @@ impl Invariant {
         }
         if let Some(prefix) = finding.ids.get(FORMER_PREFIX) {
             return format!(
-                "run the services with TOPIC_PREFIX={prefix} until order-service has read it, then change back; see tercet explain audit"
+                "if no other installation uses that prefix, stop new orders, whose events would go there too, and run the services with TOPIC_PREFIX={prefix} until order-service has read it, then change back; see tercet explain audit"
             );
         }
         if let Some(ids) = finding.ids.get(EXTRA_CHARGE) {
@@ -199,10 +199,10 @@ invariants! {
         "start the participant, which finishes it; after a restore, then tercet recover --since TIME";
     TOPICS_HOLD_EVERY_EVENT [KAFKA]: topics::have_every_event as AfterSale, unless topics::incomplete,
         "every published event is on its topic at least once",
-        "tercet outbox republish publishes it again";
+        "after a restore, first tercet recover --since TIME; tercet outbox republish publishes it again, with other events that consumers must skip by their ids";
     TOPICS_ARE_IN_VERSION_ORDER [ORDERS, KAFKA]: topics::in_version_order as AfterSale, unless topics::incomplete,
         "of one aggregate, each version is published after the one before it",
-        "tercet outbox republish publishes its events again, in order";
+        "after a restore, first tercet recover --since TIME; tercet outbox republish publishes its events again, in order, with others that consumers must skip by their ids";
     PUBLISHED_IS_REMEMBERED [ORDERS, KAFKA]: topics::is_remembered, unless topics::unread,
         "a service knows every event on its topic",
         "after a restore, tercet recover --since TIME ends the case and puts the lost events on record; on a copy, tercet detach";

@@ -125,7 +125,7 @@ fn not_received(
             let sentence = format!(
                 "{decided}, but order-service cannot receive it: Kafka does not answer: {why}."
             );
-            let advice = "start Kafka, or correct KAFKA_BROKERS; no event is lost";
+            let advice = "start Kafka with its data, or correct KAFKA_BROKERS; no event is lost";
             return Some(Finding::new(Cause::BrokerDown, sentence).advise(advice));
         }
     };

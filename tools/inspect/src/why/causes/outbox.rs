@@ -69,7 +69,7 @@ pub(super) fn blocked(facts: &Facts, service: Service, event: &Event) -> Option<
         return Some(
             finding(Cause::BrokerDown, why)
                 .next("the relay retries several times a second, and publishes once Kafka answers")
-                .advise("start Kafka, or correct KAFKA_BROKERS; no event is lost"),
+                .advise("start Kafka with its data, or correct KAFKA_BROKERS; no event is lost"),
         );
     }
     let is_slow = event.written.age() >= IN_TRANSIT;
