@@ -120,7 +120,9 @@ impl<'a> Stuck<'a> {
         } else {
             "continues without this step"
         };
-        let skip = format!("; `tercet saga skip {id} --reason WHY` {effect}");
+        let skip = format!(
+            "; or check at its participant that it has not taken effect, then `tercet saga skip {id} --reason WHY` {effect}"
+        );
         let skip = if self.can_skip { skip.as_str() } else { "" };
         let advice = self
             .own_saga_advice()
@@ -169,7 +171,12 @@ impl<'a> Stuck<'a> {
             (RESTORED, _) if self.can_compensate => {
                 format!("{restored}: `tercet saga compensate {id} --reason WHY` undoes the rest")
             }
-            (RESTORED, _) => format!(
+            // The recovery and the audit leave out an order whose saga was closed.
+            (RESTORED, Some(_)) => format!(
+                "{restored}: run `tercet recover` first; only if it leaves this saga, settle the other steps at \
+                 their participants, then end it with `tercet saga close`"
+            ),
+            (RESTORED, None) => format!(
                 "{restored}: settle the other steps at their participants, then end it with `tercet saga close`"
             ),
             (UNKNOWN_DEFINITION, Some(_)) => {
@@ -179,8 +186,8 @@ impl<'a> Stuck<'a> {
                 "start an orchestrator that has the version it was started with".to_owned()
             }
             (CORRUPT_ROW, _) => format!(
-                "repair the row {id} of the table sagas: its log says what is wrong; then it continues, \
-                 immediately with {retry}"
+                "if it began with a deployment or a rollback, undo that; otherwise repair the row {id} of the table \
+                 sagas: its log says what is wrong; then it continues, immediately with {retry}"
             ),
             (NO_ACK | TIME_IS_UP, None) => format!(
                 "find out why {program} fails or does not answer; then it continues, immediately with {retry}"
@@ -224,6 +231,7 @@ mod tests {
         assert!(advice("charge-payment").contains("saga compensate 7"));
         for step in ["commit-stock", "confirm-order", "of-a-later-version"] {
             assert!(!advice(step).contains("compensate"), "{step}");
+            assert!(advice(step).contains("`tercet recover` first"), "{step}");
         }
     }
 }

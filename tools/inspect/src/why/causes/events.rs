@@ -167,6 +167,7 @@ fn not_received(
         );
     }
     Some(finding.advise(
-        "is there a member that is not yours, or one that hangs? Stop it, or restart order-service",
+        "if tercet doctor --for running names another installation, find out first which one is live; otherwise \
+         stop a member that is not yours or that hangs, or restart order-service",
     ))
 }

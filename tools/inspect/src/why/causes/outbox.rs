@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use tercet_client::{service::Service, view::short_type};
 
-use super::{Cause, Facts, Finding};
+use super::{Cause, Facts, Finding, services::start_program};
 use crate::{
     records::{Event, Pending},
     why::words::{moment, span},
@@ -61,7 +61,7 @@ pub(super) fn blocked(facts: &Facts, service: Service, event: &Event) -> Option<
                 .next(format!(
                     "a running {service}-service takes the lease within seconds of its end, and publishes"
                 ))
-                .advise(format!("start {service}-service; if it runs, read its log")),
+                .advise(format!("{}; if it runs, read its log", start_program(service))),
         );
     }
     if let Err(why) = &facts.parts.broker {

@@ -99,8 +99,15 @@ fn start(service: Service, why: &str) -> String {
             "{program} hangs, or the network to it drops packets: read its log, then restart it"
         )
     } else {
-        format!("start {program}; if it runs, correct {variable}")
+        format!("{}; if it runs, correct {variable}", start_program(service))
     }
+}
+
+/// A restored disk leaves no mark, and without one the service's timers refund and restock outdated rows.
+pub(super) fn start_program(service: Service) -> String {
+    format!(
+        "start {service}-service (if its database was restored, first run tercet recover --mark {service})"
+    )
 }
 
 pub(super) fn reservation_expired(facts: &Facts) -> Option<Finding> {
