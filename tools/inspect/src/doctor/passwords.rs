@@ -22,7 +22,8 @@ pub(super) fn check(service: Service, variable: &str, url: &str) -> Option<Check
             format!("{service} password"),
             format!("the password of role {role} on {host} is its name"),
             format!(
-                "set another with migrations/setup.sql or ALTER ROLE {role} PASSWORD '…', and put it into {}",
+                "find all that use this role, because their new connections will fail; then set another with \
+                 migrations/setup.sql or ALTER ROLE {role} PASSWORD '…', and put it into {}",
                 service.variable(variable)
             ),
         )

@@ -56,7 +56,8 @@ pub(super) async fn checks(setup: &Setup, system: &System) -> Vec<Check> {
             Some((name, _)) if is_compose => format!("{name}_PORT"),
             _ => variable,
         };
-        let mut remedy = format!("stop that program, or set another port ({variable})");
+        let mut remedy =
+            format!("set another port ({variable}), or stop that program if nothing needs it");
         if !is_compose && system.is_silent(part) {
             remedy = format!(
                 "if that program is {part} or a tunnel to it, the port is right and {part} hangs; otherwise {remedy}"
