@@ -16,7 +16,7 @@ use tercet_service_kit::{
     shutdown::{Ended, Shutdown},
     startup::Application,
 };
-use tercet_statements::solo::is_conflict;
+use tercet_statements::{acquire, solo::is_conflict};
 use tokio::{
     sync::Mutex,
     task::JoinHandle,
@@ -176,7 +176,7 @@ impl Running {
     /// Cancels the [`saga`](Self::saga) with this id, so that it compensates. Returns false if the saga has reached its
     /// pivot, compensates already, or is finished.
     pub async fn cancel(&self, id: Uuid, why: Failure) -> Result<bool> {
-        let found = admin::find(&mut *self.host.pool.acquire().await?, id).await?;
+        let found = admin::find(&mut *acquire(&self.host.pool).await?, id).await?;
         let saga_id = found.map_or(id, |saga| saga.saga_id);
         let (host, engine) = (self.cancels.clone(), self.engine.clone());
         let cancel = async move { cancel(&host, &engine, saga_id, &why).await };
@@ -186,7 +186,7 @@ impl Running {
 
     /// Returns the saga with this id. If `id` is a subject's id, returns the latest saga about that subject.
     pub async fn saga(&self, id: Uuid) -> Result<SagaView> {
-        let found = admin::find(&mut *self.host.pool.acquire().await?, id).await?;
+        let found = admin::find(&mut *acquire(&self.host.pool).await?, id).await?;
         found.ok_or_else(|| ErrorKind::no_saga(id))
     }
 
@@ -199,7 +199,7 @@ impl Running {
         limit: u16,
     ) -> Result<Vec<SagaView>> {
         let (mut conn, after) = (
-            self.host.pool.acquire().await?,
+            acquire(&self.host.pool).await?,
             after.map(|it| (it.started_at, it.saga_id)),
         );
         Ok(admin::search(&mut conn, selection, Sort::NewestFirst, after, limit.into()).await?)
@@ -237,7 +237,7 @@ impl Running {
 
     /// Returns the log of what has happened to a saga, the oldest line first.
     pub async fn timeline(&self, saga: &SagaView) -> Result<Vec<LogLine>> {
-        Ok(admin::timeline(&mut *self.host.pool.acquire().await?, saga).await?)
+        Ok(admin::timeline(&mut *acquire(&self.host.pool).await?, saga).await?)
     }
 
     /// Gives `outcome` to the waiting step of this subject's saga. Call it at the service that has the step's handler.

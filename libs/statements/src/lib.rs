@@ -1,6 +1,7 @@
 #![doc = include_str!("../README.md")]
 #![warn(missing_docs)]
 
+mod acquire;
 mod pool;
 mod side_pool;
 pub mod solo;
@@ -8,6 +9,7 @@ mod statement;
 mod transient;
 mod unprepared;
 
+pub use acquire::acquire;
 pub use pool::{BatchPool, begin_for};
 pub use side_pool::{SidePool, is_option_refused};
 pub use statement::{Column, Part, Results, Statement};

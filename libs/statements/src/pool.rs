@@ -6,7 +6,10 @@ use sqlx::{
     AssertSqlSafe, PgPool, Postgres, SqlSafeStr as _, SqlStr, Transaction, pool::PoolConnection,
 };
 
-use crate::side_pool::{Settings, SidePool, begin_sql};
+use crate::{
+    acquire::{acquire, or_idle},
+    side_pool::{Settings, SidePool, begin_sql},
+};
 
 /// Each statement has one plan, for any number of rows: to plan each time would take PostgreSQL as long as the work
 /// itself. The plan may be made while a table is small, so it has to use the indexes even then, and its cost means
@@ -27,8 +30,8 @@ pub async fn begin_for(
     callers: usize,
     lock_timeout: Duration,
 ) -> sqlx::Result<Transaction<'static, Postgres>> {
-    pool.begin_with(begin(begin_sql(SETTINGS), callers, lock_timeout))
-        .await
+    let begin = begin(begin_sql(SETTINGS), callers, lock_timeout);
+    Transaction::begin(acquire(pool).await?, Some(begin)).await
 }
 
 fn begin(mut sql: String, callers: usize, lock_timeout: Duration) -> SqlStr {
@@ -85,24 +88,25 @@ impl BatchPool {
         callers: usize,
         lock_timeout: Duration,
     ) -> sqlx::Result<Transaction<'static, Postgres>> {
-        let Some((own, _turn)) = self.unused() else {
-            return begin_for(&self.shared, callers, lock_timeout).await;
-        };
-        let connection = own.acquire().await?;
-        Transaction::begin(
-            connection,
-            Some(begin(own.begin_sql(), callers, lock_timeout)),
-        )
-        .await
+        let (connection, own) = self.connection().await?;
+        let sql = own.map_or_else(|| begin_sql(SETTINGS), SidePool::begin_sql);
+        Transaction::begin(connection, Some(begin(sql, callers, lock_timeout))).await
     }
 
     /// A connection for a statement outside a transaction. It is one of the pool, without the settings, if all others
-    /// are in use.
+    /// are in use or cannot be opened.
     pub async fn acquire(&self) -> sqlx::Result<PoolConnection<Postgres>> {
-        match self.unused() {
-            Some((own, _turn)) => own.acquire().await,
-            None => self.shared.acquire().await,
-        }
+        Ok(self.connection().await?.0)
+    }
+
+    /// Returns a connection, and the own pool if it is from there.
+    async fn connection(&self) -> sqlx::Result<(PoolConnection<Postgres>, Option<&SidePool>)> {
+        let Some((own, _turn)) = self.unused() else {
+            return Ok((acquire(&self.shared).await?, None));
+        };
+        let side = own.clone();
+        let (connection, is_own) = or_idle(async move { side.acquire().await }, &self.shared).await;
+        Ok((connection?, is_own.then_some(own)))
     }
 
     /// The own connections, if one of them is left for this caller while it holds the second value.

@@ -14,6 +14,8 @@ use sqlx::{
     postgres::{PgConnectOptions, PgPoolOptions},
 };
 
+use crate::acquire;
+
 /// Names and values.
 pub(crate) type Settings = &'static [(&'static str, &'static str)];
 
@@ -70,10 +72,10 @@ impl SidePool {
 
     /// One of its connections.
     pub async fn acquire(&self) -> sqlx::Result<PoolConnection<Postgres>> {
-        match self.pool().acquire().await {
+        match acquire(self.pool()).await {
             Err(error) if is_option_refused(&error) => {
                 self.state.is_refused.store(true, Relaxed);
-                self.pool().acquire().await
+                acquire(self.pool()).await
             }
             other => other,
         }

@@ -10,6 +10,7 @@ use std::{
 };
 
 use sqlx::PgPool;
+use tercet_statements::acquire;
 use tokio::{
     sync::{Notify, watch},
     time::Instant,
@@ -125,7 +126,7 @@ impl Gate {
             return Ok(());
         }
         let ids: Vec<Uuid> = unmoved.iter().map(|(id, _)| *id).collect();
-        let steps = store::steps_of_awake(&mut *pool.acquire().await?, &ids).await?;
+        let steps = store::steps_of_awake(&mut *acquire(pool).await?, &ids).await?;
         let now = Instant::now();
         let mut window = self.window();
         for (id, from) in &unmoved {
@@ -137,7 +138,7 @@ impl Gate {
 
     /// Counts the live sagas of all engines, for the backlog's limit and the metrics.
     pub(crate) async fn count(&self, pool: &PgPool, registry: &Registry) -> Result<(), Error> {
-        let mut conn = pool.acquire().await?;
+        let mut conn = acquire(pool).await?;
         let long_waits = registry.kinds().flat_map(|kind| kind.long_waits());
         let long_waits: Vec<&str> = long_waits.copied().collect();
         let kinds = store::live(&mut conn, &registry.names(), &long_waits).await?;

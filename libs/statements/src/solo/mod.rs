@@ -14,7 +14,10 @@ mod settings;
 
 use std::{error::Error, iter::successors, sync::Arc, time::Duration};
 
-use sqlx::{AssertSqlSafe, Executor as _, PgPool, Postgres, Transaction, error::DatabaseError};
+use sqlx::{
+    AssertSqlSafe, Executor as _, PgPool, Postgres, SqlSafeStr as _, Transaction,
+    error::DatabaseError,
+};
 use tokio::{
     sync::watch,
     time::{Instant, sleep, timeout},
@@ -181,7 +184,8 @@ impl Solo {
                 Err(error) => return Err(conflict.unwrap_or_else(|| error.into())),
             };
             let (began, isolation) = (Instant::now(), *self.options.isolation.borrow());
-            let tx = self.pool.begin_with(self.settings.begin(isolation)).await?;
+            let begin = Some(self.settings.begin(isolation).into_sql_str());
+            let tx = Transaction::begin(crate::acquire(&self.pool).await?, begin).await?;
             let turn = Turn {
                 is_retry: conflict.is_some(),
                 has_one_snapshot: isolation != Isolation::ReadCommitted,

@@ -2,9 +2,12 @@
 
 use std::time::Duration;
 
-use sqlx::{PgExecutor, postgres::PgConnectOptions};
+use sqlx::{
+    AssertSqlSafe, PgExecutor,
+    postgres::{PgConnectOptions, PgPoolOptions},
+};
 use tercet_statements::BatchPool;
-use tercet_testbed::postgres::{StatementLog, TestDatabase};
+use tercet_testbed::postgres::{StatementLog, TestDatabase, create_roles, server_url};
 
 const LOCK_TIMEOUT: Duration = Duration::from_millis(50);
 /// Analyzed while it is small.
@@ -70,11 +73,36 @@ async fn small_pool_gets_no_connections_beside_it() {
 #[tokio::test]
 async fn new_connections_use_the_present_login_of_the_pool() {
     let database = TestDatabase::from_sql("batch_pool", &[SCHEMA]).await;
-    let pool = database.pool();
+    // It has no idle connection, which would stand in for a slow new one.
+    let login = PgConnectOptions::clone(&database.pool().connect_options());
+    let pool = &PgPoolOptions::new().connect_lazy_with(login.clone());
     let batches = BatchPool::new(pool, 2);
-    let login = PgConnectOptions::clone(&pool.connect_options());
     pool.set_connect_options(login.application_name("rotated"));
     let mut conn = batches.acquire().await.unwrap();
     assert_eq!(setting(&mut *conn, "application_name").await, "rotated");
     assert!(uses_the_index(&mut *conn).await);
+}
+
+#[tokio::test]
+async fn callers_share_the_open_connection_while_the_server_refuses_new_ones() {
+    create_roles(&server_url()).await.unwrap();
+    let database = TestDatabase::from_sql("batch_pool", &[SCHEMA]).await;
+    let pool = PgPoolOptions::new().acquire_timeout(Duration::from_mins(1));
+    let pool = pool
+        .connect(&database.url_as("order_service"))
+        .await
+        .unwrap();
+    let held = pool.acquire().await.unwrap();
+    let name = pool.connect_options().get_database().unwrap().to_owned();
+    let limit = AssertSqlSafe(format!("ALTER DATABASE \"{name}\" CONNECTION LIMIT 0"));
+    sqlx::raw_sql(limit).execute(database.pool()).await.unwrap();
+
+    let batches = BatchPool::new(&pool, 2);
+    let callers = (0..6).map(async |_| {
+        let mut tx = batches.begin(1, LOCK_TIMEOUT).await.unwrap();
+        assert_eq!(setting(&mut *tx, "enable_seqscan").await, "off");
+        tx.commit().await.unwrap();
+    });
+    // All have begun to connect before it is returned.
+    tokio::join!(biased; futures::future::join_all(callers), async { drop(held) });
 }

@@ -59,7 +59,8 @@ impl App {
         asker: &Asker,
         saga_id: Option<SagaId>,
     ) -> Result<Response, Error> {
-        let mut tx = self.pool.begin().await?;
+        let mut tx =
+            sqlx::Transaction::begin(tercet_statements::acquire(&self.pool).await?, None).await?;
         if let Some(earlier) = idempotent::claim_or_replay(&mut tx, claim, self.key_ttl).await? {
             return Ok(earlier);
         }

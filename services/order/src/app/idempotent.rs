@@ -8,6 +8,7 @@ use tercet_idempotency::{
     Claim, Fingerprint, Flight, Key, RequestHash, StoredResponse, are_known, begin, complete,
 };
 use tercet_service_kit::access::Caller;
+use tercet_statements::acquire;
 
 use super::App;
 use crate::layers::{domain::Order, error::Error};
@@ -100,7 +101,7 @@ impl App {
     pub(crate) async fn has_key(&self, method: &str, key: Key) -> Result<bool, Error> {
         let claim = new_claim(method, key, Fingerprint::new().finish());
         self.run_to_completion(|app| async move {
-            let known = are_known(&mut *app.pool.acquire().await?, &[&claim]).await?;
+            let known = are_known(&mut *acquire(&app.pool).await?, &[&claim]).await?;
             Ok(known == [true])
         })
         .await

@@ -18,7 +18,7 @@ use tercet_idempotency::{Calls, Fingerprint, Key, RequestHash};
 use tercet_order_model::saga::{Direction, stage, steps::RESERVE_STOCK};
 use tercet_outbox::enqueue_in;
 use tercet_saga_postgres::NewSaga;
-use tercet_statements::{BatchPool, Statement};
+use tercet_statements::{BatchPool, Statement, acquire};
 use tracing::Span;
 
 use super::{
@@ -116,7 +116,7 @@ impl App {
     pub(crate) async fn quote(&self, draft: Draft) -> Result<Order, Error> {
         let draft = self.with_original(draft).await?;
         self.run_to_completion(|app| async move {
-            let mut conn = app.pool.acquire().await?;
+            let mut conn = acquire(&app.pool).await?;
             let products = products::find(&mut conn, &draft.skus()).await?;
             Ok(draft.price(&products)?)
         })

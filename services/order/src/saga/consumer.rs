@@ -3,6 +3,7 @@
 use tercet_inbox::{Envelope, HandleError, Handled, Handler};
 use tercet_saga_postgres::Engine;
 use tercet_saga_postgres::protocol::consumer::{Replies, consume};
+use tercet_statements::acquire;
 use uuid::Uuid;
 
 use super::{
@@ -52,7 +53,7 @@ impl Replies for Outcomes {
         let Some(id) = key.and_then(|key| key.parse().ok()) else {
             return Ok(false);
         };
-        let mut conn = self.reports.pool.acquire().await?;
+        let mut conn = acquire(&self.reports.pool).await?;
         tercet_order_model::recovery::is_recovered(&mut conn, id).await
     }
 }

@@ -20,6 +20,7 @@ use tercet_service_kit::{
     owned,
     work::{write_failed, wrote},
 };
+use tercet_statements::acquire;
 use tercet_telemetry::propagation;
 use tokio::time::{Instant, MissedTickBehavior, interval_at};
 use tracing::Instrument;
@@ -216,7 +217,7 @@ impl<G: CardProcessor> Worker<G> {
         let id = payment.id;
         let attempt = claim.attempts;
         owned(async move {
-            let mut conn = app.inner.pool.acquire().await?;
+            let mut conn = acquire(&app.inner.pool).await?;
             Ok(gateway_attempts::all_ended_at_create(&mut conn, id, attempt).await?)
         })
         .await?
@@ -229,7 +230,7 @@ impl<G: CardProcessor> Worker<G> {
         let attempts = claim.attempts;
         let app = self.app.clone();
         owned(async move {
-            let mut conn = app.inner.pool.acquire().await?;
+            let mut conn = acquire(&app.inner.pool).await?;
             let now = payments::find(&mut conn, id).await?;
             let owns_claim = now.is_some_and(|now| {
                 now.payment.status == Status::Refunding && now.attempts == attempts
@@ -276,7 +277,7 @@ impl<G: CardProcessor> Worker<G> {
         // Owned, because the caller drops this future when the attempt finishes first, and a running
         // statement must not be cancelled.
         let renewed = owned(async move {
-            let mut conn = app.inner.pool.acquire().await?;
+            let mut conn = acquire(&app.inner.pool).await?;
             let renew = payments::renew_lease(&mut conn, id, attempts, &app.inner.lease);
             Ok(durable("payment.renew", renew).await?)
         });

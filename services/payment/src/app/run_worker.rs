@@ -19,6 +19,7 @@ use tercet_service_kit::{
     owned,
     work::{Loop, inherit},
 };
+use tercet_statements::acquire;
 use tercet_telemetry::metrics::definitions::{
     PAYMENT_DISPUTES_OPEN, PAYMENT_HOLDS, PAYMENT_OUTCOME_UNKNOWN_OLDEST,
     PAYMENT_REFUND_PENDING_OLDEST, PAYMENT_REFUNDS_FAILED,
@@ -190,7 +191,7 @@ impl<G: CardProcessor> Worker<G> {
     async fn change_claims(&self, change: ClaimChange) -> Result<Vec<Record>, Error> {
         let app = self.app.clone();
         owned(async move {
-            let mut conn = app.inner.pool.acquire().await?;
+            let mut conn = acquire(&app.inner.pool).await?;
             let lease = &app.inner.lease;
             let statement = async {
                 match change {
@@ -221,7 +222,7 @@ impl<G: CardProcessor> Worker<G> {
     async fn measure(&self, health: &Loop) {
         let app = self.app.clone();
         let measured = owned(async move {
-            let mut conn = app.inner.pool.acquire().await?;
+            let mut conn = acquire(&app.inner.pool).await?;
             for (stage, count) in holds::count(&mut conn).await? {
                 PAYMENT_HOLDS.record(count, &[("stage", &stage)]);
             }

@@ -1,6 +1,7 @@
 //! Answers why a command waits, and when that wait has ended. So a saga needs Kafka for neither.
 
 use tercet_service_kit::owned;
+use tercet_statements::acquire;
 
 use super::{Ack, App, Error};
 use crate::{
@@ -21,7 +22,7 @@ impl App {
         }
         let pool = self.inner.pool.clone();
         let found = owned(async move {
-            waits::find_progress(&mut *pool.acquire().await?, id, &command_id).await
+            waits::find_progress(&mut *acquire(&pool).await?, id, &command_id).await
         });
         Ok(found.await??.unwrap_or_default())
     }
@@ -33,7 +34,7 @@ impl App {
     ) -> Result<Vec<String>, Error> {
         let pool = self.inner.pool.clone();
         let ended =
-            owned(async move { waits::find_ended(&mut *pool.acquire().await?, &commands).await });
+            owned(async move { waits::find_ended(&mut *acquire(&pool).await?, &commands).await });
         Ok(ended.await??)
     }
 }

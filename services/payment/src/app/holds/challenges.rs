@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use tercet_crash_point::durable;
 use tercet_service_kit::{owned, work::Rounds};
+use tercet_statements::acquire;
 use time::OffsetDateTime;
 
 use crate::{
@@ -29,7 +30,7 @@ impl App {
         id: PaymentId,
     ) -> Result<Option<(IntentId, OffsetDateTime)>, Error> {
         let pool = self.inner.pool.clone();
-        let found = owned(async move { payments::find(&mut *pool.acquire().await?, id).await });
+        let found = owned(async move { payments::find(&mut *acquire(&pool).await?, id).await });
         let record = found.await??.ok_or(Error::PaymentNotFound(id))?;
         let is_wanted = record.payment.status.is_open() && !record.payment.must_be_undone();
         let hold = record
@@ -46,7 +47,7 @@ impl App {
         }
         let app = self.clone();
         owned(async move {
-            let mut conn = app.inner.pool.acquire().await?;
+            let mut conn = acquire(&app.inner.pool).await?;
             if durable("payment.challenge_due", holds::make_due(&mut conn, &ids)).await? {
                 app.inner.queue.wake();
             }
@@ -84,7 +85,7 @@ impl<G: CardProcessor> Worker<G> {
     ) -> Result<(), CheckError> {
         let pool = self.app.inner.pool.clone();
         let due = owned(async move {
-            let mut conn = pool.acquire().await?;
+            let mut conn = acquire(&pool).await?;
             let open = holds::open_challenges(&mut conn).await?;
             let Some(open) = open.filter(|open| is_due(open, at_least_every)) else {
                 return Ok::<_, Error>(None);
