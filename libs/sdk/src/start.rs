@@ -26,6 +26,7 @@ use tercet_crash_point::commit;
 use tercet_saga::Saga;
 use tercet_saga_postgres::{Admission, Engine, FollowUp, NewSaga, Overloaded, SagaRef};
 use tercet_service_kit::owned;
+use tercet_statements::acquire;
 use tercet_telemetry::propagation;
 use tonic::Extensions;
 use tracing::Span;
@@ -92,7 +93,7 @@ impl Starts {
         on_repeat: OnRepeat,
     ) -> Result<Started> {
         let mut saga = SagaRef::new(subject_id);
-        saga.traceparent = propagation::current_headers().remove("traceparent");
+        saga.traceparent = propagation::current_stored();
         let permit = match self.engine.admit() {
             Err(overloaded) if on_repeat == OnRepeat::StartAnother => return Err(overloaded.into()),
             permit => permit,
@@ -237,7 +238,7 @@ impl<S: Saga> Batch for Finder<S> {
 
     async fn run(&self, starts: &[Job<Start<S>>]) -> Result<Vec<Result<Started>>> {
         let (subjects, kinds) = possible_repeats(starts);
-        let mut conn = self.pool.acquire().await?;
+        let mut conn = acquire(&self.pool).await?;
         let earlier = find(&mut conn, &subjects, &kinds).await?;
         Ok(starts
             .iter()

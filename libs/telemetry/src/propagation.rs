@@ -10,9 +10,43 @@ use tonic::metadata::MetadataMap;
 use tracing::Span;
 use tracing_opentelemetry::OpenTelemetrySpanExt;
 
+const TRACEPARENT: &str = "traceparent";
+const TRACESTATE: &str = "tracestate";
+/// W3C asks every system to pass on this much.
+const TRACESTATE_BYTES_MAX: usize = 512;
+
 /// The context of the current span, to be stored in a row or sent with a message. Empty without a trace.
 pub fn current_headers() -> BTreeMap<String, String> {
     headers_of(&Span::current().context())
+}
+
+/// Returns the context of the current span as one text, for a row that has only a column for `traceparent`.
+///
+/// A `tracestate` is appended as a further field. W3C allows that from version 01 on, so a reader that knows nothing of
+/// this still finds the parent. Read it with [`stored_headers`].
+pub fn current_stored() -> Option<String> {
+    let mut headers = current_headers();
+    let traceparent = headers.remove(TRACEPARENT)?;
+    let state = headers
+        .get(TRACESTATE)
+        .filter(|state| state.len() <= TRACESTATE_BYTES_MAX);
+    Some(match traceparent.strip_prefix("00-").zip(state) {
+        Some((parent, state)) => format!("01-{parent}-{state}"),
+        None => traceparent,
+    })
+}
+
+/// Returns the headers for a `traceparent`, or for a text of [`current_stored`].
+pub fn stored_headers(stored: &str) -> BTreeMap<String, String> {
+    let fields: Vec<&str> = stored.splitn(5, '-').collect();
+    match fields[..] {
+        ["01", trace, span, flags, state] => [
+            (TRACEPARENT.to_owned(), format!("00-{trace}-{span}-{flags}")),
+            (TRACESTATE.to_owned(), state.to_owned()),
+        ]
+        .into(),
+        _ => [(TRACEPARENT.to_owned(), stored.to_owned())].into(),
+    }
 }
 
 pub(crate) fn headers_of(context: &Context) -> BTreeMap<String, String> {

@@ -8,6 +8,7 @@ mod hold;
 pub(crate) mod jaeger;
 mod names;
 mod shape;
+mod tracestate;
 
 use std::time::Duration;
 

@@ -49,8 +49,8 @@ pub fn guarded_step<C>(outgoing: &Outgoing<C>) -> String {
 
 /// Makes `span` a part of the saga's trace. The parent is stored with the saga, so it outlasts a restart.
 pub fn in_trace(span: Span, traceparent: Option<&str>) -> Span {
-    let header = traceparent.map(|it| ("traceparent".to_owned(), it.to_owned()));
-    propagation::set_parent(&span, &header.into_iter().collect());
+    let headers = traceparent.map(propagation::stored_headers);
+    propagation::set_parent(&span, &headers.unwrap_or_default());
     span
 }
 

@@ -71,7 +71,7 @@ pub(crate) fn in_current_trace(saga_id: Uuid, order_id: OrderId) -> SagaRef {
     SagaRef {
         saga_id,
         subject_id: order_id.uuid(),
-        traceparent: propagation::current_headers().remove("traceparent"),
+        traceparent: propagation::current_stored(),
     }
 }
 
@@ -83,7 +83,7 @@ pub(crate) async fn link_to_placing(conn: &mut PgConnection, order: &Order) -> R
     }
     let placing = admin::find(conn, order.saga_id.uuid()).await?;
     if let Some(traceparent) = placing.and_then(|saga| saga.traceparent) {
-        let headers = [("traceparent".to_owned(), traceparent)].into();
+        let headers = propagation::stored_headers(&traceparent);
         propagation::add_link(&Span::current(), &headers);
     }
     Ok(())
