@@ -10,6 +10,9 @@ use super::{
     watermarks::{Positions, Watermarks},
 };
 
+const OPEN_TRANSACTION: &str = "a producer has left a transaction open there, and Kafka delivers nothing behind it \
+    until that ends; kafka-transactions.sh describe-producers names the producer";
+
 /// Whether the consumer can read messages.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Health {
@@ -75,6 +78,12 @@ impl Monitor {
                 self.state().denial = Some(reason.to_owned());
                 self.fail(reason);
             }
+            // The client keeps trying to join, and has no partition whose progress could show that.
+            Some(
+                RDKafkaErrorCode::GroupMaxSizeReached
+                | RDKafkaErrorCode::InconsistentGroupProtocol
+                | RDKafkaErrorCode::InvalidSessionTimeout,
+            ) => self.fail(reason),
             _ => self.state().error = Some(reason.to_owned()),
         }
     }
@@ -98,7 +107,15 @@ impl Monitor {
             .iter()
             .filter(|&(partition, offset)| state.unread.get(partition) == Some(offset))
             .min();
-        if let Some((((topic, partition), offset), cause)) = stuck.zip(cause) {
+        let withheld = unread.iter().filter(|(partition, _)| {
+            watermarks
+                .get(*partition)
+                .is_some_and(|progress| progress.is_withheld)
+        });
+        let withheld = withheld
+            .min()
+            .map(|stuck| (stuck, OPEN_TRANSACTION.to_owned()));
+        if let Some((((topic, partition), offset), cause)) = withheld.or(stuck.zip(cause)) {
             self.fail(&format!(
                 "cannot read partition {topic}/{partition} at offset {offset}: {cause}"
             ));
@@ -148,7 +165,11 @@ mod tests {
     use crate::consumer::stall_detector::Progress;
 
     fn check(monitor: &Monitor, read_to: i64) -> Result<(), String> {
-        let progress = Progress { read_to, end: 9 };
+        let progress = Progress {
+            read_to,
+            end: 9,
+            is_withheld: false,
+        };
         monitor.record_progress(&[(("t".to_owned(), 0), progress)].into());
         monitor.health.borrow().as_result()
     }

@@ -18,6 +18,8 @@ pub(crate) struct Progress {
     pub(crate) read_to: i64,
     /// The offset after the last message of the partition.
     pub(crate) end: i64,
+    /// Whether the broker withholds the unread messages, because a producer's transaction before them is still open.
+    pub(crate) is_withheld: bool,
 }
 
 /// Remembers since when each partition has made no progress.
@@ -52,13 +54,13 @@ impl StallDetector {
         observed: &HashMap<TopicPartition, Progress>,
     ) -> Option<TopicPartition> {
         self.since.retain(|partition, (read_to, ..)| {
-            observed
-                .get(partition)
-                .is_some_and(|progress| progress.read_to == *read_to && progress.end > *read_to)
+            observed.get(partition).is_some_and(|progress| {
+                progress.read_to == *read_to && progress.end > *read_to && !progress.is_withheld
+            })
         });
         let unread = observed
             .iter()
-            .filter(|(_, progress)| progress.end > progress.read_to);
+            .filter(|(_, progress)| progress.end > progress.read_to && !progress.is_withheld);
         for (partition, progress) in unread {
             if self.reported.get(partition) == Some(&progress.end) {
                 continue;
@@ -88,7 +90,14 @@ mod tests {
     const MINUTE: Duration = Duration::from_mins(1);
 
     fn progress(read_to: i64, end: i64) -> HashMap<TopicPartition, Progress> {
-        HashMap::from([(("t".to_owned(), 0), Progress { read_to, end })])
+        HashMap::from([(
+            ("t".to_owned(), 0),
+            Progress {
+                read_to,
+                end,
+                is_withheld: false,
+            },
+        )])
     }
 
     #[test]

@@ -3,10 +3,16 @@
 //! On the consumer's connection each request would wait behind a long poll for messages. On the polling
 //! thread all messages would wait for the response.
 
-use std::{collections::HashMap, sync::mpsc, time::Duration};
+use std::{
+    collections::HashMap,
+    sync::mpsc,
+    time::{Duration, Instant},
+};
 
-use rdkafka::{Offset, TopicPartitionList, consumer::Consumer as _, error::KafkaResult};
-use tercet_connect::kafka::{KafkaConsumer, Tokens};
+use rdkafka::{
+    ClientConfig, Offset, TopicPartitionList, consumer::Consumer as _, error::KafkaResult,
+};
+use tercet_connect::kafka::{KafkaConsumer, KafkaSettings, Tokens};
 
 use super::{
     offsets::{NO_OFFSET, TopicPartition},
@@ -39,6 +45,16 @@ impl WatermarkClient {
             .set("enable.auto.commit", "false")
             .set("allow.auto.create.topics", "false");
         let kafka = options.kafka.clone();
+        let mut transactions = OpenTransactions {
+            kafka: kafka.clone(),
+            config: config.clone(),
+            client: None,
+            // Some producers commit only every few seconds. It is found before the partition counts as stalled.
+            after: options.stalled_after / 2,
+            unread_since: HashMap::new(),
+        };
+        // Otherwise a partition would seem to end at its first open transaction.
+        config.set("isolation.level", "read_uncommitted");
         let (requests, requested) = mpsc::sync_channel::<Positions>(1);
         let (fetched, responses) = mpsc::channel();
         std::thread::Builder::new()
@@ -50,7 +66,8 @@ impl WatermarkClient {
                 };
                 while let Ok(positions) = requested.recv() {
                     Tokens::renew(&client);
-                    match fetch(&client, &positions) {
+                    let fetched_now = fetch(&client, &positions);
+                    match fetched_now.and_then(|watermarks| transactions.mark(watermarks)) {
                         Ok(watermarks) => drop(fetched.send(watermarks)),
                         // An unreachable broker is not a stalled client.
                         Err(error) => tracing::debug!(%error, "cannot fetch end offsets"),
@@ -72,6 +89,52 @@ impl WatermarkClient {
     /// The latest response since the last call.
     pub(crate) fn response(&self) -> Option<Watermarks> {
         self.responses.try_iter().last()
+    }
+}
+
+/// Finds the partitions that wait for a producer's transaction.
+struct OpenTransactions {
+    kafka: KafkaSettings,
+    config: ClientConfig,
+    /// It sees only what is committed, as the consumer does. It exists only while a partition stands still.
+    client: Option<KafkaConsumer>,
+    after: Duration,
+    /// The offset of each partition with unread messages, and since when it is there.
+    unread_since: HashMap<TopicPartition, (i64, Instant)>,
+}
+
+impl OpenTransactions {
+    fn mark(&mut self, mut watermarks: Watermarks) -> KafkaResult<Watermarks> {
+        let unread = watermarks
+            .iter()
+            .filter(|(_, progress)| progress.end > progress.read_to);
+        let since = unread.map(|(partition, progress)| {
+            let known = self.unread_since.get(partition).copied();
+            let known = known.filter(|(offset, _since)| *offset == progress.read_to);
+            (
+                partition.clone(),
+                known.unwrap_or((progress.read_to, Instant::now())),
+            )
+        });
+        self.unread_since = since.collect();
+        let still = (self.unread_since.iter())
+            .filter(|(_, (_offset, since))| since.elapsed() >= self.after);
+        let still = list(still.map(|(partition, _)| partition), Offset::End)?;
+        let client = match self.client.take() {
+            _ if still.count() == 0 => return Ok(watermarks),
+            Some(client) => client,
+            None => self.kafka.consumer(&self.config)?,
+        };
+        let client = self.client.insert(client);
+        Tokens::renew(client);
+        for (partition, committed_end) in
+            offsets(&client.offsets_for_times(still, REQUEST_TIMEOUT)?)
+        {
+            if let Some(progress) = watermarks.get_mut(&partition) {
+                progress.is_withheld = committed_end <= progress.read_to;
+            }
+        }
+        Ok(watermarks)
     }
 }
 
@@ -105,7 +168,14 @@ fn fetch(client: &KafkaConsumer, positions: &Positions) -> KafkaResult<Watermark
             NO_OFFSET => *first.get(&partition)?,
             read_to => read_to,
         };
-        Some((partition, Progress { read_to, end }))
+        Some((
+            partition,
+            Progress {
+                read_to,
+                end,
+                is_withheld: false,
+            },
+        ))
     });
     Ok(watermarks.collect())
 }

@@ -11,7 +11,7 @@ use tercet_inbox::Health;
 use tercet_testbed::kafka;
 use uuid::Uuid;
 
-use crate::support::{Script, database, effects_are, options, start};
+use crate::support::{Running, Script, database, effects_are, options, send, start};
 
 const TIMEOUT: Duration = Duration::from_mins(1);
 /// The consumer compares its offsets every 5 s, and needs two comparisons to report a stall.
@@ -49,10 +49,56 @@ async fn compressed_transactions_are_read_without_a_stall() {
     running.stop().await;
 }
 
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: make test-all"]
+async fn open_transaction_is_named_until_it_ends() {
+    let (topic, database) = (kafka::unique("open"), database().await);
+    kafka::create_topic(&topic, 1).await;
+    let open = begin_and_send(&topic, "none").await;
+    send(&topic, "k", &["behind it"]).await;
+    let mut options = options(&topic, &topic, "a");
+    options.stalled_after = Duration::from_secs(2);
+    let mut running = start(database.pool(), &Script::default(), options);
+    becomes(
+        &mut running,
+        "at offset 0: a producer has left a transaction open",
+    )
+    .await;
+
+    open.abort_transaction(TIMEOUT).unwrap();
+    assert_eq!(effects_are(database.pool(), 1, 60).await, ["behind it"]);
+    becomes(&mut running, "Ready").await;
+    running.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn refused_join_is_named_with_the_answer_of_the_broker() {
+    let (topic, database) = (kafka::unique("refused"), database().await);
+    kafka::create_topic(&topic, 1).await;
+    let mut options = options(&topic, &topic, "a");
+    options.session_timeout = Duration::from_millis(400);
+    let mut running = start(database.pool(), &Script::default(), options);
+    becomes(&mut running, "Invalid session timeout").await;
+    running.stop().await;
+}
+
+async fn becomes(running: &mut Running, words: &str) {
+    let is_it = |health: &Health| {
+        health
+            .as_result()
+            .map_or_else(|reason| reason.contains(words), |()| words == "Ready")
+    };
+    let waited = tokio::time::timeout(TIMEOUT, running.health.wait_for(is_it))
+        .await
+        .is_ok();
+    assert!(waited, "{words}: {:?}", running.health.borrow());
+}
+
 async fn begin_and_send(topic: &str, codec: &str) -> FutureProducer {
     let producer: FutureProducer = ClientConfig::new()
         .set("bootstrap.servers", kafka::brokers())
         .set("transactional.id", format!("{topic}-{codec}"))
+        .set("transaction.timeout.ms", "600000")
         .set("compression.type", codec)
         .create()
         .unwrap();

@@ -131,8 +131,12 @@ impl Position {
         add: impl Fn(&mut T, Record<'_>) -> anyhow::Result<()> + Send + 'static,
     ) -> anyhow::Result<T> {
         let mut position = self.clone();
-        let read = with_consumer(source, "audit", move |consumer, prefix| {
-            let (ranges, mut folded) = (position.advance(consumer, prefix)?, T::default());
+        let read = with_consumer(source, "audit", move |consumer, prefix, brokers| {
+            // For the reader, a partition seems to end at a producer's open transaction, and later events would be missed.
+            let ends = connect::kafka_consumer(brokers, &format!("{prefix}.audit"), |config| {
+                config.set("isolation.level", "read_uncommitted");
+            })?;
+            let (ranges, mut folded) = (position.advance(&ends, prefix)?, T::default());
             read_ranges(consumer, ranges, |record| add(&mut folded, record))?;
             Ok((position, folded))
         });
@@ -207,7 +211,7 @@ pub(super) async fn committed(source: &TopicSource) -> anyhow::Result<Committed>
         ("order-service", Service::participants().collect()),
         ("order-service.webhooks", vec![Service::Order]),
     ] {
-        let offsets = with_consumer(source, group, move |consumer, prefix| {
+        let offsets = with_consumer(source, group, move |consumer, prefix, _brokers| {
             let mut partitions = TopicPartitionList::new();
             for topic in services.iter().map(|service| service.topic(prefix)) {
                 let metadata = consumer.fetch_metadata(Some(&topic), REQUEST_TIMEOUT)?;
@@ -235,11 +239,12 @@ pub(super) async fn committed(source: &TopicSource) -> anyhow::Result<Committed>
     Ok(committed)
 }
 
-/// On a thread that may block; nothing if there are no topics to read. The consumer never joins `group`.
+/// On a thread that may block; nothing if there are no topics to read. The consumer never joins `group`. `work`
+/// also gets the prefix and the brokers.
 async fn with_consumer<T: Send + 'static>(
     source: &TopicSource,
     group: &'static str,
-    work: impl FnOnce(&KafkaConsumer, &str) -> anyhow::Result<T> + Send + 'static,
+    work: impl FnOnce(&KafkaConsumer, &str, &str) -> anyhow::Result<T> + Send + 'static,
 ) -> anyhow::Result<Option<T>> {
     let TopicSource::Kafka { brokers, prefix } = source.clone() else {
         return Ok(None);
@@ -255,7 +260,7 @@ async fn with_consumer<T: Send + 'static>(
                 // Retention may delete the first records meanwhile.
                 .set("auto.offset.reset", "earliest");
         });
-        let worked = consumer.and_then(|consumer| work(&consumer, &prefix));
+        let worked = consumer.and_then(|consumer| work(&consumer, &prefix, &brokers));
         worked.with_context(|| format!("Kafka at {brokers} (KAFKA_BROKERS)"))
     });
     worked.await.context("reading the topics failed")?.map(Some)
@@ -283,8 +288,10 @@ fn read_ranges(
     while !ends.is_empty() {
         ensure!(
             last_record.elapsed() < RECORD_TIMEOUT,
-            "no record for {} s, and not all have been read",
-            RECORD_TIMEOUT.as_secs()
+            "no record for {} s, and not all have been read: Kafka is slow, or a producer has left a transaction \
+             open in {:?}",
+            RECORD_TIMEOUT.as_secs(),
+            ends.keys()
         );
         let Some(message) = consumer.poll(POLL_TIMEOUT) else {
             // A partition may end with the marker of a transaction, which is not delivered.

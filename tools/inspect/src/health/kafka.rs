@@ -98,6 +98,8 @@ impl Client {
         let consumer = crate::connect::kafka_consumer(brokers, group, |config| {
             config
                 .set("socket.timeout.ms", within.as_millis().to_string())
+                // Records behind a producer's open transaction are unread too.
+                .set("isolation.level", "read_uncommitted")
                 .set_log_level(rdkafka::config::RDKafkaLogLevel::Emerg);
         })?;
         Ok(Self { consumer, until })

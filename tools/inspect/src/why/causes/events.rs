@@ -166,8 +166,17 @@ fn not_received(
             "Kafka, offsets",
         );
     }
-    Some(finding.advise(
+    Some(advise_on_consumer(facts, finding))
+}
+
+fn advise_on_consumer(facts: &Facts, mut finding: Finding) -> Finding {
+    let health = facts.parts.services[Service::Order].iter();
+    let mut lacks = health.flat_map(|health| &health.lacks);
+    if let Some(cause) = lacks.find_map(|lack| lack.strip_prefix("inbox: ")) {
+        finding = finding.advise(format!("first remove what order-service reports: {cause}"));
+    }
+    finding.advise(
         "if tercet doctor --for running names another installation, find out first which one is live; otherwise \
          stop a member that is not yours or that hangs, or restart order-service",
-    ))
+    )
 }
