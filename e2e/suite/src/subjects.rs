@@ -25,7 +25,7 @@ const SUBJECTS: &[(&str, &[&str])] = &[
     ("dead_letters", &["libs/inbox", "services/order/src/app/back_office/dead_letters.rs", "services/order/src/grpc/back_office/dead_letters.rs"]),
     ("debezium", &["libs/outbox", "tools/inspect/src/debezium.rs", "tools/operator/src/commands/connector.rs"]),
     ("demo_keep", &["tools/harness", "tools/stack", "README.md", "docs/getting-started.md"]),
-    ("doctor", &["tools/inspect/src/doctor", "tools/inspect/src/health", "libs/postgres-check"]),
+    ("doctor", &["tools/inspect/src/doctor", "tools/inspect/src/health", "libs/postgres-check", "libs/service-kit/src/database", "libs/statements"]),
     ("examples", &["libs"]),
     ("graceful_shutdown", &["libs/service-kit", "services/order/src/inbox.rs", "services/order/src/startup"]),
     ("installations", &["libs/connect/src/kafka", "libs/service-kit/src/installation", "libs/service-kit/src/installation.rs", "services/shared/admin/src/installation.rs", "services/shared/model/src/detach.rs", "services/shared/model/src/installation.rs", "tools/recover"]),

@@ -6,6 +6,7 @@ pub mod compatibility;
 mod migrations;
 pub mod restore;
 mod sequences;
+pub mod stalls;
 mod trial;
 
 use std::collections::BTreeSet;
@@ -86,19 +87,23 @@ impl Requirements {
         if is_read_only == Some(true) {
             faults.push(Fault {
                 what: "the server is read-only".to_owned(),
-                remedy: "connect to the primary, not a standby; or reset default_transaction_read_only for \
-                    the server, the database and the role"
+                remedy: "connect to the primary, not a standby; only if no other server has taken over from this \
+                    one, reset default_transaction_read_only for the server, the database and the role"
                     .to_owned(),
                 is_blocking: true,
             });
         }
         let encoding: Option<String> = begun.first().map(|row| row.try_get(1)).transpose()?;
-        faults.extend(encoding.filter(|it| it != "UTF8").map(|encoding| Fault {
-            what: format!(
-                "the database has the encoding {encoding}, and needs UTF8 to handle every text"
-            ),
-            remedy: "dump it, and restore it into a database with ENCODING 'UTF8'".to_owned(),
-            is_blocking: false,
+        faults.extend(encoding.filter(|it| it != "UTF8").map(|encoding| {
+            Fault {
+                what: format!(
+                    "the database has the encoding {encoding}, and needs UTF8 to handle every text"
+                ),
+                remedy:
+                    "stop the service, dump it, and restore it into a database with ENCODING 'UTF8'"
+                        .to_owned(),
+                is_blocking: false,
+            }
         }));
         faults.extend(catalog::faults(self, connection).await?);
         faults.extend(sequences::faults(self, connection).await?);

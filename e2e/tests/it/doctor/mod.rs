@@ -9,3 +9,4 @@ mod old_postgres;
 mod replication;
 mod running;
 mod stopped_work;
+mod withheld;

@@ -184,7 +184,7 @@ fn missed_webhook_is_named_until_it_is_republished() {
 }
 
 /// The reason of the check `work`, if that fails.
-async fn stopped_work(fixture: &Fixture) -> Option<String> {
+pub(super) async fn stopped_work(fixture: &Fixture) -> Option<String> {
     let (_, body) = fixture.admin(ORDER, "/readyz?all").await;
     let report: serde_json::Value = serde_json::from_str(&body).ok()?;
     let work = report["checks"]
@@ -194,7 +194,7 @@ async fn stopped_work(fixture: &Fixture) -> Option<String> {
     work["reason"].as_str().map(str::to_owned)
 }
 
-async fn becomes_healthy(fixture: &Fixture) {
+pub(super) async fn becomes_healthy(fixture: &Fixture) {
     eventually("every check passes", 3 * SOON, async || {
         (fixture.admin(ORDER, "/readyz?all").await.0 == 200).then_some(())
     })

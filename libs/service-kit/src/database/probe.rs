@@ -1,11 +1,14 @@
 use std::pin::Pin;
-use std::sync::Arc;
+use std::sync::{Arc, LazyLock};
 use std::time::Duration;
 
 use secrecy::SecretString;
 use sqlx::postgres::{PgConnection, PgPool};
 use tercet_error_chain::chain;
+use tercet_postgres_check::stalls::{COMMIT_WAITS, missing_standby};
+use tercet_statements::acquire;
 use tercet_telemetry::metrics::Gauge;
+use tercet_work::Loop;
 use tokio::time::{Instant, timeout};
 
 use super::{DatabaseHealth, Error, Login, connect_once, disconnect};
@@ -14,9 +17,12 @@ use crate::startup::Dependency;
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(2);
 /// Open connections keep working after a password has changed or a certificate has expired.
 const LOGIN_EVERY: Duration = Duration::from_secs(30);
-const TOO_MANY_CONNECTIONS: &str = "53300";
+const LOGIN_EVERY_WHILE_REFUSED: Duration = Duration::from_secs(5);
 /// True in a standby, too, and where the server or the database was made read-only.
 const IS_READ_ONLY: &str = "SELECT current_setting('transaction_read_only')::boolean";
+/// One statement asks for both, because it runs every second.
+static CANNOT_COMMIT: LazyLock<String> =
+    LazyLock::new(|| format!("{IS_READ_ONLY} OR {COMMIT_WAITS}"));
 /// The sessions of this role, and so of this service. Through a connection pooler, this may reach the new primary.
 const TERMINATE_OTHER_SESSIONS: &str = "SELECT count(pg_terminate_backend(pid)) > 0
     FROM pg_stat_activity WHERE usename = current_user AND pid <> pg_backend_pid()
@@ -42,6 +48,8 @@ pub(crate) struct DatabaseProbe {
     login: Login,
     /// The URL and the time of the last login that was not refused.
     logged_in: (Arc<SecretString>, Instant),
+    /// While the server refuses logins although open connections work: the entry in the check `work`, and its answer.
+    refused: Option<(Loop, String)>,
     health: DatabaseHealth,
     connection: Option<PgConnection>,
     /// A query that got no answer in the last check. It is awaited once more before the database counts as
@@ -57,6 +65,7 @@ impl DatabaseProbe {
             pool,
             logged_in: (login.url.get(), Instant::now()),
             login,
+            refused: None,
             health,
             connection: None,
             unanswered: None,
@@ -78,41 +87,59 @@ impl DatabaseProbe {
         let url = self.login.url.get();
         let is_rotated = !Arc::ptr_eq(&url, &self.logged_in.0);
         // Without a connection, the check itself logs in.
-        let is_due = self.connection.is_some() && self.logged_in.1.elapsed() >= LOGIN_EVERY;
+        let every = match self.refused {
+            Some(_) => LOGIN_EVERY_WHILE_REFUSED,
+            None => LOGIN_EVERY,
+        };
+        let is_due = self.connection.is_some() && self.logged_in.1.elapsed() >= every;
         if !is_rotated && !is_due {
             return Ok(());
         }
         match self.login.renew(&url, &self.pool).await {
-            Ok(()) => self.logged_in.0 = url,
+            Ok(()) => (self.logged_in.0, self.refused) = (url, None),
+            Err(error) if !error.is_transient() => return Err(chain(&error)),
             Err(Error::Connect {
                 source: sqlx::Error::Database(error),
                 ..
-            }) if error.code().as_deref() == Some(TOO_MANY_CONNECTIONS) => {
-                tracing::warn!(
-                    error = error.message(),
-                    "PostgreSQL connection limit reached"
-                );
-            }
+            }) => self.record_refusal(error.message()),
             // The query on the open connection finds an outage.
-            Err(error) if error.is_transient() => {}
-            Err(error) => return Err(chain(&error)),
+            Err(_) => {}
         }
         self.logged_in.1 = Instant::now();
         Ok(())
     }
 
-    /// Asks the server whether it is read-only.
-    async fn is_read_only(&mut self) -> Result<(PgConnection, bool), String> {
+    fn record_refusal(&mut self, error: &str) {
+        let work = self.refused.take().map(|(work, _cause)| work);
+        let work = work.unwrap_or_else(|| {
+            tracing::warn!(error, "PostgreSQL refuses new connections");
+            Loop::new("database-login")
+        });
+        let cause = format!("PostgreSQL refuses new connections: {error}");
+        work.failed(&cause);
+        self.refused = Some((work, cause));
+    }
+
+    /// Calls share the open connections while no new ones can be made. But those reach the end of their lifetime.
+    async fn check_pool(&mut self) -> Result<(), String> {
+        match &self.refused {
+            Some((_work, cause)) if acquire(&self.pool).await.is_err() => Err(cause.clone()),
+            _ => Ok(()),
+        }
+    }
+
+    /// Asks the server whether it is read-only, or lets commits wait.
+    async fn cannot_commit(&mut self) -> Result<(PgConnection, bool), String> {
         let is_second_wait = self.unanswered.is_some();
         let mut answer = match (self.unanswered.take(), self.connection.take()) {
             (Some(answer), _) => answer,
-            (None, Some(connection)) => ask(connection, IS_READ_ONLY),
-            (None, None) => ask(connect(&self.pool, &self.login).await?, IS_READ_ONLY),
+            (None, Some(connection)) => ask(connection, &CANNOT_COMMIT),
+            (None, None) => ask(connect(&self.pool, &self.login).await?, &CANNOT_COMMIT),
         };
         if let Ok((connection, answer)) = timeout(ANSWER_TIMEOUT, &mut answer).await {
-            let is_read_only = answer.map_err(failed)?;
+            let cannot_commit = answer.map_err(failed)?;
             self.health.set_responsive();
-            return Ok((connection, is_read_only));
+            return Ok((connection, cannot_commit));
         }
         if is_second_wait {
             self.health.set_unresponsive();
@@ -148,12 +175,24 @@ impl Dependency for DatabaseProbe {
     async fn check(&mut self) -> Result<(), String> {
         self.measure_pool();
         let login = self.check_login().await;
-        let (mut connection, is_read_only) = self.is_read_only().await?;
-        if is_read_only {
-            connection = self.follow_failover(connection).await?;
+        let (mut connection, cannot_commit) = self.cannot_commit().await?;
+        let mut standby = None;
+        if cannot_commit {
+            let is_read_only;
+            (connection, is_read_only) = answer(ask(connection, IS_READ_ONLY)).await?;
+            if is_read_only {
+                connection = self.follow_failover(connection).await?;
+            } else {
+                let found = timeout(ANSWER_TIMEOUT, missing_standby(&mut connection)).await;
+                standby = found.map_err(|_elapsed| unresponsive())?.map_err(failed)?;
+            }
         }
         self.connection = Some(connection);
-        login.and(self.health.fault())
+        if let Some(fault) = standby {
+            return Err(fault.what);
+        }
+        login.and(self.health.fault())?;
+        self.check_pool().await
     }
 }
 

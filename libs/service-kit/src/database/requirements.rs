@@ -1,14 +1,15 @@
 //! Checks that the service can work on its database. The check needs no traffic, so it also notices a repair.
 
-use std::time::Duration;
+use std::{error::Error, time::Duration};
 
 use sqlx::{PgPool, Postgres, pool::PoolConnection};
 use tercet_connect::{Invalid, Variables};
 use tercet_error_chain::chain;
 use tercet_postgres_check::{Fault, Requirements, TRIAL_VARIABLE};
+use tercet_work::Loop;
 use tokio::time::{sleep, timeout};
 
-use super::DatabaseHealth;
+use super::{DatabaseHealth, connect_once, disconnect};
 use crate::admin_http::Readiness;
 
 /// The check of `/readyz` for the faults that leave the service's main work possible.
@@ -33,6 +34,8 @@ impl RequirementsCheck {
     pub(crate) async fn repeat(self) {
         // The trial writes are most of what an idle service logs, so every second check only reads.
         let reading = self.requirements.clone().runs_trials(false);
+        // While a table is locked, this is its entry in the check `work`.
+        let mut locked: Option<Loop> = None;
         for requirements in [&reading, &self.requirements].into_iter().cycle() {
             let is_blocked = self.health.fault().is_err();
             sleep(if is_blocked {
@@ -42,8 +45,18 @@ impl RequirementsCheck {
             })
             .await;
             // A check that only reads would not see that a trial still fails.
-            let full = is_blocked.then_some(&self.requirements);
-            self.check(full.unwrap_or(requirements)).await;
+            let full = (is_blocked || locked.is_some()).then_some(&self.requirements);
+            if self.check(full.unwrap_or(requirements)).await {
+                locked = None;
+                continue;
+            }
+            match self.table_lock().await {
+                Ok(Some(lock)) => locked
+                    .get_or_insert_with(|| Loop::new("database-check"))
+                    .failed(&lock.what),
+                Ok(None) => locked = None,
+                Err(error) => tracing::debug!(error = chain(&*error), "locks not read"),
+            }
         }
     }
 
@@ -51,18 +64,28 @@ impl RequirementsCheck {
         self.check(&self.requirements).await;
     }
 
-    /// A check that cannot be made changes nothing: a lock or a busy pool is no fault, and the probe finds an outage.
-    async fn check(&self, requirements: &Requirements) {
+    /// Returns whether the check could be made. If not, it changes nothing: a lock or a busy pool is no fault, and the
+    /// probe finds an outage.
+    async fn check(&self, requirements: &Requirements) -> bool {
         let faults = match self.faults(requirements).await {
             Ok(faults) => faults,
             Err(error) => {
                 tracing::debug!(error = chain(&error), "database check skipped");
-                return;
+                return false;
             }
         };
         self.health.set_fault(describe(&faults, true));
         self.readiness
             .set_optional(SCHEMA, describe(&faults, false));
+        true
+    }
+
+    /// It has a connection of its own, because those of the pool may all wait for that lock.
+    async fn table_lock(&self) -> Result<Option<Fault>, Box<dyn Error + Send + Sync>> {
+        let mut connection = connect_once(&self.pool.connect_options()).await?;
+        let lock = timeout(TIMEOUT, self.requirements.table_lock(&mut connection)).await??;
+        disconnect(connection).await;
+        Ok(lock)
     }
 
     async fn faults(&self, requirements: &Requirements) -> sqlx::Result<Vec<Fault>> {

@@ -97,6 +97,22 @@ impl LocalPostgres {
         Self::of(cluster).await
     }
 
+    /// Starts a standby that streams from `primary_url`, whose `application_name` becomes its name.
+    ///
+    /// # Errors
+    /// The backup fails, or the server does not start.
+    pub async fn standby(&self, primary_url: &str) -> anyhow::Result<Self> {
+        let cluster = Cluster::empty(self.cluster.options.clone())?;
+        let arguments = [
+            "--checkpoint=fast",
+            "--write-recovery-conf",
+            "--dbname",
+            primary_url,
+        ];
+        cluster.run("pg_basebackup", &arguments).await?;
+        Self::of(cluster).await
+    }
+
     /// Stops this server, and starts another on the result of `pg_upgrade`, which also works within one version.
     ///
     /// # Errors

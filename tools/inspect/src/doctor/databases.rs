@@ -13,7 +13,7 @@ use tokio::time::{Instant, timeout};
 use super::{Check, Purpose, passwords, replication::Replication, requirements, restore, slot};
 use crate::{
     connect::ANSWER_WITHIN,
-    health::{database_error, is_timeout},
+    health::{connection_limit_remedy, database_error, is_timeout},
     schema,
 };
 
@@ -163,12 +163,19 @@ impl Database {
             Ok(state) => state,
             Err(why) => {
                 let variable = format!("{service}_database_url").to_uppercase();
+                if self.is_postgres {
+                    let other = format!("remove that cause on the server, or correct {variable}");
+                    let remedy = connection_limit_remedy(why).map_or(other, str::to_owned);
+                    return problem(format!("{address} refuses the connection: {why}"), remedy);
+                }
                 let remedy = if is_timeout(why) {
                     format!(
                         "PostgreSQL hangs, or the network drops packets: check both, and {variable}"
                     )
                 } else {
-                    format!("start PostgreSQL, or correct {variable}")
+                    format!(
+                        "start PostgreSQL, unless a standby has taken over from it; or correct {variable}"
+                    )
                 };
                 return problem(format!("{address} does not answer: {why}"), remedy);
             }
@@ -217,7 +224,9 @@ impl Database {
                 purpose,
                 name,
                 format!("it lacks migration {version}"),
-                format!("run {service}-service --migrate=only"),
+                format!(
+                    "if this tercet is of the release that you deploy, run {service}-service --migrate=only"
+                ),
             ),
             Ok(Schema::Changed(version)) => Check::problem(
                 purpose,

@@ -1,7 +1,8 @@
-//! Whether a crash or a failover can lose a transaction that was acknowledged.
+//! Whether a crash or a failover can lose a transaction that was acknowledged, and whether commits can end.
 
 use sqlx::PgConnection;
 use tercet_client::service::Service;
+use tercet_postgres_check::{Fault, stalls::missing_standby};
 
 use super::{Check, Purpose};
 
@@ -12,6 +13,7 @@ pub(super) struct Replication {
     standbys: i64,
     standby_names: String,
     commit: String,
+    missing: Option<Fault>,
 }
 
 impl Replication {
@@ -26,11 +28,12 @@ impl Replication {
                     + (SELECT count(*) FROM pg_replication_slots WHERE slot_type = 'physical' AND NOT active),
                     current_setting('synchronous_standby_names'), current_setting('synchronous_commit')",
         );
-        let (standbys, standby_names, commit) = settings.fetch_one(connection).await?;
+        let (standbys, standby_names, commit) = settings.fetch_one(&mut *connection).await?;
         Ok(Self {
             standbys,
             standby_names,
             commit,
+            missing: missing_standby(connection).await?,
         })
     }
 
@@ -38,9 +41,12 @@ impl Replication {
     pub(super) fn check(&self, service: Service) -> Option<Check> {
         const LOSES: &str = "loses acknowledged orders";
         let (purpose, name) = (Purpose::Running, format!("{service} replication"));
+        if let Some(fault) = &self.missing {
+            return Some(Check::problem(purpose, name, &fault.what, &fault.remedy));
+        }
         let (names, commit) = (self.standby_names.trim(), self.commit.as_str());
         let is_replicated = self.standbys > 0 || !names.is_empty();
-        let set_commit = "set synchronous_commit = on for the server, the database and the role";
+        let set_commit = "while the synchronous standbys, if any, are connected, set synchronous_commit = on for the server, the database and the role";
         let (found, remedy) = match commit {
             "off" => (
                 format!("synchronous_commit is off: a crash or a failover {LOSES}"),
@@ -49,7 +55,8 @@ impl Replication {
             _ if !is_replicated => return None,
             _ if names.is_empty() => (
                 format!("asynchronous, synchronous_standby_names is empty: a failover {LOSES}"),
-                "set synchronous_standby_names (Patroni: synchronous_mode), or plan for tercet recover",
+                "once a standby is connected, set synchronous_standby_names (Patroni: synchronous_mode), but commits then \
+                 stop whenever it is away; or plan for tercet recover",
             ),
             "local" => (
                 format!("asynchronous, synchronous_commit is local: a failover {LOSES}"),
@@ -83,6 +90,7 @@ mod tests {
                 standbys,
                 standby_names: names.to_owned(),
                 commit: commit.to_owned(),
+                missing: None,
             };
             let level = replication.check(Service::Order).map(|it| it.level);
             assert_eq!(level, expected, "{replication:?}");

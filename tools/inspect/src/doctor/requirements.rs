@@ -7,6 +7,7 @@ use sqlx::PgConnection;
 use tercet_client::service::Service;
 use tercet_connect::Variables;
 use tercet_postgres_check::{Fault, Requirements, TRIAL_VARIABLE};
+use tokio::time::sleep;
 
 use super::{Check, Purpose};
 use crate::{
@@ -17,6 +18,7 @@ use crate::{
 
 /// It has about 25 round trips.
 const TIMEOUT: Duration = Duration::from_secs(15);
+const BRIEF_LOCK: Duration = Duration::from_secs(1);
 
 /// The faults for the role of `connection`, or why they are not known.
 pub(super) async fn faults(
@@ -31,10 +33,27 @@ pub(super) async fn faults(
     );
     let requirements = requirements.runs_trials(runs_trials.unwrap_or(true));
     let check = async {
-        let faults = requirements.check(&mut connection).await;
+        let faults = check_or_find_lock(&requirements, &mut connection).await;
         faults.map_err(|error| database_error(&error))
     };
     bounded(TIMEOUT, check).await
+}
+
+/// A lock on a whole table is a fault if the check meets it twice, because a migration takes such locks too.
+async fn check_or_find_lock(
+    requirements: &Requirements,
+    connection: &mut PgConnection,
+) -> sqlx::Result<Vec<Fault>> {
+    if let Ok(faults) = requirements.check(connection).await {
+        return Ok(faults);
+    }
+    sleep(BRIEF_LOCK).await;
+    match requirements.check(connection).await {
+        Err(error) => Ok(vec![
+            requirements.table_lock(connection).await?.ok_or(error)?,
+        ]),
+        faults => faults,
+    }
 }
 
 pub(super) fn checks(service: Service, faults: &Result<Vec<Fault>, String>) -> Vec<Check> {

@@ -212,7 +212,8 @@ fn kafka(endpoints: &Endpoints, broker: &Result<Broker, String>) -> Vec<Check> {
                 purpose,
                 topic,
                 "the topic does not exist, or this Kafka user may not see it",
-                "create it: tercet topic create; or correct TOPIC_PREFIX",
+                "check TOPIC_PREFIX and that all brokers are up, then create it: tercet topic create; if it \
+                 existed before, then tercet outbox republish",
             ),
             // Nothing depends on the number.
             count => Check::ok(purpose, topic, format!("{count} partitions")),
@@ -227,7 +228,10 @@ fn readiness(service: Service, health: &Result<Health, String>, is_ready: bool) 
     let lacks = match health {
         Ok(health) => &health.lacks,
         Err(why) => {
-            let remedy = start(why, &service.variable("ADMIN_ADDR"));
+            let remedy = format!(
+                "if its database was just restored from a disk or a base backup, first run tercet recover --mark {service}; {}",
+                start(why, &service.variable("ADMIN_ADDR"))
+            );
             return Check::problem(purpose, name, format!("does not answer: {why}"), remedy);
         }
     };

@@ -19,6 +19,9 @@ use crate::{
 /// The time that is left for a part to report its own timeout.
 const MARGIN: Duration = Duration::from_millis(100);
 
+const TOO_MANY_CONNECTIONS: &str = "53300";
+const CONNECTION_LIMIT: &str = "its connection limit is reached";
+
 /// The answer of each part, or why there is none.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Parts {
@@ -63,6 +66,14 @@ pub(crate) fn is_timeout(why: &str) -> bool {
     why.contains("answer within")
 }
 
+/// Returns the remedy if this reason of a database is a connection limit. A restart would only break the open connections.
+pub(crate) fn connection_limit_remedy(why: &str) -> Option<&'static str> {
+    why.starts_with(CONNECTION_LIMIT).then_some(
+        "find the client that has too many: SELECT usename, application_name, count(*) FROM pg_stat_activity \
+         GROUP BY 1, 2; reduce its pool, or raise max_connections, the CONNECTION LIMIT or the pooler's max_client_conn",
+    )
+}
+
 /// Why a database did not do what it was asked, without the error's category.
 pub fn database_error(error: &sqlx::Error) -> String {
     if let sqlx::Error::Io(_) | sqlx::Error::Tls(_) = error
@@ -71,6 +82,13 @@ pub fn database_error(error: &sqlx::Error) -> String {
         return refusal;
     }
     match error {
+        // PgBouncer has no code of its own for that.
+        sqlx::Error::Database(error)
+            if error.code().as_deref() == Some(TOO_MANY_CONNECTIONS)
+                || error.message().contains("max_client_conn") =>
+        {
+            format!("{CONNECTION_LIMIT}: {}", error.message())
+        }
         sqlx::Error::Database(error) => error.message().to_owned(),
         sqlx::Error::Io(error) => io_error(error),
         sqlx::Error::Configuration(error) => error.to_string(),

@@ -12,7 +12,7 @@ pub enum Cause {
     LockHeld,
     /// No database knows the id.
     UnknownId,
-    /// A database that has a part of the answer does not answer.
+    /// A database that has a part of the answer does not answer, or does not commit.
     DatabaseDown,
     /// An operator closed the saga.
     ClosedByPerson,

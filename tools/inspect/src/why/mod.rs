@@ -12,7 +12,7 @@ mod report;
 mod words;
 
 use tercet_order_model::archive::Tombstone;
-use tokio::time::Instant;
+use tokio::time::{Instant, timeout_at};
 
 pub use cause::Cause;
 pub use causes::diagnose;
@@ -39,6 +39,13 @@ pub async fn why_with_archive(endpoints: &Endpoints, id: &str) -> (Report, Optio
     };
     if let Some((order, sold)) = facts.order().zip(sold) {
         causes::add_after_sale(&mut diagnosis, order, &sold.after_sale);
+    }
+    let is_finished = tombstone.is_some() || facts.saga().is_some_and(|saga| !saga.is_live());
+    if !(is_finished && diagnosis.cause.is_normal()) {
+        let standby = Box::pin(gather::missing_standby(endpoints, &facts));
+        if let Ok(Some((service, fault))) = timeout_at(began + READ_WITHIN, standby).await {
+            causes::add_missing_standby(&mut diagnosis, service, fault);
+        }
     }
     // Only these two say that the money is right.
     if matches!(diagnosis.cause, Cause::Confirmed | Cause::Cancelled)

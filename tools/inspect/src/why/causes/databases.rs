@@ -1,11 +1,13 @@
-//! Locks, databases that do not answer, and unknown ids.
+//! Locks, databases that do not answer or commit, and unknown ids.
 
-use std::time::Duration;
+use std::{mem::replace, time::Duration};
 
 use tercet_client::{service::Service, view::span};
+use tercet_postgres_check::Fault;
 
-use super::{Cause, Facts, Finding, Live, order_name, overload};
+use super::{Also, Cause, Diagnosis, Facts, Finding, Live, order_name, overload};
 use crate::{
+    health::connection_limit_remedy,
     records::When,
     why::{
         facts::Lock,
@@ -81,7 +83,9 @@ fn describe(facts: &Facts, live: Option<Live<'_>>, service: Service, lock: &Lock
     finding
         .next("statements that wait for it fail after 2 s (lock_timeout of the service's role) and are retried; all continues once it ends")
         .advise(format!(
-            "end that transaction, or in the {database}: SELECT pg_terminate_backend({pid})"
+            "let its owner end that transaction; or roll it back, unless it is a commit that waits for a standby, in \
+             the {database}: SELECT pg_terminate_backend({pid}) FROM pg_stat_activity WHERE pid = {pid} \
+             AND xact_start < now() - interval '1 s' AND wait_event IS DISTINCT FROM 'SyncRep'"
         ))
 }
 
@@ -136,7 +140,7 @@ pub(super) fn unknown_id(facts: &Facts) -> Option<Finding> {
             Cause::DatabaseDown,
             format!("Whether {asked} exists is not known: the {service} database does not answer: {why}."),
         )
-        .advise(start(service)),
+        .advise(start(service, why)),
     })
 }
 
@@ -146,14 +150,18 @@ pub(super) fn down(facts: &Facts) -> Option<Finding> {
     if let Some(why) = facts.no_answer(Service::Order) {
         let sentence = format!("{order} was not read: the order database does not answer: {why}.");
         let next = "if order-service cannot reach it either: nothing until it can; then the sagas' timers continue";
-        return Some(finding(sentence).next(next).advise(start(Service::Order)));
+        return Some(
+            finding(sentence)
+                .next(next)
+                .advise(start(Service::Order, why)),
+        );
     }
     let live = Live::of(facts)?;
     let service = live.service()?;
     let (why, waits) = (facts.no_answer(service)?, live.waits());
     let sentence = format!("{order} {waits}, and the {service} database does not answer: {why}.");
     let finding = finding(sentence).next(live.next_action());
-    Some(finding.advise(start(service)))
+    Some(finding.advise(start(service, why)))
 }
 
 /// Without the order's row: a database answers, but was not read. So it is not down, and the id is not unknown.
@@ -173,7 +181,31 @@ pub(super) fn not_read(facts: &Facts) -> Option<Finding> {
     Some(Finding::new(Cause::Unexplained, sentence).advise(advice))
 }
 
-fn start(service: Service) -> String {
+/// Makes a standby that is away the answer. The waiting commits hold locks and are not visible yet, so what the rules
+/// have found is only its effect, and their advice may do harm.
+pub(in crate::why) fn add_missing_standby(
+    diagnosis: &mut Diagnosis,
+    service: Service,
+    fault: Fault,
+) {
+    let sentence = format!("The {service} database answers, but {}.", fault.what);
+    let former = Also {
+        cause: replace(&mut diagnosis.cause, Cause::DatabaseDown),
+        sentence: replace(&mut diagnosis.sentence, sentence),
+    };
+    if former.cause != Cause::UnknownId && !former.cause.is_normal() {
+        diagnosis.also.insert(0, former);
+    }
+    diagnosis.next = vec!["the waiting commits end when the standby has them".to_owned()];
+    diagnosis.advice = vec![fault.remedy];
+}
+
+fn start(service: Service, why: &str) -> String {
+    if let Some(remedy) = connection_limit_remedy(why) {
+        return remedy.to_owned();
+    }
     let variable = service.variable("DATABASE_URL");
-    format!("start the {service} database, repair the network to it, or correct {variable}")
+    format!(
+        "start the {service} database, unless a standby has taken over from it; or repair the network to it, or correct {variable}"
+    )
 }

@@ -14,6 +14,7 @@ use database::{Database, STEP_WITHIN};
 use futures::future::join_all;
 use tercet_client::service::{PerService, Service};
 use tercet_order_model::archive::{self, Tombstone};
+use tercet_postgres_check::{Fault, stalls};
 
 use super::{
     facts::{Facts, Ids, Missing, Rows},
@@ -56,6 +57,24 @@ pub(super) async fn gather_with_archive(endpoints: &Endpoints, text: &str) -> (F
         parts,
     };
     (facts, beside)
+}
+
+/// Returns the first database whose commits wait for a standby, among those that have answered.
+pub(super) async fn missing_standby(
+    endpoints: &Endpoints,
+    facts: &Facts,
+) -> Option<(Service, Fault)> {
+    let ask = async |service: Service| {
+        facts.rows(service)?;
+        let database = Database::open(service, endpoints.databases.urls()[service]).await;
+        let fault = database.step(|connection| Box::pin(stalls::missing_standby(connection)));
+        Some((service, fault.await??))
+    };
+    join_all(Service::ALL.map(ask))
+        .await
+        .into_iter()
+        .flatten()
+        .next()
 }
 
 fn of_outbox(error: tercet_outbox::Error) -> sqlx::Error {

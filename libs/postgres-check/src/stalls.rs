@@ -1,0 +1,155 @@
+//! Finds why statements or commits wait on a server that answers. Ask only when something does wait.
+
+use sqlx::{AssertSqlSafe, FromRow, PgConnection, Row as _, postgres::PgRow};
+
+use crate::{Fault, Requirements};
+
+/// This SQL condition is true while a commit has waited 2 s for a synchronous standby. No timeout ends that wait. A
+/// role without `pg_monitor` sees only its own commits.
+pub const COMMIT_WAITS: &str = "CASE current_setting('synchronous_standby_names') WHEN '' THEN false ELSE EXISTS (
+    SELECT FROM pg_stat_activity WHERE wait_event = 'SyncRep' AND state_change < clock_timestamp() - interval '2 s') END";
+
+/// Selects the lock that is in the way of writes to one of the tables `$1`. One that is only requested counts too,
+/// because later statements queue behind it. A prepared transaction has no process.
+const TABLE_LOCK: &str = "
+    SELECT CASE WHEN pid IS NULL
+                THEN concat('a prepared transaction (', (SELECT string_agg(gid, ' or ') FROM pg_prepared_xacts
+                                                          WHERE database = current_database()), ')')
+                ELSE concat('pid ', pid, ' (', concat_ws(', ', usename, nullif(application_name, '')), ')') END
+           || concat(CASE WHEN granted THEN ' holds ' ELSE ' waits for ' END, mode, ' on the table ', relname)
+           || CASE WHEN granted THEN '' ELSE ', behind pid ' || array_to_string(pg_blocking_pids(pid), ', ') END
+      FROM pg_locks JOIN pg_class AS c ON c.oid = relation LEFT JOIN pg_stat_activity USING (pid)
+     WHERE database = (SELECT oid FROM pg_database WHERE datname = current_database()) AND relname = ANY ($1)
+       AND mode IN ('ShareLock', 'ShareRowExclusiveLock', 'ExclusiveLock', 'AccessExclusiveLock')
+     ORDER BY granted DESC, pid, relname LIMIT 1";
+
+impl Requirements {
+    /// Returns the lock on a whole table that has made [`check`](Self::check) time out, if it is still there.
+    ///
+    /// # Errors
+    /// The query has failed.
+    pub async fn table_lock(&self, connection: &mut PgConnection) -> sqlx::Result<Option<Fault>> {
+        let tables: Vec<&str> = self.trials.iter().map(|(table, _sql)| *table).collect();
+        let lock = sqlx::query_scalar(TABLE_LOCK).bind(tables);
+        Ok(lock.fetch_optional(connection).await?.map(|what| Fault {
+            what,
+            remedy: "find out what that transaction does, and let its owner end it. Never end a session whose \
+                     wait_event in pg_stat_activity is SyncRep: bring its standby back"
+                .to_owned(),
+            is_blocking: true,
+        }))
+    }
+}
+
+/// Returns the synchronous standbys that this session's commits would wait for in vain.
+///
+/// # Errors
+/// The query has failed.
+pub async fn missing_standby(connection: &mut PgConnection) -> sqlx::Result<Option<Fault>> {
+    let select = format!(
+        "SELECT current_setting('synchronous_standby_names') AS setting, {COMMIT_WAITS} AS commit_waits,
+                ARRAY(SELECT lower(application_name) FROM pg_stat_replication) AS connected
+          WHERE current_setting('synchronous_commit') NOT IN ('off', 'local') AND NOT pg_is_in_recovery()"
+    );
+    let standbys = sqlx::query_as(AssertSqlSafe(select));
+    let standbys: Option<Standbys> = standbys.fetch_optional(connection).await?;
+    let why = standbys.as_ref().and_then(Standbys::why_commits_wait);
+    Ok(why.map(|why| Fault {
+        what: format!("commits wait for a synchronous standby: {why}"),
+        remedy: "bring that standby back, or name another in synchronous_standby_names. Do not end or cancel the \
+                 waiting sessions: their commits would become visible although no standby has them"
+            .to_owned(),
+        is_blocking: true,
+    }))
+}
+
+struct Standbys {
+    /// The value of `synchronous_standby_names`.
+    setting: String,
+    commit_waits: bool,
+    /// The names of the connected standbys, in lower case. Every role may see them, but not their state.
+    connected: Vec<String>,
+}
+
+impl FromRow<'_, PgRow> for Standbys {
+    fn from_row(row: &PgRow) -> sqlx::Result<Self> {
+        Ok(Self {
+            setting: row.try_get("setting")?,
+            commit_waits: row.try_get("commit_waits")?,
+            connected: row.try_get("connected")?,
+        })
+    }
+}
+
+impl Standbys {
+    fn why_commits_wait(&self) -> Option<String> {
+        let setting = self.setting.trim();
+        let (needed, names) = parse(setting)?;
+        let is_same = |name: &str, standby: &str| name == "*" || name.to_lowercase() == standby;
+        let is_named = |standby: &&String| names.iter().any(|name| is_same(name, standby));
+        let why = if self.connected.iter().filter(is_named).count() < needed {
+            let is_away =
+                |name: &&str| !self.connected.iter().any(|standby| is_same(name, standby));
+            let away: Vec<&str> = names.iter().copied().filter(is_away).collect();
+            if names.contains(&"*") {
+                "too few are connected".to_owned()
+            } else {
+                format!("{} is not connected", away.join(" or "))
+            }
+        } else if self.commit_waits {
+            "it is connected, but has stopped or is catching up".to_owned()
+        } else {
+            return None;
+        };
+        Some(format!("{why} (synchronous_standby_names = '{setting}')"))
+    }
+}
+
+/// Returns how many standbys a commit needs, and their names, for `a, b` or `[FIRST | ANY] 2 (a, "b")`.
+fn parse(setting: &str) -> Option<(usize, Vec<&str>)> {
+    let counted = setting
+        .strip_suffix(')')
+        .and_then(|rest| rest.split_once('('));
+    let (needed, list) = match counted {
+        Some((method, list)) => (method.split_whitespace().next_back()?.parse().ok()?, list),
+        None => (1, setting),
+    };
+    let mut is_quoted = false;
+    let names = list.split(|character| {
+        is_quoted ^= character == '"';
+        character == ',' && !is_quoted
+    });
+    let names = names.map(|name| name.trim().trim_matches('"')).collect();
+    (!setting.is_empty()).then_some((needed, names))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn standbys_are_counted_as_postgresql_counts_them() {
+        for (setting, connected, commit_waits, expected) in [
+            ("", &[][..], false, None),
+            ("one", &["other"], false, Some("one is not connected")),
+            ("One, two", &["one"], false, None),
+            ("FIRST 2 (a, b, c)", &["b"], false, Some("a or c is not")),
+            ("any 2(a,\"b-1\")", &["a", "b-1"], false, None),
+            ("2 (a, \"b,(c)\")", &["a", "b,(c)"], false, None),
+            ("ANY 2 (*)", &["a"], false, Some("too few")),
+            ("*", &["a"], false, None),
+            ("a", &["a"], true, Some("it is connected, but")),
+        ] {
+            let standbys = Standbys {
+                setting: setting.to_owned(),
+                commit_waits,
+                connected: connected.iter().map(ToString::to_string).collect(),
+            };
+            let why = standbys.why_commits_wait();
+            let start = why
+                .as_deref()
+                .map(|why| &why[..expected.map_or(0, str::len)]);
+            assert_eq!(start, expected, "{setting}: {why:?}");
+        }
+    }
+}
