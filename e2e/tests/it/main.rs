@@ -125,6 +125,7 @@ mod own_saga;
 mod participant_check;
 mod paused_service;
 mod protocol;
+mod proxy_without_route;
 mod readme;
 mod recover;
 mod recovery;

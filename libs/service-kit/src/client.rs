@@ -193,7 +193,7 @@ impl Peer {
         match self.breaker.permit(PROBE_TIMEOUT) {
             Permit::Allow => {}
             Permit::Probe => Box::pin(self.probe()).await?,
-            Permit::Reject(_) => return Err(BreakerOpen.into()),
+            Permit::Reject(_) => return Err(Unsent::BreakerOpen.into()),
         }
         self.record(call.await)
     }
@@ -204,7 +204,7 @@ impl Peer {
         let whole_server = HealthCheckRequest::default();
         let answer = health.check(request(whole_server, PROBE_TIMEOUT)).await;
         match self.record(answer) {
-            Err(status) if is_outage(status.code()) => Err(BreakerOpen.into()),
+            Err(status) if is_outage(status.code()) => Err(Unsent::BreakerOpen.into()),
             _ => Ok(()),
         }
     }
@@ -267,13 +267,19 @@ const fn is_outage(code: Code) -> bool {
     )
 }
 
-/// No call was made.
+/// The call has not reached the server.
 #[derive(Debug, Clone, Copy, thiserror::Error)]
-#[error("not called: circuit breaker is open")]
-struct BreakerOpen;
+enum Unsent {
+    #[error("not called: circuit breaker is open")]
+    BreakerOpen,
+    #[error(
+        "a proxy has no route to the service, or the URL is that of another server: it answers UNIMPLEMENTED"
+    )]
+    NoRoute,
+}
 
-impl From<BreakerOpen> for Status {
-    fn from(error: BreakerOpen) -> Self {
+impl From<Unsent> for Status {
+    fn from(error: Unsent) -> Self {
         let mut status = Self::unavailable(error.to_string());
         status.set_source(Arc::new(error));
         status
@@ -315,14 +321,14 @@ pub fn is_connect_error(status: &Status) -> bool {
 }
 
 /// Whether the server certainly did not process this call, so that it can be retried even if it is not
-/// idempotent: there was no connection, the circuit breaker was open, or the server refused the stream because it
+/// idempotent: there was no connection or no route, the circuit breaker was open, or the server refused the stream because it
 /// was shutting down. After any other error the call may have taken effect.
 pub fn was_not_processed(status: &Status) -> bool {
     causes(status).any(|error| {
         let unsent = error.downcast_ref::<hyper::Error>();
         let refused = error.downcast_ref::<h2::Error>();
         error.is::<ConnectError>()
-            || error.is::<BreakerOpen>()
+            || error.is::<Unsent>()
             || unsent.is_some_and(hyper::Error::is_canceled)
             || refused.is_some_and(|error| {
                 // GOAWAY names the last stream that the server processes; this one was opened later.
