@@ -252,3 +252,36 @@ fn snapshot_takes_nothing_from_the_running_original() {
         it.shop.fixture.remove().await;
     });
 }
+
+#[test]
+#[ignore = "slow: make test-all"]
+fn snapshot_leaves_the_groups_when_the_original_has_its_database_again() {
+    fixture::run(async {
+        let moving = Moving::start("returns").await;
+        let mut branch = moving.shop.neighbour("snapshot").await;
+        let mut orders = moving.shop.sell(1).await;
+        let snapshot = moving.snapshot().await;
+        moving.point_at(&mut branch, &snapshot);
+        branch.start_unready().await;
+        branch.check_is(&WITH_GROUP, "installation", false).await;
+
+        moving.proxy.cut();
+        branch.check_is(&WITH_GROUP, "installation", true).await;
+        moving.proxy.restore();
+        branch.check_is(&WITH_GROUP, "installation", false).await;
+        let alone = async || {
+            let members = moving.shop.members("order-service.webhooks").await;
+            let own = &moving.shop.fixture.stack.options().name;
+            members
+                .iter()
+                .all(|member| member.starts_with(own))
+                .then_some(())
+        };
+        eventually("the snapshot has left", SOON, alone).await;
+        orders.extend(moving.shop.sell(10).await);
+        assert_each_has_only_its_own(&moving.shop, &[(&moving.shop, orders)]).await;
+        branch.stop().await;
+        branch.fixture.remove().await;
+        moving.shop.fixture.close().await;
+    });
+}

@@ -160,22 +160,23 @@ impl Shop {
         }
     }
 
+    /// Waits until the group of this name under its prefix has members, and returns them.
+    pub(super) async fn members(&self, name: &str) -> Vec<String> {
+        let (kafka, group) = (KafkaSettings::default(), format!("{}.{name}", self.prefix));
+        let listed = async || match kafka.members(self.fixture.stack.brokers(), &group).await {
+            Members::Listed(members) if !members.is_empty() => Some(members),
+            _ => None,
+        };
+        eventually(&format!("{group} has a member"), SOON, listed).await
+    }
+
     pub(super) async fn assert_alone_in_groups(&self) {
-        let (kafka, stack) = (KafkaSettings::default(), &self.fixture.stack);
         for name in ["order-service", "order-service.webhooks", "payment-service"] {
-            let group = format!("{}.{name}", self.prefix);
-            let members = eventually(&format!("{group} has a member"), SOON, async || match kafka
-                .members(stack.brokers(), &group)
-                .await
-            {
-                Members::Listed(members) if !members.is_empty() => Some(members),
-                _ => None,
-            })
-            .await;
-            let own = stack.options().name.as_str();
+            let members = self.members(name).await;
+            let own = self.fixture.stack.options().name.as_str();
             assert!(
                 members.iter().all(|it| it.starts_with(own)),
-                "{group}: {members:?}"
+                "{name}: {members:?}"
             );
         }
     }

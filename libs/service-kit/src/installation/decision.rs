@@ -73,7 +73,7 @@ pub(super) struct Observations {
 }
 
 pub(super) fn decide(claim: &Claim, seen: &Observations) -> Decision {
-    if seen.is_working && !seen.is_marked {
+    if seen.is_settled() {
         return Decision::Work;
     }
     let reason = |other: &Sighting| group_refusal(claim, &other.instance);
@@ -81,7 +81,7 @@ pub(super) fn decide(claim: &Claim, seen: &Observations) -> Decision {
     let recent = |other: &&Sighting| seen.now < other.last + GONE_AFTER;
     if !seen.yields(claim) {
         // Neither has the mark, so the first one keeps the group, also while it restarts.
-        let is_vacant = seen.members.is_none_or(|count| count == 0);
+        let is_vacant = !seen.is_working && seen.members.is_none_or(|count| count == 0);
         let restarting = seen.live_other.as_ref().filter(|_| is_vacant);
         return match seen.other.as_ref().or(restarting).filter(recent) {
             // After a failover, its own killed predecessor is listed for some seconds. That is no alarm.
@@ -122,6 +122,20 @@ impl Observations {
         }
     }
 
+    /// Returns whether no answer of Kafka can end its work. One that has joined only because the first installation
+    /// had lost its database must leave when that returns. Instances that have left the group stay out on their own.
+    pub(super) fn is_settled(&self) -> bool {
+        let is_gone = |other: &Sighting| self.now >= other.last + GONE_AFTER;
+        self.is_working && !self.is_marked && self.live_other.as_ref().is_none_or(is_gone)
+    }
+
+    /// The other one may now join in its place, and will leave for it. If both left, nobody would read the topics.
+    pub(super) fn database_lost(&mut self) {
+        if self.is_working {
+            self.live_other = None;
+        }
+    }
+
     pub(super) fn needs_publishers(&self, claim: &Claim) -> bool {
         !claim.is_established && !claim.skips_topic && self.publishers.is_none()
     }
@@ -150,6 +164,10 @@ impl Observations {
         });
         if self.other.as_ref().is_some_and(|it| self.is_alive(it)) {
             self.live_other.clone_from(&self.other);
+        } else if let Some(first) = &mut self.live_other
+            && !answers.others.is_empty()
+        {
+            first.last = now;
         }
     }
 

@@ -126,7 +126,7 @@ impl Watcher {
 
     /// The topic's last publishers and the group's members. `None` if neither can change the decision.
     fn ask_kafka(&self) -> Option<BoxFuture<'static, (Members, Members)>> {
-        if self.seen.is_working && !self.seen.is_marked {
+        if self.seen.is_settled() {
             return None;
         }
         let (kafka, claim) = (self.kafka.clone(), self.claim.clone());
@@ -236,6 +236,9 @@ impl Watcher {
                 self.database_worked_at = Instant::now();
             }
             let is_lost = self.database_worked_at.elapsed() > DATABASE_LOST_AFTER;
+            if is_lost {
+                self.seen.database_lost();
+            }
             membership = location.membership(instance, self.seen.is_marked || is_lost);
             membership.is_provisional = self.seen.is_marked;
         } else {

@@ -50,7 +50,7 @@ impl Process {
             if now < back_at {
                 self.seen
                     .record(&self.claim, &failing(Members::Unreachable));
-            } else if now.is_multiple_of(round) {
+            } else if now.is_multiple_of(round) && !self.seen.is_settled() {
                 self.seen.record(&self.claim, answers);
             }
             let state = match decide(&self.claim, &self.seen) {
@@ -224,6 +224,24 @@ fn unmarked_snapshot_stays_out_while_the_first_one_restarts() {
     let mut ours = answers(&[], Some(false));
     ours.others.clear();
     assert_eq!(with_peer.run(1, FAST, &ours), "work");
+}
+
+#[test]
+fn unmarked_snapshot_leaves_when_the_first_one_has_its_database_again() {
+    let (works, has_lost_its_database) = (answers(&[], Some(false)), answers(&[], Some(true)));
+    let mut second = live();
+    assert_eq!(second.run(100, FAST, &works), "stay out");
+    assert_eq!(second.run(1000, FAST, &has_lost_its_database), "work");
+    assert_eq!(second.run(5, FAST, &failing(Members::Unreachable)), "work");
+    let (mut replaced_in_turn, mut after_a_failover) = (second.clone(), second.clone());
+    assert_eq!(second.run(1, FAST, &works), "stay out");
+    let decision = decide(&second.claim, &second.seen);
+    assert!(matches!(decision, Decision::StayOut(Some(_))));
+
+    replaced_in_turn.seen.database_lost();
+    assert_eq!(replaced_in_turn.run(100, FAST, &works), "work");
+    after_a_failover.run(300, FAST, &answers(&[], None));
+    assert_eq!(after_a_failover.run(100, FAST, &works), "work");
 }
 
 #[test]
