@@ -4,9 +4,6 @@ use tonic::Code;
 
 use crate::{ErrorDomain, Problem, Reason};
 
-/// Error details are sent in headers (in base64), which many clients limit to 8 KiB. All fields are named, but
-/// descriptions are left out beyond this size.
-const DESCRIPTIONS_BYTES_MAX: usize = 1024;
 /// The number of fields in the message text.
 const MESSAGE_FIELDS_MAX: usize = 5;
 
@@ -71,18 +68,11 @@ impl FieldViolations {
         if self.is_empty() { Ok(()) } else { Err(self) }
     }
 
-    /// `InvalidArgument` with a `BadRequest` that lists every field.
+    /// `InvalidArgument` with a `BadRequest` that lists the fields, [as many as fit](Problem::into_status).
     pub fn into_problem(self, domain: ErrorDomain, reason: Reason) -> Problem {
         let problem = Problem::new(domain, Code::InvalidArgument, reason, self.to_string());
-        let mut left = DESCRIPTIONS_BYTES_MAX;
         self.0.into_iter().fold(problem, |problem, violation| {
-            left = left.saturating_sub(violation.description.len());
-            let described = if left > 0 {
-                violation.description
-            } else {
-                String::new()
-            };
-            problem.bad_field(violation.field, described)
+            problem.bad_field(violation.field, violation.description)
         })
     }
 }

@@ -4,7 +4,7 @@
 use std::time::Duration;
 
 use tercet_grpc_status::{
-    Code, ErrorDomain, FieldViolations, Precondition, Problem, Reason, Resource, decode,
+    Code, Decoded, ErrorDomain, FieldViolations, Precondition, Problem, Reason, Resource, decode,
 };
 use tonic::Status;
 
@@ -104,9 +104,36 @@ fn headers(status: &Status) -> http::HeaderMap {
     headers
 }
 
-/// gRPC for Java discards a response with more than 8 KiB of headers.
+/// Returns what a client reads, after a proxy with nginx's default of 4 kB for a response's headers.
+fn through_a_proxy(status: &Status) -> Decoded {
+    let headers = headers(status);
+    let bytes = |(name, value): (&http::HeaderName, &http::HeaderValue)| {
+        name.as_str().len() + value.len() + 32 // as HTTP/2 counts them
+    };
+    let size: usize = headers.iter().map(bytes).sum();
+    assert!(size < 4_000, "{size}");
+    decode(&Status::from_header_map(&headers).unwrap())
+}
+
 #[test]
-fn a_hundred_invalid_fields_fit_into_8_kib_of_headers() {
+fn any_status_fits_into_4_kb_of_headers() {
+    let long = "ü ".repeat(5_000);
+    let mut problem = Problem::new(DOMAIN, Code::InvalidArgument, INVALID_REQUEST, &long)
+        .with("name", &long)
+        .resource("Order", &long);
+    for line in 0..10_000 {
+        problem = problem.bad_field(format!("lines[{line}].sku"), "is wrong");
+        problem = problem.precondition("STOCK", format!("lines[{line}]"), "is missing");
+    }
+    let decoded = through_a_proxy(&problem.into_status());
+    assert_eq!(decoded.reason, "INVALID_REQUEST");
+    assert!(decoded.message.starts_with("ü ü") && decoded.message.ends_with("..."));
+    assert_eq!(decoded.violations[0].description, "is wrong");
+    assert_eq!(decoded.preconditions[0].subject, "lines[0]");
+}
+
+#[test]
+fn a_hundred_invalid_fields_fit_into_4_kb_of_headers() {
     let mut violations = FieldViolations::default();
     for line in 0..50 {
         let sku = format!("lines[{line}].sku");
@@ -118,13 +145,7 @@ fn a_hundred_invalid_fields_fit_into_8_kib_of_headers() {
         .into_problem(DOMAIN, INVALID_REQUEST)
         .into_status();
 
-    let headers = headers(&sent);
-    let bytes = |(name, value): (&http::HeaderName, &http::HeaderValue)| {
-        name.as_str().len() + value.len() + 32 // as HTTP/2 counts them
-    };
-    let size: usize = headers.iter().map(bytes).sum();
-    assert!(size < 8 * 1024, "{size}");
-    let decoded = decode(&Status::from_header_map(&headers).unwrap());
+    let decoded = through_a_proxy(&sent);
     assert_eq!(decoded.violations.len(), 100);
     assert_eq!(decoded.violations[99].field, "lines[49].quantity");
     assert!(!decoded.violations[0].description.is_empty());
