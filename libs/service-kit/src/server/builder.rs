@@ -12,7 +12,6 @@ use tonic::server::NamedService;
 use tonic::service::RoutesBuilder;
 use tonic::transport::Server;
 use tonic_health::pb::health_server::HealthServer;
-use tonic_reflection::server::Builder;
 use tower::Service;
 
 use super::admission::{Admission, RateLimit};
@@ -21,15 +20,13 @@ use super::health::Health;
 use super::in_flight::InFlight;
 use super::incoming;
 use super::limits::Limits;
+use super::reflection;
 use crate::access::Methods;
 use crate::admin_http::Readiness;
 use crate::database::DatabaseHealth;
 use crate::settings::Security;
 use crate::shutdown::Shutdown;
 use crate::work::Board;
-
-const HEALTH: &str = "grpc.health.v1.Health";
-const REFLECTION: &str = "grpc.reflection.v1.ServerReflection";
 
 /// More than a round trip to any client. Calls may still arrive until a client has received GOAWAY.
 const GOAWAY_DELAY: Duration = Duration::from_millis(500);
@@ -250,7 +247,7 @@ impl GrpcServer {
     ) -> Result<(), ServeError> {
         let health = Health::new(&self.services, self.readiness.clone(), shutdown.begun()).await;
         self.routes.add_service(HealthServer::new(health.service()));
-        self.add_reflection()?;
+        reflection::add(&mut self.routes, &self.descriptors, &self.services)?;
         let in_flight = InFlight::new(self.limits.calls_max);
         let layer = CallLayer {
             domain: self.domain,
@@ -289,26 +286,6 @@ impl GrpcServer {
         }
         closing.close();
         closing.wait().await;
-        Ok(())
-    }
-
-    /// grpcurl uses v1, Evans and older tools use v1alpha. Clients can decode error details only if they find the
-    /// `google.rpc` types here.
-    fn add_reflection(&mut self) -> Result<(), ServeError> {
-        let builder = || {
-            let builder = Builder::configure()
-                .register_encoded_file_descriptor_set(tonic_types::pb::FILE_DESCRIPTOR_SET)
-                .register_encoded_file_descriptor_set(tonic_health::pb::FILE_DESCRIPTOR_SET);
-            let builder = self.descriptors.iter().fold(builder, |builder, set| {
-                builder.register_encoded_file_descriptor_set(set)
-            });
-            // The descriptors may contain services of other servers: `list` shall return this server's only.
-            let own = [HEALTH, REFLECTION].into_iter();
-            own.chain(self.services.iter().copied())
-                .fold(builder, Builder::with_service_name)
-        };
-        let (v1, v1alpha) = (builder().build_v1()?, builder().build_v1alpha()?);
-        self.routes.add_service(v1).add_service(v1alpha);
         Ok(())
     }
 }

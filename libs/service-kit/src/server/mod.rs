@@ -16,6 +16,7 @@ mod incoming;
 #[cfg(feature = "json")]
 mod json;
 mod limits;
+mod reflection;
 mod responses;
 
 #[allow(deprecated, reason = "the former name")]

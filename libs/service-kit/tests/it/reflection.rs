@@ -50,5 +50,8 @@ async fn both_versions_list_services_and_error_details() {
     ];
     for file in details {
         assert!(file.starts_with("FileDescriptorResponse"), "{file}");
+        // The responses show their files as lists of bytes. This is a type in a file that error_details.proto imports.
+        let imported = format!("{:?}", b"DurationProto");
+        assert!(file.contains(imported.trim_matches(['[', ']'])));
     }
 }
