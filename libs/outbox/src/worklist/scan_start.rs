@@ -17,12 +17,17 @@ const COMMITS_WITHIN: Duration = Duration::from_secs(3);
 /// time.
 const FULL_READ_EVERY: Duration = Duration::from_secs(1);
 const FULL_READ_SHARE: u32 = 20;
+/// A full read gets slower only by the rows that it must pass over, and each takes less than this. Any other delay, such
+/// as a wait for a lock, says nothing about the next read.
+const ROW_COSTS_AT_MOST: Duration = Duration::from_micros(20);
 const SAMPLE_EVERY: Duration = Duration::from_millis(100);
 
 #[derive(Debug)]
 pub(crate) struct ScanStart {
     from: i64,
     full_read_at: Instant,
+    /// What a full read costs, and `highest` at the last one.
+    full_read_cost: (Duration, i64),
     /// A read takes several statements if it passes over many rows: whether it is a full one, and its time so far.
     unfinished: Option<(bool, Duration)>,
     highest: i64,
@@ -37,6 +42,7 @@ impl ScanStart {
         Self {
             from: 0,
             full_read_at: now,
+            full_read_cost: (Duration::ZERO, 0),
             unfinished: None,
             highest: 0,
             samples: VecDeque::new(),
@@ -75,10 +81,14 @@ impl ScanStart {
             Stop::Limit(last) => (last, false),
             Stop::End(last) => (last, true),
         };
-        if is_full {
-            self.full_read_at = now + (took * FULL_READ_SHARE).max(FULL_READ_EVERY);
-        }
         self.highest = self.highest.max(last);
+        if is_full {
+            let (cost, highest) = self.full_read_cost;
+            let new_rows = u32::try_from(self.highest - highest).unwrap_or(u32::MAX);
+            let cost = took.min(cost + ROW_COSTS_AT_MOST * new_rows);
+            self.full_read_cost = (cost, self.highest);
+            self.full_read_at = now + (cost * FULL_READ_SHARE).max(FULL_READ_EVERY);
+        }
         let is_due = |(at, _): &(Instant, i64)| *at + SAMPLE_EVERY <= now;
         if self.samples.back().is_none_or(is_due) {
             self.samples.push_back((now, self.highest));
@@ -161,9 +171,21 @@ mod tests {
         assert_eq!(scan.start(), 0);
         scan.finished(now + second, second / 2, Stop::Window(50));
         assert!(!scan.is_full_read_due(now + second));
-        scan.finished(now + second * 2, second / 2, Stop::End(200));
+        scan.finished(now + second * 2, second / 2, Stop::End(1_000_000));
         assert!(
             !scan.is_full_read_due(now + second * 21) && scan.is_full_read_due(now + second * 22)
         );
+    }
+
+    #[test]
+    fn wait_for_a_lock_does_not_postpone_the_next_full_read() {
+        let (mut scan, mut now) = after_two_reads(Instant::now());
+        for highest in [200, 200, 1_200] {
+            scan.reread(0);
+            scan.start();
+            scan.finished(now, Duration::from_secs(4), Stop::End(highest));
+            now += FULL_READ_EVERY;
+            assert!(scan.is_full_read_due(now));
+        }
     }
 }

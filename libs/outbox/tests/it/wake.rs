@@ -87,3 +87,43 @@ async fn committed_events_are_published_without_a_read() {
     stop.cancel();
     relay.await.unwrap();
 }
+
+/// Only a read of all pending rows finds an event that commits so late. Those reads are spaced by their cost.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: make test-all"]
+async fn late_commit_is_published_after_a_vacuum_has_waited_for_it() {
+    let (database, broker, stop) = (
+        database().await,
+        Broker::default(),
+        CancellationToken::new(),
+    );
+    let pool = database.pool();
+    let mut late = pool.begin().await.unwrap();
+    tercet_outbox::enqueue(&mut late, event("late", 1))
+        .await
+        .unwrap();
+    for version in 1..=2 {
+        committed(pool, "A", version).await;
+    }
+    let mut options = options("r");
+    options.lease = Duration::from_hours(1);
+    let (relay, _wake) = Relay::new(pool, broker.clone(), options).unwrap();
+    let running = tokio::spawn(relay.run(stop.clone()));
+    all_published(pool, SOON).await;
+
+    // The relay's statements queue behind each attempt, and one of them is such a read.
+    let mut vacuum = pool.acquire().await.unwrap();
+    sqlx::raw_sql("SET lock_timeout = '6s'")
+        .execute(&mut *vacuum)
+        .await
+        .unwrap();
+    for _ in 0..4 {
+        let attempt = sqlx::raw_sql("VACUUM FULL outbox_events");
+        attempt.execute(&mut *vacuum).await.unwrap_err();
+    }
+    late.commit().await.unwrap();
+    all_published(pool, SOON).await;
+    assert_eq!(broker.topic().last().unwrap().0, "late");
+    stop.cancel();
+    running.await.unwrap();
+}
