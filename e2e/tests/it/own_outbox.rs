@@ -2,6 +2,7 @@
 //! `tercet outbox relay`.
 
 mod protobuf;
+mod readers;
 
 use std::{
     collections::{BTreeMap, BTreeSet},

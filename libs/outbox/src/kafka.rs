@@ -351,7 +351,7 @@ fn classify(producer: &BaseProducer<Log>, topic: &str, error: &KafkaError) -> Pu
     match error.rdkafka_error_code() {
         Some(RDKafkaErrorCode::Fatal) => PublishError::Fatal(error.to_string()),
         Some(RDKafkaErrorCode::MessageTimedOut) => PublishError::Unavailable(format!(
-            "{topic}: {error}; check that the topic has leaders, and that a record can arrive within KAFKA_DELIVERY_TIMEOUT_MS"
+            "{topic}: {error}; check that the topic has leaders and enough replicas in sync, and that a record can arrive within KAFKA_DELIVERY_TIMEOUT_MS, also under a quota"
         )),
         // A record gets its timestamp when it is sent.
         Some(RDKafkaErrorCode::InvalidTimestamp) => PublishError::Unavailable(format!(

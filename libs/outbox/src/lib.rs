@@ -2,6 +2,7 @@
 #![warn(missing_docs)]
 
 mod by_index;
+mod cloud_events;
 mod compat;
 pub mod debezium;
 mod enqueue;

@@ -157,3 +157,38 @@ pub async fn discard(
     let decided: Vec<(bool,)> = by_index::fetch(conn, decided).await?;
     Ok((!decided.is_empty()).then_some(stand_in_id))
 }
+
+/// Returns whether this quarantined event was [given as bytes](crate::enqueue_record), or `None` if there is none.
+pub async fn is_record(conn: &mut PgConnection, event_id: Uuid) -> Result<Option<bool>, Error> {
+    let select = format!("SELECT payload IS NULL FROM outbox_events WHERE id = ({FIND})");
+    let select = sqlx::query_as(AssertSqlSafe(select)).bind(event_id);
+    let mut found: Vec<(bool,)> = by_index::fetch(conn, select).await?;
+    Ok(found.pop().map(|(is_record,)| is_record))
+}
+
+/// Deletes a quarantined record that was given as bytes, and publishes nothing in its place. Returns false if there
+/// is no such record.
+///
+/// The stand-in of [`discard`] is JSON. It stops a reader that expects Avro or Protobuf, and on a compacted topic it
+/// replaces the key's last value. Without one, a reader that counts versions sees a gap.
+pub async fn discard_record(
+    conn: &mut PgConnection,
+    event_id: Uuid,
+    decision: Justification<'_>,
+) -> Result<bool, Error> {
+    // The event goes too. A stored one counts as published, so its successor could overtake the copies of earlier ones.
+    let decided = sqlx::query_as(AssertSqlSafe(format!(
+        "WITH record AS (
+             DELETE FROM outbox_events WHERE id = ({FIND}) AND payload IS NULL RETURNING id
+         ), discarded AS (
+             DELETE FROM outbox_pending WHERE id = (SELECT id FROM record) RETURNING last_error
+         )
+         INSERT INTO outbox_decisions (event_id, decision, actor, reason, last_error)
+         SELECT $1, 'DISCARDED', $2, $3, last_error FROM discarded RETURNING true"
+    )))
+    .bind(event_id)
+    .bind(decision.actor)
+    .bind(decision.reason);
+    let decided: Vec<(bool,)> = by_index::fetch(conn, decided).await?;
+    Ok(!decided.is_empty())
+}

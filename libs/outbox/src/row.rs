@@ -7,7 +7,7 @@ use serde_json::{Value, value::RawValue};
 use sqlx::{FromRow, Row as _, postgres::PgRow};
 use uuid::Uuid;
 
-use crate::{Appended, Record, publisher::CONTENT_TYPE};
+use crate::{Appended, Record, cloud_events, publisher::CONTENT_TYPE};
 
 /// About what the other columns of a row take.
 pub(crate) const OTHER_BYTES: usize = 256;
@@ -124,7 +124,7 @@ impl FromRow<'_, PgRow> for Row {
 }
 
 /// The event's own headers. `outbox_append` accepts any JSON, and one event must not prevent a read of all
-/// others. So a value that is not a string is sent as JSON text.
+/// others. So a value that is not a string is sent as JSON text, and a header that is null is left out.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Headers(pub(crate) BTreeMap<String, String>);
 
@@ -133,14 +133,15 @@ impl Headers {
         // Raw, because PostgreSQL stores numbers and depths that a `Value` cannot have.
         let headers: BTreeMap<String, &RawValue> = serde_json::from_str(json).unwrap_or_default();
         let text = |raw: &RawValue| match serde_json::from_str(raw.get()) {
-            Ok(Value::String(text)) => text,
-            Ok(other) => other.to_string(),
-            Err(_) => raw.get().to_owned(),
+            Ok(Value::Null) => None,
+            Ok(Value::String(text)) => Some(text),
+            Ok(other) => Some(other.to_string()),
+            Err(_) => Some(raw.get().to_owned()),
         };
         Self(
             headers
                 .into_iter()
-                .map(|(name, value)| (name, text(value)))
+                .filter_map(|(name, value)| Some((name, text(value)?)))
                 .collect(),
         )
     }
@@ -204,20 +205,28 @@ impl Row {
         let source = &options.source;
         let schema_base = &options.schema_base;
         let mut headers = options.headers.clone();
-        headers.extend(self.headers.0);
+        headers.extend(cloud_events::with_valid_names(self.headers.0));
+        let event_type = cloud_events::valid_type(self.event_type);
         let attributes = [
             ("ce_specversion", "1.0".to_owned()),
             ("ce_id", self.event_id.to_string()),
             ("ce_source", source.to_owned()),
             ("ce_subject", self.aggregate_id.clone()),
             ("ce_time", self.created_at),
-            ("ce_dataschema", format!("{schema_base}{}", self.event_type)),
-            ("ce_type", self.event_type),
+            (
+                "ce_dataschema",
+                cloud_events::schema(schema_base, &event_type),
+            ),
+            ("ce_type", event_type),
             ("ce_aggregatetype", self.aggregate_type),
             // A CloudEvents integer has 32 bits, so the version is a decimal string.
             ("ce_aggregateversion", self.aggregate_version.to_string()),
         ];
         headers.extend(attributes.map(|(name, value)| (name.to_owned(), value)));
+        if self.aggregate_id.is_empty() {
+            // CloudEvents has no empty subject.
+            headers.remove("ce_subject");
+        }
         match self.content_type {
             Some(content_type) => {
                 headers.insert(CONTENT_TYPE.to_owned(), content_type.into_owned())

@@ -85,10 +85,21 @@ impl<S: Display> DecisionView<S> {
         }
     }
 
+    /// Describes a record that was discarded without a stand-in.
+    pub(crate) fn deleted(event_id: Uuid, service: S) -> Self {
+        Self {
+            decision: "DISCARDED",
+            ..Self::new(event_id, service, None)
+        }
+    }
+
     pub fn draw(&self, style: TextStyle) -> String {
         let (event, service) = (self.event_id, &self.service);
         let decision = style.good(&self.decision.to_lowercase());
         let what = match self.stand_in_id {
+            None if self.decision == "DISCARDED" => {
+                "publishes nothing in its place, and goes on with the later events".to_owned()
+            }
             None => "publishes it now, and the events that wait for it".to_owned(),
             Some(stand_in) => format!("publishes EventDiscarded {stand_in} in its place"),
         };

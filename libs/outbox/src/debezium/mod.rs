@@ -29,6 +29,10 @@ pub const SCHEMA: &str = include_str!("../../debezium.sql");
 /// the grant that [`SCHEMA`] asks for.
 pub const RIGHTS: &str = include_str!("../../debezium_rights.sql");
 
+/// This SQL makes Debezium's records valid `CloudEvents` also for an event type that is no part of a URI, and leaves out
+/// a header that is NULL, as the relay does. Copy it into a migration after [`SCHEMA`].
+pub const ATTRIBUTES: &str = include_str!("../../debezium_attributes.sql");
+
 /// This SQL adds the row of [`SCHEMA`] that a copy of the schema alone lacks.
 pub const INSERT_ROW: &str = "INSERT INTO outbox_debezium DEFAULT VALUES ON CONFLICT DO NOTHING";
 

@@ -218,3 +218,35 @@ async fn truncated_events_leave_no_record_under_their_numbers() {
     .await;
     assert_eq!(enqueue(database.pool(), record(None)).await.unwrap(), 2);
 }
+
+#[tokio::test]
+async fn any_names_become_valid_cloud_events() {
+    let (database, broker) = (database().await, Broker::default());
+    let append = r#"
+        SELECT outbox_append(gen_random_uuid(), 'order', id, NULL, 'orders', event_type, '{}',
+            '{"traceparent": null, "ce_Tenant_Id": "a", "ce_user-id": "b", "ce_userid": "c", "CE_ID": "d",
+              "ce_data": "e", "Content-Type": "text/xml", "X-Own_Name": "f"}')
+          FROM (VALUES ('A', 'App\Events\Paid<größe> 1'), ('', '')) AS given (id, event_type)"#;
+    execute(database.pool(), append).await;
+    let mut relay = relay(database.pool(), &broker, long_lease("r"));
+    relay.one_pass().await.unwrap();
+    let mut records = broker.records();
+    records.sort_by_key(|record| record.key.clone());
+    let [empty, named] = &records[..] else {
+        panic!("two records")
+    };
+    assert_eq!(empty.headers["ce_type"], "untyped");
+    assert!(!empty.headers.contains_key("ce_subject"));
+    let mut headers = named.headers.clone();
+    assert_ne!(headers.remove("ce_id").unwrap(), "d");
+    headers.retain(|name, _| !["ce_time", "ce_source", "ce_specversion"].contains(&&**name));
+    let schema = "urn:tercet:schema:App%5CEvents%5CPaid%3Cgr%C3%B6%C3%9Fe%3E%201";
+    assert_eq!(
+        json!(headers),
+        json!({
+            "ce_type": "App\\Events\\Paid<größe> 1", "ce_dataschema": schema, "ce_subject": "A",
+            "ce_aggregatetype": "order", "ce_aggregateversion": "1", "content-type": "application/json",
+            "ce_tenantid": "a", "ce_userid": "c", "x_ce_data": "e", "X-Own_Name": "f",
+        })
+    );
+}

@@ -3,7 +3,10 @@
 //! It works on the databases, with the services' own variables and roles: who may run a service may decide
 //! about its events, and nobody else.
 
-use std::time::Duration;
+use std::{
+    io::{IsTerminal as _, stdin},
+    time::Duration,
+};
 
 use clap::{Args, Subcommand, builder::NonEmptyStringValueParser};
 use prost::Name as _;
@@ -29,6 +32,10 @@ use super::{
 use crate::outbox_views::{DecisionView, QuarantinedView, draw_backlog};
 
 const TIMEOUT: Duration = Duration::from_secs(5);
+const STAND_IN_CHOICES: &str = "\
+The stand-in is JSON, also for a record that was given as bytes. A reader that expects Avro or Protobuf stops at it,
+and on a compacted topic it replaces the key's last value. With --no-stand-in, such a record is deleted, and nothing is
+published in its place; a reader that counts versions then sees a gap.";
 
 #[derive(Debug, Subcommand)]
 #[allow(private_interfaces, reason = "other crates only parse and run it")]
@@ -49,11 +56,14 @@ Example:
   tercet outbox requeue 01a22e25-74f5-764f-9d7f-74b1eeaa7d93 --reason \"the topic takes 2 MB now\"")]
     Requeue(Decide),
     /// Discard a quarantined event permanently: a stand-in is published in its place, and later events follow
-    #[command(after_help = "\
+    #[command(mut_arg("no_stand_in", |argument| argument.hide(false)))]
+    #[command(after_help = format!("\
 A saga that waits for the event receives its outcome all the same, from the participant, which stores it.
 
+{STAND_IN_CHOICES}
+
 Example:
-  tercet outbox discard 01a22e25-74f5-764f-9d7f-74b1eeaa7d93 --reason \"300 MB; nobody reads it\"")]
+  tercet outbox discard 01a22e25-74f5-764f-9d7f-74b1eeaa7d93 --reason \"300 MB; nobody reads it\""))]
     Discard(Decide),
     /// Publish stored events again, after Kafka has lost them
     Republish(Republish),
@@ -76,6 +86,9 @@ pub struct Decide {
     /// Who you are; stored with the event
     #[arg(long, env = "USER", default_value_t = tercet_client::settings::user_name(), value_parser = NonEmptyStringValueParser::new())]
     actor: String,
+    /// Publish nothing in its place; only for a record that was given as bytes
+    #[arg(long, hide = true, requires = "database_url")]
+    no_stand_in: bool,
     #[command(flatten)]
     databases: Databases,
     #[command(flatten)]
@@ -98,6 +111,10 @@ impl Outbox {
                 outbox_schema::run(&args, screen);
                 return Ok(());
             }
+            Self::Requeue(decide) if decide.no_stand_in => {
+                return Err(Failure::usage("--no-stand-in is an option of discard"));
+            }
+            Self::Discard(decide) if decide.no_stand_in => decide.delete_record(screen).await?,
             Self::Requeue(decide) => {
                 let requeue = async |outbox: &mut PgConnection, decision: Justification<'_>| {
                     let requeued = quarantine::requeue(outbox, decide.event_id, decision).await?;
@@ -106,6 +123,7 @@ impl Outbox {
                 decide.in_its_outbox(screen, requeue).await?
             }
             Self::Discard(decide) => {
+                decide.confirm_stand_in(screen).await?;
                 let stand_in = EventDiscarded::full_name();
                 let discard = async |outbox: &mut PgConnection, decision: Justification<'_>| {
                     let id = decide.event_id;
@@ -170,6 +188,50 @@ fn print(events: &Rows<QuarantinedView<String>>, arguments: &str, screen: &Scree
 }
 
 impl Decide {
+    fn justification(&self) -> Justification<'_> {
+        Justification {
+            actor: &self.actor,
+            reason: &self.reason,
+        }
+    }
+
+    /// Says what a stand-in does to the readers of a record, and asks a person. The shop's outboxes have only JSON.
+    async fn confirm_stand_in(&self, screen: &Screen) -> Result<(), Failure> {
+        if !self.database.is_given() {
+            return Ok(());
+        }
+        let (_name, mut outbox) = self.database.connect(Tables::OUTBOX).await?;
+        if answer(quarantine::is_record(&mut outbox, self.event_id)).await? == Some(true) {
+            screen.message(STAND_IN_CHOICES);
+            if stdin().is_terminal() && !screen.confirm("Publish a JSON stand-in for this record?")
+            {
+                return Err(Failure::usage("nothing was discarded").advise("add --no-stand-in"));
+            }
+        }
+        Ok(())
+    }
+
+    async fn delete_record(&self, screen: &Screen) -> Result<DecisionView<String>, Failure> {
+        let (id, connect) = (
+            self.event_id,
+            self.database.connect_to_change(Tables::OUTBOX, screen),
+        );
+        let (name, mut outbox) = connect.await?;
+        if answer(quarantine::discard_record(
+            &mut outbox,
+            id,
+            self.justification(),
+        ))
+        .await?
+        {
+            return Ok(DecisionView::deleted(id, name));
+        }
+        let is_quarantined = answer(quarantine::is_record(&mut outbox, id)).await?;
+        is_quarantined.ok_or_else(|| self.not_found())?;
+        let what = format!("the event {id} is JSON, and its readers may wait for its version");
+        Err(Failure::new(Exit::Refused, what).advise("discard it without --no-stand-in"))
+    }
+
     /// Decides in the outbox that has the event. `decide` returns nothing if it does not have it, else the
     /// event's stand-in, if there is one.
     async fn in_its_outbox(
@@ -180,10 +242,7 @@ impl Decide {
             Justification<'_>,
         ) -> Result<Option<Option<Uuid>>, tercet_outbox::Error>,
     ) -> Result<DecisionView<String>, Failure> {
-        let decision = Justification {
-            actor: &self.actor,
-            reason: &self.reason,
-        };
+        let decision = self.justification();
         if self.database.is_given() {
             let (name, mut outbox) = self
                 .database

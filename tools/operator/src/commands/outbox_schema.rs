@@ -4,7 +4,7 @@ use serde::Serialize;
 use tercet_client::screen::Screen;
 use tercet_outbox::{
     INSERT_PARTITIONS,
-    debezium::{INSERT_ROW, RIGHTS},
+    debezium::{ATTRIBUTES, INSERT_ROW, RIGHTS},
 };
 
 /// PostgreSQL cuts a longer name, which could then be that of another role.
@@ -133,7 +133,8 @@ PERFORM set_config('search_path', relnamespace::regnamespace::text, true)
 {INSERT_PARTITIONS};
 IF to_regclass('outbox_debezium') IS NOT NULL THEN EXECUTE $file$
 {INSERT_ROW};
-{RIGHTS}$file$; END IF;
+{RIGHTS}
+{ATTRIBUTES}$file$; END IF;
 
 PERFORM set_config(key, value, true) FROM jsonb_each_text(former);
 END {QUOTE};"
