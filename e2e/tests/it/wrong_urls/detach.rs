@@ -2,8 +2,9 @@
 
 use std::collections::BTreeSet;
 
+use sqlx::{Connection as _, PgConnection};
 use tercet_order_model::Service;
-use tercet_testbed::eventually;
+use tercet_testbed::{eventually, postgres};
 
 use super::scene::{SKU, Scene, VISA, both_urls, contents, select, sell, start, stop};
 use crate::{
@@ -186,6 +187,65 @@ fn shop_that_sold_under_its_mark_is_refused_and_its_copy_is_not() {
             url.replace("127.0.0.1", "localhost"),
         )];
         scene.ends("detach --yes", &alias, 0, "3 orders").await;
+        scene.remove().await;
+    }));
+}
+
+#[test]
+#[ignore = "slow: make test-all"]
+fn copy_for_developers_keeps_no_customer_and_ignores_monitoring() {
+    fixture::run(Box::pin(async {
+        let mut scene = Scene::start("purge-now").await;
+        stop(&mut scene.live).await;
+        scene.copy(&Service::ALL).await;
+        let order = scene.staging.stack.databases().order.clone();
+        let name = &order.name;
+        let admin = async |sql: String| select(&scene.staging, Service::Order, &sql).await;
+        admin(format!(
+            r#"REVOKE CREATE ON DATABASE "{name}" FROM order_owner"#
+        ))
+        .await;
+        scene.ends("detach --yes", &[], 1, "lacks CREATE").await;
+        admin(format!(
+            r#"GRANT CREATE ON DATABASE "{name}" TO order_owner"#
+        ))
+        .await;
+
+        // In this database, that role has only what the test grants.
+        admin(format!(
+            r#"GRANT CONNECT ON DATABASE "{name}" TO payment_service"#
+        ))
+        .await;
+        let url = postgres::url_of(&postgres::server_url(), name, Some("payment_service"));
+        let monitoring = PgConnection::connect(&url.unwrap()).await.unwrap();
+        admin("GRANT SELECT, UPDATE (state) ON orders TO payment_service".to_owned()).await;
+        scene.ends("detach --yes", &[], 4, "is in use by").await;
+        admin("REVOKE UPDATE ON orders FROM payment_service".to_owned()).await;
+        let (exit, output) = scene.run("detach --yes --json", &[]).await;
+        assert!(exit == 0 && output.contains("\"set_aside\": 2"), "{output}");
+        assert!(output.contains("personal data remains"), "{output}");
+        monitoring.close().await.unwrap();
+
+        // After a detach, and then in one step.
+        for words in ["\"purged\": 2", "\"set_aside\": 0"] {
+            scene
+                .ends("detach --purge-now --yes --json", &[], 0, words)
+                .await;
+            for service in Service::ALL {
+                assert!(select(&scene.staging, service, SCHEMAS).await.is_empty());
+            }
+            let orders = select(
+                &scene.staging,
+                Service::Order,
+                "SELECT id::text FROM orders",
+            );
+            assert_eq!(orders.await, [""; 0]);
+            scene.copy(&Service::ALL).await;
+        }
+        let live = scene.live_values(&both_urls(Service::Order));
+        scene
+            .ends("detach --purge-now --yes", &live, 4, "is not marked")
+            .await;
         scene.remove().await;
     }));
 }

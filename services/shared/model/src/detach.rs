@@ -47,8 +47,10 @@ crate::row! {
         pub aggregates: i64,
         /// Whether a service has started under its present identity.
         pub was_opened: bool,
-        /// The application or the role of each other session.
+        /// The application or the role of each other session, except those that can change nothing.
         pub clients: Vec<String>,
+        /// Whether the caller may create the schema for the rows that are set aside.
+        pub may_create: bool,
     }
 }
 
@@ -69,13 +71,21 @@ impl Rules {
         connection: &mut PgConnection,
         own_pids: &[i32],
     ) -> sqlx::Result<Usage> {
-        // Autovacuum has no role. `backend_type` is hidden for the sessions of other roles.
+        // Autovacuum has no role. `backend_type` is hidden for the sessions of other roles. A session can take any role
+        // of which it is a member. Debezium changes no table, but shows that the database is live.
         let select = format!(
             "SELECT current_database()::text AS database, (SELECT count(*) FROM {}) AS aggregates,
                     location IS NOT NULL AS was_opened,
                     ARRAY(SELECT DISTINCT coalesce(nullif(application_name, ''), usename::text) FROM pg_stat_activity
                            WHERE datname = current_database() AND usename IS NOT NULL AND pid <> ALL ($1)
-                             AND pid <> pg_backend_pid()) AS clients
+                             AND pid <> pg_backend_pid()
+                             AND EXISTS (SELECT FROM pg_roles AS r, pg_class AS c
+                                          WHERE pg_has_role(usesysid, r.oid, 'MEMBER') AND relkind = 'r'
+                                            AND relnamespace = (SELECT relnamespace FROM pg_class WHERE oid = installation.tableoid)
+                                            AND (rolreplication OR rolname = 'rds_replication'
+                                                 OR has_any_column_privilege(r.oid, c.oid, 'INSERT, UPDATE')
+                                                 OR has_table_privilege(r.oid, c.oid, 'DELETE, TRUNCATE')))) AS clients,
+                    has_database_privilege(current_database(), 'CREATE') AS may_create
                FROM installation",
             self.table
         );

@@ -2,7 +2,7 @@
 //!
 //! It sets the orders and payments aside. Every command that moves money starts from such a row, so none can reach a
 //! charge of the original afterwards. A stopped original that was marked by mistake cannot be told from the copy of
-//! its disk, so only `--purge` deletes anything.
+//! its disk, so only `--purge` and `--purge-now` delete anything.
 
 mod decide;
 
@@ -43,6 +43,7 @@ can be repeated or undone. Exit code 4 if a database is no copy, or is in use. M
 
 Examples:
   tercet detach --topic-prefix staging --yes
+  tercet detach --topic-prefix dev --purge-now --yes
   tercet detach --undo
   tercet detach --purge")]
 #[non_exhaustive]
@@ -61,6 +62,10 @@ pub struct Detach {
     /// Delete the rows that were set aside. This cannot be undone
     #[arg(long, conflicts_with_all = ["undo", "set_aside_sales"])]
     purge: bool,
+    /// Detach, and delete the customers' rows immediately, as for a dump without them. A wrong URL then loses a shop's
+    /// orders for good
+    #[arg(long, conflicts_with_all = ["undo", "set_aside_sales", "purge"])]
+    purge_now: bool,
     /// Do not ask
     #[arg(long)]
     yes: bool,
@@ -76,6 +81,9 @@ struct Change {
     database: String,
     #[serde(flatten)]
     rows: Rows,
+    /// How many of the `deleted` rows remain in the database, in another schema.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    set_aside: Option<i64>,
     /// What is put back or purged.
     #[serde(skip)]
     schemas: Vec<SetAside>,
@@ -88,6 +96,8 @@ enum Rows {
     /// They are deleted from the service's table, and scripts read that field.
     #[serde(rename = "deleted")]
     SetAside(i64),
+    #[serde(rename = "deleted")]
+    Deleted(i64),
     PutBack(i64),
     Purged(i64),
 }
@@ -100,6 +110,9 @@ impl Record for Change {
         let table = RULES[self.service].table;
         let change = match self.rows {
             Rows::SetAside(count) => format!("sets {count} {table} aside"),
+            Rows::Deleted(count) => {
+                format!("deletes {count} {table}, and all that were set aside, for good")
+            }
             Rows::PutBack(count) => format!("puts {count} {table} back"),
             Rows::Purged(count) => format!("deletes {count} {table} that were set aside"),
         };
@@ -148,7 +161,10 @@ impl Detach {
 
     async fn print_next_steps(&self, orders: &mut PgConnection, screen: &Screen) {
         screen.message("The databases are detached. Create their topics, and start the services.");
-        screen.message("tercet detach --undo puts the rows back, and --purge deletes them.");
+        if !self.purge_now {
+            screen.message("The customers' personal data remains in these databases and their dumps, in the schemas tercet_detached_….");
+            screen.message("tercet detach --undo puts the rows back, and --purge deletes them after the copy's first sale; --purge-now does not wait.");
+        }
         let endpoints = endpoint_states(orders).await;
         for endpoint in endpoints.iter().flatten().filter(|it| !it.is_removed) {
             let name = &endpoint.name;
@@ -179,7 +195,12 @@ impl Detach {
             let decided = loop {
                 let found = self.read(service, database, &own_pids).await;
                 let found = found.map_err(|error| unreadable(service, error))?;
+                let may_create = found.usage.may_create;
                 let decided = self.decide(&targets[service], found);
+                if matches!(&decided, Ok(Some(change)) if !may_create && !matches!(change.rows, Rows::Purged(_)))
+                {
+                    return Err(lacks_create(&targets[service]));
+                }
                 if !(matches!(decided, Err(Refusal::InUse(_))) && grace.wait().await) {
                     break decided;
                 }
@@ -216,13 +237,22 @@ impl Detach {
     }
 
     fn decide(&self, target: &Target, mut found: Found) -> Result<Option<Change>, Refusal> {
-        found.set_aside.retain(|it| self.purge || it.is_latest);
+        found
+            .set_aside
+            .retain(|it| self.purge || self.purge_now || it.is_latest);
         let saved = found.set_aside.iter().map(|it| it.aggregates).sum();
         let (rows, is_needed) = if self.undo {
             let is_needed = decide::undo(&found, self.set_aside_sales)?;
             (Rows::PutBack(saved), is_needed)
         } else if self.purge {
             (Rows::Purged(saved), decide::purge(&found)?)
+        } else if self.purge_now && found.can_be_undone && !found.is_marked {
+            (Rows::Purged(saved), true)
+        } else if self.purge_now {
+            (
+                Rows::Deleted(found.usage.aggregates),
+                decide::detach(target.service, &found)?,
+            )
         } else {
             let is_needed = decide::detach(target.service, &found)?;
             (Rows::SetAside(found.usage.aggregates), is_needed)
@@ -231,6 +261,11 @@ impl Detach {
             service: target.service,
             database: address(&target.url),
             rows,
+            set_aside: match rows {
+                Rows::SetAside(count) => Some(count),
+                Rows::Deleted(_) => Some(0),
+                Rows::PutBack(_) | Rows::Purged(_) => None,
+            },
             schemas: found.set_aside,
         }))
     }
@@ -261,6 +296,13 @@ impl Change {
     async fn apply(&self, tx: &mut PgConnection, tables: &[&str]) -> sqlx::Result<()> {
         match self.rows {
             Rows::SetAside(_) => RULES[self.service].detach(tx, tables).await?,
+            Rows::Deleted(_) => {
+                let rules = RULES[self.service];
+                rules.detach(tx, tables).await?;
+                for schema in SetAside::list(tx, rules.table).await? {
+                    schema.purge(tx).await?;
+                }
+            }
             Rows::PutBack(_) => {
                 for schema in &self.schemas {
                     schema.put_back(tx, tables).await?;
@@ -285,6 +327,16 @@ fn refused(target: &Target, refusal: &Refusal) -> Failure {
             target.variable()
         ))
         .advise(remedy)
+}
+
+fn lacks_create(target: &Target) -> Failure {
+    let what = format!(
+        "the role of {} lacks CREATE on the database {}, and needs it for the schema of the rows that it sets aside",
+        target.variable(),
+        address(&target.url)
+    );
+    Failure::new(Exit::Failed, what)
+        .advise("as the database's owner: GRANT CREATE ON DATABASE … TO that role")
 }
 
 fn unreadable(service: Service, error: sqlx::Error) -> Failure {
