@@ -3,7 +3,7 @@
 use tercet_contracts::{current::order::v1::order::State, order::v1::Order};
 use tercet_harness::stack::Part;
 use tercet_order_model::Service;
-use tercet_testbed::eventually;
+use tercet_testbed::{eventually, local::free_port};
 
 use super::scene::{
     SKU, STOCK, as_owner, back_up, buy, lines_of, number, recover, recovered, refunded, restore,
@@ -19,6 +19,19 @@ use crate::fixture::{
 async fn on_hand(fixture: &Fixture) -> i64 {
     let sum = format!("SELECT sum(on_hand)::bigint FROM stock WHERE sku = '{SKU}'");
     number(fixture, Service::Inventory, &sum).await
+}
+
+async fn restart_order_service(fixture: &mut Fixture, brokers: &str) {
+    let (stack, part) = (&mut fixture.stack, Part::Order(0));
+    stack
+        .set_variable(part, "KAFKA_BROKERS", Some(brokers))
+        .unwrap();
+    stack.restart_unready(part).await.unwrap();
+    eventually("it takes calls", SOON, async || {
+        let url = format!("http://{}/readyz", fixture.stack.admin_address(part));
+        reqwest::get(url).await.ok()?.error_for_status().ok()
+    })
+    .await;
 }
 
 /// The types of the events that the shop has got, once for each id.
@@ -61,7 +74,12 @@ fn timer_does_not_undo_an_order_that_was_shipped_in_the_lost_time() {
         let hours = "UPDATE sagas SET started_at = started_at - interval '3 hours',
             step_since = step_since - interval '3 hours', next_action_at = next_action_at - interval '3 hours'";
         as_owner(&fixture, Service::Order, hours).await;
-        fixture.stack.restart_unready(Part::Order(0)).await.unwrap();
+        // Without Kafka, because the outcome of the hold is there, and could come before the timer.
+        let (brokers, closed) = (
+            fixture.stack.brokers().to_owned(),
+            format!("127.0.0.1:{}", free_port()),
+        );
+        restart_order_service(&mut fixture, &closed).await;
         let moved = "SELECT count(*) FROM sagas WHERE step_since > now() - interval '1 hour'";
         eventually("the timer has fired", SOON, async || {
             (number(&fixture, Service::Order, moved).await == 1).then_some(())
@@ -70,6 +88,8 @@ fn timer_does_not_undo_an_order_that_was_shipped_in_the_lost_time() {
         let forward =
             "SELECT count(*) FROM sagas WHERE status = 'RUNNING' AND step = 'hold-payment'";
         assert_eq!(number(&fixture, Service::Order, forward).await, 1);
+        fixture.stack.kill9(Part::Order(0)).await.unwrap();
+        restart_order_service(&mut fixture, &brokers).await;
         assert_eq!(
             fixture.cancel_sale(&order).await.unwrap_err(),
             "RECOVERY_PENDING"
