@@ -8,8 +8,8 @@ pub(super) const BUGS: &[Bug] = &[
     Bug {
         name: "a copy that started first never yields",
         file: DECISION,
-        before: "seen.is_working && !seen.is_marked",
-        after: "seen.is_working",
+        before: "self.is_working && !self.is_marked",
+        after: "self.is_working",
         test: Unit(
             "installation::decision::tests::copy_and_new_databases_yield_whoever_starts_first",
         ),

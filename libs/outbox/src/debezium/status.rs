@@ -146,6 +146,14 @@ pub async fn largest_unconfirmed(conn: &mut PgConnection) -> Result<Option<(Uuid
 }
 
 impl Slot {
+    /// Returns the SQL that drops this slot, and does nothing if Debezium has become the publisher meanwhile.
+    pub fn drop_if_unused(&self) -> String {
+        let name = &self.name;
+        format!(
+            "SELECT pg_drop_replication_slot('{name}') FROM outbox_debezium WHERE confirmed_id IS NULL"
+        )
+    }
+
     /// Returns whether the events that the slot had not delivered are no longer in the log.
     pub fn is_lost(&self) -> bool {
         matches!(self.state, SlotState::Missing | SlotState::Invalidated)

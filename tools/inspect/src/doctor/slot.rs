@@ -24,7 +24,8 @@ pub(super) fn checks(service: Service, status: &Status) -> Vec<Check> {
             ),
             format!(
                 "set OUTBOX_PUBLISHER=debezium; or delete the connector, unless it reads another server, and run in this \
-                 database: SELECT pg_drop_replication_slot('{slot}') FROM outbox_debezium WHERE confirmed_id IS NULL"
+                 database: {}",
+                status.slot.drop_if_unused()
             ),
         ),
     };
