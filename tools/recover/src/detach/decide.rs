@@ -98,6 +98,15 @@ pub(super) fn purge(found: &Found) -> Result<bool, Refusal> {
     Ok(!found.set_aside.is_empty())
 }
 
+/// A live shop that was detached by mistake restarts automatically, so after any start only a sale shows a copy.
+pub(super) fn purge_now(found: &Found) -> Result<bool, Refusal> {
+    if found.usage.was_opened {
+        purge(found)
+    } else {
+        unless_in_use(found)
+    }
+}
+
 fn unless_in_use(found: &Found) -> Result<bool, Refusal> {
     if found.usage.clients.is_empty() {
         return Ok(true);
@@ -151,6 +160,7 @@ mod tests {
         let mut copy = found(true, 1);
         copy.can_be_undone = true;
         assert_eq!(purge(&copy), Err(NeverUsed));
+        assert_eq!(purge_now(&copy), Err(NeverUsed));
         copy.has_own_topic = true;
         assert!(purge(&copy).is_ok());
     }

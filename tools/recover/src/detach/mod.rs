@@ -163,7 +163,7 @@ impl Detach {
         screen.message("The databases are detached. Create their topics, and start the services.");
         if !self.purge_now {
             screen.message("The customers' personal data remains in these databases and their dumps, in the schemas tercet_detached_….");
-            screen.message("tercet detach --undo puts the rows back, and --purge deletes them after the copy's first sale; --purge-now does not wait.");
+            screen.message("tercet detach --undo puts the rows back, and --purge deletes them after the copy's first sale. If you have checked that the live shop still has its orders, --purge-now deletes them immediately and for good.");
         }
         let endpoints = endpoint_states(orders).await;
         for endpoint in endpoints.iter().flatten().filter(|it| !it.is_removed) {
@@ -247,7 +247,7 @@ impl Detach {
         } else if self.purge {
             (Rows::Purged(saved), decide::purge(&found)?)
         } else if self.purge_now && found.can_be_undone && !found.is_marked {
-            (Rows::Purged(saved), true)
+            (Rows::Purged(saved), decide::purge_now(&found)?)
         } else if self.purge_now {
             (
                 Rows::Deleted(found.usage.aggregates),
