@@ -225,7 +225,7 @@ async fn any_names_become_valid_cloud_events() {
     let append = r#"
         SELECT outbox_append(gen_random_uuid(), 'order', id, NULL, 'orders', event_type, '{}',
             '{"traceparent": null, "ce_Tenant_Id": "a", "ce_user-id": "b", "ce_userid": "c", "CE_ID": "d",
-              "ce_data": "e", "Content-Type": "text/xml", "X-Own_Name": "f"}')
+              "ce_data": "e", "ce_schema_url": "g", "Content-Type": "text/xml", "X-Own_Name": "f"}')
           FROM (VALUES ('A', 'App\Events\Paid<größe> 1'), ('', '')) AS given (id, event_type)"#;
     execute(database.pool(), append).await;
     let mut relay = relay(database.pool(), &broker, long_lease("r"));
@@ -247,6 +247,7 @@ async fn any_names_become_valid_cloud_events() {
             "ce_type": "App\\Events\\Paid<größe> 1", "ce_dataschema": schema, "ce_subject": "A",
             "ce_aggregatetype": "order", "ce_aggregateversion": "1", "content-type": "application/json",
             "ce_tenantid": "a", "ce_userid": "c", "x_ce_data": "e", "X-Own_Name": "f",
+            "x_ce_user-id": "b", "x_CE_ID": "d", "x_ce_schema_url": "g", "x_Content-Type": "text/xml",
         })
     );
 }
