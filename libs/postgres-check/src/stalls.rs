@@ -4,21 +4,25 @@ use sqlx::{AssertSqlSafe, FromRow, PgConnection, Row as _, postgres::PgRow};
 
 use crate::{Fault, Requirements};
 
-/// This SQL condition is true while a commit has waited 2 s for a synchronous standby. No timeout ends that wait. A
-/// role without `pg_monitor` sees only its own commits.
+/// This SQL condition is true while a statement that began 2 s ago waits for a synchronous standby. No timeout ends that
+/// wait. A role without `pg_monitor` sees only its own commits.
 pub const COMMIT_WAITS: &str = "CASE current_setting('synchronous_standby_names') WHEN '' THEN false ELSE EXISTS (
     SELECT FROM pg_stat_activity WHERE wait_event = 'SyncRep' AND state_change < clock_timestamp() - interval '2 s') END";
+
+/// Identifies each commit that waits for a standby now.
+const WAITING: &str = "SELECT ARRAY(SELECT concat(pid, state_change) FROM pg_stat_activity WHERE wait_event = 'SyncRep')";
 
 /// Selects the lock that is in the way of writes to one of the tables `$1`. One that is only requested counts too,
 /// because later statements queue behind it. A prepared transaction has no process.
 const TABLE_LOCK: &str = "
     SELECT CASE WHEN pid IS NULL
-                THEN concat('a prepared transaction (', (SELECT string_agg(gid, ' or ') FROM pg_prepared_xacts
-                                                          WHERE database = current_database()), ')')
+                THEN concat('a prepared transaction (', (
+                     SELECT min(gid) FROM pg_prepared_xacts JOIN pg_locks AS own ON own.transactionid = transaction
+                      WHERE own.granted AND own.virtualtransaction = l.virtualtransaction), ')')
                 ELSE concat('pid ', pid, ' (', concat_ws(', ', usename, nullif(application_name, '')), ')') END
            || concat(CASE WHEN granted THEN ' holds ' ELSE ' waits for ' END, mode, ' on the table ', relname)
            || CASE WHEN granted THEN '' ELSE ', behind pid ' || array_to_string(pg_blocking_pids(pid), ', ') END
-      FROM pg_locks JOIN pg_class AS c ON c.oid = relation LEFT JOIN pg_stat_activity USING (pid)
+      FROM pg_locks AS l JOIN pg_class AS c ON c.oid = relation LEFT JOIN pg_stat_activity USING (pid)
      WHERE database = (SELECT oid FROM pg_database WHERE datname = current_database()) AND relname = ANY ($1)
        AND mode IN ('ShareLock', 'ShareRowExclusiveLock', 'ExclusiveLock', 'AccessExclusiveLock')
      ORDER BY granted DESC, pid, relname LIMIT 1";
@@ -30,15 +34,26 @@ impl Requirements {
     /// The query has failed.
     pub async fn table_lock(&self, connection: &mut PgConnection) -> sqlx::Result<Option<Fault>> {
         let tables: Vec<&str> = self.trials.iter().map(|(table, _sql)| *table).collect();
-        let lock = sqlx::query_scalar(TABLE_LOCK).bind(tables);
-        Ok(lock.fetch_optional(connection).await?.map(|what| Fault {
+        table_lock(connection, &tables).await
+    }
+}
+
+/// Returns a lock, or a request for one, that is in the way of all writes to one of these tables.
+///
+/// # Errors
+/// The query has failed.
+pub async fn table_lock(
+    connection: &mut PgConnection,
+    tables: &[&str],
+) -> sqlx::Result<Option<Fault>> {
+    let lock = sqlx::query_scalar(TABLE_LOCK).bind(tables);
+    Ok(lock.fetch_optional(connection).await?.map(|what| Fault {
             what,
             remedy: "find out what that transaction does, and let its owner end it. Never end a session whose \
-                     wait_event in pg_stat_activity is SyncRep: bring its standby back"
+                 wait_event in pg_stat_activity is SyncRep: bring its standby back"
                 .to_owned(),
             is_blocking: true,
         }))
-    }
 }
 
 /// Returns the synchronous standbys that this session's commits would wait for in vain.
@@ -52,7 +67,10 @@ pub async fn missing_standby(connection: &mut PgConnection) -> sqlx::Result<Opti
           WHERE current_setting('synchronous_commit') NOT IN ('off', 'local') AND NOT pg_is_in_recovery()"
     );
     let standbys = sqlx::query_as(AssertSqlSafe(select));
-    let standbys: Option<Standbys> = standbys.fetch_optional(connection).await?;
+    let mut standbys: Option<Standbys> = standbys.fetch_optional(&mut *connection).await?;
+    if let Some(standbys) = standbys.as_mut().filter(|standbys| standbys.commit_waits) {
+        standbys.commit_waits = same_commit_waits_for_a_second(connection).await?;
+    }
     let why = standbys.as_ref().and_then(Standbys::why_commits_wait);
     Ok(why.map(|why| Fault {
         what: format!("commits wait for a synchronous standby: {why}"),
@@ -61,6 +79,17 @@ pub async fn missing_standby(connection: &mut PgConnection) -> sqlx::Result<Opti
             .to_owned(),
         is_blocking: true,
     }))
+}
+
+/// PostgreSQL does not show when a wait began, and a long statement may have only just reached its commit.
+async fn same_commit_waits_for_a_second(connection: &mut PgConnection) -> sqlx::Result<bool> {
+    let before: Vec<String> = sqlx::query_scalar(WAITING)
+        .fetch_one(&mut *connection)
+        .await?;
+    let pause = sqlx::query("SELECT pg_sleep(1), pg_stat_clear_snapshot()");
+    pause.execute(&mut *connection).await?;
+    let after: Vec<String> = sqlx::query_scalar(WAITING).fetch_one(connection).await?;
+    Ok(after.iter().any(|commit| before.contains(commit)))
 }
 
 struct Standbys {

@@ -182,6 +182,32 @@ fn lock_on_a_table_is_named_with_its_holder() {
         work_names(&fixture, &pid).await;
         holder.close().await.unwrap();
         becomes_healthy(&fixture).await;
+
+        // A request that waits behind a reader stops all later reads too.
+        let (mut reader, mut vacuum) = (
+            PgConnection::connect(url).await.unwrap(),
+            PgConnection::connect(url).await.unwrap(),
+        );
+        sqlx::raw_sql("BEGIN; SELECT FROM orders")
+            .execute(&mut reader)
+            .await
+            .unwrap();
+        let named = async {
+            let why = format!("why {} --json", uuid::Uuid::now_v7());
+            eventually("why names the request", SOON, async || {
+                let (_, output) = fixture.tercet(&why, NO_VARIABLES).await;
+                output
+                    .contains("waits for AccessExclusiveLock on the table orders, behind pid")
+                    .then_some(())
+            })
+            .await;
+            reader.close().await.unwrap();
+        };
+        let (vacuumed, ()) = tokio::join!(
+            sqlx::raw_sql("VACUUM FULL orders").execute(&mut vacuum),
+            named
+        );
+        vacuumed.unwrap();
         fixture.close().await;
     });
 }

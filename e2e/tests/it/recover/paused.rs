@@ -34,6 +34,24 @@ async fn restart_order_service(fixture: &mut Fixture, brokers: &str) {
     .await;
 }
 
+async fn timer_fires_and_the_saga_keeps_waiting(fixture: &mut Fixture) {
+    // Without Kafka, because the outcome of the hold is there, and could come before the timer.
+    let (brokers, closed) = (
+        fixture.stack.brokers().to_owned(),
+        format!("127.0.0.1:{}", free_port()),
+    );
+    restart_order_service(fixture, &closed).await;
+    let moved = "SELECT count(*) FROM sagas WHERE step_since > now() - interval '1 hour'";
+    eventually("the timer has fired", SOON, async || {
+        (number(fixture, Service::Order, moved).await == 1).then_some(())
+    })
+    .await;
+    let forward = "SELECT count(*) FROM sagas WHERE status = 'RUNNING' AND step = 'hold-payment'";
+    assert_eq!(number(fixture, Service::Order, forward).await, 1);
+    fixture.stack.kill9(Part::Order(0)).await.unwrap();
+    restart_order_service(fixture, &brokers).await;
+}
+
 /// The types of the events that the shop has got, once for each id.
 fn heard(shop: &Receiver, order: &Order) -> Vec<String> {
     let events = shop.events_of(&order.order_id);
@@ -74,22 +92,7 @@ fn timer_does_not_undo_an_order_that_was_shipped_in_the_lost_time() {
         let hours = "UPDATE sagas SET started_at = started_at - interval '3 hours',
             step_since = step_since - interval '3 hours', next_action_at = next_action_at - interval '3 hours'";
         as_owner(&fixture, Service::Order, hours).await;
-        // Without Kafka, because the outcome of the hold is there, and could come before the timer.
-        let (brokers, closed) = (
-            fixture.stack.brokers().to_owned(),
-            format!("127.0.0.1:{}", free_port()),
-        );
-        restart_order_service(&mut fixture, &closed).await;
-        let moved = "SELECT count(*) FROM sagas WHERE step_since > now() - interval '1 hour'";
-        eventually("the timer has fired", SOON, async || {
-            (number(&fixture, Service::Order, moved).await == 1).then_some(())
-        })
-        .await;
-        let forward =
-            "SELECT count(*) FROM sagas WHERE status = 'RUNNING' AND step = 'hold-payment'";
-        assert_eq!(number(&fixture, Service::Order, forward).await, 1);
-        fixture.stack.kill9(Part::Order(0)).await.unwrap();
-        restart_order_service(&mut fixture, &brokers).await;
+        timer_fires_and_the_saga_keeps_waiting(&mut fixture).await;
         assert_eq!(
             fixture.cancel_sale(&order).await.unwrap_err(),
             "RECOVERY_PENDING"

@@ -18,6 +18,8 @@ const ANSWER_TIMEOUT: Duration = Duration::from_secs(2);
 /// Open connections keep working after a password has changed or a certificate has expired.
 const LOGIN_EVERY: Duration = Duration::from_secs(30);
 const LOGIN_EVERY_WHILE_REFUSED: Duration = Duration::from_secs(5);
+/// Fewer in a row may only mean that the open connections are busy.
+const FAILED_ACQUIRES_MAX: u32 = 3;
 /// True in a standby, too, and where the server or the database was made read-only.
 const IS_READ_ONLY: &str = "SELECT current_setting('transaction_read_only')::boolean";
 /// One statement asks for both, because it runs every second.
@@ -50,6 +52,7 @@ pub(crate) struct DatabaseProbe {
     logged_in: (Arc<SecretString>, Instant),
     /// While the server refuses logins although open connections work: the entry in the check `work`, and its answer.
     refused: Option<(Loop, String)>,
+    failed_acquires: u32,
     health: DatabaseHealth,
     connection: Option<PgConnection>,
     /// A query that got no answer in the last check. It is awaited once more before the database counts as
@@ -66,6 +69,7 @@ impl DatabaseProbe {
             logged_in: (login.url.get(), Instant::now()),
             login,
             refused: None,
+            failed_acquires: 0,
             health,
             connection: None,
             unanswered: None,
@@ -122,8 +126,16 @@ impl DatabaseProbe {
 
     /// Calls share the open connections while no new ones can be made. But those reach the end of their lifetime.
     async fn check_pool(&mut self) -> Result<(), String> {
+        let is_empty = self.refused.is_some() && acquire(&self.pool).await.is_err();
+        self.failed_acquires = if is_empty {
+            self.failed_acquires.saturating_add(1)
+        } else {
+            0
+        };
         match &self.refused {
-            Some((_work, cause)) if acquire(&self.pool).await.is_err() => Err(cause.clone()),
+            Some((_work, cause)) if self.failed_acquires >= FAILED_ACQUIRES_MAX => {
+                Err(cause.clone())
+            }
             _ => Ok(()),
         }
     }
@@ -183,7 +195,8 @@ impl Dependency for DatabaseProbe {
             if is_read_only {
                 connection = self.follow_failover(connection).await?;
             } else {
-                let found = timeout(ANSWER_TIMEOUT, missing_standby(&mut connection)).await;
+                // It watches the commits for a second.
+                let found = timeout(2 * ANSWER_TIMEOUT, missing_standby(&mut connection)).await;
                 standby = found.map_err(|_elapsed| unresponsive())?.map_err(failed)?;
             }
         }

@@ -40,15 +40,20 @@ const GUARDS: &str = "
       FROM command_guards WHERE saga_id = $2";
 
 impl Model {
+    /// Returns the tables that an order needs, with those of the libraries.
+    pub fn locked_tables(&self) -> Vec<&'static str> {
+        [self.tables, &LIBRARY_TABLES].concat()
+    }
+
     /// The locks on whole tables, such as those of a migration. While there is one, a read would wait for it.
     pub async fn table_locks(&self, connection: &mut PgConnection) -> sqlx::Result<Vec<Lock>> {
         let locked = "
             SELECT c.relname, NULL, l.pid
               FROM pg_locks l JOIN pg_class c ON c.oid = l.relation
-             WHERE l.locktype = 'relation' AND l.granted AND l.mode = 'AccessExclusiveLock'
+             WHERE l.locktype = 'relation' AND l.granted AND l.mode = 'AccessExclusiveLock' AND l.pid IS NOT NULL
                AND l.database = (SELECT oid FROM pg_database WHERE datname = current_database())
                AND c.relname = ANY ($1)";
-        let tables = [self.tables, &LIBRARY_TABLES].concat();
+        let tables = self.locked_tables();
         let locks = sqlx::query_as(with_sessions(locked));
         locks.bind(tables).fetch_all(connection).await
     }

@@ -42,9 +42,13 @@ pub async fn why_with_archive(endpoints: &Endpoints, id: &str) -> (Report, Optio
     }
     let is_finished = tombstone.is_some() || facts.saga().is_some_and(|saga| !saga.is_live());
     if !(is_finished && diagnosis.cause.is_normal()) {
-        let standby = Box::pin(gather::missing_standby(endpoints, &facts));
-        if let Ok(Some((service, fault))) = timeout_at(began + READ_WITHIN, standby).await {
-            causes::add_missing_standby(&mut diagnosis, service, fault);
+        let is_unexplained = matches!(
+            diagnosis.cause,
+            Cause::Unexplained | Cause::EngineStalled | Cause::NoAck
+        );
+        let stall = Box::pin(gather::stall(endpoints, &facts, is_unexplained));
+        if let Ok(Some((service, cause, fault))) = timeout_at(began + READ_WITHIN, stall).await {
+            causes::add_stall(&mut diagnosis, service, cause, fault);
         }
     }
     // Only these two say that the money is right.

@@ -181,22 +181,23 @@ pub(super) fn not_read(facts: &Facts) -> Option<Finding> {
     Some(Finding::new(Cause::Unexplained, sentence).advise(advice))
 }
 
-/// Makes a standby that is away the answer. The waiting commits hold locks and are not visible yet, so what the rules
-/// have found is only its effect, and their advice may do harm.
-pub(in crate::why) fn add_missing_standby(
+/// Makes what a database withholds the answer. What the rules have found is only its effect. A commit that waits for a
+/// standby holds locks and is not visible yet, so their advice may even do harm.
+pub(in crate::why) fn add_stall(
     diagnosis: &mut Diagnosis,
     service: Service,
+    cause: Cause,
     fault: Fault,
 ) {
     let sentence = format!("The {service} database answers, but {}.", fault.what);
     let former = Also {
-        cause: replace(&mut diagnosis.cause, Cause::DatabaseDown),
+        cause: replace(&mut diagnosis.cause, cause),
         sentence: replace(&mut diagnosis.sentence, sentence),
     };
     if former.cause != Cause::UnknownId && !former.cause.is_normal() {
         diagnosis.also.insert(0, former);
     }
-    diagnosis.next = vec!["the waiting commits end when the standby has them".to_owned()];
+    diagnosis.next = vec!["all continues once that has ended".to_owned()];
     diagnosis.advice = vec![fault.remedy];
 }
 
@@ -206,6 +207,6 @@ fn start(service: Service, why: &str) -> String {
     }
     let variable = service.variable("DATABASE_URL");
     format!(
-        "start the {service} database, unless a standby has taken over from it; or repair the network to it, or correct {variable}"
+        "if that reason is the server's own answer, remove its cause; otherwise start the {service} database, unless a standby has taken over from it; or repair the network to it, or correct {variable}"
     )
 }

@@ -26,7 +26,7 @@ use tercet_order_model::{
 use tercet_processor::ExtraCharge;
 use uuid::Uuid;
 
-pub(super) use self::databases::add_missing_standby;
+pub(super) use self::databases::add_stall;
 use super::{
     cause::Cause,
     facts::Facts,

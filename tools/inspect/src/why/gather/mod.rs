@@ -17,10 +17,11 @@ use tercet_order_model::archive::{self, Tombstone};
 use tercet_postgres_check::{Fault, stalls};
 
 use super::{
+    Cause,
     facts::{Facts, Ids, Missing, Rows},
     id::{self, Id},
 };
-use crate::{connect::ANSWER_WITHIN, endpoints::Endpoints, health::Parts};
+use crate::{connect::ANSWER_WITHIN, endpoints::Endpoints, health::Parts, models::model};
 
 /// The order's tombstone, or its parcels and returns.
 type Beside = (Option<Tombstone>, Option<tercet_order_model::rows::Sold>);
@@ -59,16 +60,26 @@ pub(super) async fn gather_with_archive(endpoints: &Endpoints, text: &str) -> (F
     (facts, beside)
 }
 
-/// Returns the first database whose commits wait for a standby, among those that have answered.
-pub(super) async fn missing_standby(
+/// Returns the first database that withholds progress, and the cause that this is. A lock counts only if
+/// `is_unexplained`, because it may be brief.
+pub(super) async fn stall(
     endpoints: &Endpoints,
     facts: &Facts,
-) -> Option<(Service, Fault)> {
+    is_unexplained: bool,
+) -> Option<(Service, Cause, Fault)> {
     let ask = async |service: Service| {
-        facts.rows(service)?;
+        facts.no_answer(service).is_none().then_some(())?;
         let database = Database::open(service, endpoints.databases.urls()[service]).await;
-        let fault = database.step(|connection| Box::pin(stalls::missing_standby(connection)));
-        Some((service, fault.await??))
+        let standby = database.step(|connection| Box::pin(stalls::missing_standby(connection)));
+        if let Some(fault) = standby.await? {
+            return Some((service, Cause::DatabaseDown, fault));
+        }
+        is_unexplained.then_some(())?;
+        let tables = model(service).locked_tables();
+        let lock = database.step(move |connection| {
+            Box::pin(async move { stalls::table_lock(connection, &tables).await })
+        });
+        Some((service, Cause::LockHeld, lock.await??))
     };
     join_all(Service::ALL.map(ask))
         .await
