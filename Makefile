@@ -53,7 +53,7 @@ test: setup ## Test the three services and their libraries, and orders end to en
 
 # With the features of the tests, so that it shares the dependencies of clippy and of `make api`.
 RUSTDOC_BUILD = RUSTDOCFLAGS="-D warnings" $(CARGO) doc --workspace --no-deps --quiet \
-  --features tercet-saga/testing,tercet-sdk/testing,tokio/test-util
+  --features testing,tokio/test-util
 
 lint: setup-build proto ## rustfmt, clippy and rustdoc with warnings denied, shellcheck, go vet, actionlint, ruff, mypy, tsc, buf lint and breaking
 	@$(WITH_TOOLS) scripts/lint.sh

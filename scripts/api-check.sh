@@ -28,10 +28,10 @@ chmod +x "$work/rustdoc"
 
 # document TREE FOLDER: writes the JSON of all libraries, each with what it re-exports from the others.
 # `testing` is the only feature with public items that the workspace does not enable. With tokio's `test-util`,
-# the dependencies are those of `make lint`.
+# the dependencies are those of `make lint`. Cargo would take `tercet-sdk/testing` for a feature of a dev-dependency.
 document() {
   local features=tokio/test-util,tercet-saga/testing
-  if grep -qs '^testing = ' "$1/libs/sdk/Cargo.toml"; then features+=,tercet-sdk/testing; fi
+  if grep -qs '^testing = ' "$1/libs/sdk/Cargo.toml"; then features+=,testing; fi
   rm -rf "$2" "$work/doc"
   RUSTDOC=$work/rustdoc CARGO_BUILD_BUILD_DIR=$build CARGO_TARGET_DIR=$work \
     RUSTDOCFLAGS="-Zunstable-options --output-format json --document-private-items --document-hidden-items --cap-lints warn" \
