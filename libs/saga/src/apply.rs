@@ -105,7 +105,7 @@ impl<S: Saga> Outstanding<'_, S> {
         }
     }
 
-    fn late(&mut self, command_id: &str, why: &str) -> Judgement {
+    pub(crate) fn late(&mut self, command_id: &str, why: &str) -> Judgement {
         let detail = format!("outcome ignored: {why}");
         self.next.log_about(Entry::LateOutcome, command_id, detail);
         Judgement::Late
@@ -138,7 +138,7 @@ impl<S: Saga> Outstanding<'_, S> {
         })
     }
 
-    fn succeeded(&mut self, reply: &S::Reply) {
+    pub(crate) fn succeeded(&mut self, reply: &S::Reply) {
         let name = self.step.name;
         self.next.clear_stuck("its outcome arrived");
         match self.next.instance.direction {
@@ -156,7 +156,7 @@ impl<S: Saga> Outstanding<'_, S> {
         }
     }
 
-    fn refused(&mut self, failure: Failure) {
+    pub(crate) fn refused(&mut self, failure: Failure) {
         let forward = self.next.instance.direction == Direction::Forward;
         if forward && self.step.class != Class::Retriable {
             self.next.clear_stuck("its outcome arrived");
@@ -281,7 +281,12 @@ impl<S: Saga> Outstanding<'_, S> {
 
     fn time_is_up(&mut self) {
         let budget = self.next.describe_budget(self.step);
-        let detail = format!("{}: no outcome within {budget}", self.step.name);
+        let mut detail = format!("{}: no outcome within {budget}", self.step.name);
+        let reason = self.next.instance.waiting_reason.as_deref();
+        if reason.is_some_and(|reason| self.next.definition.lacks_may_wait(self.step.name, reason))
+        {
+            detail.push_str("; its handler waits, but the step lacks may_wait");
+        }
         self.give_up(Failure::new(TIME_IS_UP, detail));
     }
 
@@ -451,7 +456,7 @@ impl<S: Saga> Outstanding<'_, S> {
     }
 
     /// Compensates without an outcome of the step. It may have taken effect, so it is undone too.
-    fn give_up(&mut self, failure: Failure) {
+    pub(crate) fn give_up(&mut self, failure: Failure) {
         let detail = format!(
             "outcome of {} no longer awaited; undone in case it took effect",
             self.step.name

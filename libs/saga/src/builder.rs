@@ -29,6 +29,8 @@ pub(crate) struct TransitionBuilder<'a, S: Saga> {
     pub(crate) left_out: &'a [String],
     /// [`Saved::blocked`](crate::Saved::blocked)
     pub(crate) was_blocked: bool,
+    /// [`Saved::restored`](crate::Saved::restored)
+    pub(crate) was_restored: bool,
     effects: Vec<Effect<S::Command, S::Local>>,
     log: Vec<LogEntry>,
 }
@@ -48,6 +50,7 @@ impl<'a, S: Saga> TransitionBuilder<'a, S> {
             is_start: false,
             left_out: &[],
             was_blocked: false,
+            was_restored: false,
             effects: Vec::new(),
             log: Vec::new(),
         }
@@ -114,7 +117,8 @@ impl<'a, S: Saga> TransitionBuilder<'a, S> {
                     return self.make_outstanding(step, Direction::Backward);
                 }
                 Some(Undo::By(Action::Local(local))) => {
-                    let local = local(&self.instance.data);
+                    let local =
+                        local(step.data_for_undo(&self.instance.data, self.instance.current()));
                     self.run_locally(step, Direction::Backward, local);
                 }
                 // A pivot or retriable step has no undo, and no saga compensates after its pivot.
@@ -159,7 +163,7 @@ impl<'a, S: Saga> TransitionBuilder<'a, S> {
             }
         }
         if let (Direction::Forward, Action::Delay(delay)) = (direction, &step.forward) {
-            return self.sleep(delay);
+            return self.sleep(step, delay);
         }
         self.push_send(step, false);
     }
@@ -224,7 +228,8 @@ impl<'a, S: Saga> TransitionBuilder<'a, S> {
                     if let Some(Undo::By(Action::Local(local))) = &step.undo
                         && !self.was_left_out(step.name)
                     {
-                        let local = local(&self.instance.data);
+                        let local =
+                            local(step.data_for_undo(&self.instance.data, self.instance.current()));
                         self.run_locally(step, Direction::Backward, local);
                     }
                 }
@@ -277,8 +282,9 @@ impl<'a, S: Saga> TransitionBuilder<'a, S> {
         let direction = self.instance.direction;
         let command = match direction {
             Direction::Forward => step.command(self.instance.current()),
-            // From the data at the start: the step may never have answered.
-            Direction::Backward => step.undo_command(&self.instance.data),
+            Direction::Backward => {
+                step.undo_command(step.data_for_undo(&self.instance.data, self.instance.current()))
+            }
         };
         let Some((command, command_id)) = command.zip(self.instance.command_id.clone()) else {
             return false;

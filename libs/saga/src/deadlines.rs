@@ -160,7 +160,7 @@ impl<S: Saga> TransitionBuilder<'_, S> {
 }
 
 /// In the largest unit that divides it.
-fn format_duration(duration: Duration) -> String {
+pub(crate) fn format_duration(duration: Duration) -> String {
     let millis = duration.as_millis();
     let mut units = [(3_600_000, "h"), (60_000, "min"), (1_000, "s")].into_iter();
     let unit = units.find(|&(size, _)| millis.is_multiple_of(size));

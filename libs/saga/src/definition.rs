@@ -18,10 +18,11 @@ use crate::{
 pub struct Definition<S: Saga> {
     pub(crate) kind: &'static str,
     version: u32,
-    steps: Vec<Step<S>>,
+    pub(crate) steps: Vec<Step<S>>,
     hash: String,
     timing: Timing,
     pub(crate) rules: Rules,
+    pub(crate) deadline: Option<Duration>,
 }
 
 /// The name, version and hash of a definition. Only the definition that a row names continues it.
@@ -61,6 +62,7 @@ impl<S: Saga> Definition<S> {
             steps,
             timing,
             rules: S::Reply::RULES,
+            deadline: S::DEADLINE,
         };
         definition.check_budgets()?;
         Ok(definition)
@@ -72,6 +74,7 @@ impl<S: Saga> Definition<S> {
         for (step, original) in copy.steps.iter_mut().zip(&self.steps) {
             step.wait_max = original.wait_max.as_ref().map(WaitLimit::copy);
         }
+        copy.deadline = self.deadline;
         Ok(copy.with_rules(self.rules))
     }
 
@@ -90,12 +93,15 @@ impl<S: Saga> Definition<S> {
         Self { rules, ..self }
     }
 
-    /// Ends each [delay](Step::delay) with its first timer, for a test.
+    /// Takes the clock out of a test. Each [delay](Step::delay) ends with its first timer, each [wait](Step::wait) has
+    /// a limit of a year, and there is no [deadline](Saga::DEADLINE).
     #[must_use]
     pub fn without_delays(mut self) -> Self {
         for step in self.steps.iter_mut().filter(|step| step.is_delay()) {
-            step.forward = Action::Delay(Delay::For(Duration::ZERO));
+            let hours = if step.is_wait() { 365 * 24 } else { 0 };
+            step.forward = Action::Delay(Delay::For(Duration::from_hours(hours)));
         }
+        self.deadline = None;
         self
     }
 
@@ -108,6 +114,11 @@ impl<S: Saga> Definition<S> {
         if self.steps.iter().any(|step| step.attempts_max == Some(0)) {
             return Err(DefinitionError::ZeroWait {
                 setting: "Step::attempts_max",
+            });
+        }
+        if self.deadline == Some(Duration::ZERO) {
+            return Err(DefinitionError::ZeroWait {
+                setting: "Saga::DEADLINE",
             });
         }
         if self.budget_before_pivot().is_zero() {
@@ -147,6 +158,20 @@ impl<S: Saga> Definition<S> {
                 .is_some_and(|(_, step)| step.wait_max.is_some() || step.is_delay())
     }
 
+    /// Returns whether it is a mistake that the handler of `step` waits for `reason`, because the step states neither
+    /// [`may_wait`](Step::may_wait) nor a budget. The default budget then ends that wait after a few minutes. This holds
+    /// only under [`Rules::SDK`], because other participants also report short waits.
+    pub fn lacks_may_wait(&self, step: &str, reason: &str) -> bool {
+        self.find(step).is_some_and(|(_, step)| {
+            let is_long = S::LONG_WAITS.contains(&reason) && step.class != Class::Compensatable;
+            self.rules.waits_from_pivot
+                && ![OUTCOME_PENDING, CALL_QUEUED].contains(&reason)
+                && step.is_command()
+                && !(step.has_wait_limit() || is_long)
+                && self.stated_budget(step, Direction::Forward).is_none()
+        })
+    }
+
     /// Only a repeated command learns that it is queued, so that must happen within a short budget too.
     pub(crate) fn first_try(&self, step: &Step<S>, direction: Direction) -> Duration {
         if self.rules.outlasts_rejections {
@@ -156,11 +181,15 @@ impl<S: Saga> Definition<S> {
         }
     }
 
-    /// Returns whether a transition at `now` depends on [`Saved::left_out`](crate::Saved::left_out) or
-    /// [`Saved::blocked`](crate::Saved::blocked). Otherwise an engine need not read the saga's timeline.
+    /// Returns whether a transition at `now` depends on [`Saved::left_out`](crate::Saved::left_out),
+    /// [`Saved::blocked`](crate::Saved::blocked) or [`Saved::restored`](crate::Saved::restored). Otherwise an engine need not read the saga's timeline.
     pub fn needs_timeline<D>(&self, saga: &Instance<D>, now: OffsetDateTime) -> bool {
         let is_late = later(saga.started_at, self.budget_before_pivot()) <= now;
-        (is_late && self.rules.outlasts_rejections) || self.steps.iter().any(Step::is_conditional)
+        let is_overdue = (self.deadline).is_some_and(|limit| later(saga.started_at, limit) <= now);
+        let has_history = |step: &Step<S>| step.is_conditional() || step.is_wait();
+        (is_late && self.rules.outlasts_rejections)
+            || is_overdue
+            || self.steps.iter().any(has_history)
     }
 
     /// How long after the saga's start the common budget ends for this step. What earlier steps may spend outside that

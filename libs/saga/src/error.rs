@@ -115,6 +115,12 @@ pub enum DefinitionError {
         /// The step's name.
         step: &'static str,
     },
+    /// A wait after the pivot is to compensate at its limit, but nothing is undone there.
+    #[error("step {step}: nothing is undone after the pivot, so use Otherwise::Continue")]
+    WaitUndoesTooLate {
+        /// The step's name.
+        step: &'static str,
+    },
 }
 
 impl DefinitionError {

@@ -15,6 +15,8 @@ pub const RESTORED: &str = "RESTORED";
 pub const OUTCOME_PENDING: &str = "OUTCOME_PENDING";
 /// A saga waits for this reason at a [delay](crate::Step::delay), which ends with the saga's timer.
 pub const DELAY: &str = "DELAY";
+/// A saga waits for this reason at a [wait](crate::Step::wait), which ends with a decision or with the saga's timer.
+pub const DECISION: &str = "DECISION";
 /// A saga waits for this reason while the participant has queued the command behind others. That time is not spent from
 /// the step's budget.
 pub const CALL_QUEUED: &str = "CALL_QUEUED";
@@ -23,7 +25,7 @@ pub const CALL_QUEUED: &str = "CALL_QUEUED";
 #[derive(Clone, Debug)]
 pub enum Input<R> {
     /// A participant has sent an event about a command. [`Reply::verdict`](crate::Reply::verdict) says whether it is
-    /// the outcome.
+    /// the outcome. The decision for a [wait](crate::Step::wait) has this form too.
     Outcome {
         /// The command that the event names.
         command_id: String,

@@ -18,7 +18,9 @@ pub mod recovery;
 mod retry;
 mod rule_set;
 mod rules;
+mod saga_deadline;
 mod step;
+mod terms;
 #[cfg(feature = "testing")]
 pub mod testing;
 mod transition;
@@ -35,12 +37,12 @@ pub use effect::{
 pub use enum_names::UnknownName;
 pub use error::{DefinitionError, Unrunnable};
 pub use input::{
-    CALL_QUEUED, COMMAND_REJECTED, Closing, DELAY, EndState, Input, Judgement, NO_ACK,
+    CALL_QUEUED, COMMAND_REJECTED, Closing, DECISION, DELAY, EndState, Input, Judgement, NO_ACK,
     OUTCOME_PENDING, RESTORED, SendFailure, TIME_IS_UP,
 };
 pub use instance::{Direction, Failure, Instance, Status, Wait, command_id};
 pub use retry::{Jitter, Timing};
 pub use rule_set::Rules;
 pub use rules::RETRY_INFIX;
-pub use step::{Class, Notice, Reply, Saga, Step, Verdict};
+pub use step::{Class, Notice, Otherwise, Reply, Saga, Step, Verdict};
 pub use transition::{Saved, advance, skip, start};

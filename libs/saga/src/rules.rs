@@ -6,7 +6,7 @@ use sha2::{Digest, Sha256};
 
 use crate::{
     error::DefinitionError,
-    step::{Action, Class, Reply as _, Saga, Step, Undo, WaitLimit},
+    step::{Action, Class, Otherwise, Reply as _, Saga, Step, Undo, WaitLimit},
 };
 
 /// In the id of a command that replaces a refused one, this text stands between the step and a number. No step's name
@@ -111,6 +111,9 @@ pub(crate) fn undos<S: Saga>(steps: &[Step<S>]) -> Result<(), DefinitionError> {
             }
             _ => {}
         }
+        if step.otherwise == Some(Otherwise::Undo) && step.class != Class::Compensatable {
+            return Err(DefinitionError::WaitUndoesTooLate { step: step.name });
+        }
         if step.wait_needs_undo && step.has_wait_limit() && !step.has_undo() {
             return Err(DefinitionError::WaitWithoutUndo { step: step.name });
         }
@@ -156,6 +159,9 @@ pub(crate) fn hash<S: Saga>(steps: &[Step<S>]) -> String {
         digest.update(format!("{}|{:?}|{forward}|{undo}\n", step.name, step.class));
         if step.is_conditional() {
             digest.update("conditional\n");
+        }
+        if let Some(otherwise) = step.otherwise {
+            digest.update(format!("otherwise {otherwise:?}\n"));
         }
     }
     let digest = digest.finalize();

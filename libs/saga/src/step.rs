@@ -19,16 +19,24 @@ pub trait Saga: Send + Sync + 'static + Sized {
     const NAME: &'static str;
     /// The version of the steps. Raise it whenever they change, so that other steps never continue a running saga.
     const VERSION: u32 = 1;
-    /// The reasons of a [`Notice::Waiting`] that may last for days. An undo, the pivot or a later step that waits
-    /// for one of them spends no budget, and its command is sent again at most
-    /// [`cap_elsewhere`](crate::Timing::cap_elsewhere) apart. The participant must monitor such waits itself.
-    const LONG_WAITS: &'static [&'static str] = &[];
+    /// How long a saga may take from its start. By default there is no such limit.
+    ///
+    /// A saga that has not reached its pivot by then compensates, also if it sleeps, if its command is queued or
+    /// rejected, or if no engine was running. From the pivot on nothing can be undone. So a saga whose command is
+    /// outstanding at that time is flagged as stuck, and continues. Only a [restored](crate::Saved::restored) saga has
+    /// no deadline.
+    const DEADLINE: Option<Duration> = None;
     /// Whether stored fields must not be lost. If this is true and a stored saga has
     /// [a field that `Data` ignores](crate::lost_fields), for example after a rename, the engine flags it as stuck and
     /// changes nothing else. Otherwise the saga continues without that field.
     const KEEPS_FIELDS: bool = false;
     /// The fields that were removed from `Data` on purpose. A nested one is named as in `payee.iban`.
     const DROPPED_FIELDS: &'static [&'static str] = &[];
+    /// The reasons of a [`Notice::Waiting`] that may last for days. An undo, the pivot or a later step that waits
+    /// for one of them spends no budget, and its command is sent again at most
+    /// [`cap_elsewhere`](crate::Timing::cap_elsewhere) apart. The participant must monitor such waits itself. A saga of
+    /// the SDK does not need this.
+    const LONG_WAITS: &'static [&'static str] = &[];
 
     /// The data that the steps need, such as ids and sums. It is chosen before the start, and saved with the saga.
     type Data: Clone + fmt::Debug + PartialEq + Serialize + DeserializeOwned + Send + Sync;
@@ -41,18 +49,6 @@ pub trait Saga: Send + Sync + 'static + Sized {
 
     /// Returns the steps, in the order in which they run.
     fn steps() -> Vec<Step<Self>>;
-
-    /// Returns the name under which a saga with this data is stored. Implement it, with [`steps_of`](Self::steps_of),
-    /// if the data decides between several lists of steps, and register a [definition](crate::Definition::of_kind) for
-    /// each.
-    fn kind_of(_data: &Self::Data) -> &'static str {
-        Self::NAME
-    }
-
-    /// Returns the steps of one kind in one of its versions.
-    fn steps_of(_kind: &str, _version: u32) -> Vec<Step<Self>> {
-        Self::steps()
-    }
 
     /// Keeps something from a forward step's reply for the *forward* functions of later steps.
     /// Undo functions get the data as it was at the start, because a step that must be undone may never have
@@ -69,9 +65,22 @@ pub trait Saga: Send + Sync + 'static + Sized {
         None
     }
 
-    /// Returns how long all steps before the pivot may take together before the saga compensates.
+    /// Returns how long all steps before the pivot may take together before the saga compensates. Delays, waits and
+    /// queues extend this budget or end it. For a limit that always holds, use [`DEADLINE`](Self::DEADLINE).
     fn budget_before_pivot() -> Duration {
         BUDGET_BEFORE_PIVOT
+    }
+
+    /// Returns the name under which a saga with this data is stored. Implement it, with [`steps_of`](Self::steps_of),
+    /// if the data decides between several lists of steps, and register a [definition](crate::Definition::of_kind) for
+    /// each. A saga of the SDK does not need this.
+    fn kind_of(_data: &Self::Data) -> &'static str {
+        Self::NAME
+    }
+
+    /// Returns the steps of one kind in one of its versions.
+    fn steps_of(_kind: &str, _version: u32) -> Vec<Step<Self>> {
+        Self::steps()
     }
 }
 
@@ -136,6 +145,16 @@ pub enum Class {
     Retriable,
 }
 
+/// What a saga does if [its wait](Step::wait) ends without a decision.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Otherwise {
+    /// The saga goes on to its next step.
+    Continue,
+    /// The saga compensates, with the reason `TIME_IS_UP`. That is possible only before the pivot.
+    Undo,
+}
+
 /// One step: how to do it and, before the pivot, how to undo it.
 pub struct Step<S: Saga> {
     pub(crate) name: &'static str,
@@ -147,6 +166,9 @@ pub struct Step<S: Saga> {
     pub(crate) wait_max: Option<WaitLimit<S::Data>>,
     pub(crate) wait_needs_undo: bool,
     pub(crate) condition: Option<fn(&S::Data) -> bool>,
+    /// Only a delay that a decision can end has this.
+    pub(crate) otherwise: Option<Otherwise>,
+    pub(crate) undo_sees_learned: bool,
 }
 
 pub(crate) enum WaitLimit<D> {
@@ -243,6 +265,28 @@ impl<S: Saga> Step<S> {
         .nothing_to_undo()
     }
 
+    /// Creates a [`delay`](Self::delay) that a decision ends early. The decision is an
+    /// [outcome](crate::Input::Outcome) for the step's [command id](crate::command_id), although nothing was sent. A
+    /// refusal makes the saga compensate, so it counts only before the pivot.
+    pub fn wait(name: &'static str, limit: Duration, otherwise: Otherwise) -> Self {
+        Self {
+            otherwise: Some(otherwise),
+            ..Self::delay(name, limit)
+        }
+    }
+
+    /// Creates a [`wait`](Self::wait) that ends at a time in the saga's data.
+    pub fn wait_until(
+        name: &'static str,
+        time: fn(&S::Data) -> SystemTime,
+        otherwise: Otherwise,
+    ) -> Self {
+        Self {
+            otherwise: Some(otherwise),
+            ..Self::delay_until(name, time)
+        }
+    }
+
     /// Lets the step run only if `condition` holds when the saga reaches it. Otherwise the timeline records that it is
     /// left out, and its undo is left out too, whatever the condition returns by then.
     #[must_use]
@@ -264,6 +308,8 @@ impl<S: Saga> Step<S> {
             wait_max: None,
             wait_needs_undo: false,
             condition: None,
+            otherwise: None,
+            undo_sees_learned: false,
         }
     }
 
@@ -284,6 +330,25 @@ impl<S: Saga> Step<S> {
                 backward,
             ))))),
             ..self
+        }
+    }
+
+    /// Gives the undo's function the data with what the saga has [learned](Saga::learn), as the step's own function got
+    /// it. The undo must not need what its own step learns, because that step may never have answered.
+    #[must_use]
+    pub fn undo_with_learned_data(self) -> Self {
+        Self {
+            undo_sees_learned: true,
+            ..self
+        }
+    }
+
+    /// Returns which of a saga's two forms of its data the step's undo is made from.
+    pub fn data_for_undo<'a>(&self, at_start: &'a S::Data, current: &'a S::Data) -> &'a S::Data {
+        if self.undo_sees_learned {
+            current
+        } else {
+            at_start
         }
     }
 
@@ -395,7 +460,7 @@ impl<S: Saga> Step<S> {
         }
     }
 
-    /// Returns the command that undoes the step, if a command does. Pass the data as it was at the saga's start.
+    /// Returns the command that undoes the step, if a command does. Pass [its data](Self::data_for_undo).
     pub fn undo_command(&self, data: &S::Data) -> Option<S::Command> {
         match &self.undo {
             Some(Undo::By(Action::Command(command))) => Some(command.0(data)),
@@ -407,7 +472,12 @@ impl<S: Saga> Step<S> {
         matches!(self.forward, Action::Command(_))
     }
 
-    /// Returns whether the step only lets time pass.
+    /// Returns whether the step is a [wait](Self::wait) for a decision.
+    pub fn is_wait(&self) -> bool {
+        self.otherwise.is_some()
+    }
+
+    /// Returns whether the step only lets time pass, which a [wait](Self::wait) does too.
     pub fn is_delay(&self) -> bool {
         matches!(self.forward, Action::Delay(_))
     }
@@ -455,6 +525,8 @@ impl<S: Saga> Step<S> {
             wait_max: self.wait_max,
             wait_needs_undo: self.wait_needs_undo,
             condition: self.condition,
+            otherwise: self.otherwise,
+            undo_sees_learned: self.undo_sees_learned,
         }
     }
 }

@@ -15,7 +15,8 @@
 //! For example, a saga that waits for `reserve-stock` moves on to `charge-payment` when the stock is reserved. If the
 //! same outcome arrives again, `reserve-stock` is no longer outstanding, and the saga only notes it in its timeline.
 //!
-//! `apply` has the rule for each input, `builder` the moves between steps, and `deadlines` the waits.
+//! `apply` has the rule for each input, `builder` the moves between steps, `deadlines` the waits of a step, and
+//! `saga_deadline` the limit of the whole saga.
 
 use time::OffsetDateTime;
 use uuid::Uuid;
@@ -64,6 +65,7 @@ pub fn start<S: Saga>(
     next.is_start = true;
     next.log(Entry::SagaStarted, format!("{} started", definition.kind));
     next.run_from(0);
+    next.watch_saga_deadline(None);
     next.build(Judgement::Applied)
 }
 
@@ -98,6 +100,7 @@ pub struct Saved<'a, S: Saga> {
     instance: &'a Instance<S::Data>,
     left_out: &'a [String],
     was_blocked: bool,
+    was_restored: bool,
 }
 
 impl<'a, S: Saga> Saved<'a, S> {
@@ -108,6 +111,7 @@ impl<'a, S: Saga> Saved<'a, S> {
             instance,
             left_out: &[],
             was_blocked: false,
+            was_restored: false,
         }
     }
 
@@ -128,6 +132,17 @@ impl<'a, S: Saga> Saved<'a, S> {
         }
     }
 
+    /// Sets whether the saga was restored from a backup. It may have finished in the lost time, so it has no
+    /// [deadline](Saga::DEADLINE). And where [a wait](crate::Step::wait) would compensate at its limit, the saga is
+    /// flagged as stuck instead, and still takes the decision.
+    #[must_use]
+    pub fn restored(self, was_restored: bool) -> Self {
+        Self {
+            was_restored,
+            ..self
+        }
+    }
+
     /// Applies `input` to the saga at `now`, as the function [`advance`] does.
     pub fn advance(
         &self,
@@ -136,6 +151,9 @@ impl<'a, S: Saga> Saved<'a, S> {
         jitter: Jitter,
     ) -> Result<Transition<S>, Unrunnable> {
         self.change(now, jitter, |saga| {
+            if let Some(judgement) = saga.give_up_if_overdue(&input) {
+                return Ok(judgement);
+            }
             if let Action::Delay(delay) = &saga.step.forward
                 && self.instance.status == Status::Running
                 && let Some(judgement) = saga.at_delay(delay, &input)
@@ -178,6 +196,7 @@ impl<'a, S: Saga> Saved<'a, S> {
             instance,
             left_out,
             was_blocked,
+            was_restored,
         } = *self;
         let (index, step) =
             definition
@@ -191,8 +210,12 @@ impl<'a, S: Saga> Saved<'a, S> {
         let mut next = TransitionBuilder::new(definition, instance.clone(), now, jitter);
         next.left_out = left_out;
         next.was_blocked = was_blocked;
+        next.was_restored = was_restored;
         let mut saga = Outstanding { next, index, step };
         let judgement = apply(&mut saga)?;
+        if saga.next.instance != *instance {
+            saga.next.watch_saga_deadline(instance.next_action_at);
+        }
         let mut transition = saga.next.build(judgement);
         if transition.instance != *instance {
             transition.instance.version += 1;

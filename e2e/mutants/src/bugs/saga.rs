@@ -69,8 +69,8 @@ pub(super) const BUGS: &[Bug] = &[
     Bug {
         name: "a retry ends a delay",
         file: "libs/saga/src/delay.rs",
-        before: "self.next.now >= self.next.end_of(delay)",
-        after: "self.next.now >= self.next.instance.step_since",
+        before: "self.next.now < self.next.end_of(delay)",
+        after: "self.next.now < self.next.instance.step_since",
         test: It("loan::delay_is_not_shortened_by_retries_or_crashes"),
     },
     Bug {

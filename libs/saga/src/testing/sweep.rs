@@ -8,7 +8,7 @@ use crate::{
     input::{Input, Judgement},
     instance::{Direction, Failure, Status},
     retry::Timing,
-    step::{Class, Saga},
+    step::{Class, Otherwise, Saga},
 };
 
 /// A step with a longer budget, such as `Duration::MAX`, is not left unanswered, because that run fires each timer.
@@ -40,7 +40,8 @@ pub struct Run<C, L> {
 
 /// Runs the saga once for every fault: each step refused, never answered, and cancelled while it is
 /// outstanding; and each of these again with every reply repeated, every reply lost, and a crash after every
-/// save. Delays pass without waiting. Conditions see `data`, so sweep once for each case.
+/// save. Delays pass without waiting, and there is no deadline. A wait is passed as if it were decided, without a
+/// reply, and in one run reaches its limit. Conditions see `data`, so sweep once for each case.
 ///
 /// `answer` is what participants reply to a command. `None` means that they never decide so, for example
 /// that an undo is never refused.
@@ -61,6 +62,12 @@ pub fn sweep<S: Saga>(
             };
             let mut saga = Dialogue::start_with::<S>(data.clone(), short_waits());
             saga.title.clone_from(&fault);
+            saga.definition.deadline = None;
+            for step in &mut saga.definition.steps {
+                if problem != Problem::Unanswered || step.name != at {
+                    step.otherwise = step.otherwise.and(Some(Otherwise::Continue));
+                }
+            }
             let simulation = Simulation {
                 saga,
                 answer: &answer,
@@ -148,6 +155,9 @@ fn problems<S: Saga>(data: &S::Data) -> Vec<(Problem, &'static str)> {
                 problems.push((Problem::Unanswered, step.name));
             }
         }
+        if step.is_wait() {
+            problems.push((Problem::Unanswered, step.name));
+        }
         if !step.is_local() {
             problems.push((Problem::Cancelled, step.name));
         }
@@ -213,6 +223,8 @@ impl<S: Saga, A: Fn(&S::Command, CommandResult) -> Option<S::Reply>> Simulation<
         if self.saga.delay() == Some(delay) {
             self.saga.delay_passes(delay);
         }
+        let step = self.saga.definition.find(delay);
+        self.compensates |= step.is_some_and(|(_, step)| step.otherwise == Some(Otherwise::Undo));
     }
 
     /// The next command, from its send to its outcome.

@@ -9,6 +9,8 @@
 
 mod budgets;
 mod cancel;
+mod deadline;
+mod decisions;
 mod definition;
 mod endings;
 mod epochs;

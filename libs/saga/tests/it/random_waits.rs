@@ -1,12 +1,12 @@
 //! [Random runs](crate::random_runs) of sagas with delays, conditions and waits at any step, whose commands are also
-//! queued and rejected.
+//! queued and rejected. Each saga also runs with a deadline.
 
-use std::time::SystemTime;
+use std::time::{Duration, SystemTime};
 
 use proptest::prelude::*;
 use tercet_saga::{
-    CALL_QUEUED, COMMAND_REJECTED, Class, Definition, Entry, Failure, Input, Instance, Saga,
-    SendFailure, Status, Step, Timing,
+    CALL_QUEUED, COMMAND_REJECTED, Class, Definition, Entry, Failure, Input, Instance, Otherwise,
+    Saga, SendFailure, Status, Step, TIME_IS_UP, Timing,
     testing::{Conversation, Dialogue},
 };
 use time::OffsetDateTime;
@@ -18,10 +18,15 @@ use crate::{
     sleep::{SECOND, waiting},
 };
 
-struct Random;
+struct Random<const HAS_DEADLINE: bool>;
 
-impl Saga for Random {
+impl<const HAS_DEADLINE: bool> Saga for Random<HAS_DEADLINE> {
     const NAME: &str = "random";
+    const DEADLINE: Option<Duration> = if HAS_DEADLINE {
+        Some(Duration::from_mins(90))
+    } else {
+        None
+    };
     /// Whether the conditions hold. Every success inverts it.
     type Data = bool;
     type Command = ();
@@ -42,8 +47,10 @@ impl Saga for Random {
                 _ => Step::retriable(name, |_| ()),
             };
             let step = match bits % 8 {
-                0..3 => command,
-                3..6 => command.may_wait(HOUR),
+                0..2 => command,
+                2..4 => command.may_wait(HOUR),
+                4 if at < 3 => Step::wait(name, HOUR, Otherwise::Undo),
+                4..6 => Step::wait(name, HOUR, Otherwise::Continue),
                 6 => Step::delay(name, HOUR),
                 _ => Step::delay_until(name, |_| SystemTime::UNIX_EPOCH + HOUR),
             };
@@ -61,13 +68,26 @@ impl Saga for Random {
     }
 }
 
-struct Run {
+struct Run<S: Saga> {
     shape: u32,
-    steps: Vec<Step<Random>>,
-    saga: Conversation<Random>,
+    steps: Vec<Step<S>>,
+    saga: Conversation<S>,
 }
 
-impl Run {
+impl<S: Saga<Data = bool, Reply = Answer>> Run<S> {
+    fn play(shape: u32, holds: bool, events: &[u32]) {
+        let definition = Definition::of_kind(S::NAME, shape, Timing::default()).unwrap();
+        let (steps, saga) = (
+            S::steps_of(S::NAME, shape),
+            Dialogue::start_from(definition, holds),
+        );
+        let mut run = Self { shape, steps, saga };
+        for event in events {
+            run.event(*event);
+        }
+        run.finish();
+    }
+
     fn event(&mut self, random: u32) {
         let before = self.saga.instance().clone();
         let Some(command_id) = before.command_id.clone() else {
@@ -107,7 +127,7 @@ impl Run {
         };
         let logged = self.saga.log().len();
         self.saga.input(input);
-        self.check(&before);
+        self.check(&before, what < 4);
         for line in &self.saga.log()[logged..] {
             let applies = self
                 .step(&line.step)
@@ -119,7 +139,7 @@ impl Run {
         }
     }
 
-    fn step(&self, name: &str) -> (usize, &Step<Random>) {
+    fn step(&self, name: &str) -> (usize, &Step<S>) {
         self.steps
             .iter()
             .enumerate()
@@ -127,7 +147,7 @@ impl Run {
             .unwrap()
     }
 
-    fn check(&self, before: &Instance<bool>) {
+    fn check(&self, before: &Instance<bool>, was_answered: bool) {
         let (after, now) = (self.saga.instance(), self.saga.now());
         assert_eq!(after.status.is_live(), after.next_action_at.is_some());
         assert!(before.step_since <= after.step_since && after.step_since <= now);
@@ -137,7 +157,23 @@ impl Run {
         let (at, step) = self.step(&before.step);
         let was_queued = before.waiting_reason.as_deref() == Some(CALL_QUEUED);
         let was_rejected = before.stuck_reason.as_deref() == Some(COMMAND_REJECTED);
+        let deadline = S::DEADLINE.map(|limit| after.started_at + limit);
+        let is_overdue =
+            deadline.is_some_and(|deadline| now >= deadline) && self.is_before_pivot(at);
+        if let (Some(deadline), Status::Running) = (deadline, after.status)
+            && self.is_before_pivot(self.step(&after.step).0)
+        {
+            assert!(after.next_action_at <= Some(deadline.max(now)));
+        }
+        assert!(!is_overdue || after.command_id == before.command_id || after.failure.is_some());
         match after.failure.as_ref().map(|it| it.reason.as_str()) {
+            Some(TIME_IS_UP) if is_overdue => {}
+            Some(TIME_IS_UP) if step.is_wait() => {
+                assert!(
+                    at < 3 && (self.shape >> (4 * at)) % 8 == 4 && now >= before.step_since + HOUR
+                );
+            }
+            Some("REFUSED") if step.is_wait() => assert!(self.is_before_pivot(at)),
             Some("REFUSED") => assert!(step.class() != Class::Retriable && !step.is_delay()),
             Some("CANCELLED") => assert_eq!(step.class(), Class::Compensatable),
             Some(reason) => {
@@ -152,15 +188,24 @@ impl Run {
                 } else {
                     before.step_since
                 };
-                assert!(after.command_id == before.command_id || now >= since + HOUR);
+                let has_ended = now >= since + HOUR || (step.is_wait() && was_answered);
+                assert!(after.command_id == before.command_id || has_ended);
+                assert!(!(step.is_wait() && was_answered) || after.command_id != before.command_id);
                 assert_eq!(after.stuck_reason, None);
             }
             None => {}
         }
     }
 
+    /// A delay has no class of its own.
+    fn is_before_pivot(&self, at: usize) -> bool {
+        self.steps[..=at]
+            .iter()
+            .all(|step| step.class() == Class::Compensatable)
+    }
+
     fn finish(&mut self) {
-        for _ in 0..=self.steps.len() {
+        for _ in 0..=2 * self.steps.len() {
             self.event(0);
             self.event(4);
         }
@@ -190,12 +235,7 @@ proptest! {
         holds in any::<bool>(),
         events in prop::collection::vec(any::<u32>(), 0..40),
     ) {
-        let definition = Definition::of_kind(Random::NAME, shape, Timing::default()).unwrap();
-        let saga = Dialogue::start_from(definition, holds);
-        let mut run = Run { shape, steps: Random::steps_of(Random::NAME, shape), saga };
-        for event in events {
-            run.event(event);
-        }
-        run.finish();
+        Run::<Random<false>>::play(shape, holds, &events);
+        Run::<Random<true>>::play(shape, holds, &events);
     }
 }

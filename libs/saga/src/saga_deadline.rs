@@ -1,0 +1,68 @@
+//! [`Saga::DEADLINE`]: one limit for the whole saga.
+//!
+//! The budgets of steps pause while a command is queued, and start again after downtime. This limit has no such rule,
+//! so it is applied before and after theirs: an overdue saga is given up first, and no timer is left beyond it.
+
+use time::OffsetDateTime;
+
+use crate::{
+    apply::Outstanding,
+    builder::TransitionBuilder,
+    deadlines::format_duration,
+    input::{Input, Judgement, TIME_IS_UP},
+    instance::{Failure, Status},
+    retry::later,
+    step::Saga,
+};
+
+impl<S: Saga> TransitionBuilder<'_, S> {
+    /// A restored saga has no deadline, because it may have passed its pivot in the lost time.
+    fn saga_deadline(&self) -> Option<OffsetDateTime> {
+        let applies = self.instance.status == Status::Running && !self.was_restored;
+        let limit = self.definition.deadline.filter(|_| applies)?;
+        Some(later(self.instance.started_at, limit))
+    }
+
+    fn describe_saga_deadline(&self) -> String {
+        let limit = format_duration(self.definition.deadline.unwrap_or_default());
+        format!("the saga's deadline of {limit} has passed")
+    }
+
+    /// Brings the timer forward to the deadline, or flags a saga that can no longer compensate. Only the first
+    /// transition after the deadline flags it. That one is recognised by the timer that it has found, `former_timer`.
+    pub(crate) fn watch_saga_deadline(&mut self, former_timer: Option<OffsetDateTime>) {
+        let found = self.definition.find(&self.instance.step);
+        let Some((deadline, (_, step))) = self.saga_deadline().zip(found) else {
+            return;
+        };
+        if self.now < deadline || self.may_give_up(step) {
+            let latest = Some(deadline.max(self.now));
+            self.instance.next_action_at = self.instance.next_action_at.min(latest);
+        } else if step.is_command()
+            && former_timer <= Some(deadline)
+            && self.instance.stuck_reason.is_none()
+        {
+            self.flag_stuck(TIME_IS_UP, &self.describe_saga_deadline());
+        }
+    }
+}
+
+impl<S: Saga> Outstanding<'_, S> {
+    /// Compensates an overdue saga instead of applying an input that could move it forward. Otherwise returns `None`.
+    pub(crate) fn give_up_if_overdue(&mut self, input: &Input<S::Reply>) -> Option<Judgement> {
+        if self.next.now < self.next.saga_deadline()? || !self.next.may_give_up(self.step) {
+            return None;
+        }
+        let why = self.next.describe_saga_deadline();
+        let judgement = match input {
+            Input::Outcome { command_id, .. } if self.next.instance.awaits(command_id) => {
+                self.late(command_id, &why)
+            }
+            Input::Timer | Input::Resume | Input::Retry { .. } => Judgement::Applied,
+            _ => return None,
+        };
+        let message = format!("{}: {why}", self.step.name);
+        self.give_up(Failure::new(TIME_IS_UP, message));
+        Some(judgement)
+    }
+}
