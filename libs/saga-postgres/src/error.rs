@@ -8,6 +8,7 @@ use uuid::Uuid;
 use crate::{
     intervention::Refusal,
     participants::{BoxError, ReadError},
+    store::OtherRelease,
 };
 
 /// Why the engine could not do what it was asked.
@@ -158,6 +159,16 @@ pub enum Error {
         /// The sagas that each need a transaction of their own.
         saga_ids: Vec<Uuid>,
     },
+    /// The step can never take this [decision](crate::Engine::decide).
+    #[error("cannot decide the step {step} of saga {saga_id}: {why}")]
+    Undecidable {
+        /// The saga's id.
+        saga_id: Uuid,
+        /// The step that the decision names.
+        step: String,
+        /// The rule that the decision breaks.
+        why: &'static str,
+    },
 }
 
 impl Error {
@@ -192,6 +203,7 @@ impl Error {
             | Self::Unrunnable { .. }
             | Self::Corrupt { .. }
             | Self::Unreadable { .. }
+            | Self::Undecidable { .. }
             | Self::Encode(_) => false,
         }
     }
@@ -202,6 +214,15 @@ impl Error {
             self,
             Self::UnknownDefinition { .. } | Self::Unrunnable { .. } | Self::Corrupt { .. }
         )
+    }
+
+    /// Returns whether another release of this program may be able to run the saga, as during a rolling deployment.
+    /// That release has the saga's version, or reads all fields of its data.
+    pub fn needs_other_release(&self) -> bool {
+        match self {
+            Self::Corrupt { source, .. } => source.is::<OtherRelease>(),
+            _ => matches!(self, Self::UnknownDefinition { .. }),
+        }
     }
 
     /// The sagas whose local steps have returned [`NotAlone`](Self::NotAlone).

@@ -39,6 +39,8 @@ pub use participants::{
     Abandoned, Ack, BoxError, CallError, LocalStep, OnCommit, OtherVersion, OutcomeEvent, Outgoing,
     Participants, ParticipantsFn, ReadError, SagaRef, SendError, Stuck, participants_fn,
 };
+#[doc(hidden)]
+pub use store::SAGA_TERMS;
 pub use store::{CORRUPT_ROW, UNKNOWN_DEFINITION};
 pub use tercet_inbox::INBOX_SCHEMA;
 pub use transitions::NewSaga;

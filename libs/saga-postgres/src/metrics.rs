@@ -64,7 +64,7 @@ impl Metrics {
                 .f64_gauge("tercet.saga.oldest_live")
                 .with_unit("s")
                 .with_description(
-                    "Age of the oldest live saga that is neither stuck, asleep nor in a long wait",
+                    "Age of the oldest live saga that is neither stuck, asleep nor in a long wait, since its last delay",
                 )
                 .build(),
             duration: meter

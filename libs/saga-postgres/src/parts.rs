@@ -88,6 +88,7 @@ impl Parts {
             handed_over: HandedOver::default(),
             paused_subjects,
             alone: Mutex::default(),
+            unreadable: Mutex::default(),
         });
         Self {
             pool,

@@ -7,7 +7,7 @@ use tercet_saga::{Entry, NOT_SHOWN};
 use time::OffsetDateTime;
 use uuid::Uuid;
 
-use crate::store::STEP_RESULT;
+use crate::store::HIDDEN;
 
 /// A saga whose participant comes and goes for days adds entries all the time. So many are shown.
 const LOG_START: i64 = 100;
@@ -168,11 +168,11 @@ pub async fn timeline(conn: &mut PgConnection, saga: &SagaView) -> sqlx::Result<
 pub async fn log(conn: &mut PgConnection, saga_id: Uuid, limit: i64) -> sqlx::Result<Vec<LogLine>> {
     let rows = sqlx::query(
         "SELECT seq, at, entry, step, direction, command_id, detail FROM saga_log
-          WHERE saga_id = $1 AND entry <> $3 ORDER BY seq LIMIT $2",
+          WHERE saga_id = $1 AND entry <> ALL ($3) ORDER BY seq LIMIT $2",
     )
     .bind(saga_id)
     .bind(limit)
-    .bind(STEP_RESULT)
+    .bind(HIDDEN)
     .fetch_all(conn)
     .await?;
     rows.iter().map(line).collect()
@@ -190,13 +190,13 @@ pub async fn log_end(
 ) -> sqlx::Result<Vec<LogLine>> {
     let rows = sqlx::query(
         "SELECT seq, at, entry, step, direction, command_id, detail FROM saga_log
-          WHERE saga_id = $1 AND seq > $2 AND entry <> $4 ORDER BY seq DESC LIMIT $3",
+          WHERE saga_id = $1 AND seq > $2 AND entry <> ALL ($4) ORDER BY seq DESC LIMIT $3",
     );
     let rows = rows
         .bind(saga_id)
         .bind(seq)
         .bind(limit)
-        .bind(STEP_RESULT)
+        .bind(HIDDEN)
         .fetch_all(conn)
         .await?;
     rows.iter().rev().map(line).collect()

@@ -96,7 +96,10 @@ impl Gate {
         if moved.was_asleep && !moved.is_asleep {
             window.woke();
         }
-        if let Some(command) = moved.command.as_ref().filter(|_| !moved.is_asleep) {
+        if moved.is_queued {
+            // It keeps nothing busy here, however long its participant's queue is.
+            window.leave(saga_id);
+        } else if let Some(command) = moved.command.as_ref().filter(|_| !moved.is_asleep) {
             window.enter(now, saga_id, command.step, moved.is_start);
         }
         if moved.finished.is_some() || (moved.is_asleep && !moved.was_asleep) {
@@ -146,7 +149,15 @@ impl Gate {
             .iter()
             .map(|live| live.running + live.compensating + live.stuck);
         (self.window()).count_live(usize::try_from(awake.sum::<i64>()).unwrap_or(usize::MAX));
-        for live in kinds {
+        for mut live in kinds {
+            let versions = registry
+                .kinds()
+                .filter(|kind| kind.definition().kind == live.kind);
+            let sleeps: Vec<_> = versions.flat_map(|kind| kind.sleeping_steps()).collect();
+            if !sleeps.is_empty() && live.oldest_seconds > 0.0 {
+                live.oldest_seconds =
+                    store::longest_awake(&mut conn, &live.kind, &sleeps, &long_waits).await?;
+            }
             self.metrics.live(live);
         }
         Ok(())

@@ -89,12 +89,10 @@ impl Window {
         }
         let size = self.size(now);
         let in_progress = self.in_progress(now);
-        let fits = if is_older(self.last_full_page, BEHIND_FOR, now) == Some(false) {
-            // Sagas that have begun wait for a permit: they get three quarters of them.
-            in_progress < size / 2 || self.count(now, |step| step.new_sagas) < size / 4
-        } else {
-            in_progress < size
-        };
+        // Sagas from the backlog get three quarters of the permits, but never all: their timers fire also without room.
+        let is_behind = is_older(self.last_full_page, BEHIND_FOR, now) == Some(false);
+        let limit = if is_behind { size / 2 } else { size };
+        let fits = in_progress < limit || self.count(now, |step| step.new_sagas) < size / 4;
         if !fits {
             return Err(Overloaded::Busy { in_progress });
         }

@@ -2,6 +2,7 @@
 
 use std::{fmt, marker::PhantomData, sync::Arc};
 
+use serde_json::Value;
 use sqlx::PgConnection;
 use tercet_saga::{DefinitionId, Failure, Input, Judgement, Saga};
 use tokio::{
@@ -19,7 +20,7 @@ use crate::{
     participants::{OutcomeEvent, Participants},
     parts::Parts,
     registry::{AfterCommit, Registry},
-    store::{self, Asking},
+    store::{self, Asking, KeptDecision},
     transitions::Transitions,
     watchers::Watch,
 };
@@ -157,6 +158,33 @@ impl<S, P> Engine<S, P> {
         let row = Transitions::lock(conn, saga_id).await?;
         let cancel = Input::Cancel(failure);
         let (judgement, after_commit) = self.parts.transitions.advance(conn, row, cancel).await?;
+        Ok((judgement, FollowUp::new(after_commit)))
+    }
+
+    /// Decides the saga's [wait](tercet_saga::Step::wait) `step` in the caller's transaction, and locks the saga's row.
+    /// [`Participants::read`] gets the decision as an outcome with this type and JSON body.
+    ///
+    /// The first decision for a step counts. The judgement is [`Judgement::Applied`] if the step has this decision,
+    /// from this call or an earlier one. It is [`Judgement::Early`] if the decision is stored until the saga reaches
+    /// that step, and otherwise [`Judgement::Late`]. Commit after each of them.
+    ///
+    /// # Errors
+    /// There is no such saga, its row cannot be run here, or the step [cannot take](Error::Undecidable) this decision.
+    pub async fn decide(
+        &self,
+        conn: &mut PgConnection,
+        saga_id: Uuid,
+        step: &str,
+        event_type: &str,
+        body: &Value,
+    ) -> Result<(Judgement, FollowUp<S>), Error> {
+        let decision = KeptDecision {
+            step: step.to_owned(),
+            event_type: event_type.to_owned(),
+            body: body.clone(),
+        };
+        let row = Transitions::lock(conn, saga_id).await?;
+        let (judgement, after_commit) = self.parts.transitions.decide(conn, row, &decision).await?;
         Ok((judgement, FollowUp::new(after_commit)))
     }
 

@@ -5,7 +5,7 @@ use std::{collections::BTreeMap, error::Error, fmt, future::Future};
 use futures::TryFutureExt as _;
 use serde_json::Value;
 use sqlx::PgConnection;
-use tercet_saga::{Direction, Saga};
+use tercet_saga::{Definition, Direction, Saga};
 use tracing::{Instrument as _, Span};
 use uuid::Uuid;
 
@@ -49,6 +49,13 @@ pub trait Participants<S: Saga>: Send + Sync + 'static {
     /// Returns what to keep of the reply of a step that has succeeded. [`admin::results`](crate::admin::results)
     /// returns it by the step's name, from the transaction that applies the reply on.
     fn result_of(&self, _reply: &S::Reply) -> Option<Value> {
+        None
+    }
+
+    /// Returns the terms under which a saga with this data starts. They are stored with its timeline. This is for
+    /// `tercet-sdk`, which compares them before a deployment.
+    #[doc(hidden)]
+    fn terms_of(&self, _definition: &Definition<S>, _data: &S::Data) -> Option<Value> {
         None
     }
 

@@ -18,7 +18,7 @@ use crate::{
     error::Error,
     outline::Outline,
     participants::{Abandoned, Ack, BoxError, CallError, OnCommit, OutcomeEvent, SagaRef, Stuck},
-    store::{SagaRow, Save},
+    store::{KeptDecision, SagaRow, Save},
 };
 
 /// A registered definition. The row of a saga says which one runs it.
@@ -28,6 +28,9 @@ pub(crate) trait Kind: Send + Sync {
     fn timing(&self) -> &Timing;
 
     fn is_delay(&self, step: &str) -> bool;
+
+    /// The steps at which a saga may sleep for days.
+    fn sleeping_steps(&self) -> Vec<&'static str>;
 
     fn needs_timeline(&self, row: &SagaRow) -> bool;
 
@@ -51,6 +54,9 @@ pub(crate) trait Kind: Send + Sync {
 
     /// The transition of an operator's skip. Changes nothing yet.
     fn skip(self: Arc<Self>, row: SagaRow, actor: &str) -> Result<Change, Error>;
+
+    /// The transition of a decision for a wait. Changes nothing yet.
+    fn decide(self: Arc<Self>, row: SagaRow, decision: &KeptDecision) -> Result<Change, Error>;
 
     fn outline(&self, row: SagaRow) -> Result<Outline, Error>;
 
@@ -118,6 +124,8 @@ pub(crate) struct AfterCommit {
     /// Whether it waited for a person before the transition, and after it.
     pub(crate) was_asleep: bool,
     pub(crate) is_asleep: bool,
+    /// Its participant has queued its command behind others.
+    pub(crate) is_queued: bool,
     /// The step whose outcome moved the saga.
     pub(crate) answered: Option<String>,
     /// How the saga finished, and how long after its start.

@@ -1,7 +1,9 @@
 //! The kinds of sagas that an engine runs. A saga is run only by the definition that started it.
 
+mod decisions;
 mod kind;
 mod registered;
+mod stored;
 
 use std::{any::TypeId, sync::Arc};
 

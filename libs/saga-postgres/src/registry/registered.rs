@@ -9,14 +9,18 @@ use futures::{FutureExt as _, future::BoxFuture};
 use serde_json::Value;
 use sqlx::PgConnection;
 use tercet_saga::{
-    Class, Definition, DefinitionId, Direction, Effect, Entry, Input, Instance, Jitter, LogEntry,
-    STEP_SKIPPED, Saga, Saved, SendCommand, SendFailure, Timing, Transition, Unrunnable, start,
+    CALL_QUEUED, Class, Definition, DefinitionId, Direction, Effect, Entry, Input, Instance,
+    Jitter, Judgement, Reply as _, Rules, STEP_SKIPPED, Saga, SendCommand, SendFailure, Step,
+    Timing, Transition, start,
 };
 use time::OffsetDateTime;
 use tokio::time::Instant;
 use tracing::Span;
 
-use super::kind::{AfterCommit, Change, Command, Kind, LocalSteps, Report};
+use super::{
+    kind::{AfterCommit, Change, Command, Kind, LocalSteps, Report},
+    stored::{Stored, end_of_quarantine},
+};
 use crate::{
     error::Error,
     intervention::Refusal,
@@ -26,16 +30,16 @@ use crate::{
         Abandoned, BoxError, LocalStep, OnCommit, OutcomeEvent, Outgoing, Participants, SagaRef,
         Stuck,
     },
-    store::{History, Note, STEP_RESULT, SagaRow, Save, State},
+    store::{KeptDecision, Note, SAGA_TERMS, STEP_RESULT, SagaRow, Save},
 };
 
 pub(crate) struct Registered<S: Saga, P> {
     id: DefinitionId,
-    definition: Definition<S>,
+    pub(super) definition: Definition<S>,
     /// The same steps, with the wait of a [parked](crate::parking) saga.
     parked: Option<Definition<S>>,
     retries: Mutex<Retries>,
-    participants: P,
+    pub(super) participants: P,
 }
 
 impl<S: Saga, P: Participants<S>> Registered<S, P> {
@@ -62,25 +66,40 @@ impl<S: Saga, P: Participants<S>> Registered<S, P> {
     }
 
     /// [`change`](Self::change) for a saga that exists.
-    fn change_from(
+    pub(super) fn change_from(
         self: Arc<Self>,
         stored: &Stored<S>,
         mut transition: Transition<S>,
-        note: Option<Note>,
+        mut notes: Vec<Note>,
     ) -> Result<Change, Error> {
         let before = &stored.before;
+        let abandoned = self.abandoned(before, &transition);
+        self.apply_kept_decisions(stored, &mut transition, &mut notes)?;
+        let after = &transition.instance;
+        if let Some(reason) = &after.waiting_reason
+            && after.waiting_reason != before.waiting_reason
+            && after.direction == Direction::Forward
+            && self.definition.lacks_may_wait(&after.step, reason)
+        {
+            tracing::warn!(
+                tercet.saga.id = %before.saga_id,
+                tercet.saga.step = after.step,
+                "a handler waits, but its step lacks may_wait: the default budget will end that wait"
+            );
+        }
         if stored.was_quarantined {
             transition.log.insert(0, end_of_quarantine(before));
         }
         let was_asleep = self.definition.is_asleep(before);
-        let abandoned = self.abandoned(before, &transition);
-        let mut change =
-            self.change(stored.saga.clone(), before.version, transition, stored.now)?;
+        let mut change = self.change(
+            stored.saga.clone(),
+            before.version,
+            transition,
+            notes,
+            stored.now,
+        )?;
         change.after_commit.was_asleep = was_asleep;
         change.reports.extend(abandoned.map(Report::Abandoned));
-        if let Some(save) = &mut change.save {
-            save.note = note;
-        }
         Ok(change)
     }
 
@@ -114,6 +133,7 @@ impl<S: Saga, P: Participants<S>> Registered<S, P> {
         saga: SagaRef,
         version: i64,
         transition: Transition<S>,
+        notes: Vec<Note>,
         now: OffsetDateTime,
     ) -> Result<Change, Error> {
         let Transition {
@@ -123,6 +143,7 @@ impl<S: Saga, P: Participants<S>> Registered<S, P> {
             judgement,
         } = transition;
         let is_asleep = self.definition.is_asleep(&instance);
+        let is_queued = instance.waiting_reason.as_deref() == Some(CALL_QUEUED);
         let is_marked = log.iter().any(|line| line.entry == Entry::Stuck);
         let reason = instance.stuck_reason.clone().filter(|_| is_marked);
         let stuck = reason.map(|reason| Stuck {
@@ -137,7 +158,7 @@ impl<S: Saga, P: Participants<S>> Registered<S, P> {
             learned: learned.as_ref().map(serde_json::to_value).transpose()?,
             is_asleep,
             log,
-            note: None,
+            notes,
             instance,
         };
         let mut locals = Vec::new();
@@ -162,6 +183,7 @@ impl<S: Saga, P: Participants<S>> Registered<S, P> {
             is_start: false,
             was_asleep: false,
             is_asleep,
+            is_queued,
             answered: None,
             finished,
         };
@@ -215,6 +237,17 @@ impl<S: Saga, P: Participants<S>> Kind for Registered<S, P> {
         steps.any(|it| it.name() == step && it.is_delay())
     }
 
+    fn sleeping_steps(&self) -> Vec<&'static str> {
+        let waits_long = S::Reply::RULES == Rules::SDK;
+        let sleeps = |step: &&Step<S>| step.is_delay() || (waits_long && step.has_wait_limit());
+        self.definition
+            .steps()
+            .iter()
+            .filter(sleeps)
+            .map(Step::name)
+            .collect()
+    }
+
     fn needs_timeline(&self, row: &SagaRow) -> bool {
         let state = row.state.as_ref();
         state.is_ok_and(|state| self.definition.needs_timeline(&state.instance, row.now))
@@ -238,9 +271,17 @@ impl<S: Saga, P: Participants<S>> Kind for Registered<S, P> {
         let json = serde_json::to_value(&data)?;
         // Times are relative to the start: see `store::insert`.
         let now = OffsetDateTime::UNIX_EPOCH;
+        let terms = self.participants.terms_of(&self.definition, &data);
         let started = start(&self.definition, saga.saga_id, data, now);
+        let note = terms.map(|terms| Note {
+            entry: SAGA_TERMS,
+            step: started.instance.step.clone(),
+            direction: Direction::Forward,
+            command_id: None,
+            detail: terms.to_string(),
+        });
         let version = started.instance.version;
-        let mut change = self.change(saga, version, started, now)?;
+        let mut change = self.change(saga, version, started, Vec::from_iter(note), now)?;
         change.after_commit.is_start = true;
         Ok((change, json))
     }
@@ -267,10 +308,10 @@ impl<S: Saga, P: Participants<S>> Kind for Registered<S, P> {
         let transition = stored.by(definition).advance(input, stored.now, jitter);
         let transition = transition.map_err(|source| stored.unrunnable(source))?;
         let has_succeeded = (transition.log.iter()).any(|line| line.entry == Entry::StepSucceeded);
-        let result = result.filter(|_| has_succeeded);
+        let result = result.filter(|_| has_succeeded && transition.judgement == Judgement::Applied);
         let note = result.map(|result| stored.note(STEP_RESULT, result.to_string()));
         let has_moved = transition.instance.command_id != stored.before.command_id;
-        let mut change = self.change_from(&stored, transition, note)?;
+        let mut change = self.change_from(&stored, transition, Vec::from_iter(note))?;
         let is_answered = is_outcome && (has_moved || change.after_commit.is_asleep);
         change.after_commit.answered = is_answered.then_some(stored.before.step);
         Ok(change)
@@ -292,7 +333,11 @@ impl<S: Saga, P: Participants<S>> Kind for Registered<S, P> {
         let transition = transition.map_err(|source| stored.unrunnable(source))?;
         let undo = if is_undo { "undo of " } else { "" };
         let note = stored.note(STEP_SKIPPED, format!("{undo}{} is left out", saga.step));
-        self.change_from(&stored, transition, Some(note))
+        self.change_from(&stored, transition, vec![note])
+    }
+
+    fn decide(self: Arc<Self>, row: SagaRow, decision: &KeptDecision) -> Result<Change, Error> {
+        self.take_decision(&Stored::read(row)?, decision)
     }
 
     fn outline(&self, row: SagaRow) -> Result<Outline, Error> {
@@ -346,67 +391,5 @@ impl<S: Saga, P: Participants<S>> Kind for Registered<S, P> {
 
     fn committed(&self) {
         self.participants.committed();
-    }
-}
-
-/// A saga's row with the types of its definition.
-struct Stored<S: Saga> {
-    saga: SagaRef,
-    before: Instance<S::Data>,
-    now: OffsetDateTime,
-    was_quarantined: bool,
-    history: History,
-}
-
-impl<S: Saga> Stored<S> {
-    fn read(row: SagaRow) -> Result<Self, Error> {
-        let state @ State {
-            was_quarantined, ..
-        } = row.state?;
-        let mut before = state.typed::<S>()?;
-        // The quarantine may have moved the timer beyond the step's deadline, and the outcome may have come in time.
-        // So the timer counts as one that no engine has fired: the saga then asks before it gives up.
-        if was_quarantined && before.next_action_at.is_some_and(|at| at <= row.now) {
-            before.next_action_at = Some(before.step_since);
-        }
-        Ok(Self {
-            saga: row.saga,
-            before,
-            now: row.now,
-            history: row.history,
-            was_quarantined,
-        })
-    }
-
-    fn by<'a>(&'a self, definition: &'a Definition<S>) -> Saved<'a, S> {
-        Saved::new(definition, &self.before)
-            .left_out(&self.history.left_out)
-            .blocked(self.history.was_blocked)
-    }
-
-    fn note(&self, entry: &'static str, detail: String) -> Note {
-        Note {
-            entry,
-            step: self.before.step.clone(),
-            direction: self.before.direction,
-            command_id: self.before.command_id.clone(),
-            detail,
-        }
-    }
-
-    fn unrunnable(&self, source: Unrunnable) -> Error {
-        let saga_id = self.saga.saga_id;
-        Error::Unrunnable { saga_id, source }
-    }
-}
-
-/// The timeline's entry for the end of a quarantine.
-fn end_of_quarantine<D>(instance: &Instance<D>) -> LogEntry {
-    LogEntry {
-        entry: Entry::Unstuck,
-        step: instance.step.clone(),
-        direction: instance.direction,
-        command_id: instance.command_id.clone(),
-        detail: "it can be run again".to_owned(),
     }
 }

@@ -74,6 +74,32 @@ pub(crate) async fn live(
     Ok(rows.into_iter().map(live).collect())
 }
 
+/// Replaces [`Live::oldest_seconds`] for a kind whose sagas sleep at these steps: it counts from the end of their last
+/// sleep. That needs their timelines, so it reads only the thousand that have started first.
+pub(crate) async fn longest_awake(
+    conn: &mut PgConnection,
+    kind: &str,
+    sleeps: &[&str],
+    long_waits: &[&str],
+) -> Result<f64, Error> {
+    // The `+ interval` keeps the planner from walking the index of all sagas by their start.
+    let seconds = sqlx::query_scalar(
+        "SELECT coalesce(extract(epoch FROM now() - min(greatest(started_at, (
+                    SELECT max(at) FROM saga_log WHERE saga_id = oldest.id AND step = ANY ($2)
+                       AND entry IN ('STEP_SUCCEEDED', 'STEP_REFUSED', 'TURNED_BACK', 'STEP_SKIPPED'))))), 0)::float8
+           FROM (SELECT id, started_at FROM sagas
+                  WHERE kind = $1 AND status IN ('RUNNING', 'COMPENSATING') AND stuck_reason IS NULL AND wait <> $4
+                    AND coalesce(waiting_reason, '') <> ALL ($3)
+                  ORDER BY started_at + interval '0' LIMIT 1000) AS oldest",
+    );
+    let seconds = seconds
+        .bind(kind)
+        .bind(sleeps)
+        .bind(long_waits)
+        .bind(ASLEEP);
+    Ok(seconds.fetch_one(conn).await?)
+}
+
 /// How many sagas each definition has started that are still live.
 pub(crate) async fn live_by_definition(
     conn: &mut PgConnection,

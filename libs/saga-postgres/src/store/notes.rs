@@ -3,15 +3,34 @@
 //! Results and errors are such lines, and not columns. So they need no migration, are archived with their saga, and
 //! cost a saga without any nothing.
 
-use sqlx::PgConnection;
-use tercet_saga::{CALL_QUEUED, COMMAND_REJECTED, Direction, LogEntry, STEP_ERROR, STEP_LEFT_OUT};
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+use sqlx::{PgConnection, Row as _, types::Json};
+use tercet_saga::{
+    CALL_QUEUED, COMMAND_REJECTED, Direction, LogEntry, RESTORED, STEP_ERROR, STEP_LEFT_OUT,
+};
 use uuid::Uuid;
 
 use super::row::SagaRow;
 use crate::error::Error;
 
-/// The detail is the step's result as JSON. It is left out where a timeline is shown.
+/// The detail is the step's result as JSON.
 pub(crate) const STEP_RESULT: &str = "STEP_RESULT";
+
+/// The detail is a [`KeptDecision`] as JSON. Only the first decision for a wait is stored.
+pub(crate) const STEP_DECISION: &str = "STEP_DECISION";
+/// The detail has what [`Participants::terms_of`](crate::Participants::terms_of) returned at the saga's start.
+pub const SAGA_TERMS: &str = "SAGA_TERMS";
+/// These lines are data, and are left out where a timeline is shown.
+pub(crate) const HIDDEN: &[&str] = &[STEP_RESULT, STEP_DECISION, SAGA_TERMS];
+
+/// The decision for a wait, as the timeline stores it.
+#[derive(Clone, PartialEq, Serialize, Deserialize)]
+pub(crate) struct KeptDecision {
+    pub(crate) step: String,
+    pub(crate) event_type: String,
+    pub(crate) body: Value,
+}
 
 /// A line about the command that was outstanding before a transition.
 pub(crate) struct Note {
@@ -61,6 +80,11 @@ pub(crate) struct History {
     pub(crate) left_out: Vec<String>,
     /// A line [is blocked](LogEntry::is_blocked).
     pub(crate) was_blocked: bool,
+    /// An operator has added the line `RESUMED` with the detail `RESTORED`, as the manual says for a restore.
+    pub(crate) was_restored: bool,
+    pub(crate) decisions: Vec<KeptDecision>,
+    /// The steps that have succeeded or were refused. They are read only for a saga with a decision.
+    pub(crate) ended: Vec<String>,
 }
 
 /// Gives each of these locked rows its history.
@@ -72,24 +96,36 @@ pub(crate) async fn read_histories(
         return Ok(());
     }
     let saga_ids: Vec<Uuid> = rows.iter().map(|row| row.saga.saga_id).collect();
-    let query = sqlx::query_as(
-        "SELECT coalesce(left_out, '{}'), was_blocked IS TRUE
+    let query = sqlx::query(
+        "SELECT coalesce(left_out, '{}') AS left_out, was_blocked IS TRUE AS was_blocked,
+                was_restored IS TRUE AS was_restored, coalesce(decisions, '[]') AS decisions,
+                CASE WHEN decisions IS NULL THEN '{}' ELSE coalesce(ended, '{}') END AS ended
            FROM unnest($1::uuid[]) WITH ORDINALITY AS it (id, ordinal), LATERAL (
                 SELECT array_agg(step) FILTER (WHERE entry = $2) AS left_out,
-                       bool_or((entry, detail) = ('WAITING', $3) OR (entry = 'STUCK' AND starts_with(detail, $4))) AS was_blocked
+                       bool_or((entry, detail) = ('WAITING', $3) OR (entry = 'STUCK' AND starts_with(detail, $4))) AS was_blocked,
+                       bool_or((entry, detail) = ('RESUMED', $5)) AS was_restored,
+                       json_agg(detail::json) FILTER (WHERE entry = $6) AS decisions,
+                       array_agg(step) FILTER (WHERE entry IN ('STEP_SUCCEEDED', 'STEP_REFUSED')) AS ended
                   FROM saga_log WHERE saga_id = it.id) AS lines
           ORDER BY ordinal",
     );
-    let query = query.bind(saga_ids).bind(STEP_LEFT_OUT);
     let histories = query
+        .bind(saga_ids)
+        .bind(STEP_LEFT_OUT)
         .bind(CALL_QUEUED)
         .bind(COMMAND_REJECTED)
+        .bind(RESTORED)
+        .bind(STEP_DECISION)
         .fetch_all(conn)
         .await?;
-    for (row, (left_out, was_blocked)) in rows.into_iter().zip(histories) {
+    for (row, history) in rows.into_iter().zip(histories) {
+        let Json(decisions) = history.try_get("decisions")?;
         row.history = History {
-            left_out,
-            was_blocked,
+            left_out: history.try_get("left_out")?,
+            was_blocked: history.try_get("was_blocked")?,
+            was_restored: history.try_get("was_restored")?,
+            decisions,
+            ended: history.try_get("ended")?,
         };
     }
     Ok(())

@@ -12,6 +12,17 @@ use crate::participants::Stuck;
 /// it gets it. Engines look for due timers four times in a second.
 pub(crate) const HAND_OVER: Duration = Duration::from_secs(3);
 
+/// How long a timer stays due and unflagged if another release may run its saga. That one may have a backlog.
+const TIMER_HAND_OVER: Duration = Duration::from_mins(1);
+
+/// When a flagged saga is tried again.
+#[derive(Clone, Copy)]
+pub(crate) enum Retry {
+    After(Duration),
+    /// It stays due, so a program that can run it finds it immediately.
+    ByOtherRelease,
+}
+
 /// Leaves the rest of the row as it is, its version too: once repaired, the saga is live. If its timer is no
 /// longer due, another engine has run it meanwhile. Returns the saga if the reason is new.
 pub(crate) async fn flag_quarantined(
@@ -19,14 +30,19 @@ pub(crate) async fn flag_quarantined(
     saga_id: Uuid,
     reason: &str,
     detail: &str,
-    retry_after: Option<Duration>,
+    retry: Retry,
 ) -> sqlx::Result<Option<Stuck>> {
+    let (retry_after, overdue) = match retry {
+        Retry::After(pause) => (Some(pause), Duration::ZERO),
+        Retry::ByOtherRelease if reason == CORRUPT_ROW => (None, TIMER_HAND_OVER),
+        Retry::ByOtherRelease => (None, Duration::ZERO),
+    };
     let newly = sqlx::query(
         "WITH found AS (
              SELECT id, kind, subject_id, traceparent, stuck_reason, step, direction, command_id FROM sagas
               WHERE id = $1 AND status IN ('RUNNING', 'COMPENSATING')
                 AND (next_action_at IS NULL OR next_action_at <= clock_timestamp()
-                     - make_interval(secs => CASE wait WHEN 'NO_ACK' THEN $5::float8 ELSE 0 END))
+                     - make_interval(secs => CASE wait WHEN 'NO_ACK' THEN $5::float8 ELSE $6::float8 END))
                 AND ($4::float8 IS NOT NULL OR stuck_reason IS DISTINCT FROM $2)
                 FOR UPDATE SKIP LOCKED
          ), flagged AS (
@@ -46,6 +62,7 @@ pub(crate) async fn flag_quarantined(
     .bind(detail)
     .bind(retry_after.map(|pause| pause.as_secs_f64()))
     .bind(HAND_OVER.as_secs_f64())
+    .bind(overdue.as_secs_f64())
     .fetch_optional(conn)
     .await?;
     let Some(row) = newly else { return Ok(None) };

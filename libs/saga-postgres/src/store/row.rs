@@ -6,7 +6,9 @@ use sqlx::{
     postgres::PgRow,
     types::{Json, JsonRawValue},
 };
-use tercet_saga::{DefinitionId, Instance, Saga, Wait, lost_fields, recovery::Candidate};
+use tercet_saga::{
+    DefinitionId, Instance, Reply as _, Rules, Saga, Wait, lost_fields, recovery::Candidate,
+};
 use time::OffsetDateTime;
 use uuid::Uuid;
 
@@ -72,12 +74,23 @@ impl State {
         let saga_id = self.instance.saga_id;
         let (run, data, learned) = self.instance.into_parts();
         let parse = |column, json: Box<JsonRawValue>| {
-            parse::<S>(json.get()).map_err(|error| corrupt(saga_id, column, error))
+            parse::<S>(json.get()).map_err(|error| {
+                if S::KEEPS_FIELDS || S::Reply::RULES == Rules::SDK {
+                    corrupt(saga_id, column, OtherRelease(error.to_string()).into())
+                } else {
+                    corrupt(saga_id, column, error)
+                }
+            })
         };
         let learned = learned.map(|json| parse("learned", json)).transpose()?;
         Ok(run.with_data(parse("data", data)?, learned))
     }
 }
+
+/// Why this program cannot read data whose type changes from release to release. Another release may have written it.
+#[derive(Debug, thiserror::Error)]
+#[error("{0}")]
+pub(crate) struct OtherRelease(String);
 
 fn parse<S: Saga>(json: &str) -> Result<S::Data, BoxError> {
     if S::KEEPS_FIELDS {

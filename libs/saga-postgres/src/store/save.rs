@@ -30,14 +30,14 @@ pub(crate) struct Save {
     pub(crate) is_asleep: bool,
     /// New lines of the timeline.
     pub(crate) log: Vec<LogEntry>,
-    /// The engine's own line, before those.
-    pub(crate) note: Option<Note>,
+    /// The engine's own lines, before those.
+    pub(crate) notes: Vec<Note>,
 }
 
 impl Save {
     /// Every change of the instance raises its version.
     pub(crate) fn changes_anything(&self) -> bool {
-        self.instance.version != self.version || !self.log.is_empty()
+        self.instance.version != self.version || !self.log.is_empty() || !self.notes.is_empty()
     }
 
     fn wait(&self) -> &'static str {
@@ -255,8 +255,8 @@ const LOG: &str = "saga_logged AS (
 fn log_in<'a>(statement: &mut Statement, saves: impl Iterator<Item = &'a Save>) {
     let mut lines: Vec<(Uuid, Line<'_>)> = Vec::new();
     for save in saves {
-        let note = save.note.iter().map(Line::from);
-        let all = note.chain(save.log.iter().map(Line::from));
+        let notes = save.notes.iter().map(Line::from);
+        let all = notes.chain(save.log.iter().map(Line::from));
         lines.extend(all.map(|line| (save.instance.saga_id, line)));
     }
     statement

@@ -37,7 +37,7 @@ fn started(saga_id: Uuid) -> Save {
         learned: None,
         is_asleep: false,
         log: Vec::new(),
-        note: None,
+        notes: Vec::new(),
     }
 }
 
@@ -59,6 +59,23 @@ async fn insert_started(conn: &mut PgConnection, saga_id: Uuid) {
         data: &Value::Null,
     };
     insert(conn, &[new]).await.unwrap();
+}
+
+#[tokio::test]
+async fn age_of_a_saga_counts_from_the_end_of_its_delay() {
+    let database = TestDatabase::from_sql("saga-rows", &[crate::SCHEMA]).await;
+    let mut conn = database.pool().acquire().await.unwrap();
+    insert_started(&mut conn, Uuid::nil()).await;
+    let woken = sqlx::raw_sql(
+        "UPDATE sagas SET started_at = now() - interval '100 h';
+         INSERT INTO saga_log (saga_id, at, entry, step, direction, detail)
+         SELECT id, now() - interval '2 h', 'STEP_SUCCEEDED', 'cool-off', 'FORWARD', '' FROM sagas",
+    );
+    woken.execute(&mut *conn).await.unwrap();
+    for (delay, hours) in [("cool-off", 2.0), ("a-later-delay", 100.0)] {
+        let seconds = longest_awake(&mut conn, "k", &[delay], &[]).await.unwrap();
+        assert!((seconds / 3600.0 - hours).abs() < 0.5, "{delay}: {seconds}");
+    }
 }
 
 /// Two batches over the same sagas in crossed order: the one that waits for a saga has locked none behind it.

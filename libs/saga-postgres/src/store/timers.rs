@@ -47,13 +47,14 @@ pub(crate) struct Scan {
     last: (OffsetDateTime, Uuid),
 }
 
-/// A page of sagas of these definitions whose timer is due, the longest overdue first, and where to continue.
+/// A page of sagas of these definitions whose timer is due, each with that timer and the longest overdue first, and
+/// where to continue.
 pub(crate) async fn due<'a>(
     conn: &mut PgConnection,
     definitions: impl Iterator<Item = &'a DefinitionId>,
     scan: Option<Scan>,
     limit: i64,
-) -> Result<(Vec<Uuid>, Option<Scan>), Error> {
+) -> Result<(Vec<(Uuid, OffsetDateTime)>, Option<Scan>), Error> {
     // Not `clock_timestamp()`: it cannot bound an index scan, so every waiting saga would be read.
     let rows: Vec<(Uuid, OffsetDateTime, OffsetDateTime)> = sqlx::query_as(
         "SELECT id, next_action_at, coalesce($2, statement_timestamp()) FROM sagas
@@ -74,7 +75,7 @@ pub(crate) async fn due<'a>(
         until,
         last: (at, id),
     });
-    Ok((rows.into_iter().map(|(id, ..)| id).collect(), next))
+    Ok((rows.into_iter().map(|(id, at, _)| (id, at)).collect(), next))
 }
 
 /// A page of live sagas of these kinds whose timer is missing or overdue, in any version of their definition.

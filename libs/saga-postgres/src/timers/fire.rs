@@ -58,7 +58,8 @@ impl Timers {
         }
         let mut scan = None;
         let mut seen = 0;
-        while let Some(page) = self.next_page(running, scan.is_some()).await {
+        let mut is_behind = false;
+        while let Some(page) = self.next_page(running, is_behind).await {
             let due = async {
                 let mut tx = store::begin_scan(&self.pool).await?;
                 let due = store::due(&mut tx, self.registry().definitions(), scan, page).await;
@@ -67,11 +68,15 @@ impl Timers {
             };
             let (due, next) = self.tasks.liveness.watch(due).await?;
             seen += due.len();
-            self.run_page(&due, Trigger::Timer).await?;
+            let is_runnable = |&(saga_id, timer): &_| {
+                (!self.unreadable().is_paused(Instant::now(), saga_id, timer)).then_some(saga_id)
+            };
+            let runnable: Vec<Uuid> = due.iter().filter_map(is_runnable).collect();
+            self.run_page(&runnable, Trigger::Timer).await?;
             if !is_full(due.len(), page) {
                 break;
             }
-            scan = next;
+            (scan, is_behind) = (next, !runnable.is_empty());
         }
         Ok(seen)
     }
@@ -140,6 +145,7 @@ impl Timers {
         self: &Arc<Self>,
         running: Running<'_>,
     ) -> Result<usize, Error> {
+        self.unreadable().prune(Instant::now());
         let kinds = self.registry().names();
         let overdue = self.options.overdue_after.as_secs_f64();
         let mut after = Uuid::nil();
@@ -183,7 +189,8 @@ impl Timers {
     async fn may_resume(&self, candidate: &Candidate, now: OffsetDateTime) -> bool {
         let saga_id = candidate.saga_id;
         let started_by = &candidate.definition;
-        if !self.is_orphaned(candidate, now) {
+        let is_paused = |timer| self.unreadable().is_paused(Instant::now(), saga_id, timer);
+        if !self.is_orphaned(candidate, now) || candidate.next_action_at.is_some_and(is_paused) {
             return false;
         }
         let is_here = self.runs_here(started_by);

@@ -13,7 +13,7 @@ use crate::{
     error::Error,
     participants::OnCommit,
     registry::{Registry, Report},
-    store::{self, CORRUPT_ROW, UNKNOWN_DEFINITION},
+    store::{self, CORRUPT_ROW, Retry, UNKNOWN_DEFINITION},
 };
 
 /// When a saga whose step failed is tried again.
@@ -23,11 +23,13 @@ const RETRY_AFTER: Duration = Duration::from_mins(5);
 
 /// Flags the saga, and reports it if the reason is new.
 pub(super) async fn quarantine(pool: &PgPool, registry: &Registry, saga_id: Uuid, why: &Error) {
-    let (reason, retry_after) = match why {
-        // It stays due: a program that has its steps finds it immediately, and no other reads it.
-        Error::UnknownDefinition { .. } => (UNKNOWN_DEFINITION, None),
-        Error::Local { .. } | Error::Panicked { .. } => (TIME_IS_UP, Some(RETRY_FAILED_AFTER)),
-        _ => (CORRUPT_ROW, Some(RETRY_AFTER)),
+    let (reason, retry) = match why {
+        Error::UnknownDefinition { .. } => (UNKNOWN_DEFINITION, Retry::ByOtherRelease),
+        Error::Local { .. } | Error::Panicked { .. } => {
+            (TIME_IS_UP, Retry::After(RETRY_FAILED_AFTER))
+        }
+        _ if why.needs_other_release() => (CORRUPT_ROW, Retry::ByOtherRelease),
+        _ => (CORRUPT_ROW, Retry::After(RETRY_AFTER)),
     };
     let detail = match why {
         Error::Local { .. } => redact(&chain(why)),
@@ -36,7 +38,7 @@ pub(super) async fn quarantine(pool: &PgPool, registry: &Registry, saga_id: Uuid
     let flagged = async {
         let mut tx = pool.begin().await?;
         let flag = async {
-            let flag = store::flag_quarantined(&mut tx, saga_id, reason, &detail, retry_after);
+            let flag = store::flag_quarantined(&mut tx, saga_id, reason, &detail, retry);
             let Some(stuck) = flag.await? else {
                 return Ok(None);
             };

@@ -18,6 +18,7 @@ use tercet_saga::{
 };
 use tercet_work::{write_failed, wrote};
 use time::OffsetDateTime;
+use tokio::time::Instant;
 use uuid::Uuid;
 
 use super::{
@@ -109,6 +110,9 @@ impl Timers {
     async fn set_aside(&self, saga_id: Uuid, error: &Error) {
         // A delay has no budget whose end would report that the next step keeps failing.
         let is_in_code = matches!(error, Error::Local { .. } | Error::Panicked { .. });
+        if error.needs_other_release() {
+            self.unreadable().add(Instant::now(), saga_id);
+        }
         if error.is_about_the_row() || (is_in_code && self.is_at_delay(saga_id).await) {
             return self.quarantine(saga_id, error).await;
         }

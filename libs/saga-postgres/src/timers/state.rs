@@ -9,7 +9,7 @@ use sqlx::PgPool;
 use tercet_saga::DefinitionId;
 use uuid::Uuid;
 
-use super::unapplied::HandedOver;
+use super::{unapplied::HandedOver, unreadable::Unreadable};
 use crate::{
     options::EngineOptions, registry::Registry, sender::Sender, tasks::Tasks,
     transitions::Transitions,
@@ -28,11 +28,18 @@ pub(crate) struct Timers {
     pub(crate) paused_subjects: Option<&'static str>,
     /// The sagas that run in transactions of their own just now.
     pub(crate) alone: Mutex<HashSet<Uuid>>,
+    pub(crate) unreadable: Mutex<Unreadable>,
 }
 
 impl Timers {
     pub(super) fn alone(&self) -> MutexGuard<'_, HashSet<Uuid>> {
         self.alone.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    pub(super) fn unreadable(&self) -> MutexGuard<'_, Unreadable> {
+        self.unreadable
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
     }
 
     pub(super) fn registry(&self) -> &Registry {

@@ -26,7 +26,7 @@ use crate::{
     participants::{OutcomeEvent, SagaRef},
     queue::Queue,
     registry::{AfterCommit, Change, Command, Kind, LocalSteps, Registry},
-    store::{self, IfLocked, Lease, SagaRow, Save},
+    store::{self, IfLocked, KeptDecision, Lease, SagaRow, Save},
     watchers::Watchers,
 };
 
@@ -83,6 +83,18 @@ impl Transitions {
     ) -> Result<(Judgement, AfterCommit), Error> {
         let input = vec![(row, input, Span::current())];
         only(self.advance_all(conn, input, None).await?)
+    }
+
+    /// Gives a decision to the saga of this locked row.
+    pub(crate) async fn decide(
+        &self,
+        conn: &mut PgConnection,
+        mut row: SagaRow,
+        decision: &KeptDecision,
+    ) -> Result<(Judgement, AfterCommit), Error> {
+        self.recall(conn, vec![&mut row]).await?;
+        let change = self.registry.kind_of(&row)?.decide(row, decision)?;
+        only(save_all(conn, vec![(change, Span::current())], None).await?)
     }
 
     /// Gives one input to each saga of these locked rows, within its span: advances all, saves all, then

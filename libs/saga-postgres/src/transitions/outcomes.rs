@@ -72,6 +72,7 @@ impl Outcomes {
                 Ok(Delivery::Early)
             }
             Err(Error::UnknownDefinition { .. }) => Ok(Delivery::OtherSteps),
+            Err(error) if error.needs_other_release() => Ok(Delivery::Unrunnable),
             Err(error) if error.is_about_the_row() => {
                 tracing::error!(
                     error = %chain(&error),

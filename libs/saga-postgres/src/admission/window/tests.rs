@@ -117,6 +117,16 @@ fn backlog_leaves_a_quarter_of_the_permits_to_new_sagas() {
 }
 
 #[test]
+fn new_sagas_get_a_quarter_after_a_burst_of_timers() {
+    let now = Instant::now();
+    let mut window = Window::new(now);
+    for _ in 0..600 {
+        window.enter(now, Uuid::now_v7(), STEP, false);
+    }
+    assert_eq!(fill(&mut window, now).len(), 256 / 4);
+}
+
+#[test]
 fn row_that_was_read_before_a_move_of_this_engine_is_ignored() {
     let now = Instant::now();
     let mut window = Window::new(now);

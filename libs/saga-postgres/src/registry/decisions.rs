@@ -1,0 +1,165 @@
+//! Gives decisions to the steps that [wait](tercet_saga::Step::wait) for them.
+//!
+//! A decision can arrive twice, or before its step waits. So the first one for each step is stored in the saga's
+//! timeline, under the lock of the saga's row. A repeat is compared with it. An early one is applied by the transition
+//! that reaches its step, in the same commit. No crash can therefore separate a decision from its effect.
+
+use std::{collections::BTreeMap, sync::Arc};
+
+use tercet_saga::{
+    Class, Direction, Input, Jitter, Judgement, Reply as _, Saga, Status, Transition, Verdict,
+    command_id,
+};
+use uuid::Uuid;
+
+use super::{kind::Change, registered::Registered, stored::Stored};
+use crate::{
+    error::Error,
+    participants::{OutcomeEvent, Participants},
+    store::{KeptDecision, Note, STEP_DECISION, STEP_RESULT},
+};
+
+impl<S: Saga, P: Participants<S>> Registered<S, P> {
+    /// [`Engine::decide`](crate::Engine::decide)
+    pub(super) fn take_decision(
+        self: Arc<Self>,
+        stored: &Stored<S>,
+        decision: &KeptDecision,
+    ) -> Result<Change, Error> {
+        self.check_decision(stored, decision)?;
+        if let Some(judgement) = Self::judge_without_applying(stored, decision) {
+            let unchanged = Transition {
+                instance: stored.before.clone(),
+                effects: Vec::new(),
+                log: Vec::new(),
+                judgement,
+            };
+            return self.change_from(stored, unchanged, Vec::new());
+        }
+        let mut notes = Vec::new();
+        let transition = self.apply_decision(stored, None, decision, &mut notes)?;
+        if matches!(transition.judgement, Judgement::Applied | Judgement::Early) {
+            notes.push(note(
+                STEP_DECISION,
+                decision,
+                serde_json::to_string(decision)?,
+            ));
+        }
+        self.change_from(stored, transition, notes)
+    }
+
+    fn check_decision(&self, stored: &Stored<S>, decision: &KeptDecision) -> Result<(), Error> {
+        let mut waits = self.definition.steps().iter().filter(|step| step.is_wait());
+        let why = match waits.find(|step| step.name() == decision.step) {
+            None => "this version of the saga has no such wait",
+            Some(step) => match self.reply_of(stored, decision)?.verdict() {
+                Verdict::Succeeded => return Ok(()),
+                Verdict::Refused(_) if step.class() == Class::Compensatable => return Ok(()),
+                Verdict::Refused(_) => {
+                    "nothing is undone after the pivot, so it cannot be refused; give it a result that a later step reads"
+                }
+                Verdict::Info(_) => "a decision must be done or refused",
+            },
+        };
+        Err(Error::Undecidable {
+            saga_id: stored.saga.saga_id,
+            step: decision.step.clone(),
+            why,
+        })
+    }
+
+    /// Returns the judgement of a decision that changes nothing, because its step has one already or was left out.
+    fn judge_without_applying(stored: &Stored<S>, decision: &KeptDecision) -> Option<Judgement> {
+        let (history, step) = (&stored.history, &decision.step);
+        if history.left_out.contains(step) {
+            return Some(Judgement::Late);
+        }
+        let first = history.decisions.iter().find(|first| first.step == *step)?;
+        Some(match stored.before.status {
+            _ if first != decision => Judgement::Late,
+            _ if history.ended.contains(step) => Judgement::Applied,
+            Status::Running => Judgement::Early,
+            _ => Judgement::Late,
+        })
+    }
+
+    /// Continues `transition` for as long as it ends at a wait whose decision has come early.
+    pub(super) fn apply_kept_decisions(
+        &self,
+        stored: &Stored<S>,
+        transition: &mut Transition<S>,
+        notes: &mut Vec<Note>,
+    ) -> Result<(), Error> {
+        let mut kept: Vec<_> = stored.history.decisions.iter().collect();
+        while transition.instance.status == Status::Running
+            && let Some(at) = kept
+                .iter()
+                .position(|early| early.step == transition.instance.step)
+        {
+            let next =
+                self.apply_decision(stored, Some(transition), kept.swap_remove(at), notes)?;
+            transition.instance = next.instance;
+            transition.effects.extend(next.effects);
+            transition.log.extend(next.log);
+        }
+        Ok(())
+    }
+
+    /// Applies the decision to the stored saga, or after the transition `earlier`. Also adds the step's result to
+    /// `notes`: a decision always has one, so that later steps can tell it from the limit.
+    fn apply_decision(
+        &self,
+        stored: &Stored<S>,
+        earlier: Option<&Transition<S>>,
+        decision: &KeptDecision,
+        notes: &mut Vec<Note>,
+    ) -> Result<Transition<S>, Error> {
+        let reply = self.reply_of(stored, decision)?;
+        let result = (reply.verdict() == Verdict::Succeeded)
+            .then(|| self.participants.result_of(&reply).unwrap_or_default());
+        let instance = earlier.map_or(&stored.before, |earlier| &earlier.instance);
+        let lines = earlier.iter().flat_map(|earlier| &earlier.log);
+        let mut left_out = stored.history.left_out.clone();
+        left_out.extend(
+            lines
+                .filter(|line| line.is_left_out())
+                .map(|line| line.step.clone()),
+        );
+        let command_id = command_id(instance.saga_id, &decision.step, Direction::Forward);
+        let transition = stored
+            .at(&self.definition, instance, &left_out)
+            .advance(
+                Input::Outcome { command_id, reply },
+                stored.now,
+                Jitter::NONE,
+            )
+            .map_err(|source| stored.unrunnable(source))?;
+        let result = result.filter(|_| transition.judgement == Judgement::Applied);
+        notes.extend(result.map(|result| note(STEP_RESULT, decision, result.to_string())));
+        Ok(transition)
+    }
+
+    fn reply_of(&self, stored: &Stored<S>, decision: &KeptDecision) -> Result<S::Reply, Error> {
+        let (saga_id, event_id) = (stored.saga.saga_id, Uuid::nil());
+        let outcome = OutcomeEvent {
+            event_id,
+            event_type: decision.event_type.clone(),
+            saga_id,
+            command_id: command_id(saga_id, &decision.step, Direction::Forward),
+            payload: decision.body.to_string().into_bytes(),
+            headers: BTreeMap::new(),
+        };
+        let reply = self.participants.read_for(&outcome, &stored.before.data);
+        reply.map_err(|source| Error::Unreadable { event_id, source })
+    }
+}
+
+fn note(entry: &'static str, decision: &KeptDecision, detail: String) -> Note {
+    Note {
+        entry,
+        step: decision.step.clone(),
+        direction: Direction::Forward,
+        command_id: None,
+        detail,
+    }
+}
