@@ -29,7 +29,8 @@ pub(super) async fn run(
     address: &str,
 ) -> Result<(), Error> {
     if !is_standard(migrator) {
-        let result = migrator.run(connection).await;
+        // With `run`, the compiler cannot prove that the callers' futures are `Send`.
+        let result = migrator.run_direct(None, connection, false).await;
         return result.map_err(|error| failed(error, address));
     }
     run_in(connection, migrator, &Tables::default(), None, address).await
@@ -112,7 +113,9 @@ async fn apply_all(
                 transaction.execute(set).await?;
             }
             transaction.commit().await?;
-            migrator.run_to(next.version, &mut *connection).await?;
+            migrator
+                .run_direct(Some(next.version), &mut *connection, false)
+                .await?;
         } else {
             transaction.apply(table, next).await?;
             transaction.commit().await?;

@@ -1,5 +1,6 @@
 //! The step of a start that looks for another installation.
 
+use futures::FutureExt as _;
 use sqlx::PgPool;
 use tokio::{sync::watch, time::timeout};
 
@@ -21,7 +22,9 @@ impl Startup {
         mut claim: Claim,
     ) -> Option<Result<watch::Receiver<Membership>, String>> {
         // The relay reports an outbox that cannot be read.
-        let has_published = self.retry(|| has_published(pool, &claim.topic), is_transient);
+        let has_published = self
+            .retry(|| has_published(pool, &claim.topic), is_transient)
+            .boxed();
         let has_published = has_published.await.unwrap_or(Some(true))?;
         claim.is_established |= has_published;
         claim.skips_topic = match takes_over_topics() {

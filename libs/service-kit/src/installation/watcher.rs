@@ -58,7 +58,7 @@ impl Watcher {
         let mut location = None;
         if claim.group.is_some() {
             let read = || async { Place::read(&mut *pool.acquire().await?).await };
-            match startup.retry(read, is_transient).await {
+            match startup.retry(read, is_transient).boxed().await {
                 Ok(read) => location = Some(read?),
                 Err(error) => {
                     tracing::warn!(%error, "cannot identify the database: a second installation is not detected");

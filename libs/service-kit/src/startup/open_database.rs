@@ -4,6 +4,7 @@ use std::error::Error;
 use std::time::Duration;
 
 use backon::{ExponentialBuilder, Retryable};
+use futures::FutureExt as _;
 use secrecy::{ExposeSecret, SecretString};
 use sqlx::PgPool;
 use sqlx::migrate::Migrator;
@@ -153,7 +154,7 @@ impl Startup {
             search_path,
             application: None,
         };
-        let Some(pool) = self.wait_for_database(|| login.connect()).await? else {
+        let Some(pool) = self.wait_for_database(|| login.connect()).boxed().await? else {
             return Ok(None);
         };
         let mut application = pool
@@ -168,6 +169,7 @@ impl Startup {
         });
         let renewed = self
             .wait_for_database(|| async { login.renew(&login.url.get(), &pool).await })
+            .boxed()
             .await?;
         if login.search_path.is_none() && *isolation.borrow() == Isolation::ReadCommitted {
             application = pool.clone();
@@ -226,6 +228,7 @@ impl Startup {
     ///
     /// # Errors
     /// An error that is not transient, while no fault of the database is known that may have caused it.
+    // The compiler cannot prove that a future is `Send` if it awaits this one or `wait_for_database` without a box.
     pub fn retry<T, E: Error, F: Future<Output = Result<T, E>>, S: FnMut() -> F>(
         &self,
         step: S,
