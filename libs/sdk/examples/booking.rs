@@ -3,33 +3,25 @@
 //! could be two programs.
 #![allow(clippy::print_stdout, reason = "an example prints")]
 
-use tercet_sdk::{
-    Action, Call, Command, Config, Local, Outcome, Reply, Result, Saga, Service, Step, Undo, Uuid,
-    sqlx,
-};
+use tercet_sdk::{Action, Call, Config, Outcome, Result, Saga, Service, Step, Uuid, saga, sqlx};
 use tercet_testbed::{kafka, postgres::TestDatabase};
 
-// Both sides use these declarations, so the compiler checks their names and types.
+// Both sides use this declaration, so the compiler checks its name and types.
 
 const BOOK: Action<String> = Action::new("agency", "book");
-const CANCEL: Undo<String> = BOOK.undo("cancel");
 
 // The orchestrator has the steps.
 
 struct Trip;
 
 impl Saga for Trip {
-    const NAME: &str = "trip";
-    type Data = (); // what the commands are made of
-    type Command = Command;
-    type Local = Local;
-    type Reply = Reply;
+    saga!(name = "trip", data = ());
 
     fn steps() -> Vec<Step<Self>> {
         vec![
             BOOK.as_step("book-room")
                 .with(|()| "room".into())
-                .undo(CANCEL, |()| "room".into()),
+                .undoable(),
             // A seat is not refundable, so it comes last.
             BOOK.as_step("book-seat").with(|()| "seat".into()).pivot(),
         ]
@@ -77,7 +69,7 @@ async fn main() -> Result {
     let agency = Service::new(config("agency", &agency_db))
         .migration(STOCK)
         .handle(BOOK, book)
-        .handle_undo(CANCEL, cancel);
+        .handle_undo(BOOK, cancel);
     let agency = agency.start().await?;
     let trips = Service::new(config("trips", &trips_db))
         .participant("agency", agency.url())

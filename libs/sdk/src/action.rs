@@ -1,6 +1,12 @@
 //! A handler's declaration, with which the compiler checks its step, its undo, its registration and its result.
 
-use std::{any::type_name, fmt, marker::PhantomData};
+use std::{
+    any::type_name,
+    collections::BTreeMap,
+    fmt,
+    marker::PhantomData,
+    sync::{Arc, Mutex, PoisonError},
+};
 
 use serde::{Serialize, de::DeserializeOwned};
 use serde_json::Value;
@@ -21,9 +27,26 @@ pub struct Action<A, R = ()> {
     types: PhantomData<fn(A) -> R>,
 }
 
-/// Declares the handler that undoes an [`Action`]. `A` is the undo's own argument, and `R` is the action's result.
+/// Declares an undo with a name and an argument `A` of its own. `R` is its [`Action`]'s result. An action that is
+/// [`undoable`](Planned::undoable) needs no such declaration.
 #[non_exhaustive]
 pub struct Undo<A, R = ()>(pub(crate) Action<A, R>);
+
+/// An action stands for its own undo, which has the action's argument and the name `undo-{name}`.
+impl<A, R> From<Action<A, R>> for Undo<A, R> {
+    fn from(action: Action<A, R>) -> Self {
+        action.undo(undo_name(action.name))
+    }
+}
+
+/// Handlers have static names, so each undo's name is made once and never freed.
+fn undo_name(name: &'static str) -> &'static str {
+    static NAMES: Mutex<BTreeMap<&str, &str>> = Mutex::new(BTreeMap::new());
+    let mut names = NAMES.lock().unwrap_or_else(PoisonError::into_inner);
+    names
+        .entry(name)
+        .or_insert_with(|| format!("undo-{name}").leak())
+}
 
 impl<A, R> Action<A, R> {
     /// Declares the handler `name` of `participant`. The name is kebab-case, and is also the default name of the step.
@@ -42,16 +65,28 @@ impl<A, R> Action<A, R> {
         Self { step, ..self }
     }
 
-    /// Declares the handler `name`, which undoes this action at the same participant.
+    /// Declares the handler `name`, which undoes this action at the same participant. Use it only if
+    /// [`Planned::undoable`] does not fit, for example because another team has named that handler.
     pub const fn undo<U>(self, name: &'static str) -> Undo<U, R> {
         Undo(Action::new(self.participant, name))
+    }
+}
+
+impl<A, R: DeserializeOwned> Action<A, R> {
+    /// Returns the result in `reply`, if `step` is this action's step and the result can be read as an `R`. Use it in
+    /// [`Saga::learn_from`].
+    pub fn result_in(self, step: &str, reply: &Reply) -> Option<R> {
+        match reply {
+            Reply::Done(result) if step == self.step => R::deserialize(result).ok(),
+            _ => None,
+        }
     }
 }
 
 impl<A: Serialize + 'static, R: DeserializeOwned + 'static> Action<A, R> {
     /// Plans a step that calls this handler. The function `argument` makes the handler's argument from the saga's data.
     pub fn with<D: 'static>(self, argument: fn(&D) -> A) -> Planned<D, R> {
-        self.planned(move |data| self.command(&argument(data)))
+        self.planned(move |name, data| Self { name, ..self }.command(&argument(data)))
     }
 
     /// Plans a step whose argument is made from the saga's data and the results of earlier steps. If `argument` returns
@@ -60,21 +95,12 @@ impl<A: Serialize + 'static, R: DeserializeOwned + 'static> Action<A, R> {
         self,
         argument: fn(&D, &Results) -> Result<A>,
     ) -> Planned<D, R> {
-        self.planned(move |data: &D| {
+        self.planned(move |name, data: &D| {
             let data = data.clone();
-            Command::from_results(self.participant, self.name, move |results| {
+            Command::from_results(self.participant, name, move |results| {
                 Ok(serde_json::to_value(argument(&data, results)?)?)
             })
         })
-    }
-
-    /// Returns the result in `reply`, if `step` is this action's step and the result can be read as an `R`. Use it in
-    /// [`Saga::learn_from`].
-    pub fn result_in(self, step: &str, reply: &Reply) -> Option<R> {
-        match reply {
-            Reply::Done(result) if step == self.step => R::deserialize(result).ok(),
-            _ => None,
-        }
     }
 
     /// Returns the command that this action's step sends for `argument`, for example for an expectation in a test.
@@ -87,14 +113,21 @@ impl<A: Serialize + 'static, R: DeserializeOwned + 'static> Action<A, R> {
         }
     }
 
-    fn planned<D>(self, command: impl Fn(&D) -> Command + Send + Sync + 'static) -> Planned<D, R> {
+    fn planned<D>(
+        self,
+        command: impl Fn(&'static str, &D) -> Command + Send + Sync + 'static,
+    ) -> Planned<D, R> {
         Planned {
             step: self.step,
-            command: Box::new(command),
+            name: self.name,
+            command: Arc::new(command),
             result: PhantomData,
         }
     }
 }
+
+/// Makes the command for the handler of this name from a saga's data.
+type MakeCommand<D> = dyn Fn(&'static str, &D) -> Command + Send + Sync;
 
 /// An [`Action`] with its argument, for sagas with the data `D`. To make it a [`Step`], call the method that states
 /// whether it comes before the pivot, is the pivot, or comes after it.
@@ -102,13 +135,26 @@ impl<A: Serialize + 'static, R: DeserializeOwned + 'static> Action<A, R> {
 #[non_exhaustive]
 pub struct Planned<D, R> {
     step: &'static str,
-    command: Box<dyn Fn(&D) -> Command + Send + Sync>,
+    name: &'static str,
+    command: Arc<MakeCommand<D>>,
     result: PhantomData<fn() -> R>,
 }
 
 impl<D: 'static, R: DeserializeOwned + 'static> Planned<D, R> {
-    /// Makes a step before the pivot, which `undo` compensates. The undo's argument is made from the saga's data as it
-    /// was at the start.
+    /// Makes a step before the pivot, which the action's own undo compensates. Add that handler with
+    /// [`Service::handle_undo`](crate::Service::handle_undo) and the same action.
+    ///
+    /// The undo's argument is made by the same function as the step's. So the two are equal, unless
+    /// [`Saga::learn_from`] has since changed the data that this function reads.
+    pub fn undoable<S: Saga<Data = D, Command = Command>>(self) -> Step<S> {
+        let (name, command) = (undo_name(self.name), Arc::clone(&self.command));
+        self.of(Class::Compensatable)
+            .undo_by(move |data| command(name, data))
+            .undo_with_learned_data()
+    }
+
+    /// Makes a step before the pivot, with an undo that has [a name of its own](Action::undo). The undo's argument is
+    /// made from the saga's data as it was at the start. Nothing checks that the undo belongs to this action.
     pub fn undo<S: Saga<Data = D, Command = Command>, U: Serialize + 'static>(
         self,
         undo: Undo<U, R>,
@@ -135,7 +181,13 @@ impl<D: 'static, R: DeserializeOwned + 'static> Planned<D, R> {
     }
 
     fn of<S: Saga<Data = D, Command = Command>>(self, class: Class) -> Step<S> {
-        Step::sending(self.step, class, self.command)
+        let Self {
+            step,
+            name,
+            command,
+            ..
+        } = self;
+        Step::sending(step, class, move |data| command(name, data))
     }
 }
 
@@ -148,7 +200,8 @@ pub enum Outcome<R = ()> {
     /// The step left no effect, and the saga compensates.
     Refused(Failure),
     /// The step waits for a decision, for this reason. Its command stays open until you call
-    /// [`Running::decide_step`](crate::Running::decide_step).
+    /// [`Running::decide_step`](crate::Running::decide_step). Its step needs [`Step::may_wait`]. A [`Wait`](crate::Wait)
+    /// is simpler, unless the decision arrives at the participant.
     Waiting(String),
 }
 
@@ -190,7 +243,8 @@ impl Results {
     }
 
     /// Returns the result of the step of `action`, or `None` if there is none. Use it in place of [`of`](Self::of) for
-    /// a step that may not have run, or that an operator may have skipped.
+    /// a step that may not have run, or that an operator may have skipped. For a [`Wait`](crate::Wait), `None` means
+    /// that it has had no decision.
     pub fn get<A, R: DeserializeOwned>(&self, action: Action<A, R>) -> Result<Option<R>> {
         typed(self.0.get(action.step))
     }

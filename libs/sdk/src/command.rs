@@ -21,8 +21,7 @@ pub struct Command {
     /// The participant's name, as given to [`Service::participant`](crate::Service::participant) or
     /// [`Service::local_participant`](crate::Service::local_participant). It may also name the saga's own service.
     pub participant: &'static str,
-    /// The handler's name, as given to [`Service::command`](crate::Service::command) or
-    /// [`Service::undo`](crate::Service::undo).
+    /// The handler's name, as given to [`Action::new`](crate::Action::new).
     pub name: &'static str,
     /// The handler's argument.
     pub payload: Value,
@@ -149,12 +148,12 @@ pub(crate) fn outcome_event(
 #[non_exhaustive]
 pub enum Reply {
     /// The step took effect. The value is its result, for [later steps](Command::with_result) and for its
-    /// [undo](crate::Call::result).
+    /// [undo](crate::Call::result_for).
     Done(Value),
     /// The step left no effect, and the saga compensates.
     Refused(Failure),
     /// The step waits for a decision, for this reason. Its command stays open until you decide it with
-    /// [`Running::decide`](crate::Running::decide).
+    /// [`Running::decide_step`](crate::Running::decide_step).
     Waiting(String),
 }
 

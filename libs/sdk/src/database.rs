@@ -4,6 +4,7 @@
 mod former;
 mod locate;
 
+use futures::FutureExt as _;
 use secrecy::ExposeSecret as _;
 use sqlx::{AssertSqlSafe, Executor as _, PgConnection, PgPool};
 use tercet_service_kit::{
@@ -79,7 +80,7 @@ pub(crate) async fn open(
 ) -> Result<Database> {
     let named = |error: database::Error| format!("{}: {}", config.name, Error::from(error));
     let paths = startup.wait_for_database(|| prepare(config, migrations));
-    let paths = Box::pin(paths).await.map_err(named)?.ok_or(STOPPED)?;
+    let paths = paths.boxed().await.map_err(named)?.ok_or(STOPPED)?;
     let application_path = paths.as_ref().map(|it| it.application.clone());
     let settings = PoolSettings {
         application_name: instance.to_owned(),
@@ -92,13 +93,13 @@ pub(crate) async fn open(
         settings,
         paths,
     );
-    let shared = Box::pin(shared).await.map_err(named)?.ok_or(STOPPED)?;
+    let shared = shared.boxed().await.map_err(named)?.ok_or(STOPPED)?;
     let options = config.solo(application_path, shared.isolation);
     let solo = startup.retry(
         || Solo::new(&shared.pool, options.clone()),
         database::is_transient,
     );
-    let solo = Box::pin(solo).await?.ok_or(STOPPED)?;
+    let solo = solo.boxed().await?.ok_or(STOPPED)?;
     Ok(Database {
         pool: shared.pool,
         application: shared.application,

@@ -1,4 +1,5 @@
-//! Checks whether a program can continue the live sagas: it must read their data, and have their remaining handlers.
+//! Checks whether a program can continue the live sagas: it must read their data, have their remaining handlers,
+//! and keep [their terms](crate::terms).
 
 use std::{
     collections::{BTreeMap, HashMap, HashSet},
@@ -14,14 +15,15 @@ use tercet_participant::Direction;
 use tercet_saga::{
     COMMAND_REJECTED, Class, Definition, DefinitionId, STEP_LEFT_OUT, Saga, lost_fields,
 };
-use tercet_saga_postgres::{Engine, Error::StepsChanged, admin::SagaView};
+use tercet_saga_postgres::{Engine, Error::StepsChanged, SAGA_TERMS, admin::SagaView};
 use uuid::Uuid;
 
-use crate::{command::Command, error::Result, participant::Named};
+use crate::{command::Command, error::Result, participant::Named, terms};
 
 /// In the order of the index of live sagas.
 const LIVE: &str = "
-    SELECT *, ARRAY(SELECT step FROM saga_log WHERE saga_id = sagas.id AND entry = $2) AS left_out FROM sagas
+    SELECT *, clock_timestamp() AS now, ARRAY(SELECT step FROM saga_log WHERE saga_id = sagas.id AND entry = $2) AS left_out,
+           (SELECT detail::jsonb FROM saga_log WHERE saga_id = sagas.id AND entry = $3 LIMIT 1) AS terms FROM sagas
      WHERE status IN ('RUNNING', 'COMPENSATING') AND subject_id >= $1 ORDER BY subject_id LIMIT 500";
 
 /// Where the page of live sagas after this one's begins.
@@ -39,7 +41,8 @@ pub struct Deployment {
     pub gaps: Vec<Gap>,
 }
 
-/// Something that live sagas need and the program lacks, such as a handler or a version of their steps.
+/// Something that live sagas need and the program lacks, such as a handler, a version of their steps, or the limit that
+/// they have started with.
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub struct Gap {
@@ -49,6 +52,9 @@ pub struct Gap {
     pub sagas: u64,
     /// The id of one saga that has this gap, as an example.
     pub saga_id: Uuid,
+    /// Whether the sagas can continue, but with another limit, condition, handler or argument than they have started
+    /// with. Accept such a gap if the change is meant for them too.
+    pub is_change: bool,
 }
 
 impl fmt::Display for Gap {
@@ -110,11 +116,12 @@ impl Program {
             for saga in sqlx::query(LIVE)
                 .bind(first)
                 .bind(STEP_LEFT_OUT)
+                .bind(SAGA_TERMS)
                 .fetch_all(&mut *conn)
                 .await?
             {
                 let (saga_id, found) = (saga.try_get("id")?, self.gaps(&saga, &mut panicked)?);
-                if found.is_empty()
+                if found.iter().all(|text| terms::is_change(text))
                     && saga.try_get::<Option<&str>, _>("stuck_reason")? == Some(COMMAND_REJECTED)
                 {
                     rejected.push((saga_id, saga.try_get("command_id")?));
@@ -124,6 +131,7 @@ impl Program {
                     let key = text.split([':']).take(2).collect();
                     gaps.entry(key)
                         .or_insert(Gap {
+                            is_change: terms::is_change(&text),
                             text,
                             sagas: 0,
                             saga_id,
@@ -160,7 +168,11 @@ impl Program {
     pub(crate) async fn warn_and_resend(&self, pool: &PgPool, engine: &Engine) -> Result {
         let (deployment, rejected) = self.check(&mut *pool.acquire().await?).await?;
         for gap in deployment.gaps {
-            tracing::warn!("this program cannot continue live sagas: {gap}");
+            if gap.is_change {
+                tracing::warn!("this program changes live sagas: {gap}");
+            } else {
+                tracing::warn!("this program cannot continue live sagas: {gap}");
+            }
         }
         for (saga_id, command_id) in rejected {
             engine.ask_now(saga_id, &command_id).await?;
@@ -280,7 +292,7 @@ impl<S: Saga<Command = Command>> Kind for Definition<S> {
                 let runs = !is_later || step.applies_to(&current);
                 let forward = (runs && goes_forward && index >= at).then(|| step.command(&current));
                 let undo = (runs && outstanding.class() != Class::Retriable)
-                    .then(|| step.undo_command(&at_start));
+                    .then(|| step.undo_command(step.data_for_undo(&at_start, &current)));
                 [
                     (forward.flatten(), Direction::Forward, "step"),
                     (undo.flatten(), Direction::Backward, "undo of"),
@@ -291,6 +303,10 @@ impl<S: Saga<Command = Command>> Kind for Definition<S> {
                 let gap = command.and_then(|it| program.gap_of(&it, direction));
                 gaps.extend(gap.map(|it| format!("the {what} {} {it}", step.name())));
             }
+        }
+        // A change to a handler that is missing, or to data that is lost, would only repeat that gap.
+        if gaps.is_empty() {
+            return terms::changes(self, saga, &at_start, &current);
         }
         Ok(gaps)
     }

@@ -1,6 +1,6 @@
 //! Why a service cannot do what it was asked.
 
-use std::{fmt, iter::successors};
+use std::{fmt, iter::successors, time::Duration};
 
 use tercet_error_chain::chain;
 use tercet_saga_postgres::{BoxError, Overloaded};
@@ -29,7 +29,8 @@ pub enum ErrorKind {
     TooEarly,
     /// The engine is overloaded, and admits no more sagas for now (HTTP 503).
     Overloaded,
-    /// The database or the service is unavailable, or the transaction had [a conflict](Error::is_conflict) (HTTP 503).
+    /// The database or the service is unavailable, the transaction had [a conflict](Error::is_conflict), or only a
+    /// replica with another release can run the saga (HTTP 503).
     Unavailable,
     /// The error fits none of the other kinds (HTTP 500).
     Other,
@@ -38,6 +39,10 @@ pub enum ErrorKind {
 #[derive(Debug, thiserror::Error)]
 #[error("{1}")]
 struct WithKind(ErrorKind, String);
+
+#[derive(Debug, thiserror::Error)]
+#[error("try again after {0:?}")]
+struct RetryAfter(Duration);
 
 impl ErrorKind {
     pub(crate) fn error(self, text: impl Into<String>) -> Error {
@@ -61,7 +66,8 @@ impl ErrorKind {
         Some(match (cause.downcast_ref(), cause.downcast_ref()) {
             (Some(Engine::Unknown { .. }), _) => Self::NotFound,
             (Some(Engine::SubjectBusy { .. }), _) => Self::SubjectBusy,
-            (Some(Engine::DataTooLarge { .. }), _) => Self::Invalid,
+            (Some(Engine::DataTooLarge { .. } | Engine::Undecidable { .. }), _) => Self::Invalid,
+            (Some(error), _) if error.needs_other_release() => Self::Unavailable,
             (_, Some(Database::Io(_) | Database::PoolTimedOut | Database::PoolClosed)) => {
                 Self::Unavailable
             }
@@ -86,17 +92,35 @@ pub struct OtherData {
 }
 
 impl Error {
+    /// Creates the answer "not now" for the handler of an [`Outside`](crate::Outside) call, as after an HTTP 429.
+    ///
+    /// It counts as no error of the step, and spends none of its budget. This process makes no call to that system for
+    /// `pause`, at least 0.1 s and at most an hour. Then the handler runs again. Return it only if the call has had no
+    /// effect, because a later refusal then counts as final. From any other handler it is an ordinary error.
+    pub fn retry_after(pause: Duration) -> Self {
+        RetryAfter(pause).into()
+    }
+
+    /// Returns the pause of an error from [`retry_after`](Self::retry_after).
+    pub(crate) fn pause(&self) -> Option<Duration> {
+        let found = self.causes().find_map(|cause| cause.downcast_ref());
+        found.map(|RetryAfter(pause)| *pause)
+    }
+
+    fn causes(&self) -> impl Iterator<Item = &(dyn std::error::Error + 'static)> {
+        successors(Some(self.get_ref() as &dyn std::error::Error), |cause| {
+            (*cause).source()
+        })
+    }
+
     /// Returns the error's category, which says what a caller can do about it.
     pub fn kind(&self) -> ErrorKind {
-        let mut causes = successors(Some(self.get_ref() as &dyn std::error::Error), |it| {
-            (*it).source()
-        });
         let otherwise = if self.is_conflict() {
             ErrorKind::Unavailable
         } else {
             ErrorKind::Other
         };
-        causes.find_map(ErrorKind::of).unwrap_or(otherwise)
+        self.causes().find_map(ErrorKind::of).unwrap_or(otherwise)
     }
 
     /// Returns the wrapped error, for example to downcast it to an [`Overloaded`].

@@ -1,5 +1,6 @@
 //! Keeps a service away from the topic and the replies of another installation with the same topic prefix.
 
+use futures::FutureExt as _;
 use sqlx::{AssertSqlSafe, PgPool};
 use tercet_connect::kafka::INSTALLATION_HEADER;
 use tercet_service_kit::{
@@ -26,7 +27,8 @@ pub(crate) async fn enter(
         return Ok(None);
     }
     // An orchestrator may work for years without an event of its own, so its sagas count too.
-    let (identity, is_established) = match startup.retry(|| read(pool), is_transient).await {
+    let (identity, is_established) = match startup.retry(|| read(pool), is_transient).boxed().await
+    {
         Ok(found) => {
             let (identity, has_sagas) = found.ok_or(STOPPED)?;
             startup.add_event_header(INSTALLATION_HEADER, identity.clone());

@@ -5,6 +5,7 @@ mod abandoned;
 mod action;
 pub mod admin;
 mod command;
+mod compat;
 mod config;
 mod database;
 mod deployment;
@@ -18,33 +19,46 @@ pub mod protocol;
 mod report;
 mod retention;
 mod running;
+mod saga;
 mod schema;
 mod service;
 mod start;
 mod startup;
+mod stop;
+mod terms;
 #[cfg(feature = "testing")]
 pub mod testing;
 mod topic;
 mod transport;
+pub mod untyped;
+mod wait;
 mod waits;
 
-pub use action::{Action, Outcome, Planned, Undo};
-pub use command::{Command, Reply, Results, Sql};
+pub use action::{Action, Outcome, Planned};
+pub use command::Results;
+#[doc(hidden)]
+pub use compat::{Command, Decision, Reply, Sql, Undo};
 pub use config::Config;
 pub use deployment::{Deployment, Gap};
 pub use error::{Error, ErrorKind, OtherData, Result};
 pub use fault_point::{InjectedFault, fault_point};
 pub use local::Local;
-pub use participant::{Call, Decided, Decision, Handler, Outside, OutsideCall};
+pub use participant::{Call, Decided, Handler, Outside, OutsideCall};
 pub use report::Report;
 pub use running::Running;
 pub use service::Service;
 pub use start::Started;
+pub use stop::Stop;
+pub use wait::{Wait, Waiting};
 
 pub use serde_json::{self, Value, json};
 pub use sqlx;
-pub use tercet_saga::{Failure, Saga, Status, Step, Timing};
+pub use tercet_saga::{Failure, Otherwise, Saga, Status, Step, Timing};
 pub use tercet_saga_postgres::admin::{LogLine, SagaView, Selection};
 pub use tercet_statements::solo::Isolation;
 pub use tokio;
 pub use uuid::Uuid;
+
+#[cfg(doctest)]
+#[doc = include_str!("../../../docs/guides/sdk-steps.md")]
+struct StepsGuide;

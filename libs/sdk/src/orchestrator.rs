@@ -9,7 +9,7 @@ use tercet_inbox::{Envelope, HandleError, Handled};
 use tercet_outbox::{NewEvent, Wake};
 use tercet_participant::{self as guard, CommandKey};
 use tercet_protocol::current::v1 as pb;
-use tercet_saga::{CALL_QUEUED, Class, Direction, Saga, Step};
+use tercet_saga::{CALL_QUEUED, Class, Definition, Direction, Saga, Step};
 use tercet_saga_postgres::{
     Abandoned, Ack, BoxError, CallError, Engine, LocalStep, OnCommit, OutcomeEvent, Outgoing,
     Participants, ReadError, SagaRef, SendError, Stuck, admin,
@@ -32,6 +32,7 @@ use crate::{
         Call, State, contained,
         request::{Follows, Request},
     },
+    terms::Terms,
     transport::{Heard, Transport},
 };
 
@@ -171,6 +172,10 @@ impl<S: Saga<Command = Command, Local: Into<Local>, Reply = Reply>> Participants
             Reply::Done(result) if !result.is_null() => Some(result.clone()),
             Reply::Done(_) | Reply::Refused(_) | Reply::Waiting(_) => None,
         }
+    }
+
+    fn terms_of(&self, definition: &Definition<S>, data: &S::Data) -> Option<Value> {
+        serde_json::to_value(Terms::of(definition, data)?).ok()
     }
 
     fn participant_of(&self, command: &Command) -> Option<&'static str> {

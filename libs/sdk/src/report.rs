@@ -1,4 +1,4 @@
-//! How a saga has ended.
+//! A saga with its data and its results.
 
 use std::collections::BTreeMap;
 
@@ -10,12 +10,11 @@ use tercet_saga_postgres::admin::{self, SagaView};
 
 use crate::{action::typed, command::Results, error::Result};
 
-/// A report on a saga that is finished or stuck. [`Running::finished_report`](crate::Running::finished_report) returns
-/// it.
+/// A report on a live or finished saga, from [`Running::report`](crate::Running::report).
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub struct Report {
-    /// The saga's ids and its status.
+    /// The saga's ids, its status and its present step.
     pub saga: SagaView,
     /// Why the saga compensated, if it did. After a refusal, this has the handler's reason and message.
     pub failure: Option<Failure>,
@@ -54,6 +53,7 @@ impl Report {
     ///
     /// # Errors
     /// Fails if the result cannot be read as a `T`.
+    #[doc(hidden)]
     pub fn result<T: DeserializeOwned>(&self, step: &str) -> Result<Option<T>> {
         typed(self.results.0.get(step))
     }

@@ -1,6 +1,6 @@
 //! What a program does with a service that has started.
 
-use std::{net::SocketAddr, sync::Arc, time::Duration};
+use std::{net::SocketAddr, ops::Deref, sync::Arc, time::Duration};
 
 use futures::TryFutureExt as _;
 use serde::Serialize;
@@ -17,15 +17,12 @@ use tercet_service_kit::{
     startup::Application,
 };
 use tercet_statements::{acquire, solo::is_conflict};
-use tokio::{
-    sync::Mutex,
-    task::JoinHandle,
-    time::{sleep, timeout},
-};
+use tokio::time::{sleep, timeout};
 use uuid::Uuid;
 
 use crate::{
     action::{Action, Outcome},
+    command::Reply,
     deployment::Program,
     error::{ErrorKind, Result},
     participant::{
@@ -37,6 +34,8 @@ use crate::{
         OnRepeat::{ReturnFirst, StartAnother},
         Started, Starts,
     },
+    stop::Stop,
+    wait,
 };
 
 /// Between two looks at a saga, in case it gets stuck or another replica finishes it. The pause doubles from the
@@ -45,17 +44,15 @@ const PAUSES: [Duration; 2] = [Duration::from_millis(50), Duration::from_millis(
 /// In a shutdown, commands that still wait for a connection or a lock after this time are left to their sagas' timers.
 const QUEUED_GRACE: Duration = Duration::from_secs(5);
 
-/// A [`Service`](crate::Service) that has started. End it with [`stop`](Self::stop). A crash loses nothing either, but
-/// the sagas then wait for their timers.
+/// A [`Service`](crate::Service) that has started. End it with [`stop`](Self::stop) or
+/// [`until_signal`](Stop::until_signal). A crash loses nothing either, but the sagas then wait for their timers.
 ///
 /// If this value is dropped, the service stops in the background and closes its connections. Only a service with a gRPC
 /// port continues to run, because others may be calling it.
 #[derive(Debug)]
 pub struct Running {
     grpc_addr: SocketAddr,
-    shutdown: Shutdown,
-    /// `None` once they have ended.
-    tasks: Mutex<Option<JoinHandle<std::result::Result<(), Ended>>>>,
+    stop: Stop,
     db: PgPool,
     engine: Engine,
     host: Host,
@@ -87,8 +84,7 @@ impl Running {
         };
         Self {
             grpc_addr,
-            tasks: Mutex::new(Some(tokio::spawn(run.inspect_err(log)))),
-            shutdown,
+            stop: Stop::new(shutdown, tokio::spawn(run.inspect_err(log)), grpc_addr),
             db,
             starts: Starts::new(engine.clone(), host.for_other_work()),
             program: Arc::new(program),
@@ -165,7 +161,7 @@ impl Running {
 
     /// An application outlives a service that has failed inside it, and must not accept sagas that nothing runs.
     pub(crate) fn starts(&self) -> Result<&Starts> {
-        if self.shutdown.begun().is_cancelled() {
+        if self.stop.has_begun() {
             return Err(
                 ErrorKind::Unavailable.error("the service was stopped, or has failed: see its log")
             );
@@ -228,8 +224,13 @@ impl Running {
         }
     }
 
-    /// Waits as [`finished`](Self::finished) does, and returns a report with the saga's data, the results of its steps,
-    /// and the cause of a failure.
+    /// Returns the [`saga`](Self::saga) with this id as it is now: its step, its data, the results of its steps so far,
+    /// and the cause of a failure. It does not wait.
+    pub async fn report(&self, id: Uuid) -> Result<Report> {
+        Report::read(&self.host.pool, self.saga(id).await?).await
+    }
+
+    /// Waits as [`finished`](Self::finished) does, and returns the saga's [`report`](Self::report).
     pub async fn finished_report(&self, id: Uuid) -> Result<Report> {
         let saga = self.finished(id).await?;
         Report::read(&self.host.pool, saga).await
@@ -240,18 +241,21 @@ impl Running {
         Ok(admin::timeline(&mut *acquire(&self.host.pool).await?, saga).await?)
     }
 
-    /// Gives `outcome` to the waiting step of this subject's saga. Call it at the service that has the step's handler.
+    /// Decides a [`Wait`](crate::Wait) of this subject's latest saga. Call it at the service that runs the saga.
     ///
-    /// A decision that comes before the step waits is kept for it, and the first decision counts. A refusal before the
-    /// pivot runs the step's undo.
+    /// The first decision counts, and one that comes before its step is kept for it. A refusal makes the saga
+    /// compensate, so it is possible only before the pivot.
+    ///
+    /// `step` may also be an [`Action`] whose handler replies [that it waits](Outcome::Waiting). Then call this at the
+    /// service that has the handler. A refusal before the pivot runs that step's undo.
     ///
     /// # Errors
-    /// Fails with [`ErrorKind::Invalid`] if the saga has no such step, another service has its handler, or the outcome
+    /// Fails with [`ErrorKind::Invalid`] if the saga has no such step, another service must decide it, or the outcome
     /// exceeds 990 kB. Fails with [`ErrorKind::NotFound`] if there is no saga. After any other error, repeat the call.
     ///
-    /// Two kinds of service keep no early decision: one whose database lacks the saga, and one that has a broker, sagas
-    /// and handlers of its own. They return [`ErrorKind::TooEarly`] until the step waits, or `NotFound` if a saga of
-    /// the subject has left that step.
+    /// For a handler that waits, two kinds of service keep no early decision: one whose database lacks the saga, and
+    /// one that has a broker, sagas and handlers of its own. They return [`ErrorKind::TooEarly`] until the step waits,
+    /// or `NotFound` if a saga of the subject has left that step.
     pub async fn decide_step<A, R: Serialize>(
         &self,
         subject_id: Uuid,
@@ -279,6 +283,11 @@ impl Running {
         step: Action<A, R>,
         outcome: Outcome<R>,
     ) -> Result<Decided> {
+        if step.is_wait() {
+            return self
+                .decide_wait(whose, step.step, outcome.into_reply()?)
+                .await;
+        }
         let (program, name) = (Arc::clone(&self.program), step.participant);
         let (host, step, reply) = (self.host.clone(), step.step, outcome.into_reply()?);
         let decide = Box::pin(async move {
@@ -290,6 +299,20 @@ impl Running {
         owned(decide).await?
     }
 
+    async fn decide_wait(&self, whose: Whose, step: &'static str, reply: Reply) -> Result<Decided> {
+        if self.program.kinds.is_empty() {
+            let why = format!("this service runs no saga; decide {step} at the service that does");
+            return Err(ErrorKind::Invalid.error(why));
+        }
+        let (host, engine) = (self.cancels.clone(), self.engine.clone());
+        let decide = async move {
+            let saga_id = wait::find_saga(&host, whose).await?;
+            wait::decide(&host, &engine, saga_id, step, reply).await
+        };
+        let decide = Box::pin(async { owned(decide).await? });
+        self.host.reported("decision", decide).await
+    }
+
     /// Begins to decide a command whose handler has replied that it waits. `id` is that handler's
     /// [`Call::id`](crate::Call::id). Returns `None` if the command is decided or undone already, or if its saga has
     /// left the step.
@@ -297,6 +320,7 @@ impl Running {
     /// # Errors
     /// Fails if the database is unavailable, or if the step [does not wait yet](ErrorKind::TooEarly). In both cases,
     /// try again.
+    #[doc(hidden)]
     pub async fn decide(&self, id: &str) -> Result<Option<Decision>> {
         let (host, id) = (self.host.clone(), id.to_owned());
         owned(async move { Decision::begin(&host, &id).await }).await?
@@ -311,32 +335,16 @@ impl Running {
     /// Stops the service as [`stop`](Self::stop) does, but through a shared reference, for example from the state of a
     /// web server. Later attempts to start a saga fail.
     pub async fn shut_down(&self) -> Result {
-        self.shutdown.begin();
-        let mut tasks = self.tasks.lock().await;
-        if let Some(running) = tasks.as_mut() {
-            let ended = running.await;
-            *tasks = None;
-            ended??;
-        }
-        Ok(())
-    }
-
-    /// Runs until SIGTERM or SIGINT, or until a part of the service fails. Then [stops](Self::stop).
-    pub async fn until_signal(self) -> Result {
-        let signal = Shutdown::on_signals(Duration::ZERO)?.begun();
-        signal
-            .run_until_cancelled(self.shutdown.begun().cancelled())
-            .await;
-        self.stop().await
+        self.stop.shut_down().await
     }
 }
 
-impl Drop for Running {
-    fn drop(&mut self) {
-        if self.grpc_addr.port() == 0 && !self.shutdown.begun().is_cancelled() {
-            tracing::warn!("service stopping: its `Running` was dropped");
-            self.shutdown.begin();
-        }
+/// So `until_signal` is a method of a `Running` and of an `Arc<Running>`.
+impl Deref for Running {
+    type Target = Stop;
+
+    fn deref(&self) -> &Stop {
+        &self.stop
     }
 }
 

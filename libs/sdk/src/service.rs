@@ -22,7 +22,7 @@ use crate::{
 
 type Register = Box<dyn FnOnce(EngineBuilder, Orchestrator) -> Result<EngineBuilder> + Send + Sync>;
 
-/// The builder of a service, which may be a part of your application. With [commands](Self::command) the service is a
+/// The builder of a service, which may be a part of your application. With [handlers](Self::handle) the service is a
 /// participant, and with [sagas](Self::saga) an orchestrator. It may be both.
 #[must_use = "`start` starts it"]
 pub struct Service {
@@ -71,8 +71,11 @@ impl Service {
         self
     }
 
-    /// Adds the handler of a declared [`Action`]. It runs as described at [`command`](Self::command), and the compiler
-    /// checks its argument and its result.
+    /// Adds the handler of an [`Action`]. It takes effect once for a step of a saga, and never after the step's undo.
+    /// If it refuses, it must have changed nothing that needs an undo. After an error, the saga sends the command again.
+    ///
+    /// The handler must change nothing but `call.db`. For any other effect, use
+    /// [`handle_outside`](Self::handle_outside).
     pub fn handle<A: DeserializeOwned + Send + 'static, R: Serialize + 'static>(
         self,
         action: Action<A, R>,
@@ -82,19 +85,22 @@ impl Service {
             .declared_for(action.participant)
     }
 
-    /// Adds the handler of a declared [`Undo`]. It runs as described at [`undo`](Self::undo), and the compiler checks
-    /// its argument.
+    /// Adds the handler that undoes an [`Action`]. It cannot refuse. It takes effect once, and only if the step was
+    /// done or waits.
     pub fn handle_undo<A: DeserializeOwned + Send + 'static, R>(
         self,
-        undo: Undo<A, R>,
+        action: impl Into<Undo<A, R>>,
         handler: impl for<'a> Handler<'a, A, ()>,
     ) -> Self {
-        self.undo(undo.0.name, handler)
-            .declared_for(undo.0.participant)
+        let Undo(undo) = action.into();
+        self.undo(undo.name, handler).declared_for(undo.participant)
     }
 
-    /// Adds the handler of a declared [`Action`] that calls another system. It runs as described at
-    /// [`outside_command`](Self::outside_command), and the compiler checks its argument and its result.
+    /// Adds the handler of an [`Action`] that calls another system.
+    ///
+    /// The handler runs outside any transaction, and again after an error, a timeout or a crash, always with the same
+    /// [`OutsideCall::id`]. Any error means that the result is unknown, so the step's undo runs if the saga
+    /// compensates. That undo never runs concurrently with an attempt of this handler.
     pub fn handle_outside<A, R, F>(
         self,
         action: Action<A, R>,
@@ -110,11 +116,11 @@ impl Service {
             .declared_for(action.participant)
     }
 
-    /// Adds the handler of a declared [`Undo`] that calls another system. It runs as described at
-    /// [`outside_undo`](Self::outside_undo), and the compiler checks its argument.
+    /// Adds the handler that undoes an [`Action`] at another system. It is repeated until it succeeds. It must also
+    /// succeed if the step had no effect, or is undone already.
     pub fn handle_outside_undo<A, R, F>(
         self,
-        undo: Undo<A, R>,
+        action: impl Into<Undo<A, R>>,
         outside: &Outside,
         handler: impl Fn(OutsideCall, A) -> F + Send + Sync + 'static,
     ) -> Self
@@ -122,15 +128,13 @@ impl Service {
         A: DeserializeOwned + Send + 'static,
         F: Future<Output = Result> + Send,
     {
-        self.outside_undo(undo.0.name, outside, handler)
-            .declared_for(undo.0.participant)
+        let Undo(undo) = action.into();
+        self.outside_undo(undo.name, outside, handler)
+            .declared_for(undo.participant)
     }
 
-    /// Adds the handler of a step. It takes effect once for a step of a saga, and never after the step's undo. If it
-    /// refuses, it must have changed nothing that needs an undo. After an error, the saga sends the command again.
-    ///
-    /// The handler must change nothing but `call.db`. For any other effect, use
-    /// [`outside_command`](Self::outside_command).
+    /// Does what [`handle`](Self::handle) does, with a name in place of a declaration.
+    #[doc(hidden)]
     pub fn command<A: DeserializeOwned + Send + 'static>(
         self,
         name: &'static str,
@@ -139,7 +143,8 @@ impl Service {
         self.add(name, Direction::Forward, handler)
     }
 
-    /// Adds the handler of an undo, which cannot refuse. It takes effect once, and only if the step was done or waits.
+    /// Does what [`handle_undo`](Self::handle_undo) does, with a name in place of a declaration.
+    #[doc(hidden)]
     pub fn undo<A: DeserializeOwned + Send + 'static>(
         self,
         name: &'static str,
@@ -160,11 +165,8 @@ impl Service {
         self
     }
 
-    /// Adds the handler of a step that calls another system.
-    ///
-    /// The handler runs outside any transaction, and again after an error, a timeout or a crash, always with the same
-    /// [`OutsideCall::id`]. Any error means that the result is unknown, so the step's undo runs if the saga
-    /// compensates. That undo never runs concurrently with an attempt of this handler.
+    /// Does what [`handle_outside`](Self::handle_outside) does, with a name in place of a declaration.
+    #[doc(hidden)]
     pub fn outside_command<A, F>(
         self,
         name: &'static str,
@@ -178,8 +180,8 @@ impl Service {
         self.add_outside(name, Direction::Forward, outside, handler)
     }
 
-    /// Adds the handler of an undo that calls another system. It is repeated until it succeeds. It must also succeed if
-    /// the step had no effect, or is undone already.
+    /// Does what [`handle_outside_undo`](Self::handle_outside_undo) does, with a name in place of a declaration.
+    #[doc(hidden)]
     pub fn outside_undo<A, F>(
         self,
         name: &'static str,
@@ -244,8 +246,10 @@ impl Service {
         mut self,
         definition: std::result::Result<Definition<S>, DefinitionError>,
     ) -> Self {
-        if let Ok(steps) = Definition::<S>::build(Timing::default()) {
-            self.kinds.push(Arc::new(steps));
+        if let Ok(valid) = &definition
+            && let Ok(copy) = valid.with_timing(valid.timing().clone())
+        {
+            self.kinds.push(Arc::new(copy));
         }
         self.invalid = self.invalid.or(definition.as_ref().err().cloned());
         let register: Register =

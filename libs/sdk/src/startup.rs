@@ -7,6 +7,7 @@ use std::{
     time::Duration,
 };
 
+use futures::FutureExt as _;
 use sqlx::PgPool;
 use tercet_batching::Limits;
 use tercet_connect::{Variables, grpc::Credentials};
@@ -94,7 +95,7 @@ async fn start(mut service: Service) -> Result<Running> {
 
     let consumes = !service.sagas.is_empty() && !is_whole && config.has_broker();
     let membership = installation::enter(&mut startup, &config, &pool, &instance, consumes);
-    let membership = Box::pin(membership).await?;
+    let membership = membership.boxed().await?;
     let wake = service.relay(&mut startup, &pool, &instance).await?;
     let topic = config.topic_of(config.name);
     let routes = Arc::new(service.routes(&mut startup)?);
@@ -161,7 +162,7 @@ impl Service {
     /// # Errors
     /// Fails if a setting or a saga's steps are invalid, an address is in use, or the database refuses the service.
     pub async fn start(self) -> Result<Running> {
-        Box::pin(start(self)).await
+        start(self).boxed().await
     }
 
     /// Checks whether this program can continue the live sagas. Call it before you deploy the program, with the live
@@ -282,7 +283,9 @@ impl Service {
         // It may be its own participant, and Kafka refuses a request that names a topic twice.
         topics.sort();
         topics.dedup();
-        topic::create(&startup.security.kafka, &config.brokers, &topics).await;
+        topic::create(&startup.security.kafka, &config.brokers, &topics)
+            .boxed()
+            .await;
         let source = format!("//{}/{}", config.topic_prefix, config.name);
         Ok(startup.relay(pool, &config.brokers, instance, &source)?)
     }

@@ -173,4 +173,25 @@ pub(super) const BUGS: &[Bug] = &[
         after: "",
         test: It("lender::decisions::step_whose_retry_would_take_no_decision_is_refused"),
     },
+    Bug {
+        name: "a call that was put off holds back no other",
+        file: "libs/sdk/src/participant/pace.rs",
+        before: "self.close_for(pause);",
+        after: "",
+        test: It("market::limits::not_now_counts_no_error_and_holds_back_the_other_calls"),
+    },
+    Bug {
+        name: "a call that was put off hides an earlier error",
+        file: "libs/sdk/src/participant/store.rs",
+        before: "may_have_effect: false,",
+        after: "..",
+        test: It("market::limits::refusal_after_not_now_is_final_unless_an_error_came_before"),
+    },
+    Bug {
+        name: "a first attempt ignores the rate",
+        file: "libs/sdk/src/participant/attempts.rs",
+        before: " && outside.pace.is_open()",
+        after: " && (outside.pace.is_open() || true)",
+        test: It("market::limits::rate_spreads_the_calls"),
+    },
 ];

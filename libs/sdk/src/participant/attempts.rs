@@ -11,7 +11,7 @@
 //!    attempt repeats the call under the same key.
 //!
 //! Nothing here has a timer. The saga repeats its command until it has an outcome, and each repetition starts an
-//! attempt if none is running.
+//! attempt if none is running. Only after a "not now" does the next attempt follow without one.
 
 use std::{
     collections::HashSet,
@@ -37,7 +37,7 @@ use tokio_util::sync::CancellationToken;
 use tracing::{Instrument as _, Span};
 
 use super::{
-    ends::{End, SaveEnds},
+    ends::{End, Ending, SaveEnds},
     handler::{Named, OutsideCall, State},
     host::{Answer, Host, Route},
     outside::Outside,
@@ -45,7 +45,10 @@ use super::{
     rules::{Next, is_refusal_final},
     store,
 };
-use crate::{command::Reply, error::Result};
+use crate::{
+    command::Reply,
+    error::{Error, Result},
+};
 
 const WORK: &str = "outside-call";
 /// Of a lease beyond the timeout, for the clocks of process and database.
@@ -119,7 +122,7 @@ impl Attempts {
             let permit = Arc::clone(&outside.permits)
                 .try_acquire_owned()
                 .ok()
-                .filter(|_| may_begin);
+                .filter(|_| may_begin && outside.pace.is_open());
             let begun = permit.map(|permit| attempt.begun(1, None, permit));
             commands.extend(begun.is_some().then(|| attempt.job.item.command()));
             tx.after_commit(|| attempt.spawn(begun));
@@ -138,32 +141,56 @@ impl Attempts {
         self.commands.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    async fn run(&self, attempt: &Attempt, mut begun: Option<Begun>) -> Result {
-        if begun.is_none() {
-            let permit = Arc::clone(&attempt.outside.permits).acquire_owned();
-            let Some(Ok(permit)) = self.stop.run_until_cancelled(permit).await else {
+    async fn run(&self, attempt: &Attempt, mut first: Option<Begun>) -> Result {
+        loop {
+            let begun = match first.take() {
+                Some(begun) => Some(begun),
+                None => self.begin_in_turn(attempt).await?,
+            };
+            let Some(Begun {
+                number,
+                may_have_effect,
+                call,
+                deadline,
+                permit,
+            }) = begun
+            else {
                 return Ok(());
             };
-            let mut tx = self.host.participant.begin(1).await?;
-            let result = attempt.begin(&mut tx, permit).await;
-            begun = tx.commit("outside.begin", result).await?;
+
+            let reply = around("outside.call", self.call(attempt, call, deadline)).await;
+            // Before the permit is free, so that the next call sees the pause.
+            let pause = reply.as_ref().err().and_then(Error::pause);
+            let pause = pause.map(|wanted| attempt.outside.pace.pause(wanted));
+            drop(permit);
+
+            self.save_end(attempt, attempt.end(number, may_have_effect, reply))
+                .await?;
+            if pause.is_none_or(|pause| pause.is_zero()) {
+                return Ok(());
+            }
         }
-        let Some(Begun {
-            number,
-            call,
-            deadline,
-            permit,
-        }) = begun
-        else {
-            return Ok(());
+    }
+
+    /// Waits for the limits of the other system, and commits step 1. `None` if there is nothing to call.
+    async fn begin_in_turn(&self, attempt: &Attempt) -> Result<Option<Begun>> {
+        let Outside { permits, pace, .. } = &attempt.outside;
+        let wait = async { (Arc::clone(permits).acquire_owned().await, pace.turn().await) };
+        let Some((Ok(permit), turn)) = self.stop.run_until_cancelled(wait).await else {
+            return Ok(None);
         };
+        let mut tx = self.host.participant.begin(1).await?;
+        let result = attempt.begin(&mut tx, permit).await;
+        let begun = tx.commit("outside.begin", result).await?;
+        if begun.is_some() {
+            turn.use_up();
+        }
+        Ok(begun)
+    }
 
-        let reply = around("outside.call", self.call(attempt, call, deadline)).await;
-        drop(permit);
-
-        let mut end = attempt.end(number, reply);
+    async fn save_end(&self, attempt: &Attempt, mut end: End) -> Result {
         let ended = self.save(end.clone()).await;
-        let (Err(_), Ok(answer)) = (&ended, &mut end.result) else {
+        let (Err(_), Ending::Answered(answer)) = (&ended, &mut end.ending) else {
             return ended;
         };
         // The saga's part of that commit may have failed. That must not repeat the call, so the reply is stored alone.
@@ -202,6 +229,8 @@ impl Attempts {
 /// An attempt that is about to be committed.
 struct Begun {
     number: i32,
+    /// Whether an earlier attempt has ended with an unknown result.
+    may_have_effect: bool,
     call: OutsideCall,
     deadline: Instant,
     permit: OwnedSemaphorePermit,
@@ -253,6 +282,7 @@ impl Attempt {
         let call = OutsideCall::new(&self.job.item, &self.all.state, result);
         Begun {
             number,
+            may_have_effect: number > 1,
             call,
             deadline: Instant::now() + self.outside.timeout,
             permit,
@@ -283,21 +313,30 @@ impl Attempt {
                 return Ok(None);
             }
         }
-        let begun = self.begun(step.attempts.saturating_add(1), result, permit);
+        let mut begun = self.begun(step.attempts.saturating_add(1), result, permit);
+        if begun.may_have_effect && store::was_only_put_off(tx.conn(), &command).await? {
+            begun.may_have_effect = false;
+        }
         let lease = self.outside.timeout + LEASE_MARGIN;
         store::begin_attempts(tx.last_statement(), &[command], begun.number, lease);
         Ok(Some(begun))
     }
 
     /// What step 3 saves.
-    fn end(&self, number: i32, reply: Result<Reply>) -> End {
-        let is_final = is_refusal_final(number, self.outside.refusals_cover_earlier_attempts);
-        let result = match reply {
-            Ok(Reply::Refused(failure)) if !is_final => Err(Failed {
-                error: redact(&failure.message),
-                refusal: Some(failure.reason),
-            }),
-            Ok(reply) => Ok(self.answer(reply)),
+    fn end(&self, number: i32, may_have_effect: bool, reply: Result<Reply>) -> End {
+        let covers = self.outside.refusals_cover_earlier_attempts || !may_have_effect;
+        let ending = match reply {
+            Ok(Reply::Refused(failure)) if !is_refusal_final(number, covers) => {
+                Ending::Failed(Failed {
+                    error: redact(&failure.message),
+                    refusal: Some(failure.reason),
+                })
+            }
+            Ok(reply) => Ending::Answered(Box::new(self.answer(reply))),
+            Err(error) if error.pause().is_some() => {
+                tracing::info!(%error, attempt = number, "outside call put off, calls to its system paused");
+                Ending::PutOff { may_have_effect }
+            }
             Err(error) => {
                 let error = redact(&error.to_string());
                 tracing::warn!(
@@ -305,7 +344,7 @@ impl Attempt {
                     attempt = number,
                     "outside call failed, result unknown"
                 );
-                Err(Failed {
+                Ending::Failed(Failed {
                     error,
                     refusal: None,
                 })
@@ -314,7 +353,7 @@ impl Attempt {
         End {
             command: self.job.item.command(),
             attempt: number,
-            result,
+            ending,
         }
     }
 }

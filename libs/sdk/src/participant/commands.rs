@@ -15,6 +15,7 @@ use super::{
     handler::{Named, State},
     host::Host,
     in_flight::InFlight,
+    outside::Outside,
     request::{NoAck, Request, Response},
     store,
 };
@@ -154,11 +155,7 @@ impl Entry {
             }
             return Ok(Response::Waiting(reason));
         }
-        let is_full = self
-            .named()
-            .outside
-            .as_ref()
-            .is_some_and(|it| it.permits.available_permits() == 0);
+        let is_full = self.named().outside.as_ref().is_some_and(Outside::is_busy);
         if let Some(attempt) = attempt.filter(|_| !progress.is_running) {
             attempt.start();
             // An attempt ends after its ack, so its error is the answer to the repetition that starts the next one. The

@@ -21,8 +21,9 @@ use crate::{
     error::{Error, ErrorKind, Result},
 };
 
-/// An open transaction that decides a waiting command. While it is open, neither the command's undo nor another
-/// decision can run. Dropping it without [`finish`](Self::finish) changes nothing.
+/// An open transaction that decides a waiting command, from `Running::decide(id)` with the handler's `call.id`. While
+/// it is open, neither the command's undo nor another decision can run. Dropping it without [`finish`](Self::finish)
+/// changes nothing.
 pub struct Decision {
     tx: Transaction,
     command: OpenCommand,

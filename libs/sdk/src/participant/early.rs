@@ -11,7 +11,7 @@ use sqlx::{PgConnection, types::Json};
 use tercet_crash_point::durable;
 use tercet_participant::OpenCommand;
 use tercet_saga::{RETRY_INFIX, Status};
-use tercet_saga_postgres::admin;
+use tercet_saga_postgres::admin::{self, SagaView};
 use uuid::Uuid;
 
 use super::{
@@ -58,8 +58,8 @@ pub enum Decided {
     Applied,
     /// The step does not wait yet, and gets this outcome as soon as it does.
     Kept,
-    /// The decision has no effect: the step has another decision or was undone or skipped, or its saga is finished or
-    /// compensates.
+    /// The decision has no effect: the step has another decision, has reached its limit, or was undone or skipped, or
+    /// its saga is finished or compensates.
     TooLate,
 }
 
@@ -68,6 +68,17 @@ pub enum Decided {
 pub(crate) enum Whose {
     Subject(Uuid),
     Saga(Uuid),
+}
+
+impl Whose {
+    /// The other kind of id would find the saga too, but no longer after a split.
+    pub(crate) fn require_id_of(self, saga: &SagaView) -> Result {
+        if [Self::Subject(saga.subject_id), Self::Saga(saga.saga_id)].contains(&self) {
+            return Ok(());
+        }
+        Err(ErrorKind::NotFound
+            .error("decide_step takes a subject's id, and decide_saga_step a saga's"))
+    }
 }
 
 /// A subject's last saga that has waited at a step.
@@ -109,13 +120,7 @@ pub(crate) async fn find_saga(
     let (Whose::Subject(id) | Whose::Saga(id)) = whose;
     let mut conn = host.pool.acquire().await?;
     let saga = admin::find(&mut conn, id).await?;
-    // It would stop working with the split.
-    if let Some(saga) = &saga
-        && ![Whose::Subject(saga.subject_id), Whose::Saga(saga.saga_id)].contains(&whose)
-    {
-        return Err(ErrorKind::NotFound
-            .error("decide_step takes a subject's id, and decide_saga_step a saga's"));
-    }
+    saga.iter().try_for_each(|saga| whose.require_id_of(saga))?;
     // A service with sagas and without a broker expects no callers, until one has sent a command.
     let is_served = is_served || (saga.is_none() && store::has_rows_of(&mut conn, id).await?);
     if is_served && whose == Whose::Subject(id) {

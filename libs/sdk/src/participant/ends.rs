@@ -15,7 +15,18 @@ use crate::error::{Error, Result};
 pub(super) struct End {
     pub(super) command: OpenCommand,
     pub(super) attempt: i32,
-    pub(super) result: std::result::Result<Answer, Failed>,
+    pub(super) ending: Ending,
+}
+
+#[derive(Clone)]
+pub(super) enum Ending {
+    Answered(Box<Answer>),
+    Failed(Failed),
+    /// The other system has answered "not now".
+    PutOff {
+        /// Whether an earlier attempt has ended with an unknown result.
+        may_have_effect: bool,
+    },
 }
 
 pub(super) struct SaveEnds(pub(super) Host);
@@ -40,15 +51,12 @@ impl Batch for SaveEnds {
 
 impl SaveEnds {
     async fn save(&self, tx: &mut Transaction, ends: &[Job<End>]) -> Result {
-        let rows = ends
-            .iter()
-            .map(|Job { item, .. }| (&item.command, item.attempt, item.result.as_ref().err()))
-            .collect();
-        let latest = store::end_attempts(tx.conn(), rows).await?;
-        let mut answers: Vec<Answer> = ends
-            .iter()
-            .filter_map(|it| it.item.result.clone().ok())
-            .collect();
+        let latest = store::end_attempts(tx.conn(), ends.iter().map(|job| &job.item)).await?;
+        let answer = |job: &Job<End>| match &job.item.ending {
+            Ending::Answered(answer) => Some(Answer::clone(answer)),
+            Ending::Failed(_) | Ending::PutOff { .. } => None,
+        };
+        let mut answers: Vec<Answer> = ends.iter().filter_map(answer).collect();
         answers.retain(|it| latest.contains(&it.command.saga_id));
         self.0.reply(tx, answers).await
     }

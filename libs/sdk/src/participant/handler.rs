@@ -53,17 +53,21 @@ impl<'a> Call<'a> {
         }
     }
 
-    /// Returns to an undo the result of its step, even if the saga never got the reply. Returns `None` if the step has
-    /// no result.
-    ///
-    /// # Errors
-    /// Fails if the result cannot be read as a `T`.
+    /// Returns the step's result as [`result_for`](Self::result_for) does, with a type that nothing checks.
+    #[doc(hidden)]
     pub fn result<T: DeserializeOwned>(&self) -> Result<Option<T>> {
         typed(self.result.as_ref())
     }
 
-    /// Returns the step's result as [`result`](Self::result) does, with the type that the undo's declaration names.
-    pub fn result_for<A, R: DeserializeOwned>(&self, _undo: Undo<A, R>) -> Result<Option<R>> {
+    /// Returns to an undo the result of its step, even if the saga never got the reply. Returns `None` if the step has
+    /// no result.
+    ///
+    /// # Errors
+    /// Fails if an earlier release has stored a result that cannot be read as an `R`.
+    pub fn result_for<A, R: DeserializeOwned>(
+        &self,
+        _action: impl Into<Undo<A, R>>,
+    ) -> Result<Option<R>> {
         self.result()
     }
 
@@ -98,17 +102,21 @@ impl OutsideCall {
         }
     }
 
-    /// Returns to an undo the result of its step, or `None` if no attempt has returned one. An attempt may still have
-    /// taken effect, so the undo must then find that effect by [`id`](Self::id).
-    ///
-    /// # Errors
-    /// Fails if the result cannot be read as a `T`.
+    /// Returns the step's result as [`result_for`](Self::result_for) does, with a type that nothing checks.
+    #[doc(hidden)]
     pub fn result<T: DeserializeOwned>(&self) -> Result<Option<T>> {
         typed(self.result.as_ref())
     }
 
-    /// Returns the step's result as [`result`](Self::result) does, with the type that the undo's declaration names.
-    pub fn result_for<A, R: DeserializeOwned>(&self, _undo: Undo<A, R>) -> Result<Option<R>> {
+    /// Returns to an undo the result of its step, or `None` if no attempt has returned one. An attempt may still have
+    /// taken effect, so the undo must then find that effect by [`id`](Self::id).
+    ///
+    /// # Errors
+    /// Fails if an earlier release has stored a result that cannot be read as an `R`.
+    pub fn result_for<A, R: DeserializeOwned>(
+        &self,
+        _action: impl Into<Undo<A, R>>,
+    ) -> Result<Option<R>> {
         self.result()
     }
 
@@ -203,6 +211,9 @@ pub(crate) async fn contained<T>(code: impl Future<Output = Result<T>>) -> Resul
 }
 
 pub(super) fn of_author(error: &Error) -> Error {
+    if let Some(pause) = error.pause() {
+        return Error::retry_after(pause);
+    }
     match sqlstate(error.get_ref()).as_deref() {
         Some("40001" | "40P01") => Interrupted::Conflict(error.to_string()).into(),
         None if error.is_conflict() => Interrupted::Blocked.into(),

@@ -270,7 +270,7 @@ impl Host {
     }
 
     /// A decision is final, so one that does not fit a Kafka record would leave its saga asleep.
-    pub(super) fn require_publishable(&self, decision: &Reply) -> Result {
+    pub(crate) fn require_publishable(&self, decision: &Reply) -> Result {
         let bytes = decision.to_event().1.to_string().len();
         let limit = self.record_bytes_max - HEADER_BYTES.min(self.record_bytes_max / 2);
         if bytes > limit {

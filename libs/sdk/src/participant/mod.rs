@@ -12,6 +12,7 @@ mod handler;
 mod host;
 mod in_flight;
 mod outside;
+mod pace;
 pub(crate) mod request;
 mod rules;
 mod server;

@@ -4,6 +4,8 @@ use std::{sync::Arc, time::Duration};
 
 use tokio::sync::Semaphore;
 
+use super::pace::Pace;
+
 /// Less than the time that a shutdown waits for running calls.
 const TIMEOUT: Duration = Duration::from_secs(10);
 const CALLS_MAX: usize = 16;
@@ -11,13 +13,14 @@ const CALLS_MAX: usize = 16;
 const TIMEOUT_MAX: Duration = Duration::from_hours(24);
 
 /// The settings for calls to another system, such as an HTTP API: see
-/// [`Service::outside_command`](crate::Service::outside_command). Handlers that get the same value, or a clone of it,
-/// share its limit of concurrent calls.
+/// [`Service::handle_outside`](crate::Service::handle_outside). Handlers that get the same value, or a clone of it,
+/// share its limits and [its pauses](crate::Error::retry_after).
 #[derive(Clone, Debug)]
 #[must_use]
 pub struct Outside {
     pub(super) timeout: Duration,
     pub(super) permits: Arc<Semaphore>,
+    pub(super) pace: Arc<Pace>,
     pub(super) refusals_cover_earlier_attempts: bool,
 }
 
@@ -27,6 +30,7 @@ impl Outside {
         Self {
             timeout: TIMEOUT,
             permits: Arc::new(Semaphore::new(CALLS_MAX)),
+            pace: Arc::new(Pace::new(Duration::ZERO)),
             refusals_cover_earlier_attempts: false,
         }
     }
@@ -42,6 +46,27 @@ impl Outside {
     /// arrival.
     pub fn calls_max(mut self, calls: usize) -> Self {
         self.permits = Arc::new(Semaphore::new(calls.clamp(1, Semaphore::MAX_PERMITS)));
+        self
+    }
+
+    /// Sets how many calls this process begins in `period`, at least one. They are spread evenly, so `rate(2, second)`
+    /// leaves half a second between two calls. Further commands wait, in the order of their arrival.
+    ///
+    /// Each replica counts only its own calls. So divide the other system's limit by the number of your replicas.
+    pub fn rate(mut self, calls: u32, period: Duration) -> Self {
+        self.pace = Arc::new(Pace::new(period.min(TIMEOUT_MAX) / calls.max(1)));
+        self
+    }
+
+    /// Returns whether a call would have to wait now.
+    pub(super) fn is_busy(&self) -> bool {
+        self.permits.available_permits() == 0 || self.pace.is_busy()
+    }
+
+    /// Returns the settings for the fault test, in which nothing really waits.
+    #[cfg(feature = "testing")]
+    pub(crate) fn without_pauses(mut self) -> Self {
+        self.pace = Arc::new(Pace::without_pauses());
         self
     }
 

@@ -48,7 +48,7 @@ pub(crate) enum Response {
     Ack(Ack),
     /// In progress, and its handler has replied that it waits for this reason.
     Waiting(String),
-    /// In progress, and waiting for one of [`calls_max`](crate::Outside::calls_max).
+    /// In progress, and waiting for a limit of its [`Outside`](crate::Outside).
     Queued,
 }
 

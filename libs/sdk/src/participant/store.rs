@@ -9,10 +9,14 @@ use tercet_statements::Statement;
 use uuid::Uuid;
 
 use super::{
+    ends::{End, Ending},
     request::{Failed, Request},
     rules::{Forward, StepState},
 };
 use crate::{command::Reply, error::Result};
+
+/// In `outside_calls.refusal` without an error: the other system has answered "not now" to every attempt.
+const ONLY_PUT_OFF: &str = "ONLY_PUT_OFF";
 
 /// The type and the body of a reply's event.
 pub(super) type Stored = Json<(String, Value)>;
@@ -163,22 +167,40 @@ pub(super) async fn read_progress(pool: &PgPool, command: &OpenCommand) -> sqlx:
     })
 }
 
+/// Whether all attempts of the command's step were put off, so that none has had an effect.
+pub(super) async fn was_only_put_off(
+    conn: &mut PgConnection,
+    command: &OpenCommand,
+) -> sqlx::Result<bool> {
+    let query = sqlx::query_scalar(
+        "SELECT EXISTS (SELECT FROM outside_calls WHERE (saga_id, step, refusal) = ($1, $2, $3) AND error IS NULL)",
+    );
+    let query = query.bind(command.saga_id).bind(&command.step);
+    query.bind(ONLY_PUT_OFF).fetch_one(conn).await
+}
+
 /// Locks the guards, and ends these attempts. Returns their sagas, except where the lease has expired, and another
 /// attempt has begun.
 pub(super) async fn end_attempts(
     conn: &mut PgConnection,
-    ends: Vec<(&OpenCommand, i32, Option<&Failed>)>,
+    ends: impl Iterator<Item = &End>,
 ) -> sqlx::Result<Vec<Uuid>> {
-    let columns = ends.into_iter().map(|(command, attempt, failed)| {
-        let (error, refusal) = failed.map(|it| (&*it.error, it.refusal.as_deref())).unzip();
-        (
-            command.saga_id,
-            &*command.step,
-            attempt,
-            error,
-            refusal.flatten(),
-        )
-    });
+    let columns = ends.map(
+        |End {
+             command,
+             attempt,
+             ending,
+         }| {
+            let (error, refusal) = match ending {
+                Ending::Failed(failed) => (Some(&*failed.error), failed.refusal.as_deref()),
+                Ending::PutOff {
+                    may_have_effect: false,
+                } => (None, Some(ONLY_PUT_OFF)),
+                Ending::PutOff { .. } | Ending::Answered(_) => (None, None),
+            };
+            (command.saga_id, &*command.step, *attempt, error, refusal)
+        },
+    );
     let (sagas, steps, attempts, errors, refusals): (Vec<_>, Vec<_>, Vec<_>, Vec<_>, Vec<_>) =
         columns.collect();
     // With the LIMIT, the planner expects one row, and looks each call up by its key.

@@ -44,7 +44,7 @@ pub(super) enum Moment {
     InFlight(String),
     /// Nothing is in progress, and the saga is at this step.
     Pause(String),
-    /// The pivot or a later step waits.
+    /// The saga is at a wait, or the handler of its pivot or of a later step waits.
     Sleep(String),
     /// The saga has started, and this step will get a decision that can be kept.
     Ahead(&'static str),

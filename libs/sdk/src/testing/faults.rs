@@ -27,7 +27,7 @@ type Pools = HashMap<&'static str, PgPool>;
 /// - each handler fails before its effect, or after it, once or always;
 /// - each [`fault_point`](crate::fault_point()) that a handler passes fails, once or always;
 /// - each step refuses;
-/// - each [decision](Self::decide_step) comes before its step waits;
+/// - each [decision](Self::decide_step) comes before its step waits, and each [`Wait`](crate::Wait) reaches its limit;
 /// - a cancel at each step.
 ///
 /// The same faults strike while the saga compensates. If it gets stuck, the fault ends and an operator retries. After
@@ -193,14 +193,14 @@ impl Faults {
     }
 
     /// Ends the wait of this step as [`Running::decide_step`](crate::Running::decide_step) does. In one run, the
-    /// decision comes before the saga's first command.
+    /// decision comes before the saga's first command. Each [`Wait`](crate::Wait) that the saga reaches needs one.
     pub fn decide_step<A, R: serde::Serialize>(
         mut self,
         step: Action<A, R>,
         outcome: Outcome<R>,
     ) -> Self {
         self.decisions.push(StepDecision {
-            participant: step.participant,
+            participant: (!step.is_wait()).then_some(step.participant),
             step: step.step,
             reply: outcome.into_reply().map_err(|why| why.to_string()),
         });

@@ -19,7 +19,9 @@ use tercet_connect::{Variables, kafka::KafkaSettings};
 use tercet_crash_point::{durable, halt_this_thread_after};
 use tercet_outbox::Wake;
 use tercet_participant::Participant;
-use tercet_saga::{Class, Definition, Failure, OUTCOME_PENDING, Saga, TIME_IS_UP, Timing};
+use tercet_saga::{
+    Class, Definition, Direction, Failure, OUTCOME_PENDING, Saga, TIME_IS_UP, Timing,
+};
 use tercet_saga_postgres::{
     Action, CallError, Engine, EngineOptions, Intervention, Outgoing, SagaRef, SendError,
     admin::{self, SagaView},
@@ -34,12 +36,13 @@ use super::{
 };
 use crate::{
     command::{Command, Reply},
-    error::{ErrorKind, Result},
+    error::{Error, ErrorKind, Result},
     local::Local,
     orchestrator::Orchestrator,
-    participant::{Commands, Decision, Host, Named, State, early, request::Request},
+    participant::{Commands, Decision, Host, Named, Outside, State, early, request::Request},
     running,
     transport::{Heard, Transport, call_local},
+    wait,
 };
 
 /// Each round sends a command. A saga that needs more never ends.
@@ -52,7 +55,8 @@ pub(super) type Decide = Arc<dyn Fn(Decision) -> BoxFuture<'static, Result> + Se
 
 #[derive(Clone)]
 pub(super) struct StepDecision {
-    pub(super) participant: &'static str,
+    /// `None` for a wait.
+    pub(super) participant: Option<&'static str>,
     pub(super) step: &'static str,
     pub(super) reply: std::result::Result<Reply, String>,
 }
@@ -193,25 +197,36 @@ impl Process {
         let Some(command_id) = &saga.command_id else {
             return Ok(Some(saga));
         };
-        let waits = saga
-            .waiting_reason
-            .as_ref()
-            .is_some_and(|reason| reason != OUTCOME_PENDING);
-        let may_expire = |it: &tercet_saga::Step<S>| {
-            it.name() == saga.step && it.has_wait_limit() && it.class() != Class::Compensatable
-        };
+        let steps = S::steps();
+        let step = steps.iter().find(|step| step.name() == saga.step);
+        let step = step.ok_or("the saga is at an unknown step")?;
+        let reason = saga.waiting_reason.as_deref();
+        let waits = reason.is_some_and(|reason| reason != OUTCOME_PENDING);
+        if let Some(reason) = reason.filter(|_| saga.direction == Direction::Forward.as_str())
+            && Definition::<S>::build(Timing::default())?.lacks_may_wait(&saga.step, reason)
+        {
+            return Err(format!(
+                "the handler of {} replies that it waits, but its step lacks may_wait, so the default budget of five \
+                 minutes would end that wait; add .may_wait(limit), or make the step a Wait",
+                saga.step
+            )
+            .into());
+        }
+        let may_expire =
+            step.is_wait() || (step.has_wait_limit() && step.class() != Class::Compensatable);
         if plan.script.pass(&Moment::Pause(saga.step.clone())) == Some(Trouble::Cancel) {
             cancel(&self.engine, &self.host, id).await?;
         } else if waits
             && saga.stuck_reason.is_none()
-            && S::steps().iter().any(may_expire)
+            && may_expire
             && plan
                 .script
                 .pass(&Moment::Sleep(saga.step.clone()))
                 .is_some()
         {
             let age = sqlx::query(
-                "UPDATE sagas SET step_since = now() - interval '100 years' WHERE id = $1",
+                "UPDATE sagas SET step_since = now() - interval '100 years', next_action_at = least(next_action_at, now())
+                  WHERE id = $1",
             );
             durable("faults.age", age.bind(id).execute(&self.host.pool)).await?;
             self.engine.fire_due_timers().await?;
@@ -226,6 +241,7 @@ impl Process {
             if waits {
                 match plan.decisions.iter().find(|it| it.step == saga.step) {
                     Some(decision) => self.decide_step(id, decision).await?,
+                    None if step.is_wait() => return Err(undecided(step.name())),
                     None => self.decide(command_id, &plan.decide).await?,
                 }
                 self.engine.ask_now(id, command_id).await?;
@@ -240,11 +256,13 @@ impl Process {
     }
 
     async fn decide_step(&self, id: Uuid, decision: &StepDecision) -> Result {
-        let unknown = || format!("{} is no participant of this test", decision.participant);
-        let (_, host) = self
-            .participants
-            .get(decision.participant)
-            .ok_or_else(unknown)?;
+        let Some(participant) = decision.participant else {
+            let reply = decision.reply.clone()?;
+            let decide = wait::decide(&self.host, &self.engine, id, decision.step, reply);
+            return Box::pin(decide).await.map(drop);
+        };
+        let unknown = || format!("{participant} is no participant of this test");
+        let (_, host) = self.participants.get(participant).ok_or_else(unknown)?;
         Box::pin(early::decide(
             host,
             id,
@@ -281,6 +299,10 @@ impl Process {
         };
         Ok(self.engine.intervene(retry).await?)
     }
+}
+
+fn undecided(wait: &str) -> Error {
+    format!("the wait {wait} needs a decision: add it with Faults::decide_step").into()
 }
 
 /// Each timer is due as soon as it is set, and the third error gives a step up.
@@ -350,6 +372,7 @@ impl Handlers {
                 direction: named.direction,
                 script: script.clone(),
             }),
+            outside: named.outside.clone().map(Outside::without_pauses),
             ..named.clone()
         };
         let named: Vec<Named> = self.named.iter().map(faulty).collect();

@@ -15,6 +15,7 @@ mod hotel;
 mod installations;
 mod lender;
 mod library;
+mod market;
 mod mistakes;
 mod office;
 mod one_process;

@@ -12,7 +12,7 @@ use std::{
 const PROGRAM: &str = include_str!("types/program.rs");
 
 /// The correct text, its replacement, and what the error must contain. Only names and types, as rustc's sentences change.
-const MISTAKES: [(&str, &str, &[&str]); 6] = [
+const MISTAKES: [(&str, &str, &[&str]); 8] = [
     // A name.
     ("CHARGE.with", "CHRAGE.with", &["E0425", "`CHRAGE`"]),
     // The argument of a step, of its undo, and of its handler.
@@ -21,8 +21,15 @@ const MISTAKES: [(&str, &str, &[&str]); 6] = [
         "*cents",
         &["expected `i64`, found `u32`"],
     ),
-    ("i64::from(*it)", "*it", &["expected `i64`, found `u32`"]),
+    (
+        "_charged: i64",
+        "_charged: u32",
+        &["E0631", ", i64)", ", u32)"],
+    ),
     ("_cents: i64", "_cents: u32", &["E0631", ", i64)", ", u32)"]),
+    // A wait has a decision of its type, and no handler.
+    ("Done(true)", "Done(1)", &["E0308", "bool"]),
+    ("handle(CHARGE,", "handle(REVIEW,", &["E0277", "Waiting"]),
     // The result that a handler returns, and that a later step reads.
     (
         "<Uuid>> {\n    Ok(Outcome::Done(call.subject_id",

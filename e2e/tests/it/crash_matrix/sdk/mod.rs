@@ -22,7 +22,7 @@ use crate::{
     fixture::{self, FINISHES_WITHIN, SOON, print_line, sample},
     trips::airline::Airline,
 };
-use Journey::{Abandoned, Approved, ApprovedEarly, Cancelled, Rejected, Retried};
+use Journey::{Abandoned, Approved, ApprovedEarly, Cancelled, Confirmed, Rejected, Retried};
 use Role::{Both, Orchestrator, Participant};
 use program::{EFFECTS, Settings, TRIP};
 
@@ -53,6 +53,8 @@ const POINTS: &[(Journey, &str, &[Role], RangeInclusive<u32>)] = &[
     (Approved, "saga.outcome", &[Orchestrator], 1..=2),
     (ApprovedEarly, "decision.keep", HANDLERS, 1..=1),
     (ApprovedEarly, "participant.execute", HANDLERS, 3..=3),
+    (Confirmed, "orchestrator.decide", SAGAS, 1..=2),
+    (Confirmed, "saga.send", SAGAS, 4..=4),
     (Retried, "outside.begin", HANDLERS, 1..=1),
     (Retried, "outside.end", HANDLERS, 1..=1),
     (Rejected, "saga.outcome", &[Both], 1..=1),
@@ -88,6 +90,8 @@ enum Journey {
     Approved,
     /// As soon as the first step is done.
     ApprovedEarly,
+    /// Approved, with two waits after that. The second is decided first.
+    Confirmed,
     /// Approved, after the airline has booked and answered 504.
     Retried,
     Rejected,
@@ -101,7 +105,7 @@ impl Journey {
     /// The effects in the databases, sorted, and the airline's flights: ever booked, and still valid.
     fn expected(self) -> (&'static str, (usize, usize)) {
         match self {
-            Approved | Retried => ("asked decided done issued requested spent", (1, 1)),
+            Approved | Confirmed | Retried => ("asked decided done issued requested spent", (1, 1)),
             ApprovedEarly => ("asked done issued requested spent", (1, 1)),
             Rejected => ("asked credited decided requested spent undone", (1, 0)),
             Cancelled => ("asked credited requested spent undone withdrawn", (1, 0)),

@@ -6,8 +6,8 @@ use std::{future::pending, time::Duration};
 use serde::{Deserialize, Serialize};
 use sqlx::PgConnection;
 use tercet_sdk::{
-    Action, Call, Command, Config, Failure, Outcome, Outside, OutsideCall, Reply, Result, Running,
-    Saga, Service, Sql, Step, Uuid, json,
+    Action, Call, Command, Config, Failure, Otherwise, Outcome, Outside, OutsideCall, Reply,
+    Result, Running, Saga, Service, Sql, Step, Uuid, Wait, json,
 };
 use tercet_testbed::eventually;
 
@@ -16,6 +16,8 @@ use crate::{console::http, fixture::NEVER};
 
 pub(super) const EFFECTS: &str = "CREATE TABLE effects (name text NOT NULL, call_id text)";
 pub(super) const TRIP: Uuid = Uuid::from_u128(1);
+const SEAT: Wait = Wait::named("seat");
+const MEAL: Wait = Wait::named("meal");
 
 #[derive(Clone, Serialize, Deserialize)]
 pub(super) struct Settings {
@@ -29,30 +31,35 @@ struct Trip<const WITHDRAWS: bool>;
 
 impl<const WITHDRAWS: bool> Saga for Trip<WITHDRAWS> {
     const NAME: &str = "trip";
-    type Data = ();
+    /// Whether it has the two waits.
+    type Data = bool;
     type Command = Command;
     type Local = Sql;
     type Reply = Reply;
 
     fn steps() -> Vec<Step<Self>> {
-        let approval = Step::compensatable("approval", |()| Command::new("desk", "run", "asked"))
+        let approval = Step::compensatable("approval", |_| Command::new("desk", "run", "asked"))
             .may_wait(Duration::from_hours(1));
         vec![
-            Step::compensatable("expense", |()| Command::new("desk", "run", "spent"))
-                .undo(|()| Command::new("desk", "undo", "credited")),
-            Step::compensatable("flight", |()| Command::new("desk", "book", ()))
-                .undo(|()| Command::new("desk", "cancel", ())),
+            Step::compensatable("expense", |_| Command::new("desk", "run", "spent"))
+                .undo(|_| Command::new("desk", "undo", "credited")),
+            Step::compensatable("flight", |_| Command::new("desk", "book", ()))
+                .undo(|_| Command::new("desk", "cancel", ())),
             if WITHDRAWS {
-                approval.undo(|()| Command::new("desk", "undo", "withdrawn"))
+                approval.undo(|_| Command::new("desk", "undo", "withdrawn"))
             } else {
                 approval.nothing_to_undo()
             },
-            Step::pivot("ticket", |()| Command::new("desk", "run", "issued")),
-            Step::retriable_local("end", |()| Sql("INSERT INTO effects VALUES ('done')")),
+            SEAT.within(Duration::from_hours(1), Otherwise::Undo)
+                .only_if(|waits| *waits),
+            MEAL.within(Duration::from_hours(1), Otherwise::Undo)
+                .only_if(|waits| *waits),
+            Step::pivot("ticket", |_| Command::new("desk", "run", "issued")),
+            Step::retriable_local("end", |_| Sql("INSERT INTO effects VALUES ('done')")),
         ]
     }
 
-    fn compensated((): &(), _: &Failure) -> Option<Sql> {
+    fn compensated(_: &bool, _: &Failure) -> Option<Sql> {
         Some(Sql("INSERT INTO effects VALUES ('undone')"))
     }
 }
@@ -122,7 +129,7 @@ async fn serve_saga<const WITHDRAWS: bool>(settings: Settings) -> Result {
     let running = service.state(settings).start().await?;
     if role != Role::Participant {
         eventually("the start", NEVER, async || {
-            Box::pin(start::<WITHDRAWS>(&running)).await.ok()
+            Box::pin(start::<WITHDRAWS>(&running, journey)).await.ok()
         })
         .await;
     }
@@ -136,14 +143,29 @@ async fn serve_saga<const WITHDRAWS: bool>(settings: Settings) -> Result {
         _ => Box::pin(decide(&running, journey)).await.ok(),
     };
     eventually("the saga waits", NEVER, end_wait).await;
+    if journey == Journey::Confirmed && role != Role::Participant {
+        eventually("the confirmation", NEVER, async || {
+            Box::pin(confirm(&running)).await.ok()
+        })
+        .await;
+    }
     pending().await
 }
 
-async fn start<const WITHDRAWS: bool>(running: &Running) -> Result {
+async fn confirm(running: &Running) -> Result {
+    if running.saga(TRIP).await?.step != "seat" {
+        return Err("it does not wait".into());
+    }
+    running.decide_step(TRIP, MEAL, Outcome::Done(())).await?;
+    running.decide_step(TRIP, SEAT, Outcome::Done(())).await?;
+    Ok(())
+}
+
+async fn start<const WITHDRAWS: bool>(running: &Running, journey: Journey) -> Result {
     let mut tx = running.db().begin().await?;
     record(&mut tx, "requested", "").await?;
     running
-        .commit_and_start_once::<Trip<WITHDRAWS>>(tx, TRIP, ())
+        .commit_and_start_once::<Trip<WITHDRAWS>>(tx, TRIP, journey == Journey::Confirmed)
         .await?;
     Ok(())
 }
