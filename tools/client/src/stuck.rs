@@ -3,7 +3,7 @@
 use std::fmt::Display;
 
 use tercet_order_model::saga::StepInfo;
-use tercet_saga::{CALL_QUEUED, COMMAND_REJECTED, DELAY, NO_ACK, RESTORED, TIME_IS_UP};
+use tercet_saga::{CALL_QUEUED, COMMAND_REJECTED, DECISION, DELAY, NO_ACK, RESTORED, TIME_IS_UP};
 
 #[doc(hidden)]
 pub use crate::compat::stuck::*;
@@ -13,6 +13,10 @@ const UNKNOWN_DEFINITION: &str = "UNKNOWN_DEFINITION";
 const CORRUPT_ROW: &str = "CORRUPT_ROW";
 /// In the cause of [`CORRUPT_ROW`] if the row is sound, and the program ignores one of its fields.
 const LOST_FIELD: &str = "this program would lose";
+/// In the cause of a saga that is flagged because of its `Saga::DEADLINE`.
+const DEADLINE_PASSED: &str = "the saga's deadline";
+/// In the cause of a restored saga whose wait has reached its limit.
+const LOST_DECISION: &str = "a restore may have";
 const RETRIED: &str =
     "it is still retried: an outcome of the outstanding command ends it at any time";
 
@@ -146,8 +150,16 @@ impl<'a> Stuck<'a> {
                 "{program} rejects the command: its log and `tercet saga show {id}` say why; if a deployment has \
                  changed the handler or its argument, roll it back or deploy a fix; {continues}"
             ),
-            (TIME_IS_UP, Some(DELAY)) => format!(
-                "the step after its delay fails: fix the error that `tercet saga show {id}` names; {continues}"
+            (TIME_IS_UP, _) if self.cause.contains(DEADLINE_PASSED) => format!(
+                "it has reached its pivot, so it cannot be undone, and continues late; find out why {program} is slow"
+            ),
+            (TIME_IS_UP, Some(DECISION)) if self.cause.contains(LOST_DECISION) => format!(
+                "check at its participants whether it went on before the restore; if so, decide it again in your \
+                 application, and otherwise run `tercet saga compensate {id} --reason WHY`"
+            ),
+            (TIME_IS_UP, Some(sleep @ (DELAY | DECISION))) => format!(
+                "the step after its {} fails: fix the error that `tercet saga show {id}` names; {continues}",
+                if sleep == DELAY { "delay" } else { "wait" }
             ),
             (TIME_IS_UP, Some(awaited)) if !self.can_compensate && !self.is_backward => format!(
                 "{program} still waits for {awaited}, and this step cannot be undone: find out its result and \

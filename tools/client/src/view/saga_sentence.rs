@@ -77,6 +77,10 @@ fn waits(whole: &WholeSagaView) -> String {
             let end = clock(whole.saga.next_action_time.as_deref());
             format!("waits at the delay {command} until {end}")
         }
+        _ if whole.awaits_decision() => {
+            let end = clock(whole.saga.next_action_time.as_deref());
+            format!("waits at {command} for a decision, until {end}")
+        }
         Some(CALL_QUEUED) => format!(
             "waits at {command}, which {participant} has queued behind other calls{}",
             last_error(whole)

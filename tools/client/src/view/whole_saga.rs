@@ -5,7 +5,9 @@ use std::collections::BTreeMap;
 use serde::Serialize;
 use serde_json::Value;
 use tercet_contracts::current::saga::v1 as pb;
-use tercet_saga::{DELAY, Direction, Entry, OUTCOME_PENDING, STEP_LEFT_OUT, STEP_SKIPPED};
+use tercet_saga::{
+    DECISION, DELAY, Direction, Entry, OUTCOME_PENDING, STEP_LEFT_OUT, STEP_SKIPPED,
+};
 
 use super::{
     InterventionView, SagaLogView, SagaView, declare::view, draw_timeline, one_line,
@@ -155,6 +157,11 @@ impl WholeSagaView {
     /// Whether it sleeps at a delay, which ends with its timer.
     pub fn is_delayed(&self) -> bool {
         self.saga.waiting_reason == DELAY && self.step().is_some_and(|step| step.is_local)
+    }
+
+    /// Whether it sleeps at a wait, which ends with a decision or with its timer.
+    pub fn awaits_decision(&self) -> bool {
+        self.saga.waiting_reason == DECISION && self.step().is_some_and(|step| step.is_local)
     }
 
     /// The steps whose conditions did not hold.
@@ -367,7 +374,7 @@ mod tests {
         let step = message!(pb::SagaStep {
             name: "pay".to_owned(),
             participant: "bank".to_owned(),
-            local: waiting_reason == DELAY,
+            local: [DELAY, DECISION].contains(&waiting_reason),
         });
         let outline = message!(pb::SagaOutline {
             steps: vec![step],
@@ -398,6 +405,7 @@ mod tests {
     fn delay_and_queue_are_described_in_words() {
         let sentence = |reason| loan(pb::saga::Status::Running, reason, "").sentence;
         assert!(sentence(DELAY).ends_with("the delay pay until 1970-01-01 00:00:00Z."));
+        assert!(sentence(DECISION).ends_with("at pay for a decision, until 1970-01-01 00:00:00Z."));
         assert!(sentence("CALL_QUEUED").ends_with("bank has queued behind other calls."));
     }
 
@@ -406,6 +414,16 @@ mod tests {
         for (awaited, cause, words) in [
             ("", "COMMAND_REJECTED: no handler", "roll it back"),
             ("SETTLEMENT", "TIME_IS_UP", "still waits for SETTLEMENT"),
+            (
+                DECISION,
+                "TIME_IS_UP: a restore may have",
+                "decide it again",
+            ),
+            (
+                DECISION,
+                "TIME_IS_UP: a local step",
+                "the step after its wait fails",
+            ),
             (OUTCOME_PENDING, "TIME_IS_UP", "does not answer"),
             ("", "CORRUPT_ROW: this program would lose payee", "alias"),
             ("", "CORRUPT_ROW: missing field", "repair the row"),

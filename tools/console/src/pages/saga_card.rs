@@ -23,6 +23,7 @@ pub(super) fn of(visit: &Visit, whole: &WholeSagaView, calls: Option<&[GatewayCa
     json!({
         "saga": saga,
         "is_delayed": whole.is_delayed(),
+        "awaits_decision": whole.awaits_decision(),
         "stuck_cause": whole.stuck_cause,
         "failure_message": whole.failure_message,
         "compensate_refusal": compensate_refusal(whole),

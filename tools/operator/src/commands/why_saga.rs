@@ -40,6 +40,8 @@ impl SagaReport {
                 let time = clock(Some(time));
                 if whole.is_delayed() {
                     format!("it continues at {time}; a retry does not shorten the delay")
+                } else if whole.awaits_decision() {
+                    format!("its wait ends with the application's decision, or at {time}")
                 } else {
                     format!("it continues with its command's outcome, or at its timer of {time}")
                 }

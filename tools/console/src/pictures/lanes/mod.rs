@@ -9,7 +9,7 @@ use tercet_client::{
 use tercet_contracts::current::{payment::v1::GatewayCall, saga::v1::saga::Status};
 use tercet_order_model::saga::steps::CHALLENGE_OPEN;
 use tercet_payment_model::{CallFailure, SHOWN_CALLS_MAX};
-use tercet_saga::{CALL_QUEUED, DELAY, Entry, STEP_SKIPPED, Wait};
+use tercet_saga::{CALL_QUEUED, DECISION, DELAY, Entry, STEP_SKIPPED, Wait};
 use time::{OffsetDateTime, format_description::well_known::Rfc3339};
 
 use super::{outline::Outline, percent, ruler, shortened, step_lines};
@@ -149,6 +149,7 @@ fn wait(reason: &str) -> Option<String> {
     match reason {
         CHALLENGE_OPEN => Some("the customer at the bank".to_owned()),
         DELAY => Some("the end of the delay".to_owned()),
+        DECISION => Some("a decision".to_owned()),
         CALL_QUEUED => Some(QUEUE.to_owned()),
         _ if is_of_the_send || reason.contains(' ') => None,
         _ => Some(shortened(reason)),
