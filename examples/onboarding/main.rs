@@ -133,9 +133,10 @@ async fn main() -> Result {
         .route("/signups/{id}/{verdict}", post(webhook))
         .with_state(Arc::clone(&app));
     let listener = tokio::net::TcpListener::bind(setting("HTTP_ADDR")?).await?;
-    let interrupted = async { drop(tokio::signal::ctrl_c().await) };
-    let server = axum::serve(listener, routes).with_graceful_shutdown(interrupted);
-    server.await?;
-    app.signups.shut_down().await?;
+    // Requests are served while the sagas stop. The office stops last, because they call it.
+    tokio::select! {
+        stopped = app.signups.until_signal() => stopped?,
+        served = axum::serve(listener, routes) => served?,
+    }
     app.office.shut_down().await
 }

@@ -3,8 +3,9 @@
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
-use tercet_sdk::{Action, Command, Local, Reply, Result, Results, Saga, Step, Undo};
+use tercet_sdk::{Action, Result, Results, Saga, Step, saga, untyped::Undo};
 
+// The undos keep the names that an earlier release has given them. A new saga uses `.undoable()` instead.
 pub const CREATE: Action<Address, Contact> = Action::new("office", "create").as_step("contact");
 pub const DELETE: Undo<Address, Contact> = CREATE.undo("delete");
 pub const ASK: Action<Address> = Action::new("office", "ask").as_step("approve");
@@ -17,13 +18,8 @@ pub const FOLLOW_UP: Action<Signup, Receipt> = Action::new("office", "follow-up"
 pub struct Onboarding;
 
 impl Saga for Onboarding {
-    const NAME: &str = "onboarding";
+    saga!(name = "onboarding", data = Signup);
     const VERSION: u32 = 3;
-    const KEEPS_FIELDS: bool = true;
-    type Data = Signup;
-    type Command = Command;
-    type Local = Local;
-    type Reply = Reply;
 
     fn steps() -> Vec<Step<Self>> {
         let address = |signup: &Signup| Address::new(&signup.email);

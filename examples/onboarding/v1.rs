@@ -3,18 +3,14 @@
 
 use std::time::Duration;
 
-use tercet_sdk::{Command, Decided, Local, Outcome, Reply, Result, Running, Saga, Step, Uuid};
+use tercet_sdk::{Decided, Outcome, Result, Running, Saga, Step, Uuid, saga};
 
 use super::saga::{ASK, Address, CREATE, DELETE, MAIL, MAKE, Owner, WITHDRAW, Welcome};
 
 pub struct Onboarding;
 
 impl Saga for Onboarding {
-    const NAME: &str = "onboarding";
-    type Data = String; // the email address
-    type Command = Command;
-    type Local = Local;
-    type Reply = Reply;
+    saga!(name = "onboarding", data = String); // the email address
 
     fn steps() -> Vec<Step<Self>> {
         let address = |email: &String| Address::new(email);

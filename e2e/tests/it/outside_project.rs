@@ -9,7 +9,7 @@ use tempfile::TempDir;
 use tercet_testbed::postgres::TestDatabase;
 use tokio::process::Command;
 
-use crate::layers::root;
+use crate::layers::{entries, root};
 
 pub(crate) struct Project {
     folder: TempDir,
@@ -28,6 +28,18 @@ impl Project {
             "Cargo.toml",
             &format!("{manifest}\n[profile.dev]{profiles}"),
         );
+        project
+    }
+
+    /// A copy of these folders of an example that has a manifest of its own.
+    pub(crate) fn of_example(name: &str, folders: &[&str], database: TestDatabase) -> Self {
+        let (root, example) = (root().canonicalize().unwrap(), format!("examples/{name}"));
+        let manifest =
+            read(&format!("{example}/Cargo.toml")).replace("../..", root.to_str().unwrap());
+        let project = Self::new(&manifest, database);
+        for folder in folders {
+            copy_all(&root.join(&example).join(folder), &project.path(folder));
+        }
         project
     }
 
@@ -51,6 +63,18 @@ impl Project {
 
     pub(crate) fn path(&self, name: &str) -> PathBuf {
         self.folder.path().join(name)
+    }
+}
+
+/// Not with `fs::copy`, which may keep a file's time: cargo could then take an older build.
+fn copy_all(from: &Path, to: &Path) {
+    if from.is_dir() {
+        fs::create_dir(to).unwrap();
+        for entry in entries(from) {
+            copy_all(&entry, &to.join(entry.file_name().unwrap()));
+        }
+    } else {
+        fs::write(to, fs::read(from).unwrap()).unwrap();
     }
 }
 

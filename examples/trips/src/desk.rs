@@ -3,14 +3,10 @@
 use std::time::Duration;
 
 use anyhow::Context as _;
-use tercet_sdk::{
-    Action, Call, Config, Outcome, Outside, OutsideCall, Result, Service, Undo, json,
-};
+use tercet_sdk::{Action, Call, Config, Outcome, Outside, OutsideCall, Result, Service, json};
 
 pub const SPEND: Action<u32> = Action::new("desk", "spend");
-pub const CREDIT: Undo<u32> = SPEND.undo("credit");
 pub const BOOK: Action<String> = Action::new("desk", "book");
-pub const CANCEL: Undo<()> = BOOK.undo("cancel");
 
 pub fn service(config: Config) -> Service {
     // The airline answers a repeated key with its first result.
@@ -19,9 +15,9 @@ pub fn service(config: Config) -> Service {
     Service::new(config)
         .migration("CREATE TABLE expenses (trip_id uuid NOT NULL, cents bigint NOT NULL)")
         .handle(SPEND, spend)
-        .handle_undo(CREDIT, credit)
+        .handle_undo(SPEND, credit)
         .handle_outside(BOOK, &airline, book)
-        .handle_outside_undo(CANCEL, &airline, cancel)
+        .handle_outside_undo(BOOK, &airline, cancel)
 }
 
 async fn spend(call: Call<'_>, cents: u32) -> Result<Outcome> {
@@ -62,7 +58,7 @@ async fn book(call: OutsideCall, flight: String) -> Result<Outcome> {
 }
 
 /// Cancels a booking. The airline also accepts a key without a booking, and then never books under it.
-async fn cancel(call: OutsideCall, (): ()) -> Result {
+async fn cancel(call: OutsideCall, _flight: String) -> Result {
     let Airline { http, url } = call.state::<Airline>()?;
     let request = http.delete(format!("{url}/bookings/{}", call.id));
     request.send().await?.error_for_status()?;

@@ -44,10 +44,13 @@ async fn main() -> anyhow::Result<()> {
     Ok(())
 }
 
-/// Serves HTTP requests until the process gets SIGTERM.
+/// Serves HTTP requests until the process gets SIGTERM or SIGINT.
 async fn serve(app: App) -> anyhow::Result<()> {
     let mut terminate = signal(SignalKind::terminate())?;
-    let terminated = async move { terminate.recv().await.unwrap_or_default() };
+    let mut interrupt = signal(SignalKind::interrupt())?;
+    let terminated = async move {
+        tokio::select! { _ = terminate.recv() => {}, _ = interrupt.recv() => {} }
+    };
     let routes = Router::new().route("/trips/{id}", put(book).get(show));
     let address = env::var("HTTP_ADDR").context("HTTP_ADDR")?;
     let listener = tokio::net::TcpListener::bind(address).await?;

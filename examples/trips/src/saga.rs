@@ -1,9 +1,9 @@
 //! The steps: a trip has its expense and both flights, or none of them.
 
 use serde::{Deserialize, Serialize};
-use tercet_sdk::{Call, Command, Failure, Local, Reply, Result, Saga, Step, json};
+use tercet_sdk::{Call, Failure, Local, Result, Saga, Step, json, saga};
 
-use crate::desk::{BOOK, CANCEL, CREDIT, SPEND};
+use crate::desk::{BOOK, SPEND};
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Trip {
@@ -15,22 +15,17 @@ pub struct Trip {
 pub struct BookTrip;
 
 impl Saga for BookTrip {
-    const NAME: &str = "book-trip";
-    const KEEPS_FIELDS: bool = true;
-    type Data = Trip;
-    type Command = Command;
-    type Local = Local;
-    type Reply = Reply;
+    saga!(name = "book-trip", data = Trip);
 
     fn steps() -> Vec<Step<Self>> {
         vec![
             SPEND
                 .as_step("expense")
                 .with(|trip: &Trip| trip.cents)
-                .undo(CREDIT, |trip| trip.cents),
+                .undoable(),
             BOOK.as_step("outbound")
                 .with(|trip: &Trip| trip.outbound.clone())
-                .undo(CANCEL, |_| ()),
+                .undoable(),
             BOOK.as_step("inbound")
                 .with(|trip: &Trip| trip.inbound.clone())
                 .pivot(),

@@ -1,9 +1,9 @@
 //! The saga's steps. Those that can be undone come first, then the pivot, which cannot.
 
 use serde::{Deserialize, Serialize};
-use tercet_sdk::{Command, Local, Reply, Result, Results, Saga, Step};
+use tercet_sdk::{Result, Results, Saga, Step, saga};
 
-use crate::venue::{CHARGE, HOLD, ISSUE, REFUND, RELEASE, Ticket};
+use crate::venue::{CHARGE, HOLD, ISSUE, Ticket};
 
 /// The saga's data, from which its commands are made. It is saved with the saga.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -15,21 +15,12 @@ pub struct Wish {
 pub struct Booking;
 
 impl Saga for Booking {
-    const NAME: &str = "booking";
-    // If a release no longer reads a field of `Wish`, the sagas that have it stop, instead of running without it.
-    const KEEPS_FIELDS: bool = true;
-    type Data = Wish;
-    type Command = Command;
-    type Local = Local;
-    type Reply = Reply;
+    saga!(name = "booking", data = Wish);
 
     fn steps() -> Vec<Step<Self>> {
         vec![
-            HOLD.with(|wish: &Wish| wish.seat.clone())
-                .undo(RELEASE, |wish| wish.seat.clone()),
-            CHARGE
-                .with(|wish: &Wish| wish.cents)
-                .undo(REFUND, |wish| wish.cents),
+            HOLD.with(|wish: &Wish| wish.seat.clone()).undoable(),
+            CHARGE.with(|wish: &Wish| wish.cents).undoable(),
             ISSUE.with_results(ticket).pivot(),
         ]
     }

@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 use tercet_sdk::{
-    Action, Call, Config, Outcome, Outside, OutsideCall, Result, Service, Undo, Uuid, sqlx,
+    Action, Call, Config, Outcome, Outside, OutsideCall, Result, Service, Uuid, sqlx,
 };
 
 use crate::bank;
@@ -10,9 +10,7 @@ use crate::bank;
 // Each handler is declared once, with the types of its argument and its result. The names are stored with the sagas.
 
 pub const HOLD: Action<String> = Action::new("venue", "hold").as_step("hold-seat");
-pub const RELEASE: Undo<String> = HOLD.undo("release");
 pub const CHARGE: Action<i64, Uuid> = Action::new("venue", "charge").as_step("pay");
-pub const REFUND: Undo<i64, Uuid> = CHARGE.undo("refund");
 pub const ISSUE: Action<Ticket> = Action::new("venue", "issue").as_step("issue-ticket");
 
 #[derive(Serialize, Deserialize)]
@@ -29,9 +27,9 @@ pub fn service(config: Config) -> Service {
     Service::new(config)
         .migration(SEATS)
         .handle(HOLD, hold)
-        .handle_undo(RELEASE, release)
+        .handle_undo(HOLD, release)
         .handle_outside(CHARGE, &bank, charge)
-        .handle_outside_undo(REFUND, &bank, refund)
+        .handle_outside_undo(CHARGE, &bank, refund)
         .handle(ISSUE, issue)
 }
 
@@ -76,7 +74,7 @@ async fn charge(call: OutsideCall, cents: i64) -> Result<Outcome<Uuid>> {
 
 /// Refunds the charge. This undo also runs if `charge` has failed, because that call may have taken the money first.
 async fn refund(call: OutsideCall, cents: i64) -> Result {
-    let charge = match call.result_for(REFUND)? {
+    let charge = match call.result_for(CHARGE)? {
         Some(charge) => charge,
         // The same key returns that charge. If there was none, this uses the key up, so a late request does nothing.
         None => bank::charge(&call.id, call.subject_id, cents).await?,
