@@ -61,6 +61,7 @@ lint: setup-build proto ## rustfmt, clippy and rustdoc with warnings denied, she
 
 fmt: ## Format everything
 	$(CARGO) fmt --manifest-path examples/trips/Cargo.toml
+	$(CARGO) fmt --manifest-path examples/market/Cargo.toml
 	$(CARGO) fmt --all
 	$(CARGO) fmt --manifest-path mini/Cargo.toml
 	$(CARGO) fmt --manifest-path e2e/library-bench/Cargo.toml
@@ -181,6 +182,9 @@ kill: build-tests ## kill -9 random services while orders run [TERCET_KILL_SEED=
 
 trips: build-tests ## Lint and build examples/trips outside the workspace, run 1,000 sagas under kill -9, then split it
 	$(E2E) trips:: --test-threads 1
+
+market: build-tests ## Lint and build examples/market, and sell 600 orders at a rate-limited courier under kill -9 and a deployment
+	$(E2E) market::
 
 mistakes: build-tests ## Run the SDK's fault test on twenty planted mistakes, and on the correct program with both transports
 	$(TESTBED) $(CARGO) test --package tercet-sdk --test it mistakes:: -- --ignored

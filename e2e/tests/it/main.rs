@@ -52,6 +52,7 @@
 //! * [`storefront`]: purchases with 3-D Secure in the example shop, in Chromium.
 //! * [`tampering`]: the audit finds every changed fact.
 //! * [`trace_shape`]: one order is one trace, from the client to the processor and back.
+//! * [`market`]: an application outside the workspace waits for decisions, and keeps a courier's rate limit.
 //! * [`trips`]: an application outside the workspace runs sagas under `kill -9`, and is split.
 //! * [`unresponsive_database`]: the order service's database stops responding.
 //! * [`why`]: `tercet why` names whatever delays an order.
@@ -113,6 +114,7 @@ mod load;
 mod logs_and_metrics;
 mod lost_replies;
 mod manual;
+mod market;
 mod mixed;
 mod observability;
 mod onboarding;

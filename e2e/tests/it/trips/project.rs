@@ -1,13 +1,8 @@
 //! A copy of the example outside the workspace, and the guide that quotes it.
 
-use std::{fs, path::Path};
-
 use tercet_testbed::postgres::TestDatabase;
 
-use crate::{
-    layers::{entries, root},
-    outside_project::{Project, read},
-};
+use crate::outside_project::{Project, read};
 
 const MAIN: &str = "examples/trips/src/main.rs";
 const GUIDE: &str = "docs/guides/saga-in-your-app.md";
@@ -15,26 +10,9 @@ const GUIDE: &str = "docs/guides/saga-in-your-app.md";
 pub(super) async fn copy() -> Project {
     let migration = read("examples/trips/migrations/1_trips.sql");
     let database = TestDatabase::from_sql("trips", &[migration.as_str()]).await;
-    let root = root().canonicalize().unwrap();
-    let manifest = read("examples/trips/Cargo.toml").replace("../..", root.to_str().unwrap());
-    let project = Project::new(&manifest, database);
-    for name in ["src", "migrations"] {
-        copy_all(&root.join("examples/trips").join(name), &project.path(name));
-    }
+    let project = Project::of_example("trips", &["src", "migrations"], database);
     project.write("src/bin/trips-split.rs", &split_main());
     project
-}
-
-/// Not with `fs::copy`, which may keep a file's time: cargo could then take an older build.
-fn copy_all(from: &Path, to: &Path) {
-    if from.is_dir() {
-        fs::create_dir(to).unwrap();
-        for entry in entries(from) {
-            copy_all(&entry, &to.join(entry.file_name().unwrap()));
-        }
-    } else {
-        fs::write(to, fs::read(from).unwrap()).unwrap();
-    }
 }
 
 /// The application after the guide's change of one line.
