@@ -50,7 +50,7 @@ struct Options {
 
 #[derive(Clone, Copy, ValueEnum)]
 enum Scenario {
-    /// A saga of three steps, beside DBOS and without an engine
+    /// A saga of three steps, beside DBOS and durare, and without an engine
     #[cfg(feature = "sdk")]
     Sdk,
     /// Backlogs of the relay, beside a hand-written loop, and of the inbox

@@ -1,4 +1,4 @@
-//! The same three steps in five ways.
+//! The same three steps in six ways.
 
 use std::time::Duration;
 
@@ -9,7 +9,10 @@ use tercet_sdk::{
 };
 use tercet_testbed::delay_proxy::DelayProxy;
 
-use super::work::{TABLES, Work, call_other_system};
+use super::{
+    durare::Durare,
+    work::{TABLES, Work, call_other_system},
+};
 use crate::postgres::Postgres;
 
 pub(super) const STEPS: [&str; 3] = ["car", "room", "seat"];
@@ -22,6 +25,7 @@ pub(super) enum Contestant {
     Shared,
     Split,
     Dbos,
+    Durare,
     NoEngine,
 }
 
@@ -32,6 +36,7 @@ impl Contestant {
             Self::Shared => "SDK, shared transaction",
             Self::Split => "SDK over gRPC and Kafka",
             Self::Dbos => "DBOS",
+            Self::Durare => "durare",
             Self::NoEngine => "no engine",
         }
     }
@@ -48,19 +53,22 @@ pub(super) struct Contestants {
     dbos: DBOS,
     workflow: WorkflowRef<String, ()>,
     dbos_pool: PgPool,
+    durare: Durare,
+    /// Only for counting the rows.
+    durare_pool: PgPool,
     plain_pool: PgPool,
 }
 
 impl Contestants {
     pub(super) async fn start(work: Work, postgres: &mut Postgres, brokers: &str) -> Result<Self> {
-        let (mut urls, mut proxies) = ([const { String::new() }; 6], Vec::new());
+        let (mut urls, mut proxies) = ([const { String::new() }; 7], Vec::new());
         for url in &mut urls {
             *url = postgres.create_database("sdk").await?;
             if work == Work::Far {
                 proxies.push(DelayProxy::insert(url, Duration::from_millis(1))?);
             }
         }
-        let [local, shared, participant, orchestrator, url, plain] = urls;
+        let [local, shared, participant, orchestrator, url, durare, plain] = urls;
         let prefix = format!("{}-{}", postgres.prefix, work as u8);
         let config = |name, url: &str, brokers| {
             let mut config = Config::new(name, url, brokers);
@@ -99,16 +107,20 @@ impl Contestants {
             dbos,
             workflow,
             dbos_pool,
+            durare: Durare::start(work, &durare).await?,
+            durare_pool: create_table(&durare).await?,
             plain_pool,
         })
     }
 
-    /// Those that are measured.
+    /// Those that are measured, in the order of their turns.
     pub(super) fn all(&self) -> &'static [Contestant] {
-        use Contestant::{Dbos, Local, NoEngine, Shared, Split};
+        use Contestant::{Dbos, Durare, Local, NoEngine, Shared, Split};
         match self.work {
-            Work::Row => &[Local, Dbos, Shared, Split, NoEngine],
-            _ => &[Local, Dbos],
+            Work::Row => &[Durare, Local, Dbos, Shared, Split, NoEngine],
+            // A call to another system cannot be part of a transaction.
+            Work::Outside => &[Local, Dbos],
+            _ => &[Durare, Local, Dbos],
         }
     }
 
@@ -120,6 +132,7 @@ impl Contestants {
             Contestant::Shared => run_saga(&self.shared, trip).await?,
             Contestant::Split => run_saga(&self.orchestrator, trip).await?,
             Contestant::Dbos => self.workflow.run(trip.to_string()).await?,
+            Contestant::Durare => self.durare.book_trip(trip).await?,
             Contestant::NoEngine => {
                 for step in STEPS {
                     self.work
@@ -137,6 +150,7 @@ impl Contestants {
             Contestant::Shared => self.shared.db(),
             Contestant::Split => self.participant.db(),
             Contestant::Dbos => &self.dbos_pool,
+            Contestant::Durare => &self.durare_pool,
             Contestant::NoEngine => &self.plain_pool,
         };
         self.work.count_effects(pool).await
@@ -144,6 +158,7 @@ impl Contestants {
 
     pub(super) async fn stop(self) -> Result {
         self.dbos.shutdown().await;
+        self.durare.stop().await?;
         self.local.stop().await?;
         self.shared.stop().await?;
         self.orchestrator.stop().await?;

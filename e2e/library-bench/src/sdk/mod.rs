@@ -1,6 +1,7 @@
 //! The scenario `sdk`: callers each wait for one saga before they start the next.
 
 mod contestants;
+mod durare;
 mod table;
 mod wal;
 mod work;
@@ -47,7 +48,7 @@ pub(crate) async fn compare(postgres: &mut Postgres, options: &Options) -> Resul
 
 async fn compare_with(work: Work, postgres: &mut Postgres, options: &Options) -> Result {
     eprintln!(
-        "starting the SDK's services and DBOS. Each step: {}",
+        "starting the SDK's services, DBOS and durare. Each step: {}",
         work.description()
     );
     let wal = Wal::open(postgres).await?;

@@ -1,4 +1,4 @@
-//! What each step does. All contestants run this code.
+//! What each step does. All contestants run these statements.
 
 use std::{
     sync::atomic::{AtomicI64, Ordering},
@@ -12,7 +12,7 @@ use tercet_sdk::{Result, Uuid};
 pub(super) const TABLES: &str = "CREATE TABLE bookings (id text PRIMARY KEY);
     CREATE TABLE accounts (id int PRIMARY KEY, uses int); INSERT INTO accounts SELECT generate_series(0, 999), 0";
 /// DBOS may run a step again, so its insert must be idempotent.
-const BOOK: &str = "INSERT INTO bookings VALUES ($1) ON CONFLICT DO NOTHING";
+pub(super) const BOOK: &str = "INSERT INTO bookings VALUES ($1) ON CONFLICT DO NOTHING";
 
 /// The other system's records.
 static CALLS: AtomicI64 = AtomicI64::new(0);
@@ -38,7 +38,8 @@ impl Work {
             .unwrap_or_default()
     }
 
-    pub(super) async fn in_transaction(self, conn: &mut PgConnection, id: String) -> Result {
+    /// Before it inserts its row, a step runs this statement once for each of these accounts.
+    pub(super) fn statement_and_accounts(self) -> (&'static str, Vec<i32>) {
         let (sql, mut accounts) = match self {
             Self::Row | Self::Outside => ("", Vec::new()),
             Self::Accounts => (
@@ -49,6 +50,11 @@ impl Work {
             Self::Slow => ("SELECT pg_sleep(0.005), $1", vec![0]),
         };
         accounts.sort_unstable();
+        (sql, accounts)
+    }
+
+    pub(super) async fn in_transaction(self, conn: &mut PgConnection, id: String) -> Result {
+        let (sql, accounts) = self.statement_and_accounts();
         for account in accounts {
             sqlx::query(sql).bind(account).execute(&mut *conn).await?;
         }
