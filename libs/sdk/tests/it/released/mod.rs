@@ -1,5 +1,6 @@
 //! The project that `tercet new` of commit 39093485 wrote, and what its program stored. Never change these files.
 
+mod asleep;
 mod saga;
 mod venue;
 pub(crate) mod with_bank;
