@@ -4,8 +4,9 @@ use std::time::Duration;
 
 use dbos::{DBOS, WorkflowRef};
 use tercet_sdk::{
-    Call, Command, Config, Outside, Reply, Result, Running, Saga, Service, Sql, Step, Uuid,
+    Call, Config, Outside, Result, Running, Saga, Service, Step, Uuid,
     sqlx::{self, PgPool},
+    untyped::{Command, Reply, Sql},
 };
 use tercet_testbed::delay_proxy::DelayProxy;
 
