@@ -31,6 +31,8 @@ pub(crate) struct TransitionBuilder<'a, S: Saga> {
     pub(crate) was_blocked: bool,
     /// [`Saved::restored`](crate::Saved::restored)
     pub(crate) was_restored: bool,
+    /// [`Saved::former_data`](crate::Saved::former_data)
+    pub(crate) former_data: &'a [(String, S::Data)],
     effects: Vec<Effect<S::Command, S::Local>>,
     log: Vec<LogEntry>,
 }
@@ -51,6 +53,7 @@ impl<'a, S: Saga> TransitionBuilder<'a, S> {
             left_out: &[],
             was_blocked: false,
             was_restored: false,
+            former_data: &[],
             effects: Vec::new(),
             log: Vec::new(),
         }
@@ -117,8 +120,7 @@ impl<'a, S: Saga> TransitionBuilder<'a, S> {
                     return self.make_outstanding(step, Direction::Backward);
                 }
                 Some(Undo::By(Action::Local(local))) => {
-                    let local =
-                        local(step.data_for_undo(&self.instance.data, self.instance.current()));
+                    let local = local(self.data_for_undo(step));
                     self.run_locally(step, Direction::Backward, local);
                 }
                 // A pivot or retriable step has no undo, and no saga compensates after its pivot.
@@ -228,8 +230,7 @@ impl<'a, S: Saga> TransitionBuilder<'a, S> {
                     if let Some(Undo::By(Action::Local(local))) = &step.undo
                         && !self.was_left_out(step.name)
                     {
-                        let local =
-                            local(step.data_for_undo(&self.instance.data, self.instance.current()));
+                        let local = local(self.data_for_undo(step));
                         self.run_locally(step, Direction::Backward, local);
                     }
                 }
@@ -282,9 +283,7 @@ impl<'a, S: Saga> TransitionBuilder<'a, S> {
         let direction = self.instance.direction;
         let command = match direction {
             Direction::Forward => step.command(self.instance.current()),
-            Direction::Backward => {
-                step.undo_command(step.data_for_undo(&self.instance.data, self.instance.current()))
-            }
+            Direction::Backward => step.undo_command(self.data_for_undo(step)),
         };
         let Some((command, command_id)) = command.zip(self.instance.command_id.clone()) else {
             return false;
@@ -303,7 +302,18 @@ impl<'a, S: Saga> TransitionBuilder<'a, S> {
     pub(crate) fn learn(&mut self, step: &str, reply: &S::Reply) {
         let mut data = self.instance.current().clone();
         S::learn_from(step, &mut data, reply);
-        self.instance.learned = (data != self.instance.data).then_some(data);
+        // That shows an engine that the saga has former data, also if it has come back to the data of its start.
+        let keeps = self.instance.learned.is_some() && self.definition.needs_former_data();
+        self.instance.learned = (keeps || data != self.instance.data).then_some(data);
+    }
+
+    /// A step has run with the data that the first change since then has replaced.
+    fn data_for_undo(&self, step: &Step<S>) -> &S::Data {
+        let index = |name: &str| self.definition.find(name).map(|(index, _)| index);
+        let mut changes = self.former_data.iter();
+        let first = changes.find(|(changed_by, _)| index(changed_by) >= index(step.name));
+        let at_step = first.map_or(self.instance.current(), |(_, data)| data);
+        step.data_for_undo(&self.instance.data, at_step)
     }
 
     /// Sets the state of the outstanding command. Logged when it is new.

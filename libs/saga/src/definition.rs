@@ -181,14 +181,20 @@ impl<S: Saga> Definition<S> {
         }
     }
 
-    /// Returns whether a transition at `now` depends on [`Saved::left_out`](crate::Saved::left_out),
-    /// [`Saved::blocked`](crate::Saved::blocked) or [`Saved::restored`](crate::Saved::restored). Otherwise an engine need not read the saga's timeline.
+    /// Returns whether an undo depends on [`Saved::former_data`](crate::Saved::former_data).
+    pub fn needs_former_data(&self) -> bool {
+        self.steps.iter().any(|step| step.undo_sees_learned)
+    }
+
+    /// Returns whether a transition at `now` depends on what an engine tells [`Saved`](crate::Saved) beside the
+    /// instance. Otherwise it need not read the saga's timeline.
     pub fn needs_timeline<D>(&self, saga: &Instance<D>, now: OffsetDateTime) -> bool {
         let is_late = later(saga.started_at, self.budget_before_pivot()) <= now;
         let is_overdue = (self.deadline).is_some_and(|limit| later(saga.started_at, limit) <= now);
         let has_history = |step: &Step<S>| step.is_conditional() || step.is_wait();
         (is_late && self.rules.outlasts_rejections)
             || is_overdue
+            || (saga.learned.is_some() && self.needs_former_data())
             || self.steps.iter().any(has_history)
     }
 

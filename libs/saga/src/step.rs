@@ -333,8 +333,8 @@ impl<S: Saga> Step<S> {
         }
     }
 
-    /// Gives the undo's function the data with what the saga has [learned](Saga::learn), as the step's own function got
-    /// it. The undo must not need what its own step learns, because that step may never have answered.
+    /// Gives the undo's function the data that the step's own function got, with what the saga had
+    /// [learned](Saga::learn) by then. The engine must keep [the former data](crate::Saved::former_data) for that.
     #[must_use]
     pub fn undo_with_learned_data(self) -> Self {
         Self {
@@ -343,10 +343,10 @@ impl<S: Saga> Step<S> {
         }
     }
 
-    /// Returns which of a saga's two forms of its data the step's undo is made from.
-    pub fn data_for_undo<'a>(&self, at_start: &'a S::Data, current: &'a S::Data) -> &'a S::Data {
+    /// Returns which form of a saga's data the step's undo is made from: that of the start, or that of the step.
+    pub fn data_for_undo<'a>(&self, at_start: &'a S::Data, at_step: &'a S::Data) -> &'a S::Data {
         if self.undo_sees_learned {
-            current
+            at_step
         } else {
             at_start
         }

@@ -101,6 +101,7 @@ pub struct Saved<'a, S: Saga> {
     left_out: &'a [String],
     was_blocked: bool,
     was_restored: bool,
+    former_data: &'a [(String, S::Data)],
 }
 
 impl<'a, S: Saga> Saved<'a, S> {
@@ -112,6 +113,7 @@ impl<'a, S: Saga> Saved<'a, S> {
             left_out: &[],
             was_blocked: false,
             was_restored: false,
+            former_data: &[],
         }
     }
 
@@ -139,6 +141,16 @@ impl<'a, S: Saga> Saved<'a, S> {
     pub fn restored(self, was_restored: bool) -> Self {
         Self {
             was_restored,
+            ..self
+        }
+    }
+
+    /// Sets each step whose reply has changed the saga's data, in their order, with the data as it was before. An engine
+    /// must keep these if the definition [needs them](Definition::needs_former_data).
+    #[must_use]
+    pub fn former_data(self, former_data: &'a [(String, S::Data)]) -> Self {
+        Self {
+            former_data,
             ..self
         }
     }
@@ -197,6 +209,7 @@ impl<'a, S: Saga> Saved<'a, S> {
             left_out,
             was_blocked,
             was_restored,
+            former_data,
         } = *self;
         let (index, step) =
             definition
@@ -211,6 +224,7 @@ impl<'a, S: Saga> Saved<'a, S> {
         next.left_out = left_out;
         next.was_blocked = was_blocked;
         next.was_restored = was_restored;
+        next.former_data = former_data;
         let mut saga = Outstanding { next, index, step };
         let judgement = apply(&mut saga)?;
         if saga.next.instance != *instance {

@@ -142,10 +142,8 @@ pub struct Planned<D, R> {
 
 impl<D: 'static, R: DeserializeOwned + 'static> Planned<D, R> {
     /// Makes a step before the pivot, which the action's own undo compensates. Add that handler with
-    /// [`Service::handle_undo`](crate::Service::handle_undo) and the same action.
-    ///
-    /// The undo's argument is made by the same function as the step's. So the two are equal, unless
-    /// [`Saga::learn_from`] has since changed the data that this function reads.
+    /// [`Service::handle_undo`](crate::Service::handle_undo) and the same action. The undo gets the step's argument,
+    /// also if [`Saga::learn_from`] has changed the data since.
     pub fn undoable<S: Saga<Data = D, Command = Command>>(self) -> Step<S> {
         let (name, command) = (undo_name(self.name), Arc::clone(&self.command));
         self.of(Class::Compensatable)

@@ -40,6 +40,11 @@ pub enum ErrorKind {
 #[error("{1}")]
 struct WithKind(ErrorKind, String);
 
+/// The pause is its source, because `anyhow` hides the type of the outermost error.
+#[derive(Debug, thiserror::Error)]
+#[error("not now")]
+struct NotNow(#[source] RetryAfter);
+
 #[derive(Debug, thiserror::Error)]
 #[error("try again after {0:?}")]
 struct RetryAfter(Duration);
@@ -98,7 +103,7 @@ impl Error {
     /// `pause`, at least 0.1 s and at most an hour. Then the handler runs again. Return it only if the call has had no
     /// effect, because a later refusal then counts as final. From any other handler it is an ordinary error.
     pub fn retry_after(pause: Duration) -> Self {
-        RetryAfter(pause).into()
+        NotNow(RetryAfter(pause)).into()
     }
 
     /// Returns the pause of an error from [`retry_after`](Self::retry_after).

@@ -42,12 +42,19 @@ pub(crate) fn may_begin_locally<S: Saga>(steps: impl Iterator<Item = Step<S>>) -
     reached.next().is_some_and(|step| step.is_local())
 }
 
+/// The same after a reply. A wait may have its decision already, and then ends in that reply's commit.
+fn may_continue_locally<S: Saga>(steps: impl Iterator<Item = Step<S>>) -> bool {
+    let is_local = |step: &Step<S>| step.is_local() || step.is_wait();
+    let mut reached = steps.skip_while(|step| step.is_conditional() && !is_local(step));
+    reached.next().is_some_and(|step| is_local(&step))
+}
+
 fn request<S: Saga>(sent: &Outgoing<Command>, payload: &Value) -> Request {
     let steps = S::steps_of(S::NAME, S::VERSION).into_iter();
     let later = steps.skip_while(|step| step.name() != sent.step).skip(1);
     let (direction, follows) = match sent.direction {
         Direction::Backward => (guard::Direction::Backward, Follows::PerhapsLocalStep),
-        Direction::Forward if may_begin_locally(later) => {
+        Direction::Forward if may_continue_locally(later) => {
             (guard::Direction::Forward, Follows::PerhapsLocalStep)
         }
         Direction::Forward => (guard::Direction::Forward, Follows::NoLocalStep),

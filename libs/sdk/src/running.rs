@@ -173,6 +173,10 @@ impl Running {
     /// pivot, compensates already, or is finished.
     pub async fn cancel(&self, id: Uuid, why: Failure) -> Result<bool> {
         let found = admin::find(&mut *acquire(&self.host.pool).await?, id).await?;
+        // This program may no longer have the version of a finished saga.
+        if found.as_ref().is_some_and(|saga| !saga.status().is_live()) {
+            return Ok(false);
+        }
         let saga_id = found.map_or(id, |saga| saga.saga_id);
         let (host, engine) = (self.cancels.clone(), self.engine.clone());
         let cancel = async move { cancel(&host, &engine, saga_id, &why).await };

@@ -11,7 +11,7 @@ use std::{
 };
 
 use serde::{Deserialize, Serialize};
-use serde_json::Value;
+use serde_json::{Value, json};
 use sqlx::{
     Row as _,
     postgres::PgRow,
@@ -26,6 +26,8 @@ use crate::{command::Command, error::Result};
 const SAGA: &str = "";
 /// Marks a step whose functions could not be called.
 const UNKNOWN: &str = "unknown";
+/// Stands for an argument that is made from results, which do not exist at the start.
+const FROM_RESULTS: &str = "from results";
 const ADVICE: &str = "restore that and raise VERSION, unless it is meant for live sagas too";
 
 /// By step, the value of each term. A term that has its default is left out.
@@ -33,17 +35,14 @@ const ADVICE: &str = "restore that and raise VERSION, unless it is meant for liv
 pub(crate) struct Terms(BTreeMap<String, BTreeMap<String, String>>);
 
 impl Terms {
-    /// Returns the terms of a saga that starts with `data`, or `None` if it has no step at which it can sleep.
+    /// Returns the terms of a saga that starts with `data`, or `None` if it can neither sleep nor has a deadline.
     pub(crate) fn of<S: Saga<Command = Command>>(
         definition: &Definition<S>,
         data: &S::Data,
     ) -> Option<Self> {
         let can_sleep = |step: &Step<S>| step.is_delay() || step.has_wait_limit();
-        definition
-            .steps()
-            .iter()
-            .any(can_sleep)
-            .then(|| Self::all(definition, data))
+        let has_terms = S::DEADLINE.is_some() || definition.steps().iter().any(can_sleep);
+        has_terms.then(|| Self::all(definition, data))
     }
 
     fn all<S: Saga<Command = Command>>(definition: &Definition<S>, data: &S::Data) -> Self {
@@ -92,9 +91,13 @@ impl Terms {
                 let is_on_both = was.is_some() && is.is_some();
                 // The check of the handlers finds out whether they can read a new field.
                 let is_new_field = was.is_none() && term.contains('.');
+                let whole = term.split('.').next().unwrap_or(term);
+                let needs_results = [old, new]
+                    .iter()
+                    .any(|terms| terms.get(whole).is_some_and(|value| value == FROM_RESULTS));
                 if was != is
                     && (is_comparable || is_on_both)
-                    && !is_new_field
+                    && !(is_new_field || needs_results)
                     && matters(step, term)
                 {
                     changes.insert(describe(step, term, was, is));
@@ -138,7 +141,8 @@ pub(crate) fn changes<S: Saga<Command = Command>>(
     Ok(old.changes(&Terms::all(definition, at_start), matters))
 }
 
-/// An earlier SDK stored no terms. But it had no deadline, and the row of a saga that sleeps shows its limit.
+/// A saga without terms has started without a deadline. If it sleeps, an earlier SDK has started it, and its row shows
+/// the limit.
 fn changes_without_terms<S: Saga>(
     definition: &Definition<S>,
     step: &Step<S>,
@@ -146,17 +150,18 @@ fn changes_without_terms<S: Saga>(
     at_start: &S::Data,
     current: &S::Data,
 ) -> Result<Vec<String>> {
-    let is_stuck = saga.try_get::<Option<&str>, _>("stuck_reason")?.is_some();
-    if saga.try_get::<&str, _>("wait")? != "ASLEEP" || is_stuck {
-        return Ok(Vec::new());
-    }
     let mut changes = Vec::new();
     if let Some((term, limit)) = definition
         .terms()
         .iter()
         .find(|(term, _)| *term == "deadline")
+        && saga.try_get::<&str, _>("direction")? == Direction::Forward.as_str()
     {
         changes.push(describe(SAGA, term, None, Some(limit)));
+    }
+    let is_stuck = saga.try_get::<Option<&str>, _>("stuck_reason")?.is_some();
+    if saga.try_get::<&str, _>("wait")? != "ASLEEP" || is_stuck {
+        return Ok(changes);
     }
     let timer: Option<OffsetDateTime> = saga.try_get("next_action_at")?;
     let end = definition.end_of_sleep(step, saga.try_get("step_since")?, at_start, current);
@@ -222,12 +227,16 @@ fn of_command(prefix: &str, command: Option<Command>) -> Vec<(String, String)> {
         return Vec::new();
     };
     let hash = |value: &Value| {
-        let (hash, ..) = Uuid::new_v5(&Uuid::nil(), value.to_string().as_bytes()).as_fields();
+        let (hash, ..) =
+            Uuid::new_v5(&Uuid::nil(), sorted(value).to_string().as_bytes()).as_fields();
         format!("{hash:x}")
     };
     let handler = format!("{}/{}", command.participant, command.name);
     let mut terms = vec![(format!("{prefix}handler"), handler)];
     match &command.payload {
+        _ if command.needs_results() => {
+            terms.push((format!("{prefix}argument"), FROM_RESULTS.to_owned()));
+        }
         Value::Null => {}
         Value::Object(fields) => {
             let term = |(name, value)| (format!("{prefix}argument.{name}"), hash(value));
@@ -236,6 +245,20 @@ fn of_command(prefix: &str, command: Option<Command>) -> Vec<(String, String)> {
         whole => terms.push((format!("{prefix}argument"), hash(whole))),
     }
     terms
+}
+
+/// Sorts lists and fields, because a `HashSet` or a `HashMap` has another order in each process.
+fn sorted(value: &Value) -> Value {
+    let mut items: Vec<Value> = match value {
+        Value::Array(items) => items.iter().map(sorted).collect(),
+        Value::Object(fields) => {
+            let field = |(name, value)| json!([name, sorted(value)]);
+            fields.iter().map(field).collect()
+        }
+        single => return single.clone(),
+    };
+    items.sort_by_cached_key(Value::to_string);
+    items.into()
 }
 
 fn owned(terms: Vec<(&'static str, String)>) -> Vec<(String, String)> {

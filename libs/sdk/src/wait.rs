@@ -82,7 +82,9 @@ pub(crate) async fn decide(
         .solo
         .commit("orchestrator.decide", &work, |error| is_conflict(error))
         .await?;
-    engine.follow_up(follow_up);
+    if let Some(follow_up) = follow_up {
+        engine.follow_up(follow_up);
+    }
     Ok(match judgement {
         Judgement::Applied => Decided::Applied,
         Judgement::Early => Decided::Kept,

@@ -183,8 +183,8 @@ pub(super) const BUGS: &[Bug] = &[
     Bug {
         name: "a call that was put off hides an earlier error",
         file: "libs/sdk/src/participant/store.rs",
-        before: "may_have_effect: false,",
-        after: "..",
+        before: "if *may_have_effect => (None, Some(PUT_OFF))",
+        after: "if *may_have_effect => (None, Some(ONLY_PUT_OFF))",
         test: It("market::limits::refusal_after_not_now_is_final_unless_an_error_came_before"),
     },
     Bug {
@@ -193,5 +193,26 @@ pub(super) const BUGS: &[Bug] = &[
         before: " && outside.pace.is_open()",
         after: " && (outside.pace.is_open() || true)",
         test: It("market::limits::rate_spreads_the_calls"),
+    },
+    Bug {
+        name: "a call that follows a not now spends the budget",
+        file: "libs/sdk/src/participant/store.rs",
+        before: "error.is_none() && refusal.is_some()",
+        after: "false",
+        test: It("market::limits::call_that_follows_a_not_now_spends_no_budget"),
+    },
+    Bug {
+        name: "an overloaded queue serves only its oldest calls",
+        file: "libs/sdk/src/participant/pace.rs",
+        before: "*newest = Lane::default();",
+        after: "*newest = Arc::clone(lane);",
+        test: It("market::limits::new_call_passes_older_ones_once_a_saga_has_given_up_in_the_queue"),
+    },
+    Bug {
+        name: "a kept decision cannot reach a local step",
+        file: "libs/sdk/src/orchestrator.rs",
+        before: " || step.is_wait()",
+        after: "",
+        test: It("market::waits::kept_decisions_reach_local_steps_and_each_undo_gets_its_steps_argument"),
     },
 ];

@@ -177,7 +177,7 @@ impl<S, P> Engine<S, P> {
         step: &str,
         event_type: &str,
         body: &Value,
-    ) -> Result<(Judgement, FollowUp<S>), Error> {
+    ) -> Result<(Judgement, Option<FollowUp<S>>), Error> {
         let decision = KeptDecision {
             step: step.to_owned(),
             event_type: event_type.to_owned(),
@@ -185,7 +185,7 @@ impl<S, P> Engine<S, P> {
         };
         let row = Transitions::lock(conn, saga_id).await?;
         let (judgement, after_commit) = self.parts.transitions.decide(conn, row, &decision).await?;
-        Ok((judgement, FollowUp::new(after_commit)))
+        Ok((judgement, after_commit.map(FollowUp::new)))
     }
 
     /// Does what a committed transaction asked for. Never blocks: a command that does not fit in the queue

@@ -4,7 +4,7 @@
 //! timeline, under the lock of the saga's row. A repeat is compared with it. An early one is applied by the transition
 //! that reaches its step, in the same commit. No crash can therefore separate a decision from its effect.
 
-use std::{collections::BTreeMap, sync::Arc};
+use std::{collections::BTreeMap, mem::take, sync::Arc};
 
 use tercet_saga::{
     Class, Direction, Input, Jitter, Judgement, Reply as _, Saga, Status, Transition, Verdict,
@@ -23,11 +23,11 @@ impl<S: Saga, P: Participants<S>> Registered<S, P> {
     /// [`Engine::decide`](crate::Engine::decide)
     pub(super) fn take_decision(
         self: Arc<Self>,
-        stored: &Stored<S>,
+        stored: Stored<S>,
         decision: &KeptDecision,
     ) -> Result<Change, Error> {
-        self.check_decision(stored, decision)?;
-        if let Some(judgement) = Self::judge_without_applying(stored, decision) {
+        self.check_decision(&stored, decision)?;
+        if let Some(judgement) = stored.history.judge(decision, stored.before.status) {
             let unchanged = Transition {
                 instance: stored.before.clone(),
                 effects: Vec::new(),
@@ -37,7 +37,7 @@ impl<S: Saga, P: Participants<S>> Registered<S, P> {
             return self.change_from(stored, unchanged, Vec::new());
         }
         let mut notes = Vec::new();
-        let transition = self.apply_decision(stored, None, decision, &mut notes)?;
+        let transition = self.apply_decision(&stored, decision, &mut notes)?;
         if matches!(transition.judgement, Judgement::Applied | Judgement::Early) {
             notes.push(note(
                 STEP_DECISION,
@@ -68,36 +68,20 @@ impl<S: Saga, P: Participants<S>> Registered<S, P> {
         })
     }
 
-    /// Returns the judgement of a decision that changes nothing, because its step has one already or was left out.
-    fn judge_without_applying(stored: &Stored<S>, decision: &KeptDecision) -> Option<Judgement> {
-        let (history, step) = (&stored.history, &decision.step);
-        if history.left_out.contains(step) {
-            return Some(Judgement::Late);
-        }
-        let first = history.decisions.iter().find(|first| first.step == *step)?;
-        Some(match stored.before.status {
-            _ if first != decision => Judgement::Late,
-            _ if history.ended.contains(step) => Judgement::Applied,
-            Status::Running => Judgement::Early,
-            _ => Judgement::Late,
-        })
-    }
-
     /// Continues `transition` for as long as it ends at a wait whose decision has come early.
     pub(super) fn apply_kept_decisions(
         &self,
-        stored: &Stored<S>,
+        mut stored: Stored<S>,
         transition: &mut Transition<S>,
         notes: &mut Vec<Note>,
     ) -> Result<(), Error> {
-        let mut kept: Vec<_> = stored.history.decisions.iter().collect();
-        while transition.instance.status == Status::Running
-            && let Some(at) = kept
-                .iter()
-                .position(|early| early.step == transition.instance.step)
+        notes.extend(stored.follow(&self.definition, transition)?);
+        let mut kept = take(&mut stored.history.decisions);
+        while stored.before.status == Status::Running
+            && let Some(at) = (kept.iter()).position(|early| early.step == stored.before.step)
         {
-            let next =
-                self.apply_decision(stored, Some(transition), kept.swap_remove(at), notes)?;
+            let next = self.apply_decision(&stored, &kept.swap_remove(at), notes)?;
+            notes.extend(stored.follow(&self.definition, &next)?);
             transition.instance = next.instance;
             transition.effects.extend(next.effects);
             transition.log.extend(next.log);
@@ -105,29 +89,20 @@ impl<S: Saga, P: Participants<S>> Registered<S, P> {
         Ok(())
     }
 
-    /// Applies the decision to the stored saga, or after the transition `earlier`. Also adds the step's result to
-    /// `notes`: a decision always has one, so that later steps can tell it from the limit.
+    /// Applies the decision to the saga. Also adds the step's result to `notes`: a decision always has one, so that
+    /// later steps can tell it from the limit.
     fn apply_decision(
         &self,
         stored: &Stored<S>,
-        earlier: Option<&Transition<S>>,
         decision: &KeptDecision,
         notes: &mut Vec<Note>,
     ) -> Result<Transition<S>, Error> {
         let reply = self.reply_of(stored, decision)?;
         let result = (reply.verdict() == Verdict::Succeeded)
             .then(|| self.participants.result_of(&reply).unwrap_or_default());
-        let instance = earlier.map_or(&stored.before, |earlier| &earlier.instance);
-        let lines = earlier.iter().flat_map(|earlier| &earlier.log);
-        let mut left_out = stored.history.left_out.clone();
-        left_out.extend(
-            lines
-                .filter(|line| line.is_left_out())
-                .map(|line| line.step.clone()),
-        );
-        let command_id = command_id(instance.saga_id, &decision.step, Direction::Forward);
+        let command_id = command_id(stored.saga.saga_id, &decision.step, Direction::Forward);
         let transition = stored
-            .at(&self.definition, instance, &left_out)
+            .by(&self.definition)
             .advance(
                 Input::Outcome { command_id, reply },
                 stored.now,

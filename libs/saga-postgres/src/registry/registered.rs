@@ -68,13 +68,12 @@ impl<S: Saga, P: Participants<S>> Registered<S, P> {
     /// [`change`](Self::change) for a saga that exists.
     pub(super) fn change_from(
         self: Arc<Self>,
-        stored: &Stored<S>,
+        stored: Stored<S>,
         mut transition: Transition<S>,
         mut notes: Vec<Note>,
     ) -> Result<Change, Error> {
         let before = &stored.before;
         let abandoned = self.abandoned(before, &transition);
-        self.apply_kept_decisions(stored, &mut transition, &mut notes)?;
         let after = &transition.instance;
         if let Some(reason) = &after.waiting_reason
             && after.waiting_reason != before.waiting_reason
@@ -91,13 +90,9 @@ impl<S: Saga, P: Participants<S>> Registered<S, P> {
             transition.log.insert(0, end_of_quarantine(before));
         }
         let was_asleep = self.definition.is_asleep(before);
-        let mut change = self.change(
-            stored.saga.clone(),
-            before.version,
-            transition,
-            notes,
-            stored.now,
-        )?;
+        let (saga, version, now) = (stored.saga.clone(), before.version, stored.now);
+        self.apply_kept_decisions(stored, &mut transition, &mut notes)?;
+        let mut change = self.change(saga, version, transition, notes, now)?;
         change.after_commit.was_asleep = was_asleep;
         change.reports.extend(abandoned.map(Report::Abandoned));
         Ok(change)
@@ -311,9 +306,10 @@ impl<S: Saga, P: Participants<S>> Kind for Registered<S, P> {
         let result = result.filter(|_| has_succeeded && transition.judgement == Judgement::Applied);
         let note = result.map(|result| stored.note(STEP_RESULT, result.to_string()));
         let has_moved = transition.instance.command_id != stored.before.command_id;
-        let mut change = self.change_from(&stored, transition, Vec::from_iter(note))?;
+        let step = stored.before.step.clone();
+        let mut change = self.change_from(stored, transition, Vec::from_iter(note))?;
         let is_answered = is_outcome && (has_moved || change.after_commit.is_asleep);
-        change.after_commit.answered = is_answered.then_some(stored.before.step);
+        change.after_commit.answered = is_answered.then_some(step);
         Ok(change)
     }
 
@@ -333,11 +329,11 @@ impl<S: Saga, P: Participants<S>> Kind for Registered<S, P> {
         let transition = transition.map_err(|source| stored.unrunnable(source))?;
         let undo = if is_undo { "undo of " } else { "" };
         let note = stored.note(STEP_SKIPPED, format!("{undo}{} is left out", saga.step));
-        self.change_from(&stored, transition, vec![note])
+        self.change_from(stored, transition, vec![note])
     }
 
     fn decide(self: Arc<Self>, row: SagaRow, decision: &KeptDecision) -> Result<Change, Error> {
-        self.take_decision(&Stored::read(row)?, decision)
+        self.take_decision(Stored::read(row)?, decision)
     }
 
     fn outline(&self, row: SagaRow) -> Result<Outline, Error> {

@@ -1,12 +1,12 @@
 //! A saga's row with the types of its definition.
 
-use tercet_saga::{Definition, Entry, Instance, LogEntry, Saga, Saved, Unrunnable};
+use tercet_saga::{Definition, Entry, Instance, LogEntry, Saga, Saved, Transition, Unrunnable};
 use time::OffsetDateTime;
 
 use crate::{
     error::Error,
     participants::SagaRef,
-    store::{History, Note, SagaRow, State},
+    store::{FORMER_DATA, History, Note, SagaRow, State},
 };
 
 /// A saga as it was before a transition.
@@ -16,6 +16,7 @@ pub(super) struct Stored<S: Saga> {
     pub(super) now: OffsetDateTime,
     pub(super) was_quarantined: bool,
     pub(super) history: History,
+    pub(super) former_data: Vec<(String, S::Data)>,
 }
 
 impl<S: Saga> Stored<S> {
@@ -29,7 +30,17 @@ impl<S: Saga> Stored<S> {
         if was_quarantined && before.next_action_at.is_some_and(|at| at <= row.now) {
             before.next_action_at = Some(before.step_since);
         }
+        let parse = |(step, json): &(String, String)| {
+            let data = serde_json::from_str(json).map_err(|error| Error::Corrupt {
+                saga_id: before.saga_id,
+                column: "former data",
+                source: error.into(),
+            });
+            data.map(|data| (step.clone(), data))
+        };
+        let former_data = row.history.former_data.iter().map(parse);
         Ok(Self {
+            former_data: former_data.collect::<Result<_, _>>()?,
             saga: row.saga,
             before,
             now: row.now,
@@ -39,20 +50,29 @@ impl<S: Saga> Stored<S> {
     }
 
     pub(super) fn by<'a>(&'a self, definition: &'a Definition<S>) -> Saved<'a, S> {
-        self.at(definition, &self.before, &self.history.left_out)
-    }
-
-    /// Returns a later state of the same saga, which may have left out more steps.
-    pub(super) fn at<'a>(
-        &'a self,
-        definition: &'a Definition<S>,
-        instance: &'a Instance<S::Data>,
-        left_out: &'a [String],
-    ) -> Saved<'a, S> {
-        Saved::new(definition, instance)
-            .left_out(left_out)
+        Saved::new(definition, &self.before)
+            .left_out(&self.history.left_out)
             .blocked(self.history.was_blocked)
             .restored(self.history.was_restored)
+            .former_data(&self.former_data)
+    }
+
+    /// Moves on to the end of a transition, so that another one can follow it in the same commit. Returns a line with
+    /// the former data, if the transition has changed the data and an undo may need that.
+    pub(super) fn follow(
+        &mut self,
+        definition: &Definition<S>,
+        transition: &Transition<S>,
+    ) -> Result<Option<Note>, Error> {
+        let left_out = transition.log.iter().filter(|line| line.is_left_out());
+        (self.history.left_out).extend(left_out.map(|line| line.step.clone()));
+        let (mut note, former) = (None, self.before.current());
+        if definition.needs_former_data() && former != transition.instance.current() {
+            note = Some(self.note(FORMER_DATA, serde_json::to_string(former)?));
+            (self.former_data).push((self.before.step.clone(), former.clone()));
+        }
+        self.before = transition.instance.clone();
+        Ok(note)
     }
 
     pub(super) fn note(&self, entry: &'static str, detail: String) -> Note {

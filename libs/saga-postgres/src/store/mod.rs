@@ -15,8 +15,8 @@ pub(crate) use live::{Live, live, live_by_definition, longest_awake, steps_of_aw
 pub(crate) use lock::{IfLocked, lock, read, record_and_lock};
 pub use notes::SAGA_TERMS;
 pub(crate) use notes::{
-    HIDDEN, History, KeptDecision, Note, STEP_DECISION, STEP_RESULT, SendFault, read_histories,
-    record_errors,
+    FORMER_DATA, HIDDEN, History, KeptDecision, Note, STEP_DECISION, STEP_RESULT, SendFault,
+    read_histories, record_errors,
 };
 pub(crate) use quarantine::{HAND_OVER, Retry, corrupt_rows, flag_quarantined};
 pub use row::{CORRUPT_ROW, UNKNOWN_DEFINITION};

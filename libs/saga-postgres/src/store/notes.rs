@@ -7,7 +7,8 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use sqlx::{PgConnection, Row as _, types::Json};
 use tercet_saga::{
-    CALL_QUEUED, COMMAND_REJECTED, Direction, LogEntry, RESTORED, STEP_ERROR, STEP_LEFT_OUT,
+    CALL_QUEUED, COMMAND_REJECTED, Direction, Judgement, LogEntry, RESTORED, STEP_ERROR,
+    STEP_LEFT_OUT, Status,
 };
 use uuid::Uuid;
 
@@ -19,10 +20,12 @@ pub(crate) const STEP_RESULT: &str = "STEP_RESULT";
 
 /// The detail is a [`KeptDecision`] as JSON. Only the first decision for a wait is stored.
 pub(crate) const STEP_DECISION: &str = "STEP_DECISION";
+/// The detail is the saga's data as JSON, as it was before this step's reply changed it.
+pub(crate) const FORMER_DATA: &str = "FORMER_DATA";
 /// The detail has what [`Participants::terms_of`](crate::Participants::terms_of) returned at the saga's start.
 pub const SAGA_TERMS: &str = "SAGA_TERMS";
 /// These lines are data, and are left out where a timeline is shown.
-pub(crate) const HIDDEN: &[&str] = &[STEP_RESULT, STEP_DECISION, SAGA_TERMS];
+pub(crate) const HIDDEN: &[&str] = &[STEP_RESULT, STEP_DECISION, FORMER_DATA, SAGA_TERMS];
 
 /// The decision for a wait, as the timeline stores it.
 #[derive(Clone, PartialEq, Serialize, Deserialize)]
@@ -85,6 +88,25 @@ pub(crate) struct History {
     pub(crate) decisions: Vec<KeptDecision>,
     /// The steps that have succeeded or were refused. They are read only for a saga with a decision.
     pub(crate) ended: Vec<String>,
+    /// The step and the detail of each line [`FORMER_DATA`].
+    pub(crate) former_data: Vec<(String, String)>,
+}
+
+impl History {
+    /// Returns the judgement of a decision that changes nothing, because its step has one already or was left out.
+    pub(crate) fn judge(&self, decision: &KeptDecision, status: Status) -> Option<Judgement> {
+        let step = &decision.step;
+        if self.left_out.contains(step) {
+            return Some(Judgement::Late);
+        }
+        let first = self.decisions.iter().find(|first| first.step == *step)?;
+        Some(match status {
+            _ if first != decision => Judgement::Late,
+            _ if self.ended.contains(step) => Judgement::Applied,
+            Status::Running => Judgement::Early,
+            _ => Judgement::Late,
+        })
+    }
 }
 
 /// Gives each of these locked rows its history.
@@ -99,12 +121,14 @@ pub(crate) async fn read_histories(
     let query = sqlx::query(
         "SELECT coalesce(left_out, '{}') AS left_out, was_blocked IS TRUE AS was_blocked,
                 was_restored IS TRUE AS was_restored, coalesce(decisions, '[]') AS decisions,
-                CASE WHEN decisions IS NULL THEN '{}' ELSE coalesce(ended, '{}') END AS ended
+                CASE WHEN decisions IS NULL THEN '{}' ELSE coalesce(ended, '{}') END AS ended,
+                coalesce(former_data, '[]') AS former_data
            FROM unnest($1::uuid[]) WITH ORDINALITY AS it (id, ordinal), LATERAL (
                 SELECT array_agg(step) FILTER (WHERE entry = $2) AS left_out,
                        bool_or((entry, detail) = ('WAITING', $3) OR (entry = 'STUCK' AND starts_with(detail, $4))) AS was_blocked,
                        bool_or((entry, detail) = ('RESUMED', $5)) AS was_restored,
                        json_agg(detail::json) FILTER (WHERE entry = $6) AS decisions,
+                       json_agg(ARRAY[step, detail] ORDER BY seq) FILTER (WHERE entry = $7) AS former_data,
                        array_agg(step) FILTER (WHERE entry IN ('STEP_SUCCEEDED', 'STEP_REFUSED')) AS ended
                   FROM saga_log WHERE saga_id = it.id) AS lines
           ORDER BY ordinal",
@@ -116,11 +140,14 @@ pub(crate) async fn read_histories(
         .bind(COMMAND_REJECTED)
         .bind(RESTORED)
         .bind(STEP_DECISION)
+        .bind(FORMER_DATA)
         .fetch_all(conn)
         .await?;
     for (row, history) in rows.into_iter().zip(histories) {
         let Json(decisions) = history.try_get("decisions")?;
+        let Json(former_data) = history.try_get("former_data")?;
         row.history = History {
+            former_data,
             left_out: history.try_get("left_out")?,
             was_blocked: history.try_get("was_blocked")?,
             was_restored: history.try_get("was_restored")?,

@@ -91,10 +91,19 @@ impl Transitions {
         conn: &mut PgConnection,
         mut row: SagaRow,
         decision: &KeptDecision,
-    ) -> Result<(Judgement, AfterCommit), Error> {
-        self.recall(conn, vec![&mut row]).await?;
-        let change = self.registry.kind_of(&row)?.decide(row, decision)?;
-        only(save_all(conn, vec![(change, Span::current())], None).await?)
+    ) -> Result<(Judgement, Option<AfterCommit>), Error> {
+        store::read_histories(conn, vec![&mut row]).await?;
+        let (status, kind) = (row.head.status, self.registry.kind_of(&row));
+        let repeated = row.history.judge(decision, status);
+        let change = match kind.and_then(|kind| kind.decide(row, decision)) {
+            // The version of a finished saga may be gone for good, and its webhook must still get an answer.
+            Err(error) if error.needs_other_release() && !status.is_live() => {
+                return Ok((repeated.unwrap_or(Judgement::Late), None));
+            }
+            change => change?,
+        };
+        let (judgement, done) = only(save_all(conn, vec![(change, Span::current())], None).await?)?;
+        Ok((judgement, Some(done)))
     }
 
     /// Gives one input to each saga of these locked rows, within its span: advances all, saves all, then

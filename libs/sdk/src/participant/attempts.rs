@@ -41,6 +41,7 @@ use super::{
     handler::{Named, OutsideCall, State},
     host::{Answer, Host, Route},
     outside::Outside,
+    pace::Lane,
     request::{Failed, Follows, Request},
     rules::{Next, is_refusal_final},
     store,
@@ -123,7 +124,7 @@ impl Attempts {
                 .try_acquire_owned()
                 .ok()
                 .filter(|_| may_begin && outside.pace.is_open());
-            let begun = permit.map(|permit| attempt.begun(1, None, permit));
+            let begun = permit.map(|permit| attempt.begun(NextCall::default(), permit));
             commands.extend(begun.is_some().then(|| attempt.job.item.command()));
             tx.after_commit(|| attempt.spawn(begun));
         }
@@ -175,12 +176,24 @@ impl Attempts {
     /// Waits for the limits of the other system, and commits step 1. `None` if there is nothing to call.
     async fn begin_in_turn(&self, attempt: &Attempt) -> Result<Option<Begun>> {
         let Outside { permits, pace, .. } = &attempt.outside;
-        let wait = async { (Arc::clone(permits).acquire_owned().await, pace.turn().await) };
+        let lane = pace.lane();
+        // An undo that needs no call must not wait, because the undos of all earlier steps would wait with it.
+        if attempt.job.item.direction == Direction::Backward && attempt.outside.is_busy() {
+            let mut tx = self.host.participant.begin(1).await?;
+            let next = attempt.next_call(&mut tx, &lane).await;
+            if tx.commit("outside.begin", next).await?.is_none() {
+                return Ok(None);
+            }
+        }
+        let wait = async {
+            let _first_of_lane = lane.lock().await;
+            (Arc::clone(permits).acquire_owned().await, pace.turn().await)
+        };
         let Some((Ok(permit), turn)) = self.stop.run_until_cancelled(wait).await else {
             return Ok(None);
         };
         let mut tx = self.host.participant.begin(1).await?;
-        let result = attempt.begin(&mut tx, permit).await;
+        let result = attempt.begin(&mut tx, &lane, permit).await;
         let begun = tx.commit("outside.begin", result).await?;
         if begun.is_some() {
             turn.use_up();
@@ -226,10 +239,19 @@ impl Attempts {
     }
 }
 
+/// The next call of a command. The default is its first one.
+#[derive(Default)]
+struct NextCall {
+    earlier_attempts: i32,
+    /// Whether one of those has ended with an unknown result.
+    may_have_effect: bool,
+    /// For an undo, the result of its step.
+    result: Option<Value>,
+}
+
 /// An attempt that is about to be committed.
 struct Begun {
     number: i32,
-    /// Whether an earlier attempt has ended with an unknown result.
     may_have_effect: bool,
     call: OutsideCall,
     deadline: Instant,
@@ -278,11 +300,11 @@ impl Attempt {
     }
 
     /// Call it before the lease is written, so that the deadline is always the earlier of the two.
-    fn begun(&self, number: i32, result: Option<Value>, permit: OwnedSemaphorePermit) -> Begun {
-        let call = OutsideCall::new(&self.job.item, &self.all.state, result);
+    fn begun(&self, next: NextCall, permit: OwnedSemaphorePermit) -> Begun {
+        let call = OutsideCall::new(&self.job.item, &self.all.state, next.result);
         Begun {
-            number,
-            may_have_effect: number > 1,
+            number: next.earlier_attempts.saturating_add(1),
+            may_have_effect: next.may_have_effect,
             call,
             deadline: Instant::now() + self.outside.timeout,
             permit,
@@ -293,33 +315,44 @@ impl Attempt {
     async fn begin(
         &self,
         tx: &mut Transaction,
+        lane: &Lane,
         permit: OwnedSemaphorePermit,
     ) -> Result<Option<Begun>> {
+        let Some(next) = self.next_call(tx, lane).await? else {
+            return Ok(None);
+        };
+        let (begun, command) = (self.begun(next, permit), self.job.item.command());
+        let lease = self.outside.timeout + LEASE_MARGIN;
+        store::begin_attempts(tx.last_statement(), &[command], begun.number, lease);
+        Ok(Some(begun))
+    }
+
+    /// Locks the step, and returns the call that it needs. An undo that has nothing to undo gets its reply here.
+    async fn next_call(&self, tx: &mut Transaction, lane: &Lane) -> Result<Option<NextCall>> {
         let command = self.job.item.command();
         lock_step(tx.conn(), command.saga_id, &command.step).await?;
-        let (step, result) = store::read_step(tx.conn(), &command).await?;
+        let (mut step, result) = store::read_step(tx.conn(), &command).await?;
+        let earlier_attempts = step.attempts;
+        // Attempts that were put off have had no effect, so the rules do not count them.
+        if step.attempts > 0 && store::was_only_put_off(tx.conn(), &command).await? {
+            step.attempts = 0;
+        }
+        if command.direction == Direction::Forward && step.is_undone {
+            self.outside.pace.close(lane);
+        }
         let next = match command.direction {
             Direction::Forward => step.next_for_command(),
             Direction::Backward => step.next_for_undo(),
         };
-        match next {
-            Next::RunHandler => {}
-            Next::Leave => return Ok(None),
-            Next::NothingToUndo => {
-                self.all
-                    .host
-                    .reply(tx, vec![self.answer(Reply::done())])
-                    .await?;
-                return Ok(None);
-            }
+        if next == Next::NothingToUndo {
+            let done = self.answer(Reply::done());
+            self.all.host.reply(tx, vec![done]).await?;
         }
-        let mut begun = self.begun(step.attempts.saturating_add(1), result, permit);
-        if begun.may_have_effect && store::was_only_put_off(tx.conn(), &command).await? {
-            begun.may_have_effect = false;
-        }
-        let lease = self.outside.timeout + LEASE_MARGIN;
-        store::begin_attempts(tx.last_statement(), &[command], begun.number, lease);
-        Ok(Some(begun))
+        Ok((next == Next::RunHandler).then_some(NextCall {
+            earlier_attempts,
+            may_have_effect: step.attempts > 0,
+            result,
+        }))
     }
 
     /// What step 3 saves.

@@ -164,10 +164,13 @@ impl Entry {
                 return Err(NoAck::Handler(failed));
             }
         }
-        Ok(if is_full && !progress.is_running {
-            Response::Queued
-        } else {
-            Response::Ack(Ack::InProgress)
-        })
+        // The saga asks at any moment. Its budget must not run because that moment is in a call that is put off again.
+        Ok(
+            if progress.is_put_off || (is_full && !progress.is_running) {
+                Response::Queued
+            } else {
+                Response::Ack(Ack::InProgress)
+            },
+        )
     }
 }

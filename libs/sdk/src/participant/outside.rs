@@ -50,7 +50,7 @@ impl Outside {
     }
 
     /// Sets how many calls this process begins in `period`, at least one. They are spread evenly, so `rate(2, second)`
-    /// leaves half a second between two calls. Further commands wait, in the order of their arrival.
+    /// leaves half a second between two calls. Further commands wait.
     ///
     /// Each replica counts only its own calls. So divide the other system's limit by the number of your replicas.
     pub fn rate(mut self, calls: u32, period: Duration) -> Self {

@@ -2,9 +2,13 @@
 //!
 //! This is not a rate limiter from a crate, because a turn that ends without a call must not count. With two replicas,
 //! both queue the same command, and the second finds that it is done.
+//!
+//! Calls wait in a *lane*, in the order of their arrival. Suppose that more arrive than the system takes, and that their
+//! sagas have a deadline. Then the first call of the lane is always one whose saga is about to give up, and no saga
+//! completes. So once a saga has given up in a lane, later calls get a new one. The lanes take turns.
 
 use std::{
-    sync::{Mutex, MutexGuard, PoisonError},
+    sync::{Arc, Mutex, MutexGuard, PoisonError},
     time::Duration,
 };
 
@@ -15,6 +19,9 @@ const PAUSE_MIN: Duration = Duration::from_millis(100);
 /// A wrong header must not stop all calls, and their undos, for good.
 const PAUSE_MAX: Duration = Duration::from_hours(1);
 
+/// The first call of a lane holds this lock until it has its [`Turn`].
+pub(super) type Lane = Arc<tokio::sync::Mutex<()>>;
+
 #[derive(Debug)]
 pub(super) struct Pace {
     /// The shortest time between two calls. It is zero without a rate.
@@ -22,8 +29,9 @@ pub(super) struct Pace {
     pause_max: Duration,
     /// No call begins before this time.
     next_call: Mutex<Option<Instant>>,
-    /// The calls that wait for a rate take this in the order of their arrival.
+    /// With a rate, the first calls of the lanes take this one after the other.
     queue: tokio::sync::Mutex<()>,
+    newest_lane: Mutex<Lane>,
 }
 
 /// The right to begin the next call. If it is dropped unused, it passes to the next in the queue.
@@ -39,6 +47,7 @@ impl Pace {
             pause_max: PAUSE_MAX,
             next_call: Mutex::default(),
             queue: tokio::sync::Mutex::default(),
+            newest_lane: Mutex::default(),
         }
     }
 
@@ -58,6 +67,19 @@ impl Pace {
     /// Returns whether a call would have to wait for its turn.
     pub(super) fn is_busy(&self) -> bool {
         self.closed_until().is_some() || self.queue.try_lock().is_err()
+    }
+
+    /// Returns the lane for a call that arrives now.
+    pub(super) fn lane(&self) -> Lane {
+        Arc::clone(&lock(&self.newest_lane))
+    }
+
+    /// Lets no more calls into this lane, because a saga has given up while its call was in it.
+    pub(super) fn close(&self, lane: &Lane) {
+        let mut newest = lock(&self.newest_lane);
+        if Arc::ptr_eq(&newest, lane) {
+            *newest = Lane::default();
+        }
     }
 
     pub(super) async fn turn(&self) -> Turn<'_> {
@@ -83,19 +105,17 @@ impl Pace {
     }
 
     fn close_for(&self, time: Duration) {
-        let mut next_call = self.next_call();
+        let mut next_call = lock(&self.next_call);
         *next_call = (*next_call).max(Some(Instant::now() + time));
     }
 
     fn closed_until(&self) -> Option<Instant> {
-        self.next_call().filter(|time| *time > Instant::now())
+        lock(&self.next_call).filter(|time| *time > Instant::now())
     }
+}
 
-    fn next_call(&self) -> MutexGuard<'_, Option<Instant>> {
-        self.next_call
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner)
-    }
+fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 impl Turn<'_> {

@@ -17,6 +17,8 @@ use crate::{command::Reply, error::Result};
 
 /// In `outside_calls.refusal` without an error: the other system has answered "not now" to every attempt.
 const ONLY_PUT_OFF: &str = "ONLY_PUT_OFF";
+/// In the same place: it has answered that to the latest attempt that has ended.
+const PUT_OFF: &str = "PUT_OFF";
 
 /// The type and the body of a reply's event.
 pub(super) type Stored = Json<(String, Value)>;
@@ -147,6 +149,8 @@ pub(super) struct Progress {
     pub(super) failed: Option<Failed>,
     /// Its latest attempt has not ended, and its lease has not expired.
     pub(super) is_running: bool,
+    /// The latest attempt that has ended was answered with "not now".
+    pub(super) is_put_off: bool,
 }
 
 pub(super) async fn read_progress(pool: &PgPool, command: &OpenCommand) -> sqlx::Result<Progress> {
@@ -158,10 +162,11 @@ pub(super) async fn read_progress(pool: &PgPool, command: &OpenCommand) -> sqlx:
     );
     let query = query.bind(command.saga_id).bind(&command.step);
     let query = query.bind(command.direction.as_str());
-    let (waiting_reason, error, refusal, is_running): (_, Option<String>, _, _) =
+    let (waiting_reason, error, refusal, is_running): (_, Option<String>, Option<String>, _) =
         query.fetch_one(pool).await?;
     Ok(Progress {
         waiting_reason,
+        is_put_off: error.is_none() && refusal.is_some(),
         failed: error.map(|error| Failed { error, refusal }),
         is_running,
     })
@@ -185,22 +190,16 @@ pub(super) async fn end_attempts(
     conn: &mut PgConnection,
     ends: impl Iterator<Item = &End>,
 ) -> sqlx::Result<Vec<Uuid>> {
-    let columns = ends.map(
-        |End {
-             command,
-             attempt,
-             ending,
-         }| {
-            let (error, refusal) = match ending {
-                Ending::Failed(failed) => (Some(&*failed.error), failed.refusal.as_deref()),
-                Ending::PutOff {
-                    may_have_effect: false,
-                } => (None, Some(ONLY_PUT_OFF)),
-                Ending::PutOff { .. } | Ending::Answered(_) => (None, None),
-            };
-            (command.saga_id, &*command.step, *attempt, error, refusal)
-        },
-    );
+    let columns = ends.map(|end| {
+        let (error, refusal) = match &end.ending {
+            Ending::Failed(failed) => (Some(&*failed.error), failed.refusal.as_deref()),
+            Ending::PutOff { may_have_effect } if *may_have_effect => (None, Some(PUT_OFF)),
+            Ending::PutOff { .. } => (None, Some(ONLY_PUT_OFF)),
+            Ending::Answered(_) => (None, None),
+        };
+        let OpenCommand { saga_id, step, .. } = &end.command;
+        (*saga_id, &**step, end.attempt, error, refusal)
+    });
     let (sagas, steps, attempts, errors, refusals): (Vec<_>, Vec<_>, Vec<_>, Vec<_>, Vec<_>) =
         columns.collect();
     // With the LIMIT, the planner expects one row, and looks each call up by its key.
@@ -236,18 +235,20 @@ pub(super) fn begin_attempts(
     let (sagas, steps, directions): (Vec<_>, Vec<_>, Vec<_>) = columns.collect();
     let upsert = statement.with(
         "attempts_begun AS (
-             INSERT INTO outside_calls SELECT *, $4, clock_timestamp() + make_interval(secs => $5)
+             INSERT INTO outside_calls AS last SELECT *, $4, clock_timestamp() + make_interval(secs => $5)
                FROM unnest($1::uuid[], $2::text[], $3::text[])
                  ON CONFLICT (saga_id, step) DO UPDATE
                 SET (direction, attempt, running_until, error, refusal)
-                  = (excluded.direction, excluded.attempt, excluded.running_until, NULL, NULL))",
+                  = (excluded.direction, excluded.attempt, excluded.running_until, NULL,
+                     CASE WHEN last.running_until IS NULL AND last.error IS NULL AND last.refusal IS NOT NULL THEN $6 END))",
     );
     upsert
         .bind(sagas)
         .bind(steps)
         .bind(directions)
         .bind(attempt)
-        .bind(lease.as_secs_f64());
+        .bind(lease.as_secs_f64())
+        .bind(PUT_OFF);
 }
 
 /// Records that the command begins to wait, and returns its decision if that has come first.

@@ -1,11 +1,17 @@
 //! A courier that takes only some calls.
 
-use std::sync::{Arc, Mutex};
+use std::sync::{
+    Arc, Mutex,
+    atomic::{AtomicUsize, Ordering::Relaxed},
+};
 
 use futures::future::join_all;
-use tercet_sdk::{Error, Outside, OutsideCall};
+use tercet_sdk::{Error, Outside, OutsideCall, SagaView};
 use tercet_testbed::eventually;
-use tokio::time::Instant;
+use tokio::{
+    sync::{Notify, Semaphore},
+    time::Instant,
+};
 
 use super::*;
 use crate::library::TIMEOUT;
@@ -26,7 +32,7 @@ impl<const HAS_DEADLINE: bool> Saga for Parcel<HAS_DEADLINE> {
     fn steps() -> Vec<Step<Self>> {
         let label = LABEL.with(|()| ());
         vec![if HAS_DEADLINE {
-            label.nothing_to_undo()
+            label.undoable()
         } else {
             label.pivot()
         }]
@@ -45,7 +51,11 @@ fn with_courier(market: &Market, outside: &Outside, answer: Answer) -> (Service,
         log.push(Instant::now());
         std::future::ready(answer(log.len() - 1))
     };
-    let courier = |config| Service::new(config).handle_outside(LABEL, outside, label);
+    let courier = |config| {
+        Service::new(config)
+            .handle_outside(LABEL, outside, label)
+            .handle_outside_undo(LABEL, outside, async |_, ()| Ok(()))
+    };
     (
         market.service().local_participant("courier", courier),
         calls,
@@ -66,7 +76,8 @@ async fn not_now_counts_no_error_and_holds_back_the_other_calls() {
     let market = Market::new().await;
     // Each saga gets more of them than the three errors that would end it.
     let answer: Answer = |earlier| match earlier {
-        ..12 => Err(Error::retry_after(PAUSE)),
+        ..6 => Err(Error::retry_after(PAUSE)),
+        6..12 => Err(anyhow::Error::from(Error::retry_after(PAUSE)).into()),
         _ => Ok(Outcome::Done(())),
     };
     let (service, calls) = with_courier(&market, &Outside::new().calls_max(1), answer);
@@ -106,6 +117,42 @@ async fn refusal_after_not_now_is_final_unless_an_error_came_before() {
 }
 
 #[tokio::test]
+async fn call_that_follows_a_not_now_spends_no_budget() {
+    let market = Market::new().await;
+    let (calls, answer) = (Arc::new(AtomicUsize::new(0)), Arc::new(Notify::new()));
+    let (counted, awaited) = (Arc::clone(&calls), Arc::clone(&answer));
+    let label = move |_: OutsideCall, ()| {
+        let (earlier, answer) = (counted.fetch_add(1, Relaxed), Arc::clone(&awaited));
+        async move {
+            if earlier == 0 {
+                return Err(Error::retry_after(PAUSE));
+            }
+            answer.notified().await;
+            Ok(Outcome::Done(()))
+        }
+    };
+    let outside = Outside::new().timeout(DAY);
+    let courier = |config| Service::new(config).handle_outside(LABEL, &outside, label);
+    let service = market.service().local_participant("courier", courier);
+    let sagas = service.saga_with::<Parcel>(quick()).start().await.unwrap();
+    let id = sagas.start::<Parcel>(Uuid::now_v7(), ()).await.unwrap();
+    eventually("the second call runs", TIMEOUT, async || {
+        (calls.load(Relaxed) == 2).then_some(())
+    })
+    .await;
+    // The saga asks again during that call, and each answer is a new version.
+    let version = sagas.saga(id).await.unwrap().version;
+    let asked = until(&sagas, id, "it has asked", |saga| {
+        saga.version > version + 6
+    })
+    .await;
+    assert_eq!(asked.waiting_reason.as_deref(), Some("CALL_QUEUED"));
+    answer.notify_one();
+    assert_eq!(report(&sagas, id).await.saga.status(), Status::Completed);
+    stop([sagas]).await;
+}
+
+#[tokio::test]
 async fn rate_spreads_the_calls() {
     let market = Market::new().await;
     let (service, calls) = with_courier(&market, &Outside::new().rate(2, 2 * PAUSE), |_| {
@@ -123,7 +170,7 @@ async fn rate_spreads_the_calls() {
 }
 
 #[tokio::test]
-async fn deadline_holds_while_calls_are_queued() {
+async fn deadline_holds_and_undos_do_not_wait_while_calls_are_queued() {
     let market = Market::new().await;
     let (service, _) = with_courier(&market, &Outside::new(), |_| Err(Error::retry_after(DAY)));
     let sagas = service
@@ -134,6 +181,63 @@ async fn deadline_holds_while_calls_are_queued() {
     for parcel in send::<Parcel<true>>(&sagas, 20).await {
         assert!(parcel.failure.unwrap().message.contains("deadline of 1 s"));
     }
+    stop([sagas]).await;
+}
+
+#[tokio::test]
+async fn new_call_passes_older_ones_once_a_saga_has_given_up_in_the_queue() {
+    struct Letter;
+    impl Saga for Letter {
+        saga!(name = "letter", data = ());
+        fn steps() -> Vec<Step<Self>> {
+            vec![LABEL.with(|()| ()).undoable()]
+        }
+    }
+    let market = Market::new().await;
+    let (calls, answers) = (
+        Arc::new(Mutex::new(Vec::new())),
+        Arc::new(Semaphore::new(0)),
+    );
+    let (log, awaited) = (Arc::clone(&calls), Arc::clone(&answers));
+    let label = move |call: OutsideCall, ()| {
+        log.lock().unwrap().push(call.subject_id.as_u128());
+        let answer = Arc::clone(&awaited).acquire_owned();
+        async {
+            answer.await?.forget();
+            Ok(Outcome::Done(()))
+        }
+    };
+    let outside = Outside::new().calls_max(1).timeout(DAY);
+    let courier = |config| {
+        Service::new(config)
+            .handle_outside(LABEL, &outside, label)
+            .handle_outside_undo(LABEL, &outside, async |_, ()| Ok(()))
+    };
+    let service = market.service().local_participant("courier", courier);
+    let sagas = service.saga_with::<Letter>(quick()).start().await.unwrap();
+    let id = Uuid::from_u128;
+    let until_calls = async |count| {
+        let has_all = async || (calls.lock().unwrap().len() == count).then_some(());
+        eventually("the next call", TIMEOUT, has_all).await;
+    };
+    let queue = async |letter| {
+        sagas.start::<Letter>(id(letter), ()).await.unwrap();
+        let is_queued = |saga: &SagaView| saga.waiting_reason.as_deref() == Some("CALL_QUEUED");
+        until(&sagas, id(letter), "it is queued", is_queued).await;
+    };
+    sagas.start::<Letter>(id(1), ()).await.unwrap();
+    until_calls(1).await;
+    for letter in 2..=6 {
+        queue(letter).await;
+    }
+    assert!(sagas.cancel(id(2), Failure::new("LATE", "")).await.unwrap());
+    until_status(&sagas, id(2), "COMPENSATED").await;
+    answers.add_permits(1);
+    until_calls(2).await;
+    queue(7).await;
+    answers.add_permits(5);
+    until_calls(6).await;
+    assert_eq!(*calls.lock().unwrap(), [1, 3, 4, 7, 5, 6]);
     stop([sagas]).await;
 }
 

@@ -65,6 +65,24 @@ async fn old_replica_leaves_a_saga_with_a_new_field_to_the_new_one() {
     stop([old, new]).await;
 }
 
+#[tokio::test]
+async fn finished_saga_answers_a_repeat_after_its_steps_were_removed() {
+    let market = Market::new().await;
+    let old = market.run().await;
+    let id = order(&old).await;
+    done(&old, id, START).await;
+    approve(&old, id, "ann").await;
+    done(&old, id, RECEIPT).await;
+    until_status(&old, id, "COMPLETED").await;
+    stop([old]).await;
+
+    let new = rentals::<0>(&market, quick()).start().await.unwrap();
+    assert_eq!(approve(&new, id, "ann").await, Decided::Applied);
+    assert_eq!(approve(&new, id, "bob").await, Decided::TooLate);
+    assert!(!new.cancel(id, Failure::new("CANCELLED", "")).await.unwrap());
+    stop([new]).await;
+}
+
 const ASK: Action<Order> = Action::new("office", "ask");
 
 /// Release 0 starts the sagas. Each other one changes one thing.
@@ -132,6 +150,38 @@ fn rentals<const RELEASE: usize>(market: &Market, timing: Timing) -> Service {
         .service()
         .local_participant("office", office)
         .saga_with::<Rental<RELEASE>>(timing)
+}
+
+/// It cannot sleep. Release 1 gives it a deadline, and each release has its items in another order.
+struct Basket<const RELEASE: u32>;
+
+const PACK: Action<[u32; 2]> = Action::new("packer", "pack");
+
+impl<const RELEASE: u32> Saga for Basket<RELEASE> {
+    saga!(name = "basket", data = ());
+    const DEADLINE: Option<Duration> = if RELEASE == 0 { None } else { Some(DAY) };
+
+    fn steps() -> Vec<Step<Self>> {
+        vec![PACK.with(|()| [RELEASE % 2, 1 - RELEASE % 2]).pivot()]
+    }
+}
+
+#[tokio::test]
+async fn check_names_a_new_deadline_of_a_saga_that_cannot_sleep_but_not_the_order_of_a_set() {
+    let market = Market::new().await;
+    let packer = || {
+        let pack = async |_, _| Err(tercet_sdk::Error::retry_after(DAY));
+        let outside = tercet_sdk::Outside::new();
+        let packer = |config| Service::new(config).handle_outside(PACK, &outside, pack);
+        market.service().local_participant("packer", packer)
+    };
+    let first = packer().saga::<Basket<0>>().start().await.unwrap();
+    first.start::<Basket<0>>(Uuid::now_v7(), ()).await.unwrap();
+    let second = packer().saga::<Basket<1>>().start().await.unwrap();
+    second.start::<Basket<1>>(Uuid::now_v7(), ()).await.unwrap();
+    let found = changes(packer().saga::<Basket<2>>()).await;
+    assert_eq!(found, "1 its deadline");
+    stop([first, second]).await;
 }
 
 /// Each with the number of its sagas.

@@ -3,7 +3,7 @@
 use std::{collections::BTreeSet, sync::Mutex};
 
 use futures::future::join_all;
-use tercet_sdk::testing::Faults;
+use tercet_sdk::{Local, testing::Faults, untyped::Reply};
 use tercet_testbed::postgres::server_url;
 
 use super::*;
@@ -112,6 +112,66 @@ async fn early_refusal_undoes_only_what_has_run() {
         timeline.iter().all(|line| !line.detail.starts_with('{')),
         "{timeline:#?}"
     );
+    stop([sagas]).await;
+}
+
+const DISCOUNT: Wait<i64> = Wait::named("discount");
+const SURCHARGE: Wait<i64> = Wait::named("surcharge");
+
+/// Its price changes between its steps, and local steps follow its waits.
+struct Bargain;
+
+impl Saga for Bargain {
+    saga!(name = "bargain", data = i64);
+
+    fn steps() -> Vec<Step<Self>> {
+        vec![
+            START.within(DAY, Otherwise::Continue),
+            RESERVE.with(|cents| format!("held {cents}")).undoable(),
+            DISCOUNT.within(DAY, Otherwise::Continue),
+            INSURE.with(|cents| format!("insured {cents}")).undoable(),
+            SURCHARGE.within(DAY, Otherwise::Continue),
+            REVIEW.within(DAY, Otherwise::Undo),
+            Step::compensatable_local("sell", |cents| Local::new(write, format!("sold {cents}")))
+                .nothing_to_undo(),
+        ]
+    }
+
+    fn learn_from(step: &str, cents: &mut i64, reply: &Reply) {
+        let changes = [DISCOUNT, SURCHARGE].map(|wait| wait.result_in(step, reply));
+        *cents += changes.into_iter().flatten().sum::<i64>();
+    }
+
+    fn compensated(_: &i64, _: &Failure) -> Option<Local> {
+        Some(Local::new(write, "cancelled".to_owned()))
+    }
+}
+
+#[tokio::test]
+async fn kept_decisions_reach_local_steps_and_each_undo_gets_its_steps_argument() {
+    let market = Market::new().await;
+    let service = market.service().saga_with::<Bargain>(quick());
+    let sagas = service.start().await.unwrap();
+    let (approved, rejected) = (Outcome::Done(String::new()), Outcome::refused("NO", ""));
+    let undone = "not insured 70, not held 100, cancelled";
+    // The last price is the first one again.
+    for (surcharge, review, end) in [
+        (5, approved, "sold 75"),
+        (5, rejected.clone(), undone),
+        (30, rejected, undone),
+    ] {
+        let id = Uuid::now_v7();
+        sagas.start_once::<Bargain>(id, 100).await.unwrap();
+        for (wait, cents) in [(DISCOUNT, -30), (SURCHARGE, surcharge)] {
+            let decided = sagas.decide_step(id, wait, Outcome::Done(cents)).await;
+            assert_eq!(decided.unwrap(), Decided::Kept);
+        }
+        sagas.decide_step(id, REVIEW, review).await.unwrap();
+        done(&sagas, id, START).await;
+        assert!(report(&sagas, id).await.last_errors.is_empty());
+        let effects = effects(sagas.db(), id).await.join(", ");
+        assert_eq!(effects, format!("held 100, insured 70, {end}"));
+    }
     stop([sagas]).await;
 }
 
