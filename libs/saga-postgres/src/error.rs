@@ -167,7 +167,7 @@ pub enum Error {
         /// The step that the decision names.
         step: String,
         /// The rule that the decision breaks.
-        why: &'static str,
+        why: String,
     },
 }
 

@@ -38,7 +38,7 @@ pub struct Instance<D> {
     pub epoch: i64,
     /// The version rises with every saved change, so that a save can check that nothing else was saved.
     pub version: i64,
-    /// The saga's data, as it was given at the start. Undo functions see this and nothing else.
+    /// The saga's data, as it was given at the start. By default, undo functions see this and nothing else.
     pub data: D,
     /// The data with what replies added to it, if they added anything.
     pub learned: Option<D>,

@@ -51,8 +51,8 @@ pub trait Saga: Send + Sync + 'static + Sized {
     fn steps() -> Vec<Step<Self>>;
 
     /// Keeps something from a forward step's reply for the *forward* functions of later steps.
-    /// Undo functions get the data as it was at the start, because a step that must be undone may never have
-    /// answered.
+    /// An undo gets the data as it was at the start, or [at its step](Step::undo_with_learned_data), because a step
+    /// that must be undone may never have answered.
     fn learn(_data: &mut Self::Data, _reply: &Self::Reply) {}
 
     /// Does what [`learn`](Self::learn) does, with the name of the step that has replied. Implement one of the two.

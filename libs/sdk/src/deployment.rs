@@ -23,7 +23,8 @@ use crate::{command::Command, error::Result, participant::Named, terms};
 /// In the order of the index of live sagas.
 const LIVE: &str = "
     SELECT *, clock_timestamp() AS now, ARRAY(SELECT step FROM saga_log WHERE saga_id = sagas.id AND entry = $2) AS left_out,
-           (SELECT detail::jsonb FROM saga_log WHERE saga_id = sagas.id AND entry = $3 LIMIT 1) AS terms FROM sagas
+           (SELECT detail::jsonb FROM saga_log WHERE saga_id = sagas.id AND entry = $3 ORDER BY seq DESC LIMIT 1) AS terms
+      FROM sagas
      WHERE status IN ('RUNNING', 'COMPENSATING') AND subject_id >= $1 ORDER BY subject_id LIMIT 500";
 
 /// Where the page of live sagas after this one's begins.

@@ -1,8 +1,9 @@
 //! Finds what a release changes for the sagas that have started before it.
 //!
 //! A saga's hash fixes only the names and the order of its steps. Their limits, conditions and arguments are code, which
-//! the next release can change while the saga sleeps. So a saga that can sleep stores these *terms* at its start, as
-//! they are for its own data. The check before a deployment works them out again, and names each difference.
+//! the next release can change while the saga sleeps. So a saga that can sleep stores these *terms* for its own
+//! data, at its start and whenever it learns. The check before a deployment works them out again, and names each
+//! difference.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -35,7 +36,7 @@ const ADVICE: &str = "restore that and raise VERSION, unless it is meant for liv
 pub(crate) struct Terms(BTreeMap<String, BTreeMap<String, String>>);
 
 impl Terms {
-    /// Returns the terms of a saga that starts with `data`, or `None` if it can neither sleep nor has a deadline.
+    /// Returns the terms of a saga with this data, or `None` if it can neither sleep nor has a deadline.
     pub(crate) fn of<S: Saga<Command = Command>>(
         definition: &Definition<S>,
         data: &S::Data,
@@ -138,7 +139,7 @@ pub(crate) fn changes<S: Saga<Command = Command>>(
         }
         Some((index, _)) => goes_forward && (index > at || (index == at && term != "condition")),
     };
-    Ok(old.changes(&Terms::all(definition, at_start), matters))
+    Ok(old.changes(&Terms::all(definition, current), matters))
 }
 
 /// A saga without terms has started without a deadline. If it sleeps, an earlier SDK has started it, and its row shows

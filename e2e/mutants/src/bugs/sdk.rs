@@ -206,13 +206,17 @@ pub(super) const BUGS: &[Bug] = &[
         file: "libs/sdk/src/participant/pace.rs",
         before: "*newest = Lane::default();",
         after: "*newest = Arc::clone(lane);",
-        test: It("market::limits::new_call_passes_older_ones_once_a_saga_has_given_up_in_the_queue"),
+        test: It(
+            "market::limits::new_call_passes_older_ones_once_a_saga_has_given_up_in_the_queue",
+        ),
     },
     Bug {
         name: "a kept decision cannot reach a local step",
         file: "libs/sdk/src/orchestrator.rs",
         before: " || step.is_wait()",
         after: "",
-        test: It("market::waits::kept_decisions_reach_local_steps_and_each_undo_gets_its_steps_argument"),
+        test: It(
+            "market::waits::kept_decisions_reach_local_steps_and_each_undo_gets_its_steps_argument",
+        ),
     },
 ];

@@ -52,8 +52,8 @@ pub trait Participants<S: Saga>: Send + Sync + 'static {
         None
     }
 
-    /// Returns the terms under which a saga with this data starts. They are stored with its timeline. This is for
-    /// `tercet-sdk`, which compares them before a deployment.
+    /// Returns the terms of a saga with this data. They are stored with its timeline, at its start and whenever it
+    /// learns. This is for `tercet-sdk`, which compares them before a deployment.
     #[doc(hidden)]
     fn terms_of(&self, _definition: &Definition<S>, _data: &S::Data) -> Option<Value> {
         None

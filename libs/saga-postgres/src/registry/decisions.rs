@@ -6,6 +6,7 @@
 
 use std::{collections::BTreeMap, mem::take, sync::Arc};
 
+use tercet_error_chain::chain;
 use tercet_saga::{
     Class, Direction, Input, Jitter, Judgement, Reply as _, Saga, Status, Transition, Verdict,
     command_id,
@@ -49,23 +50,26 @@ impl<S: Saga, P: Participants<S>> Registered<S, P> {
     }
 
     fn check_decision(&self, stored: &Stored<S>, decision: &KeptDecision) -> Result<(), Error> {
-        let mut waits = self.definition.steps().iter().filter(|step| step.is_wait());
-        let why = match waits.find(|step| step.name() == decision.step) {
-            None => "this version of the saga has no such wait",
-            Some(step) => match self.reply_of(stored, decision)?.verdict() {
-                Verdict::Succeeded => return Ok(()),
-                Verdict::Refused(_) if step.class() == Class::Compensatable => return Ok(()),
-                Verdict::Refused(_) => {
-                    "nothing is undone after the pivot, so it cannot be refused; give it a result that a later step reads"
-                }
-                Verdict::Info(_) => "a decision must be done or refused",
-            },
-        };
-        Err(Error::Undecidable {
+        let refuse = |why: &str| Error::Undecidable {
             saga_id: stored.saga.saga_id,
             step: decision.step.clone(),
-            why,
-        })
+            why: why.to_owned(),
+        };
+        let mut waits = self.definition.steps().iter().filter(|step| step.is_wait());
+        let step = waits.find(|step| step.name() == decision.step);
+        let step = step.ok_or_else(|| refuse("this version of the saga has no such wait"))?;
+        // Each later transition reads it again, and JSON that is nested too deeply can only be written.
+        serde_json::from_str::<KeptDecision>(&serde_json::to_string(decision)?)
+            .map_err(|error| refuse(&error.to_string()))?;
+        let reply = self.reply_of(stored, decision);
+        match reply.map_err(|error| refuse(&chain(&error)))?.verdict() {
+            Verdict::Succeeded => Ok(()),
+            Verdict::Refused(_) if step.class() == Class::Compensatable => Ok(()),
+            Verdict::Refused(_) => Err(refuse(
+                "nothing is undone after the pivot, so it cannot be refused; give it a result that a later step reads",
+            )),
+            Verdict::Info(_) => Err(refuse("a decision must be done or refused")),
+        }
     }
 
     /// Continues `transition` for as long as it ends at a wait whose decision has come early.

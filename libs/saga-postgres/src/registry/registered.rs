@@ -65,6 +65,18 @@ impl<S: Saga, P: Participants<S>> Registered<S, P> {
         }
     }
 
+    /// Returns the line with the saga's terms for its present data, if it has any.
+    fn terms(&self, saga: &Instance<S::Data>) -> Option<Note> {
+        let terms = (self.participants).terms_of(&self.definition, saga.current())?;
+        Some(Note {
+            entry: SAGA_TERMS,
+            step: saga.step.clone(),
+            direction: Direction::Forward,
+            command_id: None,
+            detail: terms.to_string(),
+        })
+    }
+
     /// [`change`](Self::change) for a saga that exists.
     pub(super) fn change_from(
         self: Arc<Self>,
@@ -91,7 +103,11 @@ impl<S: Saga, P: Participants<S>> Registered<S, P> {
         }
         let was_asleep = self.definition.is_asleep(before);
         let (saga, version, now) = (stored.saga.clone(), before.version, stored.now);
+        let learned = before.learned.clone();
         self.apply_kept_decisions(stored, &mut transition, &mut notes)?;
+        if transition.instance.learned != learned {
+            notes.extend(self.terms(&transition.instance));
+        }
         let mut change = self.change(saga, version, transition, notes, now)?;
         change.after_commit.was_asleep = was_asleep;
         change.reports.extend(abandoned.map(Report::Abandoned));
@@ -266,15 +282,8 @@ impl<S: Saga, P: Participants<S>> Kind for Registered<S, P> {
         let json = serde_json::to_value(&data)?;
         // Times are relative to the start: see `store::insert`.
         let now = OffsetDateTime::UNIX_EPOCH;
-        let terms = self.participants.terms_of(&self.definition, &data);
         let started = start(&self.definition, saga.saga_id, data, now);
-        let note = terms.map(|terms| Note {
-            entry: SAGA_TERMS,
-            step: started.instance.step.clone(),
-            direction: Direction::Forward,
-            command_id: None,
-            detail: terms.to_string(),
-        });
+        let note = self.terms(&started.instance);
         let version = started.instance.version;
         let mut change = self.change(saga, version, started, Vec::from_iter(note), now)?;
         change.after_commit.is_start = true;

@@ -22,7 +22,7 @@ pub(crate) const STEP_RESULT: &str = "STEP_RESULT";
 pub(crate) const STEP_DECISION: &str = "STEP_DECISION";
 /// The detail is the saga's data as JSON, as it was before this step's reply changed it.
 pub(crate) const FORMER_DATA: &str = "FORMER_DATA";
-/// The detail has what [`Participants::terms_of`](crate::Participants::terms_of) returned at the saga's start.
+/// The detail has what [`Participants::terms_of`](crate::Participants::terms_of) returned. The latest counts.
 pub const SAGA_TERMS: &str = "SAGA_TERMS";
 /// These lines are data, and are left out where a timeline is shown.
 pub(crate) const HIDDEN: &[&str] = &[STEP_RESULT, STEP_DECISION, FORMER_DATA, SAGA_TERMS];
@@ -120,14 +120,14 @@ pub(crate) async fn read_histories(
     let saga_ids: Vec<Uuid> = rows.iter().map(|row| row.saga.saga_id).collect();
     let query = sqlx::query(
         "SELECT coalesce(left_out, '{}') AS left_out, was_blocked IS TRUE AS was_blocked,
-                was_restored IS TRUE AS was_restored, coalesce(decisions, '[]') AS decisions,
+                was_restored IS TRUE AS was_restored, coalesce(decisions, '{}') AS decisions,
                 CASE WHEN decisions IS NULL THEN '{}' ELSE coalesce(ended, '{}') END AS ended,
                 coalesce(former_data, '[]') AS former_data
            FROM unnest($1::uuid[]) WITH ORDINALITY AS it (id, ordinal), LATERAL (
                 SELECT array_agg(step) FILTER (WHERE entry = $2) AS left_out,
                        bool_or((entry, detail) = ('WAITING', $3) OR (entry = 'STUCK' AND starts_with(detail, $4))) AS was_blocked,
                        bool_or((entry, detail) = ('RESUMED', $5)) AS was_restored,
-                       json_agg(detail::json) FILTER (WHERE entry = $6) AS decisions,
+                       array_agg(detail::json) FILTER (WHERE entry = $6) AS decisions,
                        json_agg(ARRAY[step, detail] ORDER BY seq) FILTER (WHERE entry = $7) AS former_data,
                        array_agg(step) FILTER (WHERE entry IN ('STEP_SUCCEEDED', 'STEP_REFUSED')) AS ended
                   FROM saga_log WHERE saga_id = it.id) AS lines
@@ -144,14 +144,14 @@ pub(crate) async fn read_histories(
         .fetch_all(conn)
         .await?;
     for (row, history) in rows.into_iter().zip(histories) {
-        let Json(decisions) = history.try_get("decisions")?;
+        let decisions: Vec<Json<KeptDecision>> = history.try_get("decisions")?;
         let Json(former_data) = history.try_get("former_data")?;
         row.history = History {
             former_data,
             left_out: history.try_get("left_out")?,
             was_blocked: history.try_get("was_blocked")?,
             was_restored: history.try_get("was_restored")?,
-            decisions,
+            decisions: decisions.into_iter().map(|Json(kept)| kept).collect(),
             ended: history.try_get("ended")?,
         };
     }

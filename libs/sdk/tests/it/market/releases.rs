@@ -1,6 +1,6 @@
 //! Sleeping sagas under another release of their program.
 
-use tercet_sdk::Timing;
+use tercet_sdk::{Timing, untyped::Reply};
 
 use super::*;
 
@@ -150,6 +150,41 @@ fn rentals<const RELEASE: usize>(market: &Market, timing: Timing) -> Service {
         .service()
         .local_participant("office", office)
         .saga_with::<Rental<RELEASE>>(timing)
+}
+
+/// It learns its price, and a review follows above `LIMIT`.
+struct Quote<const LIMIT: i64>;
+
+const PRICE: Wait<i64> = Wait::named("price");
+
+impl<const LIMIT: i64> Saga for Quote<LIMIT> {
+    saga!(name = "quote", data = i64);
+
+    fn steps() -> Vec<Step<Self>> {
+        let review = REVIEW.within(DAY, Otherwise::Undo);
+        vec![
+            PRICE.within(DAY, Otherwise::Undo),
+            START.within(DAY, Otherwise::Continue),
+            review.only_if(|cents| *cents > LIMIT),
+        ]
+    }
+
+    fn learn_from(step: &str, cents: &mut i64, reply: &Reply) {
+        *cents = PRICE.result_in(step, reply).unwrap_or(*cents);
+    }
+}
+
+#[tokio::test]
+async fn check_compares_the_terms_for_what_a_saga_has_learned() {
+    let (market, id) = (Market::new().await, Uuid::now_v7());
+    let sagas = market.service().saga::<Quote<50>>().start().await.unwrap();
+    sagas.start::<Quote<50>>(id, 0).await.unwrap();
+    let priced = sagas.decide_step(id, PRICE, Outcome::Done(70)).await;
+    assert_eq!(priced.unwrap(), Decided::Applied);
+    assert_eq!(changes(market.service().saga::<Quote<60>>()).await, "");
+    let found = changes(market.service().saga::<Quote<80>>()).await;
+    assert_eq!(found, "1 review's condition");
+    stop([sagas]).await;
 }
 
 /// It cannot sleep. Release 1 gives it a deadline, and each release has its items in another order.

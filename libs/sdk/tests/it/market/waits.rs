@@ -3,7 +3,7 @@
 use std::{collections::BTreeSet, sync::Mutex};
 
 use futures::future::join_all;
-use tercet_sdk::{Local, testing::Faults, untyped::Reply};
+use tercet_sdk::{Local, json, testing::Faults, untyped::Reply};
 use tercet_testbed::postgres::server_url;
 
 use super::*;
@@ -188,6 +188,7 @@ async fn decision_that_can_never_count_is_an_error() {
             ErrorKind::Invalid,
         ),
         (id, RECEIPT, Outcome::waiting("LATER"), ErrorKind::Invalid),
+        (id, START, Outcome::refused("", ""), ErrorKind::Invalid),
         (
             id,
             Wait::named("capture"),
@@ -210,6 +211,16 @@ async fn decision_that_can_never_count_is_an_error() {
             kind
         );
     }
+    // The deepest one that is kept must leave the saga readable.
+    let mut is_kept = false;
+    for depth in (120..130).rev() {
+        let nested = (0..depth).fold(json!(1), |inner, _| json!([inner]));
+        match (sagas.decide_step(id, Wait::named("review"), Outcome::Done(nested))).await {
+            Ok(decided) => is_kept |= decided == Decided::Kept,
+            Err(error) => assert_eq!(error.kind(), ErrorKind::Invalid, "{error}"),
+        }
+    }
+    assert!(is_kept);
     assert_eq!(done(&sagas, id, RECEIPT).await, Decided::Kept);
     stop([sagas]).await;
 }
