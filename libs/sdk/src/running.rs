@@ -173,15 +173,16 @@ impl Running {
     /// pivot, compensates already, or is finished.
     pub async fn cancel(&self, id: Uuid, why: Failure) -> Result<bool> {
         let found = admin::find(&mut *acquire(&self.host.pool).await?, id).await?;
-        // This program may no longer have the version of a finished saga.
-        if found.as_ref().is_some_and(|saga| !saga.status().is_live()) {
-            return Ok(false);
-        }
+        let is_finished = found.as_ref().is_some_and(|saga| !saga.status().is_live());
         let saga_id = found.map_or(id, |saga| saga.saga_id);
         let (host, engine) = (self.cancels.clone(), self.engine.clone());
         let cancel = async move { cancel(&host, &engine, saga_id, &why).await };
         let cancel = Box::pin(async { owned(cancel).await? });
-        self.host.reported("saga-cancel", cancel).await
+        match self.host.reported("saga-cancel", cancel).await {
+            // The version of a finished saga may be gone for good.
+            Err(error) if is_finished && error.kind() == ErrorKind::Unavailable => Ok(false),
+            cancelled => cancelled,
+        }
     }
 
     /// Returns the saga with this id. If `id` is a subject's id, returns the latest saga about that subject.

@@ -8,6 +8,7 @@
 //! completes. So once a saga has given up in a lane, later calls get a new one. The lanes take turns.
 
 use std::{
+    panic::{RefUnwindSafe, UnwindSafe},
     sync::{Arc, Mutex, MutexGuard, PoisonError},
     time::Duration,
 };
@@ -33,6 +34,10 @@ pub(super) struct Pace {
     queue: tokio::sync::Mutex<()>,
     newest_lane: Mutex<Lane>,
 }
+
+// Its locks guard no state that a panic could leave half changed.
+impl UnwindSafe for Pace {}
+impl RefUnwindSafe for Pace {}
 
 /// The right to begin the next call. If it is dropped unused, it passes to the next in the queue.
 pub(super) struct Turn<'a> {
