@@ -82,7 +82,7 @@ compare() {
   found=$(awk -v at="$1 $crate" '/^--- / { lint = $2 == "failure" ? $3 : "" } /^$/ { listed = 0 }
     listed && lint && /^  [^ ]/ { print at, lint, substr($0, 3) } /^Failed in:/ { listed = 1 }' "$work/report")
   [ $status = 0 ] || [ -n "$found" ] || { cat "$work/report" >&2; fail "cargo-semver-checks failed for $crate"; }
-  [ -z "$found" ] || grep -vFf <(grep '^[0-9a-f]' e2e/api-check.known) <<<"$found" || true
+  [ -z "$found" ] || grep -vFf <(sed -n 's/^\* / /p; /^[0-9a-f]/p' e2e/api-check.known) <<<"$found" || true
 }
 
 document . "$work/current"
