@@ -39,9 +39,9 @@ pub use participants::{
     Abandoned, Ack, BoxError, CallError, LocalStep, OnCommit, OtherVersion, OutcomeEvent, Outgoing,
     Participants, ParticipantsFn, ReadError, SagaRef, SendError, Stuck, participants_fn,
 };
-#[doc(hidden)]
-pub use store::SAGA_TERMS;
 pub use store::{CORRUPT_ROW, UNKNOWN_DEFINITION};
+#[doc(hidden)]
+pub use store::{FORMER_DATA, LEARNED_TERMS, SAGA_TERMS};
 pub use tercet_inbox::INBOX_SCHEMA;
 pub use transitions::NewSaga;
 pub use watchers::Watch;

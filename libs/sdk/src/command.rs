@@ -78,8 +78,12 @@ impl Command {
         }
     }
 
+    pub(crate) fn is_made_from_results(&self) -> bool {
+        self.from_results.is_some()
+    }
+
     pub(crate) fn needs_results(&self) -> bool {
-        self.from_results.is_some() || !self.results.is_empty()
+        self.is_made_from_results() || !self.results.is_empty()
     }
 
     /// Adds the result of an earlier `step` to the payload, under the name `field`. The payload must be an object, and

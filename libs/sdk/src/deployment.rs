@@ -15,7 +15,9 @@ use tercet_participant::Direction;
 use tercet_saga::{
     COMMAND_REJECTED, Class, Definition, DefinitionId, STEP_LEFT_OUT, Saga, lost_fields,
 };
-use tercet_saga_postgres::{Engine, Error::StepsChanged, SAGA_TERMS, admin::SagaView};
+use tercet_saga_postgres::{
+    Engine, Error::StepsChanged, FORMER_DATA, LEARNED_TERMS, SAGA_TERMS, admin::SagaView,
+};
 use uuid::Uuid;
 
 use crate::{command::Command, error::Result, participant::Named, terms};
@@ -23,7 +25,9 @@ use crate::{command::Command, error::Result, participant::Named, terms};
 /// In the order of the index of live sagas.
 const LIVE: &str = "
     SELECT *, clock_timestamp() AS now, ARRAY(SELECT step FROM saga_log WHERE saga_id = sagas.id AND entry = $2) AS left_out,
-           (SELECT detail::jsonb FROM saga_log WHERE saga_id = sagas.id AND entry = $3 ORDER BY seq DESC LIMIT 1) AS terms
+           (SELECT detail::jsonb FROM saga_log WHERE saga_id = sagas.id AND entry = $3 LIMIT 1) AS terms,
+           (SELECT detail::jsonb FROM saga_log WHERE saga_id = sagas.id AND entry = $4 ORDER BY seq DESC LIMIT 1) AS learned_terms,
+           ARRAY(SELECT detail::jsonb FROM saga_log WHERE saga_id = sagas.id AND entry = $5) AS former_data
       FROM sagas
      WHERE status IN ('RUNNING', 'COMPENSATING') AND subject_id >= $1 ORDER BY subject_id LIMIT 500";
 
@@ -118,6 +122,8 @@ impl Program {
                 .bind(first)
                 .bind(STEP_LEFT_OUT)
                 .bind(SAGA_TERMS)
+                .bind(LEARNED_TERMS)
+                .bind(FORMER_DATA)
                 .fetch_all(&mut *conn)
                 .await?
             {
@@ -249,14 +255,15 @@ impl<S: Saga<Command = Command>> Kind for Definition<S> {
         let (at_start, learned): (Value, Option<Value>) =
             (saga.try_get("data")?, saga.try_get("learned")?);
         let current = learned.as_ref().unwrap_or(&at_start);
+        let former: Vec<Value> = saga.try_get("former_data")?;
         let read = || {
+            let forms = former.iter().chain([&at_start]).chain(&learned);
+            let lost =
+                forms.map(|data| S::Data::deserialize(data).and_then(|_| lost_fields::<S>(data)));
             serde_json::Result::Ok((
                 S::Data::deserialize(&at_start)?,
                 S::Data::deserialize(current)?,
-                [
-                    lost_fields::<S>(&at_start)?,
-                    learned.as_ref().map_or(Ok(Vec::new()), lost_fields::<S>)?,
-                ],
+                lost.collect::<serde_json::Result<Vec<_>>>()?,
             ))
         };
         let (at_start, current, lost) = match read() {

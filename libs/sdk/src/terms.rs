@@ -109,7 +109,7 @@ impl Terms {
     }
 }
 
-/// Describes what `definition` changes for the rest of a live saga, whose row also has `terms`, `left_out` and `now`.
+/// Describes what `definition` changes for the rest of a live saga, whose row also has its terms, `left_out` and `now`.
 pub(crate) fn changes<S: Saga<Command = Command>>(
     definition: &Definition<S>,
     saga: &PgRow,
@@ -127,9 +127,6 @@ pub(crate) fn changes<S: Saga<Command = Command>>(
     let Some((at, present)) = find(name) else {
         return Ok(Vec::new());
     };
-    let Some(Json(old)) = saga.try_get::<Option<Json<Terms>>, _>("terms")? else {
-        return changes_without_terms(definition, present, saga, at_start, current);
-    };
     let goes_forward = saga.try_get::<&str, _>("direction")? == Direction::Forward.as_str();
     let matters = |step: &str, term: &str| match find(step) {
         None => goes_forward || term == "pauses",
@@ -139,7 +136,22 @@ pub(crate) fn changes<S: Saga<Command = Command>>(
         }
         Some((index, _)) => goes_forward && (index > at || (index == at && term != "condition")),
     };
-    Ok(old.changes(&Terms::all(definition, current), matters))
+    let mut changes = match saga.try_get::<Option<Json<Terms>>, _>("terms")? {
+        Some(Json(old)) => old.changes(&Terms::all(definition, at_start), matters),
+        None => changes_without_terms(definition, present, saga, at_start, current)?,
+    };
+    // Some functions of a step get the data of the start, and others what the saga has learned. So both count.
+    if let Some(Json(old)) = saga.try_get::<Option<Json<Terms>>, _>("learned_terms")? {
+        let name = |change: &str| change.split(':').next().map(str::to_owned);
+        let named: Vec<_> = changes.iter().map(|change| name(change)).collect();
+        let learned = old.changes(&Terms::all(definition, current), matters);
+        changes.extend(
+            learned
+                .into_iter()
+                .filter(|change| !named.contains(&name(change))),
+        );
+    }
+    Ok(changes)
 }
 
 /// A saga without terms has started without a deadline. If it sleeps, an earlier SDK has started it, and its row shows
@@ -235,7 +247,7 @@ fn of_command(prefix: &str, command: Option<Command>) -> Vec<(String, String)> {
     let handler = format!("{}/{}", command.participant, command.name);
     let mut terms = vec![(format!("{prefix}handler"), handler)];
     match &command.payload {
-        _ if command.needs_results() => {
+        _ if command.is_made_from_results() => {
             terms.push((format!("{prefix}argument"), FROM_RESULTS.to_owned()));
         }
         Value::Null => {}

@@ -30,7 +30,7 @@ use crate::{
         Abandoned, BoxError, LocalStep, OnCommit, OutcomeEvent, Outgoing, Participants, SagaRef,
         Stuck,
     },
-    store::{KeptDecision, Note, SAGA_TERMS, STEP_RESULT, SagaRow, Save},
+    store::{KeptDecision, LEARNED_TERMS, Note, SAGA_TERMS, STEP_RESULT, SagaRow, Save},
 };
 
 pub(crate) struct Registered<S: Saga, P> {
@@ -66,10 +66,10 @@ impl<S: Saga, P: Participants<S>> Registered<S, P> {
     }
 
     /// Returns the line with the saga's terms for its present data, if it has any.
-    fn terms(&self, saga: &Instance<S::Data>) -> Option<Note> {
+    fn terms(&self, entry: &'static str, saga: &Instance<S::Data>) -> Option<Note> {
         let terms = (self.participants).terms_of(&self.definition, saga.current())?;
         Some(Note {
-            entry: SAGA_TERMS,
+            entry,
             step: saga.step.clone(),
             direction: Direction::Forward,
             command_id: None,
@@ -106,7 +106,7 @@ impl<S: Saga, P: Participants<S>> Registered<S, P> {
         let learned = before.learned.clone();
         self.apply_kept_decisions(stored, &mut transition, &mut notes)?;
         if transition.instance.learned != learned {
-            notes.extend(self.terms(&transition.instance));
+            notes.extend(self.terms(LEARNED_TERMS, &transition.instance));
         }
         let mut change = self.change(saga, version, transition, notes, now)?;
         change.after_commit.was_asleep = was_asleep;
@@ -283,7 +283,7 @@ impl<S: Saga, P: Participants<S>> Kind for Registered<S, P> {
         // Times are relative to the start: see `store::insert`.
         let now = OffsetDateTime::UNIX_EPOCH;
         let started = start(&self.definition, saga.saga_id, data, now);
-        let note = self.terms(&started.instance);
+        let note = self.terms(SAGA_TERMS, &started.instance);
         let version = started.instance.version;
         let mut change = self.change(saga, version, started, Vec::from_iter(note), now)?;
         change.after_commit.is_start = true;

@@ -6,7 +6,7 @@ use time::OffsetDateTime;
 use crate::{
     error::Error,
     participants::SagaRef,
-    store::{FORMER_DATA, History, Note, SagaRow, State},
+    store::{FORMER_DATA, History, Note, SagaRow, State, read_data},
 };
 
 /// A saga as it was before a transition.
@@ -31,12 +31,7 @@ impl<S: Saga> Stored<S> {
             before.next_action_at = Some(before.step_since);
         }
         let parse = |(step, json): &(String, String)| {
-            let data = serde_json::from_str(json).map_err(|error| Error::Corrupt {
-                saga_id: before.saga_id,
-                column: "former data",
-                source: error.into(),
-            });
-            data.map(|data| (step.clone(), data))
+            read_data::<S>(before.saga_id, "former data", json).map(|data| (step.clone(), data))
         };
         let former_data = row.history.former_data.iter().map(parse);
         Ok(Self {

@@ -21,11 +21,19 @@ pub(crate) const STEP_RESULT: &str = "STEP_RESULT";
 /// The detail is a [`KeptDecision`] as JSON. Only the first decision for a wait is stored.
 pub(crate) const STEP_DECISION: &str = "STEP_DECISION";
 /// The detail is the saga's data as JSON, as it was before this step's reply changed it.
-pub(crate) const FORMER_DATA: &str = "FORMER_DATA";
-/// The detail has what [`Participants::terms_of`](crate::Participants::terms_of) returned. The latest counts.
+pub const FORMER_DATA: &str = "FORMER_DATA";
+/// The detail has what [`Participants::terms_of`](crate::Participants::terms_of) returned at the saga's start.
 pub const SAGA_TERMS: &str = "SAGA_TERMS";
+/// The detail has the same for the data that the saga has just learned.
+pub const LEARNED_TERMS: &str = "LEARNED_TERMS";
 /// These lines are data, and are left out where a timeline is shown.
-pub(crate) const HIDDEN: &[&str] = &[STEP_RESULT, STEP_DECISION, FORMER_DATA, SAGA_TERMS];
+pub(crate) const HIDDEN: &[&str] = &[
+    STEP_RESULT,
+    STEP_DECISION,
+    FORMER_DATA,
+    SAGA_TERMS,
+    LEARNED_TERMS,
+];
 
 /// The decision for a wait, as the timeline stores it.
 #[derive(Clone, PartialEq, Serialize, Deserialize)]

@@ -73,18 +73,25 @@ impl State {
     pub(crate) fn typed<S: Saga>(self) -> Result<Instance<S::Data>, Error> {
         let saga_id = self.instance.saga_id;
         let (run, data, learned) = self.instance.into_parts();
-        let parse = |column, json: Box<JsonRawValue>| {
-            parse::<S>(json.get()).map_err(|error| {
-                if S::KEEPS_FIELDS || S::Reply::RULES == Rules::SDK {
-                    corrupt(saga_id, column, OtherRelease(error.to_string()).into())
-                } else {
-                    corrupt(saga_id, column, error)
-                }
-            })
-        };
+        let parse = |column, json: Box<JsonRawValue>| read_data::<S>(saga_id, column, json.get());
         let learned = learned.map(|json| parse("learned", json)).transpose()?;
         Ok(run.with_data(parse("data", data)?, learned))
     }
+}
+
+/// Reads one form of a saga's data, which `column` names for an error.
+pub(crate) fn read_data<S: Saga>(
+    saga_id: Uuid,
+    column: &'static str,
+    json: &str,
+) -> Result<S::Data, Error> {
+    parse::<S>(json).map_err(|error| {
+        if S::KEEPS_FIELDS || S::Reply::RULES == Rules::SDK {
+            corrupt(saga_id, column, OtherRelease(error.to_string()).into())
+        } else {
+            corrupt(saga_id, column, error)
+        }
+    })
 }
 
 /// Why this program cannot read data whose type changes from release to release. Another release may have written it.

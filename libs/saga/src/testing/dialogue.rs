@@ -55,6 +55,7 @@ impl Dialogue {
             locals: Vec::new(),
             log: Vec::new(),
             left_out: Vec::new(),
+            former_data: Vec::new(),
             was_blocked: false,
         };
         saga.record(effects, log);
@@ -73,6 +74,7 @@ pub struct Conversation<S: Saga> {
     pub(super) locals: Vec<S::Local>,
     pub(super) log: Vec<LogEntry>,
     left_out: Vec<String>,
+    former_data: Vec<(String, S::Data)>,
     was_blocked: bool,
 }
 
@@ -297,6 +299,7 @@ impl<S: Saga> Conversation<S> {
     pub fn input(&mut self, input: Input<S::Reply>) -> Judgement {
         let saved = Saved::new(&self.definition, &self.instance)
             .left_out(&self.left_out)
+            .former_data(&self.former_data)
             .blocked(self.was_blocked);
         match saved.advance(input, self.now, Jitter::NONE) {
             Ok(Transition {
@@ -305,6 +308,10 @@ impl<S: Saga> Conversation<S> {
                 log,
                 judgement,
             }) => {
+                let (step, former) = (&self.instance.step, self.instance.current());
+                if former != instance.current() {
+                    self.former_data.push((step.clone(), former.clone()));
+                }
                 self.instance = instance;
                 self.record(effects, log);
                 judgement

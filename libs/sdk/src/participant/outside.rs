@@ -42,8 +42,7 @@ impl Outside {
         self
     }
 
-    /// Sets how many calls this process makes concurrently, at least one. Further commands wait, in the order of their
-    /// arrival.
+    /// Sets how many calls this process makes concurrently, at least one. Further commands wait.
     pub fn calls_max(mut self, calls: usize) -> Self {
         self.permits = Arc::new(Semaphore::new(calls.clamp(1, Semaphore::MAX_PERMITS)));
         self

@@ -3,7 +3,11 @@
 use std::{collections::BTreeSet, sync::Mutex};
 
 use futures::future::join_all;
-use tercet_sdk::{Local, json, testing::Faults, untyped::Reply};
+use tercet_sdk::{
+    Local, json,
+    testing::{Dialogue, Faults},
+    untyped::Reply,
+};
 use tercet_testbed::postgres::server_url;
 
 use super::*;
@@ -145,6 +149,18 @@ impl Saga for Bargain {
     fn compensated(_: &i64, _: &Failure) -> Option<Local> {
         Some(Local::new(write, "cancelled".to_owned()))
     }
+}
+
+#[test]
+fn dialogue_gives_an_undo_its_steps_argument_too() {
+    let mut saga = Dialogue::start::<Bargain>(100);
+    saga.answer(Reply::done())
+        .asks(RESERVE.command(&"held 100".into()))
+        .answer(Reply::done())
+        .answer(Reply::Done(json!(-30)))
+        .asks(RESERVE.command(&"insured 70".into()))
+        .answer(Reply::refused("NO", ""))
+        .asks(Action::<&str>::new("shop", "undo-note").command(&"held 100"));
 }
 
 #[tokio::test]
