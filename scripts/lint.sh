@@ -7,7 +7,7 @@ has() { command -v "$1" >/dev/null || { echo "lint: skipped $2, because $1 is mi
 trap 'echo "lint: failed: $BASH_COMMAND" >&2' ERR
 
 $cargo fmt --all --check
-for package in examples/{trips,market} e2e/library-bench mini; do $cargo fmt --manifest-path $package/Cargo.toml --check; done
+for package in examples/{trips,market} e2e/library-bench mini; do $cargo fmt --manifest-path "$package/Cargo.toml" --check; done
 scripts/packages.sh --licences
 for part in shellcheck python storefront; do scripts/setup.sh $part; done
 # The three that are left out are older than this check.
