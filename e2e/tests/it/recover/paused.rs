@@ -52,6 +52,15 @@ async fn timer_fires_and_the_saga_keeps_waiting(fixture: &mut Fixture) {
     restart_order_service(fixture, &brokers).await;
 }
 
+/// The plan waits for a saga that has moved in the last two seconds.
+async fn plan_of_a_quiet_saga(fixture: &Fixture, order: &Order) -> serde_json::Value {
+    eventually("the saga is quiet", SOON, async || {
+        let (_, plan) = recover(fixture, "--dry-run").await;
+        (lines_of(&plan, order, "step") != ["WAIT"]).then_some(plan)
+    })
+    .await
+}
+
 /// The types of the events that the shop has got, once for each id.
 fn heard(shop: &Receiver, order: &Order) -> Vec<String> {
     let events = shop.events_of(&order.order_id);
@@ -86,6 +95,8 @@ fn timer_does_not_undo_an_order_that_was_shipped_in_the_lost_time() {
         fixture.ship(&order).await.unwrap();
         fixture.published().await;
 
+        // A clean stop commits the offsets. Otherwise Kafka may repeat the outcomes, and they finish the saga.
+        fixture.stack.terminate(Part::Order(0)).await.unwrap();
         // Hours later, the order service starts before the payment service.
         stop_and_restore(&mut fixture, &[Service::Order]).await;
         fixture.stack.kill9(Part::Payment).await.unwrap();
@@ -100,7 +111,7 @@ fn timer_does_not_undo_an_order_that_was_shipped_in_the_lost_time() {
         fixture.stack.restart(Part::Payment).await.unwrap();
         shop.set_refused(&order.order_id, false);
 
-        let (_, plan) = recover(&fixture, "--dry-run").await;
+        let plan = plan_of_a_quiet_saga(&fixture, &order).await;
         assert_eq!(lines_of(&plan, &order, "step"), ["CONTINUE_SAGA"]);
         recovered(&fixture).await;
         let sale = fixture.sale(&order).await;
