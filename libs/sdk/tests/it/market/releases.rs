@@ -1,6 +1,7 @@
 //! Sleeping sagas under another release of their program.
 
-use tercet_sdk::{Timing, untyped::Reply};
+use serde::de::DeserializeOwned;
+use tercet_sdk::{Timing, json, untyped::Reply};
 
 use super::*;
 
@@ -184,6 +185,53 @@ async fn check_compares_the_terms_for_what_a_saga_has_learned() {
     assert_eq!(changes(market.service().saga::<Quote<60>>()).await, "");
     let found = changes(market.service().saga::<Quote<80>>()).await;
     assert_eq!(found, "1 review's condition");
+    stop([sagas]).await;
+}
+
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+struct WithCoupon {
+    cents: i64,
+    coupon: Option<String>,
+}
+
+/// It has a coupon only during its reservation, whose undo therefore needs former data.
+struct Coupon<D>(PhantomData<D>);
+
+impl<D> Saga for Coupon<D>
+where
+    D: Clone + std::fmt::Debug + PartialEq + Serialize + DeserializeOwned + Send + Sync + 'static,
+{
+    saga!(name = "coupon", data = D);
+
+    fn steps() -> Vec<Step<Self>> {
+        vec![
+            START.within(DAY, Otherwise::Continue),
+            RESERVE.with(|_| String::new()).undoable(),
+            REVIEW.within(DAY, Otherwise::Undo),
+        ]
+    }
+
+    fn learn_from(step: &str, data: &mut D, _: &Reply) {
+        let coupon = (step == "start").then_some("SPRING");
+        *data = D::deserialize(json!({ "cents": 1, "coupon": coupon })).unwrap();
+    }
+}
+
+#[tokio::test]
+async fn check_names_a_field_that_only_former_data_has() {
+    let (market, id) = (Market::new().await, Uuid::now_v7());
+    let old = market.service().saga::<Coupon<WithCoupon>>();
+    let (sagas, coupon) = (old.start().await.unwrap(), None);
+    let started = sagas.start::<Coupon<_>>(id, WithCoupon { cents: 1, coupon });
+    started.await.unwrap();
+    done(&sagas, id, START).await;
+    asleep_at(&sagas, id, "review").await;
+    let new = market.service().saga::<Coupon<Order>>();
+    let gaps = new.check_deployment().await.unwrap().gaps;
+    assert!(
+        matches!(&*gaps, [gap] if gap.text.contains("loses the field coupon")),
+        "{gaps:?}"
+    );
     stop([sagas]).await;
 }
 
