@@ -202,6 +202,13 @@ pub(super) const BUGS: &[Bug] = &[
         test: It("market::limits::call_that_follows_a_not_now_spends_no_budget"),
     },
     Bug {
+        name: "a call after a not now still counts as one without effect",
+        file: "libs/sdk/src/participant/store.rs",
+        before: ".bind(PUT_OFF);",
+        after: ".bind(ONLY_PUT_OFF);",
+        test: It("market::limits::call_that_never_ends_after_a_not_now_is_undone"),
+    },
+    Bug {
         name: "an overloaded queue serves only its oldest calls",
         file: "libs/sdk/src/participant/pace.rs",
         before: "*newest = Lane::default();",

@@ -39,6 +39,16 @@ impl<const HAS_DEADLINE: bool> Saga for Parcel<HAS_DEADLINE> {
     }
 }
 
+struct Letter;
+
+impl Saga for Letter {
+    saga!(name = "letter", data = ());
+
+    fn steps() -> Vec<Step<Self>> {
+        vec![LABEL.with(|()| ()).undoable()]
+    }
+}
+
 type Answer = fn(usize) -> Result<Outcome>;
 type Calls = Arc<Mutex<Vec<Instant>>>;
 
@@ -153,6 +163,48 @@ async fn call_that_follows_a_not_now_spends_no_budget() {
 }
 
 #[tokio::test]
+async fn call_that_never_ends_after_a_not_now_is_undone() {
+    let market = Market::new().await;
+    let (calls, is_undone) = (Arc::new(AtomicUsize::new(0)), Arc::new(Semaphore::new(0)));
+    let (counted, awaited) = (Arc::clone(&calls), Arc::clone(&is_undone));
+    let label = move |_: OutsideCall, ()| {
+        let (earlier, is_undone) = (counted.fetch_add(1, Relaxed), Arc::clone(&awaited));
+        async move {
+            if earlier > 0 {
+                is_undone.acquire().await.unwrap_err();
+            }
+            Err::<Outcome, _>(Error::retry_after(PAUSE))
+        }
+    };
+    let closed = Arc::clone(&is_undone);
+    let undo = move |_: OutsideCall, ()| {
+        closed.close();
+        std::future::ready(Ok(()))
+    };
+    let outside = Outside::new().timeout(DAY);
+    let courier = |config| {
+        Service::new(config)
+            .handle_outside(LABEL, &outside, label)
+            .handle_outside_undo(LABEL, &outside, undo)
+    };
+    let service = market.service().local_participant("courier", courier);
+    let sagas = service.saga_with::<Letter>(quick()).start().await.unwrap();
+    let id = sagas.start::<Letter>(Uuid::now_v7(), ()).await.unwrap();
+    eventually("the second call runs", TIMEOUT, async || {
+        (calls.load(Relaxed) == 2).then_some(())
+    })
+    .await;
+    assert!(sagas.cancel(id, Failure::new("LATE", "")).await.unwrap());
+    // Its lease expires, as after a crash.
+    let expire =
+        sqlx::query("UPDATE outside_calls SET running_until = now() WHERE direction = 'FORWARD'");
+    expire.execute(sagas.db()).await.unwrap();
+    until_status(&sagas, id, "COMPENSATED").await;
+    assert!(is_undone.is_closed());
+    stop([sagas]).await;
+}
+
+#[tokio::test]
 async fn rate_spreads_the_calls() {
     let market = Market::new().await;
     let (service, calls) = with_courier(&market, &Outside::new().rate(2, 2 * PAUSE), |_| {
@@ -186,13 +238,6 @@ async fn deadline_holds_and_undos_do_not_wait_while_calls_are_queued() {
 
 #[tokio::test]
 async fn new_call_passes_older_ones_once_a_saga_has_given_up_in_the_queue() {
-    struct Letter;
-    impl Saga for Letter {
-        saga!(name = "letter", data = ());
-        fn steps() -> Vec<Step<Self>> {
-            vec![LABEL.with(|()| ()).undoable()]
-        }
-    }
     let market = Market::new().await;
     let (calls, answers) = (
         Arc::new(Mutex::new(Vec::new())),

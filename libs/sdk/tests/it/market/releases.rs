@@ -185,6 +185,9 @@ async fn check_compares_the_terms_for_what_a_saga_has_learned() {
     assert_eq!(changes(market.service().saga::<Quote<60>>()).await, "");
     let found = changes(market.service().saga::<Quote<80>>()).await;
     assert_eq!(found, "1 review's condition");
+    // This one differs only for the data of the start, which some functions of a step still get.
+    let found = changes(market.service().saga::<Quote<-1>>()).await;
+    assert_eq!(found, "1 review's condition");
     stop([sagas]).await;
 }
 
@@ -232,7 +235,11 @@ async fn check_names_a_field_that_only_former_data_has() {
         matches!(&*gaps, [gap] if gap.text.contains("loses the field coupon")),
         "{gaps:?}"
     );
-    stop([sagas]).await;
+    // If it is deployed anyway, it must not undo the reservation without the coupon.
+    let new = new.start().await.unwrap();
+    let cancel = new.cancel(id, Failure::new("CANCELLED", "")).await;
+    assert_eq!(cancel.unwrap_err().kind(), ErrorKind::Unavailable);
+    stop([sagas, new]).await;
 }
 
 /// It cannot sleep. Release 1 gives it a deadline, and each release has its items in another order.
