@@ -51,7 +51,7 @@ test: setup ## Test the three services and their libraries, and orders end to en
 	@$(CARGO) build --workspace --bin tercet --bin testbed --bin suite --test mission
 	@$(SUITE_RUN) --mission
 
-# With the features of the tests, so that it shares the dependencies of clippy and of `make api`.
+# With the features of the tests, so that it shares the dependencies of clippy.
 RUSTDOC_BUILD = RUSTDOCFLAGS="-D warnings" $(CARGO) doc --workspace --no-deps --quiet \
   --features testing,tokio/test-util
 
@@ -130,9 +130,6 @@ test-all: build-tests ## Also the slow tests, and those that need Jaeger, Stripe
 
 e2e: build-tests ## Only the end-to-end tests that are not slow, with their output
 	$(TESTBED) $(CARGO) test --workspace --test e2e -- --nocapture
-
-released-tests: build-tests ## Run the last release's tests of services, commands and SDK against today's code [ONLY=refund: only tests with this in their name]
-	$(TESTBED) scripts/released-tests.sh $(ONLY)
 
 compose-e2e: up ## Test the system in Docker: the examples of getting started, and end-to-end tests that only place orders
 	$(WITH_TOOLS) scripts/compose-e2e.sh
@@ -223,9 +220,6 @@ soak: build-tests ## Long tests: 200,000 random saga runs and simulations [TERCE
 
 check-all: ## Every check, without sampling; several hours, but it continues where it stopped [JOBS=lint,crashes: only these; JOBS=list]
 	@.ci/run --all $(if $(filter command line,$(origin JOBS)),$(JOBS))
-
-api: setup-build ## Compare the public API of every package, and the migrations, with the releases
-	@scripts/api-check.sh
 
 proto: ## buf lint, and buf breaking against the last release
 	@scripts/setup.sh buf

@@ -9,6 +9,10 @@ trap 'echo "lint: failed: $BASH_COMMAND" >&2' ERR
 $cargo fmt --all --check
 for package in examples/{trips,market} e2e/library-bench mini; do $cargo fmt --manifest-path "$package/Cargo.toml" --check; done
 scripts/packages.sh --licences
+# A service refuses a database whose applied migration has another checksum, even if only a comment differs.
+releases=$(scripts/releases.sh)
+edited=$(git diff --name-only --no-renames --diff-filter=DM "${releases%% *}" -- 'migrations/*/*.sql')
+[ -z "$edited" ] || { echo "lint: a released migration cannot change; add a new one instead: $edited" >&2; exit 1; }
 for part in shellcheck python storefront; do scripts/setup.sh $part; done
 # The three that are left out are older than this check.
 find .ci scripts deploy/test e2e/clients/run.sh -type f \( -name '*.sh' -o -path '.ci/*' \) \

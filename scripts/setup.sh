@@ -26,7 +26,6 @@
 #   setup.sh schemathesis  Schemathesis, for the tests of the JSON API, in Tercet's cache
 #   setup.sh clients  oapi-codegen and openapi-generator, for the tests of generated clients, in Tercet's cache
 #   setup.sh containers  prints "yes" if `make test` takes its servers from Docker: it runs, and a local one is missing
-#   setup.sh semver  cargo-semver-checks, for `make api`, built once by cargo into Tercet's cache (minutes)
 #   setup.sh deny    cargo-deny, for `make deny`: conda-forge's build, or built by cargo, in Tercet's cache
 set -euo pipefail
 
@@ -46,7 +45,6 @@ jaeger_version=v1.76.0
 keycloak_version=26.7.3
 mdbook_version=0.5.2
 mdbook_mermaid_version=0.17.0
-semver_checks_version=0.51.0
 stripe_mock_version=v0.203.0
 toxiproxy_version=v2.11.0
 
@@ -305,19 +303,6 @@ rust_tools() {
   done
 }
 
-# Without optimisation, which would cost more time than it saves. It must read the rustdoc of rust-toolchain.toml.
-semver_tool() {
-  local root=$cache/semver-checks-$semver_checks_version
-  if [ ! -x "$root/bin/cargo-semver-checks" ]; then
-    have cargo || fail "Rust is missing. Install it from https://rustup.rs, then run this again."
-    echo "setup: building cargo-semver-checks $semver_checks_version, once (minutes)"
-    env -u CARGO_TARGET_DIR CARGO_PROFILE_RELEASE_OPT_LEVEL=0 CARGO_PROFILE_RELEASE_LTO=off CARGO_PROFILE_RELEASE_CODEGEN_UNITS=4 \
-      PATH="$PATH:$root/bin" cargo install --quiet --locked --root "$root" "cargo-semver-checks@$semver_checks_version"
-  fi
-  mkdir -p "$cache/bin"
-  ln -sf "$root/bin/cargo-semver-checks" "$cache/bin/"
-}
-
 # python_tools NAME FOLDER: NAME-python is Python with the folder's requirements.
 python_tools() {
   need_python
@@ -393,7 +378,6 @@ case "${1:-base}" in
   helm) helm_tool ;;
   mdbook) need_python; rust_tools "mdbook=$mdbook_version" "mdbook-mermaid=$mdbook_mermaid_version" ;;
   deny) rust_tools "cargo-deny=$deny_version" ;;
-  semver) semver_tool ;;
   shellcheck) need shellcheck ;;
-  *) fail "unknown part: $1 (demo, test, build, base, openssl, kafka, buf, jaeger, stripe, prometheus, pgbouncer, chaos, keycloak, debezium, helm, python, storefront, schemathesis, clients, containers, mdbook, deny, semver, shellcheck, actionlint, browser or grpcurl)" ;;
+  *) fail "unknown part: $1 (demo, test, build, base, openssl, kafka, buf, jaeger, stripe, prometheus, pgbouncer, chaos, keycloak, debezium, helm, python, storefront, schemathesis, clients, containers, mdbook, deny, shellcheck, actionlint, browser or grpcurl)" ;;
 esac

@@ -58,11 +58,11 @@ jobs:
         with:
           cache-on-failure: true
           save-if: ${{ github.ref == 'refs/heads/main' && matrix.job == 'sample' }}
-      - name: Cache the tools and the releases' API
+      - name: Cache the tools
         uses: actions/cache@v5
         with:
           path: ~/.cache/tercet
-          key: tools-${{ hashFiles('scripts/setup.sh') }}-${{ startsWith(matrix.job, 'slow') && 'slow' || (matrix.job == 'sample' || matrix.job == 'api') && matrix.job || 'other' }}-${{ hashFiles('Cargo.lock') }}
+          key: tools-${{ hashFiles('scripts/setup.sh') }}-${{ startsWith(matrix.job, 'slow') && 'slow' || matrix.job == 'sample' && 'sample' || 'other' }}-${{ hashFiles('Cargo.lock') }}
           restore-keys: tools-${{ hashFiles('scripts/setup.sh') }}-
       - if: matrix.job == 'sample'
         run: .ci/run

@@ -78,7 +78,8 @@ fn narrowed_run_edited_file_or_release_reuses_no_pass() {
 #[test]
 fn only_a_pass_is_reused_and_a_later_failure_revokes_it() {
     let repository = Repository::new();
-    let makefile = "all: ; @.ci/run --all api\nsetup: ;\napi: ; @echo it ran; exit $(STATUS)\n";
+    let makefile =
+        "all: ; @.ci/run --all histories\nsetup: ;\nhistories: ; @echo it ran; exit $(STATUS)\n";
     fs::write(repository.0.path().join("Makefile"), makefile).unwrap();
     repository.commit("README.md");
     let cache = TempDir::new().unwrap();

@@ -314,7 +314,6 @@ fn simulator_cards_match_their_former_variants() {
     let _ = OnRefund::ActThenHang;
 }
 
-/// `make api` cannot see these two macros: see e2e/api-check.known.
 #[tokio::test]
 async fn call_and_send_work_from_the_operator_crate() {
     use tercet_contracts::saga::v1::GetSagaRequest;
