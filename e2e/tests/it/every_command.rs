@@ -50,7 +50,6 @@ const WITH_SYSTEM: &[(&str, usize)] = &[
     ("recover --since 2020-01-01T00:00:00Z --dry-run", 0),
     ("detach --topic-prefix other --yes", 4),
     ("detach --undo --yes", 3),
-    ("detach --purge --yes", 0),
     ("audit --skip-topics --since 26h", 0),
     ("archive --dry-run", 0),
     (

@@ -10,6 +10,7 @@ pub mod checkup;
 mod compat;
 pub mod endpoints;
 pub mod failure;
+pub mod folder;
 pub mod id_forms;
 pub mod ids;
 pub mod probe;

@@ -35,11 +35,4 @@ pub(super) const BUGS: &[Bug] = &[
         after: "aggregates > 1 &&",
         test: Unit("detach::decide::tests::undo_takes_later_sales_only_on_request"),
     },
-    Bug {
-        name: "rows are purged right after their detach",
-        file: DETACH,
-        before: "found.is_marked || !found.has_own_topic",
-        after: "found.is_marked",
-        test: Unit("detach::decide::tests::purge_waits_for_an_order_under_a_new_prefix"),
-    },
 ];

@@ -103,6 +103,7 @@ impl Fixture {
         let mut command = Command::new(program("tercet"));
         command
             .args(words.map(|word| word.replace("<directory>", directory)))
+            .current_dir(directory)
             .env_remove("USER")
             .envs(self.operator_variables());
         command.envs(

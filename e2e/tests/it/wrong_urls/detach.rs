@@ -1,10 +1,11 @@
 //! What `tercet detach` refuses, and its undo where it cannot know.
 
-use std::collections::BTreeSet;
+use std::{collections::BTreeSet, fs, os::unix::fs::PermissionsExt as _, path::PathBuf};
 
 use sqlx::{Connection as _, PgConnection};
 use tercet_order_model::Service;
-use tercet_testbed::{eventually, postgres};
+use tercet_testbed::{eventually, local::postgres_bin, postgres};
+use tokio::process::Command;
 
 use super::scene::{SKU, Scene, VISA, both_urls, contents, select, sell, start, stop};
 use crate::{
@@ -15,8 +16,8 @@ use crate::{
     recover::scene::{as_owner, recover_line},
 };
 
-/// They have the id of the last transaction that changed the mark.
-const STAMPS: &str = "installation_stamps";
+/// They have the id and the time of the last transaction that changed the mark.
+const STAMPS: &str = "installation_(stamps|server)";
 const SCHEMAS: &str = "SELECT nspname::text FROM pg_namespace WHERE nspname LIKE 'tercet%'";
 /// Fails the commit, after those of the participants.
 const INTERRUPT: &str = "
@@ -28,6 +29,33 @@ async fn assert_contents(shop: &Fixture, expected: &BTreeSet<String>) {
     let found = contents(shop, STAMPS).await;
     let differences: Vec<_> = found.symmetric_difference(expected).collect();
     assert!(differences.is_empty(), "{differences:#?}");
+}
+
+/// The files in the default folder whose names begin so.
+fn files(scene: &Scene, beginning: &str) -> Vec<PathBuf> {
+    let folder = scene.staging.stack.directory().join("tercet-detached");
+    let entries = fs::read_dir(folder).unwrap().map(Result::unwrap);
+    let named = entries.filter(|entry| entry.file_name().to_string_lossy().starts_with(beginning));
+    named.map(|entry| entry.path()).collect()
+}
+
+/// Runs a client of PostgreSQL as the database's owner, and returns its output.
+async fn client(shop: &Fixture, service: Service, name: &str, arguments: &[&str]) -> String {
+    let mut command = Command::new(postgres_bin().unwrap().join(name));
+    let url = &shop.stack.databases()[service].owner_url;
+    let output = command.args(["--dbname", url]).args(arguments).output();
+    let output = output.await.unwrap();
+    assert!(output.status.success(), "{output:?}");
+    String::from_utf8(output.stdout).unwrap()
+}
+
+/// Whether a dump has a customer, a saved card or an order.
+async fn has_personal_data(shop: &Fixture, words: &[String]) -> bool {
+    let mut dumps = String::new();
+    for service in Service::ALL {
+        dumps += &client(shop, service, "pg_dump", &["--data-only"]).await;
+    }
+    words.iter().any(|word| dumps.contains(word))
 }
 
 #[test]
@@ -52,9 +80,6 @@ fn detach_of_a_live_database_is_undone_wholly() {
                 .ends("detach --yes --json", &wrong, 0, "\"deleted\": 3")
                 .await;
             assert_ne!(contents(&scene.live, STAMPS).await, before);
-            scene
-                .ends("detach --purge --yes", &wrong, 4, "has not been used")
-                .await;
             scene
                 .ends("detach --undo", &wrong, 2, "nothing was changed")
                 .await;
@@ -90,7 +115,9 @@ fn undo_survives_an_interruption_later_sales_and_a_migration() {
             .ends("detach --undo --yes", &[], 0, "2 payments")
             .await;
         assert_contents(&scene.staging, &before).await;
-        scene.ends("detach --undo --yes", &[], 3, "none of").await;
+        scene
+            .ends("detach --undo --yes", &[], 3, "has no file")
+            .await;
 
         scene.copy(&Service::ALL).await;
         let before = contents(&scene.staging, STAMPS).await;
@@ -119,22 +146,12 @@ fn undo_survives_an_interruption_later_sales_and_a_migration() {
         )
         .await;
         assert_contents(&scene.staging, &before).await;
-        let schema = select(&scene.staging, Service::Order, SCHEMAS)
-            .await
-            .remove(0);
-        let kept = format!("SELECT id::text FROM {schema}.orders");
-        assert_eq!(
-            select(&scene.staging, Service::Order, &kept).await,
-            [later.order_id]
-        );
-
-        scene
-            .ends("detach --purge --yes", &[], 0, "deletes 1 orders")
-            .await;
+        let has_later =
+            |file: &PathBuf| fs::read_to_string(file).unwrap().contains(&later.order_id);
+        assert!(files(&scene, "order.tercet_undone_").iter().any(has_later));
         for service in Service::ALL {
             assert!(select(&scene.staging, service, SCHEMAS).await.is_empty());
         }
-        assert_contents(&scene.staging, &before).await;
         scene.remove().await;
     }));
 }
@@ -192,10 +209,9 @@ fn shop_that_sold_under_its_mark_is_refused_and_its_copy_is_not() {
 }
 
 #[test]
-#[ignore = "slow: make test-all"]
 fn copy_for_developers_keeps_no_customer_and_ignores_monitoring() {
     fixture::run(Box::pin(async {
-        let mut scene = Scene::start("purge-now").await;
+        let mut scene = Scene::start("developers").await;
         stop(&mut scene.live).await;
         scene.copy(&Service::ALL).await;
         let order = scene.staging.stack.databases().order.clone();
@@ -221,31 +237,61 @@ fn copy_for_developers_keeps_no_customer_and_ignores_monitoring() {
         admin("GRANT SELECT, UPDATE (state) ON orders TO payment_service".to_owned()).await;
         scene.ends("detach --yes", &[], 4, "is in use by").await;
         admin("REVOKE UPDATE ON orders FROM payment_service".to_owned()).await;
-        let (exit, output) = scene.run("detach --yes --json", &[]).await;
-        assert!(exit == 0 && output.contains("\"set_aside\": 2"), "{output}");
-        assert!(output.contains("personal data remains"), "{output}");
-        monitoring.close().await.unwrap();
+        let before = contents(&scene.staging, STAMPS).await;
+        let mut words =
+            admin("SELECT unnest(ARRAY[id::text, customer_id]) FROM orders".to_owned()).await;
+        words.push(VISA.to_owned());
+        assert!(has_personal_data(&scene.staging, &words).await);
+        let no_folder = "detach --yes --folder /dev/null/undo";
+        scene.ends(no_folder, &[], 1, "cannot write to").await;
+        assert_contents(&scene.staging, &before).await;
 
-        // After a detach, and then in one step.
-        for words in ["\"purged\": 2", "\"set_aside\": 0"] {
-            scene
-                .ends("detach --purge-now --yes --json", &[], 0, words)
-                .await;
+        scene
+            .ends("detach --yes --json", &[], 0, "\"deleted\": 2")
+            .await;
+        monitoring.close().await.unwrap();
+        assert!(!has_personal_data(&scene.staging, &words).await);
+        let modes = files(&scene, "").into_iter();
+        let modes = modes.map(|file| file.metadata().unwrap().permissions().mode() & 0o777);
+        assert_eq!(modes.collect::<Vec<_>>(), [0o600; 3]);
+        scene.remove().await;
+    }));
+}
+
+#[test]
+#[ignore = "slow: make test-all"]
+fn partial_file_undoes_nothing_and_schema_of_an_earlier_release_is_undone() {
+    fixture::run(Box::pin(async {
+        let mut scene = Scene::start("undo-files").await;
+        stop(&mut scene.live).await;
+        scene.copy(&Service::ALL).await;
+        let before = contents(&scene.staging, STAMPS).await;
+        scene.ends("detach --yes", &[], 0, "2 orders").await;
+        let detached = contents(&scene.staging, STAMPS).await;
+
+        let file = files(&scene, "payment.").remove(0);
+        let whole = fs::read_to_string(&file).unwrap();
+        fs::write(&file, &whole[..whole.rfind("CREATE TABLE").unwrap()]).unwrap();
+        scene
+            .ends("detach --undo --yes", &[], 1, "is incomplete")
+            .await;
+        assert_contents(&scene.staging, &detached).await;
+        fs::write(&file, whole).unwrap();
+
+        // Up to 0.1.12, the rows stayed in the database.
+        for line in ["detach --yes", "detach --undo --yes"] {
+            for service in Service::ALL {
+                let file = files(&scene, &format!("{service}.")).remove(0);
+                let load = ["--set=ON_ERROR_STOP=1", "--file", file.to_str().unwrap()];
+                client(&scene.staging, service, "psql", &load).await;
+                fs::remove_file(file).unwrap();
+            }
+            scene.ends(line, &[], 0, "2 orders").await;
             for service in Service::ALL {
                 assert!(select(&scene.staging, service, SCHEMAS).await.is_empty());
             }
-            let orders = select(
-                &scene.staging,
-                Service::Order,
-                "SELECT id::text FROM orders",
-            );
-            assert_eq!(orders.await, [""; 0]);
-            scene.copy(&Service::ALL).await;
         }
-        let live = scene.live_values(&both_urls(Service::Order));
-        scene
-            .ends("detach --purge-now --yes", &live, 4, "is not marked")
-            .await;
+        assert_contents(&scene.staging, &before).await;
         scene.remove().await;
     }));
 }

@@ -15,7 +15,8 @@ use crate::{
 use scene::{Scene, VISA, both_urls, contents, select, sell, start, stop};
 
 /// Leases, cursors and queues, which change while the services run.
-const MOVING: &str = "outbox_(partitions|relays|pending)|order_history|processor_event|webhook_";
+const MOVING: &str =
+    "installation_server|outbox_(partitions|relays|pending)|order_history|processor_event|webhook_";
 
 /// Which of a service's addresses a command uses.
 #[derive(Clone, Copy)]
@@ -65,7 +66,6 @@ fn commands(scene: &Scene, is_detached: bool, is_running: bool) -> Vec<(String, 
     let mut add = |line: &str, uses: &'static [Uses]| all.push((line.to_owned(), uses));
     if is_detached {
         add("detach --undo --set-aside-sales --yes", &[Owner]);
-        add("detach --purge --yes", &[Owner, BothUrls]);
         add(
             "outbox republish --service {service} --yes --wait 1",
             &[Database],

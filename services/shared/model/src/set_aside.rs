@@ -1,7 +1,7 @@
-//! The rows that `tercet detach` has set aside, in a schema that the service's role cannot read.
+//! The rows that `tercet detach` sets aside, on their way to a file and back.
 //!
-//! The schema has a copy of each table. The tables themselves stay, with their grants and object ids. It is named
-//! after the identity that the database got, because `pg_restore --clean` leaves the schemas of earlier copies behind.
+//! A schema has a copy of each table. The tables themselves stay, with their grants and object ids. The schema is named
+//! after the identity that the database gets. Releases before 0.2.0 left it in the database.
 
 use sqlx::{AssertSqlSafe, PgConnection};
 use uuid::Uuid;
@@ -26,87 +26,58 @@ const TRIGGERS: &str = "
                   CASE tgenabled WHEN 'A' THEN 'ALWAYS' END, tgname)
       FROM pg_trigger WHERE tgrelid = ANY ($1::text[]::regclass[]) AND NOT tgisinternal AND tgenabled IN ('O', 'A')";
 
-/// One such schema.
-#[derive(Debug, Clone)]
-#[non_exhaustive]
-pub struct SetAside {
-    pub schema: String,
-    /// Its orders, payments or reservations.
-    pub aggregates: i64,
-    /// Whether it has the rows from before the database's present identity. Only those can be put back.
-    pub is_latest: bool,
-    /// Where their events went.
-    pub topic: Option<String>,
+/// Returns the schemas with rows that were set aside, and how many each has of `table`, the service's aggregates.
+pub async fn schemas(
+    connection: &mut PgConnection,
+    table: &str,
+) -> sqlx::Result<Vec<(String, i64)>> {
+    // Several services may have their schemas in one database.
+    let schemas = sqlx::query_scalar(
+        "SELECT nspname::text FROM pg_namespace AS n JOIN pg_class ON relnamespace = n.oid
+          WHERE nspname ~ '^tercet_(detached|undone)_[0-9a-f]{32}$' AND relname = $1 ORDER BY n.oid",
+    );
+    let schemas: Vec<String> = schemas.bind(table).fetch_all(&mut *connection).await?;
+    let mut all = Vec::new();
+    for schema in schemas {
+        let count = AssertSqlSafe(format!("SELECT count(*) FROM {schema}.{table}"));
+        let count = sqlx::query_scalar(count).fetch_one(&mut *connection);
+        all.push((schema, count.await?));
+    }
+    Ok(all)
 }
 
-impl SetAside {
-    /// `table` has the service's aggregates.
-    pub async fn list(connection: &mut PgConnection, table: &str) -> sqlx::Result<Vec<Self>> {
-        let latest = schema_before(Installation::read(connection).await?.id);
-        // Several services may have their schemas in one database.
-        let schemas = sqlx::query_scalar(
-            "SELECT nspname::text FROM pg_namespace AS n JOIN pg_class ON relnamespace = n.oid
-              WHERE nspname ~ '^tercet_(detached|undone)_[0-9a-f]{32}$' AND relname = $1 ORDER BY n.oid",
-        );
-        let schemas: Vec<String> = schemas.bind(table).fetch_all(&mut *connection).await?;
-        let mut all = Vec::new();
-        for schema in schemas {
-            let count = AssertSqlSafe(format!("SELECT count(*) FROM {schema}.{table}"));
-            let count = sqlx::query_scalar(count);
-            let topic = sqlx::query_scalar(AssertSqlSafe(format!(
-                "SELECT coalesce((SELECT topic FROM {schema}.outbox_events ORDER BY id DESC LIMIT 1), to_jsonb(it)->>'topic')
-                   FROM {schema}.installation AS it"
-            )));
-            all.push(Self {
-                topic: topic.fetch_one(&mut *connection).await?,
-                aggregates: count.fetch_one(&mut *connection).await?,
-                is_latest: schema == latest,
-                schema,
-            });
-        }
-        Ok(all)
+/// Undoes the detach from the [schema before](schema_before) the present identity, and sets the present rows aside in
+/// turn. Call it like [`Rules::detach`](crate::detach::Rules::detach).
+pub async fn put_back(connection: &mut PgConnection, tables: &[&str]) -> sqlx::Result<()> {
+    let present = Installation::read(connection).await?.id;
+    let saved = schema_before(present);
+    let undone = format!("tercet_undone_{}", present.simple());
+    let tables = copy_tables(connection, tables, &undone).await?;
+    let inserts = sqlx::query_scalar(INSERTS).bind(&tables).bind(&saved);
+    let inserts: Vec<String> = inserts.bind(&undone).fetch_all(&mut *connection).await?;
+    let triggers = sqlx::query_as(TRIGGERS).bind(&tables);
+    let triggers: Vec<(String, String)> = triggers.fetch_all(&mut *connection).await?;
+    let (disable, enable): (String, String) = triggers.into_iter().unzip();
+    let copies = tables.iter().map(|table| format!("{saved}.{table}"));
+    // Foreign keys are checked at the end of a statement, so within one the order of the tables does not matter.
+    // The schema cannot be dropped if it has a table that was not put back.
+    let all = format!(
+        "TRUNCATE {}; {disable} WITH {} SELECT; {enable} {}; DROP TABLE IF EXISTS {}; DROP SCHEMA {saved}",
+        tables.join(", "),
+        inserts.join(", "),
+        update_debezium(present),
+        copies.collect::<Vec<_>>().join(", ")
+    );
+    execute(connection, all).await?;
+    // Only a marked database is detached, but its row alone may not show that.
+    if !Installation::read(connection).await?.is_restored {
+        Installation::set_restored(connection, true).await?;
     }
-
-    /// Undoes the detach, and sets the present rows aside in turn. Call it like
-    /// [`Rules::detach`](crate::detach::Rules::detach).
-    pub async fn put_back(
-        &self,
-        connection: &mut PgConnection,
-        tables: &[&str],
-    ) -> sqlx::Result<()> {
-        let (saved, present) = (&self.schema, Installation::read(connection).await?.id);
-        let undone = format!("tercet_undone_{}", present.simple());
-        let tables = copy_tables(connection, tables, &undone).await?;
-        let inserts = sqlx::query_scalar(INSERTS).bind(&tables).bind(saved);
-        let inserts: Vec<String> = inserts.bind(&undone).fetch_all(&mut *connection).await?;
-        let triggers = sqlx::query_as(TRIGGERS).bind(&tables);
-        let triggers: Vec<(String, String)> = triggers.fetch_all(&mut *connection).await?;
-        let (disable, enable): (String, String) = triggers.into_iter().unzip();
-        let copies: Vec<_> = tables.iter().map(|it| format!("{saved}.{it}")).collect();
-        // Foreign keys are checked at the end of a statement, so within one the order of the tables does not matter.
-        // The schema cannot be dropped if it has a table that was not put back.
-        let all = format!(
-            "TRUNCATE {}; {disable} WITH {} SELECT; {enable} {}; DROP TABLE IF EXISTS {}; DROP SCHEMA {saved}",
-            tables.join(", "),
-            inserts.join(", "),
-            update_debezium(present),
-            copies.join(", ")
-        );
-        execute(connection, all).await?;
-        // Only a marked database is detached, but its row alone may not show that.
-        if !Installation::read(connection).await?.is_restored {
-            Installation::set_restored(connection, true).await?;
-        }
-        Ok(())
-    }
-
-    /// Deletes the rows for good.
-    pub async fn purge(&self, connection: &mut PgConnection) -> sqlx::Result<()> {
-        execute(connection, format!("DROP SCHEMA {} CASCADE", self.schema)).await
-    }
+    Ok(())
 }
 
-pub(crate) fn schema_before(identity: Uuid) -> String {
+/// The schema with the rows from before the database got this identity. Only those can be put back.
+pub fn schema_before(identity: Uuid) -> String {
     format!("tercet_detached_{}", identity.simple())
 }
 
@@ -144,7 +115,8 @@ pub(crate) fn update_debezium(former: Uuid) -> String {
     )
 }
 
-pub(crate) async fn execute(connection: &mut PgConnection, sql: String) -> sqlx::Result<()> {
+/// Runs statements whose names come from the catalogue or from the migrations.
+pub async fn execute(connection: &mut PgConnection, sql: String) -> sqlx::Result<()> {
     let sql = sqlx::raw_sql(AssertSqlSafe(sql));
     sql.execute(connection).await.map(drop)
 }

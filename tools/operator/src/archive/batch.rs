@@ -1,13 +1,17 @@
 //! One transaction in each database, and the rows that they delete.
 
-use std::fmt::Write as _;
+use std::{fmt::Write as _, fs::File, io::Write as _};
 
 use anyhow::Context as _;
 use sqlx::{Connection as _, Encode, PgConnection, PgTransaction, Postgres, Type};
-use tercet_client::service::{PerService, Service};
+use tercet_client::{
+    folder::Folder,
+    ids,
+    service::{PerService, Service},
+};
 use tercet_model::archive;
 
-use super::{Archiver, BEGIN, Folder, Summary};
+use super::{Archiver, BEGIN, Summary};
 
 /// Dropping it changes nothing.
 pub(super) struct Batch<'a> {
@@ -27,7 +31,8 @@ impl Archiver {
             transactions: transactions.try_join().await?,
             folder: self.folder.as_ref(),
             summary: &mut self.summary,
-            file: Folder::next_name(),
+            // Unique, and sorted by time.
+            file: format!("{}.jsonl", ids::fresh()),
             lines: String::new(),
         })
     }
@@ -65,7 +70,8 @@ impl Batch<'_> {
     /// would find nothing to give back. A payment without its order gets no more commands.
     pub(super) async fn finish(self) -> anyhow::Result<()> {
         if let Some(folder) = self.folder.filter(|_| !self.lines.is_empty()) {
-            folder.write(&self.file, &self.lines)?;
+            let fill = async |file: &mut File| Ok(file.write_all(self.lines.as_bytes())?);
+            folder.write(&self.file, fill).await?;
             self.summary.files += 1;
         }
         for (service, transaction) in self.transactions {

@@ -4,7 +4,6 @@
 //! crash can write a row to two files, and never loses one. See docs/operate/retention.md.
 
 mod batch;
-mod folder;
 mod logs;
 mod orders;
 
@@ -15,10 +14,9 @@ use serde::Serialize;
 use sqlx::{Connection as _, PgConnection, PgTransaction, Row as _};
 use uuid::Uuid;
 
-pub(crate) use folder::Folder;
-
 use tercet_client::{
     failure::{Exit, Failure},
+    folder::Folder,
     screen::{Progress, TextStyle},
     service::{PerService, Service},
     target::Target,

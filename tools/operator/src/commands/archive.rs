@@ -5,12 +5,13 @@ use std::{path::PathBuf, time::Duration};
 use clap::{Args, builder::RangedU64ValueParser};
 use tercet_client::{
     failure::{Exit, Failure},
+    folder::Folder,
     screen::Screen,
     textfile::MetricsFile,
 };
 use tercet_inspect::{endpoints::OwnerDatabases, same_database::refuse_different};
 
-use crate::archive::{Ages, Archiver, Folder, Summary};
+use crate::archive::{Ages, Archiver, Summary};
 
 #[derive(Debug, Args)]
 #[command(after_help = "\

@@ -1,21 +1,16 @@
 //! Which databases `tercet detach` may change. Each function returns whether there is something to do.
 
 use tercet_client::service::Service;
-use tercet_model::{detach::Usage, set_aside::SetAside};
+use tercet_model::detach::Usage;
 
 /// What was read from one database.
 #[derive(Debug, Default)]
-#[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub(super) struct Found {
     pub(super) is_marked: bool,
     /// The topic of the new prefix, if the database has published there.
     pub(super) kept_topic: Option<String>,
     pub(super) has_sold_under_mark: bool,
-    pub(super) can_be_undone: bool,
-    /// It has events for another topic than before its detach.
-    pub(super) has_own_topic: bool,
     pub(super) usage: Usage,
-    pub(super) set_aside: Vec<SetAside>,
 }
 
 #[derive(Debug, PartialEq, Eq)]
@@ -25,7 +20,6 @@ pub(super) enum Refusal {
     SoldUnderMark,
     InUse(String),
     SoldSinceDetach,
-    NeverUsed,
 }
 
 impl Refusal {
@@ -52,10 +46,6 @@ impl Refusal {
                 "has sold since it was detached".to_owned(),
                 "--set-aside-sales sets those orders aside in turn; first cancel those that must be refunded",
             ),
-            Self::NeverUsed => (
-                "has not been used under a prefix of its own since it was detached, or is marked again".to_owned(),
-                "place an order on the copy, and check that the live shop still has its orders",
-            ),
         }
     }
 }
@@ -78,33 +68,12 @@ pub(super) fn detach(service: Service, found: &Found) -> Result<bool, Refusal> {
     unless_in_use(found)
 }
 
-/// A wrong URL or an interrupted run leaves only some of a shop's databases detached, so the others are no obstacle.
+/// For a database whose rows from before its detach were found.
 pub(super) fn undo(found: &Found, sets_aside_sales: bool) -> Result<bool, Refusal> {
-    if !found.can_be_undone {
-        return Ok(false);
-    }
     if found.usage.aggregates > 0 && !sets_aside_sales {
         return Err(Refusal::SoldSinceDetach);
     }
     unless_in_use(found)
-}
-
-/// A script that purges right after it has detached would do so with the same wrong URL. A start proves nothing,
-/// because the live shop restarts automatically. But that keeps its prefix.
-pub(super) fn purge(found: &Found) -> Result<bool, Refusal> {
-    if found.can_be_undone && (found.is_marked || !found.has_own_topic) {
-        return Err(Refusal::NeverUsed);
-    }
-    Ok(!found.set_aside.is_empty())
-}
-
-/// A live shop that was detached by mistake restarts automatically, so after any start only a sale shows a copy.
-pub(super) fn purge_now(found: &Found) -> Result<bool, Refusal> {
-    if found.usage.was_opened {
-        purge(found)
-    } else {
-        unless_in_use(found)
-    }
 }
 
 fn unless_in_use(found: &Found) -> Result<bool, Refusal> {
@@ -147,21 +116,9 @@ mod tests {
     #[test]
     fn undo_takes_later_sales_only_on_request() {
         let mut shop = found(true, 1);
-        assert_eq!(undo(&shop, true), Ok(false));
-        shop.can_be_undone = true;
         assert_eq!(undo(&shop, false), Err(SoldSinceDetach));
         assert_eq!(undo(&shop, true), Ok(true));
         shop.usage.clients.push("o-1".into());
         assert_eq!(undo(&shop, true), Err(InUse("o-1".into())));
-    }
-
-    #[test]
-    fn purge_waits_for_an_order_under_a_new_prefix() {
-        let mut copy = found(true, 1);
-        copy.can_be_undone = true;
-        assert_eq!(purge(&copy), Err(NeverUsed));
-        assert_eq!(purge_now(&copy), Err(NeverUsed));
-        copy.has_own_topic = true;
-        assert!(purge(&copy).is_ok());
     }
 }

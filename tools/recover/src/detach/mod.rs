@@ -5,6 +5,9 @@
 //! its disk, so only `--purge` and `--purge-now` delete anything.
 
 mod decide;
+mod files;
+
+use std::path::PathBuf;
 
 use anyhow::Context as _;
 use clap::{Args, builder::NonEmptyStringValueParser};
@@ -13,12 +16,13 @@ use sqlx::{Connection as _, PgConnection};
 use tercet_client::{
     endpoints::OwnerDatabases,
     failure::{Exit, Failure},
+    folder::Folder,
     screen::{Record, Screen, Tone, table},
     service::{PerService, Service},
     target::{Target, address},
 };
 use tercet_inspect::{same_database::require_same, schema};
-use tercet_model::{detach::Rules, installation::Installation, outbox, set_aside::SetAside};
+use tercet_model::{detach::Rules, installation::Installation, outbox, set_aside};
 use tercet_order_model::{recovery as order, webhooks::endpoint_states};
 
 use crate::{
@@ -26,6 +30,7 @@ use crate::{
     sessions::{Grace, renewing_relays},
 };
 use decide::{Found, Refusal};
+use files::Saved;
 
 pub(crate) const RULES: PerService<Rules> = PerService::new(
     order::DETACH,
@@ -37,35 +42,28 @@ const BEGIN: &str = "BEGIN ISOLATION LEVEL READ COMMITTED";
 
 #[derive(Debug, Args)]
 #[command(after_help = "\
-Run it on restored copies of all three databases, while none of their services runs. It sets their orders,
-payments and reservations aside, keeps products and stock, and disables the webhook endpoints. An interrupted run
-can be repeated or undone. Exit code 4 if a database is no copy, or is in use. More: tercet explain staging
+Run it on restored copies of all three databases, while none of their services runs. It moves their orders,
+payments and reservations into files, keeps products and stock, and disables the webhook endpoints. An interrupted
+run can be repeated or undone. Exit code 4 if a database is no copy, or is in use. More: tercet explain staging
 
 Examples:
   tercet detach --topic-prefix staging --yes
-  tercet detach --topic-prefix dev --purge-now --yes
-  tercet detach --undo
-  tercet detach --purge")]
+  tercet detach --undo")]
 #[non_exhaustive]
-#[allow(clippy::struct_excessive_bools, reason = "flags")]
 pub struct Detach {
     /// The first part of the copy's own topics, which no other installation has used
     #[arg(long, value_name = "PREFIX", env = "TOPIC_PREFIX")]
-    #[arg(value_parser = NonEmptyStringValueParser::new(), required_unless_present_any = ["undo", "purge"])]
+    #[arg(value_parser = NonEmptyStringValueParser::new(), required_unless_present = "undo")]
     topic_prefix: Option<String>,
+    /// The folder of the files with the removed rows, which only their owner can read
+    #[arg(long, value_name = "FOLDER", default_value = "tercet-detached")]
+    folder: PathBuf,
     /// Put back the rows, the stock, the identity, the webhook endpoints and the mark from before the detach
     #[arg(long)]
     undo: bool,
-    /// Undo it although the databases have sold since. Those orders are set aside in turn, and are not refunded
+    /// Undo it although the databases have sold since. Those orders move into files in turn, and are not refunded
     #[arg(long, requires = "undo")]
     set_aside_sales: bool,
-    /// Delete the rows that were set aside. This cannot be undone
-    #[arg(long, conflicts_with_all = ["undo", "set_aside_sales"])]
-    purge: bool,
-    /// Detach, and delete the customers' rows immediately, as for a dump without them. A wrong URL then loses a shop's
-    /// orders for good
-    #[arg(long, conflicts_with_all = ["undo", "set_aside_sales", "purge"])]
-    purge_now: bool,
     /// Do not ask
     #[arg(long)]
     yes: bool,
@@ -81,40 +79,34 @@ struct Change {
     database: String,
     #[serde(flatten)]
     rows: Rows,
-    /// How many of the `deleted` rows remain in the database, in another schema.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    set_aside: Option<i64>,
-    /// What is put back or purged.
+    /// The file to put back. A detach before 0.2.0 has left its rows in the database instead.
     #[serde(skip)]
-    schemas: Vec<SetAside>,
+    file: Option<Saved>,
 }
 
 /// A number of orders, payments or reservations.
 #[derive(Debug, Clone, Copy, Serialize)]
 #[serde(rename_all = "snake_case")]
 enum Rows {
-    /// They are deleted from the service's table, and scripts read that field.
-    #[serde(rename = "deleted")]
-    SetAside(i64),
-    #[serde(rename = "deleted")]
     Deleted(i64),
+    /// The database is detached already, and still has them in another schema.
+    #[serde(rename = "deleted")]
+    LeftBehind(i64),
     PutBack(i64),
-    Purged(i64),
 }
 
 impl Record for Change {
     const HEADINGS: &'static [&'static str] = &["SERVICE", "DATABASE", "CHANGE"];
-    const EMPTY: &'static str = "no rows are set aside";
+    const EMPTY: &'static str = "no database was changed";
 
     fn cells(&self) -> Vec<(String, Tone)> {
         let table = RULES[self.service].table;
         let change = match self.rows {
-            Rows::SetAside(count) => format!("sets {count} {table} aside"),
-            Rows::Deleted(count) => {
-                format!("deletes {count} {table}, and all that were set aside, for good")
+            Rows::Deleted(count) => format!("moves {count} {table} into a file"),
+            Rows::LeftBehind(count) => {
+                format!("moves {count} {table} of an earlier detach into a file")
             }
             Rows::PutBack(count) => format!("puts {count} {table} back"),
-            Rows::Purged(count) => format!("deletes {count} {table} that were set aside"),
         };
         vec![
             (self.service.to_string(), Tone::Plain),
@@ -139,21 +131,33 @@ impl Detach {
             changes = self.plan(&targets, &mut databases).await?;
         }
         if self.undo && changes.is_empty() {
-            let what = "none of these databases has a detach that can be undone";
+            let what = format!(
+                "{} has no file that undoes a detach of these databases",
+                self.folder.display()
+            );
             return Err(Failure::new(Exit::NotFound, what)
-                .advise("set each *_MIGRATE_URL as it was for tercet detach"));
+                .advise("give --folder and each *_MIGRATE_URL as they were for tercet detach"));
         }
+        let folder = Folder::open(self.folder.clone()).map_err(|error| {
+            Failure::from(error)
+                .advise("give --folder a place that outlasts this machine or container")
+        })?;
         let progress = screen.progress("changing the databases");
-        apply(&mut databases, &changes).await.map_err(|error| {
+        let applied = apply(&mut databases, &changes, &folder).await;
+        applied.map_err(|error| {
             Failure::from(error)
                 .advise("check that each *_MIGRATE_URL names the owner of a migrated database")
                 .advise("run the command again before you start the services")
         })?;
         progress.done("");
         screen.list(&changes);
+        screen.message(&format!(
+            "The files in {} have the customers' personal data, and tercet detach --undo needs them. Delete them once you have checked that the live shop has its orders.",
+            self.folder.display()
+        ));
         if self.undo {
             screen.message("These databases are as before the detach, with their marks. If one is live, run tercet recover --unmark SERVICE.");
-        } else if !self.purge {
+        } else {
             self.print_next_steps(&mut databases.0.order, screen).await;
         }
         Ok(())
@@ -161,10 +165,6 @@ impl Detach {
 
     async fn print_next_steps(&self, orders: &mut PgConnection, screen: &Screen) {
         screen.message("The databases are detached. Create their topics, and start the services.");
-        if !self.purge_now {
-            screen.message("The customers' personal data remains in these databases and their dumps, in the schemas tercet_detached_….");
-            screen.message("tercet detach --undo puts the rows back, and --purge deletes them after the copy's first sale. If you have checked that the live shop still has its orders, --purge-now deletes them immediately and for good.");
-        }
         let endpoints = endpoint_states(orders).await;
         for endpoint in endpoints.iter().flatten().filter(|it| !it.is_removed) {
             let name = &endpoint.name;
@@ -192,22 +192,54 @@ impl Detach {
         }
         let (mut changes, grace) = (Vec::new(), Grace::begin());
         for (service, database) in databases.0.as_mut() {
+            let target = &targets[service];
+            let (earlier, file) = self.earlier_detach(service, database).await?;
+            // A wrong URL or an interrupted run leaves only some databases detached, so the others are no obstacle.
+            if self.undo && earlier.is_none() {
+                continue;
+            }
             let decided = loop {
                 let found = self.read(service, database, &own_pids).await;
                 let found = found.map_err(|error| unreadable(service, error))?;
-                let may_create = found.usage.may_create;
-                let decided = self.decide(&targets[service], found);
-                if matches!(&decided, Ok(Some(change)) if !may_create && !matches!(change.rows, Rows::Purged(_)))
-                {
-                    return Err(lacks_create(&targets[service]));
+                let decided = self.decide(service, &found, earlier);
+                if matches!(decided, Ok(Some(_))) && !found.usage.may_create {
+                    return Err(lacks_create(target));
                 }
                 if !(matches!(decided, Err(Refusal::InUse(_))) && grace.wait().await) {
-                    break decided;
+                    break decided.map_err(|refusal| refused(target, &refusal))?;
                 }
             };
-            changes.extend(decided.map_err(|it| refused(&targets[service], &it))?);
+            changes.extend(decided.map(|rows| Change {
+                service,
+                database: address(&target.url),
+                rows,
+                file,
+            }));
         }
         Ok(changes)
+    }
+
+    /// Returns the number of aggregates that the undo would put back, with their file. Without `--undo`, the number of
+    /// all that earlier runs have left in the database.
+    async fn earlier_detach(
+        &self,
+        service: Service,
+        database: &mut PgConnection,
+    ) -> Result<(Option<i64>, Option<Saved>), Failure> {
+        let unreadable = |error| unreadable(service, error);
+        let schemas = set_aside::schemas(database, RULES[service].table).await;
+        let mut schemas = schemas.map_err(unreadable)?.into_iter();
+        if !self.undo {
+            let counts = schemas.map(|(_, count)| count);
+            return Ok((counts.reduce(i64::saturating_add), None));
+        }
+        let installation = Installation::read(database).await.map_err(unreadable)?;
+        let latest = set_aside::schema_before(installation.id);
+        if let Some((_, count)) = schemas.find(|(schema, _)| *schema == latest) {
+            return Ok((Some(count), None));
+        }
+        let file = Saved::find(&self.folder, service, &latest)?;
+        Ok((file.as_ref().map(|file| file.aggregates), file))
     }
 
     async fn read(
@@ -219,68 +251,48 @@ impl Detach {
         let rules = RULES[service];
         let topic = service.topic(self.topic_prefix.as_deref().unwrap_or_default());
         let used = outbox::used_topic(database, &topic).await?;
-        let set_aside = SetAside::list(database, rules.table).await?;
         let mut usage = rules.usage(database, own_pids).await?;
         if usage.clients.is_empty() {
             usage.clients = renewing_relays(database).await?;
         }
         Ok(Found {
-            has_own_topic: used.is_some()
-                && set_aside.iter().any(|it| it.is_latest && it.topic != used),
             is_marked: Installation::read(database).await?.is_restored,
-            kept_topic: used.filter(|it| *it == topic),
+            kept_topic: used.filter(|used| *used == topic),
             has_sold_under_mark: rules.has_sold_under_mark(database).await?,
-            can_be_undone: set_aside.iter().any(|it| it.is_latest),
             usage,
-            set_aside,
         })
     }
 
-    fn decide(&self, target: &Target, mut found: Found) -> Result<Option<Change>, Refusal> {
-        found
-            .set_aside
-            .retain(|it| self.purge || self.purge_now || it.is_latest);
-        let saved = found.set_aside.iter().map(|it| it.aggregates).sum();
-        let (rows, is_needed) = if self.undo {
-            let is_needed = decide::undo(&found, self.set_aside_sales)?;
-            (Rows::PutBack(saved), is_needed)
-        } else if self.purge {
-            (Rows::Purged(saved), decide::purge(&found)?)
-        } else if self.purge_now && found.can_be_undone && !found.is_marked {
-            (Rows::Purged(saved), decide::purge_now(&found)?)
-        } else if self.purge_now {
-            (
-                Rows::Deleted(found.usage.aggregates),
-                decide::detach(target.service, &found)?,
-            )
-        } else {
-            let is_needed = decide::detach(target.service, &found)?;
-            (Rows::SetAside(found.usage.aggregates), is_needed)
-        };
-        Ok(is_needed.then(|| Change {
-            service: target.service,
-            database: address(&target.url),
-            rows,
-            set_aside: match rows {
-                Rows::SetAside(count) => Some(count),
-                Rows::Deleted(_) => Some(0),
-                Rows::PutBack(_) | Rows::Purged(_) => None,
-            },
-            schemas: found.set_aside,
-        }))
+    fn decide(
+        &self,
+        service: Service,
+        found: &Found,
+        earlier: Option<i64>,
+    ) -> Result<Option<Rows>, Refusal> {
+        Ok(match earlier {
+            Some(count) if self.undo => {
+                decide::undo(found, self.set_aside_sales)?.then_some(Rows::PutBack(count))
+            }
+            Some(count) if !found.is_marked => Some(Rows::LeftBehind(count)),
+            _ => decide::detach(service, found)?.then_some(Rows::Deleted(found.usage.aggregates)),
+        })
     }
 }
 
 /// Nothing is committed until all statements have succeeded. The order database is committed last, because its mark
 /// lets an interrupted detach be repeated.
-async fn apply(databases: &mut Databases, changes: &[Change]) -> anyhow::Result<()> {
+async fn apply(
+    databases: &mut Databases,
+    changes: &[Change],
+    folder: &Folder,
+) -> anyhow::Result<()> {
     let context = |service: Service| format!("cannot change the {service} database");
     let mut transactions = Vec::new();
     for (service, database) in databases.0.as_mut() {
         if let Some(change) = changes.iter().find(|it| it.service == service) {
             let tables = schema::tables(service, database).await?;
             let mut tx = database.begin_with(BEGIN).await.context(context(service))?;
-            let applied = change.apply(&mut tx, &tables).await;
+            let applied = change.apply(&mut tx, &tables, folder).await;
             applied.context(context(service))?;
             transactions.push((service, tx));
         }
@@ -293,28 +305,21 @@ async fn apply(databases: &mut Databases, changes: &[Change]) -> anyhow::Result<
 }
 
 impl Change {
-    async fn apply(&self, tx: &mut PgConnection, tables: &[&str]) -> sqlx::Result<()> {
-        match self.rows {
-            Rows::SetAside(_) => RULES[self.service].detach(tx, tables).await?,
-            Rows::Deleted(_) => {
-                let rules = RULES[self.service];
-                rules.detach(tx, tables).await?;
-                for schema in SetAside::list(tx, rules.table).await? {
-                    schema.purge(tx).await?;
-                }
-            }
-            Rows::PutBack(_) => {
-                for schema in &self.schemas {
-                    schema.put_back(tx, tables).await?;
-                }
-            }
-            Rows::Purged(_) => {
-                for schema in &self.schemas {
-                    schema.purge(tx).await?;
-                }
-            }
+    async fn apply(
+        &self,
+        tx: &mut PgConnection,
+        tables: &[&str],
+        folder: &Folder,
+    ) -> anyhow::Result<()> {
+        if let Some(file) = &self.file {
+            file.load(tx).await?;
         }
-        Ok(())
+        match self.rows {
+            Rows::Deleted(_) => RULES[self.service].detach(tx, tables).await?,
+            Rows::PutBack(_) => set_aside::put_back(tx, tables).await?,
+            Rows::LeftBehind(_) => {}
+        }
+        files::move_out(self.service, tx, folder).await
     }
 }
 
