@@ -28,7 +28,7 @@ const SUBJECTS: &[(&str, &[&str])] = &[
     ("doctor", &["tools/inspect/src/doctor", "tools/inspect/src/health", "libs/postgres-check", "libs/service-kit/src/database", "libs/statements"]),
     ("examples", &["libs"]),
     ("graceful_shutdown", &["libs/service-kit", "services/order/src/inbox.rs", "services/order/src/startup"]),
-    ("installations", &["libs/connect/src/kafka", "libs/service-kit/src/installation", "libs/service-kit/src/installation.rs", "services/shared/admin/src/installation.rs", "services/shared/model/src/detach.rs", "services/shared/model/src/installation.rs", "tools/recover"]),
+    ("installations", &["libs/connect/src/kafka", "libs/service-kit/src/installation", "libs/service-kit/src/installation.rs", "services/shared/admin/src/installation.rs", "services/shared/admin/src/lost_events.rs", "services/shared/model/src/server.rs", "services/shared/model/src/detach.rs", "services/shared/model/src/installation.rs", "tools/recover"]),
     ("json", &["libs/service-kit/src/server/json", "proto", "e2e/clients", "e2e/schemathesis"]),
     ("kill", &["services", "libs"]),
     ("load", &["tools/harness/src/load", "migrations"]),

@@ -23,7 +23,8 @@ const CHECK: &str = "installation";
 #[derive(Debug, Clone)]
 #[non_exhaustive]
 pub struct Claim {
-    pub(crate) brokers: String,
+    /// The addresses of Kafka.
+    pub brokers: String,
     pub(crate) instance: String,
     pub(crate) identity: String,
     /// Where the service publishes.

@@ -31,6 +31,16 @@ impl App {
         self.reservations.submit(key, command).await?.try_into()
     }
 
+    /// The same for `tercet recover`, also while the database has the mark.
+    pub(crate) async fn reserve_lost_stock(
+        &self,
+        key: CommandKey,
+        command: ReserveStock,
+    ) -> Result<Ack, Error> {
+        let ack = self.recovered_reservations.submit(key, command).await?;
+        ack.try_into()
+    }
+
     /// Sells the reserved stock.
     #[tracing::instrument(skip_all, fields(
         tercet.saga.id = %key.saga_id,

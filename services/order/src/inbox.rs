@@ -10,10 +10,14 @@
 use std::time::Duration;
 
 use sqlx::PgPool;
+use tercet_admin::Standing;
 use tercet_inbox::{
     Consumer, ConsumerOptions, Envelope, HandleError, Handled, Handler, Health, check_retention_of,
 };
-use tercet_model::installation::{HEADER, Installation, is_foreign};
+use tercet_model::{
+    installation::{HEADER, Installation, is_foreign},
+    server::{Published, latest_missing},
+};
 use tercet_order_model::{Service, pause};
 use tercet_service_kit::{installation::Membership, startup::Startup};
 use tokio::sync::watch;
@@ -65,26 +69,44 @@ impl<H: Handler> Handler for OwnEvents<H> {
     }
 }
 
-/// A copy has the identity of its original, and notices that one's return only after some seconds. Until then this
-/// holds back the original's new orders. It does not skip them, because an operator may still declare them lost.
+/// A copy has the identity of its original, and notices that one only after some seconds. Until then this holds back
+/// the original's events. It does not skip them, because an operator may still declare them lost.
 #[derive(Clone)]
 struct NotTheOriginals<H> {
     pool: PgPool,
-    membership: watch::Receiver<Membership>,
+    standing: Standing,
     handler: H,
+}
+
+impl<H> NotTheOriginals<H> {
+    async fn is_of_the_original(&self, envelope: &Envelope) -> sqlx::Result<bool> {
+        if !*self.standing.may_be_a_copy.borrow() {
+            return Ok(false);
+        }
+        let Some(event) = Published::from_headers(|name| envelope.header(name)) else {
+            return Ok(false);
+        };
+        // Under the mark no offset is committed, and the events of the lost time must be delivered.
+        if self.standing.membership.borrow().is_provisional {
+            return match event.aggregate_id.parse() {
+                Ok(id) => pause::is_placed_elsewhere(&self.pool, id).await,
+                Err(_) => Ok(false),
+            };
+        }
+        let (mut connection, events) = (self.pool.acquire().await?, [event]);
+        Ok(latest_missing(&mut connection, &events).await?.is_some())
+    }
 }
 
 impl<H: Handler> Handler for NotTheOriginals<H> {
     async fn handle(&self, envelope: Envelope) -> Result<Handled, HandleError> {
-        let is_marked = self.membership.borrow().is_provisional;
-        if is_marked && let Some(Ok(id)) = envelope.aggregate_id().map(str::parse) {
-            let is_elsewhere = pause::is_placed_elsewhere(&self.pool, id).await;
-            if is_elsewhere.map_err(|error| HandleError::Transient(error.into()))? {
-                let reason = format!(
-                    "the original of this database has placed order {id}; see tercet explain staging"
-                );
-                return Err(HandleError::Transient(reason.into()));
-            }
+        let is_elsewhere = self.is_of_the_original(&envelope).await;
+        if is_elsewhere.map_err(|error| HandleError::Transient(error.into()))? {
+            let id = envelope.aggregate_id().unwrap_or_default();
+            let reason = format!(
+                "the original of this database has placed or changed order {id}; see tercet explain staging"
+            );
+            return Err(HandleError::Transient(reason.into()));
         }
         self.handler.handle(envelope).await
     }
@@ -99,7 +121,7 @@ pub(crate) fn start(
     settings: &Settings,
     pool: &PgPool,
     installation: Installation,
-    membership: &watch::Receiver<Membership>,
+    standing: &Standing,
     outcomes: Outcomes,
     webhooks: &Webhooks,
     startup: &mut Startup,
@@ -124,7 +146,7 @@ pub(crate) fn start(
             installation: installation.id,
             handler: NotTheOriginals {
                 pool: pool.clone(),
-                membership: membership.clone(),
+                standing: standing.clone(),
                 handler: webhooks.clone(),
             },
         },
@@ -142,6 +164,7 @@ pub(crate) fn start(
     let options = replies.options(settings, startup);
     let check = check_retention(options, fallback, startup.shutdown.intake());
     startup.tasks.intake("retention-check", check);
+    let membership = &standing.membership;
     replies.start(settings, pool, membership, &mut consumers, startup);
     order_events.start(settings, pool, membership, &mut consumers, startup);
     consumers

@@ -39,7 +39,7 @@ pub struct Recover {
     /// When the loss began: the start of the backup, or when the standby was last up to date
     #[arg(long, value_name = "TIME", value_parser = parse_time, required_unless_present_any = ["mark", "unmark"])]
     since: Option<OffsetDateTime>,
-    /// Only mark these databases as restored, before their services start. Needed unless `pg_restore` was used
+    /// Only mark these databases as restored, if their services cannot notice it; see tercet explain recovery
     #[arg(long, alias = "hold", value_name = "SERVICE", value_parser = parse_service)]
     #[arg(value_delimiter = ',', conflicts_with_all = ["since", "dry_run"])]
     mark: Vec<Service>,

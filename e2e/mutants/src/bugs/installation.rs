@@ -51,6 +51,22 @@ pub(super) const BUGS: &[Bug] = &[
         ),
     },
     Bug {
+        name: "a snapshot that starts during the original's outage stays for good",
+        file: DECISION,
+        before: "answers.others.iter().any(|other| other.is_marked)",
+        after: "false",
+        test: Unit(
+            "installation::decision::tests::unmarked_snapshot_leaves_when_the_first_one_has_its_database_again",
+        ),
+    },
+    Bug {
+        name: "stock is sold before a new server is checked",
+        file: "services/inventory/src/store/reservations/reserve.rs",
+        before: "!is_recovery && locked",
+        after: "is_recovery && locked",
+        test: Unit("tests::mark::database_that_may_be_outdated_reserves_and_expires_nothing"),
+    },
+    Bug {
         name: "a copy commits the offsets of its original",
         file: "libs/inbox/src/consumer/assignment.rs",
         before: " && !self.is_provisional.load(Ordering::Relaxed)",

@@ -2,6 +2,7 @@
 //! `mixed` and `trace_shape` have a test with it too.
 
 mod lost_slot;
+mod new_server;
 mod records;
 mod refused_event;
 mod switching;

@@ -1,5 +1,6 @@
 //! A second installation and a copy beside the live shop, as in docs/operate/staging.md.
 
+mod failovers;
 mod moves;
 mod shop;
 mod starts;

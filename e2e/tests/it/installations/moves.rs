@@ -21,14 +21,14 @@ use crate::{
     recover::scene::{back_up, books, recover_line},
 };
 
-struct Moving {
-    shop: Shop,
-    proxy: NetworkProxy,
-    server: Option<LocalPostgres>,
+pub(super) struct Moving {
+    pub(super) shop: Shop,
+    pub(super) proxy: NetworkProxy,
+    pub(super) server: Option<LocalPostgres>,
 }
 
 impl Moving {
-    async fn start(name: &str) -> Self {
+    pub(super) async fn start(name: &str) -> Self {
         let server = new_server().await;
         let proxy = NetworkProxy::to(postgres::address_of(server.url())).await;
         let shop = Shop::live_on(name, postgres::url_at(server.url(), proxy.address())).await;
@@ -40,7 +40,7 @@ impl Moving {
     }
 
     /// Afterwards the databases do not change until the next order.
-    async fn settle(&self) {
+    pub(super) async fn settle(&self) {
         self.shop.fixture.published().await;
         self.shop.receiver.has_all(&self.shop.fixture, "").await;
     }
@@ -93,17 +93,17 @@ impl Moving {
     }
 
     /// Each with its variable.
-    fn urls_on(&self, server: &LocalPostgres, service: Service) -> [(String, String); 2] {
+    fn urls_on(&self, server_url: &str, service: Service) -> [(String, String); 2] {
         let name = &self.shop.fixture.stack.databases()[service].name;
         [("DATABASE_URL", "service"), ("MIGRATE_URL", "owner")].map(|(variable, role)| {
-            let url = postgres::url_of(server.url(), name, Some(&format!("{service}_{role}")));
+            let url = postgres::url_of(server_url, name, Some(&format!("{service}_{role}")));
             (service.variable(variable), url.unwrap())
         })
     }
 
-    fn point_at(&self, other: &mut Shop, server: &LocalPostgres) {
+    fn point_at(&self, other: &mut Shop, server_url: &str) {
         for service in Service::ALL {
-            for (variable, url) in self.urls_on(server, service) {
+            for (variable, url) in self.urls_on(server_url, service) {
                 other.set(Part::of(service), &variable, &url);
             }
         }
@@ -111,7 +111,9 @@ impl Moving {
 
     /// Runs `tercet recover` with this option on all databases of another server.
     async fn run_on(&self, server: &LocalPostgres, option: &str) {
-        let urls = Service::ALL.map(|it| self.urls_on(server, it)).concat();
+        let urls = Service::ALL
+            .map(|it| self.urls_on(server.url(), it))
+            .concat();
         let urls: Vec<_> = urls.iter().map(|(name, url)| (&**name, &**url)).collect();
         let line = format!("recover {option} order,payment,inventory --yes --actor ann");
         let (exit, output) = self.shop.fixture.tercet(&line, &urls).await;
@@ -228,15 +230,13 @@ fn snapshot_takes_nothing_from_the_running_original() {
         let mut branch = it.shop.neighbour("branch").await;
         let mut orders = it.shop.sell(2).await;
         let snapshot = it.snapshot().await;
-        it.point_at(&mut branch, &snapshot);
+        it.point_at(&mut branch, snapshot.url());
         branch.start_unready().await;
         branch.check_is(&WITH_GROUP, "installation", false).await;
         orders.extend(it.shop.sell(10).await);
         it.shop.assert_alone_in_groups().await;
 
-        branch.stop().await;
-        it.run_on(&snapshot, "--mark").await;
-        branch.start_unready().await;
+        // Those orders show that it is a copy.
         branch.assert_refused(&WITH_GROUP, "tercet detach").await;
         assert_each_has_only_its_own(&it.shop, &[(&it.shop, orders)]).await;
         it.shop.fixture.audit().await;
@@ -245,7 +245,7 @@ fn snapshot_takes_nothing_from_the_running_original() {
         branch.stop().await;
         let standby = it.snapshot().await;
         it.server = None;
-        it.point_at(&mut branch, &standby);
+        it.point_at(&mut branch, standby.url());
         branch.start().await;
         branch.fixture.remove().await;
         it.switch_to(standby, false).await;
@@ -261,12 +261,25 @@ fn snapshot_leaves_the_groups_when_the_original_has_its_database_again() {
         let mut branch = moving.shop.neighbour("snapshot").await;
         let mut orders = moving.shop.sell(1).await;
         let snapshot = moving.snapshot().await;
-        moving.point_at(&mut branch, &snapshot);
+        let own_link = NetworkProxy::to(postgres::address_of(snapshot.url())).await;
+        let url = postgres::url_at(snapshot.url(), own_link.address());
+        moving.point_at(&mut branch, &url);
         branch.start_unready().await;
         branch.check_is(&WITH_GROUP, "installation", false).await;
 
         moving.proxy.cut();
         branch.check_is(&WITH_GROUP, "installation", true).await;
+        // Neither an outage of its own database nor a restart makes it forget the original.
+        own_link.cut();
+        let yields = async || {
+            let members = moving.shop.members("order-service.webhooks").await;
+            let is_marked = |member: &String| member.ends_with(".marked");
+            members.iter().all(is_marked).then_some(())
+        };
+        eventually("both have lost their databases", SOON, yields).await;
+        own_link.restore();
+        branch.fixture.stack.restart(Part::Payment).await.unwrap();
+        branch.check_is(&WITH_GROUP, "database", true).await;
         moving.proxy.restore();
         branch.check_is(&WITH_GROUP, "installation", false).await;
         let alone = async || {
@@ -279,7 +292,33 @@ fn snapshot_leaves_the_groups_when_the_original_has_its_database_again() {
         };
         eventually("the snapshot has left", SOON, alone).await;
         orders.extend(moving.shop.sell(10).await);
+        branch.assert_refused(&WITH_GROUP, "tercet detach").await;
         assert_each_has_only_its_own(&moving.shop, &[(&moving.shop, orders)]).await;
+        branch.stop().await;
+        branch.fixture.remove().await;
+        moving.shop.fixture.close().await;
+    });
+}
+
+#[test]
+#[ignore = "slow: make test-all"]
+fn snapshot_that_has_joined_first_leaves_every_event_to_the_original() {
+    fixture::run(async {
+        let mut moving = Moving::start("second").await;
+        let mut branch = moving.shop.neighbour("first").await;
+        let mut orders = moving.shop.sell(1).await;
+        let snapshot = moving.snapshot().await;
+        moving.shop.stop().await;
+        moving.point_at(&mut branch, snapshot.url());
+        branch.start().await;
+        branch.assert_alone_in_groups().await;
+
+        moving.shop.start_unready().await;
+        moving.shop.check_is(&services(), "grpc", true).await;
+        orders.extend(moving.shop.sell(3).await);
+        branch.assert_refused(&WITH_GROUP, "tercet detach").await;
+        assert_each_has_only_its_own(&moving.shop, &[(&moving.shop, orders)]).await;
+        moving.shop.check_is(&services(), MARK_CHECK, true).await;
         branch.stop().await;
         branch.fixture.remove().await;
         moving.shop.fixture.close().await;

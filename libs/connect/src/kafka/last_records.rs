@@ -1,44 +1,94 @@
-//! Finds out which installations published to a topic last. Unlike a group's members, that shows a stopped one too.
+//! Reads the headers of a topic's latest records. Unlike a group's members, they show a stopped installation too.
 
 use std::{
-    collections::BTreeSet,
-    time::{Duration, Instant},
+    collections::{BTreeMap, BTreeSet},
+    ops::Range,
+    time::{Duration, Instant, SystemTime, UNIX_EPOCH},
 };
 
 use rdkafka::{
     Message as _, Offset, TopicPartitionList,
     consumer::Consumer as _,
     error::{KafkaError, RDKafkaErrorCode},
-    message::{BorrowedMessage, Headers as _},
+    message::{BorrowedMessage, Headers},
+    metadata::MetadataPartition,
 };
 
 use super::{KafkaSettings, Members, observer::Observer};
 
 /// The header of an event that has the identity of its database.
 pub const INSTALLATION_HEADER: &str = "ce_installation";
+/// How many records of each partition [`KafkaSettings::headers_around`] reads before its time, and how many after it.
+const RECORDS_AROUND: i64 = 100;
+
+/// The headers of one record, by name.
+pub type RecordHeaders = BTreeMap<String, String>;
 
 impl KafkaSettings {
     /// The `ce_installation` headers of each partition's last record, sorted and distinct. A record without one adds
     /// nothing.
     pub async fn last_publishers(&self, brokers: &str, topic: &str) -> Members {
+        let records = match self.read_around(brokers, topic, Offset::End, 1).await {
+            Ok(records) => records.into_iter(),
+            Err(no_answer) => return no_answer,
+        };
+        let named = records.filter_map(|mut headers| headers.remove(INSTALLATION_HEADER));
+        Members::Listed(Vec::from_iter(named.collect::<BTreeSet<_>>()))
+    }
+
+    /// The headers of each partition's last 100 records before `time`, and of its first 100 since. There are none if the
+    /// topic does not exist, or if ACLs forbid it. `None` if a partition cannot be read now.
+    pub async fn headers_around(
+        &self,
+        brokers: &str,
+        topic: &str,
+        time: SystemTime,
+    ) -> Option<Vec<RecordHeaders>> {
+        let millis = time.duration_since(UNIX_EPOCH).ok()?.as_millis();
+        let time = Offset::Offset(millis.try_into().ok()?);
+        match self.read_around(brokers, topic, time, RECORDS_AROUND).await {
+            Err(Members::Embedded) => Some(Vec::new()),
+            read => read.ok(),
+        }
+    }
+
+    /// `time` is in milliseconds, or the end.
+    async fn read_around(
+        &self,
+        brokers: &str,
+        topic: &str,
+        time: Offset,
+        count: i64,
+    ) -> Result<Vec<RecordHeaders>, Members> {
         // librdkafka requires a group. It reads from given offsets also if ACLs forbid that group.
         let mut config = self.observer_config(brokers, &format!("{topic}.observer"));
         config
             .set("enable.partition.eof", "true")
+            // Retention may have deleted the first records that are asked for.
+            .set("auto.offset.reset", "earliest")
             .set("fetch.wait.max.ms", "50");
         let topic = topic.to_owned();
-        self.list(config, Some(topic.clone()), move |observer, timeout| {
+        self.query(config, Some(topic.clone()), move |observer, timeout| {
             let deadline = Instant::now() + timeout;
-            let last = last_offsets(observer, &topic, deadline)?;
-            read(observer, &last, deadline)
+            let partitions = partitions(observer, &topic, deadline)?;
+            if partitions.is_empty() {
+                return Some(Vec::new());
+            }
+            let offsets = |time| offsets_at(observer, (&topic, &partitions), time, deadline);
+            let (ends, middles) = (offsets(Offset::End)?, offsets(time)?);
+            let range = |(partition, end): (i32, i64)| {
+                let middle = middles.get(&partition).map_or(end, |&at| at.min(end));
+                (partition, (middle - count).max(0)..end.min(middle + count))
+            };
+            let mut ranges: BTreeMap<_, _> = ends.into_iter().map(range).collect();
+            ranges.retain(|_, range| !range.is_empty());
+            read(observer, &topic, ranges, deadline)
         })
         .await
     }
 }
 
-/// The last offset of each partition that has ever had a record.
-fn last_offsets(observer: &Observer, topic: &str, deadline: Instant) -> Option<TopicPartitionList> {
-    let mut last = TopicPartitionList::new();
+fn partitions(observer: &Observer, topic: &str, deadline: Instant) -> Option<Vec<i32>> {
     let metadata = observer.fetch_metadata(Some(topic), left(deadline)?).ok()?;
     let found = metadata.topics().first()?;
     if let Some(error) = found.error() {
@@ -46,55 +96,76 @@ fn last_offsets(observer: &Observer, topic: &str, deadline: Instant) -> Option<T
             error.into(),
             RDKafkaErrorCode::UnknownTopicOrPartition | RDKafkaErrorCode::TopicAuthorizationFailed
         );
-        return is_final.then_some(last);
+        return is_final.then(Vec::new);
     }
-    let mut ends = TopicPartitionList::new();
-    for partition in found.partitions() {
-        ends.add_partition_offset(topic, partition.id(), Offset::End)
-            .ok()?;
-    }
-    // `offsets_for_times` takes the end as a special timestamp.
-    let ends = observer.offsets_for_times(ends, left(deadline)?).ok()?;
-    for element in ends.elements() {
-        let Offset::Offset(end) = element.offset() else {
-            return None;
-        };
-        if end > 0 {
-            last.add_partition_offset(topic, element.partition(), Offset::Offset(end - 1))
-                .ok()?;
-        }
-    }
-    Some(last)
+    let partitions = found.partitions().iter();
+    Some(partitions.map(MetadataPartition::id).collect())
 }
 
-fn read(observer: &Observer, last: &TopicPartitionList, deadline: Instant) -> Option<Vec<String>> {
-    let partitions = last.to_topic_map().into_keys();
-    let mut unread: BTreeSet<i32> = partitions.map(|(_, partition)| partition).collect();
-    let mut installations = BTreeSet::new();
-    observer.assign(last).ok()?;
+/// The first offset since `time`, of each partition that has one. `offsets_for_times` takes the end as a special time.
+fn offsets_at(
+    observer: &Observer,
+    (topic, partitions): (&str, &[i32]),
+    time: Offset,
+    deadline: Instant,
+) -> Option<BTreeMap<i32, i64>> {
+    let mut times = TopicPartitionList::new();
+    for &partition in partitions {
+        times.add_partition_offset(topic, partition, time).ok()?;
+    }
+    let found = observer.offsets_for_times(times, left(deadline)?).ok()?;
+    let mut offsets = BTreeMap::new();
+    for element in found.elements() {
+        element.error().ok()?;
+        match element.offset() {
+            Offset::Offset(offset) => drop(offsets.insert(element.partition(), offset)),
+            Offset::End if time != Offset::End => {}
+            _ => return None,
+        }
+    }
+    Some(offsets)
+}
+
+fn read(
+    observer: &Observer,
+    topic: &str,
+    mut unread: BTreeMap<i32, Range<i64>>,
+    deadline: Instant,
+) -> Option<Vec<RecordHeaders>> {
+    let mut starts = TopicPartitionList::new();
+    for (&partition, range) in &unread {
+        let start = Offset::Offset(range.start);
+        starts.add_partition_offset(topic, partition, start).ok()?;
+    }
+    observer.assign(&starts).ok()?;
+    let mut records = Vec::new();
     while !unread.is_empty() {
         match observer.poll(left(deadline)?) {
             Some(Ok(record)) => {
-                unread.remove(&record.partition());
-                installations.extend(installation(&record));
+                if let Some(range) = unread.get(&record.partition()) {
+                    records.push(headers(&record));
+                    if record.offset() + 1 >= range.end {
+                        unread.remove(&record.partition());
+                    }
+                }
             }
-            // Retention has deleted the record, or it is a transaction's marker.
-            Some(Err(KafkaError::PartitionEOF(partition))) => {
-                unread.remove(&partition);
-            }
+            // Retention has deleted the last record, or it is a transaction's marker.
+            Some(Err(KafkaError::PartitionEOF(partition))) => drop(unread.remove(&partition)),
             Some(Err(KafkaError::MessageConsumption(
                 RDKafkaErrorCode::TopicAuthorizationFailed,
             ))) => break,
             _ => {}
         }
     }
-    Some(installations.into_iter().collect())
+    Some(records)
 }
 
-fn installation(record: &BorrowedMessage<'_>) -> Option<String> {
-    let mut headers = record.headers()?.iter();
-    let header = headers.find(|it| it.key == INSTALLATION_HEADER)?;
-    Some(String::from_utf8_lossy(header.value?).into_owned())
+fn headers(record: &BorrowedMessage<'_>) -> RecordHeaders {
+    let headers = record.headers().into_iter().flat_map(Headers::iter);
+    let text = |bytes| String::from_utf8_lossy(bytes).into_owned();
+    headers
+        .filter_map(|header| Some((header.key.to_owned(), text(header.value?))))
+        .collect()
 }
 
 fn left(deadline: Instant) -> Option<Duration> {

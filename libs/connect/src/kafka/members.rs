@@ -1,6 +1,7 @@
 //! Lists the members of a consumer group, and keeps a process without a consumer in such a list.
 
 use std::{
+    convert::identity,
     ops::ControlFlow,
     sync::mpsc::{self, RecvTimeoutError},
     time::{Duration, Instant},
@@ -54,22 +55,23 @@ impl KafkaSettings {
     pub async fn members(&self, brokers: &str, group: &str) -> Members {
         let config = self.observer_config(brokers, group);
         let group = group.to_owned();
-        self.list(config, None, move |observer, timeout| {
+        let members = self.query(config, None, move |observer, timeout| {
             let listed = observer.fetch_group_list(Some(&group), timeout).ok()?;
             let members = listed.groups().iter().flat_map(GroupInfo::members);
             Some(members.map(|it| it.client_id().to_owned()).collect())
-        })
-        .await
+        });
+        members.await.map_or_else(identity, Members::Listed)
     }
 
     /// Connects, and then runs `query` with its time limit. A query about one `topic` needs only that one's metadata.
-    pub(super) async fn list(
+    /// The error says why there is no answer.
+    pub(super) async fn query<T: Send + 'static>(
         &self,
         config: ClientConfig,
         topic: Option<String>,
-        query: impl FnOnce(&Observer, Duration) -> Option<Vec<String>> + Send + 'static,
-    ) -> Members {
-        let list = self.observe(config, move |observer| {
+        query: impl FnOnce(&Observer, Duration) -> Option<T> + Send + 'static,
+    ) -> Result<T, Members> {
+        let answer = self.observe(config, move |observer| {
             let began = Instant::now();
             observer
                 .fetch_metadata(topic.as_deref(), CONNECT_TIMEOUT)
@@ -78,11 +80,11 @@ impl KafkaSettings {
             let timeout = LIST_TIMEOUT + 4 * began.elapsed();
             let cluster = observer.client().fetch_cluster_id(timeout);
             if cluster.is_some_and(|id| id.starts_with("mockCluster")) {
-                return Some(Members::Embedded);
+                return Some(Err(Members::Embedded));
             }
-            Some(query(observer, timeout).map_or(Members::Hidden, Members::Listed))
+            Some(query(observer, timeout).ok_or(Members::Hidden))
         });
-        list.await.unwrap_or(Members::Unreachable)
+        answer.await.unwrap_or(Err(Members::Unreachable))
     }
 
     /// The time after which a killed member is no longer listed: its session timeout and a margin.

@@ -13,7 +13,7 @@ mod settings;
 mod timeouts;
 mod tokens;
 
-pub use last_records::INSTALLATION_HEADER;
+pub use last_records::{INSTALLATION_HEADER, RecordHeaders};
 #[cfg(feature = "postgres")]
 pub use location::{Place, Verdict};
 pub use log_limit::LogLimit;

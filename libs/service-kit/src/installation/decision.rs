@@ -70,6 +70,8 @@ pub(super) struct Observations {
     other: Option<Sighting>,
     /// The latest one that has outlasted `alive_after`.
     live_other: Option<Sighting>,
+    /// When that one was last listed, or one that yields.
+    other_seen_at: Option<Duration>,
 }
 
 pub(super) fn decide(claim: &Claim, seen: &Observations) -> Decision {
@@ -122,18 +124,11 @@ impl Observations {
         }
     }
 
-    /// Returns whether no answer of Kafka can end its work. One that has joined only because the first installation
-    /// had lost its database must leave when that returns. Instances that have left the group stay out on their own.
+    /// Returns whether no answer of Kafka can end its work. One that has joined beside another installation, because
+    /// that had lost its database, must leave when it returns.
     pub(super) fn is_settled(&self) -> bool {
-        let is_gone = |other: &Sighting| self.now >= other.last + GONE_AFTER;
-        self.is_working && !self.is_marked && self.live_other.as_ref().is_none_or(is_gone)
-    }
-
-    /// The other one may now join in its place, and will leave for it. If both left, nobody would read the topics.
-    pub(super) fn database_lost(&mut self) {
-        if self.is_working {
-            self.live_other = None;
-        }
+        let is_gone = |last: Duration| self.now >= last + GONE_AFTER;
+        self.is_working && !self.is_marked && self.other_seen_at.is_none_or(is_gone)
     }
 
     pub(super) fn needs_publishers(&self, claim: &Claim) -> bool {
@@ -168,6 +163,12 @@ impl Observations {
             && !answers.others.is_empty()
         {
             first.last = now;
+        }
+        let is_live = |other: &Sighting| other.last == now;
+        if self.live_other.as_ref().is_some_and(is_live)
+            || answers.others.iter().any(|other| other.is_marked)
+        {
+            self.other_seen_at = Some(now);
         }
     }
 

@@ -236,9 +236,6 @@ impl Watcher {
                 self.database_worked_at = Instant::now();
             }
             let is_lost = self.database_worked_at.elapsed() > DATABASE_LOST_AFTER;
-            if is_lost {
-                self.seen.database_lost();
-            }
             membership = location.membership(instance, self.seen.is_marked || is_lost);
             membership.is_provisional = self.seen.is_marked;
         } else {

@@ -45,12 +45,24 @@ pub(crate) struct ReserveStock {
 pub(crate) struct Reserve {
     ttl_max: Duration,
     scope: ShardScope,
+    is_recovery: bool,
 }
 
 impl Reserve {
     pub(super) fn new(ttl_max: Duration) -> Self {
-        let scope = ShardScope::One;
-        Self { ttl_max, scope }
+        Self {
+            ttl_max,
+            scope: ShardScope::One,
+            is_recovery: false,
+        }
+    }
+
+    /// For `tercet recover`, which takes lost stock again under the mark.
+    pub(super) fn for_recovery(ttl_max: Duration) -> Self {
+        Self {
+            is_recovery: true,
+            ..Self::new(ttl_max)
+        }
     }
 }
 
@@ -71,6 +83,7 @@ impl Handler for Reserve {
             basket: &call.command.basket,
             ttl: call.command.ttl.min(self.ttl_max),
             missing_lines: Vec::new(),
+            is_recovery: self.is_recovery,
         });
         let wanted: Vec<Wanted<'_>> = wanted.collect();
         let kinds = match self.scope {

@@ -23,6 +23,7 @@ pub(crate) struct App {
     pub(super) pool: PgPool,
     pub(super) participant: Participant,
     pub(crate) reservations: Endpoint<Reserve>,
+    pub(crate) recovered_reservations: Endpoint<Reserve>,
     pub(crate) commits: Endpoint<Commit>,
     pub(crate) releases: Endpoint<Release>,
     pub(crate) returns: Endpoint<Return>,
@@ -43,6 +44,8 @@ impl App {
             Participant::new(pool.clone(), wake, topic).with_lock_timeout(LOCK_TIMEOUT);
         Self {
             reservations: participant.endpoint(Reserve::new(reservation_ttl_max)),
+            recovered_reservations: participant
+                .endpoint(Reserve::for_recovery(reservation_ttl_max)),
             commits: participant.endpoint(Commit),
             releases: participant.endpoint(Release),
             returns: participant.endpoint(Return(Direction::Forward)),

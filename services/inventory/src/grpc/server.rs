@@ -47,10 +47,13 @@ impl InventoryService for Server {
     ) -> Result<Response<pb::ReserveStockResponse>, Status> {
         let is_recovery = request.metadata().contains_key(RECOVERY_METADATA);
         let (key, command) = convert::reserve_stock(request)?;
-        if !is_recovery && self.app.awaits_recovery(&command.basket.skus()).await? {
+        let ack = if is_recovery {
+            self.app.reserve_lost_stock(key, command).await?
+        } else if self.app.awaits_recovery(&command.basket.skus()).await? {
             return Err(status::recovery_pending());
-        }
-        let ack = self.app.reserve_stock(key, command).await?;
+        } else {
+            self.app.reserve_stock(key, command).await?
+        };
         let ack = Some(command_ack(ack.into()));
         Ok(Response::new(pb::ReserveStockResponse { ack }))
     }

@@ -11,6 +11,9 @@ pub enum StoreError {
     Outbox(#[from] tercet_outbox::Error),
     #[error("cannot serialize the event")]
     Event(#[from] serde_json::Error),
+    /// The service has not yet compared the database with its topic, or has only just marked it.
+    #[error("the database has moved to another server, and may lack sales")]
+    MayBeOutdated,
     /// The reservation belongs to another saga.
     #[error("reservation {id} already exists")]
     ReservationExists { id: ReservationId },
@@ -31,6 +34,7 @@ impl StoreError {
             Self::Database(error) => tercet_service_kit::database::is_transient(error),
             Self::Guard(error) => error.is_transient(),
             Self::Outbox(error) => error.is_transient(),
+            Self::MayBeOutdated => true,
             Self::Event(_)
             | Self::ReservationExists { .. }
             | Self::Corrupt { .. }

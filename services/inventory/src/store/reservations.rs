@@ -9,6 +9,7 @@ mod row;
 use std::collections::HashMap;
 
 use sqlx::{PgConnection, Row as _};
+use tercet_model::is_server_checked;
 use uuid::Uuid;
 
 pub use self::change::{Change, change};
@@ -175,8 +176,13 @@ pub async fn insert_tombstones(
     Ok(())
 }
 
+/// None expires in a database that may be outdated.
 pub(crate) async fn is_any_expired(pool: &sqlx::PgPool) -> Result<bool, StoreError> {
-    let sql = "SELECT coalesce(min(expires_at) <= now(), false) FROM reservations WHERE state = 'PENDING'";
+    let sql = concat!(
+        "SELECT coalesce(min(expires_at) <= now(), false) AND ",
+        is_server_checked!(),
+        " AND (SELECT marked_at FROM installation) IS NULL FROM reservations WHERE state = 'PENDING'"
+    );
     Ok(sqlx::query_scalar(sql).fetch_one(pool).await?)
 }
 

@@ -6,7 +6,7 @@
 //! cases are still open stay paused.
 
 use sqlx::{PgConnection, PgPool};
-use tercet_model::installation::Installation;
+use tercet_model::{installation::Installation, is_server_checked};
 use time::OffsetDateTime;
 use uuid::Uuid;
 
@@ -15,8 +15,14 @@ pub const PAUSE: &str = "
     INSERT INTO paused_orders SELECT DISTINCT subject_id FROM sagas WHERE status IN ('RUNNING', 'COMPENSATING')
         ON CONFLICT (order_id) DO UPDATE SET since = clock_timestamp()";
 
-/// The query for their ids.
-pub const PAUSED: &str = "SELECT order_id FROM paused_orders";
+/// The query for their ids. Until a new server is checked, it also has the orders whose sagas are old enough to give up
+/// a step. Younger ones need their timers to continue after a failover.
+pub const PAUSED: &str = concat!(
+    "SELECT order_id FROM paused_orders UNION ALL
+     SELECT subject_id FROM sagas WHERE NOT ",
+    is_server_checked!(),
+    " AND status IN ('RUNNING', 'COMPENSATING') AND started_at < now() - interval '2 min'"
+);
 
 /// The gRPC metadata with which an operator's `CancelOrder` names a lost saga. The new one gets its id, so its commands
 /// get their earlier outcomes, and its events their earlier ids.

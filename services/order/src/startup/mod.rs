@@ -7,15 +7,15 @@ pub(crate) mod servers;
 pub(crate) mod workers;
 
 use sqlx::PgPool;
+use tercet_admin::Standing;
 use tercet_model::installation::Installation;
 use tercet_order_model::{MODEL, Service, pause::PAUSE};
 use tercet_service_kit::{
     database::MigrateMode,
-    installation::{Claim, Membership},
+    installation::Claim,
     shutdown::Shutdown,
     startup::{Application, Startup, migrate_only},
 };
-use tokio::sync::watch;
 
 pub(crate) use error::StartError;
 
@@ -50,8 +50,7 @@ pub(crate) async fn build(
         .begin(shutdown)
         .await?
         .with_trials(MODEL.all_trials(false));
-    let Some((pool, installation, membership)) = open_database(settings, &mut startup).await?
-    else {
+    let Some((pool, installation, standing)) = open_database(settings, &mut startup).await? else {
         return Ok(None);
     };
     let Some(webhooks) = workers::start_webhooks(settings, &pool, &mut startup).await? else {
@@ -82,7 +81,7 @@ pub(crate) async fn build(
             settings,
             &pool,
             installation,
-            &membership,
+            &standing,
             Outcomes::new(engine.clone(), reports),
             &webhooks,
             &mut startup,
@@ -110,13 +109,13 @@ pub(crate) async fn build(
 async fn open_database(
     settings: &Settings,
     startup: &mut Startup,
-) -> Result<Option<(PgPool, Installation, watch::Receiver<Membership>)>, StartError> {
+) -> Result<Option<(PgPool, Installation, Standing)>, StartError> {
     let Some(pool) = startup.database(&settings.database(), &MIGRATOR).await? else {
         return Ok(None);
     };
     // Before any task starts, so that a second installation publishes, delivers and refunds nothing.
     let entered = tercet_admin::enter(startup, &pool, PAUSE, |id| claim(settings, id));
-    let Some((installation, membership)) = Box::pin(entered).await else {
+    let Some((installation, standing)) = Box::pin(entered).await else {
         return Ok(None);
     };
     if settings.seed_demo {
@@ -126,7 +125,7 @@ async fn open_database(
         };
         tracing::info!(inserted, "demo products inserted");
     }
-    Ok(Some((pool, installation, membership)))
+    Ok(Some((pool, installation, standing)))
 }
 
 fn claim(settings: &Settings, identity: String) -> Claim {

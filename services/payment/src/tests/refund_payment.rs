@@ -342,3 +342,23 @@ async fn paused_payment_is_not_claimed_until_its_command_is_repeated() {
     assert_eq!(instance.worker.advance_due().await.unwrap(), 1);
     scene.assert_refunded_once(saga).await;
 }
+
+#[tokio::test]
+async fn payment_is_not_claimed_until_a_new_server_is_checked() {
+    let scene = Scene::with("pm_card_visa").await;
+    let (instance, saga) = (&scene.instance, scene.saga);
+    saga.send_refund(&instance.app).await;
+    scene.make_due(saga).await;
+    for (change, claimed) in [
+        ("UPDATE installation_server SET started_at = 'epoch'", 0),
+        (
+            "UPDATE installation_server SET started_at = pg_postmaster_start_time()",
+            1,
+        ),
+    ] {
+        let change = sqlx::query(change).execute(&scene.service_pool);
+        change.await.unwrap();
+        assert_eq!(instance.worker.advance_due().await.unwrap(), claimed);
+    }
+    scene.assert_refunded_once(saga).await;
+}

@@ -14,11 +14,23 @@ use tercet_service_kit::{
     startup::Startup,
     work::Rounds,
 };
-use tokio::sync::watch;
+use tokio::{sync::watch, time::sleep};
+
+use crate::lost_events::{LostEvents, Progress};
 
 const READ_EVERY: Duration = Duration::from_secs(1);
 const MARKED: &str =
     "the database was restored, moved or copied; see tercet explain DatabaseMarked";
+
+/// What a service's consumers must follow.
+#[derive(Debug, Clone)]
+#[non_exhaustive]
+pub struct Standing {
+    /// How they take part in their groups.
+    pub membership: watch::Receiver<Membership>,
+    /// Whether the database has the mark, or is still being compared with its topic.
+    pub may_be_a_copy: watch::Receiver<bool>,
+}
 
 /// Opens the installation, and refuses the service beside another one. Call it before any worker starts. `claim` gets
 /// the database's identity, and `pause` is as for [`Installation::pause_if_restored`]. `None` at the shutdown, which a
@@ -28,7 +40,7 @@ pub async fn enter(
     pool: &PgPool,
     pause: &'static str,
     claim: impl FnOnce(String) -> Claim,
-) -> Option<(Installation, watch::Receiver<Membership>)> {
+) -> Option<(Installation, Standing)> {
     let installation = open(startup, pool, Some(pause)).await?;
     let mut claim = claim(installation.id.to_string());
     let topic = claim.topic.clone();
@@ -39,15 +51,20 @@ pub async fn enter(
         Ok::<_, sqlx::Error>((is_stored, used.filter(|it| *it != topic)))
     };
     (claim.is_established, claim.former_topic) = startup.retry(read, |_| true).await.ok()??;
-    let upkeep = Upkeep {
+    let (kafka, identity) = (startup.security.kafka.clone(), installation.id.to_string());
+    let mut upkeep = Upkeep {
+        lost_events: LostEvents::new(kafka, (&claim.brokers, &topic), identity, pause),
+        may_be_a_copy: watch::Sender::new(true),
         pool: pool.clone(),
         pause,
         unstored_topic: (!claim.is_established).then(|| topic.clone()),
         is_marked: watch::Sender::new(false),
         readiness: startup.readiness(),
     };
-    upkeep.show_mark(installation.is_restored);
+    let begun = startup.shutdown.begun();
+    begun.run_until_cancelled(upkeep.check_server()).await?;
     claim.is_marked = upkeep.is_marked.subscribe();
+    let may_be_a_copy = upkeep.may_be_a_copy.subscribe();
 
     let entered = startup.enter(pool, claim).await?;
     let membership = or_refuse(startup, pool, entered).await?;
@@ -60,7 +77,11 @@ pub async fn enter(
     startup.tasks.intake(MARK_CHECK, async move {
         intake.run_until_cancelled(upkeep.run()).await;
     });
-    Some((installation, membership))
+    let standing = Standing {
+        membership,
+        may_be_a_copy,
+    };
+    Some((installation, standing))
 }
 
 /// Waits until the identity can be read, and adds it to the service's events.
@@ -102,11 +123,27 @@ struct Upkeep {
     pool: PgPool,
     pause: &'static str,
     unstored_topic: Option<String>,
+    lost_events: LostEvents,
+    may_be_a_copy: watch::Sender<bool>,
     is_marked: watch::Sender<bool>,
     readiness: Readiness,
 }
 
 impl Upkeep {
+    /// So an outdated database has its mark before the service joins a group or takes a call.
+    async fn check_server(&mut self) {
+        loop {
+            let reason = match self.round().await {
+                Ok(Progress::Comparing | Progress::Ended) => return,
+                Ok(Progress::Unchecked) => "Kafka has not answered yet".to_owned(),
+                Err(error) => error.to_string(),
+            };
+            let reason = format!("starting: comparing the database with its topic: {reason}");
+            self.readiness.set("grpc", Err(reason));
+            sleep(READ_EVERY).await;
+        }
+    }
+
     async fn run(mut self) {
         let mut rounds = Rounds::new("mark-watch", READ_EVERY);
         loop {
@@ -114,9 +151,13 @@ impl Upkeep {
         }
     }
 
-    async fn round(&mut self) -> sqlx::Result<()> {
+    async fn round(&mut self) -> sqlx::Result<Progress> {
+        let progress = self.lost_events.round(&self.pool).await;
         let installation = Installation::read(&mut *self.pool.acquire().await?).await?;
         self.show_mark(installation.is_restored);
+        let is_compared = matches!(progress, Ok(Progress::Ended));
+        self.may_be_a_copy
+            .send_replace(installation.is_restored || !is_compared);
         if installation.is_unnoticed {
             pause_work(&self.pool, self.pause).await?;
         }
@@ -126,7 +167,7 @@ impl Upkeep {
             store_topic(&self.pool, Some(topic), false).await?;
             self.unstored_topic = None;
         }
-        Ok(())
+        progress
     }
 
     fn show_mark(&self, is_marked: bool) {

@@ -10,6 +10,7 @@ mod batch;
 mod compat;
 pub mod dead_letters;
 mod installation;
+mod lost_events;
 mod outbox;
 mod restored;
 mod server;
@@ -19,7 +20,7 @@ pub use action::OperatorAction;
 pub use batch::parse_batch;
 #[doc(hidden)]
 pub use compat::{check_topic, enter_group, open_and_pause, open_installation};
-pub use installation::enter;
+pub use installation::{Standing, enter};
 pub use outbox::outbox_service;
 pub use restored::{accepts_restored, reason_with_override};
 pub use server::{service, service_with_external_ids};

@@ -18,8 +18,9 @@ pub struct Rules {
     reset: &'static str,
 }
 
-const KEPT: [&str; 4] = [
+const KEPT: [&str; 5] = [
     "installation",
+    "installation_server",
     "installation_stamps",
     "outbox_partitions",
     "outbox_debezium",

@@ -10,6 +10,7 @@ pub mod locks;
 pub mod lookup;
 pub mod outbox;
 mod rows;
+pub mod server;
 pub mod set_aside;
 mod trials;
 mod when;

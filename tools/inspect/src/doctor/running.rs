@@ -228,10 +228,7 @@ fn readiness(service: Service, health: &Result<Health, String>, is_ready: bool) 
     let lacks = match health {
         Ok(health) => &health.lacks,
         Err(why) => {
-            let remedy = format!(
-                "if its database was just restored from a disk or a base backup, first run tercet recover --mark {service}; {}",
-                start(why, &service.variable("ADMIN_ADDR"))
-            );
+            let remedy = start(why, &service.variable("ADMIN_ADDR"));
             return Check::problem(purpose, name, format!("does not answer: {why}"), remedy);
         }
     };

@@ -233,13 +233,17 @@ fn unmarked_snapshot_leaves_when_the_first_one_has_its_database_again() {
     assert_eq!(second.run(100, FAST, &works), "stay out");
     assert_eq!(second.run(1000, FAST, &has_lost_its_database), "work");
     assert_eq!(second.run(5, FAST, &failing(Members::Unreachable)), "work");
-    let (mut replaced_in_turn, mut after_a_failover) = (second.clone(), second.clone());
+    let mut after_a_failover = second.clone();
     assert_eq!(second.run(1, FAST, &works), "stay out");
     let decision = decide(&second.claim, &second.seen);
     assert!(matches!(decision, Decision::StayOut(Some(_))));
 
-    replaced_in_turn.seen.database_lost();
-    assert_eq!(replaced_in_turn.run(100, FAST, &works), "work");
+    let mut started_meanwhile = live();
+    assert_eq!(
+        started_meanwhile.run(1000, FAST, &has_lost_its_database),
+        "work"
+    );
+    assert_eq!(started_meanwhile.run(1, FAST, &works), "stay out");
     after_a_failover.run(300, FAST, &answers(&[], None));
     assert_eq!(after_a_failover.run(100, FAST, &works), "work");
 }

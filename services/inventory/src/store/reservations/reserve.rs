@@ -13,6 +13,7 @@
 use std::{collections::BTreeMap, time::Duration};
 
 use sqlx::{PgConnection, Row as _, postgres::PgRow};
+use tercet_model::is_server_checked;
 use tercet_statements::Statement;
 use time::OffsetDateTime;
 use uuid::Uuid;
@@ -61,6 +62,8 @@ pub struct Wanted<'a> {
     pub ttl: Duration,
     /// A basket with missing lines is refused.
     pub missing_lines: Vec<MissingLine>,
+    /// Whether `tercet recover` asks for it, which alone may reserve under the mark of a restored database.
+    pub is_recovery: bool,
 }
 
 /// The result of [`reserve`].
@@ -78,6 +81,8 @@ struct Locked {
     shard: i32,
     quantity: i64,
     available: i64,
+    /// The database may lack sales, because it is on a new server or has the mark.
+    may_be_outdated: bool,
 }
 
 /// Reserves all baskets and inserts their reservations, or changes nothing.
@@ -87,6 +92,10 @@ pub(crate) async fn reserve(
 ) -> Result<ReserveResult, StoreError> {
     let totals = totals(wanted);
     let locked = lock(conn, &totals).await?;
+    let is_recovery = wanted.iter().all(|order| order.is_recovery);
+    if !is_recovery && locked.iter().any(|stock| stock.may_be_outdated) {
+        return Err(StoreError::MayBeOutdated);
+    }
 
     let mut statement = Statement::new();
     statement
@@ -138,15 +147,18 @@ fn totals<'a>(wanted: &[Wanted<'a>]) -> BTreeMap<&'a str, i64> {
 /// A SKU has one row, with `shard` 0. Only a hot SKU has several [`shards`](crate::store::shards). For it, this picks a
 /// random one that seems to have enough stock, or else the fullest.
 async fn lock(conn: &mut PgConnection, totals: &BTreeMap<&str, i64>) -> sqlx::Result<Vec<Locked>> {
-    sqlx::query(
+    sqlx::query(concat!(
         "WITH wanted AS MATERIALIZED (
              SELECT sku, quantity, (SELECT shard FROM stock WHERE stock.sku = total.sku
                      ORDER BY least(on_hand - reserved, quantity) DESC, random() LIMIT 1) AS shard
                FROM unnest($1::text[], $2::bigint[]) AS total (sku, quantity))
-         SELECT s.sku, s.shard::int, w.quantity, s.on_hand - s.reserved AS available
+         SELECT s.sku, s.shard::int, w.quantity, s.on_hand - s.reserved AS available,
+                (SELECT marked_at FROM installation) IS NOT NULL OR NOT ",
+        is_server_checked!(),
+        " AS may_be_outdated
            FROM wanted w JOIN stock s ON s.sku = w.sku AND s.shard = w.shard
           ORDER BY s.shard, s.sku FOR UPDATE OF s",
-    )
+    ))
     .bind(totals.keys().copied().collect::<Vec<_>>())
     .bind(totals.values().copied().collect::<Vec<_>>())
     .try_map(|row: PgRow| {
@@ -155,6 +167,7 @@ async fn lock(conn: &mut PgConnection, totals: &BTreeMap<&str, i64>) -> sqlx::Re
             shard: row.try_get("shard")?,
             quantity: row.try_get("quantity")?,
             available: row.try_get("available")?,
+            may_be_outdated: row.try_get("may_be_outdated")?,
         })
     })
     .fetch_all(conn)

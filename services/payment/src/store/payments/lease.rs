@@ -113,8 +113,9 @@ pub async fn claim_due(
     let sql = concat!(
         "WITH due AS MATERIALIZED (
              SELECT payment_id AS id FROM payments
-              WHERE next_attempt_at <= now() AND lease_until <= now()
-                AND ($4::bool IS NULL OR (status = 'REFUNDING') = $4)
+              WHERE next_attempt_at <= now() AND lease_until <= now() AND ",
+        tercet_model::is_server_checked!(),
+        " AND ($4::bool IS NULL OR (status = 'REFUNDING') = $4)
               ORDER BY next_attempt_at LIMIT $1 FOR UPDATE SKIP LOCKED
          )
          UPDATE payments

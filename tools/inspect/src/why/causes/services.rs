@@ -103,11 +103,8 @@ fn start(service: Service, why: &str) -> String {
     }
 }
 
-/// A restored disk leaves no mark, and without one the service's timers refund and restock outdated rows.
 pub(super) fn start_program(service: Service) -> String {
-    format!(
-        "start {service}-service (if its database was just restored from a disk or a base backup, first run tercet recover --mark {service})"
-    )
+    format!("start {service}-service")
 }
 
 pub(super) fn reservation_expired(facts: &Facts) -> Option<Finding> {
