@@ -20,13 +20,14 @@ pub fn options(url: &str) -> Result<PgConnectOptions, InvalidUrl> {
 }
 
 /// Checks a URL, and rewrites the TLS parameters that sqlx reads differently from libpq. `PGSSLMODE` and the other
-/// `PGSSL…` variables apply where the URL has no such parameter.
+/// `PGSSL…` variables apply where the URL has no such parameter. A named CA means `verify-full`, unless the mode is
+/// `verify-ca` or `disable`.
 pub fn normalize(text: &str, variables: &Variables) -> Result<String, InvalidUrl> {
     let mut url = parse_url(text)?;
     let parameter = |name: &str| {
         let given = url
             .query_pairs()
-            .filter(|(key, _)| key.replace('-', "") == name)
+            .filter(|(key, _)| key.replace("ssl-ca", "sslrootcert").replace('-', "") == name)
             .last();
         let variable = variables.get(&format!("PG{}", name.to_uppercase()));
         given
@@ -38,7 +39,11 @@ pub fn normalize(text: &str, variables: &Variables) -> Result<String, InvalidUrl
             "sslpassword is not supported; decrypt the key file".into(),
         ));
     }
-    let ca = parameter("sslrootcert");
+    // As in libpq, a CA does not apply to a Unix socket, where PostgreSQL has no TLS.
+    let target = parse(url.as_str());
+    let is_socket =
+        target.is_ok_and(|to| to.get_socket().is_some() || to.get_host().starts_with('/'));
+    let ca = parameter("sslrootcert").filter(|ca| !ca.is_empty() && !is_socket);
     let mode = ssl_mode(parameter("sslmode").as_deref(), ca.as_deref())?;
     let is_system = ca.as_deref() == Some("system");
     if mode != "disable" && mode != "prefer" {
@@ -107,12 +112,12 @@ fn ssl_mode(mode: Option<&str>, ca: Option<&str>) -> Result<&'static str, Invali
     })?;
     Ok(match (mode, ca) {
         (Some(PgSslMode::Disable), _) => "disable",
-        (Some(PgSslMode::VerifyFull), _) | (_, Some("system")) => "verify-full",
-        // sqlx would ignore the CA.
-        (Some(PgSslMode::VerifyCa), _) | (Some(PgSslMode::Require), Some(_)) => "verify-ca",
+        (Some(PgSslMode::VerifyCa), ca) if ca != Some("system") => "verify-ca",
+        // sqlx would ignore the CA. It also trusts the public CAs, so only the host name keeps their customers out.
+        (Some(PgSslMode::VerifyFull | PgSslMode::VerifyCa), _) | (_, Some(_)) => "verify-full",
         (Some(PgSslMode::Require), None) => "require",
         // With `allow`, sqlx never tries TLS.
-        (Some(PgSslMode::Allow | PgSslMode::Prefer) | None, _) => "prefer",
+        (Some(PgSslMode::Allow | PgSslMode::Prefer) | None, None) => "prefer",
     })
 }
 
@@ -214,8 +219,28 @@ mod tests {
     }
 
     #[test]
-    fn root_certificate_makes_the_mode_stricter() {
-        assert_eq!(ssl_mode(Some("require"), Some("ca.pem")), Ok("verify-ca"));
-        assert_eq!(ssl_mode(None, Some("system")), Ok("verify-full"));
+    fn named_ca_is_verified_unless_the_mode_forbids_it() {
+        for mode in [None, Some("allow"), Some("prefer"), Some("require")] {
+            assert_eq!(ssl_mode(mode, Some("ca.pem")), Ok("verify-full"));
+        }
+        for mode in ["verify-ca", "disable"] {
+            assert_eq!(ssl_mode(Some(mode), Some("ca.pem")), Ok(mode));
+        }
+        assert_eq!(
+            ssl_mode(Some("verify-ca"), Some("system")),
+            Ok("verify-full")
+        );
+    }
+
+    #[test]
+    fn every_spelling_of_a_ca_counts_except_for_a_socket() {
+        for name in ["sslrootcert", "ssl-root-cert", "ssl-ca"] {
+            let url = format!("postgres://h/d?{name}=/missing");
+            assert!(normalize(&url, &Variables::default()).is_err(), "{name}");
+        }
+        let variables = Variables::from_iter([("PGSSLROOTCERT", "/missing")]);
+        assert!(normalize("postgres://h/d", &variables).is_err());
+        let socket = normalize("postgres:///d?host=/run/postgresql", &variables);
+        assert!(socket.unwrap().ends_with("sslmode=prefer"));
     }
 }

@@ -61,8 +61,10 @@ fn certificates_are_checked_as_sslmode_says() {
                 .await;
         }
         // These do not check the host name.
-        for mode in ["allow", "prefer", "require", "verify-ca"] {
-            fixture.restart_with(ORDER, &[(URL, url(mode))]).await;
+        let unverified =
+            ["allow", "prefer", "require"].map(|mode| format!("{plain}?sslmode={mode}"));
+        for url in unverified.into_iter().chain([url("verify-ca")]) {
+            fixture.restart_with(ORDER, &[(URL, url)]).await;
             fixture.logs(ORDER, "serving").await;
         }
         fixture.restart_with(ORDER, &[(URL, url("disable"))]).await;
@@ -87,6 +89,43 @@ fn certificates_are_checked_as_sslmode_says() {
         fixture.restart_with(ORDER, &[(URL, &url)]).await;
         fixture.confirms_an_order().await;
         let (exit, output) = fixture.tercet("audit", &[(URL, &url)]).await;
+        assert_eq!(exit, 0, "{output}");
+        fixture.close().await;
+    });
+}
+
+#[test]
+#[ignore = "slow: make test-all"]
+fn named_ca_is_verified_without_any_sslmode() {
+    fixture::run(async {
+        let ((server, mut fixture), files) = (Server::start("pg-ca").await, Files::new());
+        let url = fixture.stack.databases().order.service_url.clone();
+        let (plain, ca) = (url.split('?').next().unwrap().to_owned(), files.pem("ca"));
+        let in_url = [
+            (URL, format!("{plain}?sslrootcert={ca}")),
+            ("PGSSLROOTCERT", String::new()),
+        ];
+        let in_variable = [(URL, plain), ("PGSSLROOTCERT", ca)];
+        let list = format!("outbox list --database-url {}", in_variable[0].1);
+        let (exit, output) = fixture.tercet(&list, &in_variable).await;
+        assert!(
+            exit != 0 && output.contains("does not support TLS"),
+            "{output}"
+        );
+
+        for (name, words) in WRONG {
+            server.secure(&files, name, PASSWORD_OVER_TLS).await;
+            for variables in [&in_url, &in_variable] {
+                fixture.restart_with(ORDER, variables).await;
+                fixture.logs(ORDER, words).await;
+            }
+            let (exit, output) = fixture.tercet(&list, &in_variable).await;
+            assert!(exit != 0 && output.contains(words), "{name}: {output}");
+        }
+        server.secure(&files, "server", PASSWORD_OVER_TLS).await;
+        fixture.restart_with(ORDER, &in_variable).await;
+        fixture.confirms_an_order().await;
+        let (exit, output) = fixture.tercet(&list, &in_variable).await;
         assert_eq!(exit, 0, "{output}");
         fixture.close().await;
     });
@@ -289,7 +328,8 @@ impl Server {
         fs::copy(files.pem("ca"), data.join("ca.pem")).unwrap();
         fs::set_permissions(&key, fs::Permissions::from_mode(0o600)).unwrap();
         chown(&key, Some(data.metadata().unwrap().uid()), None).unwrap();
-        let rules = format!("{rule}\nhost all order_service all reject\nhost all all all trust\n");
+        let rules =
+            format!("{rule}\nhost all order_service all reject\nhost all all all password\n");
         fs::write(data.join("pg_hba.conf"), rules).unwrap();
         let settings = "ssl = on\nssl_cert_file = 'server.key'\nssl_ca_file = 'ca.pem'\n";
         self.configure(settings).await;

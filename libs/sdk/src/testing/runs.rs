@@ -80,7 +80,7 @@ where
             return Err(format!("Faults::decide_step: the saga has no step {step}").into());
         }
     }
-    let server: PgConnectOptions = faults.server_url.parse()?;
+    let server = tercet_connect::postgres::options(&faults.server_url)?;
     let mut sweep = Sweep::<S, _> {
         faults,
         databases: Vec::new(),
