@@ -1,4 +1,4 @@
--- The roles of the three services, for Compose, the demo and the tests. Other servers use setup.sql, which needs no
+-- The roles of the three services, for Compose and the tests. Other servers use setup.sql, which needs no
 -- superuser and takes real passwords.
 --
 -- Run as a superuser, any number of times, by several at once. An *owner* owns a service's database
@@ -18,6 +18,9 @@ BEGIN
     FOREACH role IN ARRAY ARRAY[service || '_owner', service || '_service'] LOOP
       IF NOT EXISTS (SELECT FROM pg_roles WHERE rolname = role) THEN
         EXECUTE format('CREATE ROLE %I LOGIN PASSWORD %L', role, role);
+      ELSIF EXISTS (SELECT FROM pg_authid WHERE rolname = role AND NOT rolcanlogin AND rolpassword IS NULL) THEN
+        -- The demo has created it.
+        EXECUTE format('ALTER ROLE %I LOGIN PASSWORD %L', role, role);
       END IF;
     END LOOP;
 

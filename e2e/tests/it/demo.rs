@@ -6,7 +6,11 @@ use std::{fs::File, process::Stdio, time::Duration};
 use rand::{RngExt as _, seq::SliceRandom as _};
 use serde_json::Value;
 use tercet_order_model::Service;
-use tercet_testbed::{eventually, postgres};
+use tercet_testbed::{
+    eventually,
+    local::{LocalPostgres, PostgresOptions},
+    postgres,
+};
 use tokio::{
     io::{AsyncBufReadExt as _, AsyncReadExt as _, BufReader, Lines},
     process::{Child, ChildStderr, Command},
@@ -24,7 +28,7 @@ const HANGS_AFTER: Duration = Duration::from_mins(3);
 fn killed_services_restart_and_every_order_finishes() {
     fixture::run(async {
         let _permit = fixture::reserve_system().await;
-        let mut demo = Demo::start();
+        let mut demo = Demo::start(&postgres::server_url());
         demo.says("✓ services").await;
         let mut victims = Service::ALL.map(|it| it.facts().program);
         victims.shuffle(&mut rand::rng());
@@ -55,6 +59,43 @@ fn killed_services_restart_and_every_order_finishes() {
     });
 }
 
+#[test]
+#[ignore = "slow: make test-all"]
+fn demo_creates_no_login_with_a_public_password() {
+    fixture::run(async {
+        let _permit = fixture::reserve_system().await;
+        let server = LocalPostgres::start(PostgresOptions::default())
+            .await
+            .unwrap();
+        let pool = sqlx::PgPool::connect(server.url()).await.unwrap();
+        let logins = async || {
+            let names =
+                "SELECT rolname::text FROM pg_roles WHERE rolcanlogin AND rolname <> 'postgres'";
+            sqlx::query_scalar::<_, String>(names)
+                .fetch_all(&pool)
+                .await
+                .unwrap()
+        };
+        let mut demo = Demo::start(server.url());
+        demo.says("Stays up until Ctrl-C").await;
+        let names = logins().await;
+        assert_eq!(names.len(), 2 * Service::ALL.len());
+        for name in names {
+            let url = postgres::url_of(server.url(), "postgres", Some(&name)).unwrap();
+            let refused = tercet_connect::postgres::connect(&url).await.unwrap_err();
+            assert!(
+                refused.to_string().contains("check the password"),
+                "{refused}"
+            );
+        }
+        assert_eq!(demo.ends_by_ctrl_c().await["audit"]["clean"], true);
+        assert_eq!(logins().await, [""; 0]);
+        // The tests can still use that server.
+        postgres::create_roles(server.url()).await.unwrap();
+        assert_eq!(logins().await.len(), 2 * Service::ALL.len());
+    });
+}
+
 /// A running `tercet demo --keep`.
 struct Demo {
     process: Child,
@@ -65,11 +106,11 @@ struct Demo {
 }
 
 impl Demo {
-    fn start() -> Self {
+    fn start(server_url: &str) -> Self {
         let report = tempfile::NamedTempFile::new().unwrap();
         let mut command = Command::new(fixture::program("tercet"));
         command.args(["demo", "--keep", "--json"]);
-        command.args(["--postgres-url", &postgres::server_url()]);
+        command.args(["--postgres-url", server_url]);
         command.env_remove("TERCET_OUTPUT").kill_on_drop(true);
         command.stdout(File::create(report.path()).unwrap());
         let mut process = command.stderr(Stdio::piped()).spawn().unwrap();

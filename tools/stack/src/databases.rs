@@ -8,6 +8,8 @@ use sqlx::{AssertSqlSafe, Connection as _, PgConnection};
 use tercet_client::service::{Service, with_services};
 use tercet_testbed::postgres::{ServiceDatabase, create_roles, create_service_database, url_of};
 
+use crate::{StackOptions, logins};
+
 /// One service's database.
 #[derive(Debug, Clone)]
 pub struct Database {
@@ -34,10 +36,14 @@ macro_rules! databases {
 
         impl Databases {
             /// Creates the roles and the empty databases. The services migrate them.
-            pub(crate) async fn create(server_url: &str, stack: &str) -> anyhow::Result<Self> {
-                create_roles(server_url).await?;
+            pub(crate) async fn create(options: &StackOptions) -> anyhow::Result<Self> {
+                if options.has_public_logins {
+                    create_roles(&options.postgres_url).await?;
+                } else {
+                    logins::create_roles(&options.postgres_url).await?;
+                }
                 Ok(Self {
-                    $($name: create(server_url, stringify!($name), stack).await?,)*
+                    $($name: create(options, stringify!($name)).await?,)*
                 })
             }
         }
@@ -72,13 +78,19 @@ async fn drop_one(server_url: &str, name: &str) -> anyhow::Result<()> {
     Ok(())
 }
 
-async fn create(server_url: &str, service: &str, stack: &str) -> anyhow::Result<Database> {
+async fn create(options: &StackOptions, service: &str) -> anyhow::Result<Database> {
+    let (server_url, stack) = (&options.postgres_url, &options.name);
     let name = format!("{stack}_{service}").replace('-', "_");
+    let public = create_service_database(server_url, service, &name).await?;
+    let admin_url = url_of(server_url, &name, None).context("the PostgreSQL URL")?;
     let ServiceDatabase {
         owner_url,
         service_url,
-    } = create_service_database(server_url, service, &name).await?;
-    let admin_url = url_of(server_url, &name, None).context("the PostgreSQL URL")?;
+    } = if options.has_public_logins {
+        public
+    } else {
+        logins::create(server_url, service, &name).await?
+    };
     Ok(Database {
         name,
         admin_url,

@@ -4,7 +4,7 @@ use anyhow::{Context as _, ensure};
 use sqlx::{AssertSqlSafe, Connection as _, PgConnection};
 use tercet_client::service::Service;
 use tercet_inspect::debezium::Connector;
-use tercet_testbed::local::LocalConnect;
+use tercet_testbed::{local::LocalConnect, postgres::random_password};
 
 use super::{Broker, Part, Stack, StackOptions};
 
@@ -58,10 +58,12 @@ impl Stack {
 
     /// Runs the SQL of a service's connector, and gives that to Kafka Connect. Returns its name.
     pub async fn register_connector(&self, service: Service) -> anyhow::Result<String> {
-        let (url, password) = (
-            &self.databases[service].admin_url,
-            format!("{service}_debezium"),
-        );
+        let url = &self.databases[service].admin_url;
+        let password = if self.options.has_public_logins {
+            format!("{service}_debezium")
+        } else {
+            random_password()?
+        };
         let connector = Connector::of(service, url, &self.options.name, &password)?;
         let sql = format!(
             "{}ALTER ROLE {} PASSWORD '{password}'",

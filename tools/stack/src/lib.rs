@@ -13,6 +13,7 @@ mod databases;
 mod debezium;
 mod endpoints;
 mod environment;
+mod logins;
 mod options;
 mod part;
 mod ports;

@@ -67,6 +67,9 @@ pub struct StackOptions {
     pub order_instances: usize,
     /// Whether to add the demo's products and stock.
     pub seed_demo: bool,
+    /// Whether the services log in as `order_service` and so on, whose passwords are their names, as tests expect.
+    /// Otherwise the stack has logins of its own, with a random password, and removes them with its databases.
+    pub has_public_logins: bool,
     /// Additional variables of single processes, for example `TERCET_CRASH_AT`.
     pub extra: BTreeMap<Part, Vec<(String, String)>>,
 }
@@ -82,6 +85,7 @@ impl StackOptions {
             timings: Timings::default(),
             order_instances: 1,
             seed_demo: true,
+            has_public_logins: true,
             extra: BTreeMap::new(),
         }
     }

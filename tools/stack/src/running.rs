@@ -21,6 +21,7 @@ use tercet_testbed::{
 use super::{
     Broker, Databases, Part, Programs, StackOptions,
     environment::{Wiring, names_of},
+    logins,
     ports::Ports,
 };
 
@@ -76,7 +77,7 @@ impl Stack {
             .with_context(|| format!("cannot create {}", options.directory.display()))?;
 
         watch(Stage::Begins("databases"));
-        let databases = Databases::create(&options.postgres_url, &options.name).await?;
+        let databases = Databases::create(&options).await?;
         watch(Stage::Done("databases"));
 
         let ports = Ports::choose(&options, free_port);
@@ -286,7 +287,7 @@ impl Stack {
         };
         let databases = self.databases.drop_all(&self.options.postgres_url);
         future::try_join(topics, databases).await?;
-        Ok(())
+        logins::drop_all(&self.options.postgres_url, &self.databases).await
     }
 
     /// Lends the processes to the supervisor, until [`take_back`](Self::take_back).

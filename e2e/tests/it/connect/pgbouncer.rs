@@ -55,7 +55,7 @@ fn variables(pooler: &LocalPgBouncer, stack: &str) -> Vec<(String, String)> {
         let database = format!("{stack}_{service}").replace('-', "_");
         [("DATABASE_URL", "service"), ("MIGRATE_URL", "owner")].map(|(name, role)| {
             let url = format!(
-                "postgres://{service}_{role}@{}/{database}",
+                "postgres://{service}_{role}:{service}_{role}@{}/{database}",
                 pooler.address()
             );
             (service.variable(name), url)

@@ -25,6 +25,7 @@ async fn setup(address: &str, service: &str, [owner, restricted]: [&str; 2]) -> 
         .args(["--set", &format!("service={service}")])
         .args(["--set", &format!("owner_password={owner}")])
         .env("SERVICE_PASSWORD", restricted)
+        .env("PGPASSWORD", "admin")
         .stdin(std::fs::File::open(root().join("migrations/setup.sql")).unwrap());
     psql.output().await.unwrap()
 }
@@ -32,15 +33,6 @@ async fn setup(address: &str, service: &str, [owner, restricted]: [&str; 2]) -> 
 async fn role_settings(connection: &mut PgConnection) -> Vec<String> {
     let settings = sqlx::query_scalar(ROLE_SETTINGS);
     settings.fetch_all(connection).await.unwrap()
-}
-
-/// From now on, the roles of the services need their passwords.
-async fn require_passwords(superuser: &mut PgConnection) {
-    let file = sqlx::query_scalar::<_, String>("SHOW hba_file");
-    let file = file.fetch_one(&mut *superuser).await.unwrap();
-    let rules = "host all postgres,admin all trust\nhost all all all scram-sha-256\n";
-    std::fs::write(file, rules).unwrap();
-    superuser.execute("SELECT pg_reload_conf()").await.unwrap();
 }
 
 #[test]
@@ -52,12 +44,11 @@ fn setup_needs_no_superuser_and_can_be_repeated() {
         let address = address_of(server.url());
         let mut superuser = PgConnection::connect(server.url()).await.unwrap();
         for sql in [
-            "CREATE ROLE admin LOGIN CREATEROLE CREATEDB",
+            "CREATE ROLE admin LOGIN PASSWORD 'admin' CREATEROLE CREATEDB",
             "CREATE DATABASE payment OWNER admin",
         ] {
             superuser.execute(sql).await.unwrap();
         }
-        require_passwords(&mut superuser).await;
 
         for (service, passwords, words) in [
             ("orders", PASSWORDS, "unknown service"),
@@ -102,7 +93,7 @@ fn documented_pipe_creates_the_connectors_role_or_fails() {
         let address = address_of(server.url());
         let mut superuser = PgConnection::connect(server.url()).await.unwrap();
         superuser
-            .execute("CREATE ROLE admin LOGIN CREATEROLE CREATEDB")
+            .execute("CREATE ROLE admin LOGIN PASSWORD 'admin' CREATEROLE CREATEDB")
             .await
             .unwrap();
         assert!(setup(&address, "order", PASSWORDS).await.status.success());
@@ -117,6 +108,7 @@ fn documented_pipe_creates_the_connectors_role_or_fails() {
             Command::new("sh")
                 .args(["-c", &line])
                 .env("PSQL", &psql)
+                .env("PGPASSWORD", "admin")
                 .env("TERCET", program("tercet"))
                 .output()
                 .await

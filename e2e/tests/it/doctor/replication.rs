@@ -22,8 +22,10 @@ fn asynchronous_standby_is_a_warning() {
             let statement = sqlx::raw_sql(AssertSqlSafe(sql));
             statement.execute(&mut admin).await.unwrap();
         };
-        run("CREATE ROLE reader LOGIN").await;
-        let variables = variables(&server.url().replace("postgres@", "reader@"));
+        run("CREATE ROLE reader LOGIN PASSWORD 'reader'").await;
+        let variables = variables(
+            &tercet_testbed::postgres::url_of(server.url(), "postgres", Some("reader")).unwrap(),
+        );
         let variables: Vec<_> = variables
             .iter()
             .map(|(name, value)| (&**name, &**value))

@@ -123,11 +123,16 @@ fn absent_synchronous_standby_is_named_and_no_commit_is_ended() {
 fn customers_share_the_open_connections_and_the_limit_is_named() {
     fixture::run(async {
         let (fixture, server) = shop_on_its_own_server("limit", 100).await;
-        run(&fixture, Service::Order, "CREATE ROLE other LOGIN").await;
+        run(
+            &fixture,
+            Service::Order,
+            "CREATE ROLE other LOGIN PASSWORD 'other'",
+        )
+        .await;
+        let other_url =
+            tercet_testbed::postgres::url_of(server.url(), "postgres", Some("other")).unwrap();
         let mut taken = Vec::new();
-        while let Ok(one) =
-            PgConnection::connect(&server.url().replace("postgres@", "other@")).await
-        {
+        while let Ok(one) = PgConnection::connect(&other_url).await {
             taken.push(one);
         }
         let customers = (0..20).map(async |customer| {
@@ -141,9 +146,7 @@ fn customers_share_the_open_connections_and_the_limit_is_named() {
             is_confirmed(&fixture, &order.order_id).await;
         }
         // The services may have returned some.
-        while let Ok(one) =
-            PgConnection::connect(&server.url().replace("postgres@", "other@")).await
-        {
+        while let Ok(one) = PgConnection::connect(&other_url).await {
             taken.push(one);
         }
         let words = ["connection limit is reached", "max_connections"];

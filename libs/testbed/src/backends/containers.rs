@@ -6,6 +6,8 @@ use testcontainers_modules::kafka::apache::{self, Kafka};
 use testcontainers_modules::postgres::Postgres;
 
 use crate::local::docker::{KAFKA_IMAGE, POSTGRES_IMAGE};
+use crate::local::postgres::{HOST_AUTHENTICATION, superuser_url};
+use crate::postgres::random_password;
 
 /// As in [`PostgresOptions`](crate::local::PostgresOptions).
 const CONNECTIONS_MAX: &str = "max_connections=400";
@@ -24,8 +26,10 @@ impl Container {
 }
 
 pub(super) async fn postgres() -> anyhow::Result<Container> {
+    let password = random_password()?;
     let image = Postgres::default()
-        .with_host_auth()
+        .with_password(&password)
+        .with_env_var("POSTGRES_HOST_AUTH_METHOD", HOST_AUTHENTICATION)
         .with_tag(tag(POSTGRES_IMAGE))
         .with_cmd(["-c", CONNECTIONS_MAX]);
     let container = image
@@ -34,7 +38,7 @@ pub(super) async fn postgres() -> anyhow::Result<Container> {
         .context("cannot start PostgreSQL in a container")?;
     let port = port(&container, 5432).await?;
     Ok(Container {
-        address: format!("postgres://postgres@127.0.0.1:{port}/postgres"),
+        address: superuser_url(&password, port),
         _container: Box::new(container),
     })
 }

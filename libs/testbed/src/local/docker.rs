@@ -14,7 +14,9 @@ use tempfile::TempDir;
 use uuid::Uuid;
 
 use super::daemon::Daemon;
+use super::postgres::{HOST_AUTHENTICATION, private_folder, superuser_url};
 use super::{PostgresOptions, free_port, programs};
+use crate::postgres::random_password;
 
 /// As in the Compose files.
 pub(crate) const POSTGRES_IMAGE: &str = "postgres:17";
@@ -64,18 +66,23 @@ impl DockerPostgres {
     }
 
     async fn start(settings: &[&str]) -> anyhow::Result<Self> {
-        let folder = tempfile::Builder::new()
-            .prefix("tercet-postgres-")
-            .tempdir()?;
+        let (folder, password) = (
+            private_folder("tercet-postgres-", None)?,
+            random_password()?,
+        );
+        // In a file, because every account can read a command's arguments.
+        let variables = folder.path().join("variables");
+        std::fs::write(&variables, format!("POSTGRES_PASSWORD={password}\n"))?;
         let (port, connections) = (free_port(), PostgresOptions::default().connections_max);
         let options = [
             publish(port, 5432),
-            "--env=POSTGRES_HOST_AUTH_METHOD=trust".to_owned(),
+            format!("--env=POSTGRES_HOST_AUTH_METHOD={HOST_AUTHENTICATION}"),
+            format!("--env-file={}", variables.display()),
         ];
         let mut arguments = vec![format!("--max_connections={connections}")];
         arguments.extend(settings.iter().map(|setting| format!("--{setting}")));
         let mut container = start(POSTGRES_IMAGE, &options, &arguments, folder.path()).await?;
-        let url = format!("postgres://postgres@127.0.0.1:{port}/postgres");
+        let url = superuser_url(&password, port);
         let probe = async || PgConnection::connect(&url).await?.close().await;
         container.wait_ready(READY_WITHIN, probe).await?;
         Ok(Self {
@@ -91,7 +98,7 @@ impl DockerPostgres {
         (self.url, self.container)
     }
 
-    /// Its URL, with the role of a superuser.
+    /// Its URL, with the superuser and its random password.
     pub fn url(&self) -> &str {
         &self.url
     }

@@ -14,7 +14,7 @@ mod kafka;
 mod keycloak;
 mod pgbouncer;
 mod ports;
-mod postgres;
+pub(crate) mod postgres;
 mod programs;
 mod shared;
 

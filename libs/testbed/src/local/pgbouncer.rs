@@ -1,19 +1,15 @@
 //! A `PgBouncer` in front of a PostgreSQL server.
 
-use std::{
-    fmt::Write as _,
-    fs,
-    net::SocketAddr,
-    os::unix::fs::{MetadataExt as _, PermissionsExt as _},
-    path::Path,
-    time::Duration,
-};
+use std::{fmt::Write as _, fs, net::SocketAddr, path::Path, time::Duration};
 
 use anyhow::Context as _;
 use tempfile::TempDir;
 use url::Url;
 
-use super::{built, free_port};
+use super::{
+    built, free_port,
+    postgres::{private_folder, unprivileged_user},
+};
 use crate::process::{Process, ProcessOptions, Ready};
 
 /// Stopped when it is dropped.
@@ -28,8 +24,8 @@ impl LocalPgBouncer {
     /// For the user of `server_url`, and for `roles` whose passwords are their names. It has its defaults, but for
     /// the lines in `settings`.
     pub async fn start(server_url: &str, roles: &[String], settings: &str) -> anyhow::Result<Self> {
-        let (folder, server) = (tempfile::tempdir()?, Url::parse(server_url)?);
-        fs::set_permissions(&folder, fs::Permissions::from_mode(0o755))?;
+        let (owner, server) = (unprivileged_user()?, Url::parse(server_url)?);
+        let folder = private_folder("tercet-pgbouncer-", owner.as_ref())?;
         let (path, port) = (folder.path(), free_port());
         let mut users = format!(
             "\"{}\" \"{}\"\n",
@@ -40,15 +36,11 @@ impl LocalPgBouncer {
             writeln!(users, "\"{role}\" \"{role}\"")?;
         }
         fs::write(path.join("users"), users)?;
-        let user = if path.metadata()?.uid() == 0 {
-            "user = postgres"
-        } else {
-            ""
-        };
+        let user = owner.map_or_else(String::new, |owner| format!("user = {}", owner.name));
         let settings = format!(
             "[databases]\n* = host={} port={}\n[pgbouncer]\n{settings}\n{user}\n\
              listen_addr = 127.0.0.1\nlisten_port = {port}\nunix_socket_dir =\n\
-             auth_type = trust\nauth_file = {}/users\n",
+             auth_type = plain\nauth_file = {}/users\n",
             server.host_str().unwrap_or_default(),
             server.port().unwrap_or(5432),
             path.display()
@@ -80,8 +72,9 @@ impl LocalPgBouncer {
     pub fn url(&self, direct: &str) -> String {
         let direct = Url::parse(direct).expect("a valid URL");
         format!(
-            "postgres://{}@{}{}",
+            "postgres://{}:{}@{}{}",
             direct.username(),
+            direct.password().unwrap_or_default(),
             self.address,
             direct.path()
         )

@@ -13,11 +13,14 @@ use tempfile::TempDir;
 
 use super::daemon::{Daemon, end_of};
 use super::{Frozen, free_port, programs};
+use crate::postgres::{random_password, split_password};
 use crate::process::log;
 
 const READY_WITHIN: Duration = Duration::from_mins(1);
 /// PostgreSQL refuses to run as root, and runs as this user instead.
 const USER: &str = "postgres";
+/// Every login needs its password. The loopback needs no SCRAM, which is slow in a client that is not optimised.
+pub(crate) const HOST_AUTHENTICATION: &str = "password";
 
 /// How to run the server.
 #[derive(Debug, Clone)]
@@ -54,6 +57,8 @@ struct Cluster {
     /// The user it runs as, if not the current one.
     user: Option<User>,
     port: u16,
+    /// The superuser's.
+    password: String,
     options: PostgresOptions,
     settings: &'static [&'static str],
     folder: TempDir,
@@ -70,7 +75,7 @@ impl LocalPostgres {
     /// # Errors
     /// PostgreSQL is not installed, or does not start; the error shows the end of its log.
     pub async fn start(options: PostgresOptions) -> anyhow::Result<Self> {
-        Self::of(Cluster::create(options).await?).await
+        Self::start_with(options, &[]).await
     }
 
     /// The same with more settings, such as `wal_level=logical`.
@@ -81,7 +86,7 @@ impl LocalPostgres {
         options: PostgresOptions,
         settings: &'static [&'static str],
     ) -> anyhow::Result<Self> {
-        let mut cluster = Cluster::create(options).await?;
+        let mut cluster = Cluster::create(options, random_password()?).await?;
         cluster.settings = settings;
         Self::of(cluster).await
     }
@@ -91,8 +96,9 @@ impl LocalPostgres {
     /// # Errors
     /// The backup fails, or the server does not start.
     pub async fn snapshot(&self) -> anyhow::Result<Self> {
-        let cluster = Cluster::empty(self.cluster.options.clone())?;
-        let arguments = ["--checkpoint=fast", "--dbname", &self.url];
+        let cluster = Cluster::empty(self.cluster.options.clone(), self.cluster.password.clone())?;
+        let (url, _) = split_password(&self.url)?;
+        let arguments = ["--checkpoint=fast", "--dbname", &url];
         cluster.run("pg_basebackup", &arguments).await?;
         Self::of(cluster).await
     }
@@ -102,12 +108,13 @@ impl LocalPostgres {
     /// # Errors
     /// The backup fails, or the server does not start.
     pub async fn standby(&self, primary_url: &str) -> anyhow::Result<Self> {
-        let cluster = Cluster::empty(self.cluster.options.clone())?;
+        let cluster = Cluster::empty(self.cluster.options.clone(), self.cluster.password.clone())?;
+        let (url, _) = split_password(primary_url)?;
         let arguments = [
             "--checkpoint=fast",
             "--write-recovery-conf",
             "--dbname",
-            primary_url,
+            &url,
         ];
         cluster.run("pg_basebackup", &arguments).await?;
         Self::of(cluster).await
@@ -120,7 +127,8 @@ impl LocalPostgres {
     pub async fn upgrade(mut self) -> anyhow::Result<Self> {
         kill(Pid::from_raw(self.pid().try_into()?), Signal::SIGINT)?;
         self.wait_for_exit().await?;
-        let cluster = Cluster::create(self.cluster.options.clone()).await?;
+        let cluster =
+            Cluster::create(self.cluster.options.clone(), self.cluster.password.clone()).await?;
         let bin = format!("--old-bindir={}", cluster.bin.display());
         let data = format!("--old-datadir={}", self.cluster.data().display());
         cluster.run("pg_upgrade", &[&bin, &data]).await?;
@@ -129,7 +137,7 @@ impl LocalPostgres {
 
     async fn of(cluster: Cluster) -> anyhow::Result<Self> {
         let mut postgres = Self {
-            url: format!("postgres://postgres@127.0.0.1:{}/postgres", cluster.port),
+            url: superuser_url(&cluster.password, cluster.port),
             server: cluster.start_server()?,
             cluster,
         };
@@ -155,7 +163,7 @@ impl LocalPostgres {
         self.server.wait_for_exit().await
     }
 
-    /// Its URL, with the role of a superuser.
+    /// Its URL, with the superuser and its random password.
     pub fn url(&self) -> &str {
         &self.url
     }
@@ -186,33 +194,35 @@ impl LocalPostgres {
 }
 
 impl Cluster {
-    async fn create(options: PostgresOptions) -> anyhow::Result<Self> {
-        let cluster = Self::empty(options)?;
-        // The C locale sorts strings equally on every machine.
-        cluster
-            .run("initdb", &["-A", "trust", "-E", "UTF8", "--locale=C"])
-            .await?;
+    async fn create(options: PostgresOptions, password: String) -> anyhow::Result<Self> {
+        let cluster = Self::empty(options, password)?;
+        let file = cluster.folder.path().join("password");
+        std::fs::write(&file, &cluster.password)?;
+        // For the server's user, whatever the umask. No other can enter the folder.
+        std::fs::set_permissions(&file, Permissions::from_mode(0o644))?;
+        let arguments = [
+            "--pwfile=password",
+            "--auth-host",
+            HOST_AUTHENTICATION,
+            // Only `pg_upgrade` opens a Unix socket, in that folder.
+            "--auth-local=trust",
+            "--encoding=UTF8",
+            // The C locale sorts strings equally on every machine.
+            "--locale=C",
+        ];
+        cluster.run("initdb", &arguments).await?;
         Ok(cluster)
     }
 
-    fn empty(options: PostgresOptions) -> anyhow::Result<Self> {
+    fn empty(options: PostgresOptions, password: String) -> anyhow::Result<Self> {
         let bin = programs::postgres_bin()?;
         let user = unprivileged_user()?;
-        let folder = tempfile::Builder::new()
-            .prefix("tercet-postgres-")
-            .tempdir()?;
-        std::fs::set_permissions(folder.path(), Permissions::from_mode(0o700))?;
-        if let Some(user) = &user {
-            chown(
-                folder.path(),
-                Some(user.uid.as_raw()),
-                Some(user.gid.as_raw()),
-            )?;
-        }
+        let folder = private_folder("tercet-postgres-", user.as_ref())?;
         Ok(Self {
             bin,
             user,
             port: free_port(),
+            password,
             options,
             settings: &[],
             folder,
@@ -229,6 +239,7 @@ impl Cluster {
             // `--no-sync` concerns this program only: the server itself syncs its writes as usual.
             .args(["-U", "postgres", "--no-sync"])
             .args(arguments)
+            .env("PGPASSWORD", &self.password)
             .stdout(output.try_clone()?)
             .stderr(output)
             .process_group(0)
@@ -280,7 +291,27 @@ impl Cluster {
     }
 }
 
-fn unprivileged_user() -> anyhow::Result<Option<User>> {
+pub(crate) fn superuser_url(password: &str, port: u16) -> String {
+    format!("postgres://postgres:{password}@127.0.0.1:{port}/postgres")
+}
+
+/// A temporary folder that only `owner` can enter, or else only the current user.
+pub(super) fn private_folder(prefix: &str, owner: Option<&User>) -> anyhow::Result<TempDir> {
+    let folder = tempfile::Builder::new()
+        .prefix(prefix)
+        .permissions(Permissions::from_mode(0o700))
+        .tempdir()?;
+    if let Some(owner) = owner {
+        chown(
+            folder.path(),
+            Some(owner.uid.as_raw()),
+            Some(owner.gid.as_raw()),
+        )?;
+    }
+    Ok(folder)
+}
+
+pub(super) fn unprivileged_user() -> anyhow::Result<Option<User>> {
     if !geteuid().is_root() {
         return Ok(None);
     }

@@ -8,6 +8,7 @@
 use std::fs::{self, File};
 use std::hash::{DefaultHasher, Hash as _, Hasher as _};
 use std::io::Write as _;
+use std::os::unix::fs::OpenOptionsExt as _;
 use std::os::unix::process::CommandExt as _;
 use std::path::Path;
 use std::process::{Command, Stdio};
@@ -158,7 +159,14 @@ impl Shared {
         fs::create_dir(&users)?;
         add_user(&users)?;
         start_keeper(daemon, &users, idle_seconds)?;
-        fs::write(record, format!("{address}\n{}", users.display()))?;
+        // The address has the superuser's password. The mode applies only to a new file.
+        let _ = fs::remove_file(record);
+        let mut file = File::options()
+            .write(true)
+            .create_new(true)
+            .mode(0o600)
+            .open(record)?;
+        write!(file, "{address}\n{}", users.display())?;
         Ok(address)
     }
 }

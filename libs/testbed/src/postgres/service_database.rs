@@ -142,16 +142,32 @@ pub fn url_at(url: &str, address: SocketAddr) -> String {
 /// # Errors
 /// `server_url` is not a PostgreSQL URL.
 pub fn url_of(server_url: &str, database: &str, role: Option<&str>) -> anyhow::Result<String> {
-    let mut options = PgConnectOptions::from_str(server_url)?.database(database);
-    if let Some(role) = role {
-        options = options.username(role).password(role);
+    match role {
+        Some(role) => url_as(server_url, database, role, role),
+        None => Ok(portable_url(
+            &PgConnectOptions::from_str(server_url)?.database(database),
+        )),
     }
-    Ok(portable_url(&options))
+}
+
+/// `server_url` with another database and another login.
+///
+/// # Errors
+/// `server_url` is not a PostgreSQL URL.
+pub fn url_as(
+    server_url: &str,
+    database: &str,
+    role: &str,
+    password: &str,
+) -> anyhow::Result<String> {
+    let options = PgConnectOptions::from_str(server_url)?.database(database);
+    Ok(portable_url(&options.username(role).password(password)))
 }
 
 /// sqlx adds a parameter for which libpq, and so psql, refuses the whole URL. It stays only if it is not the default.
 fn portable_url(options: &PgConnectOptions) -> String {
-    let url = options.to_url_lossy().to_string();
+    // It also puts "file: " before the path of a certificate.
+    let url = options.to_url_lossy().as_str().replace("=file%3A+", "=");
     url.split('&')
         .filter(|it| *it != "statement-cache-capacity=100")
         .collect::<Vec<_>>()
@@ -166,6 +182,7 @@ mod tests {
     fn url_gets_no_parameter_that_libpq_refuses() {
         for query in [
             "sslmode=require",
+            "sslmode=verify-full&sslrootcert=ca.pem",
             "sslmode=require&statement-cache-capacity=0",
         ] {
             let url = url_of(&format!("postgres://u:p@h:1/a?{query}"), "b", None).unwrap();

@@ -14,6 +14,26 @@ use tercet_testbed::kafka::{create_topic_on, read_all_from};
 use tercet_testbed::local::{LocalJaeger, LocalKafka, LocalPostgres, PostgresOptions};
 
 #[tokio::test]
+async fn postgres_and_its_snapshot_refuse_logins_without_their_password() {
+    let server = LocalPostgres::start(PostgresOptions::default())
+        .await
+        .unwrap();
+    let mut superuser = PgConnection::connect(server.url()).await.unwrap();
+    let create = sqlx::query("CREATE ROLE other LOGIN");
+    create.execute(&mut superuser).await.unwrap();
+    let snapshot = server.snapshot().await.unwrap();
+    for url in [server.url(), snapshot.url()] {
+        let address = tercet_testbed::postgres::address_of(url);
+        for login in ["postgres", "postgres:postgres", "other", "other:other"] {
+            let url = format!("postgres://{login}@{address}/postgres");
+            let error = PgConnection::connect(&url).await.unwrap_err();
+            let code = error.as_database_error().unwrap().code().unwrap();
+            assert_eq!(code, "28P01", "{login}");
+        }
+    }
+}
+
+#[tokio::test]
 async fn postgres_is_durable_and_removed_on_drop() {
     let options = PostgresOptions {
         connections_max: 37,

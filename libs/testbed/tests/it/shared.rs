@@ -123,11 +123,16 @@ async fn server_with_too_many_clients_is_not_replaced() {
     let mut first = User::start(cache.path(), "0");
     let url = first.url();
     // This role gets the error code of a full server.
-    let create = sqlx::query("CREATE ROLE limited LOGIN CONNECTION LIMIT 0");
+    let create = sqlx::query("CREATE ROLE limited LOGIN PASSWORD 'limited' CONNECTION LIMIT 0");
     let mut connection = PgConnection::connect(&url).await.unwrap();
     create.execute(&mut connection).await.unwrap();
-    let limited = format!("postgres://limited@{}", url.split_once('@').unwrap().1);
+    let limited = format!(
+        "postgres://limited:limited@{}",
+        url.split_once('@').unwrap().1
+    );
     let record = record(cache.path());
+    let mode = std::os::unix::fs::MetadataExt::mode(&record.metadata().unwrap());
+    assert_eq!(mode & 0o077, 0, "the record has a password");
     let text = std::fs::read_to_string(&record).unwrap();
     std::fs::write(&record, text.replace(&url, &limited)).unwrap();
 

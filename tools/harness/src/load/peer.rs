@@ -36,8 +36,10 @@ pub(super) async fn measure(
     let servers = Servers::start(only_postgres, Relay::Own, setup.database_delay, screen).await?;
     let (name, progress) = (program.display(), screen.progress("peer"));
     let mut command = Command::new(program);
+    let (url, password) = tercet_testbed::postgres::split_password(&servers.postgres_url)?;
     command
-        .arg(&servers.postgres_url)
+        .env("PGPASSWORD", password)
+        .arg(url)
         .args([round.orders, round.concurrency].map(|it| it.to_string()));
     let output = timeout(FINISHED_WITHIN, command.kill_on_drop(true).output()).await;
     let output = output

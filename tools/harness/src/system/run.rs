@@ -87,6 +87,7 @@ async fn start(
     let broker: Broker = servers.broker.clone();
     let options = StackOptions::new(&servers.postgres_url, broker, name, directory.to_owned());
     let mut options = (plan.adjust)(options);
+    options.has_public_logins = false;
     if plan.relay == Relay::Debezium {
         options = options.with_debezium();
     }

@@ -2,9 +2,11 @@
 
 use std::time::Duration;
 
+use anyhow::Context as _;
 use clap::ValueEnum;
 use futures::future::OptionFuture;
 use tercet_client::screen::Screen;
+use tercet_connect::{Variables, postgres::normalize};
 use tercet_testbed::{
     delay_proxy::DelayProxy,
     local::{LocalKafka, LocalPostgres, PostgresOptions},
@@ -102,7 +104,12 @@ impl Servers {
         let (postgres, kafka) = (postgres.transpose()?, kafka.transpose()?);
         let own = postgres.as_ref().map(|own| own.url().to_owned());
         let brokers = kafka.as_ref().map(|own| own.brokers().to_owned());
-        let mut postgres_url = own.or(options.postgres_url).unwrap_or_default();
+        // sqlx alone would not verify a CA that the URL or PGSSLROOTCERT names.
+        let given = options
+            .postgres_url
+            .map(|url| normalize(&url, &Variables::from_env()));
+        let given = given.transpose().context("--postgres-url")?;
+        let mut postgres_url = own.or(given).unwrap_or_default();
         let proxy = (!database_delay.is_zero())
             .then(|| DelayProxy::insert(&mut postgres_url, database_delay));
         Ok(Self {
@@ -118,7 +125,7 @@ impl Servers {
     }
 }
 
-/// Shows the start of a server, and its address.
+/// Shows the start of a server, and its address without a login.
 pub(crate) async fn show_start<S>(
     name: &str,
     start: impl Future<Output = anyhow::Result<S>>,
@@ -128,7 +135,7 @@ pub(crate) async fn show_start<S>(
     let progress = screen.progress(name);
     let started = start.await;
     match &started {
-        Ok(server) => progress.done(address(server)),
+        Ok(server) => progress.done(address(server).rsplit('@').next().unwrap_or_default()),
         Err(_) => progress.failed(),
     }
     started
