@@ -25,6 +25,12 @@ pub enum Error {
         /// The event's type.
         event_type: String,
     },
+    /// The event was given as bytes, so its readers may be unable to read a JSON stand-in.
+    #[error("the event {event_id} was given as bytes; choose discard_record or replace_record")]
+    NotJson {
+        /// The event's id.
+        event_id: uuid::Uuid,
+    },
     /// PostgreSQL returned an error or could not be reached.
     #[error("the outbox's database query failed")]
     Database(#[from] sqlx::Error),
@@ -75,6 +81,7 @@ impl Error {
             Self::Publisher(_) => true,
             Self::VersionTaken { .. }
             | Self::PayloadNotAnObject { .. }
+            | Self::NotJson { .. }
             | Self::LeaseTooShort { .. }
             | Self::LibraryTooOld { .. }
             | Self::PartitionsMissing

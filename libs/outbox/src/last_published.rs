@@ -21,6 +21,13 @@ impl LastPublished {
         self.recent.insert(aggregate, version);
     }
 
+    /// No version follows the remembered ones any more. Forgetting them would let a version 1 be sent again.
+    pub(crate) fn distrust(&mut self) {
+        for version in self.recent.values_mut().chain(self.older.values_mut()) {
+            *version = -1;
+        }
+    }
+
     pub(crate) fn get(&self, aggregate: &Aggregate) -> Option<i64> {
         let version = self.recent.get(aggregate);
         version.or_else(|| self.older.get(aggregate)).copied()

@@ -11,7 +11,7 @@
 //!
 //! The leases of a relay that has crashed expire, and the others claim them in step 4. A relay that was only suspended
 //! may still send an event after that. So leases only avoid duplicates. The order of publication is guaranteed by
-//! `publish_order`.
+//! `publish_order`, and `resend` repairs the effect of such a late copy.
 //!
 //! Rewriting every partition's row at each renewal would be most of what an idle service writes. So a relay that can
 //! publish takes *standing* leases. Their rows name a much later end, and they last only while the relay's own row says
@@ -27,12 +27,12 @@ use sqlx::{Connection as _, PgConnection, Row as _};
 use tercet_crash_point::durable;
 use tokio::time::Instant;
 
-use crate::{Error, INSERT_PARTITIONS, wake};
+use crate::{Error, INSERT_PARTITIONS, resend, wake};
 
 /// Fixed by the schema.
 pub(crate) const PARTITIONS: usize = 32;
 /// Of a renewal, whether it is one statement or a transaction.
-const CRASH_POINT: &str = "outbox.lease";
+pub(crate) const CRASH_POINT: &str = "outbox.lease";
 
 /// The end of a lease of `$2` seconds, which is a standing one if `$5`. That names six times its length, rounded to a full
 /// second. The schema has no column for the kind, so the rounding tells it from a plain lease.
@@ -104,6 +104,12 @@ impl Leases {
     /// The epoch of the lease on this partition, while it is held.
     pub(crate) fn epoch(&self, partition: i16) -> Option<i64> {
         self.owned.get(&partition).map(|lease| lease.epoch)
+    }
+
+    /// Whether another relay may have this partition by now.
+    pub(crate) fn has_ended(&self, partition: i16) -> bool {
+        let lease = self.owned.get(&partition);
+        lease.is_none_or(|lease| lease.until <= Instant::now())
     }
 
     /// Whether no other relay is running.
@@ -232,7 +238,8 @@ impl Leases {
                  INSERT INTO outbox_relays (owner, alive_until) VALUES ($1, now() + make_interval(secs => $2))
                      ON CONFLICT (owner) DO UPDATE SET alive_until = excluded.alive_until),
              forgotten AS (
-                 DELETE FROM outbox_relays WHERE alive_until < now() - interval '1 hour' AND owner <> $1)
+                 DELETE FROM outbox_relays
+                  WHERE alive_until < now() - interval '1 hour' AND owner <> $1 AND owner NOT LIKE 'resend %')
              SELECT (SELECT count(*) FROM outbox_relays WHERE alive_until > now() AND owner <> $1),
                     (SELECT count(*) FROM outbox_partitions
                        JOIN unnest($3::smallint[], $4::bigint[]) AS mine (partition, epoch) USING (partition, epoch)
@@ -331,23 +338,33 @@ impl Leases {
                  SELECT owner FROM outbox_relays
                   WHERE alive_until <= now() AND owner IN (
                         SELECT owner FROM outbox_partitions WHERE lease_until = date_trunc('second', lease_until))
-                    FOR SHARE SKIP LOCKED)
-             UPDATE outbox_partitions
+                    FOR SHARE SKIP LOCKED),
+             free AS MATERIALIZED (
+                 SELECT partition, owner IS NULL AS was_released FROM outbox_partitions
+                  WHERE (lease_until <= now() OR owner = $1 OR owner IN (SELECT owner FROM dead))
+                    AND partition <> ALL ($3)
+                  ORDER BY partition LIMIT $4 FOR UPDATE SKIP LOCKED)
+             UPDATE outbox_partitions AS o
                 SET owner = $1, lease_until = ", lease_end!(), ", epoch = epoch + 1
-              WHERE partition IN (
-                    SELECT partition FROM outbox_partitions
-                     WHERE (lease_until <= now() OR owner = $1 OR owner IN (SELECT owner FROM dead))
-                       AND partition <> ALL ($3)
-                     ORDER BY partition LIMIT $4 FOR UPDATE SKIP LOCKED)
-            RETURNING partition, epoch",
+               FROM free WHERE o.partition = free.partition
+            RETURNING o.partition, epoch, was_released",
         ))
         .bind(&self.owner)
         .bind(self.length.as_secs_f64())
         .bind(known)
         .bind(i64::try_from(wanted).unwrap_or(i64::MAX))
         .bind(is_standing)
-        .fetch_all(conn)
+        .fetch_all(&mut *conn)
         .await?;
+        let mut taken = Vec::new();
+        for row in &rows {
+            if !row.try_get::<bool, _>("was_released")? {
+                taken.push(row.try_get("partition")?);
+            }
+        }
+        if !taken.is_empty() {
+            resend::note_pending(conn, &taken).await?;
+        }
         pairs(&rows)
     }
 

@@ -22,6 +22,7 @@ pub mod quarantine;
 mod record;
 mod relay;
 pub mod republish;
+mod resend;
 mod retention;
 mod row;
 mod select;

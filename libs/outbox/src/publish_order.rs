@@ -174,6 +174,19 @@ impl AggregateQueues {
         }
     }
 
+    /// Whether the aggregate's queue ends with its event in flight, although a later version was published here.
+    pub(crate) fn ends_with_a_copy(&self, aggregate: &Aggregate) -> bool {
+        self.queues.get(aggregate).is_some_and(|queue| {
+            queue.waiting.is_empty()
+                && Some(queue.in_flight_version) < self.published.get(aggregate)
+        })
+    }
+
+    /// The next event of each aggregate that was published here is read from the table.
+    pub(crate) fn distrust_published(&mut self) {
+        self.published.distrust();
+    }
+
     /// The length of the aggregate's queue, and its last version.
     pub(crate) fn queued(&self, aggregate: &Aggregate) -> Option<(usize, i64)> {
         let queue = self.queues.get(aggregate)?;

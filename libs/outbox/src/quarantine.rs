@@ -124,7 +124,24 @@ pub async fn requeue(
 /// The stand-in has the body `{ eventId, eventType, reason, occurredAt }` and the event's own headers,
 /// without `ce_outcome`, because it is no outcome. Its time is that of the event, so that times do not
 /// decrease along the versions of an aggregate.
+///
+/// For a record that was given as bytes, it returns [`Error::NotJson`]: choose [`discard_record`] or [`replace_record`].
 pub async fn discard(
+    conn: &mut PgConnection,
+    event_id: Uuid,
+    stand_in_type: &str,
+    decision: Justification<'_>,
+) -> Result<Option<Uuid>, Error> {
+    match is_record(conn, event_id).await? {
+        Some(true) => Err(Error::NotJson { event_id }),
+        Some(false) => replace_record(conn, event_id, stand_in_type, decision).await,
+        None => Ok(None),
+    }
+}
+
+/// Does what [`discard`] does, also for a record that was given as bytes. The stand-in is JSON, so it stops a reader
+/// that expects Avro or Protobuf, and on a compacted topic it replaces the key's last value.
+pub async fn replace_record(
     conn: &mut PgConnection,
     event_id: Uuid,
     stand_in_type: &str,
@@ -167,10 +184,7 @@ pub async fn is_record(conn: &mut PgConnection, event_id: Uuid) -> Result<Option
 }
 
 /// Deletes a quarantined record that was given as bytes, and publishes nothing in its place. Returns false if there
-/// is no such record.
-///
-/// The stand-in of [`discard`] is JSON. It stops a reader that expects Avro or Protobuf, and on a compacted topic it
-/// replaces the key's last value. Without one, a reader that counts versions sees a gap.
+/// is no such record. A reader that counts versions then sees a gap.
 pub async fn discard_record(
     conn: &mut PgConnection,
     event_id: Uuid,

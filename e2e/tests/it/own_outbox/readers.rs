@@ -85,7 +85,8 @@ fn record_is_discarded_without_a_stand_in_also_in_a_republication() {
                 3,
                 "no quarantined event",
             ),
-            (other.to_string(), 0, "With --no-stand-in"),
+            (other.to_string(), 2, "add --no-stand-in or --json-stand-in"),
+            (format!("{other} --json-stand-in"), 0, "discarded"),
         ] {
             let ended = outbox(&database, &format!("discard {arguments} --reason large")).await;
             assert!(ended.0 == exit && ended.1.contains(words), "{ended:?}");
@@ -107,7 +108,7 @@ fn record_is_discarded_without_a_stand_in_also_in_a_republication() {
 /// Kafka does not fence a producer that has no transactions.
 #[test]
 #[ignore = "slow: make test-all"]
-fn republishing_repairs_a_record_that_arrives_after_a_takeover() {
+fn tombstone_stays_last_after_a_former_relays_late_copy() {
     fixture::run(async {
         let _permit = fixture::reserve_system().await;
         let listener = format!("127.0.0.1:{}", free_port());
@@ -156,8 +157,20 @@ fn republishing_repairs_a_record_that_arrives_after_a_takeover() {
         )
         .await;
 
-        assert_eq!(outbox(&database, "republish --yes").await.0, 0);
-        let records = kafka::read_all_from(broker.brokers(), topic).await.unwrap();
+        let a_minute_later = "UPDATE outbox_relays SET alive_until = alive_until - interval '1 minute' WHERE owner LIKE 'resend %'";
+        sqlx::query(a_minute_later)
+            .execute(database.pool())
+            .await
+            .unwrap();
+        let records = eventually(
+            "the tombstone is published again",
+            FINISHES_WITHIN,
+            async || {
+                let records = kafka::read_all_from(broker.brokers(), topic).await.unwrap();
+                records.last()?.payload.is_empty().then_some(records)
+            },
+        )
+        .await;
         let last = records.last().unwrap();
         assert_eq!(
             (&*last.headers["ce_aggregateversion"], &*last.payload),

@@ -11,7 +11,7 @@ use tokio::{
 };
 
 use super::state::Relay;
-use crate::{Error, Publisher, pending, purge};
+use crate::{Error, Publisher, pending, purge, resend::Due};
 
 /// How often the connection to the broker is checked.
 const CHECK_BROKER_EVERY: Duration = Duration::from_secs(1);
@@ -90,6 +90,19 @@ impl<P: Publisher> Relay<P> {
         let found = self.inspection.run(&mut session.conn, &partitions).await?;
         self.problems.inspected(found);
         Ok(self.sessions.finish(session).await?)
+    }
+
+    /// Queues the newest events of aggregates that a late copy may have followed. Returns whether more may be due.
+    pub(super) async fn resend(&mut self) -> Result<bool, Error> {
+        let mut session = self.sessions.take().await?;
+        let due = Due::find(&mut session.conn, &self.leases.usable()).await?;
+        let has_found = due.is_some();
+        if let Some(due) = due {
+            self.worklist.copies_queued();
+            due.settle(&mut session.conn, self.options.keep).await?;
+        }
+        self.sessions.finish(session).await?;
+        Ok(has_found)
     }
 
     /// Starts the tasks for notifications, the purge, and the check of the broker.

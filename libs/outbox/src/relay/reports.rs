@@ -74,6 +74,11 @@ impl<P: Publisher> Relay<P> {
     /// Processes a delivery report. If the event was acknowledged, sends the next one of its aggregate.
     pub(super) fn process_report(&mut self, report: Report) {
         let sent = report.sent;
+        // The row of a failed event stays pending, and shows that failure to the relay that publishes it.
+        let may_be_late = sent.is_retry || self.worklist.queues().ends_with_a_copy(&sent.aggregate);
+        if (may_be_late && report.result.is_ok()) || self.leases.has_ended(report.partition) {
+            self.notes.add(report.partition, sent.id);
+        }
         let kind = report.result.as_ref().err().map(PublishError::kind);
         let is_slow = is_slow(report.took, self.publisher.delivery_timeout());
         if let Some(is_congested) =
@@ -166,6 +171,11 @@ impl<P: Publisher> Relay<P> {
     }
 
     pub(super) async fn store(&mut self, reports: Reports) -> Result<(), Error> {
+        if !self.notes.is_empty() {
+            let mut session = self.sessions.begin().await?;
+            self.notes.store(&mut session.conn).await?;
+            self.sessions.finish(session).await?;
+        }
         if !self.worklist.published().is_empty() {
             self.problems.broker_available();
             let mut session = self.sessions.begin().await?;

@@ -20,6 +20,8 @@ const ERROR_DELAY: Duration = Duration::from_millis(200);
 /// Between two renewals while partitions are being released: nothing of theirs is published until then.
 const RELEASE_EVERY: Duration = Duration::from_millis(100);
 const MAINTAIN_EVERY: Duration = Duration::from_secs(5);
+/// In its place, while notes of late copies are due.
+const RESEND_EVERY: Duration = Duration::from_millis(500);
 
 impl<P: Publisher> Relay<P> {
     /// The loop of [`run`](Self::run). It closes the relay's pool.
@@ -121,6 +123,9 @@ impl<P: Publisher> Relay<P> {
         if pace.maintenance_at <= now {
             pace.maintenance_at = now + MAINTAIN_EVERY;
             self.maintain().await?;
+            if self.resend().await? {
+                pace.maintenance_at = now + RESEND_EVERY;
+            }
         }
         if reads {
             self.worklist.read_all_if_due(now);

@@ -16,6 +16,7 @@ use crate::{
     leases::Leases,
     metrics::Metrics,
     pool::Sessions,
+    resend::Notes,
     spans::Spans,
     worklist::{Sent, Worklist},
 };
@@ -28,6 +29,7 @@ pub struct Relay<P> {
     pub(super) wake: Wake,
     pub(super) leases: Leases,
     pub(super) worklist: Worklist,
+    pub(super) notes: Notes,
     pub(super) in_flight: FuturesUnordered<BoxFuture<'static, Report>>,
     pub(super) link: Link,
     pub(super) inspection: Inspection,
@@ -61,6 +63,7 @@ impl<P: Publisher> Relay<P> {
             metrics: Metrics::new(),
             spans: Spans::new(),
             worklist: Worklist::new(options.in_flight_max, Instant::now()),
+            notes: Notes::default(),
             in_flight: FuturesUnordered::new(),
             link: Link::default(),
             inspection: Inspection::default(),

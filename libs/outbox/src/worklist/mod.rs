@@ -66,7 +66,7 @@ pub(crate) enum Poll {
 pub(crate) struct Sent {
     pub(crate) id: i64,
     pub(crate) is_retry: bool,
-    aggregate: Aggregate,
+    pub(crate) aggregate: Aggregate,
     size: Size,
 }
 

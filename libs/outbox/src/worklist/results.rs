@@ -192,10 +192,16 @@ impl Worklist {
         }
     }
 
-    /// The relay has other partitions, whose former owner may have flagged rows.
+    /// The relay has other partitions, whose former owner may have flagged rows, or queued copies.
     pub(crate) fn leases_changed(&mut self, is_owned: impl Fn(i16) -> bool) {
         self.queues.retain_partitions(is_owned);
         self.has_flags = true;
+        self.copies_queued();
+    }
+
+    /// Published events may be pending again, and the next event of their aggregate must wait for them.
+    pub(crate) fn copies_queued(&mut self) {
+        self.queues.distrust_published();
         self.read_all();
     }
 

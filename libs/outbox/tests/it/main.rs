@@ -16,6 +16,7 @@ mod database_errors;
 mod enqueue;
 mod kafka;
 mod large_events;
+mod late_copies;
 mod leases;
 mod leaving;
 mod operator_reads;

@@ -110,7 +110,12 @@ async fn discarded_record_gets_a_stand_in() {
             reason: "large",
         },
     );
-    quarantine::discard(&mut conn, record.event_id, "Discarded", why)
+    let unchosen = quarantine::discard(&mut conn, record.event_id, "Discarded", why).await;
+    assert!(matches!(
+        unchosen,
+        Err(tercet_outbox::Error::NotJson { .. })
+    ));
+    quarantine::replace_record(&mut conn, record.event_id, "Discarded", why)
         .await
         .unwrap();
     relay.one_pass().await.unwrap();

@@ -3,10 +3,7 @@
 //! It works on the databases, with the services' own variables and roles: who may run a service may decide
 //! about its events, and nobody else.
 
-use std::{
-    io::{IsTerminal as _, stdin},
-    time::Duration,
-};
+use std::time::Duration;
 
 use clap::{Args, Subcommand, builder::NonEmptyStringValueParser};
 use prost::Name as _;
@@ -33,9 +30,9 @@ use crate::outbox_views::{DecisionView, QuarantinedView, draw_backlog};
 
 const TIMEOUT: Duration = Duration::from_secs(5);
 const STAND_IN_CHOICES: &str = "\
-The stand-in is JSON, also for a record that was given as bytes. A reader that expects Avro or Protobuf stops at it,
-and on a compacted topic it replaces the key's last value. With --no-stand-in, such a record is deleted, and nothing is
-published in its place; a reader that counts versions then sees a gap.";
+A record that was given as bytes needs a choice. With --no-stand-in, it is deleted, and nothing is published in its
+place; a reader that counts versions then sees a gap. With --json-stand-in, JSON is published; a reader that expects
+Avro or Protobuf stops at it, and on a compacted topic it replaces the key's last value.";
 
 #[derive(Debug, Subcommand)]
 #[allow(private_interfaces, reason = "other crates only parse and run it")]
@@ -57,6 +54,7 @@ Example:
     Requeue(Decide),
     /// Discard a quarantined event permanently: a stand-in is published in its place, and later events follow
     #[command(mut_arg("no_stand_in", |argument| argument.hide(false)))]
+    #[command(mut_arg("json_stand_in", |argument| argument.hide(false)))]
     #[command(after_help = format!("\
 A saga that waits for the event receives its outcome all the same, from the participant, which stores it.
 
@@ -89,6 +87,14 @@ pub struct Decide {
     /// Publish nothing in its place; only for a record that was given as bytes
     #[arg(long, hide = true, requires = "database_url")]
     no_stand_in: bool,
+    /// Publish a JSON stand-in, although the record was given as bytes
+    #[arg(
+        long,
+        hide = true,
+        requires = "database_url",
+        conflicts_with = "no_stand_in"
+    )]
+    json_stand_in: bool,
     #[command(flatten)]
     databases: Databases,
     #[command(flatten)]
@@ -111,8 +117,10 @@ impl Outbox {
                 outbox_schema::run(&args, screen);
                 return Ok(());
             }
-            Self::Requeue(decide) if decide.no_stand_in => {
-                return Err(Failure::usage("--no-stand-in is an option of discard"));
+            Self::Requeue(decide) if decide.no_stand_in || decide.json_stand_in => {
+                return Err(Failure::usage(
+                    "--no-stand-in and --json-stand-in are options of discard",
+                ));
             }
             Self::Discard(decide) if decide.no_stand_in => decide.delete_record(screen).await?,
             Self::Requeue(decide) => {
@@ -123,11 +131,15 @@ impl Outbox {
                 decide.in_its_outbox(screen, requeue).await?
             }
             Self::Discard(decide) => {
-                decide.confirm_stand_in(screen).await?;
+                decide.require_choice(screen).await?;
                 let stand_in = EventDiscarded::full_name();
                 let discard = async |outbox: &mut PgConnection, decision: Justification<'_>| {
                     let id = decide.event_id;
-                    let stand_in = quarantine::discard(outbox, id, &stand_in, decision).await?;
+                    let stand_in = if decide.json_stand_in {
+                        quarantine::replace_record(outbox, id, &stand_in, decision).await?
+                    } else {
+                        quarantine::discard(outbox, id, &stand_in, decision).await?
+                    };
                     Ok(stand_in.map(Some))
                 };
                 decide.in_its_outbox(screen, discard).await?
@@ -195,18 +207,19 @@ impl Decide {
         }
     }
 
-    /// Says what a stand-in does to the readers of a record, and asks a person. The shop's outboxes have only JSON.
-    async fn confirm_stand_in(&self, screen: &Screen) -> Result<(), Failure> {
-        if !self.database.is_given() {
+    /// Refuses a record that was given as bytes, and explains the choice. The shop's outboxes have only JSON.
+    async fn require_choice(&self, screen: &Screen) -> Result<(), Failure> {
+        if self.json_stand_in || !self.database.is_given() {
             return Ok(());
         }
         let (_name, mut outbox) = self.database.connect(Tables::OUTBOX).await?;
         if answer(quarantine::is_record(&mut outbox, self.event_id)).await? == Some(true) {
             screen.message(STAND_IN_CHOICES);
-            if stdin().is_terminal() && !screen.confirm("Publish a JSON stand-in for this record?")
-            {
-                return Err(Failure::usage("nothing was discarded").advise("add --no-stand-in"));
-            }
+            let what = format!(
+                "nothing was discarded: the event {} was given as bytes",
+                self.event_id
+            );
+            return Err(Failure::usage(what).advise("add --no-stand-in or --json-stand-in"));
         }
         Ok(())
     }
