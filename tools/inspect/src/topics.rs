@@ -5,10 +5,11 @@ use std::time::Duration;
 use anyhow::{Context as _, anyhow, bail};
 use backon::{BackoffBuilder as _, ExponentialBuilder};
 use rdkafka::{
-    admin::{AdminOptions, NewTopic, TopicReplication},
+    admin::{AdminClient, AdminOptions, NewTopic, ResourceSpecifier, TopicReplication},
+    client::DefaultClientContext,
     config::RDKafkaLogLevel,
     consumer::Consumer as _,
-    error::KafkaError,
+    error::{KafkaError, KafkaResult},
     metadata::Metadata,
     types::RDKafkaErrorCode,
 };
@@ -42,8 +43,12 @@ const RETRY_PAUSE_MAX: Duration = Duration::from_secs(5);
 /// The advertised name of a broker that has just started may not resolve for some seconds.
 const UNREACHABLE_ATTEMPTS_MAX: u32 = 5;
 const OPERATION_TIMEOUT: Duration = Duration::from_secs(10);
+/// As a number of replicas.
+const CLUSTER_DEFAULT: i32 = -1;
 
-/// How new topics are laid out. `None`: the safe value for the number of brokers.
+type Admin = AdminClient<DefaultClientContext>;
+
+/// How new topics are laid out. `None`: the safe value for the number of brokers, and at least the cluster's default.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Layout {
@@ -148,26 +153,84 @@ async fn create_once(
     let addresses = advertised::addresses(&cluster.metadata);
     let reached = advertised::reach(brokers, &addresses, ANSWER_WITHIN).await;
     reached.map_err(anyhow::Error::msg)?;
-    let count = addresses.len();
-    let (replicas, in_sync) = layout.replication(count);
-    let (names, in_sync) = (names(prefix), in_sync.to_string());
-    let topics = names.each_ref().map(|name| {
-        let replicas = TopicReplication::Fixed(replicas.into());
-        NewTopic::new(name, layout.partitions, replicas).set(MIN_INSYNC_REPLICAS, &in_sync)
-    });
+    let (count, names) = (addresses.len(), names(prefix));
     let admin = kafka.admin(brokers).await?;
-    for result in admin.create_topics(&topics, &options()).await? {
-        match result {
-            Ok(_) | Err((_, RDKafkaErrorCode::TopicAlreadyExists)) => {}
-            Err((topic, code)) => {
-                let what = format!(
-                    "cannot create {topic} (replicas: {replicas}, running brokers: {count})"
-                );
-                return Err(KafkaError::AdminOp(code)).context(what);
-            }
+    let what = |topic: &str, replicas: &dyn std::fmt::Display| {
+        format!("cannot create {topic} (replicas: {replicas}, running brokers: {count})")
+    };
+    let defaults = Defaults::query(&admin, &cluster.metadata).await?;
+    for name in &names {
+        let mut layout = layout;
+        if layout.replicas.is_none() {
+            // Only the controller has the default that counts, and no client can read it there.
+            let checked = validate(&admin, name, CLUSTER_DEFAULT).await;
+            checked.with_context(|| what(name, &"the cluster's default"))?;
+            let (usual, _) = layout.replication(count_registered(&admin, name).await?);
+            layout.replicas = Some(usual.max(defaults.replicas));
         }
+        let (replicas, mut in_sync) = layout.replication(count);
+        if layout.min_insync_replicas.is_none() {
+            in_sync = in_sync.max(defaults.in_sync.min(replicas));
+        }
+        let in_sync = in_sync.to_string();
+        let topic = NewTopic::new(
+            name,
+            layout.partitions,
+            TopicReplication::Fixed(replicas.into()),
+        );
+        let created = create(&admin, topic.set(MIN_INSYNC_REPLICAS, &in_sync), options()).await;
+        created.with_context(|| what(name, &replicas))?;
     }
     Ok(())
+}
+
+/// A topic that exists is no error.
+async fn create(admin: &Admin, topic: NewTopic<'_>, options: AdminOptions) -> KafkaResult<()> {
+    match admin.create_topics([&topic], &options).await?.pop() {
+        None | Some(Ok(_) | Err((_, RDKafkaErrorCode::TopicAlreadyExists))) => Ok(()),
+        Some(Err((_, code))) => Err(KafkaError::AdminOp(code)),
+    }
+}
+
+/// Asks whether Kafka would create the topic with so many replicas.
+async fn validate(admin: &Admin, name: &str, replicas: i32) -> KafkaResult<()> {
+    let topic = NewTopic::new(name, 1, TopicReplication::Fixed(replicas));
+    match create(admin, topic, options().validate_only(true)).await {
+        // A policy may refuse this request for another reason than the number of brokers.
+        Err(KafkaError::AdminOp(RDKafkaErrorCode::PolicyViolation)) => Ok(()),
+        result => result,
+    }
+}
+
+/// The cluster's brokers, up to three. The metadata lacks those that are down.
+async fn count_registered(admin: &Admin, name: &str) -> KafkaResult<usize> {
+    for brokers in [3_u8, 2] {
+        match validate(admin, name, brokers.into()).await {
+            Err(KafkaError::AdminOp(RDKafkaErrorCode::InvalidReplicationFactor)) => {}
+            result => return result.map(|()| brokers.into()),
+        }
+    }
+    Ok(1)
+}
+
+/// A broker's defaults for new topics. Each is 1 if the Kafka user may not read it.
+struct Defaults {
+    replicas: i16,
+    in_sync: i16,
+}
+
+impl Defaults {
+    async fn query(admin: &Admin, metadata: &Metadata) -> anyhow::Result<Self> {
+        let broker = metadata.brokers().first().context("no broker is running")?;
+        let broker = [ResourceSpecifier::Broker(broker.id())];
+        let config = admin.describe_configs(&broker, &options()).await?.pop();
+        let config = config.and_then(Result::ok);
+        let value = |name| config.as_ref()?.get(name)?.value.as_ref()?.parse().ok();
+        Ok(Self {
+            replicas: value("default.replication.factor").unwrap_or(1),
+            in_sync: value(MIN_INSYNC_REPLICAS).unwrap_or(1),
+        })
+    }
 }
 
 fn is_permanent(error: &anyhow::Error) -> bool {

@@ -1,5 +1,6 @@
 //! The replicas of new topics on three brokers, and what `doctor` says about them.
 
+use rdkafka::consumer::{BaseConsumer, Consumer as _};
 use tercet_testbed::{eventually, local::LocalKafka};
 
 use crate::fixture::{self, Fixture, SOON};
@@ -67,6 +68,60 @@ fn topics_get_safe_replicas_and_doctor_checks_them() {
             assert!(code == exit && output.contains(words), "{code}: {output}");
         }
         fixture.close().await;
+    });
+}
+
+#[test]
+#[ignore = "slow: make test-all"]
+fn topic_create_waits_for_the_clusters_default_replicas() {
+    fixture::run(async {
+        let _permit = fixture::reserve_system().await;
+        let mut voters = String::new();
+        let with_default = |properties| {
+            remember_voters(properties, &mut voters) + "\ndefault.replication.factor=2\n"
+        };
+        let first = LocalKafka::start_with(with_default, &[]).await.unwrap();
+        let create = async |wait: &str| {
+            let mut command = tokio::process::Command::new(fixture::program("tercet"));
+            command.args([
+                "topic",
+                "create",
+                "--brokers",
+                first.brokers(),
+                "--wait",
+                wait,
+            ]);
+            command.output().await.unwrap()
+        };
+        let replicas = || {
+            let mut config = rdkafka::ClientConfig::new();
+            let client: BaseConsumer = config
+                .set("bootstrap.servers", first.brokers())
+                .create()
+                .unwrap();
+            let metadata = client.fetch_metadata(None, SOON).unwrap();
+            let topics = metadata.topics().iter();
+            topics
+                .map(|topic| topic.partitions()[0].replicas().len())
+                .collect::<Vec<_>>()
+        };
+        let alone = create("10").await;
+        let error = String::from_utf8_lossy(&alone.stderr);
+        assert!(
+            error.contains("the cluster's default, running brokers: 1"),
+            "{alone:?}"
+        );
+        assert_eq!(replicas(), [0; 0]);
+
+        // A broker that is down still counts.
+        let second = LocalKafka::start_with(|properties| as_broker(&properties, 2, &voters), &[]);
+        second.await.unwrap().kill();
+        let created = create("120").await;
+        assert!(created.status.success(), "{created:?}");
+        eventually("the topics have two replicas", SOON, async || {
+            (replicas() == [2; 3]).then_some(())
+        })
+        .await;
     });
 }
 

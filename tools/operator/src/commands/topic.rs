@@ -23,10 +23,10 @@ pub enum Topic {
         #[arg(long, value_name = "N", default_value_t = topics::DEFAULT_PARTITIONS)]
         #[arg(value_parser = clap::value_parser!(i32).range(1..=1000))]
         partitions: i32,
-        /// Copies of each partition; it waits for so many brokers [default: as many as there are brokers, at most 3]
+        /// Copies of each partition; it waits for so many brokers [default: one for each broker up to 3, and at least the cluster's default]
         #[arg(long, value_name = "N", value_parser = clap::value_parser!(i16).range(1..))]
         replicas: Option<i16>,
-        /// Copies that must have an event before it counts as published [default: 2, or 1 with one replica]
+        /// Copies that must have an event before it counts as published [default: 2 or the cluster's higher default, at most --replicas]
         #[arg(long, value_name = "N", value_parser = clap::value_parser!(i16).range(1..))]
         min_insync_replicas: Option<i16>,
         /// How long to wait for Kafka at most
