@@ -102,8 +102,8 @@ impl Envelope {
         self.header("traceparent")
     }
 
-    /// Returns the saga's id, or else the record's key. This is the default of
-    /// [`Handler::ordering_key`](crate::Handler::ordering_key).
+    /// Returns the saga's id, or else the record's key. As a [`Handler::ordering_key`](crate::Handler::ordering_key), it
+    /// suits the replies to sagas.
     pub fn ordering_key(&self) -> &str {
         self.header("ce_sagaid")
             .or(self.key.as_deref())

@@ -23,27 +23,12 @@ pub enum Error {
         /// The command's direction, `FORWARD` or `BACKWARD`.
         direction: &'static str,
     },
-    /// A message could be delivered after its inbox row was deleted, and have its effect twice.
-    #[error(
-        "inbox rows are kept for {inbox_keep:?}, which must be longer than {topic_retention:?} (retention \
-         of topic {topic}) + {redrive_age_max:?} (age up to which dead letters are redriven)"
-    )]
-    RetentionTooShort {
-        /// The topic whose retention was checked.
-        topic: String,
-        /// How long inbox rows are kept.
-        inbox_keep: std::time::Duration,
-        /// How long the topic keeps messages. It is `Duration::MAX` if the topic never deletes them.
-        topic_retention: std::time::Duration,
-        /// The age up to which dead letters are redriven.
-        redrive_age_max: std::time::Duration,
-    },
-    /// The broker did not return the topic's retention, and none was given.
-    #[error("cannot read the retention of topic {topic}: {why}")]
+    /// Kafka did not return a topic's oldest record, so no inbox row was deleted.
+    #[error("inbox not purged: cannot read the oldest record of topic {topic}: {why}")]
     RetentionUnknown {
-        /// The topic whose retention was requested.
+        /// The topic that was read.
         topic: String,
-        /// The reason why the retention could not be read.
+        /// The reason why it could not be read.
         why: String,
     },
     /// The operating system could not start the polling thread.
@@ -107,7 +92,6 @@ impl Error {
             | Self::RetentionUnknown { .. } => true,
             Self::NotOpen { .. }
             | Self::CorruptOutcome { .. }
-            | Self::RetentionTooShort { .. }
             | Self::NoDeadLetter { .. }
             | Self::DeadLetterTooOld { .. } => false,
         }

@@ -23,10 +23,13 @@ pub trait Handler: Send + Sync + 'static {
     ) -> impl Future<Output = Result<Handled, HandleError>> + Send;
 
     /// Returns the message's ordering key. Messages of one partition with the same ordering key are processed in order,
-    /// others concurrently. The default suits the replies to a saga. An aggregate's events may belong to several sagas:
-    /// to get them in order, return the record's key.
+    /// others concurrently. The default is the record's key, so that an aggregate's events keep their order. A record
+    /// without one gets [`Envelope::ordering_key`].
     fn ordering_key(envelope: &Envelope) -> &str {
-        envelope.ordering_key()
+        envelope
+            .key
+            .as_deref()
+            .unwrap_or_else(|| envelope.ordering_key())
     }
 }
 

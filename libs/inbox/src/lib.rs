@@ -8,8 +8,8 @@ mod dedupe;
 mod envelope;
 mod error;
 mod handler;
+mod oldest_record;
 mod retention;
-mod retention_check;
 mod structured;
 
 #[allow(deprecated, reason = "the former name keeps working")]
@@ -21,7 +21,6 @@ pub use envelope::Envelope;
 pub use error::Error;
 pub use handler::{BoxError, HandleError, Handled, Handler};
 pub use retention::purge;
-pub use retention_check::{check_retention, check_retention_of};
 
 /// This SQL creates the tables of the inbox and its dead letters. Copy it into a migration of your service.
 pub const INBOX_SCHEMA: &str = include_str!("../schema/inbox.sql");

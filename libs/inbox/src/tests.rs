@@ -5,7 +5,7 @@ use std::time::Duration;
 use sqlx::{Executor as _, PgPool, postgres::PgPoolOptions};
 use tercet_testbed::postgres::{TestDatabase, rows_read};
 
-use crate::{DEAD_LETTER_INDEX, INBOX_SCHEMA, PURGE_INDEX, dead_letters, purge};
+use crate::{ConsumerOptions, DEAD_LETTER_INDEX, INBOX_SCHEMA, PURGE_INDEX, dead_letters, purge};
 
 const BACKLOG: &str = "BEGIN;
     INSERT INTO dead_letters (consumer, topic, partition, kafka_offset, payload, headers, error, redriven_at)
@@ -54,7 +54,10 @@ async fn statements_read_few_rows_of_large_tables() {
         // The statistics, if there are any, still say that all rows are old.
         let young = "INSERT INTO inbox_messages SELECT 'd', md5(n::text)::uuid FROM generate_series(1, 5000) n";
         pool.execute(young).await.unwrap();
-        let purged = reading(&pool, 1_000, purge(&pool, Duration::from_hours(1))).await;
+        let mut options = ConsumerOptions::new("", "c", Vec::new(), "");
+        options.keep = Duration::from_hours(1);
+        options.inbox_names.push("d".to_owned());
+        let purged = reading(&pool, 1_000, purge(&pool, &options)).await;
         assert_eq!(purged.unwrap(), 100);
         pool.close().await;
     }

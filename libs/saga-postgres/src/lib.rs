@@ -39,7 +39,7 @@ pub use participants::{
     Abandoned, Ack, BoxError, CallError, LocalStep, OnCommit, OtherVersion, OutcomeEvent, Outgoing,
     Participants, ParticipantsFn, ReadError, SagaRef, SendError, Stuck, participants_fn,
 };
-pub use store::{CORRUPT_ROW, UNKNOWN_DEFINITION};
+pub use store::{CORRUPT_ROW, INBOX_NAME, UNKNOWN_DEFINITION};
 #[doc(hidden)]
 pub use store::{FORMER_DATA, LEARNED_TERMS, SAGA_TERMS};
 pub use tercet_inbox::INBOX_SCHEMA;

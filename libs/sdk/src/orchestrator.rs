@@ -307,6 +307,10 @@ impl<S: Saga<Command = Command, Local: Into<Local>, Reply = Reply>> Participants
 pub(crate) struct Outcomes(pub(crate) Engine);
 
 impl tercet_inbox::Handler for Outcomes {
+    fn ordering_key(envelope: &Envelope) -> &str {
+        envelope.ordering_key()
+    }
+
     async fn handle(&self, envelope: Envelope) -> Result<Handled, HandleError> {
         consume(&self.0, self, envelope).await
     }

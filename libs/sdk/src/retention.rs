@@ -13,7 +13,9 @@ use std::time::Duration;
 use sqlx::{PgConnection, PgPool};
 use tercet_crash_point::{commit, durable};
 use tercet_grpc_status::{Code, Problem, Reason};
+use tercet_inbox::ConsumerOptions;
 use tercet_protocol::ERRORS;
+use tercet_saga_postgres::INBOX_NAME;
 use tercet_service_kit::{
     database::is_transient,
     owned,
@@ -80,6 +82,12 @@ const DELETE: &str = "
     INSERT INTO deleted_guards AS stored (newest_saga_id) SELECT saga_id FROM guards ORDER BY saga_id DESC LIMIT 1
         ON CONFLICT (only_row) DO UPDATE SET newest_saga_id = greatest(stored.newest_saga_id, excluded.newest_saga_id)";
 
+/// Says which inbox rows are the SDK's, and how long they stay at least.
+pub(crate) fn set_inbox(options: &mut ConsumerOptions, startup: &Startup) {
+    options.inbox_names = vec![INBOX_NAME.to_owned(), crate::start::INBOX_NAME.to_owned()];
+    options.keep = startup.retention.inbox;
+}
+
 /// Purges now and then every hour. `kinds` are the names of this service's sagas. `purges_inbox` is for a service
 /// without a Kafka consumer, which would do that.
 pub(crate) fn spawn(
@@ -89,7 +97,11 @@ pub(crate) fn spawn(
     kinds: Vec<&'static str>,
     purges_inbox: bool,
 ) {
-    let inbox = purges_inbox.then_some(startup.retention.inbox);
+    let inbox = purges_inbox.then(|| {
+        let mut without_topics = ConsumerOptions::new("", "", Vec::new(), "");
+        set_inbox(&mut without_topics, startup);
+        without_topics
+    });
     let purging = purge_regularly(pool.clone(), retention, kinds, inbox);
     let stop = startup.shutdown.intake();
     startup.tasks.intake("retention", async move {
@@ -101,11 +113,11 @@ async fn purge_regularly(
     pool: PgPool,
     retention: Option<Duration>,
     kinds: Vec<&'static str>,
-    inbox: Option<Duration>,
+    inbox: Option<ConsumerOptions>,
 ) {
     let kinds: Vec<String> = kinds.into_iter().map(str::to_owned).collect();
     let round = || async {
-        purge(&pool, retention, &kinds, inbox)
+        purge(&pool, retention, &kinds, inbox.as_ref())
             .await
             .map_err(|it| it.to_string())
     };
@@ -116,15 +128,15 @@ async fn purge(
     pool: &PgPool,
     retention: Option<Duration>,
     kinds: &[String],
-    inbox: Option<Duration>,
+    inbox: Option<&ConsumerOptions>,
 ) -> Result<(), Error> {
     if let Some(retention) = retention
         && let sagas @ 1.. = purge_sagas(pool, retention.max(DAY), kinds).await?
     {
         tracing::info!(sagas, "rows of old sagas deleted");
     }
-    if let Some(keep) = inbox
-        && let purged @ 1.. = tercet_inbox::purge(pool, keep).await?
+    if let Some(options) = inbox
+        && let purged @ 1.. = tercet_inbox::purge(pool, options).await?
     {
         tracing::info!(purged, "old inbox rows deleted");
     }

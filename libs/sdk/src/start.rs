@@ -39,6 +39,8 @@ use crate::{
 };
 
 const WORK: &str = "saga-start";
+/// That of the rows of [`LOCK_SUBJECTS`].
+pub(crate) const INBOX_NAME: &str = "start";
 /// Rows, and not advisory locks. A REPEATABLE READ transaction would not see the saga that it has waited for. Here it
 /// gets a serialization failure instead of starting a second one.
 const LOCK_SUBJECTS: &str = "INSERT INTO inbox_messages (consumer, message_id)

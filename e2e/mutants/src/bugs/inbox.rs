@@ -36,7 +36,7 @@ pub(super) const BUGS: &[Bug] = &[
         file: "libs/inbox/src/consumer/worker.rs",
         before: "H::ordering_key",
         after: "Envelope::ordering_key",
-        test: It("consumer::handler_can_order_messages_of_several_sagas"),
+        test: It("consumer::events_of_one_aggregate_keep_their_order_across_sagas"),
     },
     Bug {
         name: "a member that shuts down keeps its partitions",

@@ -64,10 +64,13 @@ pub struct ConsumerOptions {
     /// as a record arrives, so a longer wait only saves requests. librdkafka's mock cluster always waits for the whole
     /// time. Default: 100 ms, which suits both.
     pub fetch_wait: Duration,
-    /// How long inbox rows are kept; see [`check_retention`](crate::check_retention). Default: 14 days.
+    /// The names under which the handler calls [`record`](crate::record). The consumer purges only their rows, because
+    /// those of another name may be for other topics. Default: the group.
+    pub inbox_names: Vec<String>,
+    /// How long inbox rows are kept at least; see [`purge`](crate::purge). Default: 14 days.
     pub keep: Duration,
     /// The age up to which the consumer redrives a dead letter [on request](crate::dead_letters::request_redrive), but
-    /// never more than `keep`. Pass the same to [`check_retention`](crate::check_retention). Default: 6 days.
+    /// never more than `keep`. Default: 6 days.
     pub redrive_age_max: Duration,
 }
 
@@ -83,10 +86,12 @@ impl ConsumerOptions {
         topics: Vec<String>,
         instance_id: impl Into<String>,
     ) -> Self {
+        let group = group.into();
         Self {
+            inbox_names: vec![group.clone()],
             brokers: brokers.into(),
             kafka: KafkaSettings::default(),
-            group: group.into(),
+            group,
             topics,
             instance_id: instance_id.into(),
             client_id: None,

@@ -103,7 +103,7 @@ impl<H: Handler> Consumer<H> {
         let mut background = JoinSet::new();
         background.spawn(inherit(purge_regularly(
             self.shared.pool.clone(),
-            self.shared.options.keep,
+            self.shared.options.clone(),
         )));
         let found = Arc::new(Notify::new());
         background.spawn(inherit(count_dead_letters(
@@ -222,10 +222,10 @@ async fn count_dead_letters<H>(shared: Arc<Shared<H>>, found: Arc<Notify>) {
     }
 }
 
-async fn purge_regularly(pool: PgPool, keep: Duration) {
+async fn purge_regularly(pool: PgPool, options: ConsumerOptions) {
     let mut rounds = Rounds::new("inbox-purge", PURGE_EVERY);
     loop {
-        if let Some(purged @ 1..) = rounds.run(purge(&pool, keep)).await {
+        if let Some(purged @ 1..) = rounds.run(purge(&pool, &options)).await {
             tracing::info!(purged, "old inbox rows deleted");
         }
     }

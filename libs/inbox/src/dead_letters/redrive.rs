@@ -43,7 +43,7 @@ pub enum Redriven {
 /// Passes dead letter `id` to `handler` again. Several processes may do so concurrently.
 ///
 /// Returns an error if it was moved to the dead letters longer than `age_max` ago: an earlier delivery may
-/// have been processed, and its inbox row deleted since. See [`check_retention`](crate::check_retention).
+/// have been processed, and its inbox row deleted since. See [`purge`](crate::purge).
 ///
 /// The request is logged before the attempt, and the result after it.
 pub async fn redrive<H: Handler>(

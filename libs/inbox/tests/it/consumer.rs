@@ -5,7 +5,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-use tercet_inbox::{Consumer, Envelope, HandleError, Handled, Handler};
+use tercet_inbox::Consumer;
 use tercet_testbed::{eventually, kafka};
 use uuid::Uuid;
 
@@ -73,20 +73,8 @@ async fn failing_message_blocks_no_other_ordering_key() {
     running.stop().await;
 }
 
-struct ByAggregate(Journal);
-
-impl Handler for ByAggregate {
-    async fn handle(&self, envelope: Envelope) -> Result<Handled, HandleError> {
-        self.0.handle(envelope).await
-    }
-
-    fn ordering_key(envelope: &Envelope) -> &str {
-        envelope.key.as_deref().unwrap()
-    }
-}
-
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn handler_can_order_messages_of_several_sagas() {
+async fn events_of_one_aggregate_keep_their_order_across_sagas() {
     let (database, (topic, group)) = (database().await, topic(1).await);
     for (key, payload) in [("a", "confirmed"), ("a", "cancelled"), ("b", "other")] {
         let headers = ["ce_id", "ce_sagaid"].map(|name| (name, Uuid::now_v7().to_string()));
@@ -96,10 +84,10 @@ async fn handler_can_order_messages_of_several_sagas() {
     script.set("confirmed", Act::Fail);
     let mut one_at_a_time = options(&group, &topic, "a");
     one_at_a_time.concurrency_max = 1;
-    let handler = ByAggregate(Journal {
+    let handler = Journal {
         pool: pool.clone(),
         script: script.clone(),
-    });
+    };
     let running = run(Consumer::new(one_at_a_time, pool.clone(), handler));
     assert_eq!(effects_are(pool, 1, 60).await, ["other"]);
     script.unset("confirmed");

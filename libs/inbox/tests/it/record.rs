@@ -1,6 +1,6 @@
 use std::time::Duration;
 
-use tercet_inbox::{Seen, check_retention, purge, record, record_all};
+use tercet_inbox::{ConsumerOptions, Seen, purge, record, record_all};
 use tercet_testbed::{kafka, postgres::waits_for_a_lock};
 use uuid::Uuid;
 
@@ -96,49 +96,78 @@ async fn waiting_batch_has_locked_no_higher_id() {
     assert_eq!(opposite.await.unwrap(), [].into());
 }
 
-#[tokio::test]
-async fn purge_deletes_only_old_rows() {
-    let database = database().await;
-    let mut conn = database.pool().acquire().await.unwrap();
-    for _ in 0..3 {
-        record(&mut conn, "a", Uuid::now_v7()).await.unwrap();
-    }
-    sqlx::query("UPDATE inbox_messages SET received_at = now() - interval '15 days'")
-        .execute(&mut *conn)
-        .await
-        .unwrap();
-    record(&mut conn, "a", Uuid::now_v7()).await.unwrap();
-    assert_eq!(
-        purge(database.pool(), Duration::from_hours(14 * 24))
-            .await
-            .unwrap(),
-        3
+const DAY: Duration = Duration::from_hours(24);
+
+/// Rows of the consumers `a` and `b`, which are 1, 15, 30 and 40 days old. The oldest fill several batches.
+const AGED_ROWS: &str = "
+    INSERT INTO inbox_messages
+    SELECT name, md5(n || '-' || days)::uuid, now() - make_interval(days => days, secs => n)
+      FROM unnest(ARRAY['a', 'b']) AS name, unnest(ARRAY[1, 15, 30, 40]) AS days,
+           generate_series(1, CASE days WHEN 40 THEN 6000 ELSE 1 END) AS n";
+
+async fn ages(pool: &sqlx::PgPool, consumer: &str) -> Vec<i32> {
+    let ages = sqlx::query_scalar(
+        "SELECT DISTINCT extract(day FROM now() - received_at)::int FROM inbox_messages WHERE consumer = $1 ORDER BY 1",
     );
-    let left: i64 = sqlx::query_scalar("SELECT count(*) FROM inbox_messages")
-        .fetch_one(&mut *conn)
-        .await
-        .unwrap();
-    assert_eq!(left, 1);
+    ages.bind(consumer).fetch_all(pool).await.unwrap()
 }
 
 #[tokio::test]
-async fn retention_check_rejects_rows_kept_too_short() {
-    let topic = kafka::unique("inbox");
-    kafka::create_topic(&topic, 1).await; // the broker's default: 7 days
-    let (day, topics) = (Duration::from_hours(24), vec![topic]);
-    let brokers = kafka::brokers();
-    let check = |keep: u32, redrive: u32| {
-        check_retention(&brokers, &topics, day * keep, day * redrive, None)
-    };
-    check(14, 6).await.unwrap();
-    let error = check(14, 7).await.unwrap_err();
-    assert!(!error.is_transient());
-    let text = error.to_string();
-    assert!(
-        text.contains("1209600s") && text.contains("604800s"),
-        "{text}"
-    );
+async fn purge_keeps_the_ids_that_kafka_still_holds() {
+    use rdkafka::{admin, producer};
 
-    let unreachable = check_retention("127.0.0.1:1", &topics, day * 14, day, Some(day * 7)).await;
-    unreachable.unwrap(); // uses the given retention
+    let (database, topic) = (database().await, kafka::unique("kept"));
+    let pool = database.pool();
+    sqlx::query(AGED_ROWS).execute(pool).await.unwrap();
+    let mut config = rdkafka::ClientConfig::new();
+    config.set("bootstrap.servers", kafka::brokers());
+    let client: admin::AdminClient<_> = config.create().unwrap();
+    let for_good = admin::NewTopic::new(&topic, 3, admin::TopicReplication::Fixed(1))
+        .set("retention.ms", "-1");
+    let created = client
+        .create_topics([&for_good], &admin::AdminOptions::new())
+        .await;
+    created.unwrap().remove(0).unwrap();
+    let producer: producer::FutureProducer = config.create().unwrap();
+    // Partition 2 stays empty.
+    for (partition, days) in [(0, 1), (1, 25), (1, 0)] {
+        let written = std::time::UNIX_EPOCH
+            .elapsed()
+            .unwrap()
+            .saturating_sub(DAY * days);
+        let record = producer::FutureRecord::to(&topic)
+            .key("k")
+            .payload("v")
+            .partition(partition);
+        let record = record.timestamp(written.as_millis().try_into().unwrap());
+        producer.send(record, DAY).await.unwrap();
+    }
+    let options = |topic: String| ConsumerOptions::new(kafka::brokers(), "a", vec![topic], "a-1");
+
+    // A record of 25 days may have become a dead letter, which can be redriven for 6 days.
+    assert_eq!(purge(pool, &options(topic)).await.unwrap(), 6000);
+    assert_eq!(ages(pool, "a").await, [1, 15, 30]);
+    assert_eq!(
+        purge(pool, &options(kafka::unique("deleted")))
+            .await
+            .unwrap(),
+        2
+    );
+    assert_eq!(ages(pool, "a").await, [1]);
+    assert_eq!(ages(pool, "b").await, [1, 15, 30, 40]);
+}
+
+#[tokio::test]
+#[ignore = "slow: make test-all"]
+async fn purge_deletes_nothing_while_kafka_is_away() {
+    let database = database().await;
+    sqlx::query(AGED_ROWS)
+        .execute(database.pool())
+        .await
+        .unwrap();
+    let closed = format!("127.0.0.1:{}", tercet_testbed::local::free_port());
+    let options = ConsumerOptions::new(closed, "a", vec!["orders".to_owned()], "a-1");
+    let error = purge(database.pool(), &options).await.unwrap_err();
+    assert!(error.to_string().contains("topic orders"), "{error}");
+    assert_eq!(ages(database.pool(), "a").await, [1, 15, 30, 40]);
 }

@@ -13,8 +13,9 @@ use uuid::Uuid;
 use super::row::{COLUMNS, SagaRow};
 use crate::error::Error;
 
-/// The name under which outcomes are recorded in the inbox, by whichever way they come.
-const CONSUMER: &str = "saga";
+/// The name under which outcomes are recorded in the inbox, by whichever way they come. Give it to the outcomes'
+/// consumer in [`inbox_names`](tercet_inbox::ConsumerOptions::inbox_names), so that their rows are purged.
+pub const INBOX_NAME: &str = "saga";
 
 /// Whether to wait for a transaction that has locked a saga's row.
 #[derive(Clone, Copy)]
@@ -74,7 +75,7 @@ pub(crate) async fn record_and_lock(
                   WHERE event_id = ANY (ARRAY(SELECT message_id FROM recorded)) ORDER BY wanted) AS first
            LEFT JOIN LATERAL (SELECT {COLUMNS} FROM sagas WHERE id = wanted FOR UPDATE) AS saga ON true"
     );
-    let query = sqlx::query(AssertSqlSafe(sql)).bind(CONSUMER);
+    let query = sqlx::query(AssertSqlSafe(sql)).bind(INBOX_NAME);
     let rows = query.bind(event_ids).bind(saga_ids).fetch_all(conn).await?;
     let read = |row: &PgRow| {
         let saga_id = row.try_get("wanted")?;

@@ -12,6 +12,7 @@ mod versions;
 
 pub(crate) use interventions::{Request, record_intervention};
 pub(crate) use live::{Live, live, live_by_definition, longest_awake, steps_of_awake};
+pub use lock::INBOX_NAME;
 pub(crate) use lock::{IfLocked, lock, read, record_and_lock};
 pub use notes::{FORMER_DATA, LEARNED_TERMS, SAGA_TERMS};
 pub(crate) use notes::{

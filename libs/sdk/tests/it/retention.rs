@@ -73,11 +73,11 @@ async fn guards(db: &PgPool, saga_id: Uuid) -> i64 {
 
 /// Starts a replica, and stops it after its first pass, which ends with the inbox.
 async fn purge(db: &PgPool, replica: Service) {
-    let insert = "INSERT INTO inbox_messages VALUES ('old', gen_random_uuid(), '2020-01-01')";
+    let insert = "INSERT INTO inbox_messages SELECT unnest(ARRAY['saga', 'start']), gen_random_uuid(), '2020-01-01'";
     run(db, insert).await;
     let replica = replica.start().await.unwrap();
     eventually("the inbox is purged", TIMEOUT, async || {
-        (count(db, "inbox_messages WHERE consumer = 'old'").await == 0).then_some(())
+        (count(db, "inbox_messages WHERE received_at < '2021-01-01'").await == 0).then_some(())
     })
     .await;
     replica.stop().await.unwrap();
