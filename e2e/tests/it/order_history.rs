@@ -113,6 +113,26 @@ fn gaps_wait_repeats_drop_and_late_events_count() {
 
 #[test]
 #[ignore = "slow: make test-all"]
+fn event_whose_version_a_restore_has_set_back_is_shown() {
+    fixture::run(async {
+        let fixture = Fixture::start("reused", |options| options).await;
+        let (order, id) = (Uuid::now_v7().to_string(), Uuid::now_v7().to_string());
+        publish(&fixture, &order, &["1", "2", "3"], &[]).await;
+        rows_become(&fixture, 3).await;
+        let after_the_restore = [
+            ("ce_id", &*id),
+            ("ce_type", "Parcel"),
+            ("ce_time", "2026-01-02T00:00:00Z"),
+        ];
+        publish(&fixture, &order, &["2", "2"], &after_the_restore).await;
+        counts(&fixture, "events_total", &[("result", "duplicate")]).await;
+        becomes(&fixture, &order, "V1 V2 V3 Parcel").await;
+        fixture.remove().await;
+    });
+}
+
+#[test]
+#[ignore = "slow: make test-all"]
 fn event_of_another_installation_reaches_neither_history_nor_webhook() {
     fixture::run(async {
         let receiver = Receiver::start(|_| Some(200)).await;

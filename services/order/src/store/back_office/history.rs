@@ -39,18 +39,18 @@ pub(crate) async fn release(pool: &PgPool, owner: &str) -> sqlx::Result<()> {
     Ok(())
 }
 
-/// The stored positions of the orders and aggregates of these events.
+/// The stored IDs and positions of the orders and aggregates of these events.
 pub(crate) async fn positions(
     conn: &mut PgConnection,
     events: &[Event],
-) -> sqlx::Result<Vec<Position>> {
+) -> sqlx::Result<Vec<(Uuid, Position)>> {
     sqlx::query(
-        "SELECT aggregate_id, service, version, order_id, occurred_at FROM order_history
+        "SELECT aggregate_id, service, version, order_id, occurred_at, event_id FROM order_history
           WHERE aggregate_id = ANY($1) OR order_id = ANY($2)",
     )
     .bind(column(events, |event| event.position.aggregate_id))
     .bind(column(events, |event| event.position.order_id))
-    .try_map(|row| position(&row))
+    .try_map(|row: PgRow| Ok((row.try_get("event_id")?, position(&row)?)))
     .fetch_all(conn)
     .await
 }
