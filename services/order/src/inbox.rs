@@ -11,9 +11,7 @@ use std::time::Duration;
 
 use sqlx::PgPool;
 use tercet_admin::Standing;
-use tercet_inbox::{
-    Consumer, ConsumerOptions, Envelope, HandleError, Handled, Handler, Health, check_retention_of,
-};
+use tercet_inbox::{Consumer, ConsumerOptions, Envelope, HandleError, Handled, Handler, Health};
 use tercet_model::{
     installation::{HEADER, Installation, is_foreign},
     server::{Published, latest_missing},
@@ -21,14 +19,10 @@ use tercet_model::{
 use tercet_order_model::{Service, pause};
 use tercet_service_kit::{installation::Membership, startup::Startup};
 use tokio::sync::watch;
-use tokio_util::sync::CancellationToken;
 use uuid::Uuid;
 
 use crate::layers::{
-    app::{
-        Consumers,
-        back_office::{dead_letters::REDRIVE_AGE_MAX, webhooks::Webhooks},
-    },
+    app::{Consumers, back_office::webhooks::Webhooks},
     saga::Outcomes,
     settings::Settings,
 };
@@ -42,6 +36,8 @@ struct Subscription<H> {
     check: &'static str,
     task: &'static str,
     group: String,
+    /// That of the handler's inbox rows.
+    inbox_name: &'static str,
     concurrency_max: usize,
     /// Otherwise it only gets the dead letters that are redriven.
     is_read: bool,
@@ -133,6 +129,7 @@ pub(crate) fn start(
         check: "inbox",
         task: "inbox",
         group: settings.consumer_group(),
+        inbox_name: tercet_saga_postgres::INBOX_NAME,
         // More than there are connections, because outcomes that arrive together share a transaction: enough for the
         // batch that is being saved and the next one.
         concurrency_max: 256,
@@ -153,6 +150,7 @@ pub(crate) fn start(
         check: "webhooks",
         task: "webhook-inbox",
         group: format!("{}.webhooks", settings.consumer_group()),
+        inbox_name: crate::layers::store::back_office::webhooks::CONSUMER,
         // The other connections are for orders.
         concurrency_max: 2,
         is_read: !webhooks.names().is_empty(),
@@ -160,10 +158,6 @@ pub(crate) fn start(
         rewinds: true,
     };
 
-    let fallback = Duration::from_hours(settings.topic_retention_hours.into());
-    let options = replies.options(settings, startup);
-    let check = check_retention(options, fallback, startup.shutdown.intake());
-    startup.tasks.intake("retention-check", check);
     let membership = &standing.membership;
     replies.start(settings, pool, membership, &mut consumers, startup);
     order_events.start(settings, pool, membership, &mut consumers, startup);
@@ -209,6 +203,7 @@ impl<H: Handler + Clone> Subscription<H> {
         );
         options.concurrency_max = self.concurrency_max;
         options.fetch_wait = Duration::from_millis(600);
+        options.inbox_names = vec![self.inbox_name.to_owned()];
         options.keep = startup.retention.inbox;
         options.kafka = startup.security.kafka.clone();
         if let Some(timeout) = options.kafka.session_timeout() {
@@ -216,21 +211,6 @@ impl<H: Handler + Clone> Subscription<H> {
         }
         options
     }
-}
-
-/// Logs if a message can be delivered again after its inbox row was purged. That does no harm here: a saga applies
-/// only the outcome of its outstanding command. Runs in the background, because a broker may respond late.
-async fn check_retention(options: ConsumerOptions, fallback: Duration, intake: CancellationToken) {
-    let check = check_retention_of(&options, REDRIVE_AGE_MAX, Some(fallback));
-    if let Some(Err(tercet_inbox::Error::RetentionTooShort { topic, .. })) =
-        intake.run_until_cancelled(check).await
-    {
-        tracing::info!(
-            topic,
-            "topic retention exceeds inbox retention: replayed outcomes are logged as late"
-        );
-    }
-    intake.cancelled().await;
 }
 
 #[cfg(test)]

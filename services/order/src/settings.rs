@@ -50,11 +50,6 @@ tercet_service_kit::service_settings! {
     )]
     pub inventory_url: String,
 
-    /// Retention of the topics, in hours. Used only if the broker does not report it.
-    #[arg(long, env = "TOPIC_RETENTION_HOURS", default_value_t = 7 * 24,
-          value_parser = clap::value_parser!(u32).range(1..))]
-    pub topic_retention_hours: u32,
-
     /// How long stock is reserved for an order, in seconds; at most one week.
     #[arg(long, alias = "hold-ttl-seconds", env = "ORDER_RESERVATION_TTL_SECONDS", default_value_t = 900,
           value_parser = clap::value_parser!(u32).range(1..=7 * 24 * 60 * 60))]

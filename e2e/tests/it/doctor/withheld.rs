@@ -130,7 +130,7 @@ fn customers_share_the_open_connections_and_the_limit_is_named() {
         )
         .await;
         let other_url =
-            tercet_testbed::postgres::url_of(server.url(), "postgres", Some("other")).unwrap();
+            postgres::url_of(server.url(), "postgres", Some("other")).unwrap();
         let mut taken = Vec::new();
         while let Ok(one) = PgConnection::connect(&other_url).await {
             taken.push(one);

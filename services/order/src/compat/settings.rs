@@ -53,11 +53,6 @@ tercet_service_kit::service_settings! {
     )]
     pub inventory_url: String,
 
-    /// Retention of the topics, in hours. Used only if the broker does not report it.
-    #[arg(long, env = "TOPIC_RETENTION_HOURS", default_value_t = 7 * 24,
-          value_parser = clap::value_parser!(u32).range(1..))]
-    pub topic_retention_hours: u32,
-
     /// How long stock is reserved for an order, in seconds; at most one week.
     #[arg(long, env = "ORDER_HOLD_TTL_SECONDS", default_value_t = 900,
           value_parser = clap::value_parser!(u32).range(1..=7 * 24 * 60 * 60))]
@@ -182,7 +177,6 @@ impl Settings {
             shutdown_grace_seconds: this.shutdown_grace_seconds,
             payment_url: this.payment_url,
             inventory_url: this.inventory_url,
-            topic_retention_hours: this.topic_retention_hours,
             reserve_budget_seconds: this.reserve_budget_seconds,
             charge_budget_seconds: this.charge_budget_seconds,
             saga_budget_seconds: this.saga_budget_seconds,

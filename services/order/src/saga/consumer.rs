@@ -25,6 +25,10 @@ impl Outcomes {
 }
 
 impl Handler for Outcomes {
+    fn ordering_key(envelope: &Envelope) -> &str {
+        envelope.ordering_key()
+    }
+
     async fn handle(&self, envelope: Envelope) -> Result<Handled, HandleError> {
         let name = envelope.ce_type().unwrap_or_default();
         let report = Report::read(name, &envelope.payload, envelope.aggregate_version());

@@ -1,6 +1,8 @@
 //! An order's history: its events from all services' topics, which arrive repeated, late and in any order.
+//!
+//! A restore sets versions back, so two events can have the same one. Only the same ID makes a duplicate.
 
-use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 
 use time::{Duration, OffsetDateTime};
 use uuid::Uuid;
@@ -42,11 +44,13 @@ pub struct Arrival {
     pub follows_gap: bool,
 }
 
-/// The events of `batch` that are new, given what is `stored` of their orders and aggregates.
-pub fn admit<'a>(stored: &[Position], batch: &'a [Event]) -> Vec<(&'a Event, Arrival)> {
+/// The events of `batch` that are new, given the IDs and positions that are `stored` of their orders and aggregates.
+pub fn admit<'a>(stored: &[(Uuid, Position)], batch: &'a [Event]) -> Vec<(&'a Event, Arrival)> {
+    let mut seen = HashSet::new();
     let mut versions: HashMap<_, BTreeSet<i64>> = HashMap::new();
     let mut newest = HashMap::new();
-    for position in stored {
+    for (id, position) in stored {
+        seen.insert((position.aggregate(), position.version, *id));
         versions
             .entry(position.aggregate())
             .or_default()
@@ -66,7 +70,7 @@ pub fn admit<'a>(stored: &[Position], batch: &'a [Event]) -> Vec<(&'a Event, Arr
         } = event.position;
         let known = versions.entry(event.position.aggregate()).or_default();
         let arrival = Arrival {
-            is_late: known.last() > Some(&version)
+            is_late: (known.last() > Some(&version) && !known.contains(&version))
                 || newest
                     .get(&order_id)
                     .is_some_and(|at| *at - occurred_at > LATE_AFTER),
@@ -75,7 +79,9 @@ pub fn admit<'a>(stored: &[Position], batch: &'a [Event]) -> Vec<(&'a Event, Arr
                 .next_back()
                 .is_some_and(|previous| previous + 1 < version),
         };
-        known.insert(version).then_some((event, arrival))
+        known.insert(version);
+        let is_new = seen.insert((event.position.aggregate(), version, event.id));
+        is_new.then_some((event, arrival))
     });
     admitted.collect()
 }
@@ -100,31 +106,41 @@ pub struct History {
 impl History {
     /// Sorts by event time, but never against the versions of an aggregate. An aggregate's first stored event does
     /// not wait: the topic may have deleted those before it.
-    pub fn of(stored: Vec<Entry>) -> Self {
+    ///
+    /// An event whose version was used before has its place by its time alone.
+    pub fn of(mut stored: Vec<Entry>) -> Self {
         let total = stored.len();
-        let mut aggregates: BTreeMap<_, BTreeMap<i64, Entry>> = BTreeMap::new();
+        stored.sort_by_key(|entry| {
+            (
+                entry.event.position.version,
+                entry.event.position.occurred_at,
+            )
+        });
+        let mut aggregates: BTreeMap<_, Vec<Entry>> = BTreeMap::new();
         for entry in stored {
-            let Position {
-                aggregate_id,
-                service,
-                version,
-                ..
-            } = entry.event.position.clone();
-            aggregates
-                .entry((aggregate_id, service))
-                .or_default()
-                .insert(version, entry);
+            let position = &entry.event.position;
+            let aggregate = (position.aggregate_id, position.service.clone());
+            aggregates.entry(aggregate).or_default().push(entry);
         }
         let mut shown = Vec::new();
         for entries in aggregates.into_values() {
             let mut previous = 0;
             let mut at = None;
-            for (version, entry) in entries {
+            for entry in entries {
+                let Position {
+                    version,
+                    occurred_at,
+                    ..
+                } = entry.event.position;
+                if version == previous {
+                    shown.push((at.max(Some(occurred_at)), (entry, 0)));
+                    continue;
+                }
                 let missing = version - previous - 1;
                 if missing > 0 && previous > 0 && entry.age < GAP_WAIT {
                     break;
                 }
-                (previous, at) = (version, at.max(Some(entry.event.position.occurred_at)));
+                (previous, at) = (version, at.max(Some(occurred_at)));
                 shown.push((at, (entry, missing)));
             }
         }
@@ -181,7 +197,7 @@ mod tests {
             event("b", 1, 4),
             event("c", 2, 5),
         ];
-        let admitted = admit(&[event("a", 1, 10).position], &batch);
+        let admitted = admit(&[(Uuid::nil(), event("a", 1, 10).position)], &batch);
         let found: Vec<_> = admitted
             .iter()
             .map(|(event, arrival)| (&*event.name, arrival.is_late, arrival.follows_gap))
@@ -194,6 +210,27 @@ mod tests {
                 ("b1", true, false),
                 ("c2", false, false)
             ]
+        );
+    }
+
+    #[test]
+    fn version_that_is_used_again_is_shown_at_its_time() {
+        let mut events = [1, 2, 3, 2, 3, 4].map(|version| event("a", version, 0));
+        for (second, event) in (0..).zip(&mut events) {
+            event.id = Uuid::now_v7();
+            event.position.occurred_at += Duration::seconds(second);
+        }
+        let admitted = admit(&[], &events);
+        assert_eq!(
+            admitted
+                .iter()
+                .filter(|(_, arrival)| !arrival.is_late)
+                .count(),
+            6
+        );
+        assert_eq!(
+            shown(&events, Duration::ZERO).0,
+            "a1-0 a2-0 a3-0 a2-0 a3-0 a4-0"
         );
     }
 
