@@ -13,7 +13,7 @@ use tercet_connect::{
     Variables, http,
     tls::{ClientTls, Names},
 };
-use tercet_payment_model::API_VERSION;
+use tercet_payment_model::{API_VERSION, check_key_for};
 use tokio::{
     sync::Mutex,
     time::{Instant, sleep, sleep_until},
@@ -100,6 +100,8 @@ struct Page {
 
 impl Api {
     pub fn new(url: &str, key: SecretString, rate: Rate) -> anyhow::Result<Self> {
+        check_key_for(url, key.expose_secret())
+            .map_err(|rule| anyhow!("PAYMENT_GATEWAY_KEY {rule}"))?;
         let latest = Mutex::default();
         Ok(Self {
             client: client(url, TIMEOUT).context("PAYMENT_GATEWAY_URL")?,

@@ -25,7 +25,8 @@ pub use names::{ApiOperation, CallFailure, DisputeState, LedgerAccount, PartialR
 pub use permission::{GATEWAY_CHECK, Permission};
 pub use status::{InvalidTransition, Status, UnknownStatus};
 pub use stripe::{
-    API_VERSION, CHALLENGE_EVENT_TYPES, EVENT_TYPES, is_dispute_adjustment, is_exchange_adjustment,
+    API_VERSION, CHALLENGE_EVENT_TYPES, EVENT_TYPES, check_key_for, is_dispute_adjustment,
+    is_exchange_adjustment,
 };
 
 /// `GetPayment` returns so many of the latest calls to the card processor.

@@ -33,3 +33,18 @@ pub fn is_dispute_adjustment(description: &str) -> bool {
 pub fn is_exchange_adjustment(description: Option<&str>, minor: i64, withdrawn_minor: u64) -> bool {
     description.is_some_and(is_dispute_adjustment) && minor.unsigned_abs() <= withdrawn_minor / 10
 }
+
+/// Checks that `key` may be sent to `url`. A live key is for Stripe, which has only https. Over http it would travel
+/// in clear text, and most likely to the simulator, which confirms orders that nobody has paid.
+pub fn check_key_for(url: &str, key: &str) -> Result<(), &'static str> {
+    let scheme = url.split_once(':').map(|(scheme, _)| scheme);
+    let is_https = scheme.is_some_and(|scheme| scheme.eq_ignore_ascii_case("https"));
+    // Secret keys begin with `sk_live_`, and restricted ones with `rk_live_`.
+    if key.contains("_live_") && !is_https {
+        return Err(
+            "is a live key, but PAYMENT_GATEWAY_URL is no https:// URL; set that to https://api.stripe.com, or use a \
+             test key with the simulator",
+        );
+    }
+    Ok(())
+}

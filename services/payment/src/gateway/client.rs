@@ -15,7 +15,7 @@ use tercet_connect::{
     tls::{ClientTls, Names},
 };
 pub use tercet_payment_model::API_VERSION;
-use tercet_payment_model::Permission;
+use tercet_payment_model::{Permission, check_key_for};
 use tercet_service_kit::breaker::{Breaker, Permit};
 use tercet_telemetry::{
     propagation,
@@ -122,6 +122,8 @@ impl HttpClient {
         };
         let client = Reloading::new(tls.files(), move || http::client(&url, &tls, configure))?;
         let key = Secret::of_setting(variables, KEY, key);
+        check_key_for(base.as_str(), key.get().expose_secret())
+            .map_err(|rule| Invalid::new(KEY, rule))?;
         Ok(Self {
             client,
             base,
@@ -159,6 +161,18 @@ impl HttpClient {
         Ok(url)
     }
 
+    /// The key's file may have changed since the start.
+    fn checked_key(&self) -> Result<Arc<SecretString>, ProcessorFailure> {
+        let key = self.key.get();
+        match check_key_for(self.base.as_str(), key.expose_secret()) {
+            Ok(()) => Ok(key),
+            Err(rule) => Err(ProcessorFailure::Unknown {
+                cause: FailureCause::NotSent,
+                detail: format!("{KEY} {rule}"),
+            }),
+        }
+    }
+
     /// `call` names the span: the method, and the path without IDs.
     pub(super) async fn send(
         &self,
@@ -166,7 +180,9 @@ impl HttpClient {
         request: RequestBuilder,
     ) -> Result<Answer, ProcessorFailure> {
         let request = request.header("stripe-version", API_VERSION);
-        let request = request.bearer_auth(self.key.get().expose_secret()).build();
+        let request = request
+            .bearer_auth(self.checked_key()?.expose_secret())
+            .build();
         let request = request.map_err(|error| CallError::Http(error).into_failure())?;
         let span = tracing::info_span!("gateway", otel.kind = "client");
         // A call for a payment is in that payment's trace. The others poll for events.
@@ -225,6 +241,7 @@ impl HttpClient {
     /// Checks whether the processor answers, and accepts the key for every call. Stripe limits the number of reads, so
     /// the key is tried only until it was accepted.
     pub(super) async fn probe(&self) -> Result<(), String> {
+        self.checked_key().map_err(|failure| failure.to_string())?;
         self.send_probe()
             .await
             .map_err(|error| error.into_failure().to_string())?;

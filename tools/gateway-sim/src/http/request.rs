@@ -71,6 +71,8 @@ pub(super) fn authorize(headers: &HeaderMap) -> Result<&str, ApiResponse> {
         .get(header::AUTHORIZATION)
         .and_then(|value| value.to_str().ok());
     match authorization.and_then(|value| value.strip_prefix("Bearer ")) {
+        // Whoever sends a live key expects real money to move.
+        Some(key) if key.contains("_live_") => Err(ApiResponse::live_key()),
         Some(key) if !key.trim().is_empty() && !key.starts_with("sk_expired_") => Ok(key),
         _ => Err(ApiResponse::unauthorized()),
     }

@@ -167,6 +167,16 @@ impl ApiResponse {
         )
     }
 
+    pub(crate) fn live_key() -> Self {
+        Self::error(
+            StatusCode::UNAUTHORIZED,
+            &json!({
+                "type": "invalid_request_error",
+                "message": "This is a simulator, which moves no money and refuses live keys. Send a test key, or call Stripe.",
+            }),
+        )
+    }
+
     /// The 500 of the cards that store one.
     pub(crate) fn server_error() -> Self {
         let status = StatusCode::INTERNAL_SERVER_ERROR;
