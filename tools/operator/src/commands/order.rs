@@ -15,7 +15,7 @@ use tercet_client::{
     view::{CancelView, WholeOrderView, money},
 };
 use tercet_contracts::{
-    current::order::v1::{self as pb, OrderLine, PlaceOrderRequest, Units},
+    current::order::v1::{self as pb, OrderLine, PlaceOrderRequest, Units, order::State},
     message,
 };
 use tercet_money::{Currency, Money};
@@ -45,7 +45,7 @@ Example:
     Get(OrderId),
     /// List orders, the newest first
     List(List),
-    /// Follow one order until it has finished
+    /// Follow one order until it has finished; exit code 4 if it has failed, or its cancel was refused
     Watch(OrderId),
     /// Cancel an order; if it is confirmed, its money is refunded and its stock returned
     Cancel(Cancel),
@@ -86,7 +86,7 @@ pub struct Place {
     /// Only check the order and show its price: nothing is saved
     #[arg(long)]
     dry_run: bool,
-    /// Follow the order until it has finished
+    /// Follow the order until it has finished; exit code 4 unless it is confirmed
     #[arg(long, conflicts_with = "dry_run")]
     watch: bool,
 }
@@ -122,7 +122,7 @@ pub struct Cancel {
     /// The idempotency key; created and printed if not given
     #[arg(long, value_name = "KEY")]
     key: Option<String>,
-    /// Follow the order until it has finished
+    /// Follow the order until it has finished; exit code 4 unless it is cancelled
     #[arg(long)]
     watch: bool,
 }
@@ -147,7 +147,10 @@ impl Order {
             Self::Place(args) => args.run(&remote, screen).await,
             Self::Get(OrderId { order_id }) => get(&remote, screen, order_id).await,
             Self::List(args) => args.run(&remote, screen).await,
-            Self::Watch(OrderId { order_id }) => watch(&remote, screen, &order_id).await,
+            Self::Watch(OrderId { order_id }) => {
+                let ended = watch(&remote, screen, &order_id).await;
+                ended.and_then(|order| check_end(&order, requested_state(&order)))
+            }
             Self::History(OrderId { order_id }) => history::show(&remote, screen, order_id).await,
             Self::RebuildHistory(args) => args.run(&remote, screen).await,
             Self::Cancel(args) => args.run(&remote, screen).await,
@@ -206,7 +209,8 @@ impl Place {
         if self.watch {
             screen.note(&format!("order: {}", order.order_id));
             let watched = watch(remote, screen, &order.order_id).await;
-            return watched.map_err(|it| with_key(it, &key));
+            let ended = watched.map_err(|failure| with_key(failure, &key))?;
+            return check_end(&ended, State::Confirmed);
         }
         screen.one(&order, WholeOrderView::draw);
         screen.suggest(&format!("tercet order watch {}", order.order_id));
@@ -237,7 +241,8 @@ impl Cancel {
         let answer = answer.map_err(|it| with_key(remote.failure("CancelOrder", &it), &key))?;
         let order = WholeOrderView::of(answer.into_inner().order)?;
         if self.watch {
-            return watch(remote, screen, &self.order_id).await;
+            let ended = watch(remote, screen, &self.order_id).await?;
+            return check_end(&ended, State::Cancelled);
         }
         screen.one(&order, WholeOrderView::draw_short);
         if !order.has_ended() {
@@ -267,15 +272,45 @@ async fn get(remote: &Remote, screen: &Screen, order_id: String) -> Result<(), F
     Ok(())
 }
 
+/// What the latest request for the order has asked for.
+fn requested_state(order: &WholeOrderView) -> State {
+    let reason = order.cancel_reason.as_ref();
+    let was_asked = reason.is_some_and(|why| why.reason.starts_with("CANCELLED_BY_"));
+    if was_asked || !order.cancel_saga_id.is_empty() {
+        State::Cancelled
+    } else {
+        State::Confirmed
+    }
+}
+
+/// A script must not take a declined order for a paid one, nor a refused cancel for a refund.
+fn check_end(order: &WholeOrderView, requested: State) -> Result<(), Failure> {
+    if order.order_state() == requested {
+        return Ok(());
+    }
+    let what = match &order.cancel_reason {
+        Some(why) => format!("the order was cancelled: {}", why.sentence()),
+        None => format!(
+            "the cancel was refused, and the order stays CONFIRMED: {}",
+            order.stage
+        ),
+    };
+    Err(Failure::new(Exit::Refused, what).advise(format!("tercet why {}", order.order_id)))
+}
+
 /// Follows the order until it has finished, also while order-service is restarted.
-async fn watch(remote: &Remote, screen: &Screen, order_id: &str) -> Result<(), Failure> {
+async fn watch(
+    remote: &Remote,
+    screen: &Screen,
+    order_id: &str,
+) -> Result<WholeOrderView, Failure> {
     let (mut last, mut give_up_at) = (None, Instant::now() + RECONNECT_MAX);
     loop {
         let followed = follow(remote, screen, order_id, &mut last, &mut give_up_at).await;
         match &last {
             Some(order) if WholeOrderView::has_ended(order) => {
                 screen.suggest(&format!("tercet saga show {}", order.latest_saga_id()));
-                return Ok(());
+                return Ok(order.clone());
             }
             None => followed.map_err(|failure| failure.advise("tercet order list"))?,
             Some(_) => {}

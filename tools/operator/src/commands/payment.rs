@@ -16,13 +16,19 @@ use tercet_client::{
         RefundView, WholeOrderView, WholePaymentView,
     },
 };
-use tercet_contracts::{current::payment::v1 as pb, message};
+use tercet_contracts::{
+    current::payment::v1::{self as pb, refund::State as RefundState},
+    message,
+};
 use tercet_money::{Currency, Money};
+use tokio::time::Instant;
 use uuid::Uuid;
 
 use super::pages::{self, Limit};
 
 const CHECK_WAIT: Duration = Duration::from_secs(30);
+/// A refund that is pending takes days.
+const REFUND_WAIT: Duration = Duration::from_secs(10);
 const CHECK_POLL: Duration = Duration::from_millis(200);
 /// A hint must not delay its error for long.
 const HINT_TIMEOUT: Duration = Duration::from_secs(3);
@@ -47,7 +53,9 @@ pub enum Payment {
     /// Refund a part, or all that is left; the order stays as it is
     #[command(after_help = "\
 Example:
-  tercet payment refund PAYMENT_ID 6.80 --reason \"one cup was broken\"")]
+  tercet payment refund PAYMENT_ID 6.80 --reason \"one cup was broken\"
+
+It waits up to ten seconds for the result. Exit code 4 if the refund is refused or has failed.")]
     Refund(Refund),
     /// Reopen a payment that was closed without money: the card processor is queried again, and what it
     /// captured is refunded
@@ -183,10 +191,25 @@ impl Refund {
             actor: self.action.actor,
             reason: self.action.reason,
         });
-        let answer = call!(remote, payment_service.refund_part, message).await;
-        let answer = answer.map_err(|failure| failure.advise_retry(&format!("--id {id}")))?;
-        screen.list(&[RefundView::from(answer.refund.unwrap_or_default())]);
-        screen.suggest(&format!("tercet payment get {}", self.payment_id));
+        let began = Instant::now();
+        let refund = loop {
+            let answer = call!(remote, payment_service.refund_part, message.clone()).await;
+            let answer = answer.map_err(|failure| failure.advise_retry(&format!("--id {id}")))?;
+            let refund = answer.refund.unwrap_or_default();
+            if refund.state() != RefundState::Open || began.elapsed() >= REFUND_WAIT {
+                break refund;
+            }
+            tokio::time::sleep(CHECK_POLL).await;
+        };
+        let has_failed = matches!(refund.state(), RefundState::Refused | RefundState::Failed);
+        let refund = RefundView::from(refund);
+        screen.list(std::slice::from_ref(&refund));
+        let next = format!("tercet payment get {}", self.payment_id);
+        if has_failed {
+            let what = format!("the refund has ended as {}", refund.state);
+            return Err(Failure::new(Exit::Refused, what).advise(next));
+        }
+        screen.suggest(&next);
         Ok(())
     }
 }
